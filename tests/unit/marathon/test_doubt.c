@@ -89,6 +89,44 @@ static void test_all_are_replaced_once_a_successor_passes(void **state)
     world_close(&w);
 }
 
+// The new instances do not start, as in a release that hangs.
+static void begin_update(struct world *w, void **state)
+{
+    open_world(w, 2, state);
+    create(w, "/web", 5);
+    w->holds_tasks = true;
+    assert_int_equal(world_ask(w, "PUT", "/v2/apps/web", "{\"cmd\":\"new\"}"), 200);
+    world_pass(w, 5);
+}
+
+static void test_an_update_does_not_end_instances_for_one_failed_check(void **state)
+{
+    struct world w;
+    begin_update(&w, state);
+    w.is_cut_off = true;
+    world_pass(&w, 3);
+    assert_int_equal(count_kept(&w, 5), 5);
+    world_pass(&w, 100);
+    assert_int_equal(count_kept(&w, 5), 4);
+    w.is_cut_off = w.holds_tasks = false;
+    world_pass(&w, 60);
+    assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
+    world_close(&w);
+}
+
+static void test_an_update_ends_the_instances_that_failed_before_it(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    create(&w, "/web", 5);
+    w.is_cut_off = true;
+    world_pass(&w, 20);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/web", "{\"cmd\":\"mended\"}"), 200);
+    world_pass(&w, 1);
+    assert_int_equal(count_kept(&w, 5), 0);
+    world_close(&w);
+}
+
 static void test_a_failure_within_the_grace_period_is_shown(void **state)
 {
     struct world w;
@@ -114,6 +152,8 @@ int main(void)
         cmocka_unit_test(test_a_new_leader_that_is_cut_off_doubts_too),
         cmocka_unit_test(test_sole_instances_of_several_apps),
         cmocka_unit_test(test_all_are_replaced_once_a_successor_passes),
+        cmocka_unit_test(test_an_update_does_not_end_instances_for_one_failed_check),
+        cmocka_unit_test(test_an_update_ends_the_instances_that_failed_before_it),
         cmocka_unit_test(test_a_failure_within_the_grace_period_is_shown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

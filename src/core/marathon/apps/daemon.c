@@ -26,7 +26,7 @@ static bool is_old(const struct instance *i)
 
 static bool is_old_and_idle(const struct instance *i)
 {
-    return is_old(i) && !instance_is_ready(i) && !(i->is_unheard && i->state == INSTANCE_RUNNING);
+    return is_old(i) && instance_is_idle(i);
 }
 
 static bool is_abandoned(const struct instance *i)

@@ -13,6 +13,7 @@
 #include "marathon/apps/neighbours.h"
 #include "marathon/apps/steps.h"
 #include "marathon/definition/rollout.h"
+#include "marathon/instances/health.h"
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/presence.h"
 
@@ -183,12 +184,20 @@ static void scale(struct marathon *m, struct app *app)
         stop_some(m, app, alive - wanted, instance_is_alive);
 }
 
-// Selects outdated instances that are not ready. A running task without a health result since the
-// service started is spared, because it may well be healthy.
+bool instance_is_idle(const struct instance *i)
+{
+    if (instance_is_ready(i))
+        return false;
+    // It has had no health result since the service started, and may well be healthy.
+    if (i->is_unheard && i->state == INSTANCE_RUNNING)
+        return false;
+    // It was healthy when the change began. The service may be cut off, so its checks decide.
+    return !health_fails_since(i, i->app->current.time);
+}
+
 static bool is_old_and_idle(const struct instance *i)
 {
-    return instance_is_alive(i) && instance_is_outdated(i) && !instance_is_ready(i) &&
-           !(i->is_unheard && i->state == INSTANCE_RUNNING);
+    return instance_is_alive(i) && instance_is_outdated(i) && instance_is_idle(i);
 }
 
 // Selects outdated, inactive instances. If their agent came back after the change, they would stay
@@ -281,6 +290,8 @@ static void replace(struct marathon *m, struct app *app)
     // Outdated instances that are not ready serve nobody, so they go first.
     stop_some(m, app, mix.all.abandoned, is_abandoned_and_idle);
     stop_some(m, app, above(mix.old, rest), is_old_and_idle);
+    if (mix.all.fresh_ready >= wanted && mix.all.old_ready == 0) // all have their successors
+        stop_some(m, app, SIZE_MAX, is_old);
     mix = mix_of(app, target, rest);
     if (rest == 0 && mix.fresh > wanted) {
         stop_some(m, app, mix.fresh - wanted, is_fresh);

@@ -33,6 +33,8 @@ bool app_is_settled(const struct app *app, enum plan_type type);
 int64_t instance_trial_left_ms(const struct instance *i, const struct version *version);
 // Returns whether it has a definition that came after the app's former one, and was given up.
 bool instance_is_abandoned(const struct instance *i);
+// Returns whether it serves nobody, so that an update may end it before it has a successor.
+bool instance_is_idle(const struct instance *i);
 
 // ---- daemon.c ----
 void daemon_settle(struct marathon *m, struct app *app);

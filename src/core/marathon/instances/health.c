@@ -463,6 +463,24 @@ bool health_is_spared(const struct instance *i)
     return false;
 }
 
+bool health_fails_since(const struct instance *i, int64_t ms)
+{
+    const struct marathon *m = i->marathon;
+    if (i->state != INSTANCE_RUNNING || i->is_killing)
+        return false;
+    for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++) {
+        const struct health_check *check = &i->plan->checks[at];
+        const struct check_state *state = &i->checks[at];
+        if (!check->is_ours || check->failures_max == 0)
+            continue;
+        if (!state->is_proven || state->health != HEALTH_BAD)
+            continue;
+        if (marathon_now_ms(m) - (m->now.mono - state->failing_since) / NS_PER_MS > ms)
+            return true;
+    }
+    return false;
+}
+
 const char *health_early_cause(const struct instance *i)
 {
     if (i->state != INSTANCE_RUNNING || i->is_killing)

@@ -8,6 +8,9 @@
 
 const char *health_cause(const struct instance *i); // of the last failure; "": unknown
 bool health_is_spared(const struct instance *i);    // it would be killed, but all checks fail
+// Returns whether a check of the service has begun to fail since that time, in ms since 1970, and
+// will kill the task if that goes on.
+bool health_fails_since(const struct instance *i, int64_t ms);
 // Returns why a check fails within its grace period, or NULL if none does.
 const char *health_early_cause(const struct instance *i);
 void show_health(const struct instance *i, struct json_writer *w); // a list
