@@ -203,6 +203,13 @@ def test_a_service_that_fails_in_the_midst(cluster):
     assert result.returncode == cli.FAILED and b"The service refuses" in result.stderr, result
 
 
+def test_a_dry_run_is_one_for_marathon_too(cluster, catalogue):
+    """Marathon itself ignores ?plan=true, and would deploy."""
+    with FakeService({"PUT /v2/groups/shop": [{"steps": []}]}) as service:
+        cli.Cli(cluster)(["package", "install", "shop", "--dry-run", "--catalogue=" + catalogue, service.flag])
+    assert [one for one in service.targets if not one.startswith("GET")] == ["PUT /v2/groups/shop?dryRun=true"]
+
+
 @pytest.mark.parametrize("words, text", [
     (["--set", "desk=2"], "has no option 'desk'; is 'desks' meant?"),
     (["--set", "desks=two"], "Option 'desks': 'two' is no number"),

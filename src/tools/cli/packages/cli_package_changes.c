@@ -56,7 +56,9 @@ static void put_steps(struct cli *cli, const struct json_tree *plan)
 
 int cli_package_show_dry_run(struct cli *cli, const struct json_tree *group, struct error *err)
 {
-    const char *target = cli_app_path(cli, "/v2/groups", json_tree_text(group, "id"), "?plan=true");
+    // Marathon itself ignores ?plan=true, and would deploy.
+    const char *target =
+        cli_app_path(cli, "/v2/groups", json_tree_text(group, "id"), "?dryRun=true");
     struct json_tree *plan = NULL;
     struct error trouble;
     const struct address *service;

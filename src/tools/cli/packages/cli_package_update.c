@@ -267,7 +267,7 @@ static int send_update(struct cli *cli, const struct update *u, struct json_tree
                        struct error *err)
 {
     const char *id = json_tree_text(u->installed, "id");
-    const char *preview = cli_app_path(cli, "/v2/groups", id, "?plan=true");
+    const char *preview = cli_app_path(cli, "/v2/groups", id, "?dryRun=true");
     struct json_tree *held = hold_back(cli, u), *plan;
     bool is_new = !json_tree_is_equal(u->given, json_tree_get(u->installed, "options"));
     int r =
