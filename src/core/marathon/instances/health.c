@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/log.h"
 #include "marathon/definition/check.h"
 #include "marathon/instances/doubt.h"
 #include "marathon/instances/fleet.h"
@@ -361,6 +362,8 @@ static void end_unhealthy(struct marathon *m, struct instance *i, const struct c
         JSON_KEY_STRING(&e.w, "slaveId", i->agent_id);
         event_close(&e);
     }
+    log_info("Killing instance %s on %s: its health check has failed %u times in a row: %.200s",
+             i->id, i->host, state->failures, state->cause != NULL ? state->cause : "no answer");
     i->is_condemned = true;
     instance_kill(m, i, false);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/log.h"
 #include "base/uuid.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/fleet.h"
@@ -402,8 +403,11 @@ static void on_timer(struct timer *timer, struct instant now)
     struct marathon *m = i->marathon;
     m->now = now;
     if (i->state == INSTANCE_UNREACHABLE) {
+        log_info("Instance %s on %s has been unreachable for too long, and no longer counts", i->id,
+                 i->host);
         instance_set_state(m, i, INSTANCE_INACTIVE);
     } else if (i->state == INSTANCE_INACTIVE) {
+        log_info("Instance %s on %s has not come back, and is forgotten", i->id, i->host);
         event_instance_changed(m, i, "Gone");
         instance_remove(m, i);
     } else if (i->is_killing) {
@@ -411,7 +415,8 @@ static void on_timer(struct timer *timer, struct instant now)
     } else if (i->state == INSTANCE_RUNNING) {
         readiness_probe(m, i);
     } else if (i->state != INSTANCE_SCHEDULED) {
-        // The launch has timed out. Another agent may do better.
+        log_info("Killing instance %s on %s: it has not started within --task_launch_timeout",
+                 i->id, i->host);
         instance_kill(m, i, false);
     }
 }

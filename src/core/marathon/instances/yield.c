@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/log.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/room.h"
@@ -264,6 +265,8 @@ static void give(struct look *l, const struct candidate *c)
     LIST_FOREACH (&c->instance->ranks, struct instance, ranks, other)
         count_given(l, e, other);
     if (!c->instance->is_stopping) {
+        log_info("Ending instance %s on %s, to make room for the role '%s'", c->instance->id,
+                 c->instance->host, e->claimant);
         e->launched--;
         e->has_given = true;
     }
