@@ -253,6 +253,7 @@ void machine_start(struct machine *machine)
         .info_size = 2,
         .seed = prng_u64(&site->prng),
         .founding = founding,
+        .left_id = machine->left_id,
         .tuning = site->tuning,
     };
     options.disk_count = machine_list_disk(machine, &disk);

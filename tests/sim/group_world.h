@@ -40,6 +40,7 @@ struct machine {
     int64_t bytes_per_s, busy_until; // of the line to this machine; 0: no limit
     enum group_kind kind;
     bool has_other_state; // to found a group from
+    uint64_t left_id;     // the group that it has taken that state out of
     bool dies_voting, dies_in_turn;
     bool may_stand_aside;
     bool is_damaged; // its state is wrong, so it must not lead
@@ -110,6 +111,8 @@ void machine_set_disk(struct machine *machine, struct state *disk); // takes it 
 // ---- group_disks.c: each begins and ends with a settled group ----
 // All members but one come back with old disks. That one starts `late_ns` after them.
 void site_play_past(struct site *site, int64_t late_ns);
+// All lose power, several times, and a minority stays off until the others have a leader.
+void site_play_outages(struct site *site);
 void site_play_flipped_bit(struct site *site);
 void site_play_old_members(struct site *site);
 // The first half of site_play_past, up to the late start. Returns the member with the newest disk.

@@ -5,11 +5,16 @@ import os
 import pathlib
 import shutil
 import signal
+import subprocess
+import time
+
+import pytest
 
 import cli as command_line
 from group import CALM, Masters, find_ports
-from harness import PATIENCE, wait_for
+from harness import PATIENCE, ROOT, wait_for, wait_for_text
 from marathon_service import Marathon
+from test_group_life import refuses, start_again, wipe
 
 
 def problem_of(group, member):
@@ -53,6 +58,28 @@ def test_two_files_found_no_group(cluster):
     assert masters.weights() == {"second": 2}
 
 
+def test_a_master_that_has_left_does_not_yield_to_its_old_group(cluster):
+    """A group becomes one master, and a group again. The others have kept their disks, and have a leader."""
+    masters = Masters(cluster, election_timeout=CALM)
+    masters.set_weight("old", 2)
+    alone = masters.others(masters.wait_whole())[0]
+    others = masters.others(alone)
+    alone.stop()
+    start_again(alone, masters=None, leave_group=True)
+    wait_for(lambda: alone.request("PUT", "/weights", [{"role": "new", "weight": 3}]).status == 200, 30, "a write")
+    alone.stop()
+    start_again(alone, masters=masters.list, leave_group=None)
+    wait_for(lambda: "it has left the group" in masters.status(alone).get("obstacle", ""), 30, "the refusal")
+    cli = command_line.Cli(cluster, masters.list)
+    wait_for(lambda: b"Two states compete. %s: it has left" % alone.address.encode() in cli.run("group status").stderr, 30, "the status")
+    for member in others:
+        wipe(member)
+    for member in others:
+        member.restart()
+    masters.wait_whole()
+    assert masters.weights() == {"old": 2, "new": 3}
+
+
 def test_a_damaged_member_names_a_way_out_that_works(cluster):
     masters = Masters(cluster, election_timeout=CALM)
     masters.set_weight("sound-role", 2)
@@ -68,6 +95,39 @@ def test_a_damaged_member_names_a_way_out_that_works(cluster):
     damaged.restart()
     masters.wait_whole()
     assert masters.weights() == {"sound-role": 2}
+
+
+def test_the_disk_of_another_member_names_its_ways_out(cluster):
+    masters = Masters(cluster, [{}])
+    master = masters.wait_leader()
+    master.stop()
+    port = find_ports(1)[0]
+    refuses(master, "belongs to the member " + master.address, port=port, masters="127.0.0.1:%d" % port)
+    assert "give it its former name" in master.read_log() and "group.db* away" in master.read_log()
+
+
+def test_a_paused_leader_has_the_whole_election_timeout(cluster):
+    masters = Masters(cluster, election_timeout="1mins")
+    leader = masters.wait_whole()
+    term = masters.status(leader)["term"]
+    leader.send_signal(signal.SIGSTOP)
+    try:
+        for member in masters.others(leader):
+            wait_for_text(member.log_path, "it does not answer", 30)  # its link has given the leader up
+        time.sleep(2)  # an election would be over by now
+        assert [masters.status(member)["term"] for member in masters.others(leader)] == [term, term]
+    finally:
+        leader.send_signal(signal.SIGCONT)
+
+
+@pytest.mark.parametrize("version", ["0.17.1", "0.21.0"])
+def test_the_build_names_the_versions_of_libraft(tmp_path, version):
+    (tmp_path / "raft.pc").write_text("Name: raft\nDescription: raft\nVersion: %s\n" % version)
+    rules = pathlib.Path(ROOT, "src/core/group/meson.build").read_text(encoding="utf-8")
+    (tmp_path / "meson.build").write_text("project('group')\n" + rules)
+    done = subprocess.run(["meson", "setup", "build"], cwd=tmp_path, env={**os.environ, "PKG_CONFIG_PATH": str(tmp_path)},
+                          capture_output=True, text=True, check=False)
+    assert done.returncode != 0 and "0.15 (Debian 12) and 0.22 (Debian 13), but this is " + version in done.stdout
 
 
 def test_a_wiped_first_member_leads_no_second_group(cluster):

@@ -94,6 +94,7 @@ static void start(struct group *g, const struct group_options *options)
         group_engine_restart(g);
         return;
     }
+    g->left_id = options->left_id;
     if (options->founding_count > 0)
         g->founding = group_state_new(0);
     for (size_t i = 0; i < options->founding_count; i++)

@@ -87,6 +87,9 @@ struct group_options {
     // same to several. No group is founded while two differ. It is ignored if the group exists.
     const struct group_item *founding;
     size_t founding_count;
+    // The group that `founding` was once taken out of (group_read_id), or 0. The two states
+    // compete, so this member does not join that group.
+    uint64_t left_id;
     struct group_tuning tuning;
 };
 
@@ -162,6 +165,7 @@ enum group_trouble {
     GROUP_STUCK,   // its disk takes no writes
     GROUP_SLOW,    // its answers come too late for a lease
     GROUP_BEHIND,  // its disk lacks entries that were committed over a second ago
+    GROUP_LEFT,    // it has left this group, and brings the state with which it went on
 };
 
 struct group_member {
@@ -212,3 +216,5 @@ int group_recover(struct group *group, int64_t now, struct error *err);
 // to `loaded` before it returns. -EBADMSG; -ENOENT: the member has no state.
 int group_unpack(const struct group_item *disk, size_t disk_count, group_loaded_fn *loaded,
                  void *ctx, struct error *err);
+// The id of the group in such a store. 0: it has none, or cannot be read.
+uint64_t group_read_id(const struct group_item *disk, size_t disk_count);

@@ -97,6 +97,7 @@ struct hello {
     uint64_t founding_hash;
     uint64_t aside, superseded_by;
     struct descent descent;
+    uint64_t left_id; // see struct group_options
 };
 
 // All numbers are below 2^62.
@@ -244,6 +245,7 @@ struct group {
     uint64_t list_hash;
     struct buf info;
     struct state *founding;
+    uint64_t left_id; // counts only while there is `founding`
 
     // `clock` follows `now`, but counts a long gap as little more than a beat. So a member that was
     // stopped, or whose clock has jumped, neither blames others nor cuts its promise short.
@@ -419,6 +421,8 @@ const struct peer *group_trust_find_newer(const struct group *g);
 const struct seat *group_trust_find_awaited(const struct group *g);
 const struct seat *group_trust_find_rival(const struct group *g);
 bool group_peer_is_other_kind(const struct group *g, const struct peer *peer);
+bool group_has_left(const struct group *g, uint64_t group_id);
+bool group_peer_has_left(const struct group *g, const struct peer *peer);
 bool group_peer_differs(const struct peer *peer);
 bool group_peer_is_ancestor(const struct group *g, const struct peer *peer);
 

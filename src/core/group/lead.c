@@ -196,7 +196,7 @@ void group_lead_hello(struct group *g, struct peer *peer, const struct message *
 {
     meet_other_group(g, peer, message);
     if (g->group_id == 0 && message->group_id != 0 && message->to_id == g->id &&
-        message->hello.aside == GROUP_SOUND)
+        message->hello.aside == GROUP_SOUND && !group_has_left(g, message->group_id))
         group_fetch_start(g, message);
     if (g->group_id != 0 && message->group_id == g->group_id && message->term == g->term &&
         !g->is_elected && (message->hello.flags & HELLO_LEADS)) {

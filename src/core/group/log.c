@@ -474,3 +474,11 @@ int group_unpack(const struct group_item *disk, size_t disk_count, group_loaded_
     group_log_close(g);
     return r;
 }
+
+uint64_t group_read_id(const struct group_item *disk, size_t disk_count)
+{
+    AUTO_FREE struct group *g = mem_zalloc(sizeof(*g));
+    uint64_t id = group_log_open(g, disk, disk_count, NULL) == 0 ? g->group_id : 0;
+    group_log_close(g);
+    return id;
+}

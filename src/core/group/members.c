@@ -236,6 +236,8 @@ static bool tend(struct group *g, size_t position)
     if (!group_peer_has_replied(g, peer) ||
         (peer->reply.group_id != 0 && peer->reply.group_id != g->group_id))
         return false;
+    if (group_peer_has_left(g, peer))
+        return false;
     if (peer->reply.id != seat->id) {
         if (g->roster.count == ROSTER_MAX || group_seat_of(&g->roster, peer->reply.id) != NULL)
             return false;

@@ -38,12 +38,25 @@ static bool is_slow(const struct group *g, const struct peer *peer)
            peer->heard_at - peer->reply.slow_since >= LASTING_BEATS * g->beat_ns;
 }
 
+// A member of the group that this one has left.
+static const struct peer *find_left_fellow(const struct group *g)
+{
+    for (size_t i = 0; i < g->peer_count; i++) {
+        const struct peer *peer = g->peers[i];
+        if (peer->group_id != 0 && group_has_left(g, peer->group_id) && group_peer_is_near(g, peer))
+            return peer;
+    }
+    return NULL;
+}
+
 // `peer` is NULL for this member.
 static enum group_trouble find_trouble(const struct group *g, const struct seat *seat,
                                        const struct peer *peer)
 {
     if (peer == NULL && g->aside != GROUP_SOUND)
         return g->aside;
+    if (peer == NULL && find_left_fellow(g) != NULL)
+        return GROUP_LEFT;
     if (peer == NULL)
         return group_disk_is_stuck(g) ? GROUP_STUCK : GROUP_SOUND;
     if (group_peer_is_other_kind(g, peer))
@@ -52,6 +65,8 @@ static enum group_trouble find_trouble(const struct group *g, const struct seat 
         return GROUP_FOREIGN;
     if (!group_peer_is_near(g, peer))
         return GROUP_SOUND;
+    if (group_peer_has_left(g, peer))
+        return GROUP_LEFT;
     if (peer->said.aside != GROUP_SOUND)
         return peer->said.aside < GROUP_DIFFERS ? (enum group_trouble)peer->said.aside
                                                 : GROUP_DIFFERS;
@@ -83,6 +98,9 @@ const char *group_trouble_text(const struct group *g, enum group_trouble trouble
         [GROUP_STUCK] = "its disk is full or does not answer",
         [GROUP_SLOW] = "its answers take too long for a leader to serve",
         [GROUP_BEHIND] = "its disk lacks the latest changes",
+        [GROUP_LEFT] = "it has left the group and gone on alone, so its state may be the newest. "
+                       "To keep that state, start the others with empty disks. To drop it, empty "
+                       "its own disk",
     };
     if (trouble == GROUP_OTHER_KIND && g->kind == GROUP_OF_MASTERS)
         return "it is mesos-marathon, and this is a group of masters";
@@ -147,6 +165,8 @@ static const char *find_conflict(const struct group *g, const struct peer *peer)
                "that shall not count, and start them with empty disks";
     if (peer->seat_id == 0)
         return NULL;
+    if (group_peer_has_left(g, peer))
+        return group_trouble_text(g, GROUP_LEFT);
     if (group_peer_is_ancestor(g, peer) && peer->said.commit.index > g->descent.index)
         return "it has confirmed changes that the recovery has left out. To keep them, stop this "
                "group and recover from that member. To drop them, start it with an empty disk";
@@ -183,7 +203,12 @@ static void put_foundings(const struct group *g, struct buf *out)
 
 static void put_founding_obstacle(const struct group *g, struct buf *out)
 {
-    const struct peer *member = group_find_existing(g);
+    const struct peer *member = group_find_existing(g), *fellow = find_left_fellow(g);
+    if (fellow != NULL) {
+        buf_printf(out, "this member does not join %s: %s", fellow->address,
+                   group_trouble_text(g, GROUP_LEFT));
+        return;
+    }
     if (g->fetch != NULL) {
         buf_puts(out, "this member is receiving the group's state");
         return;
@@ -272,7 +297,7 @@ void group_put_obstacle(const struct group *g, struct buf *out)
         buf_printf(out,
                    "two states compete: %s brings a file of its own, and this member has the "
                    "group's. To go on from that file, start all other members with empty disks. "
-                   "To drop it, start %s with an empty disk",
+                   "To drop it, start %s with an empty disk, or stop it and restart the others",
                    rival->address, rival->address);
         return;
     }

@@ -65,6 +65,18 @@ static void meet_stranger(struct group *g, const struct peer *peer)
         stand_aside(g, GROUP_SECOND);
 }
 
+// ---- a member that has left, and comes back with its own state ----
+
+bool group_has_left(const struct group *g, uint64_t group_id)
+{
+    return g->founding != NULL && g->left_id == group_id;
+}
+
+bool group_peer_has_left(const struct group *g, const struct peer *peer)
+{
+    return g->group_id != 0 && peer->said.left_id == g->group_id && group_peer_is_near(g, peer);
+}
+
 // ---- histories ----
 
 // `theirs` is an entry that another member knows to be committed. Terms never fall along a log. So
@@ -330,6 +342,7 @@ void group_trust_describe(const struct group *g, const struct peer *peer, struct
     hello->first_index = g->is_elected ? g->first_index : 0;
     hello->wanted_index = g->wanted_index;
     hello->founding_hash = g->founding != NULL ? group_state_hash(g->founding) : 0;
+    hello->left_id = g->founding != NULL ? g->left_id : 0;
     hello->aside = g->aside;
     hello->superseded_by = g->superseded_by;
     hello->descent = g->descent;

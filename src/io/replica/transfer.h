@@ -29,6 +29,8 @@ struct transfer_items {
 // goes into ZooKeeper. Its arena is NULL if there is no such file.
 int transfer_prepare(const struct replica_options *options, struct transfer_items *ret_items,
                      struct error *err);
+// The id of the group that --leave_group has last taken the data out of, or 0.
+uint64_t transfer_read_left_group(const struct replica_options *options);
 // Renames a file of the work_dir to NAME.old, on a thread.
 void transfer_set_aside_later(struct env *env, const struct replica_options *options,
                               const char *name);

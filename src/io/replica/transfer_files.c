@@ -257,6 +257,19 @@ static int leave_group(const struct replica_options *o, const struct paths *path
     return r;
 }
 
+uint64_t transfer_read_left_group(const struct replica_options *o)
+{
+    AUTO_FREE char *path = mem_printf("%s/%s.old", o->work_dir, o->log_name);
+    struct transfer_items log = {0};
+    struct error err;
+    if (!exists(path) || read_store(path, &log, &err) != 0)
+        return 0;
+    AUTO_FREE struct group_item *disk = member_items_for_group(log.items, log.count);
+    uint64_t id = group_read_id(disk, log.count);
+    transfer_items_free(&log);
+    return id;
+}
+
 // A work_dir is not needed with ZooKeeper, so one that cannot be written is no error.
 static void leave_note(const struct replica_options *o, const char *path)
 {

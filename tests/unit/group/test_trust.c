@@ -177,6 +177,55 @@ static void a_group_of_one_is_not_stopped_by_being_added(void **state)
     assert_conflict(alone, "two leaders");
 }
 
+// ---- a member that has left ----
+
+static void return_with_own_state(struct machine *machine)
+{
+    site->has_liars = true; // the checks do not know that state
+    machine->left_id = site->group_id;
+    machine->has_other_state = true;
+    wipe(machine);
+}
+
+static void a_group_that_was_left_does_not_undo_the_time_since(void **state)
+{
+    (void)state;
+    struct machine *leaver = found(19, 3);
+    for (size_t steps = 1; steps <= 2; steps++)
+        machine_kill(after(leaver, steps), true, NS_PER_S);
+    return_with_own_state(leaver);
+    run_s(20);
+    for (size_t i = 0; i < 3; i++) {
+        assert_false(has_lease(&m[i]));
+        assert_obstacle(&m[i], &m[i] == leaver ? "it has left the group" : "two states compete");
+        assert_int_equal(seen_by(&m[i], leaver).trouble, GROUP_LEFT);
+    }
+    for (size_t steps = 1; steps <= 2; steps++)
+        wipe(after(leaver, steps));
+    run_s(5);
+    assert_true(status_of(leaver).has_founded);
+    for (size_t i = 0; i < 3; i++)
+        assert_int_equal(status_of(&m[i]).key_count, 1);
+}
+
+static void a_group_that_serves_is_not_stopped_by_one_who_has_left(void **state)
+{
+    (void)state;
+    struct machine *leader = found(20, 3), *leaver = after(leader, 1), *third = after(leader, 2);
+    return_with_own_state(leaver);
+    run_s(5);
+    assert_conflict(leader, "it has left the group");
+    assert_int_equal(status_of(leaver).id, 0);
+    restart(leader);
+    run_s(5);
+    assert_true(has_lease(leader) || has_lease(third));
+    leaver->has_other_state = false;
+    restart(leaver);
+    run_s(5);
+    assert_true(group_is_voter(leaver->group));
+    assert_conflict(third, NULL);
+}
+
 // ---- recoveries ----
 
 static void old_members_remember_a_recovery(void **state)
@@ -405,6 +454,8 @@ int main(void)
         STORY(old_disks_do_not_outvote_a_file),
         STORY(a_wiped_first_member_gives_its_second_group_up),
         STORY(a_group_of_one_is_not_stopped_by_being_added),
+        STORY(a_group_that_was_left_does_not_undo_the_time_since),
+        STORY(a_group_that_serves_is_not_stopped_by_one_who_has_left),
         STORY(old_members_remember_a_recovery),
         STORY(a_recovery_during_a_cut_ends_the_old_leader),
         STORY(a_state_that_differs_is_named_and_never_leads),

@@ -135,7 +135,7 @@ static void start(struct node *node)
     assert_int_equal(member_open(env, &options, node->log, &node->member, &node->store, NULL), 0);
     node->door.links = member_links_of(node->member);
     member_watch(node->member, on_change, node);
-    member_set_founding(node->member, &first, node == nodes);
+    member_set_founding(node->member, &first, node == nodes, 0);
     member_start(node->member, &info, &callbacks, node);
 }
 

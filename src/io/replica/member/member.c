@@ -40,6 +40,7 @@ struct member {
     int64_t election_timeout_ns;
     const struct store_item *founding;
     size_t founding_count;
+    uint64_t left_id;
     struct buf info; // the candidate, encoded
     struct election_callbacks callbacks;
     void *ctx;
@@ -514,6 +515,7 @@ static int make_group(struct member *m, const struct store_item *items, size_t c
         .disk_count = count,
         .founding = founding,
         .founding_count = m->founding_count,
+        .left_id = m->left_id,
         .tuning.election_timeout_ns = m->election_timeout_ns,
     };
     return group_new(&options, &effects, m, clock_now(), &m->group, err);
@@ -543,8 +545,10 @@ static void on_log_read(void *ctx, int result, const struct store_item *items, s
     touch(m);
 }
 
-void member_set_founding(struct member *m, const struct store_item *items, size_t count)
+void member_set_founding(struct member *m, const struct store_item *items, size_t count,
+                         uint64_t left_id)
 {
+    m->left_id = left_id;
     m->founding = items;
     m->founding_count = count;
 }

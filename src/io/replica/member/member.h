@@ -21,8 +21,9 @@ int member_open(struct env *env, const struct replica_options *options, struct s
                 struct member **ret_member, struct store **ret_store, struct error *err);
 // Adds what an operator can do, if `err` says that the log at `path` is damaged or another's.
 void member_name_way_out(const char *path, struct error *err);
-// Before member_start: see group_options.founding. The items must stay until a leader is known.
-void member_set_founding(struct member *member, const struct store_item *items, size_t count);
+// Before member_start: see struct group_options. The items must stay until a leader is known.
+void member_set_founding(struct member *member, const struct store_item *items, size_t count,
+                         uint64_t left_id);
 void member_start(struct member *member, const Mesos__V1__MasterInfo *candidate,
                   const struct election_callbacks *callbacks, void *ctx);
 void member_stop(struct member *member);

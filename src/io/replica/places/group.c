@@ -38,7 +38,8 @@ static int start(struct replica *replica, const struct election_options *electio
     (void)err;
     static const struct election_callbacks callbacks = {on_leader, on_failed};
     const struct transfer_items *first = transfer_founding(replica->transfer);
-    member_set_founding(replica->member, first->items, first->count);
+    uint64_t left_id = first->count > 0 ? transfer_read_left_group(&replica->options) : 0;
+    member_set_founding(replica->member, first->items, first->count, left_id);
     member_start(replica->member, election->candidate, &callbacks, replica);
     return 0;
 }
