@@ -3,6 +3,7 @@
 #include "daemon_main.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 
 #include "api/api.h"
 #include "base/log.h"
+#include "env/program.h"
 #include "env/service.h"
 #include "first_process.h"
 #include "replica/replica.h"
@@ -72,6 +74,39 @@ void daemon_keep_command(int argc, char *const argv[])
         command.arguments[i] = mem_strdup(argv[i]);
 }
 
+// They pass the exec in a memory file. This variable has its descriptor.
+#define KEPT_VARIABLE "MESETA_KEPT_FD"
+static struct buf kept;
+
+struct buf *daemon_kept_bytes(void)
+{
+    return &kept;
+}
+
+static void pass_kept_bytes(void)
+{
+    char number[16];
+    int fd;
+    if (kept.size == 0 || program_open_memory(kept.data, kept.size, &fd, NULL) < 0)
+        return;
+    snprintf(number, sizeof(number), "%d", fd);
+    if (fcntl(fd, F_SETFD, 0) == 0)
+        setenv(KEPT_VARIABLE, number, 1);
+}
+
+static void take_kept_bytes(void)
+{
+    const char *number = getenv(KEPT_VARIABLE);
+    long fd = number != NULL ? strtol(number, NULL, 10) : 0;
+    unsetenv(KEPT_VARIABLE);
+    if (fd <= STDERR_FILENO || fd > INT_MAX || fcntl((int)fd, F_GET_SEALS) < 0)
+        return;
+    char piece[16384];
+    for (ssize_t size; (size = read((int)fd, piece, sizeof(piece))) > 0;)
+        buf_append(&kept, piece, (size_t)size);
+    close((int)fd);
+}
+
 // Returns only if it fails, or if a signal has asked for the end meanwhile. The signals that the
 // daemon handles stay blocked or ignored, so they do no harm while it starts.
 static int restart(struct error *err)
@@ -80,6 +115,7 @@ static int restart(struct error *err)
     if (env_is_ending())
         return 0;
     service_restore_variables();
+    pass_kept_bytes();
     execvp(command.path, command.arguments);
     return error_errno(err, errno, "Failed to start %s again", command.path);
 }
@@ -115,9 +151,11 @@ int daemon_main(const struct daemon_program *program, int parsed, struct error *
         return EXIT_FAILURE;
     }
     flags_hide_secrets(program->tables, program->table_count, argc, argv);
+    take_kept_bytes();
     int r = run(program, flags, err);
     if (r == REPLICA_RESTART)
         r = restart(err);
+    buf_free(&kept);
     if (r < 0 && env_log_flush())
         fprintf(stderr, "%s%s: %s\n", error_priority(), program->name, err->text);
     flags_free(program->tables, program->table_count, flags);

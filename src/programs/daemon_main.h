@@ -19,6 +19,9 @@ struct daemon_program {
 
 // For a daemon that may start again. Call it first, since parsing flags overwrites their secrets.
 void daemon_keep_command(int argc, char *const argv[]);
+// Bytes that outlast a REPLICA_RESTART. The daemon empties them when it starts, and may fill them
+// before it returns. The next program may be of another release.
+struct buf *daemon_kept_bytes(void);
 // Raises the soft limit on open files to the hard one. Not for the agent: tasks inherit its limit.
 void daemon_raise_file_limit(void);
 // Runs the daemon and returns its exit status. main() parses the flags first, and passes the result

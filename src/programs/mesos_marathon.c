@@ -29,10 +29,14 @@ static int serve(struct env *env, const struct marathon_flags *flags, struct rep
         return r;
     log_info("mesos-marathon listens on %s:%u", flags->http_address,
              (unsigned)marathon_server_port(server));
+    marathon_server_take_names(server, daemon_kept_bytes());
+    buf_free(daemon_kept_bytes());
     env_watch_turns(env);
     env_on_end_signal(env, SIGTERM, on_signal, replica);
     env_on_end_signal(env, SIGINT, on_signal, replica);
     r = replica_exit_status(replica, service_run(env, marathon_server_describe, server));
+    if (r == REPLICA_RESTART)
+        marathon_server_put_names(server, daemon_kept_bytes());
     marathon_server_free(server);
     return r;
 }

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """mesos-marathon as a name server (docs/names.md), asked by dnspython and through dnsmasq."""
 
+import json
 import os
 import re
 import signal
@@ -11,10 +12,12 @@ import pytest
 
 import marathon_clients
 import zookeeper
+from group import Services
 from harness import BIN, PATIENCE, ROOT, find_port, request, wait_for
 from marathon_service import Marathon
 
 pytest.importorskip("dns", reason="needs Debian's package python3-dnspython")
+import dns.exception
 import dns.flags
 import dns.message
 import dns.query
@@ -128,6 +131,29 @@ def test_the_protocol(cluster, master):
                                "--work_dir=" + cluster.path("other"), flag], env={**os.environ, "MARATHON_DNS_PORT": str(port)},
                               capture_output=True, text=True, timeout=30 * PATIENCE, check=False)
         assert done.returncode != 0 and words in done.stderr
+
+
+def test_a_former_leader_is_the_last_one(cluster, master):
+    """It starts again as a standby, and repeats what it has answered."""
+    start_agents(cluster, master)
+    services = Services(cluster, master, 2, each=lambda: {"dns_port": find_port()}, election_timeout="2secs")
+    assert services.ask("PUT", "/v2/apps/shop/web?force=true", json.dumps(WEB)).status in (200, 201)
+
+    def has_names(service):
+        query = dns.message.make_query("web.shop.marathon.mesos", "A")
+        try:
+            return texts(dns.query.udp(query, "127.0.0.1", port=service.flags["dns_port"], timeout=1).answer) == ["127.0.0.1", "127.0.0.2"]
+        except (OSError, dns.exception.Timeout):
+            return False
+
+    def find_answering_leader():
+        service = services.wait_leader()
+        return has_names(service) and service
+
+    leader = wait_for(find_answering_leader, 60, "the leader's answer")
+    services.others(leader)[0].kill()
+    wait_for(lambda: "Starting again" in leader.read_log() and "obstacle" in services.status(leader), 30, "the leader to start again")
+    wait_for(lambda: has_names(leader), 10, "the remembered answer")
 
 
 @pytest.mark.skipif(not zookeeper.is_installed(), reason="Debian's zookeeper is not installed")

@@ -2,7 +2,8 @@
 //
 // Answers DNS queries (--dns_port). The leader asks its core. A standby has no state, so it POSTs
 // each query to the leader's /dns-query, and remembers the response. While no leader answers, it
-// repeats what it remembers: tasks run on during an election, so their addresses still hold.
+// repeats what it remembers: tasks run on during an election, so their addresses still hold. A
+// group's leader remembers its own responses, and keeps them when it starts again as a standby.
 //
 // A standby may know no user's password. It shows a random key from the leader's znode instead.
 
@@ -72,20 +73,63 @@ static void forget(struct name_server *names, const char *key)
     mem_free(memory);
 }
 
-static void remember(struct name_server *names, const struct dns_query *query,
-                     const struct buf *response)
+static void add_memory(struct name_server *names, const char *key, const char *response,
+                       size_t size, int64_t age_ns)
 {
-    AUTO_FREE char *key = make_key(query);
-    struct memory *memory = mem_alloc(sizeof(*memory) + response->size);
-    memory->since = env_now(names->server->env).mono;
-    memory->size = response->size;
-    memory->cost = sizeof(*memory) + sizeof(struct map_entry) + strlen(key) + response->size;
-    memcpy(memory->bytes, response->data, response->size);
+    struct memory *memory = mem_alloc(sizeof(*memory) + size);
+    memory->since = env_now(names->server->env).mono - age_ns;
+    memory->size = size;
+    memory->cost = sizeof(*memory) + sizeof(struct map_entry) + strlen(key) + size;
+    memcpy(memory->bytes, response, size);
     forget(names, key);
     map_put(&names->memories, key, memory);
     names->memory_size += memory->cost;
     for (size_t at = 0; names->memory_size > MEMORY_MAX; at = 0)
         forget(names, map_next(&names->memories, &at)->key);
+}
+
+static void remember(struct name_server *names, const struct dns_query *query,
+                     const struct buf *response)
+{
+    AUTO_FREE char *key = make_key(query);
+    add_memory(names, key, response->data, response->size, 0);
+}
+
+// A key with its NUL follows, and then a response.
+struct kept_head {
+    uint64_t format;
+    int64_t age_ns;
+    size_t key_size, size;
+};
+
+enum { KEPT_FORMAT = 1 }; // raise it when this struct or make_key changes
+
+void marathon_server_put_names(const struct marathon_server *server, struct buf *out)
+{
+    if (server->names == NULL)
+        return;
+    MAP_FOREACH (&server->names->memories, entry) {
+        const struct memory *memory = entry->value;
+        const struct kept_head head = {KEPT_FORMAT, env_now(server->env).mono - memory->since,
+                                       strlen(entry->key) + 1, memory->size};
+        buf_append(out, &head, sizeof(head));
+        buf_append(out, entry->key, head.key_size);
+        buf_append(out, memory->bytes, head.size);
+    }
+}
+
+void marathon_server_take_names(struct marathon_server *server, const struct buf *bytes)
+{
+    struct kept_head head;
+    for (size_t at = 0; server->names != NULL && bytes->size - at >= sizeof(head);
+         at += head.key_size + head.size) {
+        memcpy(&head, bytes->data + at, sizeof(head));
+        at += sizeof(head);
+        if (head.format != KEPT_FORMAT || head.key_size + head.size > bytes->size - at)
+            return;
+        const char *key = bytes->data + at;
+        add_memory(server->names, key, key + head.key_size, head.size, head.age_ns);
+    }
 }
 
 static void reply_from_memory(struct name_server *names, struct dns_request *request,
@@ -196,6 +240,17 @@ static bool answer(struct marathon_server *server, const struct dns_query *query
     return out->size > 0;
 }
 
+// The same for a client's query. Only a group's leader ever becomes a standby.
+static bool answer_client(struct marathon_server *server, const struct dns_query *query,
+                          struct buf *out)
+{
+    if (!answer(server, query, out))
+        return false;
+    if (server->flags->peers != NULL && query->code == DNS_NOERROR && dns_is_answer(out))
+        remember(server->names, query, out);
+    return true;
+}
+
 static void on_request(void *ctx, struct dns_request *request, const void *data, size_t size,
                        bool is_udp)
 {
@@ -207,7 +262,7 @@ static void on_request(void *ctx, struct dns_request *request, const void *data,
         return;
     }
     // A new leader does not know the master yet, but may remember it from its time as a standby.
-    if (answer(server, &query, &response) &&
+    if (answer_client(server, &query, &response) &&
         (query.code != DNS_NOERROR || dns_is_answer(&response)))
         dns_reply(request, &response);
     else if (!ask_leader(server->names, request, &query, data, size))
@@ -228,7 +283,7 @@ void name_server_serve(void *ctx, struct http_request *r)
         http_respond_error(server, r, 403, "This is only for standby services");
     else if (!dns_read(data, size, http_query(r, "udp") != NULL, server->flags->dns_domain, &query))
         http_respond_error(server, r, 400, "The body is not a DNS query");
-    else if (!answer(server, &query, &response))
+    else if (!answer_client(server, &query, &response))
         http_respond_error(server, r, 503, "This service does not lead, or is starting");
     else
         http_respond_buf(r, 200, MESSAGE_TYPE, &response, NULL, 0);

@@ -20,3 +20,6 @@ int marathon_server_new(struct env *env, const struct marathon_flags *flags,
 struct marathon_server *marathon_server_free(struct marathon_server *server);
 uint16_t marathon_server_port(const struct marathon_server *server);
 enum service_state marathon_server_describe(void *server, struct buf *out); // for service_run
+// The DNS responses that the service remembers, for the program that follows it in this process.
+void marathon_server_put_names(const struct marathon_server *server, struct buf *out);
+void marathon_server_take_names(struct marathon_server *server, const struct buf *bytes);
