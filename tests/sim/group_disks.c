@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Disks that must not be trusted: from the past, with a flipped bit, or from before a recovery.
-// Each story ends with the operator's way out.
+// Each story ends with the operator's way out. Sound disks must never be taken for those.
 
 #include <string.h>
 
@@ -135,6 +135,60 @@ void site_play_past(struct site *site, int64_t late_ns)
     if (hash_disk(newest) != hash)
         site_fail(site, "the newest disk, that of %s, was overwritten", newest->address);
     wipe(newest);
+    site_settle(site);
+}
+
+// ---- sound disks that may look like those ----
+
+// Leaves `meta` as the first releases write it.
+static void downgrade(struct machine *machine)
+{
+    AUTO_FREE struct group_item *items = NULL;
+    size_t count = machine_list_disk(machine, &items);
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(items[i].key, "meta") != 0)
+            continue;
+        struct reader in = {items[i].value, items[i].size, false};
+        struct roster roster;
+        for (int numbers = 0; numbers < 9; numbers++)
+            group_get_u64(&in);
+        group_get_address(&in);
+        if (!group_get_roster(&in, &roster))
+            return;
+        AUTO_FREE void *value = mem_dup(items[i].value, items[i].size);
+        group_state_set(machine->disk,
+                        &(struct group_item){"meta", value, items[i].size - in.left});
+        return;
+    }
+}
+
+void site_play_outages(struct site *site)
+{
+    const struct roster roster = site_leader(site)->group->roster;
+    SITE_MARK(site, MEMBERS_CAME_LATE);
+    site->write_every_ns = 100 * NS_PER_MS;
+    for (int64_t rounds = 1 + site_below(site, 3); rounds > 0; rounds--) {
+        site_run(site, site_below(site, NS_PER_S));
+        SITE_TRACE(site, "all lose power, and a minority stays off");
+        for (size_t i = 0; i < MACHINES; i++) {
+            struct machine *machine = &site->machines[i];
+            if (!is_member(&roster, machine))
+                continue;
+            machine_kill(machine, false, 1 + site_below(site, NS_PER_S));
+            if (site_below(site, 4) == 0)
+                downgrade(machine);
+        }
+        for (size_t late = (roster.count - 1) / 2; late > 0; late--)
+            machine_kill(pick_member(site, &roster), false, 0);
+        for (int tries = 0; site_leader(site) == NULL; tries++) {
+            if (tries == 600)
+                site_fail(site, "a majority of sound disks elects no leader");
+            site_run(site, 100 * NS_PER_MS);
+        }
+    }
+    for (size_t i = 0; i < MACHINES; i++)
+        if (is_member(&roster, &site->machines[i]))
+            machine_start(&site->machines[i]);
     site_settle(site);
 }
 

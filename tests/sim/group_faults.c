@@ -389,6 +389,8 @@ void sim_run_group(uint64_t seed, const struct sim_options *options, struct sim_
         site_play_flipped_bit(site);
     else if (ending == 5)
         site_play_old_members(site);
+    else if (ending == 6)
+        site_play_outages(site);
     group_state_free(old);
     result->simulated_ns += site->now;
     result->digest = site->digest;
