@@ -7,7 +7,7 @@ On a busy machine a leader may lose the lead at any time. So ask through `Group.
 import http.client
 import json
 
-from harness import find_port, request, wait_for
+from harness import BIN, find_port, request, wait_for
 from marathon_service import Marathon
 
 # With this, only closed connections start an election: for tests that do not pause or cut a leader.
@@ -113,11 +113,11 @@ class Masters(Group):
 class Services(Group):
     """`each()` returns flags that differ between the services."""
 
-    def __init__(self, cluster, master, count=3, each=dict, environment=None, **flags):
+    def __init__(self, cluster, master, count=3, each=dict, environment=None, programs=BIN, **flags):
         super().__init__(flags.get("http_credentials"))
         self.members = [Marathon(cluster, master, "service-%d" % n, **flags, **each()) for n in range(count)]
         for service in self.members:
-            service.flags["peers"] = self.list
+            service.flags["peers"], service.programs = self.list, programs
             service.launch(environment)
 
     def is_ready(self, member):

@@ -25,13 +25,13 @@ class Marathon:
                  "work_dir": cluster.path(name), **flags}
         self.flags = {key: value for key, value in flags.items() if value is not None}
         self.login = self.flags.get("http_credentials")
-        self.process = None
+        self.programs, self.process = BIN, None
 
     def launch(self, environment=None):
         """Starts it, and does not wait."""
         words = ["--%s=%s" % item for item in self.flags.items()]
         with open(self.cluster.path(self.name + ".log"), "ab") as log:
-            self.process = self.cluster.popen([*self.prefix, os.path.join(BIN, "mesos-marathon"), *words], stdout=log,
+            self.process = self.cluster.popen([*self.prefix, os.path.join(self.programs, "mesos-marathon"), *words], stdout=log,
                                               stderr=subprocess.STDOUT, env={**os.environ, **(environment or {})})
         return self
 
