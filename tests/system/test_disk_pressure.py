@@ -8,6 +8,8 @@ import time
 import pytest
 
 from harness import make_task, wait_for
+from marathon_service import Marathon
+from runs import submit, wait_ended
 from test_registry_disk import Disk
 
 pytestmark = pytest.mark.root
@@ -78,3 +80,12 @@ def test_the_oldest_go_first(cluster, master, disk, fill, interval):
              "the agent to see the room")
     kept = [os.path.exists(path) for path in paths]
     assert kept == sorted(kept) and 10 <= sum(kept) < 20
+
+
+def test_a_full_disk_fails_no_element(cluster, master, disk):
+    start_agent(cluster, master, disk, hostname="full", resources="cpus:4;mem:1000", disk_watch_interval="1hrs")
+    cluster.start_agent(master, hostname="good", resources="cpus:2;mem:1000")
+    service = Marathon(cluster, master).start()
+    subprocess.run(["sh", "-c", "cat /dev/zero >filler 2>/dev/null"], cwd=disk.inside, check=False)
+    number = submit(service, "true", {"cpus": 1}, array="1-6")
+    assert {(one["state"], one["attempt"]) for one in wait_ended(service, number, 60)} == {("COMPLETED", 0)}
