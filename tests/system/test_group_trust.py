@@ -80,14 +80,25 @@ def test_a_master_that_has_left_does_not_yield_to_its_old_group(cluster):
     assert masters.weights() == {"old": 2, "new": 3}
 
 
-def test_a_damaged_member_names_a_way_out_that_works(cluster):
+def change_a_value(data):
+    return data.replace(b"sound-role", b"round-role")
+
+
+def spoil_the_pages(data):
+    """SQLite calls that "malformed"."""
+    page = int.from_bytes(data[16:18], "big")
+    return data[:page] + b"\xff" * (len(data) - page)
+
+
+@pytest.mark.parametrize("damage", [change_a_value, spoil_the_pages])
+def test_a_damaged_member_names_a_way_out_that_works(cluster, damage):
     masters = Masters(cluster, election_timeout=CALM)
     masters.set_weight("sound-role", 2)
     damaged = masters.others(masters.wait_whole())[0]
     assert damaged.stop() == 0
     path = pathlib.Path(damaged.flags["work_dir"], "group.db")
     assert b"sound-role" in path.read_bytes()
-    path.write_bytes(path.read_bytes().replace(b"sound-role", b"round-role"))
+    path.write_bytes(damage(path.read_bytes()))
     damaged.start()
     assert damaged.process.wait(30 * PATIENCE) == 1 and "move %s* away" % path in damaged.read_log(), damaged.read_log()
     for file in path.parent.glob("group.db*"):

@@ -208,6 +208,7 @@ struct peer {
         uint64_t id, group_id, list_hash, flags, founding_hash;
         int64_t took_ns;
         int64_t slow_since; // all replies since then were too late for a lease; NEVER: not the last
+        int64_t came_at;
     } reply;
     // What a leader knows of the seat with this id.
     uint64_t seat_id;

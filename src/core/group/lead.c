@@ -171,6 +171,7 @@ static void note_reply(struct group *g, struct peer *peer, const struct message 
     peer->reply.flags = message->hello.flags;
     peer->reply.founding_hash = message->hello.founding_hash;
     peer->reply.took_ns = g->now - asked_at;
+    peer->reply.came_at = g->clock;
     if (peer->reply.took_ns < group_lease_ns(g) - g->beat_ns)
         peer->reply.slow_since = NEVER;
     else if (peer->reply.slow_since == NEVER)

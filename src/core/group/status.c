@@ -35,7 +35,7 @@ static bool is_foreign(const struct group *g, const struct peer *peer)
 static bool is_slow(const struct group *g, const struct peer *peer)
 {
     return peer->reply.slow_since != NEVER &&
-           peer->heard_at - peer->reply.slow_since >= LASTING_BEATS * g->beat_ns;
+           peer->reply.came_at - peer->reply.slow_since >= LASTING_BEATS * g->beat_ns;
 }
 
 // A member of the group that this one has left.

@@ -421,6 +421,25 @@ static void slow_round_trips_are_named(void **state)
     assert_int_equal(seen_by(leader, after(leader, 1)).trouble, GROUP_SOUND);
 }
 
+// A follower asks seldom, so its last measurement may be old.
+static void one_slow_answer_is_no_trouble(void **state)
+{
+    (void)state;
+    site_init(site, 21, 3, &result);
+    site->tuning.election_timeout_ns = 30 * NS_PER_S;
+    for (size_t i = 0; i < 3; i++)
+        machine_start(&m[i]);
+    site_settle(site);
+    struct machine *leader = site_leader(site), *follower = after(leader, 1);
+    site->latency_ns = 800 * NS_PER_MS;
+    follower->group->hello_at = follower->group->clock;
+    machine_turn(follower);
+    site->latency_ns = NS_PER_MS;
+    run_s(4);
+    assert_true(seen_by(follower, leader).round_trip_ns >= 400 * NS_PER_MS);
+    assert_int_equal(seen_by(follower, leader).trouble, GROUP_SOUND);
+}
+
 // The transfer takes ten seconds, in which the leader writes far more entries than its log keeps.
 static void a_member_joins_over_a_slow_line_under_writes(void **state)
 {
@@ -468,6 +487,7 @@ int main(void)
         STORY(a_full_disk_counts_for_nothing),
         STORY(a_member_that_catches_up_does_not_count_yet),
         STORY(slow_round_trips_are_named),
+        STORY(one_slow_answer_is_no_trouble),
         STORY(a_member_joins_over_a_slow_line_under_writes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
