@@ -133,9 +133,8 @@ static void old_disks_do_not_outvote_a_file(void **state)
     site_settle(site);
 }
 
-static void a_wiped_first_member_gives_its_second_group_up(void **state)
+static struct machine *found_second_group(void)
 {
-    (void)state;
     struct machine *first = found(5, 1);
     for (size_t i = 1; i < 3; i++) {
         assert_int_equal(change(first, m[i].address, NULL), 0);
@@ -148,6 +147,25 @@ static void a_wiped_first_member_gives_its_second_group_up(void **state)
     run_s(4);
     assert_true(has_lease(first));
     run_s(3);
+    return first;
+}
+
+static void a_second_group_may_go_on_by_itself(void **state)
+{
+    (void)state;
+    struct machine *first = found_second_group(), *leader = has_lease(&m[1]) ? &m[1] : &m[2];
+    assert_int_equal(change(leader, NULL, first->address), 0);
+    run_s(3);
+    recover(first);
+    run_s(5);
+    assert_true(has_lease(first) && has_lease(leader));
+    assert_conflict(leader, NULL);
+}
+
+static void a_wiped_first_member_gives_its_second_group_up(void **state)
+{
+    (void)state;
+    struct machine *first = found_second_group();
     for (int round = 0; round < 2; round++) {
         assert_false(has_lease(first));
         assert_obstacle(first, "it has founded a group of its own");
@@ -300,6 +318,29 @@ static void a_leader_whose_memory_changes_gives_up(void **state)
     run_s(4);
     assert_obstacle(leader, "its state differs");
     assert_true(site_leader(site) != NULL && site_leader(site) != leader);
+}
+
+static void the_operator_may_prefer_the_state_that_differs(void **state)
+{
+    (void)state;
+    struct machine *odd = after(found(22, 3), 1);
+    calm_down();
+    site->has_liars = true; // the checks do not know that state
+    machine_kill(odd, true, 0);
+    assert_true(machine_flip_bit(odd));
+    machine_start(odd);
+    run_s(3);
+    uint64_t hash = group_state_hash(odd->group->state);
+    assert_obstacle(odd, "its state differs");
+    for (size_t steps = 1; steps <= 2; steps++)
+        machine_kill(after(odd, steps), true, 0);
+    run_s(3);
+    recover(odd);
+    for (size_t steps = 1; steps <= 2; steps++)
+        wipe(after(odd, steps));
+    run_s(5);
+    for (size_t i = 0; i < 3; i++)
+        assert_int_equal(group_state_hash(m[i].group->state), hash);
 }
 
 // Other releases compare this number.
@@ -472,6 +513,7 @@ int main(void)
         STORY(the_same_first_state_may_come_twice),
         STORY(old_disks_do_not_outvote_a_file),
         STORY(a_wiped_first_member_gives_its_second_group_up),
+        STORY(a_second_group_may_go_on_by_itself),
         STORY(a_group_of_one_is_not_stopped_by_being_added),
         STORY(a_group_that_was_left_does_not_undo_the_time_since),
         STORY(a_group_that_serves_is_not_stopped_by_one_who_has_left),
@@ -479,6 +521,7 @@ int main(void)
         STORY(a_recovery_during_a_cut_ends_the_old_leader),
         STORY(a_state_that_differs_is_named_and_never_leads),
         STORY(a_leader_whose_memory_changes_gives_up),
+        STORY(the_operator_may_prefer_the_state_that_differs),
         STORY(the_hash_of_a_state_stays),
         STORY(old_disks_wait_for_the_newest),
         STORY(the_newest_disk_is_kept_when_it_comes_too_late),
