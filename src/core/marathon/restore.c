@@ -105,6 +105,8 @@ static void take_known(struct marathon *m, const struct json_tree *task)
     struct instance *i = instance_of_task(m, id, &incarnation);
     if (i == NULL || i->incarnation != incarnation || i->state == INSTANCE_SCHEDULED)
         return;
+    if (i->task_count > 0)
+        return; // a pod may well outlive one of its containers
     if (is_live(task))
         runs_note_running(i);
     else if (i->app->owner != &apps_owner && doc_is(task, "state", "TASK_FINISHED"))
@@ -153,7 +155,11 @@ static void take_newer(struct listing *l, const struct json_tree *task)
     runs_skip_numbers(m, id);
     if (!l->is_whole)
         return;
-    if (is_live(task) && inherit_is_new(m, id)) {
+    bool is_new = is_live(task) && inherit_is_new(m, id);
+    if (is_new && age_has_known(m, find_start(m, task))) {
+        log_info("Killing task %s: it was given up", id);
+        inherit_kill(m, id);
+    } else if (is_new) {
         enum inherited_kind kind = reclaim(l, task);
         inherit_set_kind(m, id, kind);
         l->reclaimed += kind == INHERITED_NONE;
@@ -194,6 +200,10 @@ void marathon_take_tasks(struct marathon *m, const struct json_tree *tasks,
     struct listing l = {.m = m, .arena = arena, .is_whole = agents != NULL};
     bool is_first = m->age->awaits_list;
     m->now = now;
+    if (tasks == NULL && !m->is_subscribed) {
+        age_repeat_question(m); // the master was lost, and the next one may know
+        return;
+    }
     age_note_answer(m);
     if (agents != NULL)
         JSON_TREE_FOREACH (agents, agent)
@@ -201,6 +211,8 @@ void marathon_take_tasks(struct marathon *m, const struct json_tree *tasks,
     if (tasks != NULL)
         take_list(&l, tasks);
     map_free(&l.agents);
+    if (!m->age->wants_whole)
+        inherit_note_unseen(m);
     if (is_first || l.reclaimed > 0)
         status_ask_unanswered(m);
     if (is_first && (runs_wait(m) || !list_is_empty(queue_apps(m))))

@@ -116,6 +116,7 @@ static const struct stored_kind *const kinds[] = {
     &stored_rests,       // rests: the agents that work is kept away from
     &stored_freed,       // freed/ID: that reservation was given up, and may be destroyed
     &stored_given_up,    // given-up/ID: that task was given up, and may be killed
+    &stored_known,       // known: a task that started before then, and is unknown, was given up
     &stored_restored,    // restored: when the state was last found to be an older copy
     &stored_backup,      // backup: the state comes from a backup, and has not been used since
 };

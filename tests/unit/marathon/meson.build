@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-marathon_world = static_library('test-marathon-world', 'world.c', dependencies: [marathon_dep, cmocka_dep])
+marathon_world = static_library('test-marathon-world', 'world.c', 'copies.c', dependencies: [marathon_dep, cmocka_dep])
 test('marathon-definition',
   executable('test_marathon_definition', 'test_definition.c', c_args: '-DDEFINITIONS="' + meson.current_source_dir() / 'definitions.json' + '"',
     dependencies: [marathon_dep, cmocka_dep]),
@@ -16,7 +16,7 @@ foreach name : ['bad_agents', 'doubt', 'drain', 'older_state',
     executable('test_marathon_' + name, 'test_' + name + '.c', link_whole: marathon_world, dependencies: [marathon_dep, cmocka_dep]),
     suite: 'unit', timeout: 120)
 endforeach
-test('marathon-users', executable('test_marathon_users', 'test_users.c', 'promises.c', 'tired.c', link_whole: marathon_world,
+test('marathon-users', executable('test_marathon_users', 'test_users.c', 'promises.c', 'tired.c', 'comeback.c', link_whole: marathon_world,
     dependencies: [marathon_dep, cmocka_dep]),
   suite: 'unit', timeout: 120)
 test('marathon-task',

@@ -6,112 +6,22 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "model/task_state.h"
-#include "world.h"
+#include "copies.h"
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
-#define AGENT "cpus:4;mem:4096;disk:1000;ports:[31000-31099]"
 #define DB                                                                                         \
     "{'id':'/db','cmd':'x','cpus':1,'container':{'type':'MESOS',"                                  \
     "'volumes':[{'containerPath':'data','mode':'RW','persistent':{'size':100}}]}}"
 #define WEB "{'id':'/web','cmd':'x','cpus':0.1,'instances':2}"
 #define ARRAY "{'array':'0-3','maxRunning':1,'run':{'cmd':'x','cpus':0.1}}"
 
-enum { TASKS_MAX = 100 };
-
-struct story {
-    struct world w; // first, since the core's effects get its address
-    bool is_backup;
-    bool is_asked, is_whole;
-    size_t forgotten; // the master's list lacks so many of the first tasks, once they have ended
-    struct map copy;
-    int64_t started_at[TASKS_MAX]; // wall
-};
-
 static const bool backup = true, plain_copy = false;
-
-// ---- the master's list ----
-
-static void on_list(void *ctx, bool is_whole)
-{
-    struct story *s = ctx;
-    assert_false(s->is_asked);
-    s->is_asked = true;
-    s->is_whole = is_whole;
-}
-
-static void put_task(const struct story *s, size_t at, struct buf *out)
-{
-    const struct world_task *task = &s->w.tasks[at];
-    const Mesos__V1__Ports *ports =
-        task->info->discovery != NULL ? task->info->discovery->ports : NULL;
-    buf_printf(out,
-               "%s{\"id\":\"%s\",\"state\":\"%s\",\"slave_id\":\"%s\",\"statuses\":[{\"state\":"
-               "\"TASK_RUNNING\",\"timestamp\":%.3f}],\"discovery\":{\"ports\":{\"ports\":[",
-               out->size > 1 ? "," : "", task->id, task_state_name(task->state),
-               s->w.agents[task->agent].name, (double)s->started_at[at] / 1e9);
-    for (size_t i = 0; ports != NULL && i < ports->n_ports; i++)
-        buf_printf(out,
-                   "%s{\"number\":%u,\"labels\":{\"labels\":[{\"key\":\"network-scope\",\"value\":"
-                   "\"host\"}]}}",
-                   i > 0 ? "," : "", ports->ports[i]->number);
-    buf_puts(out, "]}}}");
-}
-
-static void answer(struct story *s)
-{
-    struct world *w = &s->w;
-    AUTO_BUF struct buf text = BUF_INIT;
-    static const char all[] =
-        "[{\"id\":\"a0\",\"hostname\":\"a0\"},{\"id\":\"a1\",\"hostname\":\"a1\"}]";
-    struct json_tree *tasks, *agents;
-    buf_putc(&text, '[');
-    for (size_t at = w->task_count; at-- > 0;)
-        if (!w->agents[w->tasks[at].agent].is_away && (at >= s->forgotten || !w->tasks[at].is_over))
-            put_task(s, at, &text);
-    buf_putc(&text, ']');
-    assert_int_equal(
-        json_tree_read(w->arena, arena_strdup(w->arena, text.data), text.size, &tasks, NULL), 0);
-    assert_int_equal(json_tree_read(w->arena, all, strlen(all), &agents, NULL), 0);
-    s->is_asked = false;
-    marathon_take_tasks(w->core, tasks, s->is_whole ? agents : NULL, w->now);
-}
 
 // ---- steps of a story ----
 
-static void pass(struct story *s, unsigned seconds)
-{
-    for (unsigned turn = 0; turn < 10 * seconds; turn++) {
-        world_turn(&s->w, 1);
-        assert_true(s->w.task_count <= TASKS_MAX);
-        for (size_t at = 0; at < s->w.task_count; at++)
-            s->started_at[at] = s->started_at[at] != 0 ? s->started_at[at] : s->w.now.wall;
-        if (s->is_asked)
-            answer(s);
-    }
-}
-
-static void restart(struct story *s)
-{
-    s->is_asked = false;
-    world_crash(&s->w);
-}
-
 static struct world *begin(struct story *s, void **state, size_t agents)
 {
-    *s = (struct story){.is_backup = *(const bool *)*state};
-    world_open_as(&s->w, agents, "eng", AGENT);
-    s->w.on_list = on_list;
-    world_turn(&s->w, 1);
-    restart(s);
-    pass(s, 1);
-    return &s->w;
-}
-
-static void end(struct story *s)
-{
-    map_free(&s->copy);
-    world_close(&s->w);
+    return story_begin(s, *(const bool *)*state, agents);
 }
 
 // JSON is written with single quotes here.
@@ -128,31 +38,13 @@ static void change(struct story *s, const char *method, const char *path, const 
                    int status)
 {
     ask(s, method, path, body, status);
-    pass(s, 3);
-}
-
-static void save(struct story *s)
-{
-    MAP_FOREACH (&s->w.stored, entry)
-        map_put(&s->copy, entry->key, entry->value);
-    if (s->is_backup)
-        map_put(&s->copy, "backup",
-                arena_printf(s->w.arena, "{\"at\":%lld}", (long long)(s->w.now.wall / NS_PER_MS)));
-}
-
-static void restore(struct story *s)
-{
-    map_clear(&s->w.stored);
-    MAP_FOREACH (&s->copy, entry)
-        map_put(&s->w.stored, entry->key, entry->value);
-    restart(s);
-    pass(s, 5);
+    story_pass(s, 3);
 }
 
 static void finish_newest(struct story *s)
 {
     world_end_task(&s->w, &s->w.tasks[s->w.task_count - 1], TASK(FINISHED));
-    pass(s, 2);
+    story_pass(s, 2);
 }
 
 static size_t count_killed(const struct world *w)
@@ -200,23 +92,23 @@ static void test_finished_elements_do_not_run_again(void **state)
     struct story s;
     struct world *w = begin(&s, state, 1);
     change(&s, "POST", "/v1/runs", ARRAY, 201);
-    save(&s);
+    story_save(&s);
     finish_newest(&s);
     finish_newest(&s);
-    restore(&s);
+    story_restore(&s);
     assert_string_equal(show_elements(&s), "CCRH");
     finish_newest(&s);
-    restart(&s);
-    pass(&s, 30);
+    story_restart(&s);
+    story_pass(&s, 30);
     assert_string_equal(show_elements(&s), "CCCH");
     assert_int_equal(w->task_count, 3);
     assert_int_equal(count_killed(w), 0);
     ask(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
     world_store(w);
-    restart(&s); // the master's list is no reason to hold it again
-    pass(&s, 3);
+    story_restart(&s); // the master's list is no reason to hold it again
+    story_pass(&s, 3);
     assert_string_equal(show_elements(&s), "CCCR");
-    end(&s);
+    story_end(&s);
 }
 
 static void test_what_the_master_has_forgotten_is_held(void **state)
@@ -227,15 +119,15 @@ static void test_what_the_master_has_forgotten_is_held(void **state)
            "{'array':'0-1','maxRunning':1,'run':{'cmd':'x','cpus':0.1,'restart':{'policy':'ON_"
            "FAILURE'}}}",
            201);
-    save(&s);
+    story_save(&s);
     finish_newest(&s);
     finish_newest(&s);
     s.forgotten = 2;
-    restore(&s);
-    pass(&s, 60);
+    story_restore(&s);
+    story_pass(&s, 60);
     assert_string_equal(show_elements(&s), "HH");
     assert_int_equal(w->task_count, 2);
-    end(&s);
+    story_end(&s);
 }
 
 static void test_no_number_is_given_twice(void **state)
@@ -243,19 +135,19 @@ static void test_no_number_is_given_twice(void **state)
     struct story s;
     struct world *w = begin(&s, state, 1);
     submit(&s);
-    pass(&s, 2);
-    save(&s);
+    story_pass(&s, 2);
+    story_save(&s);
     int64_t last = submit(&s);
     for (int round = 0; round < 2; round++) {
-        pass(&s, 2);
-        restore(&s);
+        story_pass(&s, 2);
+        story_restore(&s);
         int64_t next = submit(&s);
         assert_true(next > last);
         last = next;
     }
-    pass(&s, 1200);
+    story_pass(&s, 1200);
     assert_int_equal(world_count(w, NULL), 4);
-    end(&s);
+    story_end(&s);
 }
 
 static void test_a_restart_is_no_restore(void **state)
@@ -264,11 +156,11 @@ static void test_a_restart_is_no_restore(void **state)
     begin(&s, state, 1);
     change(&s, "POST", "/v1/runs", ARRAY, 201);
     finish_newest(&s);
-    restart(&s);
-    pass(&s, 3);
+    story_restart(&s);
+    story_pass(&s, 3);
     assert_string_equal(show_elements(&s), "CRPP");
     assert_int_equal(submit(&s), 5);
-    end(&s);
+    story_end(&s);
 }
 
 // ---- jobs ----
@@ -286,15 +178,15 @@ static void test_a_job_does_not_run_again(void **state)
            "once'}]}",
            201);
     assert_int_equal(w->task_count, 0);
-    save(&s);
-    pass(&s, 10);
+    story_save(&s);
+    story_pass(&s, 10);
     finish_newest(&s);
     finish_newest(&s);
     assert_int_equal(w->task_count, 2);
-    restore(&s);
-    pass(&s, 4000);
+    story_restore(&s);
+    story_pass(&s, 4000);
     assert_int_equal(w->task_count, 2);
-    end(&s);
+    story_end(&s);
 }
 
 static void test_a_running_job_starts_no_follower_again(void **state)
@@ -310,14 +202,14 @@ static void test_a_running_job_starts_no_follower_again(void **state)
         "]}",
         201);
     change(&s, "POST", "/v1/jobs/first/runs", NULL, 201);
-    save(&s);
+    story_save(&s);
     finish_newest(&s);
     finish_newest(&s);
-    restore(&s);
-    pass(&s, 60);
+    story_restore(&s);
+    story_pass(&s, 60);
     assert_int_equal(w->task_count, 2);
     assert_non_null(strstr(show(&s, "/v1/jobs/first?embed=history"), "\"successCount\":1"));
-    end(&s);
+    story_end(&s);
 }
 
 // ---- apps ----
@@ -327,14 +219,14 @@ static void test_newer_tasks_become_instances(void **state)
     struct story s;
     struct world *w = begin(&s, state, 1);
     change(&s, "POST", "/v2/apps", WEB, 201);
-    save(&s);
+    story_save(&s);
     change(&s, "POST", "/v2/apps/web/restart", NULL, 200);
     world_end_task(w, world_task(w, "/web", 0), TASK(FAILED));
-    pass(&s, 5);
+    story_pass(&s, 5);
     size_t launched = w->task_count, killed = count_killed(w);
-    restore(&s);
-    restart(&s);
-    pass(&s, 1200);
+    story_restore(&s);
+    story_restart(&s);
+    story_pass(&s, 1200);
     assert_int_equal(w->task_count, launched);
     assert_int_equal(count_killed(w), killed);
     for (size_t at = 0; at < 2; at++) {
@@ -343,7 +235,7 @@ static void test_newer_tasks_become_instances(void **state)
         assert_non_null(strstr(w->answer.body.data,
                                arena_printf(w->arena, "[%s]", world_variable(task, "PORT0"))));
     }
-    end(&s);
+    story_end(&s);
 }
 
 static void test_surplus_tasks_stay_until_a_user_acts(void **state)
@@ -351,21 +243,21 @@ static void test_surplus_tasks_stay_until_a_user_acts(void **state)
     struct story s;
     struct world *w = begin(&s, state, 1);
     change(&s, "POST", "/v2/apps", WEB, 201);
-    save(&s);
+    story_save(&s);
     change(&s, "PUT", "/v2/apps/web", "{'instances':4}", 200);
     change(&s, "POST", "/v2/apps", "{'id':'/later','cmd':'x','cpus':0.1}", 201);
-    restore(&s);
-    pass(&s, 1800);
+    story_restore(&s);
+    story_pass(&s, 1800);
     assert_int_equal(count_killed(w), 0);
     assert_non_null(strstr(show(&s, "/v2/apps/web"), "run unlisted"));
     world_end_task(w, world_task(w, "/web", 0), TASK(FAILED));
-    pass(&s, 5);
+    story_pass(&s, 5);
     assert_int_equal(w->task_count, 5); // one of them has taken the place
     assert_int_equal(json_tree_get(world_get(w, "/v2/tasks"), "tasks")->count, 2);
     change(&s, "DELETE", "/v2/apps/web", NULL, 200);
     assert_int_equal(world_count(w, "/web"), 0);
     assert_int_equal(world_count(w, "/later"), 1);
-    end(&s);
+    story_end(&s);
 }
 
 static void test_a_deployment_of_the_backup_does_not_go_on(void **state)
@@ -375,16 +267,16 @@ static void test_a_deployment_of_the_backup_does_not_go_on(void **state)
     change(&s, "POST", "/v2/apps", WEB, 201);
     w->holds_tasks = true;
     change(&s, "PUT", "/v2/apps/web", "{'cmd':'y','upgradeStrategy':{'timeoutSeconds':40}}", 200);
-    save(&s);
+    story_save(&s);
     w->holds_tasks = false;
-    pass(&s, 100);
+    story_pass(&s, 100);
     size_t launched = w->task_count, killed = count_killed(w);
-    restore(&s);
-    pass(&s, 100);
+    story_restore(&s);
+    story_pass(&s, 100);
     assert_int_equal(w->task_count, launched);
     assert_int_equal(count_killed(w), killed);
     assert_int_equal(world_count(w, "/web"), 2);
-    end(&s);
+    story_end(&s);
 }
 
 static void test_a_task_whose_agent_returns_late(void **state)
@@ -392,19 +284,89 @@ static void test_a_task_whose_agent_returns_late(void **state)
     struct story s;
     struct world *w = begin(&s, state, 1);
     change(&s, "POST", "/v2/apps", "{'id':'/web','cmd':'x','cpus':3}", 201);
-    save(&s);
+    story_save(&s);
     world_add_agent(w);
     change(&s, "POST", "/v2/apps/web/restart", NULL, 200);
     struct world_task *newer = world_task(w, "/web", 0);
     assert_int_equal(newer->agent, 1);
     w->agents[1].is_away = true;
-    restore(&s);
+    story_restore(&s);
     assert_int_equal(world_task(w, "/web", 0)->agent, 0);
     w->agents[1].is_away = false; // a new master tells nothing
-    pass(&s, 15);
+    story_pass(&s, 15);
     assert_int_equal(world_count(w, "/web"), 1);
     assert_true(!newer->is_killed && is_listed(&s, newer));
-    end(&s);
+    story_end(&s);
+}
+
+static void test_a_task_without_an_app_is_shown(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    story_save(&s);
+    change(&s, "POST", "/v2/apps", "{'id':'/later','cmd':'x','cpus':0.1}", 201);
+    story_restore(&s);
+    const char *id = world_task(w, "/later", 0)->id;
+    assert_non_null(strstr(show(&s, "/v2/apps"), id));
+    assert_non_null(strstr(show(&s, "/v2/tasks"), id));
+    change(&s, "POST", "/v2/tasks/delete", arena_printf(w->arena, "{'ids':['%s']}", id), 200);
+    assert_int_equal(world_count(w, NULL), 0);
+    assert_null(strstr(show(&s, "/v2/apps"), "warnings"));
+    story_end(&s);
+}
+
+static void test_a_master_that_does_not_list_tasks(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v2/apps", WEB, 201);
+    story_save(&s);
+    change(&s, "POST", "/v2/apps/web/restart", NULL, 200);
+    s.is_refused = true;
+    story_restore(&s);
+    assert_int_equal(world_count(w, "/web"), 2);
+    assert_non_null(strstr(show(&s, "/v2/apps/web"), "run unlisted"));
+    change(&s, "DELETE", "/v2/apps/web", NULL, 200);
+    assert_int_equal(world_count(w, "/web"), 0);
+    story_end(&s);
+}
+
+static void test_a_master_that_fails_while_it_is_asked(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    story_restart(&s);
+    world_store(w);
+    assert_true(s.is_asked);
+    s.is_asked = false;
+    marathon_disconnected(w->core, w->now);
+    marathon_take_tasks(w->core, NULL, NULL, w->now);
+    world_connect(w);
+    world_pass(w, 1);
+    assert_true(s.is_asked);
+    story_end(&s);
+}
+
+static void test_a_task_that_an_earlier_release_gave_up(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v2/apps", "{'id':'/web','cmd':'x','cpus':0.1}", 201);
+    struct world_task *given_up = world_task(w, "/web", 0);
+    story_pass(&s, 100);
+    world_lose_agent(w, 0);
+    world_add_agent(w);
+    story_pass(&s, 1000);
+    MAP_FOREACH (&w->stored, entry)
+        if (text_starts_with(entry->key, "given-up/") || strcmp(entry->key, "known") == 0)
+            map_remove(&w->stored, entry->key);
+    story_restart(&s);
+    story_pass(&s, 3);
+    world_return_agent(w, 0);
+    story_pass(&s, 3);
+    assert_true(given_up->is_killed);
+    assert_int_equal(count_killed(w), 1);
+    story_end(&s);
 }
 
 // ---- volumes ----
@@ -417,19 +379,19 @@ static void test_a_volume_that_was_only_reserved_stays(void **state)
     while (world_is_free(w))
         world_turn(w, 1);
     assert_int_equal(w->task_count, 0);
-    save(&s);
-    pass(&s, 60);
+    story_save(&s);
+    story_pass(&s, 60);
     const struct json_tree *task = json_tree_get(world_get(w, "/v2/tasks"), "tasks")->first;
     const char *volume =
         json_tree_text(json_tree_get(task, "localVolumes")->first, "persistenceId");
-    restore(&s);
-    pass(&s, 60);
+    story_restore(&s);
+    story_pass(&s, 60);
     assert_int_equal(count_killed(w), 0);
     world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
-    pass(&s, 60);
+    story_pass(&s, 60);
     assert_int_equal(world_count(w, "/db"), 1);
     assert_non_null(strstr(show(&s, "/v2/tasks"), volume));
-    end(&s);
+    story_end(&s);
 }
 
 static void test_a_newer_task_keeps_its_volume(void **state)
@@ -437,39 +399,29 @@ static void test_a_newer_task_keeps_its_volume(void **state)
     struct story s;
     struct world *w = begin(&s, state, 1);
     change(&s, "POST", "/v2/apps", DB, 201);
-    save(&s);
+    story_save(&s);
     change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
     const struct json_tree *task = json_tree_get(world_get(w, "/v2/tasks"), "tasks")->first;
     const char *volume =
         json_tree_text(json_tree_get(task, "localVolumes")->first, "persistenceId");
     struct world_task *newer = world_task(w, "/db", 0);
-    restore(&s);
+    story_restore(&s);
     assert_true(!newer->is_killed && is_listed(&s, newer));
     assert_non_null(strstr(w->answer.body.data, volume));
-    end(&s);
+    story_end(&s);
 }
 
 // ---- after a loss of the state ----
-
-static void lose_state(struct story *s)
-{
-    map_clear(&s->w.stored);
-    restart(s);
-    marathon_take_over(s->w.core, "F", s->w.now);
-    world_store(&s->w);
-    restart(s);
-    pass(s, 3);
-}
 
 static void test_a_new_app_does_not_wait_for_volumes_for_good(void **state)
 {
     struct story s;
     struct world *w = begin(&s, state, 1);
-    lose_state(&s);
-    pass(&s, 1000);
+    story_lose_state(&s);
+    story_pass(&s, 1000);
     change(&s, "POST", "/v2/apps", DB, 201);
     assert_int_equal(world_count(w, "/db"), 1);
-    end(&s);
+    story_end(&s);
 }
 
 static void test_an_app_that_is_older_than_its_groups_rule(void **state)
@@ -479,14 +431,14 @@ static void test_an_app_that_is_older_than_its_groups_rule(void **state)
     change(&s, "POST", "/v2/apps", "{'id':'/dev/old','cmd':'x','cpus':0.1}", 201);
     ask(&s, "PATCH", "/v2/groups/dev", "{'enforceRole':true}", 200);
     const char *saved = show(&s, "/v2/groups");
-    lose_state(&s);
+    story_lose_state(&s);
     change(&s, "PUT", "/v2/groups", saved, 200);
     change(&s, "PUT", "/v2/groups", saved, 200);
     assert_true(json_tree_is_true(world_get(w, "/v2/groups/dev"), "enforceRole"));
     ask(&s, "PUT", "/v2/groups/dev",
         "{'apps':[{'id':'/dev/new','cmd':'x','role':'eng','version':'2026-01-01T00:00:00.000Z'}]}",
         422);
-    end(&s);
+    story_end(&s);
 }
 
 #define WITH(kind, test) {#test " (" #kind ")", test, NULL, NULL, (void *)(uintptr_t)&(kind)}
@@ -505,6 +457,10 @@ int main(void)
         WITH_BOTH(test_surplus_tasks_stay_until_a_user_acts),
         WITH(backup, test_a_deployment_of_the_backup_does_not_go_on),
         WITH(backup, test_a_task_whose_agent_returns_late),
+        WITH_BOTH(test_a_task_without_an_app_is_shown),
+        WITH_BOTH(test_a_master_that_does_not_list_tasks),
+        WITH(plain_copy, test_a_master_that_fails_while_it_is_asked),
+        WITH(plain_copy, test_a_task_that_an_earlier_release_gave_up),
         WITH_BOTH(test_a_volume_that_was_only_reserved_stays),
         WITH_BOTH(test_a_newer_task_keeps_its_volume),
         WITH(plain_copy, test_a_new_app_does_not_wait_for_volumes_for_good),

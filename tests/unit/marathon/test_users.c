@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/prng.h"
+#include "comeback.h"
 #include "promises.h"
 #include "tired.h"
 
@@ -230,6 +231,7 @@ static void disturb(struct users *u)
     if (choice == 0) {
         buf_puts(&u->m->story, "the service crashes\n");
         world_store(w);
+        model_check_api(u->m); // that step may have rolled something back
         world_crash(w);
     } else if (choice == 1) {
         w->holds_tasks = draw(u, 3) == 0;
@@ -338,6 +340,7 @@ static void test_users(void **state)
         run(seed, &timeouts, &pauses);
         tired_mistype(seed);
         tired_change_leaders(seed);
+        comeback_play(seed);
     }
     print_message("%zu canaries waited, and %zu deployments timed out\n", pauses, timeouts);
     assert_true((timeouts > 0 && pauses > 0) || count != NULL);

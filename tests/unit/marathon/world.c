@@ -168,7 +168,7 @@ void world_set_window(struct world *w, unsigned agent, int64_t in_s, int64_t len
     tell_window(w, &w->agents[agent], false);
 }
 
-static void connect(struct world *w)
+void world_connect(struct world *w)
 {
     Mesos__V1__Scheduler__Event event = MESOS__V1__SCHEDULER__EVENT__INIT;
     Mesos__V1__Scheduler__Event__Subscribed subscribed =
@@ -667,7 +667,7 @@ void world_open_as(struct world *w, size_t agents, const char *role, const char 
         world_add_agent(w);
     w->core = make_core(w);
     assert_int_equal(marathon_recover(w->core, NULL, 0, w->now, NULL), 0);
-    connect(w);
+    world_connect(w);
 }
 
 void world_close(struct world *w)
@@ -712,7 +712,7 @@ void world_crash(struct world *w)
     if (marathon_recover(w->core, items, count, w->now, &err) != 0)
         fail_msg("%s", err.text);
     mem_free(items);
-    connect(w);
+    world_connect(w);
 }
 
 // ---- users ----

@@ -116,6 +116,7 @@ void world_store(struct world *w);                // the core steps, and that is
 void world_pass(struct world *w, double seconds); // likewise
 // The core goes, with what it had not stored, and comes back.
 void world_crash(struct world *w);
+void world_connect(struct world *w); // after marathon_disconnected
 
 // Returns the status; w->json is the body.
 int world_ask(struct world *w, const char *method, const char *path, const char *body);

@@ -51,6 +51,8 @@ static void list(struct rest_call *c)
     }
     json_array_close(&w);
     json_object_close(&w);
+    if (!c->is_group)
+        warn_of_orphans(c);
 }
 
 static void look(struct rest_call *c)

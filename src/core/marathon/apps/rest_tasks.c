@@ -266,6 +266,7 @@ static void list_all(struct rest_call *c)
     }
     json_array_close(&w);
     json_object_close(&w);
+    warn_of_orphans(c);
 }
 
 static void end_given(struct rest_call *c)

@@ -124,6 +124,17 @@ void warn_of_group(struct rest_call *c, const char *id)
         warn_of_dependency(c, id, one->text);
 }
 
+void warn_of_orphans(struct rest_call *c)
+{
+    AUTO_BUF struct buf ids = BUF_INIT;
+    size_t count = inherit_put_orphans(c->marathon, &ids);
+    if (count > 0)
+        rest_warn(c,
+                  "Tasks that the stored state lacks run unlisted, %zu in all: %s. POST "
+                  "/v2/tasks/delete ends them",
+                  count, ids.data);
+}
+
 void warn_of_app(struct rest_call *c, const struct app *app)
 {
     const Marathon__Container *container = app->current.definition->container;
@@ -137,6 +148,9 @@ void warn_of_app(struct rest_call *c, const struct app *app)
                   "%s: tasks that are newer than the restored state run unlisted: %.500s. A change "
                   "or a restart of the app replaces them",
                   app->id, spared.data);
+    else if (inherit_has_outdated(app))
+        rest_warn(c, "%s: tasks that the stored state lacks run unlisted until they are replaced",
+                  app->id);
     warn_of_leaving(c, app);
     warn_of_doubt(c, app);
     warn_of_early_failures(c, app);

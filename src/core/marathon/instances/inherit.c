@@ -15,7 +15,10 @@
 #define ANSWER_NS (2 * NS_PER_S)   // launches wait this long for the first reconciliation
 #define VOLUME_NS (30 * NS_PER_S)  // an app waits this long for offers of its former volumes
 
-enum { MISSED_MAX = 6 }; // a task is gone after this many reconciliations without it
+enum {
+    MISSED_MAX = 6, // a task is gone after this many reconciliations without it
+    NAMED_MAX = 5,  // tasks in one warning
+};
 
 struct inherited_task {
     char *agent_id;
@@ -279,6 +282,11 @@ static struct inherited_task *add_task(struct marathon *m, const char *key,
     return task;
 }
 
+static bool needs_lookup(const struct inherited_task *task)
+{
+    return !task->is_killed && (task->kind == INHERITED_NEW || task->kind == INHERITED_UNSEEN);
+}
+
 bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -305,7 +313,7 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
     struct inherited_task *task = find_task(m, task_id);
     if (task == NULL)
         task = add_task(m, app_id, status);
-    if (task->kind == INHERITED_NEW)
+    if (needs_lookup(task))
         age_want_list(m, true);
     task->missed = 0;
     if (task->is_killed && status->state != MESOS__V1__TASK_STATE__TASK_KILLING)
@@ -325,7 +333,7 @@ void inherit_kill(struct marathon *m, const char *task_id)
 bool inherit_is_new(const struct marathon *m, const char *task_id)
 {
     const struct inherited_task *task = find_task(m, task_id);
-    return task != NULL && task->kind == INHERITED_NEW && !task->is_killed;
+    return task != NULL && needs_lookup(task);
 }
 
 static int64_t version_of(const struct app *app)
@@ -352,9 +360,35 @@ void inherit_set_kind(struct marathon *m, const char *task_id, enum inherited_ki
     touch(m, key);
 }
 
+void inherit_note_unseen(struct marathon *m)
+{
+    MAP_FOREACH (&m->unlisted->apps, app) {
+        MAP_FOREACH ((struct map *)app->value, entry) {
+            const struct inherited_task *task = entry->value;
+            if (task->kind == INHERITED_NEW && !task->is_killed)
+                inherit_set_kind(m, entry->key, INHERITED_UNSEEN);
+        }
+    }
+}
+
 static bool is_spared(const struct inherited_task *task)
 {
-    return !task->is_killed && (task->kind == INHERITED_SURPLUS || task->kind == INHERITED_UNFIT);
+    return !task->is_killed && task->kind != INHERITED_NEW && task->kind != INHERITED_OUTDATED;
+}
+
+size_t inherit_put_orphans(const struct marathon *m, struct buf *out)
+{
+    size_t count = 0;
+    MAP_FOREACH (&m->unlisted->apps, app) {
+        if (fleet_find_app(m, app->key) != NULL)
+            continue;
+        MAP_FOREACH ((struct map *)app->value, entry) {
+            const struct inherited_task *task = entry->value;
+            if (!task->is_killed && task->kind != INHERITED_NEW && ++count <= NAMED_MAX)
+                buf_printf(out, "%s%s", count > 1 ? ", " : "", entry->key);
+        }
+    }
+    return count;
 }
 
 void inherit_put_spared(const struct app *app, struct buf *out)
@@ -399,6 +433,19 @@ void inherit_review(struct app *app, bool is_changing)
 }
 
 // ---- replacing them ----
+
+bool inherit_has_outdated(const struct app *app)
+{
+    const struct map *tasks = tasks_of(app->marathon, app->id);
+    if (tasks == NULL)
+        return false;
+    MAP_FOREACH (tasks, entry) {
+        const struct inherited_task *task = entry->value;
+        if (task->kind == INHERITED_OUTDATED && !task->is_killed)
+            return true;
+    }
+    return false;
+}
 
 void inherit_keep_only(struct app *app, size_t needed)
 {

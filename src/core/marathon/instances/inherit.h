@@ -15,6 +15,7 @@
 enum inherited_kind {
     INHERITED_NONE,     // it has become an instance
     INHERITED_NEW,      // it has not been looked up in the master's list yet
+    INHERITED_UNSEEN,   // that list lacks it, or has not come; it is looked up again
     INHERITED_SURPLUS,  // its app has enough instances
     INHERITED_UNFIT,    // it cannot become an instance
     INHERITED_OUTDATED, // its app was defined after it had started, so it is to be replaced
@@ -34,11 +35,15 @@ void inherit_forget_tasks(struct marathon *m); // the master has ended them all
 
 // ---- tasks ----
 bool inherit_has_tasks(const struct marathon *m, const char *app_id);
+bool inherit_has_outdated(const struct app *app); // that are not being killed yet
 bool inherit_is_new(const struct marathon *m, const char *task_id);
 void inherit_set_kind(struct marathon *m, const char *task_id, enum inherited_kind kind);
+void inherit_note_unseen(struct marathon *m); // for all that are still new after a whole list
 void inherit_kill(struct marathon *m, const char *task_id); // does nothing for other tasks
 // Appends the ids of the app's tasks that stay until a user acts, with commas between them.
 void inherit_put_spared(const struct app *app, struct buf *out);
+// Likewise the first few of those that have no app. Returns how many there are.
+size_t inherit_put_orphans(const struct marathon *m, struct buf *out);
 // Counts the tasks on that agent that are not being killed: an app's id -> their number.
 void inherit_count_on(const struct marathon *m, const char *agent_id, struct map *counts);
 // Marks the app's spared tasks as outdated if a deployment has changed it since. Has them looked up

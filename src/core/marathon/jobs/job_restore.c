@@ -44,6 +44,17 @@ void jobs_restore(struct marathon *m)
     }
 }
 
+// Compares the time in a run's id with `ms`, to the second.
+static bool is_created_after(const char *run_id, int64_t ms, struct arena *arena)
+{
+    time_t seconds = (time_t)(ms / 1000);
+    struct tm tm = {0};
+    gmtime_r(&seconds, &tm);
+    const char *text = arena_printf(arena, "%04d%02d%02d%02d%02d%02d", tm.tm_year + 1900,
+                                    tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec);
+    return strncmp(run_id, text, strlen(text)) > 0;
+}
+
 bool jobs_lack_task(const struct marathon *m, const char *task_id)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -59,14 +70,11 @@ bool jobs_lack_task(const struct marathon *m, const char *task_id)
     const struct job *job = job_find(m, id);
     if (job == NULL || job->known_until == 0 || job_run_find(job, run_id) != NULL)
         return false;
+    if (is_created_after(run_id, marathon_now_ms(m), arena))
+        return false; // the clock was set back, so the times tell nothing
     // A run that has left the history was created before its end was counted.
     int64_t until = job->known_until;
     until = job->last_success > until ? job->last_success : until;
     until = job->last_failure > until ? job->last_failure : until;
-    time_t seconds = (time_t)(until / 1000);
-    struct tm tm = {0};
-    gmtime_r(&seconds, &tm);
-    const char *known = arena_printf(arena, "%04d%02d%02d%02d%02d%02d", tm.tm_year + 1900,
-                                     tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec);
-    return strncmp(run_id, known, strlen(known)) > 0;
+    return is_created_after(run_id, until, arena);
 }

@@ -239,6 +239,7 @@ static int run_app_list(struct cli *cli, struct error *err)
     struct json_tree *apps = json_tree_find(json, "apps"), *pods;
     if (apps == NULL)
         return error_set(err, CLI_ERROR_FAILED, "The service's answer holds no apps");
+    cli_app_warn(cli, json);
     r = cli_pod_list(cli, &pods, err);
     if (r != 0)
         return r;

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A world whose master lists its tasks, and in which the service's state is saved, put back or
+// lost. It has at most two agents.
+
+#pragma once
+
+#include "world.h"
+
+enum { STORY_TASKS_MAX = 400 };
+
+struct story {
+    struct world w; // first, since the core's effects get its address
+    bool is_backup; // the copy says what it is
+    bool is_asked, is_whole;
+    bool is_refused;  // the master gives no list
+    size_t forgotten; // the master's list lacks so many of the first tasks, once they have ended
+    struct map copy;
+    int64_t started_at[STORY_TASKS_MAX]; // wall
+};
+
+struct world *story_begin(struct story *s, bool is_backup, size_t agents);
+void story_end(struct story *s);
+void story_pass(struct story *s, unsigned seconds);
+void story_restart(struct story *s);
+void story_save(struct story *s);
+void story_restore(struct story *s);    // a few seconds pass
+void story_lose_state(struct story *s); // likewise; the service takes its framework over
