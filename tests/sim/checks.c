@@ -134,6 +134,8 @@ void checks_calm(struct sim *sim)
     if (master_leading(sim) != NULL)
         master_teardown_strangers(sim);
     wait_for(sim, lacks_calm, 40 * NS_PER_MIN, "all agents and frameworks shall be served");
+    if (services_come_back(sim))
+        wait_for(sim, services_lack, 40 * NS_PER_MIN, "the restored apps shall run");
     master_check(master_leading(sim)->core);
 }
 

@@ -8,6 +8,7 @@
 #include "sim/sim.h"
 
 #define SIM_BEGIN_NS (1000 * NS_PER_S)
+#define SIM_BEGIN_WALL_NS (1700000000 * NS_PER_S)
 
 void checks_calm(struct sim *sim);
 void checks_drain(struct sim *sim);

@@ -123,6 +123,15 @@ void disk_crash(struct disk *disk)
     disk->last_due = 0;
 }
 
+void disk_replace(struct disk *disk, const struct master_item *items, size_t count)
+{
+    MAP_FOREACH (&disk->durable, entry)
+        mem_free(entry->value);
+    map_clear(&disk->durable);
+    for (size_t i = 0; i < count; i++)
+        put(disk, items[i].key, copy_value(items[i].value, items[i].size));
+}
+
 static int compare_items(const void *a, const void *b)
 {
     const struct master_item *x = a, *y = b;

@@ -161,6 +161,41 @@ size_t master_list_tasks(const struct sim *sim, const char *agent_id, struct are
     return count;
 }
 
+static void put_task(const struct task *t, struct buf *out)
+{
+    buf_printf(out, "%s{\"id\":\"%s\",\"state\":\"%s\",\"slave_id\":\"%s\",\"statuses\":[",
+               out->size > 1 ? "," : "", t->id, task_state_name(t->state), t->agent_id);
+    if (t->started != 0)
+        buf_printf(out, "{\"state\":\"TASK_STARTING\",\"timestamp\":%.3f}", t->started);
+    buf_puts(out, "]}");
+}
+
+void master_put_tasks(const struct master_host *host, const char *framework_id, struct buf *out)
+{
+    struct framework *f = map_get(&host->core->frameworks, framework_id);
+    buf_putc(out, '[');
+    if (f != NULL) {
+        MAP_FOREACH (&f->tasks, entry)
+            put_task(entry->value, out);
+        MAP_FOREACH (&f->unreachable, entry)
+            put_task(entry->value, out);
+        LIST_FOREACH (&f->completed_tasks, struct task, by_place, t)
+            put_task(t, out);
+    }
+    buf_putc(out, ']');
+}
+
+void master_put_agents(const struct master_host *host, struct buf *out)
+{
+    buf_putc(out, '[');
+    MAP_FOREACH (&host->core->agents, entry) {
+        const struct agent *a = entry->value;
+        buf_printf(out, "%s{\"id\":\"%s\",\"hostname\":\"%s\"}", out->size > 1 ? "," : "", a->id,
+                   a->info->hostname);
+    }
+    buf_putc(out, ']');
+}
+
 void master_count_marks(struct master_host *host)
 {
     struct sim *sim = host->sim;

@@ -178,6 +178,8 @@ static void note_launch(struct service_host *host, const Mesos__V1__TaskInfo *in
 {
     struct services *s = host->all;
     const char *task_id = info->task_id->value;
+    if (service_has_come_back(s))
+        service_restore_launch(host, task_id);
     if (work_has_task(task_id)) {
         work_books_launch(s, info);
         return;
@@ -241,7 +243,11 @@ static void visit_launches(struct service_host *host, const Mesos__V1__Scheduler
 
 void service_books_call(struct service_host *host, const Mesos__V1__Scheduler__Call *call)
 {
-    settle(host);
+    // A service that has come back has tasks that it has not launched, so the bounds stay open.
+    if (!service_has_come_back(host->all))
+        settle(host);
+    else if (call->kill != NULL)
+        service_restore_kill(host, call->kill->task_id->value);
     if (call->kill != NULL && !work_has_task(call->kill->task_id->value))
         note_kill(host, call->kill->task_id->value);
     visit_launches(host, call, note_launch);
@@ -262,6 +268,18 @@ static void note_sent(struct service_host *host, const Mesos__V1__TaskInfo *info
 void service_books_sent(struct service_host *host, const Mesos__V1__Scheduler__Call *call)
 {
     visit_launches(host, call, note_sent);
+}
+
+// Older news of the task may come yet, and change nothing.
+static void end_belief(struct service_host *host, struct belief *belief)
+{
+    if (!belief->was_away) {
+        free_belief(map_remove(&host->beliefs, instance_of(host->all, belief->task_id)));
+        return;
+    }
+    // The instance's next task may run beside the successor, too.
+    belief->is_there = belief->is_ready = false;
+    belief->task_id[0] = '\0';
 }
 
 void service_books_update(struct service_host *host, const Mesos__V1__TaskStatus *status)
@@ -286,8 +304,8 @@ void service_books_update(struct service_host *host, const Mesos__V1__TaskStatus
     }
     belief->was_away =
         belief->was_away || status->state == TASK(UNREACHABLE) || status->state == TASK(UNKNOWN);
-    if (task_state_is_terminal(status->state)) // older news of it may come yet, and change nothing
-        free_belief(map_remove(&host->beliefs, instance_of(host->all, task_id)));
+    if (task_state_is_terminal(status->state))
+        end_belief(host, belief);
     else if (status->state == TASK(UNREACHABLE))
         belief->is_there = belief->is_ready = false;
     else if (status->state == TASK(UNKNOWN))

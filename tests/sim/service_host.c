@@ -224,6 +224,8 @@ static void on_apply(void *ctx, const struct marathon_item *items, size_t count)
     list_init(&batch->effects);
     list_append(&host->batches, &batch->link);
     move_effects(&host->effects, &batch->effects);
+    for (size_t i = 0; i < count; i++)
+        service_restore_check_write(host, items[i].key);
     if (host->store != NULL) {
         struct store_item *copy = mem_calloc(count + 1, sizeof(*copy));
         for (size_t i = 0; i < count; i++)
@@ -303,6 +305,7 @@ static void recover(struct service_host *host, const struct marathon_item *items
     TRACE(s->sim, "service %zu leads", host->index);
     mark(s->sim, MARK_SERVICE_LED);
     host->recovered = true;
+    service_restore_resume(host);
     users_look_at_read(host);
     service_books_begin(host);
     service_link_begin(host);
@@ -373,6 +376,7 @@ static void make_core(struct service_host *host)
     static const struct marathon_effects effects = {.apply = on_apply,
                                                     .call = on_call,
                                                     .probe = on_probe,
+                                                    .list_tasks = service_tasks_ask,
                                                     .publish = on_publish,
                                                     .is_heard = is_heard};
     struct marathon_options options;
@@ -424,6 +428,7 @@ static void forget(struct service_host *host, bool is_crash)
     LIST_FOREACH (&host->probes, struct service_probe, link, probe)
         free_probe(probe);
     service_link_end(host, is_crash);
+    service_tasks_end(host);
     host->election = election_free(host->election);
     host->store = store_free(host->store);
     host->core = marathon_free(host->core);
@@ -472,7 +477,7 @@ void service_host_give_up(struct service_host *host, const char *why)
     after(host->all->sim, &host->start, 0);
 }
 
-static void crash(struct service_host *host)
+void service_host_crash(struct service_host *host)
 {
     struct sim *sim = host->all->sim;
     if (host->core == NULL)
@@ -513,7 +518,7 @@ static void trouble(struct timer *timer, struct instant now)
     case 0:
     case 1:
     case 2:
-        crash(host);
+        service_host_crash(host);
         break;
     case 3:
         if (host->core != NULL)
@@ -569,6 +574,7 @@ void services_begin(struct sim *sim, bool has_work)
     disk_init(&s->disk, sim, &disk_ops);
     users_init(s);
     service_moves_begin(s);
+    service_restore_begin(s);
     for (size_t i = 0; i < s->host_count; i++)
         init_host(s, i);
     s->act.run = users_act;
@@ -599,6 +605,7 @@ void services_free(struct sim *sim)
     timer_cancel(&sim->timers, &s->work);
     timer_cancel(&sim->timers, &s->trouble);
     timer_cancel(&sim->timers, &s->drainer);
+    service_restore_free(s);
     users_free(s);
     disk_free(&s->disk);
     mem_free(s);

@@ -87,6 +87,11 @@ static void forget_before(struct services *s, uint64_t number)
     }
 }
 
+void users_begin_with(struct services *s, const struct wishes *wishes)
+{
+    forget_before(s, add_to_history(s, wishes)->number);
+}
+
 // Users know a version only from a response that has reached them. The version of a lost change is
 // free again, and a service whose clock was set back gives it to another change.
 static void learn_version(struct services *s, const struct wishes *told)
@@ -200,6 +205,8 @@ void users_look_at_read(struct service_host *host)
             seen; // of some time ago: another owns the state now, and this one will hear of it
         return;
     }
+    if (service_has_come_back(s))
+        users_begin_with(s, &seen);
     for (struct list *at = s->history.previous; at != &s->history; at = at->previous) {
         struct wishes *one = LIST_ENTRY(at, struct wishes, link);
         if (find_difference(one, &seen) != SERVICE_APPS)
@@ -546,6 +553,8 @@ static void act_in_trouble(struct services *s, struct service_host *host)
 // In the end all apps go.
 static void act_calmly(struct services *s, struct service_host *host)
 {
+    if (s->is_draining && service_has_come_back(s))
+        service_restore_tidy(host);
     if (!s->is_draining || service_get(host, "/v2/deployments", NULL)->count > 0)
         return;
     for (size_t app = 0; app < SERVICE_APPS; app++) {

@@ -86,6 +86,9 @@ struct service_host {
     bool is_subscribed, wants_link;
     unsigned unanswered;
     struct timer retry; // on env
+    // ---- the master's list of tasks: service_tasks.c ----
+    struct timer list_timer;                // on env
+    struct buf listed_tasks, listed_agents; // JSON; empty: it has not come
 };
 
 struct services {
@@ -116,6 +119,9 @@ struct services {
     struct prng moves_prng;
     struct timer drainer;
     size_t drained; // the agent's index
+    // ---- a lost disk: service_restore.c ----
+    struct prng restore_prng;
+    struct comeback *comeback; // NULL: the state is in ZooKeeper
     // ---- runs, a job and a pod: work_users.c, work_books.c ----
     bool has_work;
     struct timer work;
@@ -144,6 +150,7 @@ uint64_t service_draw(struct services *s, uint64_t bound);
 bool service_chance(struct services *s, double probability);
 int64_t service_spread(struct services *s, int64_t least, int64_t most); // as draw_spread
 void service_host_touch(struct service_host *host);
+void service_host_crash(struct service_host *host);
 void service_host_give_up(struct service_host *host, const char *why);
 // The process that leads and can hear; NULL: none. More than one may believe so.
 struct service_host *service_leading(const struct services *s);
@@ -157,6 +164,24 @@ void service_link_end(struct service_host *host, bool is_crash);
 void service_link_send(struct service_host *host, Mesos__V1__Scheduler__Call__Type type,
                        struct buf *call);
 
+// ---- service_tasks.c ----
+void service_tasks_ask(void *ctx, bool is_whole);
+void service_tasks_end(struct service_host *host);
+
+// ---- service_restore.c ----
+void service_restore_begin(struct services *s);
+void service_restore_free(struct services *s);
+// Call when all is calm. Returns whether the apps shall come to run as before once more.
+bool services_come_back(struct sim *sim);
+bool service_has_come_back(const struct services *s); // on a backup, or without a state
+bool service_is_on_backup(const struct services *s);
+void service_restore_resume(struct service_host *host); // it has read its state
+void service_restore_check_write(struct service_host *host, const char *key);
+// These three are for a service that has come back.
+void service_restore_launch(struct service_host *host, const char *task_id);
+void service_restore_kill(struct service_host *host, const char *task_id);
+void service_restore_tidy(struct service_host *host); // ends the unlisted tasks
+
 // ---- service_users.c ----
 void users_init(struct services *s);
 void users_free(struct services *s);
@@ -164,6 +189,7 @@ void users_act(struct timer *timer, struct instant now);
 // A process has read the state: all that counts must be in it.
 void users_look_at_read(struct service_host *host);
 void users_forget(struct services *s);
+void users_begin_with(struct services *s, const struct wishes *wishes); // and forget all others
 bool users_are_done(const struct services *s);  // nothing is torn, or is to be ended
 size_t service_app_of(const char *instance_id); // SERVICE_APPS: none
 const char *service_app_id(size_t app);

@@ -245,7 +245,7 @@ static struct sim *begin(uint64_t seed, const struct sim_options *options, uint6
     sim->seed = seed;
     sim->trace = options->trace;
     sim->marks = marks;
-    sim->now = (struct instant){.mono = SIM_BEGIN_NS, .wall = 1700000000 * NS_PER_S};
+    sim->now = (struct instant){.mono = SIM_BEGIN_NS, .wall = SIM_BEGIN_WALL_NS};
     sim->scratch = arena_new(64 * 1024, 0);
     prng_seed(&sim->prng, seed);
     draw_config(sim, options->large);

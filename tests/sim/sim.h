@@ -290,6 +290,8 @@ void disk_free(struct disk *disk);
 void disk_apply(struct disk *disk, const struct master_item *items, size_t count, uint64_t token);
 // Of what is not durable, a part from the front survives.
 void disk_crash(struct disk *disk);
+void disk_replace(struct disk *disk, const struct master_item *items,
+                  size_t count); // after a crash
 size_t disk_load(const struct disk *disk, struct arena *arena, struct master_item **ret_items);
 
 // ---- master_host.c ----
@@ -361,6 +363,9 @@ void master_teardown_strangers(struct sim *sim);
 // included; in the arena, sorted.
 size_t master_list_tasks(const struct sim *sim, const char *agent_id, struct arena *arena,
                          const char ***ret);
+// The lists of /tasks and /slaves, as far as mesos-marathon reads them.
+void master_put_tasks(const struct master_host *host, const char *framework_id, struct buf *out);
+void master_put_agents(const struct master_host *host, struct buf *out);
 void master_count_marks(struct master_host *host);
 // What is booked on each agent, for the text of a failure.
 void master_put_books(const struct sim *sim, struct buf *out);

@@ -197,8 +197,11 @@ static void act_calmly(struct services *s, struct service_host *host)
 {
     if (work_has_bad_agent(s->sim) && !s->has_calm_array && !s->is_draining)
         submit_calm_array(s, host);
-    JSON_TREE_FOREACH (list_runs(host, "state=pending"), run)
-        act_on(host, json_tree_integer(run, "number"), "release");
+    // What a restored service holds has ended before.
+    if (!service_is_on_backup(s) || s->is_draining)
+        JSON_TREE_FOREACH (list_runs(host, "state=pending"), run)
+            act_on(host, json_tree_integer(run, "number"),
+                   service_is_on_backup(s) ? "cancel" : "release");
     if (s->is_draining)
         ask(host, "DELETE", "/v2/pods/" WORK_POD, "", 404);
 }
