@@ -56,7 +56,7 @@ def test_zookeeper_comes_back_empty(cluster, master, agent, tmp_path):
 
 
 @pytest.mark.skipif(not zookeeper.is_installed(), reason="Debian's zookeeper is not installed")
-def test_a_task_that_is_newer_than_the_backup_ends(cluster):
+def test_a_task_that_is_newer_than_the_backup_stays(cluster):
     ensemble = zookeeper.ZooKeeper()
     node = ensemble.nodes[0]
     data, backup = pathlib.Path(node.directory, "data", "version-2"), cluster.path("backup")
@@ -84,7 +84,9 @@ def test_a_task_that_is_newer_than_the_backup_ends(cluster):
         cluster.wait_registered(agent, master, 60)
         assert running(master) == {newer}
         marathon.start()
-        wait_for(lambda: len(tasks := running(master)) == 1 and newer not in tasks, 120, "only a successor to run")
+        wait_for(lambda: [task["id"] for task in marathon.tasks("single")] == [newer], 60,
+                 "the newer task to be the app's instance")
+        wait_for(lambda: running(master) == {newer}, 60, "no other task to run")
         marathon.kill()
     finally:
         ensemble.close()
@@ -149,6 +151,8 @@ def test_the_state_moves(cluster, master, agent):
 
     second = Marathon(cluster, master, "second", mesos_role="eng", mesos_authentication_principal="marathon").start()
     wait_for(lambda: "--take_over_framework=" + framework in second.read_log(), 20, "the warning")
+    # The answer to a change waits until its own framework's id is stored. Otherwise nobody would tear that framework down.
+    second.change("POST", "/v2/tasks/delete", {"ids": []})
     second.kill()
     second.flags["take_over_framework"] = framework
     wait_taken_over(second.start(), master, framework)
