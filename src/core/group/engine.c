@@ -129,7 +129,10 @@ static bool is_worth_sending(const struct group *g, const struct peer *peer, uin
         return true;
     if (previous > peer->match)
         return false;
-    return previous > peer->sent_index || g->clock >= peer->resend_at;
+    if (previous > peer->sent_index)
+        return true;
+    // The newest round trip counts. An earlier one may include a long pause of this member.
+    return g->clock - peer->sent_at >= 2 * g->beat_ns + 2 * peer->reply.took_ns;
 }
 
 static void send_entries(struct group *g, struct peer *peer, uint64_t previous, uint64_t last)
@@ -153,7 +156,7 @@ static void send_entries(struct group *g, struct peer *peer, uint64_t previous, 
         peer->cut = index;
     if (index > previous && (previous <= peer->match || previous == peer->sent_index)) {
         peer->sent_index = index;
-        peer->resend_at = g->clock + 2 * g->beat_ns + 2 * peer->reply.took_ns;
+        peer->sent_at = g->clock;
     }
     struct message message = {
         .type = MESSAGE_APPEND,

@@ -215,7 +215,7 @@ struct peer {
     uint64_t match;
     uint64_t cut;        // a message ended at this entry because it was full
     uint64_t sent_index; // the entries up to here are on their way
-    int64_t resend_at;
+    int64_t sent_at;
     int64_t promised_at; // it has answered the leader's hello of this time (of `group.now`)
     // The state as it was when this peer began to fetch it.
     struct snapshot *snapshot;

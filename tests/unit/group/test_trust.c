@@ -481,6 +481,27 @@ static void one_slow_answer_is_no_trouble(void **state)
     assert_int_equal(seen_by(follower, leader).trouble, GROUP_SOUND);
 }
 
+// A leader that was suspended measures one very long round trip.
+static void a_long_round_trip_does_not_end_the_repeats(void **state)
+{
+    (void)state;
+    static char large[4096];
+    struct machine *leader = found(23, 3);
+    struct outcome outcome = {0};
+    calm_down();
+    site->has_other_keys = true;
+    leader->group->hello_at = leader->group->clock;
+    machine_turn(leader);
+    for (size_t i = 0; i < 3; i++) // what it sends next is lost
+        site->cut_until[leader - m][i] = site->now + NS_PER_S / 2;
+    leader->clock_offset_ns += 1000 * NS_PER_S;
+    run_ms(2);
+    assert_true(seen_by(leader, after(leader, 1)).round_trip_ns >= 900 * NS_PER_S);
+    group_apply(leader->group, &(struct group_item){"large", large, sizeof(large)}, 1, on_done,
+                &outcome);
+    assert_int_equal(wait_for(leader, &outcome), 0);
+}
+
 // The transfer takes ten seconds, in which the leader writes far more entries than its log keeps.
 static void a_member_joins_over_a_slow_line_under_writes(void **state)
 {
@@ -531,6 +552,7 @@ int main(void)
         STORY(a_member_that_catches_up_does_not_count_yet),
         STORY(slow_round_trips_are_named),
         STORY(one_slow_answer_is_no_trouble),
+        STORY(a_long_round_trip_does_not_end_the_repeats),
         STORY(a_member_joins_over_a_slow_line_under_writes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
