@@ -299,6 +299,27 @@ static void test_a_task_whose_agent_returns_late(void **state)
     story_end(&s);
 }
 
+static void test_an_unlisted_pod_takes_one_place(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v2/pods",
+           "{'id':'/p','scaling':{'kind':'fixed','instances':2},'containers':["
+           "{'name':'a','exec':{'command':{'shell':'x'}},'resources':{'cpus':0.1,'mem':32}},"
+           "{'name':'b','exec':{'command':{'shell':'x'}},'resources':{'cpus':0.1,'mem':32}}]}",
+           201);
+    story_save(&s);
+    world_end_task(w, &w->tasks[0], TASK(FAILED));
+    story_pass(&s, 5);
+    assert_int_equal(w->task_count, 6);
+    world_end_task(w, &w->tasks[2], TASK(FAILED));
+    world_turn(w, 1);
+    story_restore(&s);
+    story_pass(&s, 30);
+    assert_int_equal(world_count(w, NULL), 4);
+    story_end(&s);
+}
+
 static void test_a_task_without_an_app_is_shown(void **state)
 {
     struct story s;
@@ -457,6 +478,7 @@ int main(void)
         WITH_BOTH(test_surplus_tasks_stay_until_a_user_acts),
         WITH(backup, test_a_deployment_of_the_backup_does_not_go_on),
         WITH(backup, test_a_task_whose_agent_returns_late),
+        WITH(backup, test_an_unlisted_pod_takes_one_place),
         WITH_BOTH(test_a_task_without_an_app_is_shown),
         WITH_BOTH(test_a_master_that_does_not_list_tasks),
         WITH(plain_copy, test_a_master_that_fails_while_it_is_asked),

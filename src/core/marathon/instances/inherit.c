@@ -460,6 +460,22 @@ void inherit_keep_only(struct app *app, size_t needed)
     }
 }
 
+static size_t count_instances(const struct app *app, const struct map *tasks)
+{
+    if (!app->current.spec.is_pod)
+        return tasks->count;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct map instances = MAP_INIT;
+    MAP_FOREACH (tasks, entry) {
+        const char *instance_id;
+        id_of_task(arena, entry->key, &instance_id);
+        map_put(&instances, instance_id, entry->value);
+    }
+    size_t count = instances.count;
+    map_free(&instances);
+    return count;
+}
+
 size_t inherit_room(const struct app *app)
 {
     struct marathon *m = app->marathon;
@@ -472,7 +488,8 @@ size_t inherit_room(const struct app *app)
     const struct map *tasks = tasks_of(m, app->id);
     if (tasks == NULL)
         return SIZE_MAX;
-    return app->scheduled_count > tasks->count ? app->scheduled_count - tasks->count : 0;
+    size_t running = count_instances(app, tasks);
+    return app->scheduled_count > running ? app->scheduled_count - running : 0;
 }
 
 // Whether an offer has had a reservation for an app of this id, which no app has claimed.
