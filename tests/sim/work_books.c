@@ -32,6 +32,7 @@ struct work_task {
     uint64_t calm_process;   // the service's process that sent it after the faults; 0: none
     int64_t failed_at;       // monotonic: when a service first heard of TASK_FAILED; 0: never
     bool is_cancelled;       // a user has cancelled a part of its run since
+    bool is_left_behind;     // it was away when a user requeued its failed element
     bool is_told_over, is_told_lost, is_told_finished;
     bool has_begun;
 };
@@ -105,6 +106,9 @@ static bool is_given_up(const struct sim *sim, const struct work_task *task,
         return false;
     // A cancellation does not wait for an agent that is away, and a requeue may follow it.
     if (task->is_cancelled)
+        return true;
+    // Nor does an element that has failed by another rank, and has no retry left.
+    if (task->is_left_behind)
         return true;
     // The clock has jumped, so nobody knows for how long it has been away.
     if (sim->now.wall - sim->now.mono != task->clock_offset_ns)
@@ -294,6 +298,14 @@ void work_books_cancel(struct services *s, const char *run)
     MAP_FOREACH (&s->work_tasks, entry) {
         struct work_task *task = entry->value;
         task->is_cancelled |= strcmp(task->run, run) == 0;
+    }
+}
+
+void work_books_requeue(struct services *s, const char *element)
+{
+    MAP_FOREACH (&s->work_tasks, entry) {
+        struct work_task *task = entry->value;
+        task->is_left_behind |= task->away_since != 0 && strcmp(task->element, element) == 0;
     }
 }
 

@@ -105,6 +105,19 @@ static void act_on(struct service_host *host, int64_t number, const char *action
         "", 0);
 }
 
+static void note_requeue(struct service_host *host, const char *name)
+{
+    struct arena *arena = host->all->sim->scratch;
+    const struct json_tree *run =
+        list_runs(host, arena_printf(arena, "name=%s&embed=elements", name))->first;
+    JSON_TREE_FOREACH (json_tree_get(run, "elements"), one) {
+        const char *state = json_tree_text(one, "state");
+        if (strcmp(state, "PENDING") != 0 && strcmp(state, "RUNNING") != 0)
+            work_books_requeue(
+                host->all, arena_printf(arena, "%s_%s", name, json_tree_get(one, "index")->text));
+    }
+}
+
 // The number of a run's first element stands for the whole run.
 static void change_run(struct services *s, struct service_host *host, const char *action)
 {
@@ -113,6 +126,8 @@ static void change_run(struct services *s, struct service_host *host, const char
     if (run == NULL)
         return;
     uint64_t position = service_draw(s, (uint64_t)json_tree_integer(run, "count"));
+    if (strcmp(action, "requeue") == 0)
+        note_requeue(host, json_tree_text(run, "name"));
     act_on(host, json_tree_integer(run, "number") + (int64_t)position, action);
     if (strcmp(action, "cancel") == 0)
         work_books_cancel(s, json_tree_text(run, "name"));

@@ -152,7 +152,7 @@ def test_the_state_moves(cluster, master, agent):
     second = Marathon(cluster, master, "second", mesos_role="eng", mesos_authentication_principal="marathon").start()
     wait_for(lambda: "--take_over_framework=" + framework in second.read_log(), 20, "the warning")
     # The answer to a change waits until its own framework's id is stored. Otherwise nobody would tear that framework down.
-    second.change("POST", "/v2/tasks/delete", {"ids": []})
+    assert second.ask("POST", "/v2/tasks/delete", {"ids": []}).status == 200
     second.kill()
     second.flags["take_over_framework"] = framework
     wait_taken_over(second.start(), master, framework)
