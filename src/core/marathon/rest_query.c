@@ -87,18 +87,23 @@ static bool has_narrower_paths(const char *path)
     return false;
 }
 
-// `dcos marathon group remove --force /` and Marathon's own tests clear a service in this way. An
-// unset variable looks the same, so it is not enough to destroy data.
+// `dcos marathon group remove --force /` and Marathon's own tests clear a service in these ways.
+// Unset variables look the same, so they are not enough to destroy data.
 static bool is_clearing(const struct rest_call *c)
 {
-    if (strcmp(c->request->path, "/v2/groups/") != 0 || !rest_is_set(c, "force", false))
-        return false;
-    MAP_FOREACH (apps_all(c->marathon), entry) {
+    if (strcmp(c->request->path, "/v2/groups/") == 0)
+        return rest_is_set(c, "force", false);
+    return strcmp(c->request->path, "/v2/groups//") == 0;
+}
+
+static bool holds_data(const struct marathon *m)
+{
+    MAP_FOREACH (apps_all(m), entry) {
         const struct app *app = entry->value;
         if (!app->is_removed && reservation_holds_data(app))
-            return false;
+            return true;
     }
-    return true;
+    return false;
 }
 
 // Nothing is below an app, a pod or a job. So a slash behind its id hides no narrower request.
@@ -129,7 +134,12 @@ static const char *check_path(const struct rest_call *c)
         return "has a '*', which is only for reading apps";
     if (!rest_is(c, "DELETE") || !has_narrower_paths(path) || !rest_has_empty_part(c))
         return NULL;
-    if (ends_behind_object(c) || is_clearing(c))
+    if (ends_behind_object(c))
+        return NULL;
+    if (text_starts_with(path, "/v2/groups/") && holds_data(c->marathon))
+        return "has an empty part, as from an unset variable. If you mean all that it names, with "
+               "the data in any persistent volumes, leave the extra slash out";
+    if (is_clearing(c))
         return NULL;
     return "has an empty part, as from an unset variable. If you mean all that it names, leave "
            "the extra slash out";

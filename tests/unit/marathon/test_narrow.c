@@ -136,6 +136,11 @@ static void test_what_would_be_ignored_is_refused(void **state)
         {"PUT", "/v2/apps/g/a?force=true&amp;plan=true", "{'cmd':'y'}", 400},
         {"PUT", "/v2/apps/g/a?restart=", "{'labels':{'a':'b'}}", 400},
         {"PUT", "/v2/apps/g/a?partialUpdate=1", "{'cmd':'y'}", 400},
+        {"PUT", "/v2/groups/g?partialUpdate=true", "{'apps':[{'id':'z','cmd':'x'}]}", 422},
+        {"PUT", "/v2/apps", "[{'id':'/g/a','instances':0,'dryRun':true}]", 400},
+        {"PUT", "/v2/groups/g", "{'apps':[{'id':'z','cmd':'x','plan':true}]}", 400},
+        {"PUT", "/v2/groups", "{'groups':[{'id':'g','apps':[],'dryRun':true}]}", 400},
+        {"PUT", "/v2/apps/g/a", "{'env':{'A':'1'},'restart':false}", 400},
         {"DELETE", "/v2/apps/g/a?host=a0", NULL, 400},
         {"DELETE", "/v2/apps/g/a?scale=true", NULL, 400},
         {"DELETE", "/v2/apps/g/a?wipe=false", NULL, 400},
@@ -187,6 +192,7 @@ static void test_what_clients_of_marathon_send_is_obeyed(void **state)
     static const struct row rows[] = {
         {"PUT", "/v2/apps/g/a?force=False&partialUpdate=True&", "{'cmd':'y'}", 200},
         {"PUT", "/v2/apps/g/a?force=", "{'cmd':'y'}", 200},
+        {"PUT", "/v2/apps/g/a", "{'env':{'DRY_RUN':'1'},'labels':{'restart':'false'}}", 200},
         {"PUT", "/v2/apps/g/a?force=undefined&_timestamp=17", "{'cmd':'y'}", 200},
         {"PUT", "/v2/groups/g?force=true&dryRun=false", "{'id':'/g','apps':[]}", 200},
         {"PUT", "/v2/groups/g", "{'scaleBy':2,'apps':[],'groups':[]}", 200},
@@ -223,6 +229,10 @@ static void test_an_unset_variable_destroys_no_volume(void **state)
                      201);
     world_pass(&w, 3);
     assert_int_equal(ask(&w, "DELETE", "/v2/groups/?force=true", NULL), 400);
+    assert_non_null(strstr(w.answer.body.data, "persistent volumes"));
+    assert_int_equal(ask(&w, "PUT", "/v2/groups//", "{'apps':[]}"), 422);
+    assert_int_equal(ask(&w, "DELETE", "/v2/groups//", NULL), 400);
+    assert_int_equal(ask(&w, "DELETE", "/v2/groups//?force=true", NULL), 400);
     assert_int_equal(ask(&w, "DELETE", "/v2/groups?force=true", NULL), 200);
     world_close(&w);
 }

@@ -555,21 +555,28 @@ static bool roll_back(struct wish *wish, const char *time)
     return true;
 }
 
+// Returns an app that would be deleted with the data in its volumes; or NULL.
+static const struct app *find_destroyed(const struct wish *wish)
+{
+    for (size_t i = 0; i < wish->count; i++) {
+        const struct app *app = app_find(wish->call->marathon, wish->changes[i].id);
+        if (wish->changes[i].definition == NULL && app != NULL && reservation_holds_data(app))
+            return app;
+    }
+    return NULL;
+}
+
 // An earlier state of a group lacks the apps that came later. That is no wish to destroy their
 // data. Returns false after it has set an error response.
 static bool spares_volumes(const struct wish *wish)
 {
-    for (size_t i = 0; i < wish->count; i++) {
-        const struct app *app = app_find(wish->call->marathon, wish->changes[i].id);
-        if (wish->changes[i].definition != NULL || app == NULL || !reservation_holds_data(app))
-            continue;
+    const struct app *app = find_destroyed(wish);
+    if (app != NULL)
         marathon_answer_error(wish->call->answer, 422,
                               "That version of the group lacks '%s', whose persistent volumes "
                               "would be destroyed. Delete it first, or send a group that has it",
                               app->id);
-        return false;
-    }
-    return true;
+    return app == NULL;
 }
 
 static bool names_members(const struct json_tree *given)
@@ -618,14 +625,30 @@ static const char *find_loser(const struct wish *wish)
     return NULL;
 }
 
+// Clients also name the root group so, and that is enough unless data would go.
+static bool has_empty_part(const struct wish *wish)
+{
+    if (strcmp(wish->call->request->path, "/v2/groups//") == 0)
+        return find_destroyed(wish) != NULL;
+    return rest_has_empty_part(wish->call);
+}
+
 // A request that was not fully understood takes nothing away. Returns false after it has set an
 // error response.
 static bool is_clear(const struct wish *wish, bool lacks_part)
 {
     const char *loser = wish->count > 0 ? find_loser(wish) : NULL;
-    if (loser == NULL || (wish->unknown == NULL && !lacks_part))
+    bool is_partial = rest_is_set(wish->call, "partialUpdate", false);
+    if (loser == NULL || (wish->unknown == NULL && !lacks_part && !is_partial))
         return true;
-    if (lacks_part)
+    if (is_partial)
+        marathon_answer_error(
+            wish->call->answer, 422,
+            "A group takes no partialUpdate, and '%s' would be deleted or scaled "
+            "down. Send the apps to /v2/apps, or leave the parameter out. Nothing "
+            "was changed",
+            loser);
+    else if (lacks_part)
         marathon_answer_error(wish->call->answer, 422,
                               "The path has an empty part, as from an unset variable, and '%s' "
                               "would be deleted or scaled down. Leave the extra slash out, or name "
@@ -728,7 +751,7 @@ static void change_group(struct rest_call *c, bool is_new)
     else if (app_find(c->marathon, id) != NULL)
         answer_invalid(c->answer, "Groups and Applications may not have the same identifier.");
     else if (read_wish(&wish, given, id) &&
-             is_clear(&wish, text[0] == '\0' && rest_has_empty_part(c)) &&
+             is_clear(&wish, text[0] == '\0' && has_empty_part(&wish)) &&
              rest_change(c, wish.changes, wish.count, &wish.dependencies)) {
         keep_groups(&wish);
         MAP_FOREACH (&wish.groups, entry)

@@ -140,8 +140,8 @@ bool rest_has_empty_part(const struct rest_call *c)
     const char *rest = c->request->path; // as in "/v2/apps/ID"
     for (int i = 0; i < 2 && rest[0] == '/'; i++)
         rest += 1 + strcspn(rest + 1, "/");
-    if (strcmp(rest, "//") == 0) // the root's id
-        return false;
+    if (strcmp(rest, "//") == 0) // the root's id, or two empty parts
+        return true;
     rest += text_starts_with(rest, "//");
     return strstr(rest, "//") != NULL || text_ends_with(rest, "/");
 }
@@ -171,22 +171,46 @@ static bool has_nul(const char *text, size_t size)
     return false;
 }
 
-// Returns false after it has answered 400, for a body that seems to ask for a preview.
-static bool check_body(struct rest_call *c, const struct json_tree *body)
+static bool has_word(const struct json_tree *value, const char *word, const char *digit)
+{
+    return value->text != NULL &&
+           (text_is_equal_nocase(value->text, word) || strcmp(value->text, digit) == 0);
+}
+
+// Returns what a member of a body seems to ask for, which only the query can; or NULL.
+static const char *find_misplaced(const struct rest_call *c, const struct json_tree *member)
 {
     static const char *const previews[] = {"plan", "dryRun", "dry_run", "dry-run"};
-    for (size_t i = 0; body->type == JSON_TREE_OBJECT && i < ARRAY_COUNT(previews); i++) {
-        JSON_TREE_FOREACH (body, one) {
-            if (!text_is_equal_nocase(one->key, previews[i]) ||
-                !(text_is_equal_nocase(one->text != NULL ? one->text : "", "true") ||
-                  text_is_equal(one->text, "1")))
-                continue;
-            marathon_answer_error(c->answer, 400,
-                                  "'%s' in the body asks for no preview: apps, pods and groups "
-                                  "take ?plan=true. Nothing was changed",
-                                  one->key);
+    for (size_t i = 0; i < ARRAY_COUNT(previews); i++)
+        if (text_is_equal_nocase(member->key, previews[i]) && has_word(member, "true", "1"))
+            return "asks for no preview: apps, pods and groups take ?plan=true";
+    if (rest_is(c, "POST") || !text_starts_with(c->request->path, "/v2/"))
+        return NULL;
+    if (strcmp(member->key, "restart") == 0 && has_word(member, "false", "0"))
+        return "prevents no restart: apps, pods and groups take ?restart=false";
+    return NULL;
+}
+
+static bool is_list_of_definitions(const struct json_tree *member)
+{
+    return member->type == JSON_TREE_ARRAY &&
+           (strcmp(member->key, "apps") == 0 || strcmp(member->key, "pods") == 0 ||
+            strcmp(member->key, "groups") == 0);
+}
+
+// Looks at a body, and at the definitions in it. Returns false after it has answered 400.
+static bool check_body(struct rest_call *c, const struct json_tree *body)
+{
+    JSON_TREE_FOREACH (body, one) {
+        bool is_member = body->type == JSON_TREE_OBJECT;
+        const char *why = is_member ? find_misplaced(c, one) : NULL;
+        if (why != NULL) {
+            marathon_answer_error(c->answer, 400, "'%s' in the body %s. Nothing was changed",
+                                  one->key, why);
             return false;
         }
+        if ((!is_member || is_list_of_definitions(one)) && !check_body(c, one))
+            return false;
     }
     return true;
 }
