@@ -12,7 +12,7 @@
 #include "sim/services.h"
 
 #define DRAIN_NS (60 * NS_PER_S)  // a drain lasts so long after a request
-#define TRIAL_MS 3000             // a new instance without checks counts after that
+#define TRIAL_MS 3000             // a new instance counts after that
 #define CROWDED_NS (5 * NS_PER_S) // an update waits so long before it breaks a constraint
 #define DRAINING_MS 300000
 
@@ -193,7 +193,7 @@ void service_moves_kill(struct service_host *host, const struct belief *killed)
     size_t left = 0;
     if (host->all->has_moves && sim->now.mono < notice_of(host, killed->agent_id)->drained_until)
         mark(sim, MARK_SERVICE_MOVED);
-    if (host->bounds[killed->app].changes != 1 || service_app_has_check(killed->app))
+    if (host->bounds[killed->app].changes != 1)
         return;
     if (killed->command == wish->command)
         return;

@@ -128,7 +128,7 @@ static const struct flag rows[] = {
     ROW(task_launch_timeout, FLAG_INT, "300000", 0,
         "Milliseconds until a task that has not started is given up."),
     ROW(min_ready_time, FLAG_DURATION, "3secs", 0,
-        "Not in Marathon. How long a new instance without checks must run before it replaces an "
+        "Not in Marathon. How long a new instance must run before it replaces an "
         "old one, unless its app has upgradeStrategy.minReadySeconds. Marathon has 0secs."),
     ROW(draining_seconds, FLAG_INT, "300", 0,
         "Seconds before a machine's maintenance window from which it gets no new tasks, and apps "

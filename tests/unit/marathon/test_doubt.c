@@ -61,6 +61,22 @@ static void test_a_new_leader_that_is_cut_off_doubts_too(void **state)
     world_close(&w);
 }
 
+static void test_a_restart_does_not_shorten_the_pause(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    create(&w, "/web", 5);
+    w.is_cut_off = true;
+    for (int round = 0; round < 4; round++) {
+        world_pass(&w, 40);
+        world_crash(&w);
+    }
+    assert_int_equal(count_kept(&w, 5), 4);
+    world_pass(&w, 350);
+    assert_int_equal(count_kept(&w, 5), 3);
+    world_close(&w);
+}
+
 static void test_sole_instances_of_several_apps(void **state)
 {
     struct world w;
@@ -150,6 +166,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_service_that_is_cut_off_kills_one_in_five_minutes),
         cmocka_unit_test(test_a_new_leader_that_is_cut_off_doubts_too),
+        cmocka_unit_test(test_a_restart_does_not_shorten_the_pause),
         cmocka_unit_test(test_sole_instances_of_several_apps),
         cmocka_unit_test(test_all_are_replaced_once_a_successor_passes),
         cmocka_unit_test(test_an_update_does_not_end_instances_for_one_failed_check),

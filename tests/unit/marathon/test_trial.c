@@ -49,6 +49,23 @@ static void test_a_release_that_crashes_is_not_deployed(void **state)
     assert_int_equal(survive(",\"instances\":2"), 2);
     assert_int_equal(survive(",\"instances\":4" STRATEGY("\"minimumHealthCapacity\":0.5")), 2);
     assert_int_equal(survive(",\"scheduler\":\"daemon\""), 2);
+    assert_int_equal(survive(",\"instances\":2,\"healthChecks\":[{\"delaySeconds\":0}]"), 2);
+}
+
+static void test_a_stopped_update_keeps_the_proven_instances(void **state)
+{
+    (void)state;
+    struct world w;
+    begin_update(&w, ",\"instances\":3,\"killSelection\":\"OLDEST_FIRST\"");
+    const char *path = arena_printf(w.arena, "/v2/deployments/%s?force=true",
+                                    json_tree_text(w.json, "deploymentId"));
+    world_pass(&w, 1);
+    assert_int_equal(w.task_count, 6);
+    assert_int_equal(world_ask(&w, "DELETE", path, NULL), 202);
+    world_pass(&w, 5);
+    for (size_t at = 0; at < w.task_count; at++)
+        assert_int_equal(w.tasks[at].is_killed, at >= 3);
+    world_close(&w);
 }
 
 // The master cannot tell of the crash before the trial is over.
@@ -151,6 +168,7 @@ int main(void)
         cmocka_unit_test(test_the_next_release_ends_instances_on_trial_before_good_ones),
         cmocka_unit_test(test_a_release_that_was_given_up_is_no_version_to_return_to),
         cmocka_unit_test(test_a_release_that_crashes_is_not_deployed),
+        cmocka_unit_test(test_a_stopped_update_keeps_the_proven_instances),
         cmocka_unit_test(test_a_trial_does_not_end_unobserved),
         cmocka_unit_test(test_the_app_sets_the_time),
         cmocka_unit_test(test_a_trial_must_end_before_the_time_out),

@@ -51,16 +51,34 @@ static bool is_suspect(const struct instance *i)
     return version != NULL && version_is_unfinished(version);
 }
 
+static int64_t trial_ms(const struct marathon *m, const struct version *version)
+{
+    return rollout_trial_ms(version->definition, m->options.trial_ns / NS_PER_MS);
+}
+
+static bool is_young_and_fresh(const struct instance *i)
+{
+    return !instance_is_outdated(i) &&
+           marathon_now_ms(i->marathon) - i->started_at < trial_ms(i->marathon, &i->app->current);
+}
+
+struct candidate {
+    struct instance *instance;
+    bool is_untried; // it has a new definition, and may still crash; others have an older one
+};
+
 static int compare(const void *left, const void *right)
 {
-    const struct instance *x = *(struct instance *const *)left,
-                          *y = *(struct instance *const *)right;
+    const struct candidate *a = left, *b = right;
+    const struct instance *x = a->instance, *y = b->instance;
     if (instance_is_abandoned(x) != instance_is_abandoned(y))
         return instance_is_abandoned(x) ? -1 : 1;
     if (rank(x) != rank(y))
         return rank(x) - rank(y);
     if (x->configured_at != y->configured_at && is_suspect(x) != is_suspect(y))
         return is_suspect(x) ? -1 : 1;
+    if (a->is_untried != b->is_untried)
+        return a->is_untried ? -1 : 1;
     if (x->started_at != y->started_at)
         return (x->started_at > y->started_at) == x->app->current.spec.kills_oldest ? 1 : -1;
     return strcmp(x->id, y->id);
@@ -71,14 +89,20 @@ void app_end_some(struct marathon *m, struct app *app, size_t count,
 {
     if (count == 0)
         return;
-    struct instance **list = mem_calloc(app->instance_count + 1, sizeof(*list));
+    struct candidate *list = mem_calloc(app->instance_count + 1, sizeof(*list));
     size_t found = 0;
-    LIST_FOREACH (&app->instances, struct instance, in_app, i)
-        if (choose(i))
-            list[found++] = i;
-    qsort(list, found, sizeof(struct instance *), compare);
+    bool has_old = false;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i) {
+        if (!choose(i))
+            continue;
+        list[found++].instance = i;
+        has_old |= instance_is_outdated(i);
+    }
+    for (size_t at = 0; has_old && at < found; at++)
+        list[at].is_untried = is_young_and_fresh(list[at].instance);
+    qsort(list, found, sizeof(*list), compare);
     for (size_t at = 0; at < found && at < count; at++)
-        instance_kill(m, list[at], for_good);
+        instance_kill(m, list[at].instance, for_good);
     mem_free(list);
 }
 
@@ -111,7 +135,7 @@ int64_t instance_trial_left_ms(const struct instance *i, const struct version *v
     int64_t age = marathon_now_ms(m) - i->started_at;
     if (age < 0)
         return 0; // the clock was set back
-    int64_t trial = rollout_trial_ms(version->definition, m->options.trial_ns / NS_PER_MS);
+    int64_t trial = trial_ms(m, version);
     if (age < trial)
         return trial - age;
     // It may have crashed while the master could not tell.

@@ -93,20 +93,10 @@ int64_t rollout_limit_ms(const Marathon__App *app)
     return app->upgrade_strategy->timeout_seconds * 1000;
 }
 
-static bool has_checks(const Marathon__App *app)
-{
-    WIRE_FOREACH (app, containers, container)
-        if (container->health_check != NULL)
-            return true;
-    return app->n_health_checks > 0 || app->n_readiness_checks > 0;
-}
-
 int64_t rollout_trial_ms(const Marathon__App *app, int64_t usual_ms)
 {
     if (app->upgrade_strategy->has_min_ready_seconds)
         return app->upgrade_strategy->min_ready_seconds * 1000;
-    if (has_checks(app))
-        return 0;
     int64_t limit_ms = rollout_limit_ms(app); // it must stay possible to finish in time
     return limit_ms > 0 && limit_ms / 2 < usual_ms ? limit_ms / 2 : usual_ms;
 }

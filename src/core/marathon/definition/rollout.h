@@ -25,5 +25,5 @@ int64_t rollout_wait_ms(const Marathon__App *app, size_t step);
 // Returns how long a step may take before the change is rolled back. 0 means no limit.
 int64_t rollout_limit_ms(const Marathon__App *app);
 // Returns how long a new instance must run before it may replace an old one. `usual_ms` is for an
-// app that says nothing, and has no check that would show a bad instance.
+// app that says nothing.
 int64_t rollout_trial_ms(const Marathon__App *app, int64_t usual_ms);

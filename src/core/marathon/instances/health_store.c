@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/utf8.h"
+#include "marathon/instances/doubt.h"
 #include "marathon/instances/fleet.h"
 
 enum { CAUSE_SIZE_MAX = 300 };
@@ -71,5 +72,7 @@ void health_restore(struct instance *i, const struct json_tree *stored)
             .cause = doc_filled(json_tree_text(one, "cause")),
         };
         health_set_result(i, at++, &result);
+        if (result.health == HEALTH_BAD && result.first_success != 0)
+            doubt_note_kill(i->app); // the former leader may have tried one, and spared this one
     }
 }
