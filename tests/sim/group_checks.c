@@ -255,6 +255,8 @@ void site_check_turn(struct machine *machine)
     const struct group *g = machine->group;
     if (g->aside != GROUP_SOUND && !machine->may_stand_aside && !site->was_recovered)
         site_fail(site, "%s stands aside: %s", machine->address, group_trouble_text(g, g->aside));
+    if (g->is_elected && g->commit >= g->first_index && g->commit > g->stored_index)
+        site_fail(site, "%s has committed an entry that its disk lacks", machine->address);
     if (g->group_id != 0 && g->applied != machine->checked_index && !site->has_other_keys &&
         !machine->is_damaged) {
         machine->checked_index = g->applied;

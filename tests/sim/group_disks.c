@@ -252,6 +252,19 @@ void site_play_flipped_bit(struct site *site)
 
 // ---- members from before a recovery ----
 
+void machine_recover(struct machine *machine)
+{
+    struct error err = {0};
+    // It may be down for a moment, after a late handover.
+    for (int tries = 0;
+         machine->group == NULL || group_recover(machine->group, machine_now(machine), &err) < 0;
+         tries++) {
+        if (tries == 100)
+            site_fail(machine->site, "%s cannot recover: %s", machine->address, err.text);
+        site_run(machine->site, 100 * NS_PER_MS);
+    }
+}
+
 void site_play_old_members(struct site *site)
 {
     if (site_leader(site)->group->roster.count < 3)
@@ -261,12 +274,7 @@ void site_play_old_members(struct site *site)
     for (size_t i = 0; i < MACHINES; i++)
         if (&site->machines[i] != survivor)
             machine_kill(&site->machines[i], true, 0);
-    struct error err;
-    for (int tries = 0; group_recover(survivor->group, machine_now(survivor), &err) < 0; tries++) {
-        if (tries == 100)
-            site_fail(site, "%s cannot recover: %s", survivor->address, err.text);
-        site_run(site, 100 * NS_PER_MS);
-    }
+    machine_recover(survivor);
     SITE_MARK(site, GROUP_SUPERSEDED);
     site->group_id = 0;
     site->was_recovered = true;

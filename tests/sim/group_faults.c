@@ -345,12 +345,7 @@ static void recover(struct site *site)
             machine_empty_disk(machine);
             machine->listed |= 1U << (survivor - site->machines);
         }
-    struct error err;
-    for (int tries = 0; group_recover(survivor->group, machine_now(survivor), &err) < 0; tries++) {
-        if (tries == 100)
-            site_fail(site, "%s cannot recover: %s", survivor->address, err.text);
-        site_run(site, 100 * NS_PER_MS);
-    }
+    machine_recover(survivor);
     SITE_MARK(site, GROUP_RECOVERED);
     SITE_TRACE(site, "%s recovers", survivor->address);
     site->group_id = 0;

@@ -117,6 +117,8 @@ void site_play_flipped_bit(struct site *site);
 void site_play_old_members(struct site *site);
 // The first half of site_play_past, up to the late start. Returns the member with the newest disk.
 struct machine *site_turn_back(struct site *site, int64_t late_ns);
+// Asks the member to recover the group, until it does.
+void machine_recover(struct machine *machine);
 // Changes one bit of the state on a stopped member's disk. False: it has found none to change.
 bool machine_flip_bit(struct machine *machine);
 
