@@ -231,7 +231,6 @@ static void disturb(struct users *u)
     if (choice == 0) {
         buf_puts(&u->m->story, "the service crashes\n");
         world_store(w);
-        model_check_api(u->m); // that step may have rolled something back
         world_crash(w);
     } else if (choice == 1) {
         w->holds_tasks = draw(u, 3) == 0;
@@ -243,6 +242,7 @@ static void disturb(struct users *u)
     }
     world_store(w);
     model_check_launches(u->m);
+    model_check_api(u->m); // a new service may have rolled something back
 }
 
 static void act(struct users *u)
