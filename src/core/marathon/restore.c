@@ -7,6 +7,7 @@
 #include "marathon/apps/apps.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/age.h"
+#include "marathon/instances/closing.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation.h"
@@ -27,6 +28,7 @@ static void restore(struct marathon *m, int64_t backup_at)
 {
     age_note_restore(m);
     reservations_forget_unused(m, false);
+    closings_restore(m);
     apps_restore(m);
     jobs_restore(m);
     runs_restore(m, backup_at);

@@ -299,6 +299,19 @@ static void test_a_task_whose_agent_returns_late(void **state)
     story_end(&s);
 }
 
+static void test_a_drain_of_the_backup_does_not_go_on(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 2);
+    change(&s, "PUT", "/v2/drains/a0", NULL, 200);
+    story_save(&s);
+    change(&s, "DELETE", "/v2/drains/a0", NULL, 204);
+    story_restore(&s);
+    change(&s, "POST", "/v2/apps", "{'id':'/web','cmd':'x','cpus':3,'instances':2}", 201);
+    assert_int_equal(world_count(w, "/web"), 2);
+    story_end(&s);
+}
+
 static void test_an_unlisted_pod_takes_one_place(void **state)
 {
     struct story s;
@@ -478,6 +491,7 @@ int main(void)
         WITH_BOTH(test_surplus_tasks_stay_until_a_user_acts),
         WITH(backup, test_a_deployment_of_the_backup_does_not_go_on),
         WITH(backup, test_a_task_whose_agent_returns_late),
+        WITH(backup, test_a_drain_of_the_backup_does_not_go_on),
         WITH(backup, test_an_unlisted_pod_takes_one_place),
         WITH_BOTH(test_a_task_without_an_app_is_shown),
         WITH_BOTH(test_a_master_that_does_not_list_tasks),

@@ -11,7 +11,7 @@ foreach seed : [552, 605, 911, 924, 936, 1046, 1123, 1214, 1295, 1341, 1436, 145
   307389135]
   test('sim-seed-@0@'.format(seed), program_targets['mesos-sim'], suite: 'long', timeout: 600, args: ['--seed=@0@'.format(seed)])
 endforeach
-foreach seed : [159, 1093, 2827]
+foreach seed : [159, 1093, 2827, 3811]
   test('sim-services-@0@'.format(seed), program_targets['mesos-sim'], suite: 'long', timeout: 600,
     args: ['--services', '--seed=@0@'.format(seed)])
 endforeach

@@ -230,6 +230,18 @@ void closings_take_subscribed(struct marathon *m)
     }
 }
 
+// A drain that still goes on is asked for again, and the master repeats a window.
+void closings_restore(struct marathon *m)
+{
+    MAP_FOREACH (&m->closings->by_agent, entry) {
+        struct closing *c = entry->value;
+        c->drained_until = 0;
+        c->window_until = m->now.mono;
+        keep(c);
+        review(c);
+    }
+}
+
 // ---- questions ----
 
 bool closings_exist(const struct marathon *m)

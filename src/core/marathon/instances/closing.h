@@ -23,6 +23,7 @@ void closings_take_inverse_offers(struct marathon *m,
                                   const Mesos__V1__Scheduler__Event__InverseOffers *offers);
 void closings_take_rescind(struct marathon *m, const char *offer_id);
 void closings_take_subscribed(struct marathon *m);
+void closings_restore(struct marathon *m); // forgets those of an older copy of the state
 
 bool closings_exist(const struct marathon *m); // false: no agent is closed
 // Returns since when the agent is closed, in ms since 1970, or 0 if it is open.
