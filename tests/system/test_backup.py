@@ -167,6 +167,23 @@ def test_backups_on_a_schedule(cluster):
     assert all(path.exists() for path in others) and len(set(folder.glob("*.db")) - others) >= 2
 
 
+def test_a_schedule_keeps_the_last_backup_before_a_loss(cluster, master, tmp_path):
+    service = Marathon(cluster, master).start()
+    wait_stored(service)
+
+    def save():
+        said = command_line.Cli(cluster, master)(["group", "backup", "--keep=1", "--service=" + service.address, str(tmp_path)])
+        return said, sorted(tmp_path.iterdir())
+
+    good = save()[1][0]
+    service.change("DELETE", "/v2/apps/idle")
+    for _ in range(3):
+        said, files = save()
+        assert "Kept %s" % good in said and files[0] == good and len(files) == 2
+    wait_stored(service)
+    assert len(save()[1]) == 2 and len(save()[1]) == 1
+
+
 def test_an_interrupted_first_start_is_no_failed_copy(cluster):
     master = cluster.start_master(registry="replicated_log")
     master.stop()

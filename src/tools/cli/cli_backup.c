@@ -87,6 +87,21 @@ static const char *name_file(struct cli *cli, const struct plan *plan, const str
                         text, (int)(ms % 1000));
 }
 
+// A file that cannot be read holds nothing.
+static size_t count_parts(const char *path)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct backup backup;
+    return backup_read_file(path, arena, &backup, NULL) == 0 ? cli_backup_count_parts(&backup) : 0;
+}
+
+// A daemon that has lost its state goes on, and its empty backups must not displace the good ones.
+static bool is_last_before_loss(const glob_t *found, size_t at)
+{
+    return at + 1 < found->gl_pathc &&
+           2 * count_parts(found->gl_pathv[at + 1]) < count_parts(found->gl_pathv[at]);
+}
+
 // The file that was just saved stays, even if the clock was set back.
 static int remove_old(struct cli *cli, const struct plan *plan, const struct backup *backup,
                       const char *saved, struct error *err)
@@ -109,7 +124,10 @@ static int remove_old(struct cli *cli, const struct plan *plan, const struct bac
         const char *path = found.gl_pathv[i];
         if (strcmp(strrchr(path, '/'), strrchr(saved, '/')) == 0)
             continue;
-        if (unlink(path) != 0)
+        if (is_last_before_loss(&found, i))
+            cli_done(cli, "file", path, "kept",
+                     "Kept %s, since the next backup holds less than half as much", path);
+        else if (unlink(path) != 0)
             r = error_set(err, CLI_ERROR_FAILED, "Cannot remove %s: %s", path, strerror(errno));
         else
             cli_done(cli, "file", path, "removed", "Removed %s", path);

@@ -10,5 +10,8 @@ bool cli_group_is_service(const struct cli *cli);
 // Downloads a backup from the leader. The caller frees the bytes.
 int cli_group_fetch_backup(struct cli *cli, struct buf *ret_bytes, struct error *err);
 
+struct backup;
+size_t cli_backup_count_parts(const struct backup *backup); // its agents, apps, jobs and the like
+
 int cli_group_backup(struct cli *cli, struct error *err);
 int cli_group_restore(struct cli *cli, struct error *err);

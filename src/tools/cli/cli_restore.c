@@ -54,6 +54,14 @@ static size_t count_keys(const struct backup *backup, const char *prefix)
     return count;
 }
 
+size_t cli_backup_count_parts(const struct backup *backup)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++)
+        count += count_keys(backup, parts[i].prefix);
+    return count;
+}
+
 static bool has_time(const struct backup *backup)
 {
     return backup->content.taken_at > BACKUP_TIME_UNKNOWN;
