@@ -161,8 +161,9 @@ static const char *find_conflict(const struct group *g, const struct peer *peer)
     if (!group_peer_is_near(g, peer) || (peer->seat_id == 0 && !peer->lists_us))
         return NULL;
     if (is_foreign(g, peer) && (peer->said.flags & HELLO_REIGNS))
-        return "it leads another group, so there are two leaders. Stop the members of the group "
-               "that shall not count, and start them with empty disks";
+        return "it leads another group, so there are two leaders. If a member of one was added by "
+               "mistake, remove it from the other. If both serve one cluster, stop the members of "
+               "the group that shall not count, and start them with empty disks";
     if (peer->seat_id == 0)
         return NULL;
     if (group_peer_has_left(g, peer))
@@ -211,6 +212,14 @@ static void put_founding_obstacle(const struct group *g, struct buf *out)
     }
     if (g->fetch != NULL) {
         buf_puts(out, "this member is receiving the group's state");
+        return;
+    }
+    if (member != NULL && member->lists_us && g->has_founding) {
+        buf_printf(out,
+                   "two states compete: this member brings a file, and %s has the group's. To go "
+                   "on from the file, start all members that lack it with empty disks. To drop it, "
+                   "start this member with an empty disk",
+                   member->address);
         return;
     }
     if (member != NULL) {

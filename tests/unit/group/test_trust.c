@@ -124,6 +124,7 @@ static void old_disks_do_not_outvote_a_file(void **state)
     for (size_t i = 0; i < 3; i++)
         machine_start(&m[i]);
     run_s(15);
+    assert_obstacle(&m[0], "two states compete: this member brings a file");
     machine_kill(&m[0], true, 0); // the operator may stop it first, whichever state shall count
     run_s(15);
     assert_null(site_leader(site));
@@ -192,6 +193,7 @@ static void a_group_of_one_is_not_stopped_by_being_added(void **state)
     run_s(5);
     assert_true(has_lease(alone) && has_lease(leader));
     assert_conflict(leader, "m3: it leads another group");
+    assert_conflict(leader, "by mistake, remove it");
     assert_conflict(alone, "two leaders");
 }
 
