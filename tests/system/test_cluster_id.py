@@ -85,6 +85,20 @@ def test_a_master_that_has_lost_its_registry_gets_its_cluster_back(cluster):
         assert is_running(pid) and command_line.Cli(cluster, master).json("cluster-id") == {"id": own}
 
 
+def test_an_id_that_was_given_by_mistake_can_be_taken_back(cluster):
+    production, test = cluster.start_master(**DURABLE), cluster.start_master(**DURABLE)
+    theirs, own = read_id(production), read_id(test)
+    agent = cluster.start_agent(production, cluster_id=theirs)
+    for flag in theirs, own, None:
+        test.stop()
+        start_again(test, cluster_id=flag)
+        assert read_id(test) == (flag or own)
+    agent.stop()
+    start_again(agent, master=test.address)
+    wait_for_text(agent.log_path, "leads the cluster %s, but this agent belongs to the cluster %s" % (own, theirs), 30)
+    check_nobody_came(test)
+
+
 def test_an_agent_and_a_service_move_only_by_their_flags(cluster):
     old, new = cluster.start_master(**DURABLE), cluster.start_master(**DURABLE)
     agent = cluster.start_agent(old, **PATIENT)

@@ -46,6 +46,11 @@ int master_cluster_settle(const struct master_item *items, size_t count,
             return r;
     }
     bool has_id = stored.id[0] != '\0';
+    if (has_id && options->given == NULL && stored.former[0] != '\0') {
+        stored.former[0] = '\0'; // it may have been another cluster's, given by mistake
+        *ret_claim = stored;
+        return MASTER_CLUSTER_IS_NEW;
+    }
     if (has_id && (options->given == NULL || strcmp(options->given, stored.id) == 0)) {
         *ret_claim = stored;
         return 0;
@@ -62,7 +67,7 @@ int master_cluster_settle(const struct master_item *items, size_t count,
     }
     if (has_id)
         log_warning("--cluster_id changes this cluster's id from %s to %s. Agents and frameworks "
-                    "that know either id belong to it",
+                    "that know either id belong to it, until a master leads without the flag",
                     stored.id, claim.id);
     *ret_claim = claim;
     return MASTER_CLUSTER_IS_NEW;
