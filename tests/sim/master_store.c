@@ -155,6 +155,8 @@ void master_host_apply(void *ctx, const struct master_item *items, size_t count,
     // Before the core's own, so that what is written next may begin with a batch without changes.
     if (host->store != NULL && chance(host->sim, 0.002))
         share_store(host);
+    for (size_t i = 0; i < count; i++)
+        operator_note_write(host->sim, &items[i]);
     ask(host, items, count, token);
 }
 

@@ -50,6 +50,18 @@ void operator_forget_answers(struct sim *sim)
     }
 }
 
+// A master ends the mode DOWN by itself if a task seems to have started since.
+void operator_note_write(struct sim *sim, const struct master_item *item)
+{
+    for (size_t i = 0; item->value == NULL && i < sim->config.agent_count; i++) {
+        const char *prefix = arena_printf(sim->scratch, "machines/%s|", operator_machine(sim, i));
+        if (strncmp(item->key, prefix, strlen(prefix)) == 0) {
+            sim->machine_calls[i]++;
+            sim->is_down[i] = false;
+        }
+    }
+}
+
 void operator_answered(struct master_host *host, void *waiter, int status)
 {
     struct sim *sim = host->sim;

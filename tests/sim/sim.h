@@ -338,6 +338,7 @@ void operator_answered(struct master_host *host, void *waiter, int status);
 void operator_forget(struct master_host *host);
 // The registry lost what operators were told to hold.
 void operator_forget_answers(struct sim *sim);
+void operator_note_write(struct sim *sim, const struct master_item *item);
 // The host name of an agent's machine; in the scratch arena.
 char *operator_machine(const struct sim *sim, size_t index);
 

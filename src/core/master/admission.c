@@ -355,6 +355,10 @@ void master_agent_reregister(struct master *m, struct master_channel *channel,
     if (r == 0)
         master_agent_add_revocable(m, message->reregister, total);
     const char *id = r == 0 ? description->info->id->value : "";
+    if (r == 0 && !map_has(&m->gone, id) && master_machine_outlive_down(m, message->reregister)) {
+        refuse(m, channel, description, "its machine is leaving the mode DOWN; try again");
+        return;
+    }
     if (turn_away(m, channel, description, id))
         return;
     struct agent *known = master_agent(m, id);

@@ -377,6 +377,10 @@ int master_packed_schedule_load(struct master *m, const Meseta__Registry__Packed
                                 struct error *err);
 int master_machine_load(struct master *m, const Mesos__V1__MachineInfo *info, struct error *err);
 bool master_machine_is_down(struct master *m, const Meseta__Link__AgentDescription *description);
+// If the agent's tasks prove that its machine has been brought up since the registry was written,
+// begins to make the machine DRAINING, and returns true.
+bool master_machine_outlive_down(struct master *m,
+                                 const Meseta__Link__ToMaster__Reregister *message);
 bool master_unreachable_is_down(struct master *m, const struct unreachable_agent *u);
 // Whether the description has another host name or IP address than the agent.
 bool master_agent_is_elsewhere(const struct agent *a,

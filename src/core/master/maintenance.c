@@ -18,6 +18,8 @@
 static const char schedule_key[] = "maintenance/schedule";
 static const char packed_key[] = "maintenance/packed";
 
+#define LAUNCH_DELAY_NS (5 * NS_PER_S) // a task that starts this late may have been sent before
+
 enum {
     SCHEDULE_SIZE_MAX = 1536 * 1024, // compressed, it fits a batch unless names are random
     PLAIN_SIZE_MAX = 128 * 1024,     // larger schedules are compressed
@@ -137,6 +139,7 @@ static struct maintenance *make_next(const struct maintenance *before,
                 .id = window->machine_ids[k],
                 .unavailability = window->unavailability,
                 .is_down = known != NULL && known->is_down,
+                .down_since_ns = known != NULL ? known->down_since_ns : 0,
                 .number = next->machines.count,
             };
             map_put(&next->machines, key, arena_dup(next->arena, &machine, sizeof(machine)));
@@ -366,8 +369,11 @@ int master_start_maintenance(struct master *m, Mesos__V1__MachineID *const *ids,
         machine->is_down = true;
         Mesos__V1__MachineInfo info = MESOS__V1__MACHINE_INFO__INIT;
         info.id = machine->id;
-        info.has_mode = true;
-        info.mode = MESOS__V1__MACHINE_INFO__MODE__DOWN;
+        Mesos__V1__TimeInfo since = MESOS__V1__TIME_INFO__INIT;
+        Mesos__V1__Unavailability unavailability = MESOS__V1__UNAVAILABILITY__INIT;
+        since.nanoseconds = now.wall;
+        unavailability.start = &since;
+        info.unavailability = &unavailability;
         items[i] = master_item_put(m, down_key(m, ids[i]), &info.base);
     }
     return write_change(m, next, items, count, waiter, err);
@@ -414,6 +420,54 @@ int master_stop_maintenance(struct master *m, Mesos__V1__MachineID *const *ids, 
     return write_change(m, next, items, count, waiter, err);
 }
 
+// ---- an older copy of the registry ----
+
+static const Mesos__V1__Task *find_later_task(const Meseta__Link__ToMaster__Reregister *message,
+                                              int64_t since_ns)
+{
+    double since = (double)time_add(since_ns, LAUNCH_DELAY_NS) / (double)NS_PER_S;
+    for (size_t i = 0; i < message->n_frameworks; i++) {
+        for (size_t k = 0; k < message->frameworks[i]->n_tasks; k++) {
+            const Mesos__V1__Task *task = message->frameworks[i]->tasks[k];
+            if (!master_task_state_counts(task->state) || task->n_statuses == 0)
+                continue;
+            if (task->statuses[0]->has_reason)
+                continue; // the result of a check has taken the place of the start
+            if (task->statuses[0]->timestamp > since)
+                return task;
+        }
+    }
+    return NULL;
+}
+
+// A machine that is down gets no tasks. An agent that was away meanwhile has only earlier ones.
+bool master_machine_outlive_down(struct master *m,
+                                 const Meseta__Link__ToMaster__Reregister *message)
+{
+    const char *hostname = message->agent->info->hostname;
+    const char *ip = ip_of(m->scratch, message->agent->pid);
+    const struct machine *machine = find_machine(m->maintenance, m->scratch, hostname, ip);
+    if (machine == NULL || machine->down_since_ns == 0)
+        return false;
+    const Mesos__V1__Task *task = find_later_task(message, machine->down_since_ns);
+    if (task == NULL)
+        return false;
+    const char *key = key_of(m->scratch, machine->id);
+    const struct machine *wanted = map_get(&m->maintenance_wanted->machines, key);
+    if (wanted == NULL || wanted->down_since_ns == 0)
+        return true; // a change is being written
+    log_warning("The machine %s is DOWN in the registry, but its task %s has started since. The "
+                "registry may be an older copy, so the tasks go on, and the machine is only "
+                "DRAINING. Take it down again, or out of the schedule",
+                hostname, task->task_id->value);
+    struct maintenance *next = make_next(m->maintenance_wanted, m->maintenance_wanted->schedule);
+    struct machine *changed = map_get(&next->machines, key);
+    changed->is_down = false;
+    changed->down_since_ns = 0;
+    write_change(m, next, &(struct master_item){.key = down_key(m, machine->id)}, 1, NULL, NULL);
+    return true;
+}
+
 // ---- recovery ----
 
 int master_schedule_load(struct master *m, const Mesos__V1__Maintenance__Schedule *schedule,
@@ -453,5 +507,8 @@ int master_machine_load(struct master *m, const Mesos__V1__MachineInfo *info, st
     if (machine == NULL)
         return error_set(err, -EBADMSG, "the machine is in no schedule");
     machine->is_down = true;
+    // An entry with a mode is of an earlier release or of Apache Mesos, and tells no such time.
+    if (!info->has_mode && info->unavailability != NULL)
+        machine->down_since_ns = info->unavailability->start->nanoseconds;
     return 0;
 }

@@ -281,6 +281,7 @@ struct machine {
     Mesos__V1__Unavailability *unavailability; // of its window
     bool is_down;                              // else it is draining
     size_t number;                             // its index in the schedule
+    int64_t down_since_ns; // wall time, if the registry had it so at this master's start; else 0
 };
 
 // One version of the maintenance schedule and the state of its machines.

@@ -314,6 +314,48 @@ static void test_down_over_a_failover(void **state)
     scene_end(c);
 }
 
+static void return_with_task(struct scene *c, struct end *end, double started, const char *more)
+{
+    end_send(&c->w, end,
+             "{\"type\":\"REREGISTER\",\"reregister\":{\"agent\":{\"info\":{\"id\":{\"value\":"
+             "\"OLD-S1\"},\"hostname\":\"6000\"},\"version\":\"1.11.0\",\"pid\":"
+             "\"slave(1)@10.0.0.1:6000\"},\"frameworks\":[{\"info\":{\"user\":\"u\",\"name\":\"f\","
+             "\"id\":{\"value\":\"F\"}},\"tasks\":[{\"name\":\"n\",\"task_id\":{\"value\":\"t\"},"
+             "\"framework_id\":{\"value\":\"F\"},\"agent_id\":{\"value\":\"OLD-S1\"},\"state\":"
+             "\"TASK_RUNNING\",\"statuses\":[{\"task_id\":{\"value\":\"t\"},\"state\":"
+             "\"TASK_RUNNING\",\"timestamp\":%.3f%s}]}]}]}}",
+             started, more);
+    world_settle(&c->w);
+}
+
+static void test_down_in_an_older_copy(void **state)
+{
+    (void)state;
+    struct scene *c = scene_begin(NULL);
+    struct end *ends = mem_calloc(4, sizeof(*ends));
+    schedule(c, whole, 1);
+    double down_at = (double)c->w.now.wall / 1e9;
+    assert_int_equal(down(c, true, whole), 200);
+    // This master knows that the machine was never up, whatever the agent's clock says.
+    return_with_task(c, &ends[0], down_at + 60, "");
+    assert_non_null(end_next(&ends[0], TO_AGENT(SHUTDOWN)));
+    world_fail_over(&c->w);
+    return_with_task(c, &ends[1], down_at + 1, ""); // it was away
+    assert_non_null(end_next(&ends[1], TO_AGENT(SHUTDOWN)));
+    return_with_task(c, &ends[3], down_at + 60,
+                     ",\"reason\":\"REASON_TASK_HEALTH_CHECK_STATUS_UPDATED\"");
+    assert_non_null(end_next(&ends[3], TO_AGENT(SHUTDOWN)));
+    return_with_task(c, &ends[2], down_at + 60, "");
+    assert_null(end_next(&ends[2], TO_AGENT(SHUTDOWN)));
+    return_with_task(c, &ends[2], down_at + 60, "");
+    assert_non_null(end_next(&ends[2], TO_AGENT(REREGISTERED)));
+    assert_false(map_has(&c->w.kept, "machines/6000|10.0.0.1"));
+    assert_int_equal(down(c, true, whole), 200);
+    assert_non_null(end_next(&ends[2], TO_AGENT(SHUTDOWN)));
+    scene_end(c);
+    mem_free(ends);
+}
+
 // A schedule of the whole cluster fits into the registry, and comes back out of it.
 static void test_a_large_schedule(void **state)
 {
@@ -363,6 +405,7 @@ int main(void)
         cmocka_unit_test(test_inverse_offers_of_a_framework_that_leaves),
         cmocka_unit_test(test_an_agent_that_comes_while_its_machine_goes_down),
         cmocka_unit_test(test_down_over_a_failover),
+        cmocka_unit_test(test_down_in_an_older_copy),
         cmocka_unit_test(test_a_large_schedule),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
