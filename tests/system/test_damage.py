@@ -5,8 +5,9 @@ import contextlib
 import pathlib
 import sqlite3
 
-from harness import make_task, wait_for
+from harness import is_running, make_task, wait_for, wait_for_text
 from marathon_service import Marathon
+from test_group_life import read_pid
 
 
 def flip(path, text):
@@ -70,3 +71,39 @@ def test_an_agent_loses_only_the_task_of_a_damaged_record(cluster, master, agent
     assert agent.state()["id"] == agent_id
     scheduler.kill("sound")
     assert scheduler.wait_end("sound")["state"] == "TASK_KILLED"
+
+
+def start_with_volume(service, name):
+    service.change("POST", "/v2/apps", {
+        "id": name, "cmd": "echo $$ >data/pid; exec sleep 1000", "cpus": 0.1, "mem": 32,
+        "upgradeStrategy": {"minReadySeconds": 0, "minimumHealthCapacity": 0, "maximumOverCapacity": 0},
+        "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}]}}, 201)
+    return service.tasks(name)[0]["localVolumes"][0]["persistenceId"]
+
+
+def test_an_agent_rebuilds_the_volumes_of_its_tasks_and_names_the_others(cluster, master):
+    agent = cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024", executor_reregistration_timeout="15secs")
+    service = Marathon(cluster, master, mesos_role="eng").start()
+    roles = pathlib.Path(agent.flags["work_dir"], "volumes", "roles")
+    used, idle = (roles / "eng" / start_with_volume(service, name) for name in ("used", "idle"))
+    pid = read_pid(str(used / "pid"))
+    read_pid(str(idle / "pid"))
+    service.change("PUT", "/v2/apps/idle?force=true", {"instances": 0})
+    wait_for(lambda: sum(len(one["executors"]) for one in agent.state()["frameworks"]) == 1, 30, "the task's end")
+    agent.stop()
+    with contextlib.closing(sqlite3.connect(pathlib.Path(agent.flags["work_dir"], "meta", "agent.db"))) as db, db:
+        db.execute("UPDATE entries SET sum = sum + 1 WHERE key = 'resources'")
+    for strict in False, True:
+        if strict:
+            agent.stop()
+        agent.flags["strict"] = strict
+        agent.start()
+        cluster.wait_registered(agent, master, 20)
+        assert used.name in str(master.state()["slaves"][0]["reserved_resources_full"]) and is_running(pid)
+        wait_for_text(agent.log_path, "The folder %s holds data" % idle)
+    assert "The folder %s" % used not in agent.read_log()
+
+    # The page's way to a new volume leaves that folder alone.
+    assert service.ask("PUT", "/v2/apps/idle?force=true", {"instances": 1}).status == 200
+    assert service.ask("DELETE", "/v2/apps/idle/tasks?wipe=true&force=true").status == 200
+    wait_for(lambda: len(list(roles.glob("eng/idle*/pid"))) == 2, 30, "the new volume")

@@ -251,6 +251,8 @@ int agent_operation_recover(struct agent *agent, const ProtobufCMessage *record,
 // Applies the stored reservations and volumes to the agent's resources. -EINVAL: --resources lacks
 // what they need.
 int agent_resources_recover(struct agent *agent, const ProtobufCMessage *record, struct error *err);
+// Adds the reservations and volumes that its tasks and executors use, after that record was lost.
+void agent_resources_rebuild(struct agent *agent);
 // Whether the agent has the dynamic reservations and volumes that these resources use.
 bool agent_knows_resources(const struct agent *agent, Mesos__V1__Resource *const *messages,
                            size_t count);

@@ -316,6 +316,50 @@ int agent_resources_recover(struct agent *agent, const ProtobufCMessage *record,
     return 0;
 }
 
+static void rebuild_from(struct agent *agent, Mesos__V1__Resource *const *messages, size_t count)
+{
+    struct arena *arena AUTO_ARENA = arena_new(0, 0);
+    for (size_t i = 0; i < count; i++) {
+        struct resources *used AUTO_RESOURCES = NULL;
+        if (resources_from_proto(&messages[i], 1, &used, NULL) < 0)
+            continue;
+        struct resources *made AUTO_RESOURCES = resources_checkpointed(used);
+        resources_unallocate(made);
+        if (resources_is_empty(made))
+            continue;
+        if (resources_has_shared(made) && resources_covers(agent->total, made))
+            continue; // another task has it too
+        struct resources *total;
+        const char *why;
+        if (resources_apply_checkpointed(agent->total, made, arena, &total, &why) < 0) {
+            log_error("Failed to rebuild %s: %s", resources_text(made, arena), why);
+            continue;
+        }
+        log_warning("Rebuilt %s from the record of its task", resources_text(made, arena));
+        resources_free(agent->total);
+        agent->total = total;
+    }
+}
+
+void agent_resources_rebuild(struct agent *agent)
+{
+    MAP_FOREACH (&agent->containers, entry) {
+        const struct agent_executor *executor =
+            CHECK_CAST(agent_executor, EXECUTOR_MAGIC, entry->value);
+        if (executor->framework->was_ending)
+            continue; // the master may have given its resources to others
+        if (!executor->is_generated)
+            rebuild_from(agent, executor->info->resources, executor->info->n_resources);
+        const struct list *lists[] = {&executor->queued, &executor->launched};
+        for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
+            LIST_FOREACH (lists[i], struct agent_task, link, task) {
+                rebuild_from(agent, task->info->resources, task->info->n_resources);
+            }
+        }
+    }
+    agent_checkpoint_resources(agent);
+}
+
 // A quick test, since most tasks use no reservation and no volume.
 static bool may_be_checkpointed(Mesos__V1__Resource *const *messages, size_t count)
 {

@@ -400,6 +400,9 @@ static int recover_machine(struct agent *agent, const struct agent_recovery *rec
             agent->metrics.recovery_errors++;
             agent_checkpoint_forget(agent, record->key);
         }
+        // The master admits no agent whose tasks use what it does not have.
+        if (r < 0 && is_resources)
+            agent_resources_rebuild(agent);
     }
     return 0;
 }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Knows which disks hold the agent's volumes, and checks the marks of all its disks at the start
-// (container/disk_marks.h). So a disk gets its mark before a reboot can leave it unmounted.
+// (container/disk_marks.h). So a disk gets its mark before a reboot can leave it unmounted. The
+// same look names the folders that hold data of volumes which the checkpoints have lost.
 
+#include <dirent.h>
 #include <string.h>
 
 #include "agentd/daemon.h"
@@ -45,14 +47,43 @@ struct disk_check {
     struct env_work work;
     char *work_dir, *disk;
     unsigned flags;
+    bool is_unmarked;   // it gets its mark only with its first volume
+    struct map volumes; // the paths of the agent's volumes there
     int result;
     struct error err;
 };
 
+enum { VOLUME_DEPTH = 2 }; // ROLE/ID below "roles"
+
+static void name_strays(const struct disk_check *check, const char *folder, int depth)
+{
+    DIR *stream = map_has(&check->volumes, folder) ? NULL : opendir(folder);
+    if (stream == NULL)
+        return;
+    for (const struct dirent *entry; (entry = readdir(stream)) != NULL;) {
+        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
+            continue;
+        if (depth == VOLUME_DEPTH) {
+            log_warning("The folder %s holds data of a persistent volume that this agent does not "
+                        "know. It is kept. Copy the data into a new volume, and then delete the "
+                        "folder: see docs/damage.md",
+                        folder);
+            break;
+        }
+        AUTO_FREE char *inner = mem_printf("%s/%s", folder, entry->d_name);
+        name_strays(check, inner, depth + 1);
+    }
+    closedir(stream);
+}
+
 static void check_on_thread(struct env_work *work)
 {
     struct disk_check *check = CONTAINER_OF(work, struct disk_check, work);
-    check->result = disk_mark_check(check->work_dir, check->disk, check->flags, &check->err);
+    if (!check->is_unmarked)
+        check->result = disk_mark_check(check->work_dir, check->disk, check->flags, &check->err);
+    AUTO_FREE char *roles = mem_printf("%s/roles", check->disk);
+    if ((check->flags & DISK_IS_MOUNT) == 0)
+        name_strays(check, roles, 0);
 }
 
 static void check_free(struct env_work *work)
@@ -60,6 +91,7 @@ static void check_free(struct env_work *work)
     struct disk_check *check = CONTAINER_OF(work, struct disk_check, work);
     mem_free(check->work_dir);
     mem_free(check->disk);
+    map_free(&check->volumes);
     mem_free(check);
 }
 
@@ -69,6 +101,17 @@ static void on_checked(struct env_work *work)
     if (check->result < 0)
         log_error("Persistent volumes cannot use a disk: %s", check->err.text);
     check_free(work);
+}
+
+static struct disk_check *add_check(const struct agent_daemon *d, struct map *checks,
+                                    const char *disk)
+{
+    struct disk_check *check = mem_zalloc(sizeof(*check));
+    check->work = (struct env_work){.run = check_on_thread, .done = on_checked, .drop = check_free};
+    check->work_dir = mem_strdup(d->work_dir);
+    check->disk = mem_strdup(disk);
+    map_put(checks, disk, check);
+    return check;
 }
 
 void agent_disks_check(struct agent_daemon *d)
@@ -81,16 +124,16 @@ void agent_disks_check(struct agent_daemon *d)
         AUTO_FREE char *disk = disk_of_place(&places[i]);
         struct disk_check *check = map_get(&checks, disk);
         if (check == NULL) {
-            check = mem_zalloc(sizeof(*check));
-            check->work =
-                (struct env_work){.run = check_on_thread, .done = on_checked, .drop = check_free};
-            check->work_dir = mem_strdup(d->work_dir);
-            check->disk = mem_strdup(disk);
+            check = add_check(d, &checks, disk);
             check->flags = DISK_IS_UNUSED | (places[i].is_mount ? DISK_IS_MOUNT : 0);
-            map_put(&checks, disk, check);
         }
         check->flags |= places[i].is_volume ? DISK_HAS_VOLUMES : 0;
+        if (places[i].is_volume)
+            map_put(&check->volumes, places[i].path, check);
     }
+    AUTO_FREE char *main_disk = mem_printf("%s/volumes", d->work_dir);
+    if (!map_has(&checks, main_disk))
+        add_check(d, &checks, main_disk)->is_unmarked = true;
     MAP_FOREACH (&checks, entry) {
         struct disk_check *check = entry->value;
         env_work_start(d->env, ENV_POOL_PLACES, &check->work);
