@@ -7,7 +7,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/log.h"
 #include "marathon/apps/apps.h"
+#include "marathon/instances/age.h"
 #include "marathon/instances/closing.h"
 #include "marathon/instances/instances.h"
 #include "marathon/jobs/jobs.h"
@@ -155,20 +157,45 @@ static int load(struct marathon *m, const struct stored_kind *kind,
     return kind->read(m, &record, err);
 }
 
+// An operator has deleted a damaged record, and those in `orphans` (key -> kind) belonged to it.
+static void drop_orphans(struct marathon *m, const struct map *orphans)
+{
+    MAP_FOREACH (orphans, entry) {
+        log_warning("Leaving out the record '%s': its app, job or run is not stored. Tasks and "
+                    "volumes are kept",
+                    entry->key);
+        marathon_keep(m, entry->value, stored_id_of(entry->value, entry->key));
+    }
+    if (orphans->count == 0)
+        return;
+    // So none of their tasks counts as given up for its age.
+    m->age->known_until = 1;
+    marathon_keep(m, &stored_known, "");
+}
+
 int marathon_load(struct marathon *m, const struct marathon_item *items, size_t count,
                   struct error *err)
 {
     bool is_new = true;
+    struct map orphans = MAP_INIT;
     for (size_t kind = 0; kind < ARRAY_COUNT(kinds); kind++) {
         for (size_t i = 0; i < count; i++) {
             if (!stored_has_key(kinds[kind], items[i].key))
                 continue;
-            if (load(m, kinds[kind], &items[i], err) != 0)
-                return error_wrap(err, -EBADMSG, "Failed to read '%s'", items[i].key);
+            int r = load(m, kinds[kind], &items[i], err);
+            if (r == STORED_ORPHAN) {
+                map_put(&orphans, items[i].key, (void *)(uintptr_t)kinds[kind]);
+            } else if (r != 0) {
+                map_free(&orphans);
+                return error_wrap(err, -EBADMSG, "Failed to read '%s' (see docs/damage.md)",
+                                  items[i].key);
+            }
             is_new = false;
         }
     }
     map_clear(&m->unwritten); // what was just loaded need not be written
+    drop_orphans(m, &orphans);
+    map_free(&orphans);
     if (is_new)
         marathon_keep(m, &stored_format, "");
     return 0;

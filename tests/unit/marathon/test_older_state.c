@@ -445,6 +445,40 @@ static void test_a_newer_task_keeps_its_volume(void **state)
     story_end(&s);
 }
 
+// ---- after an operator has deleted a damaged record ----
+
+static void test_a_deleted_record_takes_no_task_or_volume_along(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 2);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    const struct json_tree *task = json_tree_get(world_get(w, "/v2/tasks"), "tasks")->first;
+    const char *volume =
+        json_tree_text(json_tree_get(task, "localVolumes")->first, "persistenceId");
+    ask(&s, "POST", "/v1/jobs", "{'id':'j','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0}}", 201);
+    change(&s, "POST", "/v1/jobs/j/runs", NULL, 201);
+    change(&s, "POST", "/v1/runs", ARRAY, 201);
+    story_pass(&s, 100);
+    change(&s, "POST", "/v2/apps", "{'id':'/big','cmd':'x','cpus':1000}", 201); // it never deploys
+    map_remove(&w->stored, "known");
+    const char *const keys[] = {"app/db", "app/big", "job/j", "batch/1"};
+    for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
+        assert_non_null(map_remove(&w->stored, keys[i]));
+        story_restart(&s);
+        story_pass(&s, 60);
+        assert_int_equal(count_killed(w), 0);
+    }
+    assert_int_equal(w->task_count, 3);
+    MAP_FOREACH (&w->stored, entry)
+        assert_false(text_starts_with(entry->key, "instance/"));
+    world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
+    story_pass(&s, 60);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    story_pass(&s, 60);
+    assert_non_null(strstr(show(&s, "/v2/tasks"), volume));
+    story_end(&s);
+}
+
 // ---- after a loss of the state ----
 
 static void test_a_new_app_does_not_wait_for_volumes_for_good(void **state)
@@ -499,6 +533,7 @@ int main(void)
         WITH(plain_copy, test_a_task_that_an_earlier_release_gave_up),
         WITH_BOTH(test_a_volume_that_was_only_reserved_stays),
         WITH_BOTH(test_a_newer_task_keeps_its_volume),
+        WITH(plain_copy, test_a_deleted_record_takes_no_task_or_volume_along),
         WITH(plain_copy, test_a_new_app_does_not_wait_for_volumes_for_good),
         WITH(plain_copy, test_an_app_that_is_older_than_its_groups_rule),
     };

@@ -339,13 +339,10 @@ static void test_damaged_records_are_refused(void **state)
         {"batch/9", "{}"},
         {"batch/9", "{'definition':{'run':{'cmd':'x'}}}"},
         {"batch/9", "{'definition':{'run':{'cmd':'x'},'role':'*','array':'x'}}"},
-        {"batch-page/9/0", "{'rows':[[1,0]]}"},
-        {"batch-page/2/0", "{'rows':[[1,0]]}"},
         {"batch-page/1/1", "{'rows':[]}"},
         {"batch-page/1/0", "{'rows':[[4,0]]}"},
         {"batch-page/1/0", "{'rows':[[1,9]]}"},
         {"batch-page/1/0", "{'rows':[[1,2,9]]}"},
-        {"batch-task/Run.9.0.0.000000", "{'state':3}"},
         {"batch-task/Run.1.7.0.000000", "{'state':3}"},
     };
     struct world w;

@@ -370,6 +370,10 @@ static int read_reservation(struct marathon *m, const struct stored_record *reco
                             struct error *err)
 {
     (void)err;
+    // One without an app would be destroyed. Only a record that names none may mean that.
+    const char *app_id = json_tree_text(record->json, "app");
+    if (app_id[0] != '\0' && fleet_find_app(m, app_id) == NULL)
+        return STORED_ORPHAN;
     reservation_restore(m, record->id, record->json);
     return 0;
 }

@@ -121,12 +121,13 @@ static int read_job(struct marathon *m, const struct stored_record *record, stru
 
 static int read_run(struct marathon *m, const struct stored_record *record, struct error *err)
 {
+    (void)err;
     const struct json_tree *json = record->json;
     struct job *job = find_job_of(m, record->id);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const Marathon__App *app = definition_load(arena, json_tree_get(json, "app"));
     if (job == NULL)
-        return error_set(err, -EBADMSG, "it is of no job");
+        return STORED_ORPHAN;
     struct job_run *run =
         job_run_restore(job, strchr(record->id, '/') + 1, app, json_tree_integer(json, "version"));
     const struct json_tree *tasks = json_tree_get(json, "tasks");

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/text.h"
 #include "marathon/runs/run.h"
 
 enum column {
@@ -265,7 +266,7 @@ static bool load_task(struct marathon *m, const char *id, const struct json_tree
 
 static int refuse(struct error *err)
 {
-    return error_set(err, -EBADMSG, "it is damaged, or belongs to no run");
+    return error_set(err, -EBADMSG, "it is damaged");
 }
 
 static int read_last_number(struct marathon *m, const struct stored_record *record,
@@ -292,11 +293,17 @@ static int read_page(struct marathon *m, const struct stored_record *record, str
 {
     uint64_t page;
     struct run *run = find(m, record->id, &page);
-    return run != NULL && load_page(run, page, record->json) ? 0 : refuse(err);
+    if (run == NULL)
+        return STORED_ORPHAN;
+    return load_page(run, page, record->json) ? 0 : refuse(err);
 }
 
 static int read_task(struct marathon *m, const struct stored_record *record, struct error *err)
 {
+    uint64_t index;
+    if (text_starts_with(record->id, RUN_TASK_PREFIX) &&
+        find(m, record->id + strlen(RUN_TASK_PREFIX), &index) == NULL)
+        return STORED_ORPHAN;
     return load_task(m, record->id, record->json) ? 0 : refuse(err);
 }
 

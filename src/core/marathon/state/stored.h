@@ -23,6 +23,8 @@ enum stored_id {
     STORED_BY_PATH, // "app/shop/web" has the id "/shop/web"
 };
 
+enum { STORED_ORPHAN = 1 }; // from `read`: the object that it belongs to is not stored
+
 struct stored_kind {
     const char *prefix; // of its keys, without a slash
     enum stored_id id;
