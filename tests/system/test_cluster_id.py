@@ -2,6 +2,7 @@
 """Agents and frameworks stay with their own cluster, and move as docs/cluster-id.md says."""
 
 import os
+import re
 import subprocess
 
 import pytest
@@ -137,6 +138,26 @@ def test_an_agent_and_a_service_move_only_by_their_flags(cluster):
         restart(cluster_id=flag)
         cluster.wait_registered(agent, new, 30)
         assert is_running(pid)
+
+
+def test_a_moved_service_ends_only_the_tasks_that_it_left(cluster):
+    old, new = cluster.start_master(**DURABLE), cluster.start_master(**DURABLE)
+    cluster.start_agent(old)
+    service = Marathon(cluster, old).start()
+    left = deploy(cluster, service)
+    service.change("POST", "/v2/apps", {"id": "/idle", "cmd": "true", "instances": 0}, 201)  # so all before it is stored
+    service.kill()
+    os.unlink(cluster.path("app"))
+    service.flags.update(master=new.address, cluster_id=read_id(new))
+    service.start()
+    advice = wait_for(lambda: re.search(r"'mesos (framework teardown .*?)'", service.read_log()), 30, "the advice").group(1)
+    assert service.get("/v2/tasks")["tasks"] == []
+    cluster.start_agent(new)
+    moved = read_pid(cluster.path("app"))
+    command_line.Cli(cluster, new).fails(advice + " --yes", command_line.FAILED, "Give that cluster's --master")
+    command_line.Cli(cluster, old)(advice + " --yes")
+    wait_for(lambda: not is_running(left), 30, "the end of the former task")
+    assert is_running(moved)
 
 
 def test_a_master_in_memory_keeps_its_agents(cluster):

@@ -20,10 +20,14 @@ static void join_cluster(struct marathon_server *server)
 {
     const char *before = marathon_cluster_id(server->core);
     const char *now = scheduler_cluster_id(server->scheduler);
-    if (before[0] != '\0' && strcmp(before, now) != 0)
+    if (!scheduler_is_in_cluster(server->scheduler, before)) {
         log_warning("This service has gone from the cluster %s to %s. If the former one still "
-                    "exists, its tasks run on there until 'mesos framework teardown %s'",
-                    before, now, marathon_framework_id(server->core));
+                    "exists, its tasks run on there until you run 'mesos framework teardown "
+                    "--cluster-id=%s %s' with that cluster's --master",
+                    before, now, before, marathon_framework_id(server->core));
+        // No task has come along. The event that follows brings the same framework id again.
+        marathon_forget_framework(server->core, env_now(server->env));
+    }
     marathon_join_cluster(server->core, now);
 }
 

@@ -194,7 +194,7 @@ int cli_flags(struct cli *cli, struct error *err)
 
 // ---- the cluster's id ----
 
-int cli_cluster_id(struct cli *cli, struct error *err)
+int cli_find_cluster_id(struct cli *cli, const char **ret_id, struct error *err)
 {
     struct cli_answer answer;
     struct leader_view view = {0};
@@ -213,8 +213,17 @@ int cli_cluster_id(struct cli *cli, struct error *err)
         return error_set(err, CLI_ERROR_FAILED,
                          "The leading master names no id: it is of Apache Mesos, or of an earlier "
                          "release. Upgrade it");
-    cli_print(cli->output == CLI_JSON ? "{\"id\":\"%s\"}\n" : "%s\n", view.cluster.id);
+    *ret_id = arena_strdup(cli->arena, view.cluster.id);
     return 0;
+}
+
+int cli_cluster_id(struct cli *cli, struct error *err)
+{
+    const char *id = "";
+    int r = cli_find_cluster_id(cli, &id, err);
+    if (r == 0)
+        cli_print(cli->output == CLI_JSON ? "{\"id\":\"%s\"}\n" : "%s\n", id);
+    return r;
 }
 
 // ---- log level ----

@@ -43,6 +43,7 @@ int cli_package_update(struct cli *cli, struct error *err);
 int cli_package_scale(struct cli *cli, struct error *err);
 int cli_package_uninstall(struct cli *cli, struct error *err);
 int cli_state(struct cli *cli, struct error *err);
+int cli_find_cluster_id(struct cli *cli, const char **ret_id, struct error *err);
 int cli_cluster_id(struct cli *cli, struct error *err);
 int cli_usage(struct cli *cli, struct error *err);
 int cli_events(struct cli *cli, struct error *err);

@@ -46,6 +46,7 @@ struct scheduler {
     Mesos__V1__Scheduler__Call__Subscribe *subscribe;
     char *authorization; // header value, or NULL
     char cluster[CLUSTER_ID_SIZE];
+    struct cluster_claim claim; // of the master that has last accepted it
     struct leader_watch *watch;
     struct address address; // the current master, after redirects
     unsigned redirects;     // in a row
@@ -177,6 +178,7 @@ static void scheduler_on_open(void *ctx, const struct http_call *call)
     s->silence_max_ns = 0;
     const struct cluster_claim claim = cluster_claim_parse(http_call_header(call, CLUSTER_HEADER));
     cluster_join(s->cluster, &claim);
+    s->claim = claim;
     leader_watch_connected(s->watch, &s->address, http_call_header(call, MASTERS_HEADER), &claim);
 }
 
@@ -474,6 +476,11 @@ const char *scheduler_framework_id(const struct scheduler *s)
 const char *scheduler_cluster_id(const struct scheduler *s)
 {
     return s->cluster;
+}
+
+bool scheduler_is_in_cluster(const struct scheduler *s, const char *cluster_id)
+{
+    return !cluster_is_foreign(cluster_id, &s->claim);
 }
 
 bool scheduler_master(const struct scheduler *s, struct address *ret_address)
