@@ -11,7 +11,7 @@ import sqlite3
 import pytest
 
 import cli as command_line
-from group import CALM, Masters
+from group import CALM, Masters, Services
 from harness import PATIENCE, ROOT, wait_for
 from marathon_service import Marathon
 
@@ -123,6 +123,29 @@ def test_a_service_takes_no_backup_of_another_cluster(cluster):
     refused = cli.run(restore)
     assert refused.returncode == command_line.FAILED and b"add --other-cluster" in refused.stderr
     assert cli.json([*restore, "--other-cluster"])["restored"]
+
+
+def test_no_member_takes_a_backup_of_another_cluster(cluster):
+    other = cluster.start_master(registry="replicated_log")
+    stranger = Marathon(cluster, other, "stranger").start()
+    wait_stored(stranger)
+    masters = Masters(cluster, election_timeout=CALM)
+    cluster.start_agent(masters.wait_whole())
+    services = Services(cluster, None, master_flag=masters.list, election_timeout=CALM)
+    services.wait_whole()
+    cli, path = command_line.Cli(cluster, other), pathlib.Path(cluster.path("given.db"))
+    for group, foreign, name, flags in ((services, stranger.ask("GET", "/members/backup"), "marathon", ["--marathon"]),
+                                        (masters, other.get("/registry/backup"), "registry", [])):
+        for member in group.members:
+            wait_for(pathlib.Path(member.flags["work_dir"], name + ".cluster").exists, 30, "the note")
+        own = group.ask("GET", "/members/backup")
+        for member in group.members:
+            member.kill()
+            restore = ["group", "restore", "--yes", *flags, "--work-dir=" + member.flags["work_dir"], str(path)]
+            path.write_bytes(foreign.body)
+            assert b"add --other-cluster" in cli.run(restore).stderr
+            path.write_bytes(own.body)
+            assert cli.json(restore)["restored"]
 
 
 def test_a_new_member_forgets_the_cluster_that_it_led_alone(cluster):

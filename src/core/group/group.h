@@ -132,6 +132,9 @@ void group_apply(struct group *group, const struct group_item *items, size_t cou
                  group_done_fn *done, void *ctx);
 // Loads everything, including the batches applied before this call. Also good for a backup.
 void group_load(struct group *group, group_loaded_fn *loaded, void *ctx);
+// The first item whose key begins so, of what this member has applied; it may lag. NULL: none. It
+// is valid until the next call of the core.
+const struct group_item *group_peek(const struct group *group, const char *prefix);
 
 // Changes the members: adds `added`, removes `removed`, or both (one may be NULL). `done` runs when
 // the list has changed. A new member need not run yet; it gets its vote once it has caught up,

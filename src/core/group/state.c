@@ -48,6 +48,18 @@ static struct record *find(const struct state *state, const char *key)
     return node != NULL ? record_of(node) : NULL;
 }
 
+const struct group_item *group_peek(const struct group *g, const char *prefix)
+{
+    const struct group_item *first = NULL;
+    for (const struct tree_node *node = g->state->records.root; node != NULL;) {
+        int order = strncmp(prefix, record_of(node)->item.key, strlen(prefix));
+        if (order == 0)
+            first = &record_of(node)->item;
+        node = order <= 0 ? node->left : node->right;
+    }
+    return first;
+}
+
 // Members of different releases compare these hashes, so the function must stay as it is. Each step
 // can be undone, so a change within one word always changes the result.
 static uint64_t hash_bytes(const char *data, size_t size)

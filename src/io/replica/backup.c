@@ -72,15 +72,19 @@ const struct store_item *backup_find(const struct backup *backup, const char *ke
     return NULL;
 }
 
-static struct cluster_claim find_cluster(const struct backup *backup, struct arena *arena)
+const char *backup_cluster_key(enum backup_kind kind)
 {
-    bool is_service = backup->kind == BACKUP_OF_SERVICE;
-    const struct store_item *item = backup_find(backup, is_service ? "cluster" : CLUSTER_KEY);
+    return kind == BACKUP_OF_SERVICE ? "cluster" : CLUSTER_KEY;
+}
+
+struct cluster_claim backup_read_cluster(enum backup_kind kind, const void *value, size_t size)
+{
     struct cluster_claim claim = {0};
-    if (item != NULL && is_service)
-        claim = cluster_claim_parse(arena_strndup(arena, item->value, item->size));
-    else if (item != NULL)
-        cluster_entry_decode(item->value, item->size, &claim, NULL);
+    if (kind == BACKUP_OF_SERVICE) {
+        AUTO_FREE char *text = mem_strndup(value, size);
+        return cluster_claim_parse(text);
+    }
+    cluster_entry_decode(value, size, &claim, NULL);
     return claim;
 }
 
@@ -95,7 +99,9 @@ int backup_read(const void *data, size_t size, struct arena *arena, struct backu
     backup.kind = backup.content.count == 0
                       ? BACKUP_OF_REGISTRY
                       : backup_kind_of_items(backup.content.items, backup.content.count);
-    backup.cluster = find_cluster(&backup, arena);
+    const struct store_item *item = backup_find(&backup, backup_cluster_key(backup.kind));
+    if (item != NULL)
+        backup.cluster = backup_read_cluster(backup.kind, item->value, item->size);
     *ret_backup = backup;
     return 0;
 }

@@ -35,6 +35,9 @@ int backup_read_file(const char *path, struct arena *arena, struct backup *ret_b
                      struct error *err);
 int backup_check_kind(enum backup_kind found, enum backup_kind wanted, struct error *err);
 const struct store_item *backup_find(const struct backup *backup, const char *key); // or NULL
+// The key of the record that names the cluster, and what a value of it claims.
+const char *backup_cluster_key(enum backup_kind kind);
+struct cluster_claim backup_read_cluster(enum backup_kind kind, const void *value, size_t size);
 // False if either has no id.
 bool backup_is_foreign(const struct backup *backup, const struct cluster_claim *own);
 

@@ -116,7 +116,8 @@ void replica_load(struct replica *replica, store_loaded_fn *loaded, void *ctx)
 
 void replica_note_cluster(struct replica *replica, const char *claim)
 {
-    if (replica->place->needs_work_dir && claim[0] != '\0')
+    // Each member of a group writes the note by itself.
+    if (replica->place->needs_work_dir && replica->member == NULL && claim[0] != '\0')
         transfer_note_cluster_later(replica->env, &replica->options, claim);
 }
 

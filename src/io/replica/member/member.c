@@ -18,7 +18,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "replica/backup.h"
 #include "replica/member/member_internal.h"
+#include "replica/transfer.h"
 #include "wire/wire.h"
 
 #define HAND_OVER_NS NS_PER_S
@@ -37,6 +39,8 @@ struct member {
     struct buf list_text;
     enum group_kind kind;
     char *log_path;
+    struct replica_options options;
+    struct cluster_claim noted; // in the work_dir, by this process
     int64_t election_timeout_ns;
     const struct store_item *founding;
     size_t founding_count;
@@ -301,6 +305,24 @@ static void on_peer_lost(void *ctx, const char *name)
 
 // ---- the turn ----
 
+// Notes the cluster in the work_dir, so that a backup of another one is refused there. A registry
+// without agents may be one that a start on empty disks has made, so its id does not count.
+static void note_cluster(struct member *m)
+{
+    char text[CLUSTER_CLAIM_SIZE];
+    enum backup_kind kind = m->kind == GROUP_OF_SERVICES ? BACKUP_OF_SERVICE : BACKUP_OF_REGISTRY;
+    if (m->group == NULL || m->leader_name == NULL || m->options.file_name == NULL)
+        return;
+    const struct group_item *item = group_peek(m->group, backup_cluster_key(kind));
+    if (item == NULL || (kind == BACKUP_OF_REGISTRY && group_peek(m->group, "agents/") == NULL))
+        return;
+    const struct cluster_claim claim = backup_read_cluster(kind, item->value, item->size);
+    if (claim.id[0] == '\0' || strcmp(claim.id, m->noted.id) == 0)
+        return;
+    m->noted = claim;
+    transfer_note_cluster_later(m->env, &m->options, cluster_claim_text(&claim, text));
+}
+
 static void end_turn(struct env_hook *hook, struct instant instant)
 {
     (void)instant;
@@ -312,6 +334,7 @@ static void end_turn(struct env_hook *hook, struct instant instant)
         timer_set(env_timers(m->env), &m->timer, began + (delay < NS_PER_S ? delay : NS_PER_S));
     }
     store_flush(m->log);
+    note_cluster(m);
     if (m->is_awaited && !member_must_wait(m)) {
         m->is_awaited = false;
         tell_change(m);
@@ -586,6 +609,7 @@ int member_open(struct env *env, const struct replica_options *options, struct s
     m->env = env;
     m->log = log;
     m->kind = options->kind;
+    m->options = *options;
     m->log_path = mem_printf("%s/%s", options->work_dir ?: ".", options->log_name ?: "");
     m->election_timeout_ns = options->election_timeout_ns;
     m->turn.run = end_turn;

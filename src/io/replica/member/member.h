@@ -16,7 +16,7 @@ struct member;
 // ---- for replica.c: each does what its namesake in replica.h says ----
 
 // `log` is the member's local store. The member owns it, even after an error. The caller owns
-// `ret_store`, and frees it before the member.
+// `ret_store`, and frees it before the member. The texts of the options must outlive the member.
 int member_open(struct env *env, const struct replica_options *options, struct store *log,
                 struct member **ret_member, struct store **ret_store, struct error *err);
 // Adds what an operator can do, if `err` says that the log at `path` is damaged or another's.
