@@ -668,7 +668,7 @@ static void test_wrong_paths_and_methods_change_nothing(void **state)
 
 static void test_damaged_records_are_refused(void **state)
 {
-    static const struct marathon_item items[] = {{"job/j", "{}", 2}, {"run/j/1", "{}", 2}};
+    static const struct marathon_item items[] = {{"job/j", "{}", 2}, {"run/j/1", "{", 1}};
     struct world w;
     open_world(&w, 0, state);
     for (size_t i = 0; i < ARRAY_COUNT(items); i++) {
