@@ -139,13 +139,31 @@ static bool reclaim_element(struct listing *l, const struct json_tree *task)
     return newer.record != NULL;
 }
 
+// Returns false if the task cannot become the instance of a job's run.
+static bool reclaim_job_run(struct listing *l, const struct json_tree *task)
+{
+    struct app *draft = jobs_draft_newer(l->m, json_tree_text(task, "id"), is_live(task));
+    if (draft == NULL)
+        return false;
+    const struct newer_task newer = describe(l, draft, task);
+    if (newer.record != NULL)
+        jobs_reclaim(draft, &newer);
+    app_free(draft);
+    return newer.record != NULL;
+}
+
+static bool reclaim_work(struct listing *l, const struct json_tree *task)
+{
+    return reclaim_element(l, task) || reclaim_job_run(l, task);
+}
+
 static enum inherited_kind reclaim(struct listing *l, const struct json_tree *task)
 {
     const char *instance_id;
     const char *app_id = id_of_task(l->arena, json_tree_text(task, "id"), &instance_id);
     struct app *app = app_id != NULL ? map_get(apps_all(l->m), app_id) : NULL;
     if (app == NULL)
-        return reclaim_element(l, task) ? INHERITED_NONE : INHERITED_UNFIT;
+        return reclaim_work(l, task) ? INHERITED_NONE : INHERITED_UNFIT;
     const struct newer_task newer = describe(l, app, task);
     return apps_reclaim(app, &newer);
 }
@@ -165,11 +183,21 @@ static void take_newer(struct listing *l, const struct json_tree *task)
         enum inherited_kind kind = reclaim(l, task);
         inherit_set_kind(m, id, kind);
         l->reclaimed += kind == INHERITED_NONE;
-    } else if (doc_is(task, "state", "TASK_FINISHED") && reclaim_element(l, task)) {
+    } else if (doc_is(task, "state", "TASK_FINISHED") && reclaim_work(l, task)) {
         take_known(m, task);
-    } else if (has_ended(task)) {
-        runs_note_ended(m, id);
+    } else if (!is_live(task)) {
+        runs_note_newer(m, id, !doc_is(task, "state", "TASK_UNREACHABLE"));
     }
+}
+
+// The list may come before the reconciliation, and an element must not start or end meanwhile.
+static void hold_element(struct marathon *m, const struct json_tree *task)
+{
+    const char *id = json_tree_text(task, "id");
+    if (!is_live(task) || !runs_is_newer(m, id))
+        return;
+    inherit_add_listed(m, id, json_tree_text(task, "slave_id"));
+    runs_note_newer(m, id, false);
 }
 
 // ---- the list ----
@@ -185,6 +213,8 @@ static void take_list(struct listing *l, const struct json_tree *tasks)
         restore(m, 0);
         break;
     }
+    JSON_TREE_FOREACH (tasks, task)
+        hold_element(m, task);
     JSON_TREE_FOREACH (tasks, task)
         take_known(m, task);
     runs_settle(m);

@@ -14,6 +14,10 @@
     "'volumes':[{'containerPath':'data','mode':'RW','persistent':{'size':100}}]}}"
 #define WEB "{'id':'/web','cmd':'x','cpus':0.1,'instances':2}"
 #define ARRAY "{'array':'0-3','maxRunning':1,'run':{'cmd':'x','cpus':0.1}}"
+#define RETRIED "{'cmd':'x','cpus':0.1,'mem':32,'disk':0,'restart':{'policy':'ON_FAILURE'}}"
+#define CHECKED(path)                                                                              \
+    "{'id':'/web','cmd':'x','cpus':0.1,'healthChecks':[{'protocol':'HTTP','path':'" path           \
+    "','intervalSeconds':2,'timeoutSeconds':1,'delaySeconds':1,'gracePeriodSeconds':10}]}"
 
 static const bool backup = true, plain_copy = false;
 
@@ -163,7 +167,167 @@ static void test_a_restart_is_no_restore(void **state)
     story_end(&s);
 }
 
+static struct world_task *fail_newest(struct story *s)
+{
+    size_t count = s->w.task_count;
+    world_end_task(&s->w, &s->w.tasks[count - 1], TASK(FAILED));
+    story_pass(s, 20);
+    assert_int_equal(s->w.task_count, count + 1);
+    return &s->w.tasks[count];
+}
+
+static void test_a_retry_since_the_backup_goes_on(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", "{'run':" RETRIED "}", 201);
+    story_save(&s);
+    fail_newest(&s);
+    story_restore(&s);
+    assert_string_equal(show_elements(&s), "R");
+    story_restart(&s);
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    finish_newest(&s);
+    assert_string_equal(show_elements(&s), "C");
+    assert_int_equal(w->task_count, 2);
+    assert_int_equal(count_killed(w), 0);
+    story_end(&s);
+}
+
+static void test_a_requeued_element_has_not_ended(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", "{'run':{'cmd':'x','cpus':0.1}}", 201);
+    finish_newest(&s);
+    story_save(&s);
+    change(&s, "POST", "/v1/runs/1/actions/requeue", NULL, 200);
+    story_restore(&s);
+    assert_string_equal(show_elements(&s), "R");
+    change(&s, "POST", "/v1/runs", "{'run':{'cmd':'x','cpus':0.1},'after':[{'run':1}]}", 201);
+    assert_int_equal(w->task_count, 2);
+    change(&s, "POST", "/v1/runs/1/actions/requeue", NULL, 200);
+    assert_true(w->tasks[1].is_killed);
+    assert_non_null(strstr(w->tasks[2].id, "._app.3"));
+    story_end(&s);
+}
+
+static void test_a_requeued_element_that_has_failed_is_held(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", "{'run':{'cmd':'x','cpus':0.1}}", 201);
+    finish_newest(&s);
+    story_save(&s);
+    change(&s, "POST", "/v1/runs/1/actions/requeue", NULL, 200);
+    world_end_task(w, &w->tasks[1], TASK(FAILED));
+    story_pass(&s, 2);
+    story_restore(&s);
+    assert_string_equal(show_elements(&s), "H");
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    assert_non_null(strstr(w->tasks[2].id, "._app.3"));
+    story_end(&s);
+}
+
+static void test_nothing_starts_over_unlisted_ranks(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 2);
+    change(&s, "POST", "/v1/runs", "{'nodes':2,'run':{'cmd':'x','cpus':0.1}}", 201);
+    world_end_task(w, &w->tasks[0], TASK(FINISHED));
+    finish_newest(&s);
+    story_save(&s);
+    change(&s, "POST", "/v1/runs/1/actions/requeue", NULL, 200);
+    finish_newest(&s);
+    story_restore(&s);
+    assert_string_equal(show_elements(&s), "H");
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 409);
+    assert_non_null(strstr(w->answer.body.data, w->tasks[2].id));
+    story_pass(&s, 30);
+    assert_int_equal(count_killed(w), 0);
+    change(&s, "POST", "/v2/tasks/delete", arena_printf(w->arena, "{'ids':['%s']}", w->tasks[2].id),
+           200);
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    assert_int_equal(w->task_count, 6);
+    assert_non_null(strstr(w->tasks[5].id, "._app.3"));
+    story_end(&s);
+}
+
+static void test_a_cancel_reaches_a_task_that_returns_late(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", "{'hold':true,'run':{'cmd':'x','cpus':0.1}}", 201);
+    story_save(&s);
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    w->agents[0].is_away = true;
+    story_restore(&s);
+    change(&s, "POST", "/v1/runs/1/actions/cancel", NULL, 200);
+    w->agents[0].is_away = false;
+    story_pass(&s, 15);
+    assert_true(w->tasks[0].is_killed);
+    assert_non_null(strstr(show(&s, "/v1/runs/1?embed=elements"), "\"state\":\"CANCELLED\""));
+    story_end(&s);
+}
+
 // ---- jobs ----
+
+static void test_a_newer_run_of_a_job_is_active(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    ask(&s, "POST", "/v1/scheduled-jobs",
+        "{'id':'a.b','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0},'schedules':[{'id':'s','cron':"
+        "'* * * * *','concurrencyPolicy':'FORBID'}]}",
+        201);
+    story_pass(&s, 1);
+    story_save(&s);
+    story_pass(&s, 60);
+    story_restore(&s);
+    story_restart(&s);
+    story_pass(&s, 130);
+    assert_int_equal(w->task_count, 1);
+    assert_int_equal(count_killed(w), 0);
+    assert_int_equal(world_get(w, "/v1/jobs/a.b/runs")->count, 1);
+    change(&s, "DELETE", "/v1/jobs/a.b?stopCurrentJobRuns=true", NULL, 200);
+    assert_int_equal(world_count(w, NULL), 0);
+    story_end(&s);
+}
+
+static void retry_a_job(void **state, bool ends_before)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    w->is_exact = true;
+    ask(&s, "POST", "/v1/jobs", "{'id':'first','run':" RETRIED "}", 201);
+    ask(&s, "POST", "/v1/jobs", "{'id':'next','run':" RETRIED ",'dependencies':[{'id':'first'}]}",
+        201);
+    change(&s, "POST", "/v1/jobs/first/runs", NULL, 201);
+    story_save(&s);
+    fail_newest(&s);
+    if (ends_before)
+        finish_newest(&s);
+    story_restore(&s);
+    story_restart(&s);
+    story_pass(&s, 3);
+    if (!ends_before)
+        finish_newest(&s);
+    assert_non_null(
+        strstr(show(&s, "/v1/jobs/first?embed=history"), "\"successCount\":1,\"failureCount\":0"));
+    assert_int_equal(w->task_count, 3);
+    assert_int_equal(count_killed(w), 0);
+    story_end(&s);
+}
+
+static void test_a_retry_of_a_job_goes_on(void **state)
+{
+    retry_a_job(state, false);
+}
+
+static void test_a_retry_of_a_job_has_succeeded(void **state)
+{
+    retry_a_job(state, true);
+}
 
 static void test_a_job_does_not_run_again(void **state)
 {
@@ -235,6 +399,44 @@ static void test_newer_tasks_become_instances(void **state)
         assert_non_null(strstr(w->answer.body.data,
                                arena_printf(w->arena, "[%s]", world_variable(task, "PORT0"))));
     }
+    story_end(&s);
+}
+
+static void test_an_older_health_check_spares_newer_tasks(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v2/apps", CHECKED("/v1"), 201);
+    story_pass(&s, 10);
+    story_save(&s);
+    change(&s, "PUT", "/v2/apps/web", CHECKED("/v2"), 200);
+    story_pass(&s, 30);
+    struct world_task *newer = world_task(w, "/web", 0);
+    newer->bad_path = "/v1";
+    story_restore(&s);
+    story_restart(&s);
+    story_pass(&s, 600);
+    assert_true(!newer->is_killed && is_listed(&s, newer));
+    newer->bad_path = NULL; // so the check fits it
+    story_pass(&s, 10);
+    newer->bad_path = "/v1";
+    story_pass(&s, 600);
+    assert_true(newer->is_killed);
+    story_end(&s);
+}
+
+static void test_an_app_says_why_it_waits(void **state)
+{
+    struct story s;
+    begin(&s, state, 1);
+    change(&s, "POST", "/v2/apps", WEB, 201);
+    story_save(&s);
+    change(&s, "PUT", "/v2/apps/web", "{'portDefinitions':[{'port':0},{'port':0}]}", 200);
+    story_restore(&s);
+    assert_non_null(strstr(show(&s, "/v2/apps/web"), "instances wait until then"));
+    change(&s, "POST", "/v2/apps/web/restart", NULL, 200);
+    story_pass(&s, 10);
+    assert_non_null(strstr(show(&s, "/v2/apps/web"), "\"tasksRunning\":2"));
     story_end(&s);
 }
 
@@ -330,6 +532,7 @@ static void test_an_unlisted_pod_takes_one_place(void **state)
     story_restore(&s);
     story_pass(&s, 30);
     assert_int_equal(world_count(w, NULL), 4);
+    assert_non_null(strstr(show(&s, "/v2/pods/p::status"), "run unlisted"));
     story_end(&s);
 }
 
@@ -519,9 +722,19 @@ int main(void)
         WITH(backup, test_what_the_master_has_forgotten_is_held),
         WITH_BOTH(test_no_number_is_given_twice),
         WITH(plain_copy, test_a_restart_is_no_restore),
+        WITH_BOTH(test_a_retry_since_the_backup_goes_on),
+        WITH_BOTH(test_a_requeued_element_has_not_ended),
+        WITH_BOTH(test_a_requeued_element_that_has_failed_is_held),
+        WITH_BOTH(test_nothing_starts_over_unlisted_ranks),
+        WITH(backup, test_a_cancel_reaches_a_task_that_returns_late),
+        WITH_BOTH(test_a_newer_run_of_a_job_is_active),
+        WITH_BOTH(test_a_retry_of_a_job_goes_on),
+        WITH_BOTH(test_a_retry_of_a_job_has_succeeded),
         WITH_BOTH(test_a_job_does_not_run_again),
         WITH_BOTH(test_a_running_job_starts_no_follower_again),
         WITH_BOTH(test_newer_tasks_become_instances),
+        WITH_BOTH(test_an_older_health_check_spares_newer_tasks),
+        WITH_BOTH(test_an_app_says_why_it_waits),
         WITH_BOTH(test_surplus_tasks_stay_until_a_user_acts),
         WITH(backup, test_a_deployment_of_the_backup_does_not_go_on),
         WITH(backup, test_a_task_whose_agent_returns_late),

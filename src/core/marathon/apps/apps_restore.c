@@ -90,11 +90,12 @@ enum inherited_kind apps_reclaim(struct app *app, const struct newer_task *task)
     struct instance *i = instance_read(app, task->instance_id, task->record);
     if (r != NULL)
         reservation_give(r, i);
-    i->is_unanswered = true;
+    i->is_unanswered = i->is_reclaimed = true;
     instance_keep(i);
     app_touch(app);
     if (deployed(app)->undone == NULL)
         app_note_undone(app, "it got tasks back that are newer than the restored state. If it was "
-                             "changed after the backup, they have that later definition");
+                             "changed after the backup, they have that later definition. A health "
+                             "check ends them only after they have passed it once");
     return INHERITED_NONE;
 }

@@ -76,10 +76,10 @@ static void look(struct rest_call *c)
         show_app_versions(pod, rest_is_set(c, "skipUnfinished", false), &w);
     else
         rest_show_version(c, pod);
-    if (text_is_equal(c->verb, "status"))
-        warn_of_kept_unknown(c, pod);
-    if (text_is_equal(c->verb, "status") && deployed(pod)->undone != NULL)
-        rest_warn(c, "%s: %s", pod->id, deployed(pod)->undone);
+    if (!text_is_equal(c->verb, "status"))
+        return;
+    warn_of_kept_unknown(c, pod);
+    warn_of_past(c, pod);
 }
 
 // ---- changing ----

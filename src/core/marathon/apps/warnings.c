@@ -135,10 +135,8 @@ void warn_of_orphans(struct rest_call *c)
                   count, ids.data);
 }
 
-void warn_of_app(struct rest_call *c, const struct app *app)
+void warn_of_past(struct rest_call *c, const struct app *app)
 {
-    const Marathon__Container *container = app->current.definition->container;
-    const Marathon__Docker *docker = WIRE_GET(container, docker);
     if (deployed(app)->undone != NULL)
         rest_warn(c, "%s: %s", app->id, deployed(app)->undone);
     AUTO_BUF struct buf spared = BUF_INIT;
@@ -146,11 +144,19 @@ void warn_of_app(struct rest_call *c, const struct app *app)
     if (spared.size > 0)
         rest_warn(c,
                   "%s: tasks that are newer than the restored state run unlisted: %.500s. A change "
-                  "or a restart of the app replaces them",
-                  app->id, spared.data);
+                  "or a restart of the app replaces them%s",
+                  app->id, spared.data,
+                  app->scheduled_count > 0 ? ". As many of its instances wait until then" : "");
     else if (inherit_has_outdated(app))
         rest_warn(c, "%s: tasks that the stored state lacks run unlisted until they are replaced",
                   app->id);
+}
+
+void warn_of_app(struct rest_call *c, const struct app *app)
+{
+    const Marathon__Container *container = app->current.definition->container;
+    const Marathon__Docker *docker = WIRE_GET(container, docker);
+    warn_of_past(c, app);
     warn_of_leaving(c, app);
     warn_of_doubt(c, app);
     warn_of_early_failures(c, app);

@@ -371,6 +371,8 @@ static void end_unhealthy(struct marathon *m, struct instance *i, const struct c
 // The check has failed too often.
 static void judge(struct marathon *m, struct instance *i, struct check_state *state)
 {
+    if (state->first_success == 0 && i->is_reclaimed)
+        return; // the task may have a later definition than the restored check
     bool was_spared = state->is_spared;
     state->is_spared = state->is_proven && doubt_spares(i->app, state->failing_since);
     if (state->is_spared)

@@ -10,6 +10,7 @@
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation_parts.h"
+#include "model/task_state.h"
 
 #define RETURN_NS (900 * NS_PER_S) // agents may return with more tasks for this long
 #define ANSWER_NS (2 * NS_PER_S)   // launches wait this long for the first reconciliation
@@ -157,6 +158,11 @@ bool inherit_has_tasks(const struct marathon *m, const char *app_id)
     return tasks_of(m, app_id) != NULL;
 }
 
+const struct map *inherit_get_tasks(const struct marathon *m, const char *key)
+{
+    return tasks_of(m, key);
+}
+
 static void touch(struct marathon *m, const char *app_id)
 {
     struct app *app = fleet_find_app(m, app_id);
@@ -261,8 +267,8 @@ bool inherit_reconcile(struct marathon *m)
     return is_early(m) || misses_one;
 }
 
-static struct inherited_task *add_task(struct marathon *m, const char *key,
-                                       const Mesos__V1__TaskStatus *status)
+static struct inherited_task *add_task(struct marathon *m, const char *key, const char *task_id,
+                                       const char *agent_id, bool may_be_stale)
 {
     struct map *tasks = map_get(&m->unlisted->apps, key);
     if (tasks == NULL) {
@@ -272,14 +278,22 @@ static struct inherited_task *add_task(struct marathon *m, const char *key,
             warn_of_first_task(m, key);
     }
     struct inherited_task *task = mem_zalloc(sizeof(*task));
-    task->agent_id = mem_strdup(status->agent_id->value);
+    task->agent_id = mem_strdup(agent_id);
     task->kind = is_taking_over(m) ? INHERITED_OUTDATED : INHERITED_NEW;
-    map_put(tasks, status->task_id->value, task);
+    map_put(tasks, task_id, task);
     touch(m, key);
-    // An agent may repeat an old update of a task whose end the master has told already.
-    if (task->kind == INHERITED_NEW && status->has_uuid)
-        status_ask_about_stray(m, status->task_id->value, task->agent_id);
+    if (task->kind == INHERITED_NEW && may_be_stale)
+        status_ask_about_stray(m, task_id, task->agent_id);
     return task;
+}
+
+void inherit_add_listed(struct marathon *m, const char *task_id, const char *agent_id)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    if (find_task(m, task_id) != NULL || has_launched(m, task_id))
+        return;
+    add_task(m, find_key(m, task_id, arena), task_id, agent_id, m->is_subscribed);
+    age_want_list(m, true);
 }
 
 static bool needs_lookup(const struct inherited_task *task)
@@ -300,9 +314,9 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
     const struct owner *owner = find_by_prefix(m, task_id);
     if (owner != NULL && is_taking_over(m))
         owner->note_inherited_task(m, task_id);
-    if (status->state == TASK(FINISHED) && owner != NULL && find_task(m, task_id) != NULL &&
+    if (task_state_is_terminal(status->state) && owner != NULL && find_task(m, task_id) != NULL &&
         !is_taking_over(m))
-        age_want_list(m, true); // it may complete a held element
+        age_want_list(m, true); // a held element learns of that end from the list
     if (status->agent_id == NULL || (status->state != MESOS__V1__TASK_STATE__TASK_STAGING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_STARTING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_RUNNING &&
@@ -311,8 +325,9 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
         return false;
     }
     struct inherited_task *task = find_task(m, task_id);
+    // An agent may repeat an old update of a task whose end the master has told already.
     if (task == NULL)
-        task = add_task(m, app_id, status);
+        task = add_task(m, app_id, task_id, status->agent_id->value, status->has_uuid);
     if (needs_lookup(task))
         age_want_list(m, true);
     task->missed = 0;

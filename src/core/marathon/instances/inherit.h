@@ -35,6 +35,10 @@ void inherit_forget_tasks(struct marathon *m); // the master has ended them all
 
 // ---- tasks ----
 bool inherit_has_tasks(const struct marathon *m, const char *app_id);
+// Returns the ids, as keys, or NULL. `key` is an app's id, or an owner's `task_prefix`.
+const struct map *inherit_get_tasks(const struct marathon *m, const char *key);
+// Adds a live task of the master's list that the state has not launched, unless it is there.
+void inherit_add_listed(struct marathon *m, const char *task_id, const char *agent_id);
 bool inherit_has_outdated(const struct app *app); // that are not being killed yet
 bool inherit_is_new(const struct marathon *m, const char *task_id);
 void inherit_set_kind(struct marathon *m, const char *task_id, enum inherited_kind kind);

@@ -114,7 +114,7 @@ void instance_clear_task(struct instance *i)
     i->probe_status = 0;
     i->readiness = READINESS_NOT_ASKED;
     health_clear(i);
-    i->is_killing = i->is_unanswered = false;
+    i->is_killing = i->is_unanswered = i->is_reclaimed = false;
     i->killed_at = i->due_at = 0;
     i->staged_at = i->started_at = i->unreachable_at = i->unknown_since = 0;
 }

@@ -37,16 +37,17 @@ struct instance {
     struct app *app;
     struct list in_app;
     enum instance_state state;
-    enum health health;         // good when all its checks pass
-    bool is_stopping;           // it is removed when its task has ended
-    bool is_killing;            // the master was asked to end the task
-    bool has_ended;             // its task has, and cannot come back
-    bool is_condemned;          // the kill is for failing one of our health checks
-    int64_t killed_at;          // ms since 1970: when the master was first asked
-    int64_t due_at;             // ms: the task's deadline; 0: its grace period applies
-    bool is_unanswered;         // the master has not answered its reconciliation yet
-    bool has_check;             // its task's definition has health checks
-    bool is_unheard;            // some check has had no result since our start
+    enum health health; // good when all its checks pass
+    bool is_stopping;   // it is removed when its task has ended
+    bool is_killing;    // the master was asked to end the task
+    bool has_ended;     // its task has, and cannot come back
+    bool is_condemned;  // the kill is for failing one of our health checks
+    bool is_reclaimed;  // its task is newer than a restored state, so its definition is not known
+    int64_t killed_at;  // ms since 1970: when the master was first asked
+    int64_t due_at;     // ms: the task's deadline; 0: its grace period applies
+    bool is_unanswered; // the master has not answered its reconciliation yet
+    bool has_check;     // its task's definition has health checks
+    bool is_unheard;    // some check has had no result since our start
     struct health_plan *plan;   // the checks of that definition; NULL: none
     struct check_state *checks; // one for each of them
     enum readiness readiness;

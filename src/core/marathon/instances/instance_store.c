@@ -36,6 +36,8 @@ static char *store_instance(const struct instance *i)
             JSON_KEY_I64(&w, "killed", i->killed_at);
         if (i->due_at != 0)
             JSON_KEY_I64(&w, "due", i->due_at);
+        if (i->is_reclaimed)
+            JSON_KEY_BOOL(&w, "reclaimed", true);
         JSON_KEY_BOOL(&w, "check", i->has_check);
         if (i->readiness == READINESS_PENDING)
             JSON_KEY_BOOL(&w, "pending", true);
@@ -87,6 +89,7 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
     i->is_killing = json_tree_is_true(json, "killing");
     i->killed_at = json_tree_integer(json, "killed");
     i->due_at = json_tree_integer(json, "due");
+    i->is_reclaimed = json_tree_is_true(json, "reclaimed");
     i->has_check = json_tree_is_true(json, "check");
     if (json_tree_is_true(json, "pending"))
         i->readiness = READINESS_PENDING;

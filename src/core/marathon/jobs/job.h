@@ -15,6 +15,9 @@
 
 enum { JOB_ID_SIZE_MAX = 150 }; // a task id contains it
 
+#define JOB_RESTORED                                                                               \
+    "the state was restored, and " // begins the message of a run that a restore ends
+
 struct schedule {
     bool is_there;
     bool is_enabled;
@@ -112,6 +115,8 @@ const struct instance *job_run_instance(const struct job_run *run); // NULL: non
 struct job_run *job_run_restore(struct job *job, const char *id,
                                 const Marathon__App *app_definition, int64_t version);
 void job_run_set_timer(struct job_run *run);
+void job_run_keep(const struct job_run *run);
+const char *job_run_app_id(const struct job *job, const char *run_id, struct arena *arena);
 
 // ---- job_definition.c ----
 // Reads a job's fields. Returns NULL if there are problems. `id` is from the

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What becomes of jobs when the state is an older copy. Whatever was due or waiting then may have
-// run since, so it does not start.
+// run since, so it does not start. A newer task becomes the instance of its run.
 
+#include <ctype.h>
 #include <time.h>
 
+#include "base/check.h"
 #include "base/log.h"
 #include "marathon/definition/id.h"
+#include "marathon/instances/age.h"
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
 
@@ -39,42 +42,158 @@ void jobs_restore(struct marathon *m)
                 continue;
             log_warning("Run %s of job '%s' is not started: it may have run after the backup",
                         run->id, job->id);
-            job_run_stop(run, "the state was restored, and it may have run after the backup");
+            job_run_stop(run, JOB_RESTORED "it may have run after the backup");
         }
     }
 }
 
-// Compares the time in a run's id with `ms`, to the second.
-static bool is_created_after(const char *run_id, int64_t ms, struct arena *arena)
+// ---- ids of tasks ----
+
+struct named_run {
+    struct job *job;
+    const char *id;
+    int64_t created_at; // ms, to the second
+};
+
+// Whether a task's id may begin with the job's id and a run's. `name` is what precedes the run's.
+static bool is_named(const struct job *job, const char *name, size_t size)
 {
-    time_t seconds = (time_t)(ms / 1000);
-    struct tm tm = {0};
-    gmtime_r(&seconds, &tm);
-    const char *text = arena_printf(arena, "%04d%02d%02d%02d%02d%02d", tm.tm_year + 1900,
-                                    tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec);
-    return strncmp(run_id, text, strlen(text)) > 0;
+    if (strlen(job->id) != size)
+        return false;
+    for (size_t at = 0; at < size; at++) {
+        char c = job->id[at];
+        bool is_separator = c == '.' || c == '_' || c == '/';
+        if (name[at] != (is_separator ? '/' : isalnum((unsigned char)c) ? c : '-'))
+            return false;
+    }
+    return true;
+}
+
+static int read_digits(const char *text, size_t count)
+{
+    int number = 0;
+    for (size_t at = 0; at < count; at++)
+        number = number * 10 + (text[at] - '0');
+    return number;
+}
+
+// Returns false unless the task is of exactly one job.
+static bool parse_id(const struct marathon *m, const char *task_id, struct arena *arena,
+                     struct named_run *ret_run)
+{
+    const char *instance_id, *app_id = id_of_task(arena, task_id, &instance_id);
+    const char *id = app_id != NULL ? strrchr(app_id, '/') + 1 : NULL;
+    // Only a run's id has a capital letter, after the time of its creation.
+    if (id == NULL || id == app_id + 1 || strspn(id, "0123456789") != 14 || id[14] < 'A' ||
+        id[14] > 'Z')
+        return false;
+    struct tm tm = {.tm_year = read_digits(id, 4) - 1900,
+                    .tm_mon = read_digits(id + 4, 2) - 1,
+                    .tm_mday = read_digits(id + 6, 2),
+                    .tm_hour = read_digits(id + 8, 2),
+                    .tm_min = read_digits(id + 10, 2),
+                    .tm_sec = read_digits(id + 12, 2)};
+    size_t count = 0;
+    *ret_run = (struct named_run){.id = id, .created_at = (int64_t)timegm(&tm) * 1000};
+    MAP_FOREACH (&m->jobs->by_id, entry) {
+        if (!is_named(entry->value, app_id + 1, (size_t)(id - app_id) - 2))
+            continue;
+        ret_run->job = entry->value;
+        count++;
+    }
+    return count == 1 && !ret_run->job->is_removed;
 }
 
 bool jobs_lack_task(const struct marathon *m, const char *task_id)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char *instance_id, *app_id = id_of_task(arena, task_id, &instance_id);
-    const char *run_id = app_id != NULL ? strrchr(app_id, '/') + 1 : NULL;
-    // Only a run's id has a capital letter, after the time of its creation.
-    if (run_id == NULL || run_id == app_id + 1 || strspn(run_id, "0123456789") != 14 ||
-        run_id[14] < 'A' || run_id[14] > 'Z')
+    struct named_run named;
+    if (!parse_id(m, task_id, arena, &named))
         return false;
-    char *id = arena_strndup(arena, app_id + 1, (size_t)(run_id - app_id) - 2);
-    for (char *at = id; (at = strchr(at, '/')) != NULL;)
-        *at = '.';
-    const struct job *job = job_find(m, id);
-    if (job == NULL || job->known_until == 0 || job_run_find(job, run_id) != NULL)
+    const struct job *job = named.job;
+    if (job->known_until == 0 || job_run_find(job, named.id) != NULL)
         return false;
-    if (is_created_after(run_id, marathon_now_ms(m), arena))
+    if (named.created_at > marathon_now_ms(m))
         return false; // the clock was set back, so the times tell nothing
     // A run that has left the history was created before its end was counted.
     int64_t until = job->known_until;
     until = job->last_success > until ? job->last_success : until;
     until = job->last_failure > until ? job->last_failure : until;
-    return is_created_after(run_id, until, arena);
+    return named.created_at > until;
+}
+
+// ---- newer tasks ----
+
+static bool is_newer(const struct job_run *run, const char *task_id, bool is_live)
+{
+    uint32_t incarnation;
+    if (run == NULL)
+        return is_live; // one that has ended may have been counted, and have left the history
+    if (run->app == NULL)
+        return run->message != NULL && text_starts_with(run->message, JOB_RESTORED);
+    const struct instance *i = instance_of_task(run->job->marathon, task_id, &incarnation);
+    return i != NULL && i->app == run->app && incarnation > i->incarnation;
+}
+
+struct app *jobs_draft_newer(struct marathon *m, const char *task_id, bool is_live)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct problems problems = {.arena = arena};
+    struct named_run named;
+    if (m->age->restored_at == 0 || !parse_id(m, task_id, arena, &named))
+        return NULL;
+    const struct job_run *run = job_run_find(named.job, named.id);
+    if (!age_is_doubted(m, named.created_at) || !is_newer(run, task_id, is_live))
+        return NULL;
+    const struct app *own = run != NULL ? run->app : NULL;
+    const char *id = job_run_app_id(named.job, named.id, arena);
+    const Marathon__App *definition =
+        own != NULL ? own->current.definition
+                    : job_app_read(m, &problems, named.job->definition, id, NULL);
+    if (definition == NULL)
+        return NULL;
+    struct app *draft = app_new(m, id, &jobs_owner, NULL);
+    draft->current.time = draft->current.configured_at =
+        own != NULL ? own->current.time : named.created_at;
+    app_define(draft, definition);
+    return draft;
+}
+
+// The restore has counted the run as failed, for want of its task.
+static void take_back_failure(struct job_run *run)
+{
+    struct job *job = run->job;
+    job_run_free(run);
+    job->failures -= job->failures > 0;
+    job->failures_in_row -= job->failures_in_row > 0;
+    job->last_failure = 0;
+    LIST_FOREACH (&job->ended, struct job_run, in_job, other)
+        if (!other->is_success && other->completed_at > job->last_failure)
+            job->last_failure = other->completed_at;
+    marathon_keep(job->marathon, &stored_job, job->id);
+}
+
+void jobs_reclaim(const struct app *draft, const struct newer_task *task)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct marathon *m = draft->marathon;
+    struct named_run named;
+    CHECK(parse_id(m, task->id, arena, &named));
+    struct job_run *run = job_run_find(named.job, named.id);
+    if (run != NULL && run->app == NULL) {
+        named.created_at = run->created_at;
+        take_back_failure(TAKE_PTR(run));
+    }
+    if (run == NULL) {
+        run = job_run_restore(named.job, named.id, draft->current.definition, draft->current.time);
+        run->created_at = named.created_at;
+    }
+    LIST_FOREACH (&run->app->instances, struct instance, in_app, earlier)
+        instance_remove(m, earlier);
+    struct instance *i = instance_read(run->app, task->instance_id, task->record);
+    i->is_unanswered = true;
+    instance_keep(i);
+    job_run_keep(run);
+    if (run->is_stopping)
+        instance_kill(m, i, true);
 }

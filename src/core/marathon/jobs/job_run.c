@@ -46,7 +46,7 @@ static struct job_run *job_run_new(struct job *job, const char *id)
     return run;
 }
 
-static void keep(const struct job_run *run)
+void job_run_keep(const struct job_run *run)
 {
     AUTO_FREE char *key = mem_printf("%s/%s", run->job->id, run->id);
     marathon_keep(run->job->marathon, &stored_job_run, key);
@@ -76,7 +76,7 @@ void job_run_free(struct job_run *run)
         let_app_go(run);
         app_free(app);
     }
-    keep(run);
+    job_run_keep(run);
     timer_cancel(&m->timers, &run->timer);
     list_remove(&run->in_job);
     map_remove(&run->job->runs, run->id);
@@ -106,7 +106,7 @@ static const char *draw_id(struct marathon *m, struct arena *arena)
 }
 
 // "/prod/email/20260131103000Ab3dE" for a run of "prod.email".
-static const char *app_id(const struct job *job, const char *run_id, struct arena *arena)
+const char *job_run_app_id(const struct job *job, const char *run_id, struct arena *arena)
 {
     char *name = arena_printf(arena, "/%s/%s", job->id, run_id);
     for (char *at = name; *at != '\0'; at++) {
@@ -121,7 +121,7 @@ static void give_app(struct job_run *run, const Marathon__App *definition, int64
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct marathon *m = run->job->marathon;
-    run->app = app_new(m, app_id(run->job, run->id, arena), &jobs_owner, run);
+    run->app = app_new(m, job_run_app_id(run->job, run->id, arena), &jobs_owner, run);
     run->app->current.time = run->app->current.configured_at = version;
     app_define(run->app, definition);
     map_put(&m->jobs->apps, run->app->id, run->app);
@@ -137,7 +137,7 @@ struct job_run *job_run_start(struct job *job, const char *arguments, int64_t st
     while (job_run_find(job, id) != NULL)
         id = draw_id(m, arena);
     Marathon__App *definition = job_app_read(m, problems != NULL ? problems : &own, job->definition,
-                                             app_id(job, id, arena), arguments);
+                                             job_run_app_id(job, id, arena), arguments);
     if (definition == NULL)
         return NULL;
     int64_t launch_ms = job->definition->run->max_launch_delay * 1000;
@@ -152,7 +152,7 @@ struct job_run *job_run_start(struct job *job, const char *arguments, int64_t st
     instance_add(run->app);
     if (job->definition->high_priority)
         queue_put_first(run->app);
-    keep(run);
+    job_run_keep(run);
     job_run_set_timer(run);
     return run;
 }
@@ -212,7 +212,7 @@ static void finish(struct job_run *run, bool is_success)
     list_remove(&run->in_job);
     list_prepend(&job->ended, &run->in_job);
     job->active_count--;
-    keep(run);
+    job_run_keep(run);
     size_t count = 0;
     LIST_FOREACH (&job->ended, struct job_run, in_job, old)
         if (old->is_success == is_success && ++count > HISTORY_MAX)
@@ -269,7 +269,7 @@ static void try_again(struct job_run *run, struct instance *i, bool avoids_agent
         blame_start_elsewhere(i);
     else
         instance_start_again(i);
-    keep(run);
+    job_run_keep(run);
     job_run_set_timer(run);
 }
 
@@ -295,7 +295,7 @@ static void take_doubted_end(struct job_run *run, struct instance *i,
     if (outcome->kind == OUTCOME_FINISHED)
         finish(run, true);
     else
-        fail(run, "the state was restored, and it is not known how the run has ended");
+        fail(run, JOB_RESTORED "it is not known how the run has ended");
 }
 
 static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
@@ -364,7 +364,7 @@ void job_run_stop(struct job_run *run, const char *why)
         return;
     run->is_stopping = true;
     run->message = mem_strdup(why);
-    keep(run);
+    job_run_keep(run);
     timer_cancel(&m->timers, &run->timer);
     bool has_task = i != NULL && i->state != INSTANCE_SCHEDULED && i->state < INSTANCE_UNREACHABLE;
     if (i != NULL)

@@ -450,6 +450,31 @@ static bool apply(const struct action *a, struct run *run, uint32_t position)
     }
 }
 
+// Answers 409 if the action would start an element beside a task of its own.
+static bool refuse_second_task(struct rest_call *c, const struct span *span, const struct action *a,
+                               const struct indices *indices)
+{
+    const struct map *tasks = inherit_get_tasks(c->marathon, RUN_TASK_PREFIX);
+    const struct run *run = span->run;
+    if (tasks == NULL || (a->verb != VERB_RELEASE && (a->verb != VERB_REQUEUE || a->given->hold)))
+        return false;
+    MAP_FOREACH (tasks, entry) {
+        uint32_t at, unused;
+        if (!run_has_task(run, entry->key, &at) || at < span->begin || at >= span->end)
+            continue;
+        if (indices->count > 0 && !indices_find(indices, indices_at(&run->indices, at), &unused))
+            continue;
+        if (!(a->states & 1U << run_element(run, at)->state))
+            continue;
+        marathon_answer_error(c->answer, 409,
+                              "The task %s is newer than the restored state, and still runs. Wait "
+                              "for its end, or end it with POST /v2/tasks/delete",
+                              entry->key);
+        return true;
+    }
+    return false;
+}
+
 static void act(struct rest_call *c, const struct span *span, enum verb verb)
 {
     struct run *run = span->run;
@@ -469,6 +494,10 @@ static void act(struct rest_call *c, const struct span *span, enum verb verb)
     if ((verb == VERB_REQUEUE && !run->in_active.is_in && !has_room(c, run->indices.count)) ||
         !read_action(c, run, &action, &indices))
         return;
+    if (refuse_second_task(c, span, &action, &indices)) {
+        indices_free(&indices);
+        return;
+    }
     for (uint32_t at = span->begin, unused; at < span->end; at++)
         if (indices.count == 0 || indices_find(&indices, indices_at(&run->indices, at), &unused))
             changed += apply(&action, run, at);

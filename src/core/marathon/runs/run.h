@@ -251,6 +251,7 @@ bool run_signal(struct run *run, uint32_t position, const char *order);
 
 // ---- run_restore.c ----
 bool run_has_launched(const struct marathon *m, const char *task_id); // a run that is stored has
+bool run_has_task(const struct run *run, const char *task_id, uint32_t *ret_position); // by its id
 
 // ---- run_task.c ----
 void run_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task, struct arena *arena);

@@ -142,27 +142,82 @@ void runs_note_running(struct instance *i)
 
 // ---- newer tasks ----
 
-static bool is_of_doubted(const struct marathon *m, const char *task_id,
-                          struct named_task *ret_task)
+// Whether the task outdates what the state has of its element, even an end. A launch since the
+// restore is not outdated.
+static bool is_newer(const struct marathon *m, const char *task_id, struct named_task *ret_task)
 {
     if (!parse_id(m, task_id, ret_task) || !is_later_launch(ret_task))
         return false;
     const struct element *e = run_element(ret_task->run, ret_task->position);
-    return e->state == ELEMENT_PENDING && (e->flags & ELEMENT_IS_DOUBTED);
+    return (e->flags & ELEMENT_IS_DOUBTED) || age_is_doubted(m, e->started_at);
+}
+
+bool runs_is_newer(const struct marathon *m, const char *task_id)
+{
+    struct named_task task;
+    return is_newer(m, task_id, &task);
+}
+
+bool run_has_task(const struct run *run, const char *task_id, uint32_t *ret_position)
+{
+    struct named_task task;
+    if (!parse_id(run->marathon, task_id, &task) || task.run != run)
+        return false;
+    *ret_position = task.position;
+    return true;
+}
+
+// Whether a user has cancelled the element since the restore.
+static bool is_cancelled(const struct named_task *task)
+{
+    const struct element *e = run_element(task->run, task->position);
+    if (e->flags & (ELEMENT_IS_DOUBTED | ELEMENT_WAS_KILLED | ELEMENT_IS_IMPOSSIBLE))
+        return false;
+    if (e->state == ELEMENT_COMPLETING)
+        return e->fate == ELEMENT_CANCELLED;
+    return e->state == ELEMENT_CANCELLED && !age_is_doubted(task->run->marathon, e->ended_at);
+}
+
+// Whether any rank of the task's launch runs unlisted.
+static bool has_unlisted_rank(const struct named_task *task)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct map *tasks = inherit_get_tasks(task->run->marathon, RUN_TASK_PREFIX);
+    for (uint32_t rank = 0; tasks != NULL && rank < task->run->nodes; rank++) {
+        const char *id = run_instance_id(task->run, task->position, rank, arena);
+        if (map_has(tasks, arena_printf(arena, "%s._app.%u", id, (unsigned)task->launch)))
+            return true;
+    }
+    return false;
+}
+
+// Drops the element's earlier launch, and holds the element.
+static void reopen(struct run *run, uint32_t position)
+{
+    for (struct instance *i; (i = run_instance(run, position)) != NULL;)
+        instance_remove(run->marathon, i);
+    struct element *e = run_change(run, position);
+    e->attempt += e->state != ELEMENT_PENDING && e->launches > 0;
+    e->flags = (e->flags & ELEMENT_HAS_BEGUN) | ELEMENT_IS_DOUBTED;
+    run_set_note(run, &e->message, NULL);
+    run_set_state(run, position, ELEMENT_PENDING);
 }
 
 // The list does not tell whether all ranks of an element are there, so those stay held.
 struct app *runs_find_newer(struct marathon *m, const char *task_id)
 {
     struct named_task task;
-    return is_of_doubted(m, task_id, &task) && task.run->nodes == 1 ? run_app(task.run) : NULL;
+    if (!is_newer(m, task_id, &task) || task.run->nodes > 1 || is_cancelled(&task))
+        return NULL;
+    return run_app(task.run);
 }
 
 void runs_reclaim(struct marathon *m, const struct newer_task *newer)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct named_task task;
-    CHECK(is_of_doubted(m, newer->id, &task));
+    CHECK(is_newer(m, newer->id, &task));
+    reopen(task.run, task.position);
     struct instance *i = instance_read(
         run_app(task.run), run_instance_id(task.run, task.position, 0, arena), newer->record);
     i->position = task.position;
@@ -174,9 +229,20 @@ void runs_reclaim(struct marathon *m, const struct newer_task *newer)
     run_note_state(i);
 }
 
-void runs_note_ended(struct marathon *m, const char *task_id)
+// A launch that is counted gives the next task another id. Its own tasks count as given up.
+void runs_note_newer(struct marathon *m, const char *task_id, bool is_over)
 {
     struct named_task task;
-    if (is_of_doubted(m, task_id, &task) && task.run->nodes == 1) // its next task gets another id
+    if (!is_newer(m, task_id, &task))
+        return;
+    if (is_cancelled(&task)) {
+        run_change(task.run, task.position)->launches = (uint32_t)task.launch;
+        inherit_kill(m, task_id);
+        return;
+    }
+    bool is_unlisted = has_unlisted_rank(&task);
+    if (is_unlisted || run_element(task.run, task.position)->state != ELEMENT_PENDING)
+        reopen(task.run, task.position);
+    if (is_over && !is_unlisted)
         run_change(task.run, task.position)->launches = (uint32_t)task.launch;
 }

@@ -24,8 +24,10 @@ void runs_skip_numbers(struct marathon *m, const char *task_id);    // no new ru
 // Returns the app whose instance the task may become, or NULL.
 struct app *runs_find_newer(struct marathon *m, const char *task_id);
 void runs_reclaim(struct marathon *m, const struct newer_task *task); // after runs_find_newer
-void runs_note_ended(struct marathon *m, const char *task_id); // a newer task, without success
-void runs_note_running(struct instance *i);                    // the master has that very task
+bool runs_is_newer(const struct marathon *m, const char *task_id);    // than its element's state
+// For a task that is no instance. If it is newer, its element is held.
+void runs_note_newer(struct marathon *m, const char *task_id, bool is_over);
+void runs_note_running(struct instance *i); // the master has that very task
 
 // ---- a step ----
 bool runs_have_work(const struct marathon *m);
