@@ -9,6 +9,7 @@ fuzz_targets = {
   'cni': [network_dep],
   'cron': [marathon_dep],
   'dns': [marathon_dep],
+  'dns_kept': [marathon_dep],
   'docker_inspect': [docker_dep],
   'group': [sim_group_dep],
   'hostfile': [mpirun_dep],

@@ -14,6 +14,7 @@
 #include "auth/credentials.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "marathon/names/dns_kept.h"
 #include "marathon/names/names.h"
 #include "marathond/dns_socket.h"
 #include "marathond/internal.h"
@@ -38,7 +39,7 @@ struct name_server {
     size_t relay_count;
     int64_t paused_until; // monotonic
     bool is_failing;      // the leader does not answer, which has been logged
-    struct map memories;  // make_key -> struct memory; the oldest first
+    struct map memories;  // dns_kept_key -> struct memory; the oldest first
     size_t memory_size;
 };
 
@@ -58,13 +59,6 @@ struct memory {
 };
 
 // ---- remembered responses ----
-
-// The key has everything that shapes a response, apart from what dns_readdress rewrites.
-static char *make_key(const struct dns_query *q)
-{
-    return mem_printf("%s %u %zu %d%d", q->name, q->type, q->size_max, q->has_edns,
-                      q->wants_dnssec);
-}
 
 static void forget(struct name_server *names, const char *key)
 {
@@ -91,18 +85,9 @@ static void add_memory(struct name_server *names, const char *key, const char *r
 static void remember(struct name_server *names, const struct dns_query *query,
                      const struct buf *response)
 {
-    AUTO_FREE char *key = make_key(query);
+    AUTO_FREE char *key = dns_kept_key(query);
     add_memory(names, key, response->data, response->size, 0);
 }
-
-// A key with its NUL follows, and then a response.
-struct kept_head {
-    uint64_t format;
-    int64_t age_ns;
-    size_t key_size, size;
-};
-
-enum { KEPT_FORMAT = 1 }; // raise it when this struct or make_key changes
 
 void marathon_server_put_names(const struct marathon_server *server, struct buf *out)
 {
@@ -110,33 +95,24 @@ void marathon_server_put_names(const struct marathon_server *server, struct buf 
         return;
     MAP_FOREACH (&server->names->memories, entry) {
         const struct memory *memory = entry->value;
-        const struct kept_head head = {KEPT_FORMAT, env_now(server->env).mono - memory->since,
-                                       strlen(entry->key) + 1, memory->size};
-        buf_append(out, &head, sizeof(head));
-        buf_append(out, entry->key, head.key_size);
-        buf_append(out, memory->bytes, head.size);
+        int64_t age_ns = env_now(server->env).mono - memory->since;
+        dns_kept_put(out, &(struct dns_kept){entry->key, memory->bytes, memory->size, age_ns});
     }
 }
 
 void marathon_server_take_names(struct marathon_server *server, const struct buf *bytes)
 {
-    struct kept_head head;
-    for (size_t at = 0; server->names != NULL && bytes->size - at >= sizeof(head);
-         at += head.key_size + head.size) {
-        memcpy(&head, bytes->data + at, sizeof(head));
-        at += sizeof(head);
-        if (head.format != KEPT_FORMAT || head.key_size + head.size > bytes->size - at)
-            return;
-        const char *key = bytes->data + at;
-        add_memory(server->names, key, key + head.key_size, head.size, head.age_ns);
-    }
+    struct dns_kept kept;
+    for (size_t at = 0; server->names != NULL && dns_kept_next(bytes, &at, &kept);)
+        if (kept.age_ns < STALE_NS)
+            add_memory(server->names, kept.key, kept.response, kept.size, kept.age_ns);
 }
 
 static void reply_from_memory(struct name_server *names, struct dns_request *request,
                               const struct dns_query *query)
 {
     AUTO_BUF struct buf response = BUF_INIT;
-    AUTO_FREE char *key = make_key(query);
+    AUTO_FREE char *key = dns_kept_key(query);
     const struct memory *memory = map_get(&names->memories, key);
     if (memory != NULL && env_now(names->server->env).mono - memory->since < STALE_NS) {
         buf_append(&response, memory->bytes, memory->size);

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Remembered DNS responses as bytes, which a service hands to the program that follows it in the
+// same process. That may be of another release.
+
+#pragma once
+
+#include "marathon/names/dns.h"
+
+struct dns_kept {
+    const char *key; // from dns_kept_key
+    const char *response;
+    size_t size; // of the response
+    int64_t age_ns;
+};
+
+// The key has everything that shapes a response, apart from what dns_readdress rewrites. The caller
+// frees it.
+char *dns_kept_key(const struct dns_query *query);
+void dns_kept_put(struct buf *out, const struct dns_kept *kept);
+// Reads the one at `*at`, and moves behind it. Returns false at the end, and at bytes that are
+// none. The result points into `bytes`. dns_readdress takes its response for any query with its
+// key.
+bool dns_kept_next(const struct buf *bytes, size_t *at, struct dns_kept *ret_kept);
