@@ -223,17 +223,42 @@ static void test_an_unset_variable_destroys_no_volume(void **state)
     (void)state;
     struct world w;
     world_open_as(&w, 1, "store", "cpus:4;mem:4096;disk:1000;ports:[31000-31099]");
-    assert_int_equal(ask(&w, "PUT", "/v2/apps/db",
+    assert_int_equal(ask(&w, "PUT", "/v2/apps/shop/db",
                          "{'cmd':'x','container':{'type':'MESOS','volumes':[{'containerPath':'d',"
                          "'mode':'RW','persistent':{'size':10}}]}}"),
                      201);
     world_pass(&w, 3);
     assert_int_equal(ask(&w, "DELETE", "/v2/groups/?force=true", NULL), 400);
     assert_non_null(strstr(w.answer.body.data, "persistent volumes"));
-    assert_int_equal(ask(&w, "PUT", "/v2/groups//", "{'apps':[]}"), 422);
+    assert_int_equal(ask(&w, "PUT", "/v2/groups//", "{'groups':[]}"), 422);
     assert_int_equal(ask(&w, "DELETE", "/v2/groups//", NULL), 400);
     assert_int_equal(ask(&w, "DELETE", "/v2/groups//?force=true", NULL), 400);
+    assert_int_equal(ask(&w, "PUT", "/v2/groups/shop/", "{'id':'/shop/','apps':[]}"), 422);
     assert_int_equal(ask(&w, "DELETE", "/v2/groups?force=true", NULL), 200);
+    world_close(&w);
+}
+
+static void test_a_misspelt_number_scales_nothing_down(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open(&w, 1);
+#define CONTAINERS                                                                                 \
+    "'containers':[{'name':'c','resources':{'cpus':0.1,'mem':16},'exec':{'command':{'shell':'x'}}" \
+    "}]"
+    assert_int_equal(ask(&w, "PUT", "/v2/apps/g/a", "{'cmd':'x','cpus':0.1,'instances':3}"), 201);
+    assert_int_equal(ask(&w, "POST", "/v2/pods",
+                         "{'id':'/p','scaling':{'kind':'fixed','instances':2}," CONTAINERS "}"),
+                     201);
+    world_pass(&w, 3);
+    assert_int_equal(
+        ask(&w, "PUT", "/v2/apps/g/a?partialUpdate=false", "{'cmd':'x','instanses':3}"), 422);
+    assert_int_equal(
+        ask(&w, "PUT", "/v2/groups/g", "{'apps':[{'id':'a','cmd':'x','instanses':3}]}"), 422);
+    assert_int_equal(
+        ask(&w, "PUT", "/v2/pods/p", "{'id':'/p','scalng':{'instances':2}," CONTAINERS "}"), 422);
+    assert_int_equal(
+        ask(&w, "PUT", "/v2/apps/g/a?partialUpdate=false", "{'cmd':'x','owner':'ann'}"), 200);
     world_close(&w);
 }
 
@@ -284,6 +309,7 @@ int main(void)
         cmocka_unit_test(test_previews_change_nothing),
         cmocka_unit_test(test_what_clients_of_marathon_send_is_obeyed),
         cmocka_unit_test(test_an_unset_variable_destroys_no_volume),
+        cmocka_unit_test(test_a_misspelt_number_scales_nothing_down),
         cmocka_unit_test(test_a_group_s_unknown_field_gets_a_warning),
         cmocka_unit_test(test_a_dependency_on_nothing_is_tried_from_the_parent),
     };

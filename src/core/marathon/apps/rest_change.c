@@ -164,9 +164,32 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
     return true;
 }
 
+// A number whose name is misspelt falls back to its default. Returns false after it has set an
+// error response, if the app would lose instances by that.
+static bool check_number(struct rest_call *c, const struct change *change)
+{
+    const struct app *app = change->unknown != NULL ? app_find(c->marathon, change->id) : NULL;
+    if (app == NULL || change->definition->instances >= (int64_t)app->current.spec.instances)
+        return true;
+    JSON_TREE_FOREACH (change->unknown, one) {
+        if (!text_ends_with(one->text, "'instances'?)") &&
+            !text_ends_with(one->text, "'scaling'?)"))
+            continue;
+        marathon_answer_error(c->answer, 422,
+                              "'%s' would be scaled down, and has the unknown field %s. Correct "
+                              "it, or leave it out. Nothing was changed",
+                              app->id, one->text);
+        return false;
+    }
+    return true;
+}
+
 bool rest_change(struct rest_call *c, struct change *changes, size_t count,
                  const struct map *groups)
 {
+    for (size_t i = 0; i < count; i++)
+        if (!check_number(c, &changes[i]))
+            return false;
     struct change_set set = {
         .arena = c->arena,
         .changes = changes,

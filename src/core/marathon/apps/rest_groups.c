@@ -625,12 +625,17 @@ static const char *find_loser(const struct wish *wish)
     return NULL;
 }
 
-// Clients also name the root group so, and that is enough unless data would go.
-static bool has_empty_part(const struct wish *wish)
+// Clients also name the root group by "//", and some ids end with a slash. Both are enough unless
+// data would go. `own_id` is the body's.
+static bool has_empty_part(const struct wish *wish, const char *own_id)
 {
-    if (strcmp(wish->call->request->path, "/v2/groups//") == 0)
-        return find_destroyed(wish) != NULL;
-    return rest_has_empty_part(wish->call);
+    if (!rest_has_empty_part(wish->call))
+        return false;
+    if (own_id[0] == '\0')
+        return strcmp(wish->call->request->path, "/v2/groups//") != 0 ||
+               find_destroyed(wish) != NULL;
+    bool lacks_it_too = text_ends_with(own_id + 1, "/") || strstr(own_id, "//") != NULL;
+    return lacks_it_too && find_destroyed(wish) != NULL;
 }
 
 // A request that was not fully understood takes nothing away. Returns false after it has set an
@@ -652,7 +657,7 @@ static bool is_clear(const struct wish *wish, bool lacks_part)
         marathon_answer_error(wish->call->answer, 422,
                               "The path has an empty part, as from an unset variable, and '%s' "
                               "would be deleted or scaled down. Leave the extra slash out, or name "
-                              "the group's id in the body. Nothing was changed",
+                              "the whole id in the body. Nothing was changed",
                               loser);
     else
         marathon_answer_error(wish->call->answer, 422,
@@ -750,8 +755,7 @@ static void change_group(struct rest_call *c, bool is_new)
         marathon_answer_error(c->answer, 409, "An app with the path %s already exists.", id);
     else if (app_find(c->marathon, id) != NULL)
         answer_invalid(c->answer, "Groups and Applications may not have the same identifier.");
-    else if (read_wish(&wish, given, id) &&
-             is_clear(&wish, text[0] == '\0' && has_empty_part(&wish)) &&
+    else if (read_wish(&wish, given, id) && is_clear(&wish, has_empty_part(&wish, text)) &&
              rest_change(c, wish.changes, wish.count, &wish.dependencies)) {
         keep_groups(&wish);
         MAP_FOREACH (&wish.groups, entry)
