@@ -33,14 +33,16 @@ bool reservation_has(const Mesos__V1__Resource *resource)
     return label_of(resource, TASK_LABEL) != NULL;
 }
 
-// Returns the reservation's id if this service made it, and NULL otherwise.
+// Returns the reservation's id if this service made it, and NULL otherwise. A copy of the state
+// from before the first reservation has no `reserver`, so the framework's own id counts too.
 static const char *own_label(const struct marathon *m, const Mesos__V1__Resource *resource)
 {
     const char *framework = label_of(resource, FRAMEWORK_LABEL);
-    return framework != NULL && m->reservations->reserver != NULL &&
-                   strcmp(framework, m->reservations->reserver) == 0
-               ? label_of(resource, TASK_LABEL)
-               : NULL;
+    if (framework == NULL)
+        return NULL;
+    bool is_own = text_is_equal(framework, m->reservations->reserver) ||
+                  text_is_equal(framework, m->framework_id);
+    return is_own ? label_of(resource, TASK_LABEL) : NULL;
 }
 
 static bool is_volume(const Mesos__V1__Resource *resource)
@@ -190,7 +192,8 @@ static bool is_kept(struct marathon *m, const Mesos__V1__Offer *offer, const cha
         return true;
     if (freed_has(m, label))
         return false;
-    inherit(m, offer, label, arena); // the state was lost, or is an older copy
+    reservations_set_label(m, m->framework_id); // so it stays ours under a later framework id
+    inherit(m, offer, label, arena);            // the state was lost, or is an older copy
     if (!map_has(&m->reservations->by_id, label) &&
         map_put(&m->reservations->strays, label, m) == NULL)
         log_warning("The reservation %s on %s may hold data, and no app claims it. It is kept "
