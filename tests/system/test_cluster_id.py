@@ -159,6 +159,15 @@ def test_a_moved_service_ends_only_the_tasks_that_it_left(cluster):
     wait_for(lambda: not is_running(left), 30, "the end of the former task")
     assert is_running(moved)
 
+    # On the way back, the master refuses the framework's id. The advice must still name it.
+    service.kill()
+    service.flags.update(master=old.address, cluster_id=read_id(old))
+    service.start()
+    pattern = r"'mesos (framework teardown --cluster-id=%s .*?)'" % read_id(new)
+    advice = wait_for(lambda: re.search(pattern, service.read_log()), 30, "the advice").group(1)
+    command_line.Cli(cluster, new)(advice + " --yes")
+    wait_for(lambda: not is_running(moved), 30, "the end of the moved task")
+
 
 def test_a_master_in_memory_keeps_its_agents(cluster):
     master = cluster.start_master()

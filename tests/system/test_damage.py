@@ -5,6 +5,7 @@ import contextlib
 import pathlib
 import sqlite3
 
+import cli as command_line
 from harness import is_running, make_task, wait_for, wait_for_text
 from marathon_service import Marathon
 from test_group_life import read_pid
@@ -107,3 +108,40 @@ def test_an_agent_rebuilds_the_volumes_of_its_tasks_and_names_the_others(cluster
     assert service.ask("PUT", "/v2/apps/idle?force=true", {"instances": 1}).status == 200
     assert service.ask("DELETE", "/v2/apps/idle/tasks?wipe=true&force=true").status == 200
     wait_for(lambda: len(list(roles.glob("eng/idle*/pid"))) == 2, 30, "the new volume")
+
+
+def test_a_volume_that_is_newer_than_the_backup_returns_to_its_app(cluster, master):
+    agent = cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024")
+    service = Marathon(cluster, master, "service", mesos_role="eng").start()
+    cli, backup = command_line.Cli(cluster, master), cluster.path("backup.db")
+    service.change("POST", "/v2/apps", {"id": "web", "cmd": "exec sleep 1000", "cpus": 0.1, "mem": 32}, 201)
+    cli(["group", "backup", "--service=" + service.address, backup])  # from before the first reservation
+    volume = start_with_volume(service, "db")
+    service.kill()
+    cli(["group", "restore", "--yes", "--marathon", "--work-dir=" + service.flags["work_dir"], backup])
+    service.start()
+    wait_for(lambda: "is newer than the stored state" in service.read_log(), 30, "the service to find the task")
+    assert start_with_volume(service, "db") == volume
+    assert [one.name for one in pathlib.Path(agent.flags["work_dir"], "volumes", "roles", "eng").iterdir()] == [volume]
+
+
+def test_a_service_without_its_framework_id_runs_nothing_twice(cluster, master):
+    cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024")
+    service = Marathon(cluster, master, "service", mesos_role="eng").start()
+    start_with_volume(service, "db")
+    framework_id, task_id = service.get("/v2/info")["frameworkId"], service.tasks("db")[0]["id"]
+    service.kill()
+    with contextlib.closing(sqlite3.connect(cluster.path("service", "marathon.db"))) as db, db:
+        db.execute("DELETE FROM entries WHERE key = 'framework'")
+    service.launch()
+    expect_refusal(service, "Start once with --take_over_framework=ID")
+    service.flags["take_over_framework"] = framework_id
+    for name in "first", "second":  # the second start has no flag
+        service.start()
+        service.change("POST", "/v2/apps", {"id": name, "cmd": "exec sleep 1000", "cpus": 0.1, "mem": 32}, 201)
+        [framework] = master.state()["frameworks"]
+        assert framework["id"] == framework_id
+        assert [task["state"] for task in framework["tasks"] if task["id"] == task_id] == ["TASK_RUNNING"]
+        assert [task["id"] for task in service.tasks("db")] == [task_id]
+        service.kill()
+        service.flags.pop("take_over_framework", None)

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/uuid.h"
 #include "marathon/apps/apps.h"
+#include "marathon/instances/age.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/reservation.h"
 #include "marathon/jobs/jobs.h"
@@ -529,6 +530,29 @@ static void check_holders(struct adopting *a)
     if (a->running_count > 0 && a->task_count == 0)
         complain(a,
                  "state.json has none of Marathon's tasks. Save it as a user who sees all tasks");
+}
+
+// ---- the service's own framework ----
+
+bool marathon_lacks_framework(const struct marathon *m)
+{
+    if (m->framework_id[0] != '\0')
+        return false;
+    // A framework that a master has removed leaves only scheduled and inactive instances.
+    MAP_FOREACH (instances_all(m), entry) {
+        const struct instance *i = entry->value;
+        if (i->state != INSTANCE_SCHEDULED && i->state != INSTANCE_INACTIVE)
+            return true;
+    }
+    return false;
+}
+
+void marathon_restore_framework(struct marathon *m, const char *framework_id)
+{
+    mem_free(m->framework_id);
+    m->framework_id = mem_strdup(framework_id);
+    marathon_keep(m, &stored_framework, "");
+    age_resume(m); // it had no framework to ask about
 }
 
 // ---- all of it ----

@@ -27,6 +27,11 @@ struct app;
 const struct json_tree *adopt_describe(struct app *app, const struct json_tree *task,
                                        const struct json_tree *agent, struct arena *arena);
 
+// Whether the state has tasks, but not their framework's id. Then that record was deleted.
+bool marathon_lacks_framework(const struct marathon *m);
+// Puts that id back. Call after marathon_recover, and before the first step.
+void marathon_restore_framework(struct marathon *m, const char *framework_id);
+
 // Whether the service has apps, jobs or runs, or has made or taken over reservations.
 bool marathon_has_content(const struct marathon *m);
 // Call after marathon_recover, without content, and before the first step. Returns false if there

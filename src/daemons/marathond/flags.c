@@ -93,7 +93,8 @@ static const struct flag rows[] = {
         "given: the one that the service first ran in. With another id, it starts its apps there."),
     ROW(take_over_framework, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Marathon. The id of a framework whose state was lost. A service without instances "
-        "takes it over with its tasks. Only needed if --zk, --work_dir or --hostname has changed."),
+        "takes it over with its tasks. Only needed if --zk, --work_dir or --hostname has changed, "
+        "or if the record 'framework' was deleted."),
     ROW(from_marathon, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Marathon. A folder with groups.json and state.json of a Marathon that was stopped. "
         "A service without apps takes its place, and keeps its tasks and volumes "

@@ -3,12 +3,14 @@
 // The service as a framework: its subscription, its roles, and what it does when the master refuses
 // something.
 
+#include <errno.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "marathon/adopt.h"
 #include "marathond/internal.h"
 #include "model/contact.h"
 #include "wire/wire.h"
@@ -21,10 +23,13 @@ static void join_cluster(struct marathon_server *server)
     const char *before = marathon_cluster_id(server->core);
     const char *now = scheduler_cluster_id(server->scheduler);
     if (!scheduler_is_in_cluster(server->scheduler, before)) {
+        const char *id = marathon_framework_id(server->core);
+        if (id[0] == '\0')
+            id = server->removed_id != NULL ? server->removed_id : "FRAMEWORK";
         log_warning("This service has gone from the cluster %s to %s. If the former one still "
                     "exists, its tasks run on there until you run 'mesos framework teardown "
                     "--cluster-id=%s %s' with that cluster's --master",
-                    before, now, before, marathon_framework_id(server->core));
+                    before, now, before, id);
         // No task has come along. The event that follows brings the same framework id again.
         marathon_forget_framework(server->core, env_now(server->env));
     }
@@ -143,6 +148,8 @@ static void on_refused(void *ctx, const struct error *why)
         log_warning("The master has removed framework %s and ended its tasks: all apps are started "
                     "anew under another id",
                     marathon_framework_id(server->core));
+        mem_free(server->removed_id);
+        server->removed_id = mem_strdup(marathon_framework_id(server->core));
         marathon_forget_framework(server->core, env_now(server->env));
     }
     server->is_refused = true;
@@ -322,6 +329,24 @@ void framework_set_roles(void *ctx, char **roles, size_t count)
     subscribe_with_roles(ctx, true);
 }
 
+// As a new framework, the service would run each of its tasks a second time.
+static int require_id(struct marathon_server *server, struct error *err)
+{
+    const char *id = server->flags->take_over_framework;
+    if (!marathon_lacks_framework(server->core))
+        return 0;
+    if (id == NULL)
+        return error_set(err, -EBADMSG,
+                         "It has tasks, but lacks the record 'framework'. Start once with "
+                         "--take_over_framework=ID, with the whole id from 'mesos framework list'. "
+                         "See docs/damage.md");
+    log_warning("The state lacks the record 'framework'. The service goes on as framework %s, as "
+                "--take_over_framework asks",
+                id);
+    marathon_restore_framework(server->core, id);
+    return 0;
+}
+
 int framework_connect(struct marathon_server *server, struct error *err)
 {
     static const struct scheduler_callbacks callbacks = {
@@ -330,6 +355,9 @@ int framework_connect(struct marathon_server *server, struct error *err)
         .on_refused = on_refused,
         .on_call_refused = on_call_refused,
     };
+    int r = require_id(server, err);
+    if (r < 0)
+        return r;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     char **roles;
     size_t role_count = find_roles(server, arena, &roles);

@@ -73,6 +73,7 @@ struct marathon_server {
     bool is_blind;                  // that query fails, which has been logged
     struct map refused_roles;       // roles that the current master refuses to this framework
     struct repeat repeat;           // calls that the master has refused
+    char *removed_id; // the framework id that a master has last refused as removed; may be NULL
     bool leads, recovered;
     bool is_lost;           // the master is unreachable, which has been logged
     bool is_displaced;      // another service has our framework id

@@ -339,7 +339,7 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
     callbacks_add_endpoints(server);
     struct marathon_counts counts = marathon_count(server->core);
     log_info("Read %zu apps with %zu instances", counts.apps, counts.instances);
-    if (counts.instances == 0)
+    if (counts.instances == 0 || marathon_framework_id(server->core)[0] == '\0')
         predecessor_begin(server);
     server_touch(server);
 }
@@ -645,6 +645,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     api_router_free(server->router);
     marathon_free(server->core);
     map_free(&server->refused_roles);
+    mem_free(server->removed_id);
     pieces_free(&server->pieces);
     mem_free(server->credentials);
     buf_free(&server->package_key);
