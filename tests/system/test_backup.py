@@ -207,6 +207,44 @@ def test_a_schedule_keeps_the_last_backup_before_a_loss(cluster, master, tmp_pat
     assert len(save()[1]) == 2 and len(save()[1]) == 1
 
 
+def test_a_folder_of_the_other_daemon_takes_no_backup(cluster):
+    master = cluster.start_master(registry="replicated_log")
+    service = Marathon(cluster, master).start()
+    wait_stored(service)
+    cli = command_line.Cli(cluster, master)
+    cli(["group", "backup", cluster.path("registry.db")])
+    cli(["group", "backup", "--service=" + service.address, cluster.path("marathon.db")])
+    for name, flags, daemon in ("registry.db", [], service), ("marathon.db", ["--marathon"], master):
+        path = pathlib.Path(daemon.flags["work_dir"], name)
+        restore = ["group", "restore", "--yes", *flags, "--work-dir=%s" % path.parent, cluster.path(name)]
+        refused = cli.run(restore)
+        assert refused.returncode == command_line.FAILED and b"is the folder of" in refused.stderr and not path.exists()
+        path.touch()
+        assert cli.json(restore)["restored"]
+
+
+def test_a_backup_destroys_no_file(cluster, master, tmp_path):
+    service = Marathon(cluster, master).start()
+    wait_stored(service)
+    cli, path = command_line.Cli(cluster, master), tmp_path / "saved.db"
+    save = ["group", "backup", "--service=" + service.address, str(path)]
+    for content in change_file(path, b"", "CREATE TABLE mine (a)"), b"notes":
+        path.write_bytes(content)
+        cli.fails(save, command_line.USAGE, "is not replaced")
+        assert path.read_bytes() == content
+    path.write_bytes(b"")
+    cli(save)
+    change_file(path, path.read_bytes(), "DROP TABLE backup; ALTER TABLE entries DROP COLUMN sum")  # as an earlier release wrote it
+    cli(save)
+    good = path.read_bytes()
+    assert list(tmp_path.iterdir()) == [path]
+    service.change("DELETE", "/v2/apps/idle")
+    said = cli(save)
+    cli(save)
+    (kept,) = set(tmp_path.iterdir()) - {path}
+    assert str(kept) in said and kept.read_bytes() == good != path.read_bytes()
+
+
 def test_an_interrupted_first_start_is_no_failed_copy(cluster):
     master = cluster.start_master(registry="replicated_log")
     master.stop()

@@ -3,7 +3,11 @@
 
 import contextlib
 import pathlib
+import re
+import shutil
 import sqlite3
+
+import pytest
 
 import cli as command_line
 from harness import is_running, make_task, wait_for, wait_for_text
@@ -72,6 +76,61 @@ def test_an_agent_loses_only_the_task_of_a_damaged_record(cluster, master, agent
     assert agent.state()["id"] == agent_id
     scheduler.kill("sound")
     assert scheduler.wait_end("sound")["state"] == "TASK_KILLED"
+
+
+def start_task(cluster, master):
+    scheduler = cluster.scheduler(master, checkpoint=True)
+    scheduler.launch(scheduler.wait_offer(), [make_task("sleep 1000", task_id="one")])
+    scheduler.wait_update("one", "TASK_RUNNING")
+    return scheduler
+
+
+def test_an_agent_refuses_an_empty_file(cluster, master, agent):
+    start_task(cluster, master)
+    agent_id, path = agent.state()["id"], pathlib.Path(agent.flags["work_dir"], "meta", "agent.db")
+    agent.kill()
+    path.write_bytes(b"")
+    for _ in range(2):
+        agent.start()
+        expect_refusal(agent, "it has 0 bytes")
+    assert "--no-strict" in agent.read_log() and "Destroying" not in agent.read_log()
+    agent.flags["strict"] = False
+    agent.start()
+    cluster.wait_registered(agent, master, 20)
+    assert agent.state()["id"] != agent_id
+
+
+def test_an_agent_warns_of_each_container_that_an_older_copy_lacks(cluster, master, agent):
+    meta = pathlib.Path(agent.flags["work_dir"], "meta")
+    agent.kill()
+    shutil.copytree(meta, cluster.path("older"))
+    agent.start()
+    cluster.wait_registered(agent, master, 20)
+    start_task(cluster, master)
+    container = agent.state()["frameworks"][0]["executors"][0]["container"]
+    agent.kill()
+    shutil.rmtree(meta)
+    shutil.copytree(cluster.path("older"), meta)
+    agent.start()
+    wait_for_text(agent.log_path, "Destroying the orphaned container " + container)
+    assert re.search(r"^W.*Destroying the orphaned container " + container, agent.read_log(), re.M)
+
+
+@pytest.mark.parametrize("is_member", [True, False], ids=["member", "alone"])
+def test_an_empty_log_founds_no_new_cluster(cluster, is_member):
+    master = cluster.start_master(registry="replicated_log")
+    master.stop()
+    path = pathlib.Path(master.flags["work_dir"], "group.db")
+    for file in path.parent.glob("registry.db*"):
+        file.unlink()
+    path.touch()
+    if is_member:
+        master.flags["masters"] = master.address
+    for _ in range(2):
+        master.start()
+        expect_refusal(master, "group.db is refused: it has 0 bytes")
+    path.unlink()
+    master.restart()
 
 
 def start_with_volume(service, name):

@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "store/sqlite_file.h"
 #include "store/store_threaded.h"
 
 enum {
@@ -111,7 +112,14 @@ static int open_with_room(struct agent_daemon *d, const char *path, struct error
 // Without --strict a store that cannot be read is put aside.
 static int open_store(struct agent_daemon *d, const char *path, struct error *err)
 {
-    int r = open_with_room(d, path, err);
+    int r = sqlite_file_check_size(path, err);
+    if (r < 0)
+        error_wrap(err, r, "%s is refused", path);
+    else
+        r = open_with_room(d, path, err);
+    if (r == -EBADMSG && d->flags->strict)
+        log_error("No task was ended. With --no-strict the agent starts as a new one, which ends "
+                  "its tasks and forgets its volumes: see docs/damage.md");
     if (r == -EBADMSG && !d->flags->strict) {
         log_warning("Starting as a new agent: %s", err->text);
         r = put_aside(d, path, err);

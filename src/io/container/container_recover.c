@@ -375,7 +375,9 @@ static void recover_orphan(struct containerizer *c, const char *id, const struct
         return;
     }
     if (file->is_alive) {
-        log_info("Destroying the orphaned container %s", id);
+        log_warning("Destroying the orphaned container %s, which still runs: the agent has no "
+                    "record of it to go on with. See docs/damage.md",
+                    id);
         struct container *container = revive(c, container_spec_new(id));
         container->is_orphan = true;
         container->shares_limits = strchr(id, '.') != NULL;

@@ -143,7 +143,9 @@ static void destroy_orphans(struct containerizer *c)
     MAP_FOREACH (&ids, entry) {
         if (map_has(&c->containers, entry->key))
             continue;
-        log_info("Destroying the orphaned container %s", entry->key);
+        log_warning(
+            "Destroying the orphaned container %s, of which the agent knows only the cgroup",
+            entry->key);
         struct container *container = container_new(c, container_spec_new(entry->key));
         container->is_orphan = true;
         container->cgroup = cgroup_adopt(c->driver, entry->key);

@@ -17,6 +17,7 @@
 #include "replica/places/place.h"
 #include "replica/transfer.h"
 #include "store/backend.h"
+#include "store/sqlite_file.h"
 
 #define NOTE_END ".in-zookeeper"
 
@@ -160,6 +161,20 @@ static bool exists(const char *path)
     return access(path, F_OK) == 0;
 }
 
+static int check_log(const struct replica_options *o, const char *path, struct error *err)
+{
+    struct error why;
+    if (sqlite_file_check_size(path, &why) == 0)
+        return 0;
+    error_set(err, -EBADMSG, "%s is refused: %s", path, why.text);
+    if (o->members != NULL)
+        member_name_way_out(path, err);
+    else
+        error_set(err, -EBADMSG, "%s is refused: %s. Restore a backup, or remove the file", path,
+                  why.text);
+    return -EBADMSG;
+}
+
 static int prepare_group(const struct replica_options *o, const struct paths *paths,
                          struct transfer_items *ret_items, struct error *err)
 {
@@ -297,9 +312,12 @@ int transfer_prepare(const struct replica_options *o, struct transfer_items *ret
         .log = arena_printf(arena, "%s/%s", o->work_dir, o->log_name),
         .note = arena_printf(arena, "%s/%s" NOTE_END, o->work_dir, o->file_name),
     };
+    int r = check_log(o, paths.log, err);
+    if (r != 0)
+        return r;
     if (o->members != NULL)
         return prepare_group(o, &paths, ret_items, err);
-    int r = exists(paths.log) ? leave_group(o, &paths, ret_items, err) : 0;
+    r = exists(paths.log) ? leave_group(o, &paths, ret_items, err) : 0;
     if (r != 0)
         return r;
     if (o->zk != NULL)

@@ -564,7 +564,10 @@ int store_sqlite_open_with_room(const char *path, size_t room, struct store **re
 {
     void *opened;
     const struct store_backend *backend;
-    int r = sqlite_place_open(path, false, &opened, &backend, err);
+    int r = sqlite_file_make(path, err);
+    if (r != 0)
+        return r;
+    r = sqlite_place_open(path, false, &opened, &backend, err);
     if (r < 0)
         return r;
     struct place *place = opened;

@@ -12,12 +12,15 @@
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/fd.h"
 #include "base/mem.h"
+#include "store/backend.h"
+#include "store/seal.h"
 
 enum {
     HEADER_SIZE = 32,
@@ -28,6 +31,45 @@ enum {
 };
 
 #define LOG_MAGIC 0x377f0682u // its last bit: checksums are of big-endian words
+
+int sqlite_file_make(const char *path, struct error *err)
+{
+    static const char *const ends[] = {"-wal", "-shm", "-journal"};
+    if (access(path, F_OK) == 0 || errno != ENOENT)
+        return 0;
+    // What is left of a removed database must not be taken for changes to the new one.
+    for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
+        AUTO_FREE char *name = mem_printf("%s%s", path, ends[i]);
+        if (unlink(name) < 0 && errno != ENOENT)
+            return error_errno(err, -errno, "Failed to remove '%s'", name);
+    }
+    AUTO_FREE char *first = mem_printf("%s.first", path);
+    AUTO_FREE void *data = NULL;
+    size_t size = 0;
+    int r = sqlite_pack(&(struct store_batch){0}, &data, &size, err);
+    if (r == 0)
+        r = file_replace(first, data, size, OWNER_ONLY, err);
+    if (r != 0)
+        return r;
+    // Another process may have made it meanwhile. Some file systems do not know the flag.
+    r = renameat2(AT_FDCWD, first, AT_FDCWD, path, RENAME_NOREPLACE) < 0 ? -errno : 0;
+    if (r == -EINVAL || r == -ENOSYS)
+        r = rename(first, path) < 0 ? -errno : 0;
+    unlink(first);
+    return r == 0 || r == -EEXIST ? 0 : error_errno(err, r, "Failed to make '%s'", path);
+}
+
+int sqlite_file_check_size(const char *path, struct error *err)
+{
+    AUTO_FREE char *journal = mem_printf("%s-journal", path);
+    struct stat file;
+    if (stat(path, &file) < 0 || !S_ISREG(file.st_mode) || file.st_size >= SEAL_HEADER_SIZE)
+        return 0;
+    if (access(journal, F_OK) == 0)
+        return 0; // the first start of an earlier release was interrupted, which SQLite undoes
+    const uint8_t header[SEAL_HEADER_SIZE] = {0};
+    return seal_check_size(header, (size_t)file.st_size, err);
+}
 
 static int restrict_mode(int fd, const char *path, struct error *err)
 {

@@ -9,6 +9,13 @@
 
 #include "base/error.h"
 
+// Makes an absent database in one step. So neither a kill nor a full disk leaves an empty file.
+int sqlite_file_make(const char *path, struct error *err);
+
+// -EBADMSG, with a text that begins with "it": the file is empty or cut within its header. SQLite
+// would take an empty one for a new database, and delete its log.
+int sqlite_file_check_size(const char *path, struct error *err);
+
 // Creates the database as an empty file if it is absent. Removes other users' access to all its
 // files.
 int sqlite_file_keep_private(const char *path, struct error *err);

@@ -31,14 +31,51 @@ struct plan {
 
 // ---- a file ----
 
-static int check_replaced(struct cli *cli, const char *path, const struct backup *backup,
-                          struct error *err)
+// It matches TIME_PATTERN.
+static const char *name_now(struct cli *cli)
+{
+    int64_t ms = (int64_t)(cli_now() * 1000);
+    time_t seconds = (time_t)(ms / 1000);
+    struct tm tm = {0};
+    char text[32];
+    strftime(text, sizeof(text), "%Y%m%dT%H%M%S", gmtime_r(&seconds, &tm));
+    return arena_printf(cli->arena, "%s.%03dZ", text, (int)(ms % 1000));
+}
+
+// A daemon that has lost its state goes on, and its empty backups must not displace the good ones.
+static bool is_loss(size_t parts_before, size_t parts_after)
+{
+    return 2 * parts_after < parts_before;
+}
+
+// It is a copy, so that a failed save leaves the former file under its name.
+static int keep_beside(struct cli *cli, const char *path, size_t size, struct error *err)
+{
+    const char *kept = arena_printf(cli->arena, "%s.before-%s", path, name_now(cli));
+    AUTO_FREE char *data = NULL;
+    if (file_read(path, size + 1, &data, &size, err) < 0 ||
+        file_replace(kept, data, size, 0600, err) < 0)
+        return cli_wrap(err, CLI_ERROR_FAILED,
+                        "Cannot keep the former backup, so %s is not replaced", path);
+    cli_done(cli, "file", kept, "kept",
+             "Kept the former backup as %s, since the new one holds less than half as much", kept);
+    return 0;
+}
+
+// Only an empty file or an earlier backup of the same state may be replaced.
+static int prepare_replacing(struct cli *cli, const char *path, const struct backup *backup,
+                             struct error *err)
 {
     struct backup former;
+    struct error why;
     struct stat file;
-    if (stat(path, &file) != 0 || !S_ISREG(file.st_mode) ||
-        backup_read_file(path, cli->arena, &former, NULL) != 0)
+    if (stat(path, &file) != 0 || !S_ISREG(file.st_mode) || file.st_size == 0)
         return 0;
+    if (backup_read_file(path, cli->arena, &former, &why) != 0)
+        return error_set(err, CLI_ERROR_USAGE,
+                         "%s cannot be read as a backup, and is not replaced (%s). Save the backup "
+                         "under another name, or delete that file",
+                         path, why.text);
     if (former.kind != backup->kind)
         return error_set(err, CLI_ERROR_USAGE, "%s holds %s. Save the backup under another name",
                          path, backup_kind_text(former.kind));
@@ -47,7 +84,9 @@ static int check_replaced(struct cli *cli, const char *path, const struct backup
             err, CLI_ERROR_USAGE,
             "%s is a backup of the cluster %s, and this is %s. Save the backup under another name",
             path, former.cluster.id, backup->cluster.id);
-    return 0;
+    return is_loss(cli_backup_count_parts(&former), cli_backup_count_parts(backup))
+               ? keep_beside(cli, path, (size_t)file.st_size, err)
+               : 0;
 }
 
 // ---- a folder ----
@@ -78,13 +117,8 @@ static const char *name_prefix(struct cli *cli, const struct plan *plan,
 
 static const char *name_file(struct cli *cli, const struct plan *plan, const struct backup *backup)
 {
-    int64_t ms = (int64_t)(cli_now() * 1000);
-    time_t seconds = (time_t)(ms / 1000);
-    struct tm tm = {0};
-    char text[32];
-    strftime(text, sizeof(text), "%Y%m%dT%H%M%S", gmtime_r(&seconds, &tm));
-    return arena_printf(cli->arena, "%s/%s%s.%03dZ.db", plan->path, name_prefix(cli, plan, backup),
-                        text, (int)(ms % 1000));
+    return arena_printf(cli->arena, "%s/%s%s.db", plan->path, name_prefix(cli, plan, backup),
+                        name_now(cli));
 }
 
 // A file that cannot be read holds nothing.
@@ -95,11 +129,10 @@ static size_t count_parts(const char *path)
     return backup_read_file(path, arena, &backup, NULL) == 0 ? cli_backup_count_parts(&backup) : 0;
 }
 
-// A daemon that has lost its state goes on, and its empty backups must not displace the good ones.
 static bool is_last_before_loss(const glob_t *found, size_t at)
 {
     return at + 1 < found->gl_pathc &&
-           2 * count_parts(found->gl_pathv[at + 1]) < count_parts(found->gl_pathv[at]);
+           is_loss(count_parts(found->gl_pathv[at]), count_parts(found->gl_pathv[at + 1]));
 }
 
 // The file that was just saved stays, even if the clock was set back.
@@ -152,7 +185,7 @@ static int save(struct cli *cli, const struct plan *plan, struct error *err)
                           err) != 0)
         return cli_wrap(err, CLI_ERROR_FAILED, "The answer is not saved");
     const char *path = plan->is_folder ? name_file(cli, plan, &backup) : plan->path;
-    r = check_replaced(cli, path, &backup, err);
+    r = prepare_replacing(cli, path, &backup, err);
     if (r != 0)
         return r;
     if (file_replace(path, bytes.data, bytes.size, 0600, err) < 0)

@@ -25,6 +25,14 @@ struct target {
     const char *work_dir, *file_name, *log_name;
 };
 
+static struct target target_of(bool is_service, const char *work_dir)
+{
+    return (struct target){.kind = is_service ? BACKUP_OF_SERVICE : BACKUP_OF_REGISTRY,
+                           .work_dir = work_dir,
+                           .file_name = is_service ? "marathon.db" : "registry.db",
+                           .log_name = is_service ? "marathon-group.db" : "group.db"};
+}
+
 static const char *path_in(struct cli *cli, const struct target *t, const char *name,
                            const char *end)
 {
@@ -153,6 +161,14 @@ static struct cluster_claim find_own_cluster(struct cli *cli, const struct targe
     return counts ? former.cluster : claim;
 }
 
+static bool has_files_of(struct cli *cli, const struct target *t)
+{
+    AUTO_FREE char *note = backup_note_path(t->work_dir, t->file_name);
+    return access(path_in(cli, t, t->file_name, ""), F_OK) == 0 ||
+           access(path_in(cli, t, t->file_name, ".in-zookeeper"), F_OK) == 0 ||
+           access(path_in(cli, t, t->log_name, ""), F_OK) == 0 || access(note, F_OK) == 0;
+}
+
 static int check_target(struct cli *cli, const struct target *t, const struct backup *backup,
                         struct error *err)
 {
@@ -163,6 +179,14 @@ static int check_target(struct cli *cli, const struct target *t, const struct ba
         return error_set(err, CLI_ERROR_NOT_FOUND,
                          "There is no folder %s. Give the daemon's --work_dir, or make it first",
                          t->work_dir);
+    const struct target other = target_of(!is_service, t->work_dir);
+    if (has_files_of(cli, &other) && !has_files_of(cli, t))
+        return error_set(err, CLI_ERROR_FAILED,
+                         "%s is the folder of %s. Give the --work_dir of %s. If both use this one, "
+                         "first: touch %s",
+                         t->work_dir, is_service ? "mesos-master" : "mesos-marathon",
+                         is_service ? "mesos-marathon" : "mesos-master",
+                         path_in(cli, t, t->file_name, ""));
     if (is_locked(path_in(cli, t, t->file_name, "")) || is_locked(path_in(cli, t, t->log_name, "")))
         return error_set(err, CLI_ERROR_FAILED,
                          "%s still runs in %s. Stop it, and all other members of its group",
@@ -253,10 +277,7 @@ static int replace(struct cli *cli, const struct target *t, const struct backup 
 int cli_group_restore(struct cli *cli, struct error *err)
 {
     bool is_service = cli_has_flag(cli, "marathon"), is_check = cli_has_flag(cli, "check");
-    const struct target t = {.kind = is_service ? BACKUP_OF_SERVICE : BACKUP_OF_REGISTRY,
-                             .work_dir = cli_flag_value(cli, "work-dir"),
-                             .file_name = is_service ? "marathon.db" : "registry.db",
-                             .log_name = is_service ? "marathon-group.db" : "group.db"};
+    const struct target t = target_of(is_service, cli_flag_value(cli, "work-dir"));
     const char *kept = NULL;
     struct backup backup;
     if (t.work_dir == NULL && !is_check)

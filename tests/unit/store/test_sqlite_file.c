@@ -11,10 +11,12 @@
 #include <cmocka.h>
 
 #include <errno.h>
+#include <signal.h>
 #include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -142,6 +144,23 @@ static void expect_refused(const char *name, int code, const char *text)
 }
 
 // ----
+
+// An empty file would be refused at the next start.
+static void test_a_full_disk_leaves_no_empty_file(void **state)
+{
+    (void)state;
+    struct store *store;
+    struct rlimit former;
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &former), 0);
+    signal(SIGXFSZ, SIG_IGN);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){0, former.rlim_max}), 0);
+    int r = store_sqlite_open_with_room(path_of("first"), 4096, &store, NULL);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &former), 0);
+    assert_true(r < 0);
+    assert_int_equal(access(path_of("first"), F_OK), -1);
+    assert_int_equal(store_sqlite_open_with_room(path_of("first"), 4096, &store, NULL), 0);
+    store_free(store);
+}
 
 static void test_others_may_not_read(void **state)
 {
@@ -308,10 +327,15 @@ static void test_memory_has_no_copy(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_others_may_not_read), cmocka_unit_test(test_a_log_that_is_whole),
-        cmocka_unit_test(test_a_missing_log),       cmocka_unit_test(test_a_damaged_log),
-        cmocka_unit_test(test_a_torn_last_change),  cmocka_unit_test(test_a_newer_release),
-        cmocka_unit_test(test_one_file_holds_all),  cmocka_unit_test(test_memory_has_no_copy),
+        cmocka_unit_test(test_others_may_not_read),
+        cmocka_unit_test(test_a_log_that_is_whole),
+        cmocka_unit_test(test_a_missing_log),
+        cmocka_unit_test(test_a_damaged_log),
+        cmocka_unit_test(test_a_torn_last_change),
+        cmocka_unit_test(test_a_newer_release),
+        cmocka_unit_test(test_one_file_holds_all),
+        cmocka_unit_test(test_memory_has_no_copy),
+        cmocka_unit_test(test_a_full_disk_leaves_no_empty_file),
     };
     return cmocka_run_group_tests(tests, make_directory, remove_directory);
 }

@@ -22,6 +22,7 @@
 #include "container/inherited.h"
 #include "container/network/cni_config.h"
 #include "container/run_file.h"
+#include "store/sqlite_file.h"
 #include "store/store.h"
 #include "wire/wire.h"
 
@@ -103,7 +104,10 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
 static int load(struct giving *g, const char *path)
 {
     struct store *store;
-    int r = store_sqlite_open(path, &store, g->err);
+    int r = sqlite_file_check_size(path, g->err);
+    if (r < 0)
+        return error_wrap(g->err, r, "%s is refused (see docs/damage.md)", path);
+    r = store_sqlite_open(path, &store, g->err);
     if (r < 0)
         return r;
     store_load(store, on_loaded, g);

@@ -42,7 +42,7 @@ static size_t remove_listed(struct docker_engine *engine, const struct map *sand
             continue;
         count++;
         if (removes) {
-            log_info("Removing the Docker container %s: nobody knows it any more", name);
+            log_warning("Removing the Docker container %s: nobody knows it any more", name);
             docker_remove_in(engine, id, 0);
         }
     }

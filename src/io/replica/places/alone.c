@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "replica/places/place.h"
+#include "store/sqlite_file.h"
 #include "store/store_threaded.h"
 
 static bool is_chosen(const struct replica_options *o)
@@ -35,7 +36,9 @@ int place_open_file(const struct replica *replica, const char *name, bool has_la
         .store_timeout_ns = o->store_timeout_ns,
         .has_large_values = has_large_values,
     };
-    r = store_threaded_open(replica->env, &options, ret_store, err);
+    r = sqlite_file_make(path, err);
+    if (r == 0)
+        r = store_threaded_open(replica->env, &options, ret_store, err);
     if (r < 0)
         return error_wrap(err, r, "Failed to open the %s", o->content);
     log_info("The %s is kept in %s", o->content, path);
