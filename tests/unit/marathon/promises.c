@@ -112,7 +112,9 @@ bool model_change(struct model *m, const struct model_wish wishes[MODEL_APPS], b
         if (is_other || wishes[app].restarts) {
             after.may_hold = is_other || after.paused > 0;
             after.paused = 0;
+            after.is_unfinished = true;
         }
+        after.is_unfinished |= wishes[app].resumes;
         after.definition = wishes[app].definition;
         after.number = wishes[app].number;
         set_app(m, d, app, after, is_other || wishes[app].restarts || wishes[app].resumes);
@@ -179,8 +181,28 @@ void model_check_tasks(struct model *m, size_t app)
             model_ids[app], count, a->number);
 }
 
+// A time-out passes over an unfinished release, unless that has ready instances or is a canary.
+// Only the service knows whether it has.
+static void note_passed_over(struct model *m)
+{
+    for (size_t app = 0; app < MODEL_APPS; app++) {
+        if (!m->may_pass_over[app])
+            continue;
+        m->may_pass_over[app] = false;
+        const char *path = arena_printf(m->w.arena, "/v2/apps%s", model_ids[app]);
+        unsigned definition =
+            definition_of(json_tree_text(json_tree_get(world_get(&m->w, path), "app"), "cmd"));
+        if (definition == m->apps[app].definition)
+            continue;
+        PROMISE(m, m->apps[app].paused == 0, "the canary of %s is not restored", model_ids[app]);
+        m->apps[app].definition = definition;
+        m->definitions[definition].is_abandoned = false;
+    }
+}
+
 void model_check_launches(struct model *m)
 {
+    note_passed_over(m);
     for (; m->checked < m->w.task_count; m->checked++) {
         const struct world_task *task = &m->w.tasks[m->checked];
         unsigned definition = definition_of(task->info->command->value);
@@ -226,6 +248,9 @@ static void time_out(struct model *m, struct model_deployment *d)
     for (size_t app = 0; app < MODEL_APPS; app++)
         if (holds(d, app))
             m->undone[app] = d->id;
+    for (size_t app = 0; app < MODEL_APPS; app++)
+        m->may_pass_over[app] |= d->apps[app].defines && d->apps[app].before.is_unfinished &&
+                                 d->apps[app].before.definition != 0;
     model_take_back(m, d);
 }
 
@@ -236,8 +261,9 @@ static void succeed(struct model *m, struct model_deployment *d)
         if (!d->apps[app].defines)
             continue;
         PROMISE(m, m->apps[app].paused == 0, "the canary of %s went on by itself", model_ids[app]);
-        check_no_others(m, app);
-        m->apps[app].is_stopped = false;
+        if (!m->may_pass_over[app])
+            check_no_others(m, app);
+        m->apps[app].is_stopped = m->apps[app].is_unfinished = false;
     }
     d->is_running = false;
 }

@@ -24,9 +24,10 @@ struct model_definition {
 struct model_app {
     unsigned definition; // 0: the app does not exist
     unsigned number;
-    bool may_hold;   // its definition differs from the one that its other instances keep
-    unsigned paused; // the step, from 1, at which it was seen waiting; 0: none
-    bool is_stopped; // a deployment was stopped, so instances of other definitions may remain
+    bool may_hold;      // its definition differs from the one that its other instances keep
+    unsigned paused;    // the step, from 1, at which it was seen waiting; 0: none
+    bool is_stopped;    // a deployment was stopped, so instances of other definitions may remain
+    bool is_unfinished; // no deployment of its definition has succeeded
 };
 
 struct model_deployment {
@@ -58,6 +59,7 @@ struct model {
     size_t definition_count, deployment_count;
     struct buf log;                 // the core's warnings
     const char *undone[MODEL_APPS]; // a deployment that has just timed out; NULL: none
+    bool may_pass_over[MODEL_APPS]; // that time-out may have gone further back
     size_t timeouts, pauses;        // how many were seen
 };
 

@@ -162,9 +162,94 @@ static void test_the_next_release_ends_instances_on_trial_before_good_ones(void 
     world_close(&w);
 }
 
+static void test_an_old_instance_stays_while_the_new_one_is_cut_off(void **state)
+{
+    (void)state;
+    struct world w;
+    begin_update(&w, ",\"constraints\":[[\"hostname\",\"UNIQUE\"]]");
+    w.lists_agents = true;
+    world_pass(&w, 1);
+    world_crash(&w);
+    world_pass(&w, 1);
+    w.agents[w.tasks[1].agent].is_inactive = true;
+    world_pass(&w, 20);
+    assert_false(w.tasks[0].is_killed);
+    w.agents[w.tasks[1].agent].is_inactive = false;
+    world_pass(&w, 5);
+    assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
+    world_close(&w);
+}
+
+// Each task fails, unless it is a good one.
+static void crash_releases(struct world *w, int seconds)
+{
+    for (int turn = 0; turn < seconds * 10; turn++) {
+        world_turn(w, 1);
+        for (struct world_task *task = w->tasks; task < w->tasks + w->task_count; task++)
+            if (!task->is_over && strcmp(task->info->command->value, "good") != 0)
+                world_end_task(w, task, MESOS__V1__TASK_STATE__TASK_FAILED);
+    }
+}
+
+static void expect_first_task_alone(struct world *w)
+{
+    assert_int_equal(world_get(w, "/v2/deployments")->count, 0);
+    assert_string_equal(json_tree_text(json_tree_get(world_get(w, "/v2/apps/web"), "app"), "cmd"),
+                        "good");
+    assert_false(w->tasks[0].is_killed);
+    assert_int_equal(world_count(w, "/web"), 1);
+}
+
+static void test_a_return_to_a_release_that_was_given_up_does_not_clear_it(void **state)
+{
+    (void)state;
+    struct world w;
+    begin_update(&w, "");
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/web?force=true", "{\"cmd\":\"next\"}"), 200);
+    const char *path =
+        arena_printf(w.arena, "/v2/deployments/%s", json_tree_text(w.json, "deploymentId"));
+    assert_int_equal(world_ask(&w, "DELETE", path, NULL), 200);
+    crash_releases(&w, 2);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/web?force=true", "{\"cmd\":\"good\"}"), 200);
+    world_pass(&w, 10);
+    assert_int_equal(count_versions(&w, "?skipUnfinished=true"), 2);
+    world_close(&w);
+}
+
+static void test_a_time_out_passes_over_releases_that_were_given_up(void **state)
+{
+    (void)state;
+    struct world w;
+    begin_update(&w, STRATEGY("\"timeoutSeconds\":6"));
+    crash_releases(&w, 1);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/web?force=true", "{\"cmd\":\"next\"}"), 200);
+    crash_releases(&w, 20);
+    expect_first_task_alone(&w);
+    world_close(&w);
+}
+
+static void test_a_return_keeps_the_instances_that_have_its_definition(void **state)
+{
+    (void)state;
+    struct world w;
+    begin_update(&w, "");
+    crash_releases(&w, 2);
+    assert_int_equal(count_versions(&w, ""), 2);
+    const char *body = arena_printf(w.arena, "{\"version\":\"%s\"}",
+                                    json_tree_get(w.json, "versions")->first->next->text);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/web?force=true", body), 200);
+    world_pass(&w, 10);
+    expect_first_task_alone(&w);
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_an_old_instance_stays_while_the_new_one_is_cut_off),
+        cmocka_unit_test(test_a_return_to_a_release_that_was_given_up_does_not_clear_it),
+        cmocka_unit_test(test_a_time_out_passes_over_releases_that_were_given_up),
+        cmocka_unit_test(test_a_return_keeps_the_instances_that_have_its_definition),
         cmocka_unit_test(test_the_next_release_ends_instances_on_trial_before_good_ones),
         cmocka_unit_test(test_a_release_that_was_given_up_is_no_version_to_return_to),
         cmocka_unit_test(test_a_release_that_crashes_is_not_deployed),

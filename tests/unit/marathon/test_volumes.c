@@ -482,9 +482,66 @@ static void test_enforced_role(void **state)
     world_close(&w);
 }
 
+static void scale(struct world *w, int instances)
+{
+    const char *body = arena_printf(w->arena, "{\"instances\":%d}", instances);
+    assert_int_equal(world_ask(w, "PUT", "/v2/apps/db?force=true", body), 200);
+    world_pass(w, 3);
+}
+
+static void test_an_instance_is_as_old_as_its_volume(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open_as(&w, 2, "eng", AGENT);
+    start(&w, 1);
+    const char *volume = volume_of(&w, 0);
+    struct world_task *first = world_task(&w, "/db", 0);
+    scale(&w, 4);
+    world_end_task(&w, first, MESOS__V1__TASK_STATE__TASK_FAILED);
+    world_pass(&w, 5);
+    scale(&w, 1);
+    assert_string_equal(volume_of(&w, 0), volume);
+    for (int before = 1; before <= 4; before++) {
+        scale(&w, before);
+        scale(&w, 0);
+        if (before % 2 == 1)
+            world_crash(&w);
+        scale(&w, 1);
+        assert_string_equal(volume_of(&w, 0), volume);
+    }
+    world_close(&w);
+}
+
+static void test_a_warning_names_the_agent_that_an_instance_waits_for(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open_as(&w, 2, "eng", AGENT);
+    w.lists_agents = true;
+    world_crash(&w);
+    start(&w, 1);
+    unsigned agent = world_task(&w, "/db", 0)->agent;
+    scale(&w, 0);
+    world_lose_agent(&w, agent);
+    scale(&w, 1);
+    const struct json_tree *warnings = json_tree_get(world_get(&w, "/v2/apps/db"), "warnings");
+    assert_int_equal(warnings->count, 1);
+    const char *text = warnings->first->text, *path = strstr(text, "/v2/");
+    assert_non_null(strstr(text, arena_printf(w.arena, "agent %s,", w.agents[agent].name)));
+    path = arena_printf(w.arena, "%.*s", (int)strcspn(path, " "), path);
+    assert_int_equal(world_ask(&w, "DELETE", path, NULL), 200);
+    world_pass(&w, 5);
+    assert_int_equal(world_count(&w, "/db"), 1);
+    assert_false(json_tree_has(world_get(&w, "/v2/apps/db"), "warnings"));
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_an_instance_is_as_old_as_its_volume),
+        cmocka_unit_test(test_a_warning_names_the_agent_that_an_instance_waits_for),
         cmocka_unit_test(test_return),
         cmocka_unit_test(test_volume_that_was_not_made),
         cmocka_unit_test(test_away),

@@ -289,6 +289,39 @@ static bool must_stay(const struct marathon *m, const struct changed_app *change
     return changed->before == NULL && app != NULL && reservation_holds_data(app);
 }
 
+static bool has_ready(const struct app *app, int64_t configured_at)
+{
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        if (i->configured_at == configured_at && instance_seems_ready(i))
+            return true;
+    return false;
+}
+
+// A time-out must not deploy a release that was given up. If `change` returns to one, this makes it
+// return to the last one before that was not.
+static void pass_over_unfinished(const struct app *app, struct change *change, struct arena *arena)
+{
+    const struct kept_version *kept =
+        app_version_find(app, json_tree_integer(change->stored, "version"));
+    if (kept == NULL || !version_is_unfinished(kept))
+        return;
+    if (json_tree_has(change->stored, "former"))
+        return; // a canary is restored as it was
+    if (has_ready(app, change->configured_at))
+        return; // it works
+    while (kept > app->versions && version_is_unfinished(kept))
+        kept--;
+    Marathon__App *definition = app_parse(kept->text, arena);
+    if (definition == NULL || version_is_unfinished(kept))
+        return;
+    if (reservation_find_difference(app, definition) != NULL)
+        return;
+    plan_set_number(definition, change->definition->instances, arena);
+    change->definition = definition;
+    change->stored = doc_parse(arena, kept->text);
+    change->configured_at = json_tree_integer(change->stored, "configured");
+}
+
 // Returns the change that restores what the entry sets, and nothing else.
 static struct change undo(const struct marathon *m, const struct changed_app *changed,
                           struct arena *arena)
@@ -356,7 +389,11 @@ bool deployment_revert(struct marathon *m, struct deployment *d, struct marathon
         if (!changed_is_held(&d->changed[i]))
             continue;
         stays[set.count] = must_stay(m, &d->changed[i]);
-        set.changes[set.count++] = undo(m, &d->changed[i], arena);
+        struct change *change = &set.changes[set.count++];
+        *change = undo(m, &d->changed[i], arena);
+        const struct app *app = app_find(m, change->id);
+        if (reason != NULL && app != NULL && change->stored != NULL)
+            pass_over_unfinished(app, change, arena);
     }
     history_find_groups(m, d->version, arena, &groups);
     bool is_done = change_make(m, &set, answer);

@@ -59,6 +59,8 @@ static void replace(struct marathon *m, struct app *app)
     left -= idle < left ? idle : left;
     // If the minimum health allows no gap, replace one at a time.
     size_t room = there > low ? there - low : 1, away = there > c.ready ? there - c.ready : 0;
+    if (room > away && left > 0)
+        away += app_count_unconfirmed(app);
     room = room > away ? room - away : 0;
     app_end_some(m, app, room < left ? room : left, is_old, false);
 }

@@ -16,6 +16,7 @@
 #include "marathon/instances/health.h"
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/presence.h"
+#include "marathon/instances/reservation.h"
 
 enum { LOOK_AGAIN_MS = 250 }; // at a trial that waits for the master's word
 
@@ -79,6 +80,9 @@ static int compare(const void *left, const void *right)
         return is_suspect(x) ? -1 : 1;
     if (a->is_untried != b->is_untried)
         return a->is_untried ? -1 : 1;
+    int64_t x_made = reservation_made_at(x), y_made = reservation_made_at(y);
+    if (x_made != y_made) // an instance is as old as its volumes, however often its task restarts
+        return (x_made > y_made) == x->app->current.spec.kills_oldest ? 1 : -1;
     if (x->started_at != y->started_at)
         return (x->started_at > y->started_at) == x->app->current.spec.kills_oldest ? 1 : -1;
     return strcmp(x->id, y->id);
@@ -242,6 +246,27 @@ static bool is_old_and_present(const struct instance *i)
     return is_old(i) && presence_has(i->marathon, i->agent_id);
 }
 
+size_t app_count_unconfirmed(struct app *app)
+{
+    struct marathon *m = app->marathon;
+    size_t passed = 0, cut_off = 0;
+    if (trial_ms(m, &app->current) == 0)
+        return 0;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i) {
+        if (!instance_is_ready(i) || instance_is_outdated(i))
+            continue;
+        if (instance_trial_left_ms(i, &app->current) > 0)
+            continue;
+        passed++;
+        cut_off += !presence_is_connected(m, i->agent_id);
+    }
+    if (passed > 0 && !presence_is_fresh(app))
+        return passed;
+    if (cut_off > 0)
+        app_wake(app, m->now.mono + PRESENCE_FRESH_NS);
+    return cut_off;
+}
+
 // An instance with volumes can start again only on its own agent, so it ends only if that agent
 // takes tasks.
 static void stop_old(struct marathon *m, struct app *app, size_t count)
@@ -323,7 +348,7 @@ static void replace(struct marathon *m, struct app *app)
     }
     size_t unwanted = mix.all.abandoned + above(mix.old, rest);
     if (mix.all.ready > low && mix.all.old_ready > 0 && unwanted > 0) {
-        size_t spare = least(mix.all.ready - low, unwanted);
+        size_t spare = least(above(mix.all.ready - low, app_count_unconfirmed(app)), unwanted);
         stop_old(m, app, least(spare, mix.all.old_ready));
         mix = mix_of(app, target, rest);
     }
@@ -413,6 +438,8 @@ void app_settle(struct marathon *m, struct app *app)
         move_settle(app);
     else
         scale(m, app);
+    if (app->current.spec.volume_count > 0 && app->scheduled_count > 0)
+        (void)presence_is_fresh(app); // a warning tells if the agent with the volumes is away
 }
 
 bool app_is_settled(const struct app *app, enum plan_type type)

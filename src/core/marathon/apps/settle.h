@@ -31,6 +31,9 @@ bool app_is_settled(const struct app *app, enum plan_type type);
 // Returns how long a new instance of that version still has to run until it counts in a
 // replacement.
 int64_t instance_trial_left_ms(const struct instance *i, const struct version *version);
+// Counts the new instances that seem to have passed their trial, but whose agents are not known to
+// be connected. No old instance may end for them. The app is settled again when that may change.
+size_t app_count_unconfirmed(struct app *app);
 // Returns whether it has a definition that came after the app's former one, and was given up.
 bool instance_is_abandoned(const struct instance *i);
 // Returns whether it serves nobody, so that an update may end it before it has a successor.

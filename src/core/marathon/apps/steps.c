@@ -100,6 +100,30 @@ size_t steps_room(const struct app *app)
 
 // ---- the parts ----
 
+// Returns the configuration of outdated instances that have that definition, or 0. Releases that
+// were given up do not count.
+static int64_t find_running(const struct app *app, const Marathon__App *definition)
+{
+    int64_t seen = 0;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
+        if (!instance_is_alive(i) || !instance_is_outdated(i) || i->configured_at == seen)
+            continue;
+        seen = i->configured_at;
+        for (size_t at = 0; at < app->version_count; at++) {
+            const struct kept_version *kept = &app->versions[at];
+            if (kept->time < seen || version_is_unfinished(kept))
+                continue;
+            AUTO_ARENA struct arena *arena = arena_new(0, 0);
+            if (json_tree_integer(doc_parse(arena, kept->text), "configured") != seen)
+                continue;
+            const Marathon__App *had = app_parse(kept->text, arena);
+            if (had != NULL && plan_is_scaling_only(had, definition))
+                return seen;
+        }
+    }
+    return 0;
+}
+
 void steps_prepare(struct app *app, struct change *change, bool is_return)
 {
     struct deployed *own = deployed(app);
@@ -113,6 +137,10 @@ void steps_prepare(struct app *app, struct change *change, bool is_return)
     }
     if (app->is_removed || change->configured_at != 0)
         return; // there is no former definition, or the same replacement goes on
+    if (own->former == NULL && !change->is_restart)
+        change->configured_at = find_running(app, change->definition);
+    if (change->configured_at != 0)
+        return; // those instances stay, and the others need no steps to join them
     if (app->current.spec.volume_count > 0 || volumes_have_persistent(change->definition)) {
         steps_set_former(app, NULL, 0); // reservations fit only one definition
     } else if (own->former == NULL) {

@@ -9,6 +9,8 @@
 #include "marathon/apps/move.h"
 #include "marathon/apps/rest_change.h"
 #include "marathon/instances/health.h"
+#include "marathon/instances/presence.h"
+#include "marathon/instances/reservation.h"
 
 // ---- unknown fields ----
 
@@ -108,6 +110,28 @@ static void warn_of_early_failures(struct rest_call *c, const struct app *app)
             app->id, count, first->host, health_early_cause(first));
 }
 
+// ---- volumes ----
+
+// Only a task's status tells that an agent is gone for good. So without a task a person decides.
+static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
+{
+    if (app->current.spec.volume_count == 0 || app->current.spec.is_pod)
+        return;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
+        const char *agent_id = reservation_agent_with_data(i);
+        if (i->state != INSTANCE_SCHEDULED || agent_id == NULL)
+            continue;
+        (void)presence_is_fresh(i->app); // for the next request
+        if (presence_is_connected(c->marathon, agent_id))
+            continue;
+        rest_warn(c,
+                  "%s: an instance waits for its volumes on the agent %s, which is not connected. "
+                  "If it is gone for good, DELETE /v2/apps%s/tasks/%s?wipe=true gives up their "
+                  "data, and makes new ones",
+                  app->id, agent_id, app->id, i->id);
+    }
+}
+
 // ---- dependencies ----
 
 static void warn_of_dependency(struct rest_call *c, const char *id, const char *other)
@@ -158,6 +182,7 @@ void warn_of_app(struct rest_call *c, const struct app *app)
     const Marathon__Docker *docker = WIRE_GET(container, docker);
     warn_of_past(c, app);
     warn_of_leaving(c, app);
+    warn_of_absent_volumes(c, app);
     warn_of_doubt(c, app);
     warn_of_early_failures(c, app);
     WIRE_FOREACH (docker, parameters, one)

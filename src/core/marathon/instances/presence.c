@@ -7,6 +7,7 @@
 
 struct presence {
     struct map agents;   // the ids of those that are present
+    struct map closed;   // the ids of those that are connected, but take no tasks
     bool has_agents;     // the master has told them
     int64_t fresh_until; // monotonic
     bool is_asked;
@@ -22,6 +23,7 @@ void presence_begin(struct marathon *m)
 void presence_free(struct marathon *m)
 {
     map_free(&m->presence->agents);
+    map_free(&m->presence->closed);
     map_free(&m->presence->askers);
 }
 
@@ -58,6 +60,11 @@ bool presence_has(const struct marathon *m, const char *agent_id)
     return !m->presence->has_agents || map_has(&m->presence->agents, agent_id);
 }
 
+bool presence_is_connected(const struct marathon *m, const char *agent_id)
+{
+    return presence_has(m, agent_id) || map_has(&m->presence->closed, agent_id);
+}
+
 void marathon_take_agents(struct marathon *m, const struct room *room, struct instant now)
 {
     struct presence *p = m->presence;
@@ -66,6 +73,9 @@ void marathon_take_agents(struct marathon *m, const struct room *room, struct in
         map_clear(&p->agents);
         for (size_t at = 0; room != NULL && at < room->agent_count; at++)
             map_put(&p->agents, room->agents[at].id, p);
+        map_clear(&p->closed);
+        for (size_t at = 0; room != NULL && at < room->closed_count; at++)
+            map_put(&p->closed, room->closed[at], p);
         p->has_agents = room != NULL;
         p->fresh_until = now.mono + PRESENCE_FRESH_NS;
     }

@@ -93,12 +93,24 @@ static void on_timer(struct timer *timer, struct instant now)
     }
 }
 
+// Volumes return in the reverse of the order in which their instances were stopped.
+static bool returns_before(const struct reservation *a, const struct reservation *b)
+{
+    if (a->left_in != b->left_in)
+        return a->left_in > b->left_in;
+    return a->app->current.spec.kills_oldest ? a->since > b->since : a->since < b->since;
+}
+
 void reservation_take_over(struct instance *i)
 {
-    struct list *first = i->app->reservations.next;
-    struct reservation *r = LIST_ENTRY(first, struct reservation, in_app);
-    if (first != &i->app->reservations && r->holder == NULL)
-        reservation_give(r, i);
+    struct reservation *best = NULL;
+    LIST_FOREACH (&i->app->reservations, struct reservation, in_app, r) {
+        if (r->holder != NULL)
+            break;
+        best = best == NULL || returns_before(r, best) ? r : best;
+    }
+    if (best != NULL)
+        reservation_give(best, i);
 }
 
 void reservation_add_value(struct reservation *r, const char *value)
@@ -123,6 +135,7 @@ void reservation_leave(struct instance *i)
         return;
     i->reservation = NULL;
     r->holder = NULL;
+    r->left_in = i->app->current.time;
     list_remove(&r->in_app);
     list_prepend(&i->app->reservations, &r->in_app);
     if (r->is_used)
@@ -150,6 +163,11 @@ void reservation_abandon(struct instance *i)
 const char *reservation_agent_with_data(const struct instance *i)
 {
     return i->reservation != NULL && i->reservation->is_used ? i->reservation->agent_id : NULL;
+}
+
+int64_t reservation_made_at(const struct instance *i)
+{
+    return i->reservation != NULL ? i->reservation->since : INT64_MAX;
 }
 
 bool reservation_holds_data(const struct app *app)
@@ -324,6 +342,8 @@ static char *write_reservation(const struct marathon *m, const char *id)
     JSON_KEY_STRING(&w, "agent", r->agent_id);
     JSON_KEY_BOOL(&w, "used", r->is_used);
     JSON_KEY_I64(&w, "since", r->since);
+    if (r->left_in != 0)
+        JSON_KEY_I64(&w, "left", r->left_in);
     doc_put_texts(&w, "values", r->values, r->value_count);
     DOC_OPEN_ARRAY(&w, "volumes");
     for (size_t i = 0; i < r->volume_count; i++) {
@@ -348,6 +368,7 @@ void reservation_restore(struct marathon *m, const char *id, const struct json_t
     r->agent_id = mem_strdup(json_tree_text(stored, "agent"));
     r->is_used = json_tree_is_true(stored, "used");
     r->since = json_tree_integer(stored, "since");
+    r->left_in = json_tree_integer(stored, "left");
     r->volumes = mem_calloc(volumes->count + 1, sizeof(*r->volumes));
     JSON_TREE_FOREACH (volumes, one)
         r->volumes[r->volume_count++] = (struct kept_volume){

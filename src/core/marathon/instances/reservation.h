@@ -30,6 +30,7 @@ void reservation_wipe_unfit(struct app *app, const Marathon__App *definition);
 bool reservation_holds_data(const struct app *app); // some task was launched on its volumes
 // Returns the id of the agent on which the instance's volumes may hold data, or NULL.
 const char *reservation_agent_with_data(const struct instance *i);
+int64_t reservation_made_at(const struct instance *i); // ms; INT64_MAX: it has no volumes
 void reservation_show(const struct instance *i, struct json_writer *w); // a list: "localVolumes"
 
 // ---- all of them ----

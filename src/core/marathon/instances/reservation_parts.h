@@ -25,8 +25,9 @@ struct reservation {
     struct list in_app;      // those without an instance come first
     struct instance *holder; // NULL: none
     char *role, *agent_id;
-    bool is_used;  // a task was launched on it, so it may hold data
-    int64_t since; // ms: when it was requested, or given up
+    bool is_used;    // a task was launched on it, so it may hold data
+    int64_t since;   // ms: when it was requested, or given up
+    int64_t left_in; // the app's version when its last instance left it; 0: none has
     size_t volume_count;
     struct kept_volume *volumes;
     size_t value_count; // one per constraint

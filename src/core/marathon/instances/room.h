@@ -46,6 +46,8 @@ struct room {
     struct room_role *roles;
     size_t agent_count;
     struct room_agent *agents;
+    size_t closed_count;
+    const char **closed; // the ids of agents that are connected, but accept no tasks
 };
 
 struct room *room_new(void);

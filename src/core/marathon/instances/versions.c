@@ -63,8 +63,12 @@ static void drop_version(struct app *app)
 
 void app_keep_version(struct app *app, const char *text, bool is_scaling)
 {
+    // A release that was given up stays so when it is scaled, or when a rollback returns to it.
+    const struct kept_version *origin = app_version_find(app, app->current.configured_at);
+    const char *start = origin != NULL && version_is_unfinished(origin) ? UNFINISHED_MARK : "{";
     append(app, app->current.time,
-           mem_printf("%.*s%s", (int)strlen(text) - 1, text, is_scaling ? SCALING_MARK : "}"));
+           mem_printf("%s%.*s%s", start, (int)strlen(text) - 2, text + 1,
+                      is_scaling ? SCALING_MARK : "}"));
     keep(app, app->current.time);
     while (app->version_count > app->marathon->options.versions_max)
         drop_version(app);
