@@ -274,6 +274,7 @@ void master_forget_agents(struct timer *timer, struct instant now)
     struct master *m = CONTAINER_OF(timer, struct master, forgetting);
     forget_unreachable(m);
     forget_gone(m);
+    m->orders.aged_at = m->now.wall;
     master_orders_review_soon(m);
     if (m->unreachable.count > 0 || m->gone.count > 0)
         watch_age(m);

@@ -310,7 +310,9 @@ void master_orders_deliver(struct agent *a)
 // Whether an order that names no agent may still find its target.
 static bool may_find_target(const struct master *m, const Meseta__Registry__Order *what)
 {
-    if (m->now.wall - what->given_ns > m->options.registry_max_agent_age_ns)
+    // It ages only as agents do. So a wrong clock cannot drop it while its agent is remembered.
+    if (m->orders.aged_at != 0 &&
+        m->orders.aged_at - what->given_ns > m->options.registry_max_agent_age_ns)
         return false;
     if (what->kind == ORDER(KILL))
         return m->recovered.count + m->unreachable.count > 0;

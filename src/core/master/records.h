@@ -321,6 +321,7 @@ struct orders {
     size_t stored_count;     // orders that have a registry entry
     uint64_t last_number;    // of those entries
     struct timer review;     // ends the orders that no agent will carry out
+    int64_t aged_at;         // wall: when old agents were last forgotten; 0: never
 };
 
 enum counter {

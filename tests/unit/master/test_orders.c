@@ -207,6 +207,21 @@ static void test_orders_go_with_their_agent(void **state)
     assert_int_equal(master_mark_agent_gone(c->w.master, "M-S0", &c->w, c->w.now, NULL), 0);
 }
 
+static void test_a_short_leap_of_the_clock_drops_no_order(void **state)
+{
+    struct scene *c = *state;
+    const int64_t month = NS_PER_S * 30 * 24 * 3600;
+    fail_over(c);
+    subscribe(c);
+    assert_int_equal(stream_call(&c->w, &c->s, KILL("")), 202);
+    c->w.now.wall += month;
+    fail_over(c);
+    world_pass(&c->w, 5);
+    c->w.now.wall -= month;
+    come_back(c, RUNS("c1"));
+    expect_kill(c, -1);
+}
+
 static void test_the_registry_takes_a_limited_number(void **state)
 {
     struct scene *c = *state;
@@ -398,6 +413,7 @@ int main(void)
         TEST(test_a_kill_before_the_agent_has_found_the_new_master),
         TEST(test_a_kill_spares_a_later_task_with_that_id),
         TEST(test_orders_go_with_their_agent),
+        TEST(test_a_short_leap_of_the_clock_drops_no_order),
         TEST(test_the_registry_takes_a_limited_number),
         TEST(test_shutdowns),
         TEST(test_a_teardown_outlives_masters),
