@@ -6,6 +6,9 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/text.h"
+
+#define MEANT_HINT " (did you mean '%s'?)"
 
 enum { PROBLEM_COUNT_MAX = 100, UNKNOWN_COUNT_MAX = 20 }; // further ones are dropped
 enum { UNKNOWN_SIZE_MAX = 150 };                          // of a path
@@ -103,8 +106,15 @@ void problem_add_unknown(struct problems *p, const struct place *root, const str
         buf_putc(&text, c >= ' ' && c <= '~' && c != '"' && c != '\\' ? c : '?');
     }
     if (meant != NULL)
-        buf_printf(&text, " (did you mean '%s'?)", meant);
+        buf_printf(&text, MEANT_HINT, meant);
     if (p->unknown == NULL)
         p->unknown = json_tree_new(p->arena, JSON_TREE_ARRAY, NULL);
     json_tree_add(p->unknown, copy_text(p, &text));
+}
+
+bool problem_unknown_means(const struct json_tree *entry, const char *meant)
+{
+    AUTO_BUF struct buf hint = BUF_INIT;
+    buf_printf(&hint, MEANT_HINT, meant);
+    return text_ends_with(entry->text, hint.data);
 }

@@ -47,4 +47,6 @@ void problem_add_missing(struct problems *p, const struct place *at);
 // Notes an unknown field by its path from `root`. `meant` is a field with a similar name, or NULL.
 void problem_add_unknown(struct problems *p, const struct place *root, const struct place *at,
                          const char *meant);
+// Whether an entry of `unknown` has that `meant`.
+bool problem_unknown_means(const struct json_tree *entry, const char *meant);
 bool problem_takes_unknown(const struct problems *p); // false once the list is full

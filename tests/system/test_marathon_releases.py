@@ -4,6 +4,7 @@
 import json
 
 from cli import FAILED, NOT_FOUND, USAGE, Cli
+from harness import wait_for
 from marathon_service import Marathon
 
 WEB = {"id": "/web", "cmd": "sleep 1000", "cpus": 0.1, "mem": 16, "instances": 2}
@@ -74,3 +75,14 @@ def test_a_name_that_leads_to_tasks_deletes_nothing(cluster, master, agent):
     for name in "web/tasks", "web/tasks/" + min(tasks):
         assert Cli(cluster, master).run(["app", "delete", name, "--yes"]).returncode != 0
     assert {task["id"] for task in marathon.tasks("web")} == tasks
+
+
+def test_an_update_finishes_on_a_deactivated_agent(cluster, master, agent):
+    marathon = Marathon(cluster, master).start()
+    marathon.change("POST", "/v2/apps", {**WEB, "instances": 1}, 201)
+    old = marathon.tasks("web")[0]
+    assert marathon.ask("PUT", "/v2/apps/web", {"cmd": "sleep 999"}).status == 200
+    new = wait_for(lambda: [task["id"] for task in marathon.tasks("web") if task["id"] != old["id"] and task["state"] == "TASK_RUNNING"])
+    Cli(cluster, master)(["agent", "deactivate", old["slaveId"]])
+    wait_for(lambda: not marathon.get("/v2/deployments"), 20, "the update to finish")
+    assert [task["id"] for task in marathon.tasks("web")] == new

@@ -53,8 +53,10 @@ static void finish_listing(struct look *look, const char *why)
     server->listing = NULL;
     env_timer_cancel(server->env, &look->timer);
     http_client_free(look->client);
-    if (why != NULL && why[0] != '\0')
+    bool is_refused = why != NULL && why[0] != '\0';
+    if (is_refused && !server->lacks_listing)
         log_warning("The master does not list its agents, so all count as connected: %s", why);
+    server->lacks_listing = is_refused;
     marathon_take_agents(server->core, why == NULL ? look->room : NULL, env_now(server->env));
     server_touch(server);
     free_look(look);

@@ -183,7 +183,7 @@ static int check_target(struct cli *cli, const struct target *t, const struct ba
     if (has_files_of(cli, &other) && !has_files_of(cli, t))
         return error_set(err, CLI_ERROR_FAILED,
                          "%s is the folder of %s. Give the --work_dir of %s. If both use this one, "
-                         "first: touch %s",
+                         "first: touch %s. Remove that file again if you do not restore",
                          t->work_dir, is_service ? "mesos-master" : "mesos-marathon",
                          is_service ? "mesos-marathon" : "mesos-master",
                          path_in(cli, t, t->file_name, ""));

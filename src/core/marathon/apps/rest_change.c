@@ -172,8 +172,7 @@ static bool check_number(struct rest_call *c, const struct change *change)
     if (app == NULL || change->definition->instances >= (int64_t)app->current.spec.instances)
         return true;
     JSON_TREE_FOREACH (change->unknown, one) {
-        if (!text_ends_with(one->text, "'instances'?)") &&
-            !text_ends_with(one->text, "'scaling'?)"))
+        if (!problem_unknown_means(one, "instances") && !problem_unknown_means(one, "scaling"))
             continue;
         marathon_answer_error(c->answer, 422,
                               "'%s' would be scaled down, and has the unknown field %s. Correct "

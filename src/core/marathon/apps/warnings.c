@@ -125,7 +125,8 @@ static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
         if (presence_is_connected(c->marathon, agent_id))
             continue;
         rest_warn(c,
-                  "%s: an instance waits for its volumes on the agent %s, which is not connected. "
+                  "%s: an instance waits for its volumes on the agent %s, which is not connected, "
+                  "or cannot start tasks. "
                   "If it is gone for good, DELETE /v2/apps%s/tasks/%s?wipe=true gives up their "
                   "data, and makes new ones",
                   app->id, agent_id, app->id, i->id);

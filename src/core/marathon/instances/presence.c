@@ -7,7 +7,7 @@
 
 struct presence {
     struct map agents;   // the ids of those that are present
-    struct map closed;   // the ids of those that are connected, but take no tasks
+    struct map closed;   // the ids of those that are deactivated or drained
     bool has_agents;     // the master has told them
     int64_t fresh_until; // monotonic
     bool is_asked;

@@ -226,11 +226,12 @@ int room_read_agents(struct room *room, const char *text, size_t size, struct er
     room->closed = arena_calloc(room->arena, agents->n_agents + 1, sizeof(*room->closed));
     for (size_t i = 0; i < agents->n_agents && r == 0; i++) {
         const Mesos__V1__Master__Response__GetAgents__Agent *agent = agents->agents[i];
-        bool takes_tasks = agent->active && !agent->deactivated && agent->drain_info == NULL;
-        if (takes_tasks && agent->agent_info->id != NULL)
-            r = read_agent(room, agent, err);
-        else if (agent->active && agent->agent_info->id != NULL)
+        if (agent->agent_info->id == NULL)
+            continue;
+        if (agent->deactivated || agent->drain_info != NULL) // `active` is false then, too
             room->closed[room->closed_count++] = agent->agent_info->id->value;
+        else if (agent->active)
+            r = read_agent(room, agent, err);
     }
     return r;
 }

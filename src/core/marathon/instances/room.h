@@ -47,7 +47,7 @@ struct room {
     size_t agent_count;
     struct room_agent *agents;
     size_t closed_count;
-    const char **closed; // the ids of agents that are connected, but accept no tasks
+    const char **closed; // the ids of agents that are deactivated or drained
 };
 
 struct room *room_new(void);
