@@ -39,6 +39,8 @@ void restore_resume(struct marathon *m)
     char time[TIME_TEXT_SIZE];
     age_resume(m);
     reservations_forget_unused(m, true);
+    if (reservations_are_awaited(m))
+        age_want_list(m, true); // they may have been destroyed
     if (m->age->backup_at == 0)
         return;
     int64_t backup_at = m->age->backup_at > 1 ? m->age->backup_at : 0;
@@ -202,7 +204,8 @@ static void hold_element(struct marathon *m, const struct json_tree *task)
 
 // ---- the list ----
 
-static void take_list(struct listing *l, const struct json_tree *tasks)
+static void take_list(struct listing *l, const struct json_tree *tasks,
+                      const struct json_tree *agents)
 {
     struct marathon *m = l->m;
     JSON_TREE_FOREACH (tasks, task) {
@@ -218,6 +221,8 @@ static void take_list(struct listing *l, const struct json_tree *tasks)
     JSON_TREE_FOREACH (tasks, task)
         take_known(m, task);
     runs_settle(m);
+    if (l->is_whole)
+        reservations_take_agents(m, agents);
     JSON_TREE_FOREACH (tasks, task)
         take_newer(l, task);
     if (l->reclaimed > 0)
@@ -241,10 +246,12 @@ void marathon_take_tasks(struct marathon *m, const struct json_tree *tasks,
         JSON_TREE_FOREACH (agents, agent)
             map_put(&l.agents, json_tree_text(agent, "id"), agent);
     if (tasks != NULL)
-        take_list(&l, tasks);
+        take_list(&l, tasks, agents);
     map_free(&l.agents);
-    if (!m->age->wants_whole)
+    if (!m->age->wants_whole) {
         inherit_note_unseen(m);
+        inherit_note_answered(m);
+    }
     if (is_first || l.reclaimed > 0)
         status_ask_unanswered(m);
     if (is_first && (runs_wait(m) || !list_is_empty(queue_apps(m))))

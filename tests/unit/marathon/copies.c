@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "model/task_state.h"
+#include "wire/wire.h"
 
 #define AGENT "cpus:4;mem:4096;disk:1000;ports:[31000-31099]"
 
@@ -36,12 +37,47 @@ static void put_task(const struct story *s, size_t at, struct buf *out)
     buf_puts(out, "]}}}");
 }
 
+static void put_resources(struct buf *out, Mesos__V1__Resource **list, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (out->data[out->size - 1] != '[')
+            buf_putc(out, ',');
+        wire_json_encode(&list[i]->base, out);
+    }
+}
+
+static void put_used(const struct world *w, size_t agent, struct buf *out)
+{
+    for (size_t at = 0; at < w->task_count; at++)
+        if (w->tasks[at].agent == agent && !w->tasks[at].is_over)
+            put_resources(out, w->tasks[at].info->resources, w->tasks[at].info->n_resources);
+}
+
+static const char *list_agents(struct world *w)
+{
+    AUTO_BUF struct buf out = BUF_INIT;
+    buf_putc(&out, '[');
+    for (size_t at = 0; at < w->agent_count; at++) {
+        const struct world_agent *a = &w->agents[at];
+        Mesos__V1__Resource **left;
+        size_t count = resources_to_proto(a->left, w->arena, RESOURCES_OLD_FORM, false, &left);
+        buf_printf(&out, "%s{\"id\":\"%s\",\"hostname\":\"%s\",\"used_resources_full\":[",
+                   at > 0 ? "," : "", a->name, a->name);
+        put_used(w, at, &out);
+        buf_puts(&out, "],\"reserved_resources_full\":{\"eng\":[");
+        put_used(w, at, &out);
+        put_resources(&out, left, count);
+        buf_puts(&out, "]}}");
+    }
+    buf_putc(&out, ']');
+    return arena_strdup(w->arena, out.data);
+}
+
 static void answer(struct story *s)
 {
     struct world *w = &s->w;
     AUTO_BUF struct buf text = BUF_INIT;
-    static const char all[] =
-        "[{\"id\":\"a0\",\"hostname\":\"a0\"},{\"id\":\"a1\",\"hostname\":\"a1\"}]";
+    const char *all = list_agents(w);
     struct json_tree *tasks, *agents;
     s->is_asked = false;
     if (s->is_refused) {

@@ -121,6 +121,14 @@ static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
         const char *agent_id = reservation_agent_with_data(i);
         if (i->state != INSTANCE_SCHEDULED || agent_id == NULL)
             continue;
+        if (reservation_is_missing(i)) {
+            rest_warn(c,
+                      "%s: an instance waits for volumes of the backup, which the master does not "
+                      "list on the agent %s. If they were destroyed, DELETE "
+                      "/v2/apps%s/tasks/%s?wipe=true gives them up, and makes new ones",
+                      app->id, agent_id, app->id, i->id);
+            continue;
+        }
         (void)presence_is_fresh(i->app); // for the next request
         if (presence_is_connected(c->marathon, agent_id))
             continue;
@@ -164,7 +172,11 @@ void warn_of_past(struct rest_call *c, const struct app *app)
 {
     if (deployed(app)->undone != NULL)
         rest_warn(c, "%s: %s", app->id, deployed(app)->undone);
-    AUTO_BUF struct buf spared = BUF_INIT;
+    AUTO_BUF struct buf spared = BUF_INIT, misfit = BUF_INIT;
+    reservation_put_misfit(app, &misfit);
+    if (misfit.size > 0)
+        rest_warn(c, "%s: %s. Deploy it with what was reserved, by force if a deployment waits",
+                  app->id, misfit.data);
     inherit_put_spared(app, &spared);
     if (spared.size > 0)
         rest_warn(c,

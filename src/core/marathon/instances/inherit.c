@@ -27,6 +27,8 @@ struct inherited_task {
     enum inherited_kind kind;
     int64_t version; // of its app, when its kind was found; -1: the app was removed
     bool is_killed;
+    bool awaits_list;  // the master is asked which volumes it uses
+    int64_t asked_for; // the version of its app at that question
 };
 
 struct inheritance {
@@ -386,6 +388,18 @@ void inherit_note_unseen(struct marathon *m)
     }
 }
 
+void inherit_note_answered(struct marathon *m)
+{
+    MAP_FOREACH (&m->unlisted->apps, app) {
+        MAP_FOREACH ((struct map *)app->value, entry) {
+            struct inherited_task *task = entry->value;
+            if (task->awaits_list)
+                touch(m, app->key);
+            task->awaits_list = false;
+        }
+    }
+}
+
 static bool is_spared(const struct inherited_task *task)
 {
     return !task->is_killed && task->kind != INHERITED_NEW && task->kind != INHERITED_OUTDATED;
@@ -462,6 +476,22 @@ bool inherit_has_outdated(const struct app *app)
     return false;
 }
 
+// The master tells which volumes a task uses only while that task lives.
+static bool must_stay_for_volumes(struct app *app, struct inherited_task *task)
+{
+    struct marathon *m = app->marathon;
+    if (app->is_removed || app->current.spec.volume_count == 0 || m->effects.list_tasks == NULL)
+        return false;
+    if (task->asked_for != app->current.time) {
+        task->asked_for = app->current.time;
+        task->awaits_list = true;
+        age_want_list(m, true);
+    }
+    if (task->awaits_list)
+        return true;
+    return app->current.spec.instances > 0 && reservation_is_live_and_short(app);
+}
+
 void inherit_keep_only(struct app *app, size_t needed)
 {
     struct map *tasks = tasks_of(app->marathon, app->id);
@@ -470,7 +500,9 @@ void inherit_keep_only(struct app *app, size_t needed)
         return;
     MAP_FOREACH (tasks, entry) {
         struct inherited_task *task = entry->value;
-        if (task->kind == INHERITED_OUTDATED && !task->is_killed && ++kept > needed)
+        if (task->kind != INHERITED_OUTDATED || task->is_killed)
+            continue;
+        if (!must_stay_for_volumes(app, task) && ++kept > needed)
             end_task(app->marathon, entry->key, task);
     }
 }

@@ -42,7 +42,8 @@ void inherit_add_listed(struct marathon *m, const char *task_id, const char *age
 bool inherit_has_outdated(const struct app *app); // that are not being killed yet
 bool inherit_is_new(const struct marathon *m, const char *task_id);
 void inherit_set_kind(struct marathon *m, const char *task_id, enum inherited_kind kind);
-void inherit_note_unseen(struct marathon *m); // for all that are still new after a whole list
+void inherit_note_unseen(struct marathon *m);   // for all that are still new after a whole list
+void inherit_note_answered(struct marathon *m); // no question for a whole list is open
 void inherit_kill(struct marathon *m, const char *task_id); // does nothing for other tasks
 // Appends the ids of the app's tasks that stay until a user acts, with commas between them.
 void inherit_put_spared(const struct app *app, struct buf *out);
@@ -54,6 +55,7 @@ void inherit_count_on(const struct marathon *m, const char *agent_id, struct map
 // again if it has room for them.
 void inherit_review(struct app *app, bool is_changing);
 // Kills the app's outdated tasks, but for `needed` of them. Each container of a pod counts.
+// A task stays until its volumes are known, and while no successor could start on them.
 void inherit_keep_only(struct app *app, size_t needed);
 // Returns how many of the app's waiting instances may start without running twice.
 size_t inherit_room(const struct app *app);

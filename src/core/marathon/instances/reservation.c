@@ -246,26 +246,6 @@ void reservations_forget_unused(struct marathon *m, bool only_overdue)
     }
 }
 
-struct reservation *reservation_find_vacant(const struct app *app, const char *agent_id,
-                                            const struct instance *own)
-{
-    struct reservation *found = NULL;
-    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
-        if (r->is_used && own != NULL && r->holder == own)
-            return strcmp(r->agent_id, agent_id) == 0 ? r : NULL;
-    }
-    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
-        if (!r->is_used || strcmp(r->agent_id, agent_id) != 0)
-            continue;
-        if (r->holder != NULL && r->holder->state != INSTANCE_SCHEDULED)
-            continue;
-        if (found != NULL)
-            return NULL;
-        found = r;
-    }
-    return found;
-}
-
 void reservation_give(struct reservation *r, struct instance *i)
 {
     if (r->holder != NULL)
@@ -287,13 +267,14 @@ static bool has_same_ports(const struct spec *a, const struct spec *b)
     return is_same;
 }
 
-static bool has_same_volumes(const struct spec *a, const struct spec *b)
+static bool has_same_volumes(const struct spec *a, const struct spec *b, bool may_resize)
 {
     bool is_same = a->volume_count == b->volume_count;
     for (size_t i = 0; is_same && i < a->volume_count; i++)
         is_same = strcmp(a->volumes[i].path, b->volumes[i].path) == 0 &&
                   a->volumes[i].disk == b->volumes[i].disk &&
-                  a->volumes[i].size == b->volumes[i].size &&
+                  (a->volumes[i].size == b->volumes[i].size ||
+                   (may_resize && a->volumes[i].disk == DISK_ROOT)) &&
                   a->volumes[i].most == b->volumes[i].most;
     return is_same;
 }
@@ -306,14 +287,16 @@ const char *reservation_find_difference(const struct app *app, const Marathon__A
     const struct spec *a = &app->current.spec;
     struct spec b;
     spec_read(arena, definition, &b);
-    const char *what = !has_same_volumes(a, &b)       ? "persistent volumes"
-                       : strcmp(a->role, b.role) != 0 ? "'role'"
-                       : a->cpus != b.cpus            ? "'cpus'"
-                       : a->mem != b.mem              ? "'mem'"
-                       : a->disk != b.disk            ? "'disk'"
-                       : a->gpus != b.gpus            ? "'gpus'"
-                       : !has_same_ports(a, &b)       ? "ports of the host"
-                                                      : NULL;
+    bool is_correction = reservation_is_correction(app, &b);
+    const char *what = !has_same_volumes(a, &b, is_correction) ? "persistent volumes"
+                       : strcmp(a->role, b.role) != 0          ? "'role'"
+                       : !has_same_ports(a, &b)                ? "ports of the host"
+                       : is_correction                         ? NULL
+                       : a->cpus != b.cpus                     ? "'cpus'"
+                       : a->mem != b.mem                       ? "'mem'"
+                       : a->disk != b.disk                     ? "'disk'"
+                       : a->gpus != b.gpus                     ? "'gpus'"
+                                                               : NULL;
     spec_free(&b);
     return what;
 }
@@ -325,6 +308,8 @@ void reservation_wipe_unfit(struct app *app, const Marathon__App *definition)
 }
 
 // ---- storage and the API ----
+
+static const char *const amount_keys[AMOUNT_COUNT] = {"cpus", "mem", "disk", "gpus", "volumes"};
 
 static char *write_reservation(const struct marathon *m, const char *id)
 {
@@ -344,6 +329,13 @@ static char *write_reservation(const struct marathon *m, const char *id)
     JSON_KEY_I64(&w, "since", r->since);
     if (r->left_in != 0)
         JSON_KEY_I64(&w, "left", r->left_in);
+    if (r->is_found) {
+        json_key(&w, "found");
+        json_object_open(&w);
+        for (size_t i = 0; i < AMOUNT_COUNT; i++)
+            json_key_i64(&w, amount_keys[i], r->amounts[i]);
+        json_object_close(&w);
+    }
     doc_put_texts(&w, "values", r->values, r->value_count);
     DOC_OPEN_ARRAY(&w, "volumes");
     for (size_t i = 0; i < r->volume_count; i++) {
@@ -369,6 +361,9 @@ void reservation_restore(struct marathon *m, const char *id, const struct json_t
     r->is_used = json_tree_is_true(stored, "used");
     r->since = json_tree_integer(stored, "since");
     r->left_in = json_tree_integer(stored, "left");
+    r->is_found = json_tree_has(stored, "found");
+    for (size_t i = 0; i < AMOUNT_COUNT; i++)
+        r->amounts[i] = json_tree_integer(json_tree_get(stored, "found"), amount_keys[i]);
     r->volumes = mem_calloc(volumes->count + 1, sizeof(*r->volumes));
     JSON_TREE_FOREACH (volumes, one)
         r->volumes[r->volume_count++] = (struct kept_volume){

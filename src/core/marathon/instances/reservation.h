@@ -30,6 +30,10 @@ void reservation_wipe_unfit(struct app *app, const Marathon__App *definition);
 bool reservation_holds_data(const struct app *app); // some task was launched on its volumes
 // Returns the id of the agent on which the instance's volumes may hold data, or NULL.
 const char *reservation_agent_with_data(const struct instance *i);
+// Returns whether its volumes are older than a restore, and the master does not list them.
+bool reservation_is_missing(const struct instance *i);
+// Appends how the app's definition differs from what was reserved for it, if it does.
+void reservation_put_misfit(const struct app *app, struct buf *out);
 int64_t reservation_made_at(const struct instance *i); // ms; INT64_MAX: it has no volumes
 void reservation_show(const struct instance *i, struct json_writer *w); // a list: "localVolumes"
 
@@ -42,10 +46,13 @@ void reservations_add_roles(const struct marathon *m, struct map *roles); // as 
 // Forgets the stored reservations that no task has had. In an older copy of the state they may hold
 // data by now. One that exists returns to its app when it is offered.
 void reservations_forget_unused(struct marathon *m, bool only_overdue);
-// For a task that runs on that agent: returns the app's only reservation there, unless another
-// task has it. `own` is the instance that the task's id names, or NULL.
+// Takes the master's list of agents. The reservations that unlisted tasks use become the first that
+// their apps' instances get, and the last that they leave.
+void reservations_take_agents(struct marathon *m, const struct json_tree *agents);
+bool reservations_are_awaited(const struct marathon *m); // some that are older than a restore
+// Returns the reservation of a task that runs on that agent, or NULL if that is not certain.
 struct reservation *reservation_find_vacant(const struct app *app, const char *agent_id,
-                                            const struct instance *own);
+                                            const char *instance_id);
 void reservation_give(struct reservation *r, struct instance *i); // takes it from its holder
 void reservation_restore(struct marathon *m, const char *id, const struct json_tree *stored);
 // Takes the status of an operation that creates a reservation.

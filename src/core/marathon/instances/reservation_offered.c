@@ -97,6 +97,31 @@ bool reservation_is_whole(const struct spec *spec, Mesos__V1__Resource *const *k
            sum_of(kept, count, "gpus") >= scalar_from_double(spec->gpus);
 }
 
+bool reservation_measure(const struct marathon *m, const Mesos__V1__Offer *offer, const char *label,
+                         int64_t ret_amounts[AMOUNT_COUNT])
+{
+    bool is_there = false;
+    memset(ret_amounts, 0, AMOUNT_COUNT * sizeof(*ret_amounts));
+    for (size_t i = 0; i < offer->n_resources; i++) {
+        Mesos__V1__Resource *one = offer->resources[i];
+        if (!text_is_equal(own_label(m, one), label))
+            continue;
+        is_there = true;
+        ret_amounts[AMOUNT_CPUS] += sum_of(&one, 1, "cpus");
+        ret_amounts[AMOUNT_MEM] += sum_of(&one, 1, "mem");
+        ret_amounts[AMOUNT_DISK] += sum_of(&one, 1, "disk");
+        ret_amounts[AMOUNT_GPUS] += sum_of(&one, 1, "gpus");
+        if (is_volume(one) && one->disk->source == NULL && one->scalar != NULL)
+            ret_amounts[AMOUNT_VOLUMES] += scalar_from_double(one->scalar->value);
+    }
+    return is_there;
+}
+
+const char *reservation_of_volume(const struct marathon *m, const Mesos__V1__Resource *resource)
+{
+    return is_volume(resource) ? own_label(m, resource) : NULL;
+}
+
 // ---- freeing ----
 
 static bool has_volume(const struct reservation *r, const Mesos__V1__Resource *resource)
@@ -160,6 +185,7 @@ static void inherit(struct marathon *m, const Mesos__V1__Offer *offer, const cha
             return;
     struct reservation *r = reservation_new(m, label);
     r->app = app;
+    r->is_found = true;
     r->role = mem_strdup(app->current.spec.role);
     r->agent_id = mem_strdup(offer->agent_id->value);
     r->since = marathon_now_ms(m);
@@ -180,6 +206,35 @@ static void inherit(struct marathon *m, const Mesos__V1__Offer *offer, const cha
     log_info("'%s' has its volumes on %s back", app->id, offer->hostname);
 }
 
+// An offer lacks a part of a reservation while a task or its executor is still ending.
+static void raise_amounts(struct reservation *r, const Mesos__V1__Offer *offer)
+{
+    int64_t amounts[AMOUNT_COUNT];
+    reservation_measure(r->marathon, offer, r->id, amounts);
+    for (size_t i = 0; i < AMOUNT_COUNT; i++) {
+        if (amounts[i] <= r->amounts[i])
+            continue;
+        r->amounts[i] = amounts[i];
+        marathon_keep(r->marathon, &stored_reservation, r->id);
+    }
+}
+
+struct reservation *reservation_recognize(struct marathon *m, const Mesos__V1__Offer *offer,
+                                          const char *label, struct arena *arena)
+{
+    if (!map_has(&m->reservations->by_id, label) && !freed_has(m, label)) {
+        reservations_set_label(m, m->framework_id); // so it stays ours under a later framework id
+        inherit(m, offer, label, arena);            // the state was lost, or is an older copy
+    }
+    struct reservation *r = map_get(&m->reservations->by_id, label);
+    if (r == NULL || r->app == NULL)
+        return NULL;
+    r->is_missing = false;
+    if (r->is_found)
+        raise_amounts(r, offer);
+    return r;
+}
+
 static bool is_kept(struct marathon *m, const Mesos__V1__Offer *offer, const char *label,
                     struct arena *arena)
 {
@@ -188,14 +243,11 @@ static bool is_kept(struct marathon *m, const Mesos__V1__Offer *offer, const cha
         timer_set(&m->timers, &r->timer, time_add(m->now.mono, FREED_NS));
         return false;
     }
-    if (r != NULL)
+    if (reservation_recognize(m, offer, label, arena) != NULL)
         return true;
     if (freed_has(m, label))
         return false;
-    reservations_set_label(m, m->framework_id); // so it stays ours under a later framework id
-    inherit(m, offer, label, arena);            // the state was lost, or is an older copy
-    if (!map_has(&m->reservations->by_id, label) &&
-        map_put(&m->reservations->strays, label, m) == NULL)
+    if (map_put(&m->reservations->strays, label, m) == NULL)
         log_warning("The reservation %s on %s may hold data, and no app claims it. It is kept "
                     "until its app is defined again, or until you destroy it at the master",
                     label, offer->hostname);

@@ -12,6 +12,8 @@
 
 enum { RESERVATION_OPERATIONS = 2 }; // to create one, or to free those of an offer
 
+enum amount { AMOUNT_CPUS, AMOUNT_MEM, AMOUNT_DISK, AMOUNT_GPUS, AMOUNT_VOLUMES, AMOUNT_COUNT };
+
 struct kept_volume {
     char *path; // in the sandbox
     char *uuid;
@@ -33,6 +35,10 @@ struct reservation {
     size_t value_count; // one per constraint
     char **values;      // the agent's values; NULL where it has none
     struct timer timer;
+    bool is_found;                 // the state lacked it, so it may not fit its app's definition
+    int64_t amounts[AMOUNT_COUNT]; // if so: the most that it was seen to have, as scalars
+    bool is_live;    // the master's last list shows it in use, and its app has unlisted tasks
+    bool is_missing; // it is older than a restore, and that list shows its agent without it
 };
 
 struct reservations {
@@ -69,9 +75,24 @@ size_t reservation_find(const struct reservation *r, const Mesos__V1__Offer *off
 // Returns whether the offer has all reserved amounts besides the volumes. Some are missing while a
 // task or its executor is still ending.
 bool reservation_is_whole(const struct spec *spec, Mesos__V1__Resource *const *kept, size_t count);
+// Sums up what the reservation `label` has among the offer's resources. Returns false if nothing.
+bool reservation_measure(const struct marathon *m, const Mesos__V1__Offer *offer, const char *label,
+                         int64_t ret_amounts[AMOUNT_COUNT]);
+// Returns the id of the reservation if the resource is a volume of this service, or NULL.
+const char *reservation_of_volume(const struct marathon *m, const Mesos__V1__Resource *resource);
+// Takes note of a reservation among the offer's resources. Its app gets it back if the state lacks
+// it. Returns NULL if no app has it.
+struct reservation *reservation_recognize(struct marathon *m, const Mesos__V1__Offer *offer,
+                                          const char *label, struct arena *arena);
 // Builds the operations that free the offer's abandoned reservations. Returns their number.
 size_t reservation_sweep(struct marathon *m, const Mesos__V1__Offer *offer, struct arena *arena,
                          Mesos__V1__Offer__Operation *ret_operations[RESERVATION_OPERATIONS]);
+
+// ---- reservation_found.c ----
+// Returns whether `spec` has the amounts of a found reservation that the app's definition lacks,
+// and can run on the app's other reservations too.
+bool reservation_is_correction(const struct app *app, const struct spec *spec);
+bool reservation_is_live_and_short(const struct app *app); // no successor could start on one
 
 // ---- reservation_make.c ----
 // Chooses a disk from the offer for each PATH or MOUNT volume. The entries for root volumes are

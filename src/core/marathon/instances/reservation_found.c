@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// After a lost or restored state: which reservations live tasks use, and whether they fit their
+// apps. The master's list of agents tells that. A label does not, since it names only the first
+// instance that had the reservation.
+
+#include "marathon/definition/id.h"
+#include "marathon/instances/age.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/inherit.h"
+#include "marathon/instances/instances.h"
+#include "marathon/instances/reservation_parts.h"
+#include "model/value.h"
+
+// ---- the master's list of agents ----
+
+// Leaves out what cannot be read.
+static void add_reserved(const struct json_tree *list, Mesos__V1__Offer *offer, struct arena *arena)
+{
+    JSON_TREE_FOREACH (list, one) {
+        if (!json_tree_has(one, "reservations") && !json_tree_has(one, "reservation"))
+            continue;
+        AUTO_FREE char *text = doc_print(one);
+        ProtobufCMessage *message;
+        if (wire_json_decode(&mesos__v1__resource__descriptor, arena, text, strlen(text), &message,
+                             NULL) == 0)
+            offer->resources[offer->n_resources++] = (Mesos__V1__Resource *)message;
+    }
+}
+
+// Returns an offer without resources, and with room for `count` of them.
+static Mesos__V1__Offer *new_offer(const struct json_tree *agent, size_t count, struct arena *arena)
+{
+    Mesos__V1__Offer *offer = WIRE_NEW(arena, Mesos__V1__Offer, mesos__v1__offer);
+    offer->agent_id = WIRE_NEW(arena, Mesos__V1__AgentID, mesos__v1__agent_id);
+    offer->agent_id->value = arena_strdup(arena, json_tree_text(agent, "id"));
+    offer->hostname = arena_strdup(arena, json_tree_text(agent, "hostname"));
+    offer->resources = arena_calloc(arena, count + 1, sizeof(*offer->resources));
+    return offer;
+}
+
+// Returns all that is reserved on the agent, in the form of an offer.
+static const Mesos__V1__Offer *read_reserved(const struct json_tree *agent, struct arena *arena)
+{
+    const struct json_tree *roles = json_tree_get(agent, "reserved_resources_full");
+    size_t count = 0;
+    JSON_TREE_FOREACH (roles, role)
+        count += role->count;
+    Mesos__V1__Offer *offer = new_offer(agent, count, arena);
+    JSON_TREE_FOREACH (roles, role)
+        add_reserved(role, offer, arena);
+    return offer;
+}
+
+static void find_live(struct marathon *m, const struct json_tree *agent,
+                      const Mesos__V1__Offer *reserved, struct arena *arena)
+{
+    const struct json_tree *list = json_tree_get(agent, "used_resources_full");
+    Mesos__V1__Offer *used = new_offer(agent, list->count, arena);
+    add_reserved(list, used, arena);
+    for (size_t i = 0; i < used->n_resources; i++) {
+        const char *label = reservation_of_volume(m, used->resources[i]);
+        if (label == NULL || !inherit_has_tasks(m, id_of_label(arena, label)))
+            continue;
+        struct reservation *r = reservation_recognize(m, reserved, label, arena);
+        if (r == NULL)
+            continue;
+        r->is_live = true;
+        mem_free(r->agent_id); // the agent may have got another id since the backup
+        r->agent_id = mem_strdup(used->agent_id->value);
+        reservation_use(r);
+    }
+}
+
+// Gives the live reservations the rank of the app's first ones. An instance is as old as its
+// volumes, and those that were left last return first.
+static void prefer_live(struct app *app)
+{
+    bool keeps_newest = app->current.spec.kills_oldest;
+    int64_t end_of_older = 0, begin_of_newer = INT64_MAX;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i)
+        if (i->state == INSTANCE_SCHEDULED && reservation_agent_with_data(i) != NULL)
+            reservation_leave(i); // it chooses again
+    LIST_FOREACH (&app->reservations, struct reservation, in_app, r) {
+        if (r->is_live != keeps_newest)
+            end_of_older = r->since > end_of_older ? r->since : end_of_older;
+        else
+            begin_of_newer = r->since < begin_of_newer ? r->since : begin_of_newer;
+    }
+    LIST_FOREACH (&app->reservations, struct reservation, in_app, r) {
+        if (r->is_used && r->is_live != keeps_newest && end_of_older >= begin_of_newer)
+            r->since -= end_of_older - begin_of_newer + 1;
+        if (r->is_live)
+            r->left_in = app->current.time;
+        marathon_keep(app->marathon, &stored_reservation, r->id);
+    }
+}
+
+static bool is_from_backup(const struct reservation *r)
+{
+    return r->app != NULL && r->is_used && age_is_doubted(r->marathon, r->since);
+}
+
+void reservations_take_agents(struct marathon *m, const struct json_tree *agents)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct map reserved = MAP_INIT, apps = MAP_INIT; // by the ids of agents, and of apps
+    int64_t amounts[AMOUNT_COUNT];
+    MAP_FOREACH (&m->reservations->by_id, entry)
+        ((struct reservation *)entry->value)->is_live = false;
+    JSON_TREE_FOREACH (agents, agent) {
+        if (!json_tree_has(agent, "reserved_resources_full"))
+            continue;
+        const Mesos__V1__Offer *offer = read_reserved(agent, arena);
+        map_put(&reserved, offer->agent_id->value, (void *)(uintptr_t)offer);
+        find_live(m, agent, offer, arena);
+    }
+    MAP_FOREACH (&m->reservations->by_id, entry) {
+        struct reservation *r = entry->value;
+        const Mesos__V1__Offer *offer = map_get(&reserved, r->agent_id);
+        r->is_missing =
+            is_from_backup(r) && offer != NULL && !reservation_measure(m, offer, r->id, amounts);
+        if (r->is_live)
+            map_put(&apps, r->app->id, r->app);
+    }
+    MAP_FOREACH (&apps, entry)
+        prefer_live(entry->value);
+    map_free(&reserved);
+    map_free(&apps);
+}
+
+bool reservations_are_awaited(const struct marathon *m)
+{
+    MAP_FOREACH (&m->reservations->by_id, entry) {
+        const struct reservation *r = entry->value;
+        if (is_from_backup(r) && (r->holder == NULL || r->holder->state == INSTANCE_SCHEDULED))
+            return true;
+    }
+    return false;
+}
+
+bool reservation_is_missing(const struct instance *i)
+{
+    return i->reservation != NULL && i->reservation->is_missing;
+}
+
+// ---- the reservation of a newer task ----
+
+struct reservation *reservation_find_vacant(const struct app *app, const char *agent_id,
+                                            const char *instance_id)
+{
+    struct reservation *held = NULL, *named = NULL, *vacant = NULL;
+    size_t vacant_count = 0;
+    bool knows_live = false;
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r)
+        knows_live |= r->is_live && strcmp(r->agent_id, agent_id) == 0;
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
+        if (!r->is_used || (knows_live && !r->is_live))
+            continue;
+        if (r->holder != NULL && strcmp(r->holder->id, instance_id) == 0)
+            held = r;
+        if (strcmp(r->agent_id, agent_id) != 0)
+            continue;
+        if (r->holder != NULL && r->holder->state != INSTANCE_SCHEDULED)
+            continue;
+        if (r->is_live && strcmp(r->id, instance_id) == 0)
+            named = r;
+        vacant = r;
+        vacant_count++;
+    }
+    if (held != NULL)
+        return strcmp(held->agent_id, agent_id) == 0 ? held : NULL;
+    if (named != NULL)
+        return named;
+    return vacant_count == 1 ? vacant : NULL;
+}
+
+// ---- definitions that do not fit ----
+
+static int64_t amount_of(const struct spec *spec, size_t which)
+{
+    const double amounts[AMOUNT_COUNT] = {spec->cpus, spec->mem, spec->disk, spec->gpus,
+                                          spec->volume_disk};
+    return scalar_from_double(amounts[which]);
+}
+
+static int64_t reserved_of(const struct reservation *r, size_t which)
+{
+    return r->is_found ? r->amounts[which] : amount_of(&r->app->current.spec, which);
+}
+
+// Returns the first amount that differs, or AMOUNT_COUNT.
+static size_t find_misfit(const struct reservation *r, const struct spec *spec)
+{
+    size_t which = 0;
+    while (which < AMOUNT_COUNT && reserved_of(r, which) == amount_of(spec, which))
+        which++;
+    return which;
+}
+
+// A task starts on volumes of any size.
+static bool is_short(const struct reservation *r, const struct spec *spec)
+{
+    for (size_t which = 0; which < AMOUNT_VOLUMES; which++)
+        if (reserved_of(r, which) < amount_of(spec, which))
+            return true;
+    return false;
+}
+
+bool reservation_is_correction(const struct app *app, const struct spec *spec)
+{
+    bool mends_one = false;
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
+        if (is_short(r, spec) && !r->is_missing)
+            return false;
+        mends_one |= find_misfit(r, &app->current.spec) < AMOUNT_COUNT &&
+                     find_misfit(r, spec) == AMOUNT_COUNT;
+    }
+    return mends_one;
+}
+
+bool reservation_is_live_and_short(const struct app *app)
+{
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r)
+        if (r->is_live && is_short(r, &app->current.spec))
+            return true;
+    return false;
+}
+
+void reservation_put_misfit(const struct app *app, struct buf *out)
+{
+    static const char *const names[AMOUNT_COUNT] = {"'cpus'", "'mem'", "'disk'", "'gpus'",
+                                                    "a total 'size' of"};
+    const struct spec *spec = &app->current.spec;
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
+        size_t which = find_misfit(r, spec);
+        if (which == AMOUNT_COUNT)
+            continue;
+        buf_printf(out, "its volumes on the agent %s were reserved with %s ", r->agent_id,
+                   names[which]);
+        scalar_put_text(reserved_of(r, which), out);
+        buf_puts(out, ", but it is defined with ");
+        scalar_put_text(amount_of(spec, which), out);
+        if (is_short(r, spec))
+            buf_puts(out, ", so no task can start on them");
+        return;
+    }
+}

@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// After a lost or restored state, the successor of a live task gets that task's volume.
+
+#include <string.h>
+
+#include "copies.h"
+
+#define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
+#define DB_WITH(cpus, size)                                                                        \
+    "{'id':'/db','cmd':'x','cpus':" #cpus ",'container':{'type':'MESOS',"                          \
+    "'volumes':[{'containerPath':'data','mode':'RW','persistent':{'size':" #size "}}]}}"
+#define DB DB_WITH(1, 100)
+
+// JSON is written with single quotes here.
+static void change(struct story *s, const char *method, const char *path, const char *body,
+                   int status)
+{
+    char *text = arena_strdup(s->w.arena, body);
+    for (char *at = text; at != NULL && *at != '\0'; at++)
+        *at = *at == '\'' ? '"' : *at;
+    if (world_ask(&s->w, method, path, text) != status)
+        fail_msg("%s %s: %d %s", method, path, s->w.answer.status, s->w.answer.body.data);
+    story_pass(s, 40);
+}
+
+static const char *live_volume(struct world *w)
+{
+    assert_int_equal(world_count(w, "/db"), 1);
+    const Mesos__V1__TaskInfo *info = world_task(w, "/db", 0)->info;
+    for (size_t i = 0; i < info->n_resources; i++)
+        if (info->resources[i]->disk != NULL)
+            return info->resources[i]->disk->persistence->id;
+    return "";
+}
+
+// Returns the app's warning from `text` on, or NULL.
+static const char *find_warning(struct world *w, const char *text)
+{
+    JSON_TREE_FOREACH (json_tree_get(world_get(w, "/v2/apps/db"), "warnings"), one)
+        if (strstr(one->text, text) != NULL)
+            return strstr(one->text, text);
+    return NULL;
+}
+
+// Its task's id no longer tells the label of its reservation.
+static const char *deploy_with_spare(struct story *s)
+{
+    change(s, "POST", "/v2/apps", DB, 201);
+    change(s, "POST", "/v2/apps/db/restart", NULL, 200);
+    change(s, "PUT", "/v2/apps/db", "{'instances':2}", 200);
+    change(s, "PUT", "/v2/apps/db", "{'instances':1}", 200);
+    return live_volume(&s->w);
+}
+
+// The spare is offered while the task is still ending.
+static void define_again(struct story *s)
+{
+    struct world_task *task = world_task(&s->w, "/db", 0);
+    s->w.ends_slowly = true;
+    change(s, "POST", "/v2/apps", DB, 201);
+    assert_true(task->is_killed);
+    s->w.ends_slowly = false;
+    world_end_task(&s->w, task, TASK(KILLED));
+    story_pass(s, 5);
+}
+
+static void expect_volume_to_stay(struct story *s, const char *volume)
+{
+    assert_string_equal(live_volume(&s->w), volume);
+    world_end_task(&s->w, world_task(&s->w, "/db", 0), TASK(FAILED));
+    story_pass(s, 40);
+    assert_string_equal(live_volume(&s->w), volume);
+    story_restart(s);
+    change(s, "POST", "/v2/apps/db/restart", NULL, 200);
+    assert_string_equal(live_volume(&s->w), volume);
+    change(s, "PUT", "/v2/apps/db", "{'instances':2}", 200);
+    change(s, "PUT", "/v2/apps/db?force=true", "{'instances':1}", 200);
+    assert_string_equal(live_volume(&s->w), volume);
+}
+
+static void test_a_spare_volume_after_a_loss(void **state)
+{
+    (void)state;
+    struct story s;
+    story_begin(&s, true, 1);
+    const char *volume = deploy_with_spare(&s);
+    story_lose_state(&s);
+    define_again(&s);
+    expect_volume_to_stay(&s, volume);
+    story_end(&s);
+}
+
+static void test_a_spare_volume_of_an_app_that_the_backup_lacks(void **state)
+{
+    (void)state;
+    struct story s;
+    story_begin(&s, true, 1);
+    story_save(&s);
+    const char *volume = deploy_with_spare(&s);
+    story_restore(&s);
+    define_again(&s);
+    expect_volume_to_stay(&s, volume);
+    story_end(&s);
+}
+
+static void test_a_machine_that_was_gone_since_the_backup(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 2);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    story_save(&s);
+    struct world_task *task = world_task(w, "/db", 0);
+    world_lose_agent(w, task->agent);
+    world_end_task(w, task, TASK(GONE_BY_OPERATOR));
+    story_pass(&s, 40);
+    world_rename_agent(w, task->agent);
+    story_pass(&s, 5);
+    const char *volume = live_volume(w);
+    story_restore(&s);
+    expect_volume_to_stay(&s, volume);
+    story_end(&s);
+}
+
+static void test_an_app_that_was_created_again_since_the_backup(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    story_save(&s);
+    change(&s, "DELETE", "/v2/apps/db", NULL, 200);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    const char *volume = live_volume(w);
+    story_restore(&s);
+    expect_volume_to_stay(&s, volume);
+    story_end(&s);
+}
+
+static void test_a_volume_that_was_wiped_since_the_backup(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    story_save(&s);
+    change(&s, "DELETE", "/v2/apps/db/tasks?wipe=true", NULL, 200);
+    const char *volume = live_volume(w);
+    story_restore(&s);
+    expect_volume_to_stay(&s, volume);
+    story_end(&s);
+}
+
+static void test_a_destroyed_volume_has_a_way_out(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    story_save(&s);
+    change(&s, "DELETE", "/v2/apps/db", NULL, 200);
+    story_restore(&s);
+    story_pass(&s, 10);
+    story_restart(&s);
+    story_pass(&s, 10);
+    const char *path = find_warning(w, "/v2/apps/db/tasks/");
+    assert_non_null(path);
+    change(&s, "DELETE", arena_strndup(w->arena, path, strcspn(path, " ")), NULL, 200);
+    assert_int_equal(world_count(w, "/db"), 1);
+    story_end(&s);
+}
+
+static void correct(const char *wrong, const char *warning, bool is_spared)
+{
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    const char *volume = deploy_with_spare(&s);
+    const struct world_task *task = world_task(w, "/db", 0);
+    story_lose_state(&s);
+    change(&s, "POST", "/v2/apps", wrong, 201);
+    story_restart(&s);
+    story_pass(&s, 10);
+    assert_int_equal(task->is_killed, !is_spared);
+    assert_non_null(find_warning(w, warning));
+    change(&s, "PUT", "/v2/apps/db?force=true", DB_WITH(3, 100), 422);
+    change(&s, "PUT", "/v2/apps/db?force=true", DB, 200);
+    assert_true(task->is_killed);
+    assert_null(find_warning(w, warning));
+    expect_volume_to_stay(&s, volume);
+    change(&s, "PUT", "/v2/apps/db?force=true", wrong, 422);
+    story_end(&s);
+}
+
+static void test_a_definition_that_does_not_fit_can_be_corrected(void **state)
+{
+    (void)state;
+    correct(DB_WITH(2, 100), "'cpus' 1, but it is defined with 2", true);
+    correct(DB_WITH(0.5, 100), "'cpus' 1, but it is defined with 0.5", false);
+    correct(DB_WITH(1, 200), "100, but it is defined with 200", false);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_spare_volume_after_a_loss),
+        cmocka_unit_test(test_a_spare_volume_of_an_app_that_the_backup_lacks),
+        cmocka_unit_test(test_a_machine_that_was_gone_since_the_backup),
+        cmocka_unit_test(test_an_app_that_was_created_again_since_the_backup),
+        cmocka_unit_test(test_a_volume_that_was_wiped_since_the_backup),
+        cmocka_unit_test(test_a_destroyed_volume_has_a_way_out),
+        cmocka_unit_test(test_a_definition_that_does_not_fit_can_be_corrected),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
