@@ -104,6 +104,38 @@ static void test_a_spare_volume_of_an_app_that_the_backup_lacks(void **state)
     story_end(&s);
 }
 
+static void note_volumes(const struct world *w, struct map *ids)
+{
+    for (size_t at = 0; at < w->task_count; at++) {
+        const Mesos__V1__TaskInfo *info = w->tasks[at].info;
+        for (size_t i = 0; !w->tasks[at].is_over && i < info->n_resources; i++)
+            if (info->resources[i]->disk != NULL)
+                map_put(ids, info->resources[i]->disk->persistence->id, ids);
+    }
+}
+
+static void test_several_instances_keep_their_volumes(void **state)
+{
+    (void)state;
+    struct story s;
+    struct map ids = MAP_INIT;
+    struct world *w = story_begin(&s, true, 2);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':5}", 200);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':3}", 200);
+    note_volumes(w, &ids);
+    world_get(w, "/v2/groups");
+    const char *saved = arena_strdup(w->arena, w->answer.body.data);
+    story_lose_state(&s);
+    change(&s, "PUT", "/v2/groups", saved, 200);
+    assert_int_equal(world_count(w, "/db"), 3);
+    assert_int_equal(json_tree_get(world_get(w, "/v2/tasks"), "tasks")->count, 3);
+    note_volumes(w, &ids);
+    assert_int_equal(ids.count, 3);
+    map_free(&ids);
+    story_end(&s);
+}
+
 static void test_a_machine_that_was_gone_since_the_backup(void **state)
 {
     (void)state;
@@ -205,6 +237,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_spare_volume_after_a_loss),
         cmocka_unit_test(test_a_spare_volume_of_an_app_that_the_backup_lacks),
+        cmocka_unit_test(test_several_instances_keep_their_volumes),
         cmocka_unit_test(test_a_machine_that_was_gone_since_the_backup),
         cmocka_unit_test(test_an_app_that_was_created_again_since_the_backup),
         cmocka_unit_test(test_a_volume_that_was_wiped_since_the_backup),
