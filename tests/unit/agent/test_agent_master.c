@@ -2,6 +2,7 @@
 //
 // The agent core and its master: registration, update streams, the sandbox collector, the end.
 
+#include <malloc.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -524,6 +525,28 @@ static void test_very_many_sandboxes(void **state)
     assert_int_equal(f->agent->gc.by_path.count, COUNT - AT_ONCE - 2 + 1);
 }
 
+static size_t heap_size(void)
+{
+    struct mallinfo2 info = mallinfo2();
+    return info.uordblks + info.hblkhd;
+}
+
+// Two paths of each ended task wait for a week.
+static void test_memory_of_waiting_paths(void **state)
+{
+    enum { COUNT = 10000, PATH_SIZE = 200, OVERHEAD_MAX = 100 };
+    struct fixture *f = *state;
+    char path[PATH_SIZE];
+    size_t before = heap_size();
+    for (int i = 0; i < COUNT; i++) {
+        snprintf(path, sizeof(path), "/agent/%0*d", PATH_SIZE - 8, i);
+        agent_gc_schedule(f->agent, path, f->now);
+    }
+    if (heap_size() == before)
+        skip(); // the sanitizer has a heap of its own
+    assert_in_range((heap_size() - before) / COUNT, PATH_SIZE, PATH_SIZE + OVERHEAD_MAX);
+}
+
 static void test_disk_pressure(void **state)
 {
     struct fixture *f = *state;
@@ -624,6 +647,7 @@ int main(void)
         TEST(run_task_is_checked),
         TEST(sandboxes_go),
         TEST(disk_pressure),
+        TEST(memory_of_waiting_paths),
         TEST(directories_in_use_stay),
         TEST(removed_by_master),
         TEST(shutdown),
