@@ -11,6 +11,9 @@
     "{'id':'/db','cmd':'x','cpus':" #cpus ",'container':{'type':'MESOS',"                          \
     "'volumes':[{'containerPath':'data','mode':'RW','persistent':{'size':" #size "}}]}}"
 #define DB DB_WITH(1, 100)
+#define VOLUME(path, more)                                                                         \
+    "{'containerPath':'" path "','mode':'RW','persistent':{'size':100" more "}}"
+#define DB_ON(volumes) "{'id':'/db','cmd':'x','container':{'type':'MESOS','volumes':[" volumes "]}}"
 
 // JSON is written with single quotes here.
 static void change(struct story *s, const char *method, const char *path, const char *body,
@@ -68,6 +71,7 @@ static void define_again(struct story *s)
 static void expect_volume_to_stay(struct story *s, const char *volume)
 {
     assert_string_equal(live_volume(&s->w), volume);
+    assert_null(find_warning(&s->w, "may run on a spare"));
     world_end_task(&s->w, world_task(&s->w, "/db", 0), TASK(FAILED));
     story_pass(s, 40);
     assert_string_equal(live_volume(&s->w), volume);
@@ -232,6 +236,152 @@ static void test_a_definition_that_does_not_fit_can_be_corrected(void **state)
     correct(DB_WITH(1, 200), "100, but it is defined with 200", false);
 }
 
+// The app runs on its data meanwhile, so the way out is no deletion.
+static void correct_volumes(const char *right, const char *wrong, const char *warning)
+{
+    struct story s;
+    struct world *w = story_begin(&s, true, 0);
+    w->resources = "[{\"name\":\"cpus\",\"type\":\"SCALAR\",\"scalar\":{\"value\":4}},"
+                   "{\"name\":\"mem\",\"type\":\"SCALAR\",\"scalar\":{\"value\":4096}},"
+                   "{\"name\":\"disk\",\"type\":\"SCALAR\",\"scalar\":{\"value\":1000}},"
+                   "{\"name\":\"ports\",\"type\":\"RANGES\",\"ranges\":{\"range\":"
+                   "[{\"begin\":31000,\"end\":31099}]}},"
+                   "{\"name\":\"disk\",\"type\":\"SCALAR\",\"scalar\":{\"value\":500},\"disk\":"
+                   "{\"source\":{\"type\":\"MOUNT\",\"mount\":{\"root\":\"/big\"}}}}]";
+    world_add_agent(w);
+    change(&s, "POST", "/v2/apps", right, 201);
+    struct map ids = MAP_INIT;
+    note_volumes(w, &ids);
+    size_t count = ids.count;
+    story_lose_state(&s);
+    change(&s, "POST", "/v2/apps", wrong, 201);
+    story_restart(&s);
+    story_pass(&s, 10);
+    assert_int_equal(world_count(w, "/db"), 1);
+    note_volumes(w, &ids);
+    assert_non_null(find_warning(w, warning));
+    change(&s, "PUT", "/v2/apps/db?force=true", DB_ON(VOLUME("other", "")), 422);
+    change(&s, "PUT", "/v2/apps/db?force=true", right, 200);
+    assert_null(find_warning(w, "reserved"));
+    assert_int_equal(json_tree_get(world_get(w, "/v2/tasks"), "tasks")->count, 1);
+    note_volumes(w, &ids);
+    assert_int_equal(ids.count, count);
+    change(&s, "PUT", "/v2/apps/db?force=true", wrong, 422);
+    map_free(&ids);
+    story_end(&s);
+}
+
+static void test_a_definition_that_lacks_a_volume(void **state)
+{
+    (void)state;
+    correct_volumes(DB_ON(VOLUME("data", "") "," VOLUME("log", "")), DB_ON(VOLUME("data", "")),
+                    "'log'");
+    correct_volumes(DB_ON(VOLUME("data", "") "," VOLUME("log", ",'type':'mount'")),
+                    DB_ON(VOLUME("data", "")), "'log'");
+}
+
+static void test_a_definition_with_another_role(void **state)
+{
+    (void)state;
+    const char *app =
+        "{'cmd':'x','role':'%s','container':{'type':'MESOS','volumes':[" VOLUME("data", "") "]}}";
+    struct story s;
+    struct map ids = MAP_INIT;
+    struct world *w = story_begin(&s, true, 1);
+    const char *right = arena_printf(w->arena, app, "ops");
+    const char *wrong = arena_printf(w->arena, app, "eng");
+    change(&s, "PUT", "/v2/apps/ops/db", right, 201);
+    note_volumes(w, &ids);
+    story_lose_state(&s);
+    change(&s, "PUT", "/v2/apps/ops/db", wrong, 201);
+    assert_int_equal(world_count(w, "/ops/db"), 1);
+    world_get(w, "/v2/apps/ops/db");
+    assert_non_null(strstr(w->answer.body.data, "'role' ops, but it is defined with eng"));
+    change(&s, "PUT", "/v2/apps/ops/db", right, 200);
+    change(&s, "PUT", "/v2/apps/ops/db", wrong, 422);
+    assert_int_equal(world_count(w, "/ops/db"), 1);
+    note_volumes(w, &ids);
+    assert_int_equal(ids.count, 1);
+    map_free(&ids);
+    story_end(&s);
+}
+
+static void test_a_definition_with_another_type_of_disk(void **state)
+{
+    (void)state;
+    correct_volumes(DB_ON(VOLUME("data", ",'type':'mount'")), DB_ON(VOLUME("data", "")),
+                    "0, but it is defined with 100");
+}
+
+static void test_a_pod_keeps_its_volume(void **state)
+{
+    (void)state;
+    const char *pod =
+        "{'id':'/db','volumes':[{'name':'data','persistent':{'size':100}}],'containers':["
+        "{'name':'a','exec':{'command':{'shell':'x'}},'resources':{'cpus':0.1,'mem':32,'disk':5}},"
+        "{'name':'b','exec':{'command':{'shell':'x'}},'resources':{'cpus':0.2,'mem':32}}],"
+        "'scaling':{'kind':'fixed','instances':%d}}";
+    struct story s;
+    struct map ids = MAP_INIT;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/pods", arena_printf(w->arena, pod, 3), 201);
+    change(&s, "PUT", "/v2/pods/db", arena_printf(w->arena, pod, 1), 200);
+    note_volumes(w, &ids);
+    size_t before = w->task_count;
+    story_lose_state(&s);
+    change(&s, "POST", "/v2/pods", arena_printf(w->arena, pod, 1), 201);
+    assert_int_equal(w->task_count, before + 2);
+    assert_int_equal(world_count(w, NULL), 2);
+    note_volumes(w, &ids);
+    assert_int_equal(ids.count, 1);
+    world_get(w, "/v2/pods/db::status");
+    assert_null(strstr(w->answer.body.data, "were reserved"));
+    map_free(&ids);
+    story_end(&s);
+}
+
+static void test_a_guess_between_volumes_is_told(void **state)
+{
+    (void)state;
+    for (int is_refused = 0; is_refused < 2; is_refused++) {
+        struct story s;
+        struct world *w = story_begin(&s, true, 1);
+        deploy_with_spare(&s);
+        story_lose_state(&s);
+        s.is_refused = is_refused;
+        if (!is_refused)
+            world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
+        change(&s, "POST", "/v2/apps", DB, 201);
+        story_restart(&s);
+        assert_non_null(find_warning(w, "may run on a spare"));
+        change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
+        assert_null(find_warning(w, "may run on a spare"));
+        story_end(&s);
+    }
+}
+
+// The master never tells that the task under the agent's former id has ended.
+static void test_an_agent_that_got_another_id_since_the_backup(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    const char *volume = live_volume(w);
+    struct world_task *first = world_task(w, "/db", 0);
+    world_lose_agent(w, 0);
+    story_pass(&s, 5);
+    story_save(&s);
+    world_rename_agent(w, 0);
+    story_pass(&s, 40);
+    change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
+    first->state = TASK(UNREACHABLE);
+    first->is_end_known = w->is_exact = true;
+    story_restore(&s);
+    expect_volume_to_stay(&s, volume);
+    story_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -243,6 +393,12 @@ int main(void)
         cmocka_unit_test(test_a_volume_that_was_wiped_since_the_backup),
         cmocka_unit_test(test_a_destroyed_volume_has_a_way_out),
         cmocka_unit_test(test_a_definition_that_does_not_fit_can_be_corrected),
+        cmocka_unit_test(test_a_definition_that_lacks_a_volume),
+        cmocka_unit_test(test_a_definition_with_another_role),
+        cmocka_unit_test(test_a_definition_with_another_type_of_disk),
+        cmocka_unit_test(test_a_pod_keeps_its_volume),
+        cmocka_unit_test(test_a_guess_between_volumes_is_told),
+        cmocka_unit_test(test_an_agent_that_got_another_id_since_the_backup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -177,6 +177,12 @@ void warn_of_past(struct rest_call *c, const struct app *app)
     if (misfit.size > 0)
         rest_warn(c, "%s: %s. Deploy it with what was reserved, by force if a deployment waits",
                   app->id, misfit.data);
+    if (reservation_is_guessed(app))
+        rest_warn(c,
+                  "%s: it has more volumes than instances, and nothing told which were in use "
+                  "before. So it may run on a spare: check its data. A restart of the app ends "
+                  "this warning",
+                  app->id);
     inherit_put_spared(app, &spared);
     if (spared.size > 0)
         rest_warn(c,

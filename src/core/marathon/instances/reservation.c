@@ -267,16 +267,30 @@ static bool has_same_ports(const struct spec *a, const struct spec *b)
     return is_same;
 }
 
-static bool has_same_volumes(const struct spec *a, const struct spec *b, bool may_resize)
+static bool has_same_volumes(const struct spec *a, const struct spec *b)
 {
     bool is_same = a->volume_count == b->volume_count;
     for (size_t i = 0; is_same && i < a->volume_count; i++)
         is_same = strcmp(a->volumes[i].path, b->volumes[i].path) == 0 &&
                   a->volumes[i].disk == b->volumes[i].disk &&
-                  (a->volumes[i].size == b->volumes[i].size ||
-                   (may_resize && a->volumes[i].disk == DISK_ROOT)) &&
+                  a->volumes[i].size == b->volumes[i].size &&
                   a->volumes[i].most == b->volumes[i].most;
     return is_same;
+}
+
+static const char *find_difference(const struct app *app, const struct spec *b)
+{
+    const struct spec *a = &app->current.spec;
+    if (reservation_is_correction(app, b))
+        return has_same_ports(a, b) ? NULL : "ports of the host";
+    return !has_same_volumes(a, b)         ? "persistent volumes"
+           : strcmp(a->role, b->role) != 0 ? "'role'"
+           : !has_same_ports(a, b)         ? "ports of the host"
+           : a->cpus != b->cpus            ? "'cpus'"
+           : a->mem != b->mem              ? "'mem'"
+           : a->disk != b->disk            ? "'disk'"
+           : a->gpus != b->gpus            ? "'gpus'"
+                                           : NULL;
 }
 
 const char *reservation_find_difference(const struct app *app, const Marathon__App *definition)
@@ -284,20 +298,10 @@ const char *reservation_find_difference(const struct app *app, const Marathon__A
     if (list_is_empty(&app->reservations))
         return NULL;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const struct spec *a = &app->current.spec;
-    struct spec b;
-    spec_read(arena, definition, &b);
-    bool is_correction = reservation_is_correction(app, &b);
-    const char *what = !has_same_volumes(a, &b, is_correction) ? "persistent volumes"
-                       : strcmp(a->role, b.role) != 0          ? "'role'"
-                       : !has_same_ports(a, &b)                ? "ports of the host"
-                       : is_correction                         ? NULL
-                       : a->cpus != b.cpus                     ? "'cpus'"
-                       : a->mem != b.mem                       ? "'mem'"
-                       : a->disk != b.disk                     ? "'disk'"
-                       : a->gpus != b.gpus                     ? "'gpus'"
-                                                               : NULL;
-    spec_free(&b);
+    struct spec spec;
+    spec_read(arena, definition, &spec);
+    const char *what = find_difference(app, &spec);
+    spec_free(&spec);
     return what;
 }
 

@@ -32,6 +32,8 @@ bool reservation_holds_data(const struct app *app); // some task was launched on
 const char *reservation_agent_with_data(const struct instance *i);
 // Returns whether its volumes are older than a restore, and the master does not list them.
 bool reservation_is_missing(const struct instance *i);
+// Returns whether the app got some of its former volumes, and nothing told which were in use.
+bool reservation_is_guessed(const struct app *app);
 // Appends how the app's definition differs from what was reserved for it, if it does.
 void reservation_put_misfit(const struct app *app, struct buf *out);
 int64_t reservation_made_at(const struct instance *i); // ms; INT64_MAX: it has no volumes

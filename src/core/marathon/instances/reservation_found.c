@@ -66,9 +66,8 @@ static void find_live(struct marathon *m, const struct json_tree *agent,
         if (r == NULL)
             continue;
         r->is_live = true;
-        mem_free(r->agent_id); // the agent may have got another id since the backup
-        r->agent_id = mem_strdup(used->agent_id->value);
         reservation_use(r);
+        reservation_follow(r, used->agent_id->value);
     }
 }
 
@@ -144,6 +143,20 @@ bool reservation_is_missing(const struct instance *i)
     return i->reservation != NULL && i->reservation->is_missing;
 }
 
+bool reservation_is_guessed(const struct app *app)
+{
+    bool has_held = false, has_idle = false;
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
+        if (!r->is_found)
+            continue;
+        if (r->left_in != 0)
+            return false; // it was seen in use, or the app was changed since
+        has_held |= r->holder != NULL;
+        has_idle |= r->holder == NULL;
+    }
+    return has_held && has_idle;
+}
+
 // ---- the reservation of a newer task ----
 
 struct reservation *reservation_find_vacant(const struct app *app, const char *agent_id,
@@ -189,15 +202,6 @@ static int64_t reserved_of(const struct reservation *r, size_t which)
     return r->is_found ? r->amounts[which] : amount_of(&r->app->current.spec, which);
 }
 
-// Returns the first amount that differs, or AMOUNT_COUNT.
-static size_t find_misfit(const struct reservation *r, const struct spec *spec)
-{
-    size_t which = 0;
-    while (which < AMOUNT_COUNT && reserved_of(r, which) == amount_of(spec, which))
-        which++;
-    return which;
-}
-
 // A task starts on volumes of any size.
 static bool is_short(const struct reservation *r, const struct spec *spec)
 {
@@ -207,14 +211,50 @@ static bool is_short(const struct reservation *r, const struct spec *spec)
     return false;
 }
 
+// Returns the path of a volume that `spec` lacks, or NULL.
+static const char *find_unnamed(const struct reservation *r, const struct spec *spec)
+{
+    for (size_t at = 0; r->is_found && at < r->volume_count; at++) {
+        bool is_named = false;
+        for (size_t i = 0; i < spec->volume_count; i++)
+            is_named |= strcmp(spec->volumes[i].path, r->volumes[at].path) == 0;
+        if (!is_named)
+            return r->volumes[at].path;
+    }
+    return NULL;
+}
+
+static bool has_all_volumes(const struct reservation *r, const struct spec *spec)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < spec->volume_count; i++)
+        for (size_t at = 0; at < r->volume_count; at++)
+            count += strcmp(spec->volumes[i].path, r->volumes[at].path) == 0;
+    return count == spec->volume_count;
+}
+
+static bool has_other_role(const struct reservation *r, const struct spec *spec)
+{
+    return r->is_found && strcmp(r->role, spec->role) != 0;
+}
+
+static bool fits(const struct reservation *r, const struct spec *spec)
+{
+    for (size_t which = 0; which < AMOUNT_COUNT; which++)
+        if (reserved_of(r, which) != amount_of(spec, which))
+            return false;
+    return find_unnamed(r, spec) == NULL && !has_other_role(r, spec);
+}
+
 bool reservation_is_correction(const struct app *app, const struct spec *spec)
 {
     bool mends_one = false;
     LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
         if (is_short(r, spec) && !r->is_missing)
             return false;
-        mends_one |= find_misfit(r, &app->current.spec) < AMOUNT_COUNT &&
-                     find_misfit(r, spec) == AMOUNT_COUNT;
+        if (!has_all_volumes(r, spec))
+            return false; // a task would write into its sandbox instead
+        mends_one |= !fits(r, &app->current.spec) && fits(r, spec);
     }
     return mends_one;
 }
@@ -227,22 +267,41 @@ bool reservation_is_live_and_short(const struct app *app)
     return false;
 }
 
-void reservation_put_misfit(const struct app *app, struct buf *out)
+// Names all of them, since a correction must mend them at once.
+static void put_differences(const struct reservation *r, const struct spec *spec, struct buf *out)
 {
     static const char *const names[AMOUNT_COUNT] = {"'cpus'", "'mem'", "'disk'", "'gpus'",
-                                                    "a total 'size' of"};
-    const struct spec *spec = &app->current.spec;
-    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
-        size_t which = find_misfit(r, spec);
-        if (which == AMOUNT_COUNT)
+                                                    "a total 'size' on the root disk of"};
+    const char *joint = "";
+    if (find_unnamed(r, spec) != NULL) {
+        buf_printf(out, "one at '%s', but it is defined without that", find_unnamed(r, spec));
+        joint = "; and with ";
+    }
+    if (has_other_role(r, spec)) {
+        buf_printf(out, "%s'role' %s, but it is defined with %s", joint, r->role, spec->role);
+        joint = "; and with ";
+    }
+    for (size_t which = 0; which < AMOUNT_COUNT; which++) {
+        if (reserved_of(r, which) == amount_of(spec, which))
             continue;
-        buf_printf(out, "its volumes on the agent %s were reserved with %s ", r->agent_id,
-                   names[which]);
+        buf_printf(out, "%s%s ", joint, names[which]);
         scalar_put_text(reserved_of(r, which), out);
         buf_puts(out, ", but it is defined with ");
         scalar_put_text(amount_of(spec, which), out);
+        joint = "; and with ";
+    }
+}
+
+void reservation_put_misfit(const struct app *app, struct buf *out)
+{
+    const struct spec *spec = &app->current.spec;
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
+        if (fits(r, spec))
+            continue;
+        buf_printf(out, "its volumes on the agent %s were reserved with ", r->agent_id);
+        put_differences(r, spec, out);
         if (is_short(r, spec))
-            buf_puts(out, ", so no task can start on them");
+            buf_puts(out, ". No task can start on them");
         return;
     }
 }

@@ -132,21 +132,24 @@ static bool has_volume(const struct reservation *r, const Mesos__V1__Resource *r
     return false;
 }
 
-// Follows volumes to their agent's new id, which it gets when an operator resets its state. The
-// tasks that ran there have ended.
+void reservation_follow(struct reservation *r, const char *agent_id)
+{
+    if (strcmp(r->agent_id, agent_id) == 0)
+        return;
+    mem_free(r->agent_id);
+    r->agent_id = mem_strdup(agent_id);
+    marathon_keep(r->marathon, &stored_reservation, r->id);
+    if (r->holder != NULL)
+        instance_forget_task(r->marathon, r->holder);
+}
+
 static void follow_agent(struct marathon *m, const Mesos__V1__Offer *offer)
 {
     for (size_t i = 0; i < offer->n_resources; i++) {
         const char *label = own_label(m, offer->resources[i]);
         struct reservation *r = label != NULL ? map_get(&m->reservations->by_id, label) : NULL;
-        if (r == NULL || r->app == NULL || strcmp(r->agent_id, offer->agent_id->value) == 0 ||
-            !has_volume(r, offer->resources[i]))
-            continue;
-        mem_free(r->agent_id);
-        r->agent_id = mem_strdup(offer->agent_id->value);
-        marathon_keep(m, &stored_reservation, r->id);
-        if (r->holder != NULL)
-            instance_forget_task(m, r->holder);
+        if (r != NULL && r->app != NULL && has_volume(r, offer->resources[i]))
+            reservation_follow(r, offer->agent_id->value);
     }
 }
 
@@ -171,6 +174,38 @@ static const Mesos__V1__Resource *find_volume(const struct marathon *m,
     return NULL;
 }
 
+static void add_volume(struct reservation *r, const Mesos__V1__Resource *volume, const char *path)
+{
+    const char *id = volume->disk->persistence->id, *mark = strrchr(id, '#');
+    r->volumes = mem_realloc_array(r->volumes, r->volume_count + 1, sizeof(*r->volumes));
+    r->volumes[r->volume_count++] =
+        (struct kept_volume){.path = mem_strdup(path),
+                             .uuid = mem_strdup(mark != NULL ? mark + 1 : id),
+                             .id = mem_strdup(id)};
+}
+
+// A task gets the whole reservation, so the volumes that the definition lacks count too.
+static void add_volumes(struct reservation *r, const Mesos__V1__Offer *offer)
+{
+    const struct spec *spec = &r->app->current.spec;
+    for (size_t i = 0; i < spec->volume_count; i++)
+        add_volume(r, find_volume(r->marathon, offer, r->id, spec->volumes[i].path),
+                   spec->volumes[i].path);
+    for (size_t i = 0; i < offer->n_resources; i++) {
+        const Mesos__V1__Resource *one = offer->resources[i];
+        if (text_is_equal(reservation_of_volume(r->marathon, one), r->id) &&
+            one->disk->volume != NULL && !has_volume(r, one))
+            add_volume(r, one, one->disk->volume->container_path);
+    }
+}
+
+static const char *role_of(const Mesos__V1__Resource *reserved)
+{
+    size_t count = reserved->n_reservations;
+    const char *role = count > 0 ? reserved->reservations[count - 1]->role : reserved->role;
+    return role != NULL ? role : "*";
+}
+
 // Gives a reservation that the state does not know back to its app, if the app is defined and the
 // volumes match.
 static void inherit(struct marathon *m, const Mesos__V1__Offer *offer, const char *label,
@@ -186,19 +221,11 @@ static void inherit(struct marathon *m, const Mesos__V1__Offer *offer, const cha
     struct reservation *r = reservation_new(m, label);
     r->app = app;
     r->is_found = true;
-    r->role = mem_strdup(app->current.spec.role);
+    r->role = mem_strdup(role_of(find_volume(m, offer, label, app->current.spec.volumes[0].path)));
+    marathon_note_role(m, r->role); // only that role is offered the reservation
     r->agent_id = mem_strdup(offer->agent_id->value);
     r->since = marathon_now_ms(m);
-    r->volumes = mem_calloc(app->current.spec.volume_count, sizeof(*r->volumes));
-    for (; r->volume_count < app->current.spec.volume_count; r->volume_count++) {
-        const char *path = app->current.spec.volumes[r->volume_count].path;
-        const char *id = find_volume(m, offer, label, path)->disk->persistence->id;
-        const char *mark = strrchr(id, '#');
-        r->volumes[r->volume_count] =
-            (struct kept_volume){.path = mem_strdup(path),
-                                 .uuid = mem_strdup(mark != NULL ? mark + 1 : id),
-                                 .id = mem_strdup(id)};
-    }
+    add_volumes(r, offer);
     list_prepend(&app->reservations, &r->in_app);
     reservation_use(r);
     if (m->inheritance != NULL && app->owner->note_inherited != NULL)

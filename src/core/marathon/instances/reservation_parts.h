@@ -80,6 +80,9 @@ bool reservation_measure(const struct marathon *m, const Mesos__V1__Offer *offer
                          int64_t ret_amounts[AMOUNT_COUNT]);
 // Returns the id of the reservation if the resource is a volume of this service, or NULL.
 const char *reservation_of_volume(const struct marathon *m, const Mesos__V1__Resource *resource);
+// Follows the volumes to their agent's new id, which it gets when an operator resets its state. The
+// task that ran under the former id has ended.
+void reservation_follow(struct reservation *r, const char *agent_id);
 // Takes note of a reservation among the offer's resources. Its app gets it back if the state lacks
 // it. Returns NULL if no app has it.
 struct reservation *reservation_recognize(struct marathon *m, const Mesos__V1__Offer *offer,
@@ -89,8 +92,8 @@ size_t reservation_sweep(struct marathon *m, const Mesos__V1__Offer *offer, stru
                          Mesos__V1__Offer__Operation *ret_operations[RESERVATION_OPERATIONS]);
 
 // ---- reservation_found.c ----
-// Returns whether `spec` has the amounts of a found reservation that the app's definition lacks,
-// and can run on the app's other reservations too.
+// Returns whether `spec` fits a found reservation that the app's definition does not fit, and can
+// run on the app's other reservations too.
 bool reservation_is_correction(const struct app *app, const struct spec *spec);
 bool reservation_is_live_and_short(const struct app *app); // no successor could start on one
 
