@@ -22,7 +22,7 @@ marathon_sources += files('apps/apps.c', 'apps/autoscale.c', 'apps/change.c', 'a
   'apps/history.c', 'apps/neighbours.c', 'apps/plan.c', 'apps/rest_apps.c', 'apps/rest_change.c', 'apps/rest_deployments.c',
   'apps/rest_groups.c', 'apps/rest_pods.c', 'apps/rest_tasks.c', 'apps/settle.c', 'apps/show.c', 'apps/show_pods.c', 'apps/steps.c',
   'apps/subscribers.c', 'apps/warnings.c')
-marathon_sources += files('apps/move.c', 'apps/move_order.c', 'apps/rest_drains.c')
+marathon_sources += files('apps/move.c', 'apps/move_order.c', 'apps/rest_drains.c', 'apps/rest_group_guards.c')
 marathon_sources += files('jobs/cron.c', 'jobs/job.c', 'jobs/job_chronos.c', 'jobs/job_definition.c', 'jobs/job_run.c', 'jobs/job_show.c',
   'jobs/job_store.c', 'jobs/repetition.c', 'jobs/rest_chronos.c', 'jobs/rest_jobs.c', 'jobs/zone.c')
 marathon_sources += files('runs/indices.c', 'runs/rest_runs.c', 'runs/run.c', 'runs/run_definition.c', 'runs/run_element.c',

@@ -7,11 +7,10 @@
 #include <string.h>
 
 #include "marathon/apps/group.h"
-#include "marathon/apps/rest_change.h"
+#include "marathon/apps/rest_group_guards.h"
 #include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/pod.h"
-#include "marathon/instances/reservation.h"
 
 // ---- reading ----
 
@@ -210,18 +209,6 @@ static void look(struct rest_call *c)
 // ---- changing ----
 
 #define NO_CHILD "Identifier is not child of '%s'. Hint: use relative paths."
-
-// The changes that a group's definition asks for.
-struct wish {
-    struct rest_call *call;
-    struct change *changes;
-    size_t count, capacity;
-    struct map kept;         // ids of the apps and pods that it names
-    struct map enforcing;    // groups whose `enforceRole` changes
-    struct map dependencies; // id of a group -> its future dependencies, as JSON
-    struct map groups;       // id -> struct wished_group
-    const char *unknown;     // a member of a group that was not understood; or NULL
-};
 
 struct wished_group {
     const char *id;
@@ -436,23 +423,6 @@ static void remove_rest(struct wish *wish)
     }
 }
 
-static void note_unknown(struct wish *wish, const char *id, const struct json_tree *given)
-{
-    static const char *const known[] = {"id",      "apps",         "pods",       "groups",
-                                        "version", "dependencies", "enforceRole"};
-    for (const struct json_tree *one = given->first; one != NULL && one->key != NULL;
-         one = one->next) {
-        bool is_known = one->type == JSON_TREE_NULL;
-        for (size_t i = 0; i < ARRAY_COUNT(known); i++)
-            is_known = is_known || strcmp(one->key, known[i]) == 0;
-        // A group within another one cannot be scaled.
-        if (is_known || (strcmp(one->key, "scaleBy") == 0 && strcmp(id, wish->call->id) == 0))
-            continue;
-        rest_warn(wish->call, "%.300s: an unknown field is ignored: %.100s", id, one->key);
-        wish->unknown = one->key;
-    }
-}
-
 static bool read_group(struct wish *wish, const char *id, struct json_tree *given,
                        const struct place *at)
 {
@@ -466,7 +436,7 @@ static bool read_group(struct wish *wish, const char *id, struct json_tree *give
         problem_add_member(&problems, at, "enforceRole", "is for groups right below '/'");
     if (rest_refuse(wish->call, &problems))
         return false;
-    note_unknown(wish, id, given);
+    guard_note_unknown(wish, id, given);
     // The rule takes effect at once, for the apps in this request. A failed change undoes it.
     bool is_on = json_tree_is_true(given, "enforceRole");
     if (is_top && json_tree_get(given, "enforceRole")->type == JSON_TREE_BOOL &&
@@ -555,30 +525,6 @@ static bool roll_back(struct wish *wish, const char *time)
     return true;
 }
 
-// Returns an app that would be deleted with the data in its volumes; or NULL.
-static const struct app *find_destroyed(const struct wish *wish)
-{
-    for (size_t i = 0; i < wish->count; i++) {
-        const struct app *app = app_find(wish->call->marathon, wish->changes[i].id);
-        if (wish->changes[i].definition == NULL && app != NULL && reservation_holds_data(app))
-            return app;
-    }
-    return NULL;
-}
-
-// An earlier state of a group lacks the apps that came later. That is no wish to destroy their
-// data. Returns false after it has set an error response.
-static bool spares_volumes(const struct wish *wish)
-{
-    const struct app *app = find_destroyed(wish);
-    if (app != NULL)
-        marathon_answer_error(wish->call->answer, 422,
-                              "That version of the group lacks '%s', whose persistent volumes "
-                              "would be destroyed. Delete it first, or send a group that has it",
-                              app->id);
-    return app == NULL;
-}
-
 static bool names_members(const struct json_tree *given)
 {
     return json_tree_get(given, "apps")->count > 0 || json_tree_get(given, "pods")->count > 0 ||
@@ -594,7 +540,7 @@ static bool read_wish(struct wish *wish, struct json_tree *given, const char *id
                        json_tree_get(given, "scaleBy"), JSON_TREE_NUMBER);
         if (rest_refuse(wish->call, &problems))
             return false;
-        note_unknown(wish, id, given);
+        guard_note_unknown(wish, id, given);
         if (!names_members(given))
             return scale(wish, id, json_tree_number(given, "scaleBy"));
         answer_invalid(wish->call->answer, "'scaleBy' scales the whole group: leave out 'apps', "
@@ -603,68 +549,13 @@ static bool read_wish(struct wish *wish, struct json_tree *given, const char *id
     }
     if (json_tree_get(given, "version")->type == JSON_TREE_TEXT &&
         given->count == 1U + (json_tree_get(given, "id")->type == JSON_TREE_TEXT))
-        return roll_back(wish, json_tree_text(given, "version")) && spares_volumes(wish);
+        return roll_back(wish, json_tree_text(given, "version")) && guard_volumes(wish);
     if (!read_group(wish, id, given, &root))
         return false;
     remove_rest(wish);
     MAP_FOREACH (&wish->groups, entry)
         find_dependencies(wish, entry->value);
-    return !json_tree_has(given, "version") || spares_volumes(wish);
-}
-
-// Returns an app that would be deleted, or lose instances to `scaleBy`; or NULL.
-static const char *find_loser(const struct wish *wish)
-{
-    for (const struct change *one = wish->changes; one < wish->changes + wish->count; one++) {
-        const struct app *app = app_find(wish->call->marathon, one->id);
-        if (one->definition == NULL)
-            return one->id;
-        if (one->is_scaling && one->definition->instances < (int64_t)app->current.spec.instances)
-            return one->id;
-    }
-    return NULL;
-}
-
-// Clients also name the root group by "//", and some ids end with a slash. Both are enough unless
-// data would go. `own_id` is the body's.
-static bool has_empty_part(const struct wish *wish, const char *own_id)
-{
-    if (!rest_has_empty_part(wish->call))
-        return false;
-    if (own_id[0] == '\0')
-        return strcmp(wish->call->request->path, "/v2/groups//") != 0 ||
-               find_destroyed(wish) != NULL;
-    bool lacks_it_too = text_ends_with(own_id + 1, "/") || strstr(own_id, "//") != NULL;
-    return lacks_it_too && find_destroyed(wish) != NULL;
-}
-
-// A request that was not fully understood takes nothing away. Returns false after it has set an
-// error response.
-static bool is_clear(const struct wish *wish, bool lacks_part)
-{
-    const char *loser = wish->count > 0 ? find_loser(wish) : NULL;
-    bool is_partial = rest_is_set(wish->call, "partialUpdate", false);
-    if (loser == NULL || (wish->unknown == NULL && !lacks_part && !is_partial))
-        return true;
-    if (is_partial)
-        marathon_answer_error(
-            wish->call->answer, 422,
-            "A group takes no partialUpdate, and '%s' would be deleted or scaled "
-            "down. Send the apps to /v2/apps, or leave the parameter out. Nothing "
-            "was changed",
-            loser);
-    else if (lacks_part)
-        marathon_answer_error(wish->call->answer, 422,
-                              "The path has an empty part, as from an unset variable, and '%s' "
-                              "would be deleted or scaled down. Leave the extra slash out, or name "
-                              "the whole id in the body. Nothing was changed",
-                              loser);
-    else
-        marathon_answer_error(wish->call->answer, 422,
-                              "A group has no field '%.100s', and '%s' would be deleted or scaled "
-                              "down. Correct the field, or leave it out. Nothing was changed",
-                              wish->unknown, loser);
-    return false;
+    return !json_tree_has(given, "version") || guard_volumes(wish);
 }
 
 // Takes {"enforceRole": true or false} for a top-level group.
@@ -683,41 +574,6 @@ static void patch_group(struct rest_call *c)
     }
     group_enforce_role(c->marathon, c->id, json_tree_is_true(given, "enforceRole"));
     c->answer->status = 200;
-}
-
-// Returns whether `text` is the absolute id of a group inside the one that the path names.
-static bool is_inside(const struct rest_call *c, const char *text)
-{
-    const char *own;
-    if (text[0] != '/' || id_resolve(c->arena, "/", text, &own, NULL) < 0)
-        return false;
-    return id_is_in(own, c->id) && strcmp(own, c->id) != 0;
-}
-
-// Returns whether `text` is the path's id, whole or as seen from a group above.
-static bool is_named(const struct rest_call *c, const char *text)
-{
-    const char *own;
-    if (id_resolve(c->arena, c->id, text, &own, NULL) == 0 && strcmp(own, c->id) == 0)
-        return true;
-    return id_resolve(c->arena, "/", text, &own, NULL) == 0 && text_ends_with(c->id, own);
-}
-
-// Returns false after it has set an error response.
-static bool check_own_id(struct rest_call *c, const char *text)
-{
-    if (text[0] == '\0' || is_named(c, text))
-        return true;
-    if (!group_exists(c->marathon, c->id)) {
-        rest_warn(c, "%s: the path's id counts, and the id '%.300s' in the body does not", c->id,
-                  text);
-        return true;
-    }
-    marathon_answer_error(c->answer, 422,
-                          "The path names the group '%s', and the body '%.300s'. Make them agree, "
-                          "or leave the id out. Nothing was changed",
-                          c->id, text);
-    return false;
 }
 
 static void change_group(struct rest_call *c, bool is_new)
@@ -742,20 +598,13 @@ static void change_group(struct rest_call *c, bool is_new)
         return;
     }
     c->id = id;
-    if (is_inside(c, text)) {
-        marathon_answer_error(c->answer, 422,
-                              "The path names the group '%s', and the body only '%s': send it to "
-                              "/v2/groups%s",
-                              id, text, text);
-        return;
-    }
-    if (!is_new && !check_own_id(c, text))
+    if (!guard_own_id(c, text, is_new))
         return;
     if (app_find(c->marathon, id) != NULL && is_new)
         marathon_answer_error(c->answer, 409, "An app with the path %s already exists.", id);
     else if (app_find(c->marathon, id) != NULL)
         answer_invalid(c->answer, "Groups and Applications may not have the same identifier.");
-    else if (read_wish(&wish, given, id) && is_clear(&wish, has_empty_part(&wish, text)) &&
+    else if (read_wish(&wish, given, id) && guard_losses(&wish, text) &&
              rest_change(c, wish.changes, wish.count, &wish.dependencies)) {
         keep_groups(&wish);
         MAP_FOREACH (&wish.groups, entry)

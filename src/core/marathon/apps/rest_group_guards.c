@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/apps/rest_group_guards.h"
+
+#include <string.h>
+
+#include "marathon/apps/group.h"
+#include "marathon/definition/id.h"
+#include "marathon/instances/reservation.h"
+
+// ---- what a request would take away ----
+
+void guard_note_unknown(struct wish *wish, const char *id, const struct json_tree *given)
+{
+    static const char *const known[] = {"id",      "apps",         "pods",       "groups",
+                                        "version", "dependencies", "enforceRole"};
+    for (const struct json_tree *one = given->first; one != NULL && one->key != NULL;
+         one = one->next) {
+        bool is_known = one->type == JSON_TREE_NULL;
+        for (size_t i = 0; i < ARRAY_COUNT(known); i++)
+            is_known = is_known || strcmp(one->key, known[i]) == 0;
+        // A group within another one cannot be scaled.
+        if (is_known || (strcmp(one->key, "scaleBy") == 0 && strcmp(id, wish->call->id) == 0))
+            continue;
+        rest_warn(wish->call, "%.300s: an unknown field is ignored: %.100s", id, one->key);
+        wish->unknown = one->key;
+    }
+}
+
+// Returns an app that would be deleted with the data in its volumes; or NULL.
+static const struct app *find_destroyed(const struct wish *wish)
+{
+    for (size_t i = 0; i < wish->count; i++) {
+        const struct app *app = app_find(wish->call->marathon, wish->changes[i].id);
+        if (wish->changes[i].definition == NULL && app != NULL && reservation_holds_data(app))
+            return app;
+    }
+    return NULL;
+}
+
+// An earlier state of a group lacks the apps that came later. That is no wish to destroy their
+// data.
+bool guard_volumes(const struct wish *wish)
+{
+    const struct app *app = find_destroyed(wish);
+    if (app != NULL)
+        marathon_answer_error(wish->call->answer, 422,
+                              "That version of the group lacks '%s', whose persistent volumes "
+                              "would be destroyed. Delete it first, or send a group that has it",
+                              app->id);
+    return app == NULL;
+}
+
+// Returns an app that would be deleted, or lose instances to `scaleBy`; or NULL.
+static const char *find_loser(const struct wish *wish)
+{
+    for (const struct change *one = wish->changes; one < wish->changes + wish->count; one++) {
+        const struct app *app = app_find(wish->call->marathon, one->id);
+        if (one->definition == NULL)
+            return one->id;
+        if (one->is_scaling && one->definition->instances < (int64_t)app->current.spec.instances)
+            return one->id;
+    }
+    return NULL;
+}
+
+// Clients also name the root group by "//", and some ids end with a slash. Both are enough unless
+// data would go. `own_id` is the body's.
+static bool has_empty_part(const struct wish *wish, const char *own_id)
+{
+    if (!rest_has_empty_part(wish->call))
+        return false;
+    if (own_id[0] == '\0')
+        return strcmp(wish->call->request->path, "/v2/groups//") != 0 ||
+               find_destroyed(wish) != NULL;
+    bool lacks_it_too = text_ends_with(own_id + 1, "/") || strstr(own_id, "//") != NULL;
+    return lacks_it_too && find_destroyed(wish) != NULL;
+}
+
+bool guard_losses(const struct wish *wish, const char *own_id)
+{
+    bool lacks_part = has_empty_part(wish, own_id);
+    const char *loser = wish->count > 0 ? find_loser(wish) : NULL;
+    bool is_partial = rest_is_set(wish->call, "partialUpdate", false);
+    if (loser == NULL || (wish->unknown == NULL && !lacks_part && !is_partial))
+        return true;
+    if (is_partial)
+        marathon_answer_error(
+            wish->call->answer, 422,
+            "A group takes no partialUpdate, and '%s' would be deleted or scaled "
+            "down. Send the apps to /v2/apps, or leave the parameter out. Nothing "
+            "was changed",
+            loser);
+    else if (lacks_part)
+        marathon_answer_error(wish->call->answer, 422,
+                              "The path has an empty part, as from an unset variable, and '%s' "
+                              "would be deleted or scaled down. Leave the extra slash out, or name "
+                              "the whole id in the body. Nothing was changed",
+                              loser);
+    else
+        marathon_answer_error(wish->call->answer, 422,
+                              "A group has no field '%.100s', and '%s' would be deleted or scaled "
+                              "down. Correct the field, or leave it out. Nothing was changed",
+                              wish->unknown, loser);
+    return false;
+}
+
+// ---- the id in the body ----
+
+// Returns whether `text` is the absolute id of a group inside the one that the path names.
+static bool is_inside(const struct rest_call *c, const char *text)
+{
+    const char *own;
+    if (text[0] != '/' || id_resolve(c->arena, "/", text, &own, NULL) < 0)
+        return false;
+    return id_is_in(own, c->id) && strcmp(own, c->id) != 0;
+}
+
+// Returns whether `text` is the path's id, whole or as seen from a group above.
+static bool is_named(const struct rest_call *c, const char *text)
+{
+    const char *own;
+    if (id_resolve(c->arena, c->id, text, &own, NULL) == 0 && strcmp(own, c->id) == 0)
+        return true;
+    return id_resolve(c->arena, "/", text, &own, NULL) == 0 && text_ends_with(c->id, own);
+}
+
+bool guard_own_id(struct rest_call *c, const char *text, bool is_new)
+{
+    if (is_inside(c, text)) {
+        marathon_answer_error(c->answer, 422,
+                              "The path names the group '%s', and the body only '%s': send it to "
+                              "/v2/groups%s",
+                              c->id, text, text);
+        return false;
+    }
+    if (is_new || text[0] == '\0' || is_named(c, text))
+        return true;
+    if (!group_exists(c->marathon, c->id)) {
+        rest_warn(c, "%s: the path's id counts, and the id '%.300s' in the body does not", c->id,
+                  text);
+        return true;
+    }
+    marathon_answer_error(c->answer, 422,
+                          "The path names the group '%s', and the body '%.300s'. Make them agree, "
+                          "or leave the id out. Nothing was changed",
+                          c->id, text);
+    return false;
+}
