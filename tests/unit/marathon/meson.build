@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-marathon_world = static_library('test-marathon-world', 'world.c', 'copies.c', dependencies: [marathon_dep, cmocka_dep])
+marathon_world = static_library('test-marathon-world', 'world.c', 'world_master.c', 'copies.c', dependencies: [marathon_dep, cmocka_dep])
 test('marathon-definition',
   executable('test_marathon_definition', 'test_definition.c', c_args: '-DDEFINITIONS="' + meson.current_source_dir() / 'definitions.json' + '"',
     dependencies: [marathon_dep, cmocka_dep]),
