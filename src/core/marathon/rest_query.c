@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "base/words.h"
 #include "marathon/apps/apps.h"
 #include "marathon/instances/reservation.h"
 
@@ -61,17 +62,6 @@ static const char *find_names(const struct rest_call *c)
             return rule->names;
     }
     return "";
-}
-
-// `list` has words between single spaces.
-static bool is_in(const char *list, const char *name)
-{
-    for (size_t size; *list != '\0'; list += size + (list[size] == ' ')) {
-        size = strcspn(list, " ");
-        if (size == strlen(name) && strncmp(list, name, size) == 0)
-            return true;
-    }
-    return false;
 }
 
 // ---- the path ----
@@ -157,19 +147,19 @@ static bool is_harmless_as_false(const struct rest_call *c, const char *name)
 {
     if (strcmp(name, "force") == 0) // without it, a deployment is rolled back instead of stopped
         return !text_starts_with(c->request->path, "/v2/deployments");
-    return is_in("scale wipe stopCurrentJobRuns", name);
+    return words_have("scale wipe stopCurrentJobRuns", name);
 }
 
 // Returns why the value cannot be taken, or NULL.
 static const char *check_value(struct rest_call *c, const char *name, const char *value)
 {
-    if (is_in("host app callbackUrl arguments", name) || is_boolean(value))
+    if (words_have("host app callbackUrl arguments", name) || is_boolean(value))
         return NULL;
     if (strpbrk(value, "?;&=") != NULL)
         return "seems to hold another parameter: put '&' between parameters";
-    if (is_in("embed _ _timestamp", name))
+    if (words_have("embed _ _timestamp", name))
         return NULL;
-    if (value[0] == '\0' && !is_in(CHANGE, name))
+    if (value[0] == '\0' && !words_have(CHANGE, name))
         return NULL; // a client's unset variable; the default holds
     if (!is_harmless_as_false(c, name))
         return "must be true or false";
@@ -179,7 +169,7 @@ static const char *check_value(struct rest_call *c, const char *name, const char
 
 static bool asks_for_nothing(const char *name, const char *value)
 {
-    if (is_in("plan dryRun", name))
+    if (words_have("plan dryRun", name))
         return text_is_equal_nocase(value, "false");
     return strcmp(name, "restart") == 0 && text_is_equal_nocase(value, "true");
 }
@@ -188,7 +178,7 @@ static bool asks_for_nothing(const char *name, const char *value)
 static const char *check_parameter(struct rest_call *c, const char *names, const char *name,
                                    const char *value)
 {
-    if (!is_in(names, name) && !is_in(ANYWHERE, name) && !asks_for_nothing(name, value))
+    if (!words_have(names, name) && !words_have(ANYWHERE, name) && !asks_for_nothing(name, value))
         return names[0] == '\0'
                    ? "is not for this request, which takes none"
                    : arena_printf(c->arena, "is not for this request, which takes: %s", names);
@@ -232,7 +222,7 @@ static bool takes_no_body(const struct rest_call *c)
     const char *verb = find_verb(c);
     if (rest_is(c, "DELETE"))
         return strcmp(verb, "instances") != 0;
-    return is_in("restart continue", verb);
+    return words_have("restart continue", verb);
 }
 
 // Marathon's web page repeats `force` in the body.

@@ -8,18 +8,9 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/words.h"
 
 #define HARMLESS "jsonp _" // browsers' scripts add these to any request
-
-static bool is_in(const char *list, const char *name)
-{
-    for (size_t size; *list != '\0'; list += size + (list[size] == ' ')) {
-        size = strcspn(list, " ");
-        if (size == strlen(name) && strncmp(list, name, size) == 0)
-            return true;
-    }
-    return false;
-}
 
 // `text` is "a=1&b=2". With `repeats_form`, its values must be those of the body.
 static bool check_fields(struct http_request *r, char *text, const char *names, bool repeats_form)
@@ -35,9 +26,9 @@ static bool check_fields(struct http_request *r, char *text, const char *names, 
         const char *why = NULL;
         if (++count > FIELDS_MAX)
             why = "is one too many";
-        else if (is_decoded && is_in(HARMLESS, name))
+        else if (is_decoded && words_have(HARMLESS, name))
             continue;
-        else if (!is_decoded || !is_in(names, name))
+        else if (!is_decoded || !words_have(names, name))
             why = arena_printf(http_arena(r), "is not for this request, which takes%s%s",
                                names[0] != '\0' ? ": " : " none", names);
         else if (repeats_form && !text_is_equal(http_query(r, name), http_form(r, name)))
