@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A TCP proxy whose connections a test can cut, hold up or refuse."""
+"""A TCP proxy whose connections a test can cut, hold up, delay or refuse."""
 
 import socket
 import threading
+import time
 
 
 class Proxy:
@@ -17,6 +18,7 @@ class Proxy:
         self.flows.set()
         self.refuses = False
         self.cuts_at = None  # bytes: when they come, all connections end, and no new ones are taken
+        self.delay = 0  # seconds that each piece waits
         self.accepted = 0
         threading.Thread(target=self._accept, daemon=True).start()
 
@@ -45,6 +47,8 @@ class Proxy:
             while True:
                 data = one.recv(65536)
                 self.flows.wait()
+                if self.delay:
+                    time.sleep(self.delay)
                 if self.cuts_at is not None and self.cuts_at in data:
                     self.refuses, self.cuts_at = True, None
                     self.cut()

@@ -40,8 +40,7 @@ def list_tasks(master):
 
 def test_a_reinstalled_standby_that_runs_alone_gets_nobody(cluster):
     group = Masters(cluster, election_timeout=CALM)
-    lone = group.others(group.wait_whole())[0]
-    own = insist(command_line.Cli(cluster, lone), "cluster-id").strip()
+    lone, standby = group.others(group.wait_whole())
     task = Task(cluster, group.list)
     service = Marathon(cluster, None, master_flag=group.list).start()
     wait_for_text(cluster.path("marathon.log"), "Subscribed as framework", 30)
@@ -49,7 +48,13 @@ def test_a_reinstalled_standby_that_runs_alone_gets_nobody(cluster):
     wipe(lone)
     group.members.remove(lone)
     start_again(lone, masters=None)
-    other = read_id(lone)
+    wait_for(lambda: group.is_ready(lone), 30, "the lone master")
+
+    def have_both_refused():
+        check_nobody_came(lone)
+        return all(lone.address + " leads the cluster" in one.read_log() for one in (task.agent, service))
+    wait_for(have_both_refused, 30, "the warnings")
+    own, other = insist(command_line.Cli(cluster, standby), "cluster-id").strip(), read_id(lone)
     for log, who in (task.agent.log_path, "agent"), (cluster.path("marathon.log"), "framework"):
         wait_for_text(log, "%s leads the cluster %s, but this %s belongs to the cluster %s" % (lone.address, other, who, own), 30)
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Members that a group must not trust: of another kind, with a second state, or with a damaged file. tests/unit/group has the rules."""
 
+import contextlib
 import os
 import pathlib
 import shutil
@@ -14,6 +15,7 @@ import cli as command_line
 from group import CALM, Masters, find_ports
 from harness import PATIENCE, ROOT, wait_for, wait_for_text
 from marathon_service import Marathon
+from proxy import Proxy
 from test_group_life import refuses, start_again, wipe
 
 
@@ -78,6 +80,34 @@ def test_a_master_that_has_left_does_not_yield_to_its_old_group(cluster):
         member.restart()
     masters.wait_whole()
     assert masters.weights() == {"old": 2, "new": 3}
+
+
+def test_two_leaders_are_no_green_status(cluster):
+    groups = [Masters(cluster, [{}]) for _ in range(2)]
+    first, second = (group.wait_leader() for group in groups)
+    cli = command_line.Cli(cluster, first)
+    wait_for(lambda: cli.run("group status").returncode == command_line.DONE, 30, "a green status")
+    assert groups[0].ask("POST", "/members/add", "member=" + second.address).status == 200
+
+    def is_refused():
+        done = cli.run("group status")
+        return done.returncode == command_line.FAILED and b"two leaders" in done.stderr
+    wait_for(is_refused, 30, "the status to fail")
+    wait_for(lambda: [one.metrics()["members/has_conflict"] for one in (first, second)] == [1, 1], 30, "the metrics to tell")
+
+
+def test_slow_round_trips_show_in_the_metrics(cluster):
+    near, far, front = find_ports(3)
+    with contextlib.closing(Proxy("127.0.0.1:%d" % far, port=front)) as proxy:
+        proxy.delay = 0.6
+        masters = Masters(cluster, [{"port": near}, {"port": far, "advertise_port": front}], election_timeout=CALM,
+                          masters="127.0.0.1:%d,%s" % (near, proxy.address))
+
+        def is_told():
+            answer = masters.try_one(masters.members[0], "GET", "/metrics/snapshot")
+            metrics = answer.json() if answer is not None and answer.status == 200 else {}
+            return metrics.get("members/round_trip_ms", 0) >= 600 and (metrics["members/voters"], metrics["members/sound_voters"]) == (2, 1)
+        wait_for(is_told, 60, "the metrics to tell")
 
 
 def change_a_value(data):

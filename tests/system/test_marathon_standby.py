@@ -26,6 +26,8 @@ def services(cluster, master):
 
 
 def test_the_calls_of_the_table(master, services):
+    answer = services[1].ask("GET", "/v2/events?event_type=x", headers={"Accept": "text/event-stream"})
+    assert (answer.status, answer.headers["Location"]) == (307, "http://%s/v2/events?event_type=x" % services[0].address)
     walk = marathon_table.Walk(services[1], master, None)
     walk.saved["address"] = services[0].address
     walk.walk("calls", walk.call)
@@ -53,5 +55,3 @@ def test_headers(services):
             ("GET", file, ORIGIN, "Content-Security-Policy")):
         wanted = head(leader, method, path, headers)
         assert needed in dict(wanted[1]) and head(standby, method, path, headers) == wanted
-    answer = standby.ask("GET", "/v2/events?event_type=x", headers={"Accept": "text/event-stream"})
-    assert (answer.status, answer.headers["Location"]) == (307, "http://%s/v2/events?event_type=x" % leader.address)

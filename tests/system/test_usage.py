@@ -3,6 +3,7 @@
 
 import contextlib
 import csv
+import glob
 import os
 import sqlite3
 import subprocess
@@ -108,7 +109,7 @@ def test_others_read_the_file_as_far_as_its_mode_allows(master, scheduler):
         scheduler.run("true")
         wait_written(master, count)
         assert count_as_nobody() == seen
-        assert {os.stat(path_of(master) + end).st_mode & 0o777 for end in ("", "-wal", "-shm")} == {mode or 0o600}
+        assert {os.stat(path).st_mode & 0o777 for path in glob.glob(path_of(master) + "*")} == {mode or 0o600}
 
 
 @pytest.mark.rest
@@ -127,9 +128,10 @@ def test_rows_wait_for_a_long_reader(cluster):
             scheduler.run("exit %d" % count)
             wait_written(master, count)
         scheduler.run("true")
-        wait_for(lambda: "wait for a program that reads" in master.read_log(), what="the warning")
+        wait_for(lambda: "wait for a program that reads" in master.read_log() or os.path.getsize(path_of(master) + "-wal") > size,
+                 what="the warning")
         scheduler.run("true")
-        assert os.path.getsize(path_of(master) + "-wal") == size
+        assert os.path.getsize(path_of(master) + "-wal") == size, "the log grows under the reader"
     wait_written(master, count + 2)
     assert len(read_rows(master)) == count + 2 and master.metrics()["master/usage_tasks_dropped"] == 0
 
