@@ -144,6 +144,7 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
         json_tree_get(container, "portMappings")->count > 0 ||
         json_tree_get(json_tree_get(container, "docker"), "portMappings")->count > 0;
     struct definition_rules rules = m->rules;
+    rules.kept_role = app != NULL ? app->current.spec.role : NULL;
     if (order.former != NULL && !json_tree_has(update->given, "role"))
         rules.enforcing = NULL; // an existing app keeps its role
     ret_change->definition =

@@ -12,6 +12,16 @@
 
 // ---- requests ----
 
+// Returns the role that the pod has now, or NULL if it is new. pod_read reports a bad id.
+static const char *find_role(struct rest_call *c, const struct json_tree *given,
+                             const struct definition_order *order)
+{
+    struct problems ignored = {.arena = c->arena};
+    const char *id = definition_id(&ignored, given, order, NULL);
+    const struct app *pod = id != NULL ? app_find(c->marathon, id) : NULL;
+    return pod != NULL ? pod->current.spec.role : NULL;
+}
+
 bool rest_read_pod(struct rest_call *c, struct rest_update *update, struct change *ret_change)
 {
     struct marathon *m = c->marathon;
@@ -20,8 +30,10 @@ bool rest_read_pod(struct rest_call *c, struct rest_update *update, struct chang
     // Accept a pod's status with its `spec`, so that a group's response can be sent back unchanged.
     const struct json_tree *spec = json_tree_get(update->given, "spec");
     const struct json_tree *given = spec->type == JSON_TREE_OBJECT ? spec : update->given;
+    struct definition_rules rules = m->rules;
+    rules.kept_role = find_role(c, given, &order);
     *ret_change =
-        (struct change){.definition = pod_read(&problems, &m->rules, given, &order, update->place),
+        (struct change){.definition = pod_read(&problems, &rules, given, &order, update->place),
                         .is_written = !json_tree_has(given, "version")};
     ret_change->is_copy = !ret_change->is_written;
     ret_change->unknown = problems.unknown;

@@ -16,6 +16,7 @@ struct definition_rules {
     const char *default_network; // for a container network without a name; NULL: none
     bool has_gpus;               // the framework is offered GPUs
     const struct map *enforcing; // top-level groups with `enforceRole`, such as "/dev"
+    const char *kept_role;       // that the app or pod has now; NULL: it is new
 };
 
 struct definition_order {

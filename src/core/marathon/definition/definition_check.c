@@ -179,7 +179,8 @@ static void check_readiness(struct problems *p, const Marathon__App *app, const 
 
 // ---- roles ----
 
-// An app may have the service's role, or the name of its top-level group.
+// An app may have the service's role, or the name of its top-level group. It may also keep the role
+// that it has, because --mesos_role and `enforceRole` can change after it was deployed.
 void definition_check_role(struct problems *p, const struct definition_rules *rules,
                            Marathon__App *app, const struct place *at)
 {
@@ -188,14 +189,26 @@ void definition_check_role(struct problems *p, const struct definition_rules *ru
     const char *group = id[size + 1] == '/' ? arena_strndup(p->arena, id + 1, size) : rules->role;
     bool is_enforced = group != rules->role && rules->enforcing != NULL &&
                        map_has(rules->enforcing, arena_printf(p->arena, "/%s", group));
-    if (role[0] == '\0')
+    if (role[0] == '\0') {
         app->role = TEXT(is_enforced ? group : rules->role);
-    else if (is_enforced && strcmp(role, group) != 0)
-        problem_add_member(p, at, "role", "must be '%s': the top group has enforceRole", group);
-    else if (strcmp(role, rules->role) != 0 && strcmp(role, group) != 0)
-        problem_add_member(p, at, "role", "must be '%s', as --mesos_role says%s%s%s", rules->role,
-                           group != rules->role ? ", or '" : "", group != rules->role ? group : "",
-                           group != rules->role ? "', as its top group is called" : "");
+        return;
+    }
+    if (text_is_equal(role, rules->kept_role) || strcmp(role, group) == 0)
+        return;
+    if (is_enforced) {
+        problem_add_member(p, at, "role",
+                           "must be '%s': the top group has enforceRole. Leave 'role' out", group);
+        return;
+    }
+    if (strcmp(role, rules->role) == 0)
+        return;
+    const char *other = group != rules->role
+                            ? arena_printf(p->arena, ", or '%s', as its top group is called", group)
+                            : "";
+    problem_add_member(p, at, "role",
+                       "must be '%s', as --mesos_role says%s. Leave 'role' out, or start the "
+                       "service with --mesos_role='%.200s'",
+                       rules->role, other, role);
 }
 
 void definition_check_accepted(struct problems *p, const Marathon__App *app, const struct place *at)
