@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """mesos-marathon loses its state while its tasks run, and is restored as docs/backup.md says."""
 
+import json
 import pathlib
 import shutil
 import subprocess
@@ -158,3 +159,48 @@ def test_the_state_moves(cluster, master, agent):
     wait_taken_over(second.start(), master, framework)
     second.change("PUT", "/v2/groups", groups)
     wait_for(lambda: starts() == 2, 20, "a start on the former volume")
+
+
+def test_the_state_moves_after_the_tasks_have_ended(cluster, master, agent, tmp_path):
+    """The apps are also from before and after a change of --mesos_role."""
+    first = Marathon(cluster, master, "first").start()
+    container = {"name": "c", "resources": {"cpus": 0.1, "mem": 16}, "exec": {"command": {"shell": "true"}}}
+    first.change("PUT", "/v2/apps", [{**SLEEP, "id": "/shop/old", "instances": 0}])
+    first.change("POST", "/v2/pods", {"id": "/pod", "containers": [container], "scaling": {"kind": "fixed", "instances": 0}}, 201)
+    first.kill()
+    first.flags["mesos_role"] = "eng"
+    seen, volume = tmp_path / "seen", {"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}
+    db = {**SLEEP, "id": "/db", "cmd": "echo $MESOS_TASK_ID >>data/starts; cp data/starts %s; exec sleep 1000" % seen,
+          "container": {"type": "MESOS", "volumes": [volume]}}
+    first.start().change("PUT", "/v2/apps", [db])
+    first_start = wait_for(lambda: seen.exists() and seen.read_text())
+    (tmp_path / "groups.json").write_text(first.ask("GET", "/v2/groups").text)
+    framework = first.get("/v2/info")["frameworkId"]
+    flag = "--take_over_framework=" + framework
+    first.change("PUT", "/v2/apps/db", {"instances": 0})
+    wait_for(lambda: not running(master))
+    first.kill()
+
+    second = Marathon(cluster, master, "second", mesos_role="eng", take_over_framework="wrong").start()
+    wait_for(lambda: flag in second.read_log(), 20, "the warning")
+    wait_for(lambda: "--take_over_framework=wrong has no effect: the master does not list" in second.read_log())
+    refusal = second.ask("PUT", "/v2/groups", json.loads((tmp_path / "groups.json").read_text()))
+    assert refusal.status == 422 and "Leave 'role' out" in refusal.text
+    [command] = [block for block in pathlib.Path(ROOT, "docs/backup.md").read_text("utf-8").split("\n\n") if "--arg role" in block]
+    subprocess.check_call(["sh", "-ec", command], cwd=tmp_path)
+    groups = json.loads((tmp_path / "groups.json").read_text())
+    assert [text.split(":")[0] for text in second.change("PUT", "/v2/groups", groups)["warnings"] if flag in text] == ["/db"]
+    second.kill()
+
+    second.flags["take_over_framework"] = framework
+    second.start()
+    wait_for(lambda: flag + " has no effect: this service has started instances" in second.read_log())
+    second.change("DELETE", "/v2/apps/db")
+    assert second.ask("POST", "/v2/tasks/delete", {"ids": []}).status == 200  # waits until the deletion's end is stored
+    second.kill()
+    wait_taken_over(second.start(), master, framework)
+    assert flag not in str(second.change("PUT", "/v2/groups", groups))
+    wait_for(lambda: seen.read_text().startswith(first_start) and seen.read_text() != first_start, 20, "a start on the former volume")
+    second.kill()
+    assert second.start().get("/v2/info")["frameworkId"] == framework
+    assert second.read_log().count(flag + " has no effect") == 1

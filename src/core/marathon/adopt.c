@@ -555,6 +555,12 @@ void marathon_restore_framework(struct marathon *m, const char *framework_id)
     age_resume(m); // it had no framework to ask about
 }
 
+void marathon_note_predecessor(struct marathon *m, const char *framework_id)
+{
+    mem_free(m->predecessor_id);
+    m->predecessor_id = framework_id != NULL ? mem_strdup(framework_id) : NULL;
+}
+
 // ---- all of it ----
 
 bool marathon_has_content(const struct marathon *m)

@@ -98,6 +98,7 @@ struct marathon *marathon_free(struct marathon *m)
     mem_free(m->framework_id);
     mem_free(m->cluster_id);
     mem_free(m->region);
+    mem_free(m->predecessor_id);
     arena_free(m->arena);
     m->magic = 0;
     mem_free(m);

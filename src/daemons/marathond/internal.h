@@ -168,7 +168,7 @@ void former_free(struct marathon_server *server);
 // A successor recognizes the framework by this label, which says where its state is kept.
 #define STATE_LABEL "marathon_state"
 char *predecessor_name_state(const struct marathon_server *server, struct arena *arena);
-void predecessor_begin(struct marathon_server *server); // call if the state has no instances
+void predecessor_begin(struct marathon_server *server); // call once the state is read
 void predecessor_ask(struct marathon_server *server);   // call after each subscription
 // Call when the master has removed the framework. Returns false if there is none to take over.
 bool predecessor_take_over(struct marathon_server *server);

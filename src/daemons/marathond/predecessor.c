@@ -7,12 +7,16 @@
 //
 // If there is one, the service tears down the framework that it has just subscribed. The master
 // then refuses that id, and framework.c subscribes with the predecessor's.
+//
+// The log names a framework that may be the predecessor but is not taken over. It also says why
+// --take_over_framework has no effect. That never stops a start, because the flag may stay in /etc.
 
 #include <errno.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "marathon/adopt.h"
 #include "marathond/internal.h"
 #include "net/http_ask.h"
 #include "proto/master.pb-c.h"
@@ -32,8 +36,9 @@ struct search {
     int64_t end;        // monotonic
     int64_t pause_ns;
     struct http_answer answer;
-    struct map warned; // ids of the frameworks that were logged; "" for a failed request
-    char *found;       // the predecessor's id; NULL: none yet
+    struct map warned;    // ids of the frameworks that were logged; "" for a failed request
+    const char *obstacle; // to --take_over_framework, as last logged; NULL: none
+    char *found;          // the predecessor's id; NULL: none yet
 };
 
 // ---- the label ----
@@ -63,29 +68,92 @@ static bool is_predecessor(const struct marathon_server *server,
     return false;
 }
 
+// ---- obstacles to a takeover ----
+
+static const char has_instances[] =
+    "this service has started instances of its own. To take that framework over, save the "
+    "definitions, delete all apps and pods, end all runs, and restart. That destroys the volumes "
+    "that this service has made. Otherwise remove the flag";
+static const char is_unlisted[] =
+    "the master does not list that framework. Compare the whole id with 'mesos framework list'. A "
+    "new master lists it once an agent with its tasks is back, and this service looks for ten "
+    "minutes";
+
+// Returns the id that --take_over_framework names, or NULL if there is nothing to take over.
+static const char *find_wanted(const struct marathon_server *server)
+{
+    const char *id = server->flags->take_over_framework;
+    return text_is_equal(id, marathon_framework_id(server->core)) ? NULL : id;
+}
+
+static void log_obstacle(const char *id, const char *obstacle)
+{
+    log_warning("--take_over_framework=%s has no effect: %s", id, obstacle);
+}
+
+// Returns why that framework cannot be taken over, or NULL if it can.
+static const char *find_obstacle(const struct marathon_server *server,
+                                 const Mesos__V1__Master__Response__GetFrameworks__Framework *one)
+{
+    if (one->connected)
+        return "that framework is connected. Stop its service first";
+    if (strcmp(one->framework_info->name, server->flags->framework_name) != 0)
+        return "that framework has another name. Restart with that as --framework_name";
+    if (!text_is_equal(one->framework_info->principal, server->flags->principal))
+        return "that framework has another principal. Restart with the "
+               "--mesos_authentication_principal that it had";
+    // A takeover restarts this service's own tasks. Only tasks that run twice justify that.
+    if (one->n_allocated_resources == 0 && marathon_count(server->core).launched > 0)
+        return has_instances;
+    return NULL;
+}
+
 // ---- the master's answer ----
+
+static void warn_of_framework(struct search *s,
+                              const Mesos__V1__Master__Response__GetFrameworks__Framework *one)
+{
+    const char *id = one->framework_info->id->value;
+    marathon_note_predecessor(s->server->core, id);
+    if (map_put(&s->warned, id, s) != NULL)
+        return;
+    log_warning("Framework %s is also called '%s' and %s, but has no service. If its state was "
+                "lost, restart with --take_over_framework=%s before you define apps; otherwise "
+                "they would %sget new, empty volumes",
+                id, one->framework_info->name,
+                one->n_allocated_resources > 0 ? "has tasks" : "may have volumes", id,
+                one->n_allocated_resources > 0 ? "run twice, and " : "");
+}
 
 static void look_at(struct search *s, const Mesos__V1__Master__Response__GetFrameworks *list,
                     struct arena *arena)
 {
     const struct marathon_server *server = s->server;
-    for (size_t i = 0; i < list->n_frameworks && s->found == NULL; i++) {
-        const Mesos__V1__FrameworkInfo *info = list->frameworks[i]->framework_info;
-        if (info->id == NULL || list->frameworks[i]->connected ||
-            strcmp(info->name, server->flags->framework_name) != 0 ||
-            !text_is_equal(info->principal, server->flags->principal) ||
-            strcmp(info->id->value, marathon_framework_id(server->core)) == 0)
+    const char *wanted = find_wanted(server), *wanted_obstacle = is_unlisted;
+    const Mesos__V1__Master__Response__GetFrameworks__Framework **others =
+        arena_calloc(arena, list->n_frameworks + 1, sizeof(void *));
+    size_t count = 0;
+    marathon_note_predecessor(server->core, NULL);
+    for (size_t i = 0; i < list->n_frameworks; i++) {
+        const Mesos__V1__Master__Response__GetFrameworks__Framework *one = list->frameworks[i];
+        const Mesos__V1__FrameworkInfo *info = one->framework_info;
+        if (info->id == NULL || strcmp(info->id->value, marathon_framework_id(server->core)) == 0)
             continue;
-        bool has_tasks = list->frameworks[i]->n_allocated_resources > 0;
-        bool is_harmless = marathon_count(server->core).launched == 0;
-        if ((has_tasks || is_harmless) && is_predecessor(server, info, arena))
+        const char *obstacle = find_obstacle(server, one);
+        if (obstacle == NULL && is_predecessor(server, info, arena)) {
             s->found = mem_strdup(info->id->value);
-        else if (has_tasks && map_put(&s->warned, info->id->value, s) == NULL)
-            log_warning("Framework %s is also called '%s' and has tasks, but no service. If its "
-                        "state was lost, restart with --take_over_framework=%s before you define "
-                        "apps; otherwise they would run twice",
-                        info->id->value, info->name, info->id->value);
+            return;
+        }
+        if (text_is_equal(info->id->value, wanted))
+            wanted_obstacle = obstacle;
+        if (obstacle == NULL || obstacle == has_instances)
+            others[count++] = one;
     }
+    for (size_t i = 0; i < count; i++)
+        warn_of_framework(s, others[i]);
+    if (wanted != NULL && wanted_obstacle != s->obstacle)
+        log_obstacle(wanted, wanted_obstacle);
+    s->obstacle = wanted_obstacle;
 }
 
 static int read_answer(struct search *s, struct error *err)
@@ -188,6 +256,13 @@ static void on_timer(struct timer *timer, struct instant now)
 
 void predecessor_begin(struct marathon_server *server)
 {
+    if (marathon_count(server->core).instances > 0 &&
+        marathon_framework_id(server->core)[0] != '\0') {
+        const char *wanted = find_wanted(server);
+        if (wanted != NULL)
+            log_obstacle(wanted, has_instances);
+        return;
+    }
     server->search = mem_zalloc(sizeof(*server->search));
     server->search->server = server;
     server->search->timer.run = on_timer;

@@ -339,8 +339,7 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
     callbacks_add_endpoints(server);
     struct marathon_counts counts = marathon_count(server->core);
     log_info("Read %zu apps with %zu instances", counts.apps, counts.instances);
-    if (counts.instances == 0 || marathon_framework_id(server->core)[0] == '\0')
-        predecessor_begin(server);
+    predecessor_begin(server);
     server_touch(server);
 }
 

@@ -4,6 +4,7 @@
 
 #include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
+#include "marathon/definition/volume.h"
 
 // ---- lookup ----
 
@@ -184,12 +185,27 @@ static bool check_number(struct rest_call *c, const struct change *change)
     return true;
 }
 
+static void warn_of_predecessor(struct rest_call *c, const struct change *change)
+{
+    const char *id = c->marathon->predecessor_id;
+    if (id == NULL || change->definition == NULL || app_find(c->marathon, change->id) != NULL)
+        return;
+    if (volumes_have_persistent(change->definition))
+        rest_warn(c,
+                  "%s: it gets new, empty volumes, and none of the former framework %s. If you "
+                  "need those, delete all apps and pods, and restart the service with "
+                  "--take_over_framework=%s",
+                  change->id, id, id);
+}
+
 bool rest_change(struct rest_call *c, struct change *changes, size_t count,
                  const struct map *groups)
 {
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         if (!check_number(c, &changes[i]))
             return false;
+        warn_of_predecessor(c, &changes[i]);
+    }
     struct change_set set = {
         .arena = c->arena,
         .changes = changes,

@@ -29,9 +29,10 @@ struct marathon {
     bool is_recovered;    // the stored state has been loaded
     struct map unwritten; // key -> struct stored_kind: to be written at the end of the step
     // The master.
-    char *framework_id; // "" while there is none
-    char *cluster_id;   // of the cluster that it subscribes in; NULL: none yet
-    char *region;       // the master's; NULL: it has none
+    char *framework_id;   // "" while there is none
+    char *cluster_id;     // of the cluster that it subscribes in; NULL: none yet
+    char *region;         // the master's; NULL: it has none
+    char *predecessor_id; // a former framework that was not taken over; NULL: none is known
     bool is_subscribed;
     bool may_have_other_roles;
     // The parts.
