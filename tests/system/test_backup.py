@@ -7,6 +7,7 @@ import pathlib
 import re
 import shutil
 import sqlite3
+import subprocess
 
 import pytest
 
@@ -166,6 +167,7 @@ def test_backups_on_a_schedule(cluster):
     master = cluster.start_master(registry="replicated_log")
     cli, folder = command_line.Cli(cluster, master), pathlib.Path(cluster.path("back[ups]"))
     cli.fails(["group", "backup", "--keep=2", str(folder)], command_line.USAGE, "need a folder")
+    cli.fails(["group", "backup", "%s/" % folder], command_line.USAGE, "Make it: install -d")
     folder.mkdir()
     cli.fails(["group", "backup", "--keep=0", str(folder)], command_line.USAGE, "greater than 0")
     services = [Marathon(cluster, master, name, framework_name=name).start() for name in ("one", "two")]
@@ -337,6 +339,50 @@ def test_a_group_is_restored_with_the_same_file_on_each_member(cluster):
     for member in group.members:
         member.restart()
     assert group.weights() == {"saved": 2}
+    group.wait_whole()
+    assert b"unused" not in command_line.Cli(cluster, group.list).run("group status").stderr
+
+
+@pytest.mark.parametrize("is_service", [False, True], ids=["masters", "services"])
+def test_a_restore_of_one_member_is_not_called_done(cluster, is_service):
+    if is_service:
+        master = cluster.start_master(registry="replicated_log")
+        group, flags = Services(cluster, master, election_timeout=CALM), ["--marathon"]
+        cli = command_line.Cli(cluster, master)
+        wait_stored(group.wait_whole())
+    else:
+        group, flags = Masters(cluster, election_timeout=CALM), []
+        cli = command_line.Cli(cluster, group.list)
+        group.set_weight("saved", 2)
+    member = group.others(group.wait_whole())[0]
+    work_dir = pathlib.Path(member.flags["work_dir"])
+    pathlib.Path(cluster.path("saved.db")).write_bytes(group.ask("GET", "/members/backup").body)
+    member.kill()
+    restore = ["group", "restore", "--yes", *flags, "--work-dir=%s" % work_dir, cluster.path("saved.db")]
+    wait_for(lambda: b"The other members still serve" in cli.run([*restore, "--check"]).stderr, 30, "the refusal")
+    assert cli.run(restore).returncode == command_line.FAILED and not list(work_dir.glob("before-restore-*"))
+
+    # Without the member's own file the command cannot tell. The page's command spares what an agent keeps in the same folder.
+    agents = {"id", "meta", "slaves", "volumes"}
+    for name in agents:
+        (work_dir / name).mkdir()
+    folder = "/var/lib/mesos-marathon/" if is_service else "/var/lib/mesos/"
+    afresh = re.search("^    (find %s .*)" % folder, pathlib.Path(ROOT, "docs/groups.md").read_text("utf-8"), re.M).group(1)
+    subprocess.run(afresh.replace(folder, "%s/" % work_dir), shell=True, check=True)
+    assert {path.name for path in work_dir.iterdir() if not path.name.startswith(("aside-", "usage.db"))} == agents
+    assert "stop ALL members" in cli(restore).splitlines()[-1]
+    (member.launch if is_service else member.restart)()
+    warning = "%s has set its %s aside unused" % (member.address, "marathon.db" if is_service else "registry.db")
+    wait_for(lambda: warning.encode() in cli.run(["group", "status", *flags]).stderr, 30, "the warning")
+
+
+def test_nothing_advises_to_empty_a_work_dir():
+    """The package's master and agent share theirs, so that would destroy volumes."""
+    advice = re.compile(r"(?<!Never )\bempty (its|the|their) (own )?(disk|`?--work_dir)"
+                        r"|with (an )?empty (disk|`?--work_dir)|an empty `?--work_dir", re.I)
+    for path in *pathlib.Path(ROOT, "docs").glob("*.md"), *pathlib.Path(ROOT, "src").rglob("*.c"):
+        text = re.sub(r'^ *//.*|"\s*\n\s*"', "", path.read_text("utf-8"), flags=re.M)
+        assert not advice.search(text), path
 
 
 def test_old_members_do_not_roll_back_one_that_went_on_alone(cluster):

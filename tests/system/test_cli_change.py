@@ -42,7 +42,8 @@ def test_gone(cluster, master, agent, cli):
     agent_id = agent.state()["id"]
     cli.fails("agent gone S0", USAGE, "There is no terminal to ask at: give --yes")
     terminal = cli.terminal("agent gone S0")
-    terminal.wait("Mark agent %s as gone for good, with its tasks? [y/N] " % agent_id).keys("n\n")
+    terminal.wait("Mark agent %s as gone for good at the master %s? It is connected, and 0 tasks will end. [y/N] "
+                  % (agent_id, master.address)).keys("n\n")
     assert terminal.wait_end() == FAILED and "Nothing was done" in terminal.text
     assert state_of(master, agent_id) is not None
     terminal = cli.terminal("agent gone S0")
@@ -63,6 +64,28 @@ def test_an_unreachable_agent_by_its_whole_id(cluster):
     assert cli(["agent", "gone", agent_id, "--yes"]) == "Agent %s is gone for good\n" % agent_id
     text = cli.fails(["agent", "gone", agent_id[:-1] + "7", "--yes"], NOT_FOUND, "The master: ")
     assert "(status 404)" in text
+
+
+def test_whatever_ends_tasks_says_where_and_how_many(cluster, master, agent, scheduler, cli):
+    scheduler.launch(scheduler.wait_offer(), [make_task("sleep 1000", task_id="t")])
+    scheduler.wait_update("t", "TASK_RUNNING")
+    cli("maintenance schedule S0 --start=1hrs")
+    for command in "agent gone S0", "framework teardown test", "maintenance start S0":
+        assert "at the master %s?" % master.address in cli.fails(command, USAGE, "and 1 task will end")
+    for command in "agent gone S0 --yes", "maintenance start S0 --yes", "agent drain S0 --now":
+        cli.fails(command + " --cluster-id=another", FAILED, "Give that cluster's --master")
+    assert cli.rows("agent list")[0]["STATE"] == "active"
+    cli("agent gone S0 --yes --cluster-id=" + cli("cluster-id"))
+
+
+def test_a_machine_that_is_down_by_another_name(master, cli):
+    for machine in "node7.example.org/10.0.0.7", "127.0.0.1/127.0.0.1":
+        cli("maintenance schedule " + machine)
+        cli("maintenance start --yes " + machine)
+    said = cli.fails("maintenance stop S0", NOT_FOUND, "A machine that is down has no agent")
+    assert "node7.example.org/10.0.0.7" in said and "127.0.0.1/127.0.0.1" in said
+    assert cli("maintenance stop localhost") == "Machine 127.0.0.1/127.0.0.1 may come back\n"
+    assert cli("maintenance stop node7") == "Machine node7.example.org/10.0.0.7 may come back\n"
 
 
 def test_teardown(cluster, master, agent, scheduler, cli):

@@ -273,7 +273,7 @@ def test_kill(world, cli):
     world.run("sleep 1000", "victim")
     cli.fails("task kill victim", USAGE, "give --yes")
     terminal = cli.terminal("task kill victim")
-    terminal.wait("Kill the container of task victim? [y/N]").keys("y\n")
+    terminal.wait("Kill the container of task victim at the master %s? [y/N]" % world.master.address).keys("y\n")
     assert terminal.wait_end() == 0
     status = world.scheduler.wait_end("victim")
     assert (status["state"], status["reason"]) == ("TASK_FAILED", "REASON_EXECUTOR_TERMINATED")

@@ -330,7 +330,7 @@ void group_change(struct group *g, const char *added, const char *removed, group
     else if (added == NULL ? removed == NULL : removed != NULL && strcmp(added, removed) == 0)
         group_request_end(g, request, -EINVAL,
                           "The change must name another member. One that returns at its address "
-                          "with an empty disk joins by itself");
+                          "without its files joins by itself");
     else if (is_busy)
         group_request_end(g, request, -EBUSY, "Another change of the members is under way");
 }

@@ -345,7 +345,7 @@ static int check_recovery(const struct group *g, struct error *err)
     if (g->clock < g->claimed_until)
         return error_set(err, -EBUSY,
                          "The leader of another group lists this member, probably after a "
-                         "recovery. Start this member with an empty disk, or stop that leader");
+                         "recovery. Stop that leader, or start this member " AFRESH);
     if (g->clock < g->tuning.election_timeout_ns)
         return error_set(err, -EBUSY,
                          "This member has just started, and still looks for the others. "

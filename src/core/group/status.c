@@ -85,22 +85,22 @@ const char *group_trouble_text(const struct group *g, enum group_trouble trouble
 {
     static const char *const texts[] = {
         [GROUP_SUPERSEDED] = "a recovery has replaced its group with another group. To join that "
-                             "one, start this member with an empty disk",
+                             "one, start this member " AFRESH,
         [GROUP_SECOND] = "it has founded a group of its own, though another group lists it as a "
-                         "voter. To join that one, start it with an empty disk and the whole list",
+                         "voter. To join that one, give it the whole list, and start it " AFRESH,
         [GROUP_NEWER] = "it has confirmed changes that the others lack, so their disks are from "
                         "the past. To keep its changes, stop the others and recover the group "
-                        "from it. To drop them, start it with an empty disk",
-        [GROUP_DIFFERS] = "its state differs from that of other members. Keep a copy of its disk, "
-                          "and start it with an empty one",
+                        "from it. To drop them, start it " AFRESH,
+        [GROUP_DIFFERS] = "its state differs from that of other members. Start it " AFRESH,
         [GROUP_OTHER_KIND] = "it is a master, and this is a group of mesos-marathon",
-        [GROUP_FOREIGN] = "it belongs to another group, and joins this one only with an empty disk",
+        [GROUP_FOREIGN] =
+            "it belongs to another group, and joins this one only if it starts " AFRESH,
         [GROUP_STUCK] = "its disk is full or does not answer",
         [GROUP_SLOW] = "its answers take too long for a leader to serve",
         [GROUP_BEHIND] = "its disk lacks the latest changes",
-        [GROUP_LEFT] = "it has left the group and gone on alone, so its state may be the newest. "
-                       "To keep that state, start the others with empty disks. To drop it, empty "
-                       "its own disk",
+        [GROUP_LEFT] =
+            "it has left the group and gone on alone, so its state may be the newest. "
+            "To keep that state, start the others afresh. To drop it, start that one " AFRESH,
     };
     if (trouble == GROUP_OTHER_KIND && g->kind == GROUP_OF_MASTERS)
         return "it is mesos-marathon, and this is a group of masters";
@@ -163,14 +163,14 @@ static const char *find_conflict(const struct group *g, const struct peer *peer)
     if (is_foreign(g, peer) && (peer->said.flags & HELLO_REIGNS))
         return "it leads another group, so there are two leaders. If a member of one was added by "
                "mistake, remove it from the other. If both serve one cluster, stop the members of "
-               "the group that shall not count, and start them with empty disks";
+               "the group that shall not count, and start them " AFRESH;
     if (peer->seat_id == 0)
         return NULL;
     if (group_peer_has_left(g, peer))
         return group_trouble_text(g, GROUP_LEFT);
     if (group_peer_is_ancestor(g, peer) && peer->said.commit.index > g->descent.index)
         return "it has confirmed changes that the recovery has left out. To keep them, stop this "
-               "group and recover from that member. To drop them, start it with an empty disk";
+               "group and recover from that member. To drop them, start it " AFRESH;
     if (!is_foreign(g, peer) && peer->said.aside == GROUP_NEWER)
         return group_trouble_text(g, GROUP_NEWER);
     return NULL;
@@ -198,8 +198,9 @@ static void put_foundings(const struct group *g, struct buf *out)
         if (peer == NULL ? g->has_founding : (peer->reply.flags & HELLO_HAS_FOUNDING) != 0)
             buf_printf(out, " %s", g->listed.seats[i].address);
     }
-    buf_puts(out, ". A group begins with only one. Start the members whose states shall not count "
-                  "with empty disks");
+    buf_puts(
+        out,
+        ". A group begins with only one. Start the members whose states shall not count " AFRESH);
 }
 
 static void put_founding_obstacle(const struct group *g, struct buf *out)
@@ -217,8 +218,8 @@ static void put_founding_obstacle(const struct group *g, struct buf *out)
     if (member != NULL && member->lists_us && g->has_founding) {
         buf_printf(out,
                    "two states compete: this member brings a file, and %s has the group's. To go "
-                   "on from the file, start all members that lack it with empty disks. To drop it, "
-                   "start this member with an empty disk",
+                   "on from the file, start all members that lack it afresh. To drop it, "
+                   "start this member " AFRESH,
                    member->address);
         return;
     }
@@ -298,15 +299,15 @@ void group_put_obstacle(const struct group *g, struct buf *out)
     }
     if (g->clock < g->claimed_until) {
         buf_puts(out, "the leader of another group lists this member, probably after a recovery. "
-                      "To join that group, start this member with an empty disk");
+                      "To join that group, start this member " AFRESH);
         return;
     }
     const struct seat *rival = group_trust_find_rival(g);
     if (rival != NULL) {
         buf_printf(out,
                    "two states compete: %s brings a file of its own, and this member has the "
-                   "group's. To go on from that file, start all other members with empty disks. "
-                   "To drop it, start %s with an empty disk, or stop it and restart the others",
+                   "group's. To go on from that file, start all other members afresh. "
+                   "To drop it, stop %s and restart the others, or start it " AFRESH,
                    rival->address, rival->address);
         return;
     }

@@ -167,6 +167,8 @@ static void respond_status(struct api_members *m, struct http_request *r)
     }
     if (member_put_conflict(m->member, &conflict))
         json_key_string(&w, "conflict", conflict.data);
+    if (member_unused_file(m->member) != NULL)
+        json_key_string(&w, "unused_file", member_unused_file(m->member));
     json_key_bool(&w, "has_quorum",
                   leader != NULL && !(member_leads(m->member) && member_must_wait(m->member)));
     json_key_bool(&w, "removed", status.is_removed);

@@ -207,7 +207,7 @@ static void set_file_aside(struct transfer *t, bool was_taken)
                  o->content, name, place, t->items.count, name);
     else
         log_warning("%s/%s is not used, because %s has its %s from elsewhere. It is renamed to "
-                    "%s.old. Nothing is lost if another member has brought the same file",
+                    "%s.old",
                     o->work_dir, name, place, o->content, name);
     t->has_file = false;
     transfer_set_aside_later(t->env, o, name);

@@ -212,6 +212,8 @@ static int run_agent_drain(struct cli *cli, struct error *err)
     int64_t ns = 0;
     int r = text != NULL ? cli_read_duration("grace", text, &ns, err) : 0;
     if (r == 0)
+        r = cli_check_cluster(cli, err);
+    if (r == 0)
         r = resolve(cli, &id, err);
     if (r != 0)
         return r;
@@ -252,15 +254,32 @@ static int run_agent_reactivate(struct cli *cli, struct error *err)
     return r != 0 ? r : send_call(cli, call, id.value, "is active again", err);
 }
 
+static int confirm_gone(struct cli *cli, const char *id, struct error *err)
+{
+    agent_message *agent = NULL;
+    if (cli_has_flag(cli, "yes"))
+        return 0;
+    struct error ignored;
+    bool is_listed = cli_agent_of(cli, id, &agent, &ignored) == 0;
+    // The master does not tell whether a drained or deactivated agent is connected.
+    const char *state = is_listed ? state_of(agent) : "not connected";
+    return cli_confirm(
+        cli, err, "Mark agent %s as gone for good at the master %s? It is %s, and %s will end.", id,
+        cli_leader_text(cli), strcmp(state, "active") == 0 ? "connected" : state,
+        cli_tasks_at_stake(cli, NULL, &id, 1));
+}
+
 static int run_agent_gone(struct cli *cli, struct error *err)
 {
     Mesos__V1__AgentID id = MESOS__V1__AGENT_ID__INIT;
     Mesos__V1__Master__Call__MarkAgentGone body = MESOS__V1__MASTER__CALL__MARK_AGENT_GONE__INIT;
     const Mesos__V1__Master__Call *call = MASTER_CALL(MARK_AGENT_GONE, .mark_agent_gone = &body);
     body.agent_id = &id;
-    int r = resolve(cli, &id, err);
+    int r = cli_check_cluster(cli, err);
     if (r == 0)
-        r = cli_confirm(cli, err, "Mark agent %s as gone for good, with its tasks?", id.value);
+        r = resolve(cli, &id, err);
+    if (r == 0)
+        r = confirm_gone(cli, id.value, err);
     return r != 0 ? r : send_call(cli, call, id.value, "is gone for good", err);
 }
 
@@ -297,6 +316,7 @@ const struct cli_command cli_agent_commands[] = {
                 0},
                {0, "mark-gone", NULL,
                 "After draining, mark the agent as gone, as `agent gone` does.", NULL, 0},
+               IN_CLUSTER,
                DRAIN_FLAGS,
                AT_SERVICE},
      .examples = {{"agent drain S3", "each task gets the grace period that it asked for"},
@@ -345,7 +365,7 @@ const struct cli_command cli_agent_commands[] = {
              "id again, and tells the agent to shut down if it still runs. You cannot undo this. "
              "To name an unreachable agent, give its full id.",
      .words = {ONE("AGENT", CLI_AGENT)},
-     .flags = {YES},
+     .flags = {YES, IN_CLUSTER},
      .examples = {{"agent gone S3", "ask for confirmation first"},
                   {"agent gone S3 --yes", "skip the confirmation"}},
      .has_output = true,

@@ -7,6 +7,8 @@
 #include "cli/cli.h"
 
 bool cli_group_is_service(const struct cli *cli);
+// Whether the group that `mesos group status` would show has a leader.
+bool cli_group_serves(struct cli *cli);
 // Downloads a backup from the leader. The caller frees the bytes.
 int cli_group_fetch_backup(struct cli *cli, struct buf *ret_bytes, struct error *err);
 

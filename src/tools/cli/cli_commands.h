@@ -18,6 +18,14 @@ extern const struct cli_command cli_agent_commands[], cli_framework_commands[], 
 #define MANY(word, what, optional)                                                                 \
     {.name = (word), .kind = (what), .is_optional = (optional), .is_many = true}
 #define YES {'y', "yes", NULL, "Do not ask for confirmation.", NULL, 0}
+#define IN_CLUSTER                                                                                 \
+    {0,                                                                                            \
+     "cluster-id",                                                                                 \
+     "ID",                                                                                         \
+     "Refuse unless the master leads this cluster. An agent or service that was moved has the "    \
+     "same id in both.",                                                                           \
+     NULL,                                                                                         \
+     0}
 #define OF_FRAMEWORK                                                                               \
     {0,    "framework",  "ID", "Select the framework, if several have a task with this id.",       \
      NULL, CLI_FRAMEWORK}

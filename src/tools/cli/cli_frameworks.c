@@ -149,24 +149,11 @@ static int run_framework_info(struct cli *cli, struct error *err)
 
 // ---- teardown ----
 
-static int check_cluster(struct cli *cli, struct error *err)
-{
-    const char *meant = cli_flag_value(cli, "cluster-id"), *id = "";
-    if (meant == NULL)
-        return 0;
-    int r = cli_find_cluster_id(cli, &id, err);
-    if (r == 0 && strcmp(id, meant) != 0)
-        return error_set(err, CLI_ERROR_FAILED,
-                         "This master leads the cluster %s, not '%s'. Give that cluster's --master",
-                         id, meant);
-    return r;
-}
-
 static int run_framework_teardown(struct cli *cli, struct error *err)
 {
     framework_message *framework;
     bool is_completed;
-    int r = check_cluster(cli, err);
+    int r = cli_check_cluster(cli, err);
     if (r != 0)
         return r;
     r = cli_find_framework(cli, cli->words[0], &framework, &is_completed, err);
@@ -175,8 +162,11 @@ static int run_framework_teardown(struct cli *cli, struct error *err)
                       id_of(framework));
     }
     if (r == 0)
-        r = cli_confirm(cli, err, "Tear down framework %s (%s) and kill its tasks?",
-                        id_of(framework), framework->framework_info->name);
+        r = cli_confirm(cli, err,
+                        "Tear down framework %s (%s) at the master %s? It is %s, and %s will end.",
+                        id_of(framework), framework->framework_info->name, cli_leader_text(cli),
+                        framework->connected ? "connected" : "not connected",
+                        cli_tasks_at_stake(cli, id_of(framework), NULL, 0));
     if (r != 0)
         return r;
     Mesos__V1__Master__Call__Teardown body = MESOS__V1__MASTER__CALL__TEARDOWN__INIT;
@@ -366,11 +356,7 @@ const struct cli_command cli_framework_commands[] = {
      .summary = "Remove a framework and kill all of its tasks.",
      .help = "The framework is told that it was removed, and cannot register again with its id.",
      .words = {ONE("FRAMEWORK", CLI_FRAMEWORK)},
-     .flags = {YES,
-               {0, "cluster-id", "ID",
-                "Refuse unless the master leads this cluster. A service that was moved has the "
-                "same id in both.",
-                NULL, 0}},
+     .flags = {YES, IN_CLUSTER},
      .examples = {{"framework teardown 0002", "ask for confirmation first"},
                   {"framework teardown 0002 --yes", "skip the confirmation"}},
      .has_output = true,

@@ -3,6 +3,7 @@
 // The `mesos group` commands: the members of a group of masters, or of mesos-marathon. Both have
 // the same endpoints below /members.
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -91,6 +92,24 @@ static int ask_view(struct cli *cli, const struct address *member, const char *t
     return r;
 }
 
+// NULL if the member gives no view within a short time.
+static const struct json_tree *probe_view(struct cli *cli, const struct address *member)
+{
+    struct cli_answer answer;
+    struct json_tree *view;
+    struct cli_request request = {.method = "GET",
+                                  .address = member,
+                                  .target = "/members",
+                                  .principal = cli->config.principal,
+                                  .secret = cli->config.secret,
+                                  .timeout_ms = PROBE_MS};
+    if (is_service(cli))
+        cli_app_log_in(cli, &request);
+    if (cli_http_ask(cli, &request, &answer, NULL) != 0 || answer.status != 200)
+        return NULL;
+    return json_tree_read(cli->arena, answer.body, answer.size, &view, NULL) == 0 ? view : NULL;
+}
+
 // ---- showing ----
 
 static void put_members(struct cli *cli, const struct json_tree *view)
@@ -143,6 +162,30 @@ static void put_view(struct cli *cli, const struct json_tree *view)
         put_margin(view);
 }
 
+// Only the member itself knows that. One that does not answer is passed over.
+static void warn_of_unused_files(struct cli *cli, const struct json_tree *view,
+                                 const struct address *asked)
+{
+    JSON_TREE_FOREACH (json_tree_get(view, "members"), one) {
+        const char *name = json_tree_text(one, "name");
+        const struct json_tree *own = view;
+        struct address at;
+        if (!json_tree_is_true(one, "reachable") || address_parse(name, asked->port, &at, NULL) < 0)
+            continue;
+        at.is_tls = asked->is_tls;
+        if (strcmp(name, json_tree_text(view, "name")) != 0)
+            own = probe_view(cli, &at);
+        if (own == NULL || !json_tree_has(own, "unused_file"))
+            continue;
+        cli_flush();
+        fprintf(stderr,
+                "mesos: %s has set its %s aside unused, so nothing was restored from it. For a "
+                "restore, stop all members, restore on each, and only then start them\n",
+                cli_clean(cli->arena, name),
+                cli_clean(cli->arena, json_tree_text(own, "unused_file")));
+    }
+}
+
 static int run_status(struct cli *cli, struct error *err)
 {
     struct address member;
@@ -162,6 +205,7 @@ static int run_status(struct cli *cli, struct error *err)
             view = better;
     }
     put_view(cli, view);
+    warn_of_unused_files(cli, view, &member);
     const char *conflict = json_tree_text(view, "conflict");
     if (json_tree_is_true(view, "has_quorum") && conflict[0] != '\0')
         return error_set(err, CLI_ERROR_FAILED, "Two states compete. %s",
@@ -240,7 +284,7 @@ static int run_recover(struct cli *cli, struct error *err)
         return cli_wrap(err, CLI_ERROR_USAGE, "MEMBER");
     r = cli_confirm(cli, err,
                     "Found a new group from %s alone? Changes that it lacks are lost, and the "
-                    "other members may return only with empty disks.",
+                    "other members must start afresh, as docs/groups.md shows.",
                     cli->words[0]);
     if (r == 0)
         r = ask_view(cli, &member, "/members/recover", "", &view, err);
@@ -252,6 +296,16 @@ static int run_recover(struct cli *cli, struct error *err)
 bool cli_group_is_service(const struct cli *cli)
 {
     return is_service(cli);
+}
+
+bool cli_group_serves(struct cli *cli)
+{
+    struct address member;
+    struct error ignored;
+    if (find_member(cli, STATUS_WAIT_NS, &member, &ignored) != 0)
+        return false;
+    const struct json_tree *view = probe_view(cli, &member);
+    return view != NULL && json_tree_is_true(view, "has_quorum");
 }
 
 int cli_group_fetch_backup(struct cli *cli, struct buf *ret_bytes, struct error *err)
@@ -287,8 +341,9 @@ const struct cli_command cli_group_commands[] = {
      .run = run_status},
     {.name = "group add",
      .summary = "Add a member.",
-     .help = "MEMBER is HOST[:PORT]. Start it before or after this command, with an empty "
-             "--work_dir and a list that has itself and the other members. It gets its vote once "
+     .help = "MEMBER is HOST[:PORT]. Start it before or after this command, with a list "
+             "that has itself and the other members. One that has run before must start afresh: "
+             "move only its own files aside, as docs/groups.md shows. It gets its vote once "
              "it has caught up.",
      .words = {ONE("MEMBER", CLI_TEXT)},
      .flags = {MARATHON, SERVICE},
@@ -307,7 +362,7 @@ const struct cli_command cli_group_commands[] = {
     {.name = "group replace",
      .summary = "Put a new member in the place of another.",
      .help = "Start NEW as for `group add`. A machine that returns under its old name needs no "
-             "command, even with an empty disk.",
+             "command, even if it has lost its disk.",
      .words = {ONE("OLD", CLI_TEXT), ONE("NEW", CLI_TEXT)},
      .flags = {MARATHON, SERVICE},
      .examples = {{"group replace m3 m4", "m3 is lost, and m4 is a new machine"}},
@@ -317,7 +372,8 @@ const struct cli_command cli_group_commands[] = {
      .summary = "Go on from the last member, when a majority is lost for good.",
      .help =
          "MEMBER founds a new group from its own disk, and leads it alone. Changes that had not "
-         "reached it are lost. The other members join when they start with empty disks. The "
+         "reached it are lost. The other members join when they start afresh: move only their own "
+         "files aside, as docs/groups.md shows. The "
          "command is refused while a majority answers.",
      .words = {ONE("MEMBER", CLI_TEXT)},
      .flags = {MARATHON, YES},
@@ -347,10 +403,14 @@ const struct cli_command cli_group_commands[] = {
      .summary = "Check a backup, and put it in place of a stopped daemon's state.",
      .help = "Run it on the daemon's machine. It refuses a file that is cut or damaged, or of the "
              "other kind or another cluster. The files that it replaces are kept in a folder in "
-             "--work-dir. In a group, stop all members first, and restore the same file on each.",
+             "--work-dir. In a group, stop all members, restore the same file on each, and only "
+             "then start them. The command refuses if it finds that the group still serves.",
      .words = {ONE("FILE", CLI_FILE)},
      .flags = {{0, "marathon", NULL, "Restore the state of mesos-marathon, not the registry.", NULL,
                 0},
+               {'s', "service", "HOST[:PORT]",
+                "The same, and look at this other member whether the group still serves.", NULL,
+                CLI_TEXT},
                {0, "work-dir", "DIR", "The daemon's --work_dir.", NULL, CLI_FILE},
                {0, "check", NULL, "Say what the file holds, and change nothing.", NULL, 0},
                {0, "other-cluster", NULL, "Take the backup even if it is of another cluster.", NULL,

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <math.h>
+#include <netdb.h>
 #include <string.h>
 #include <strings.h>
 #include <time.h>
@@ -13,6 +14,7 @@
 #include "base/timer.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_drain.h"
+#include "cli/cli_parts.h"
 #include "model/schedule_tag.h"
 #include "wire/content.h"
 
@@ -20,6 +22,7 @@ typedef Mesos__V1__Maintenance__Schedule schedule_message;
 typedef Mesos__V1__Maintenance__Window window_message;
 
 enum { TRIES_MAX = 100 }; // of a change that others keep overtaking
+enum { NAMED_MAX = 10 };  // machines in a message
 
 struct machines {
     Mesos__V1__MachineID **items;
@@ -151,7 +154,76 @@ static int run_maintenance_status(struct cli *cli, struct error *err)
 
 // ---- which machines ----
 
-// Resolves a word to a machine: a literal HOSTNAME/IP, else a scheduled machine, else an agent.
+static bool has_address(const struct addrinfo *addresses, const char *ip)
+{
+    char text[NI_MAXHOST];
+    for (const struct addrinfo *at = addresses; at != NULL; at = at->ai_next)
+        if (getnameinfo(at->ai_addr, at->ai_addrlen, text, sizeof(text), NULL, 0, NI_NUMERICHOST) ==
+                0 &&
+            text_is_equal(text, ip))
+            return true;
+    return false;
+}
+
+static bool is_short_name(const char *text, const char *hostname)
+{
+    size_t size = strlen(text);
+    return hostname != NULL && strspn(text, "0123456789.") < size &&
+           strncasecmp(hostname, text, size) == 0 && hostname[size] == '.';
+}
+
+// "S3", or an id that ends so.
+static bool looks_like_agent(const char *text)
+{
+    const char *dash = strrchr(text, '-'), *last = dash != NULL ? dash + 1 : text;
+    return last[0] == 'S' && last[1] != '\0' && last[1 + strspn(last + 1, "0123456789")] == '\0';
+}
+
+// For a word that names no agent: the master forgets the agents of a machine that is down. `err`
+// stays if no machine is down.
+static int find_down_machine(struct cli *cli, const char *text, Mesos__V1__MachineID *ret,
+                             struct error *err)
+{
+    Mesos__V1__Master__Response *response;
+    struct error ignored;
+    if (cli_master_call(cli, MASTER_CALL(GET_MAINTENANCE_STATUS), &response, &ignored) != 0 ||
+        response->get_maintenance_status == NULL ||
+        response->get_maintenance_status->status->n_down_machines == 0)
+        return CLI_ERROR_NOT_FOUND;
+    const Mesos__V1__Maintenance__ClusterStatus *status = response->get_maintenance_status->status;
+    struct cli_match match = {.wanted = text, .what = "machine"};
+    struct addrinfo *addresses = NULL;
+    AUTO_BUF struct buf names = BUF_INIT;
+    bool is_named = false;
+    for (size_t i = 0; i < status->n_down_machines; i++)
+        is_named = is_named || is_short_name(text, status->down_machines[i]->hostname);
+    if (is_named || looks_like_agent(text) || getaddrinfo(text, NULL, NULL, &addresses) != 0)
+        addresses = NULL;
+    for (size_t i = 0; i < status->n_down_machines; i++) {
+        Mesos__V1__MachineID *machine = status->down_machines[i];
+        const char *name = name_of(cli->arena, machine);
+        bool fits = is_short_name(text, machine->hostname) || has_address(addresses, machine->ip);
+        cli_match_offer(&match, cli->arena, fits, name, machine);
+        if (i < NAMED_MAX)
+            buf_printf(&names, "%s%s", i > 0 ? ", " : "", name);
+    }
+    if (addresses != NULL)
+        freeaddrinfo(addresses);
+    if (match.count == 0)
+        return error_set(
+            err, CLI_ERROR_NOT_FOUND,
+            "There is no agent '%s'. A machine that is down has no agent, so give its name. Down: "
+            "%s%s",
+            text, names.data,
+            status->n_down_machines > NAMED_MAX ? ", and more in `mesos maintenance status`" : "");
+    int r = cli_match_end(&match, err);
+    if (r == 0)
+        *ret = *(Mesos__V1__MachineID *)match.value;
+    return r;
+}
+
+// Resolves a word to a machine: a literal HOSTNAME/IP, else a scheduled machine, else an agent,
+// else another name of a machine that is down.
 static int read_machine(struct cli *cli, const char *text, const schedule_message *schedule,
                         Mesos__V1__MachineID *ret, struct error *err)
 {
@@ -182,6 +254,8 @@ static int read_machine(struct cli *cli, const char *text, const schedule_messag
     Mesos__V1__Master__Response__GetAgents__Agent *agent;
     struct address address;
     int r = cli_find_agent(cli, text, &agent, err);
+    if (r == CLI_ERROR_NOT_FOUND)
+        return find_down_machine(cli, text, ret, err);
     if (r == 0)
         r = cli_agent_address(agent, &address, err);
     if (r == 0) {
@@ -414,12 +488,20 @@ static int run_maintenance_start(struct cli *cli, struct error *err)
 {
     schedule_message *schedule = NULL;
     struct machines machines;
-    int r = read_machines(cli, &schedule, &machines, err);
+    struct cli_drain moves = {0};
+    int r = cli_check_cluster(cli, err);
+    if (r == 0)
+        r = read_machines(cli, &schedule, &machines, err);
     if (r == 0)
         r = check_scheduled(cli, schedule, &machines, err);
+    if (r == 0)
+        r = find_agents(cli, &machines, &moves, err);
     if (r == 0) {
-        r = cli_confirm(cli, err, "Take down %zu machine%s, with all tasks there?", machines.count,
-                        machines.count == 1 ? "" : "s");
+        r = cli_confirm(
+            cli, err,
+            "Take down %zu machine%s at the master %s? There, %zu agent%s and %s will end.",
+            machines.count, machines.count == 1 ? "" : "s", cli_leader_text(cli), moves.count,
+            moves.count == 1 ? "" : "s", cli_tasks_at_stake(cli, NULL, moves.agents, moves.count));
     }
     if (r != 0)
         return r;
@@ -427,7 +509,7 @@ static int run_maintenance_start(struct cli *cli, struct error *err)
         MESOS__V1__MASTER__CALL__START_MAINTENANCE__INIT;
     body.machines = machines.items;
     body.n_machines = machines.count;
-    struct cli_drain moves = {0};
+    moves.count = 0; // an agent may have come while the question waited
     r = find_agents(cli, &machines, &moves, err);
     if (r == 0)
         r = cli_drain_move(cli, &moves, err);
@@ -491,14 +573,16 @@ const struct cli_command cli_maintenance_commands[] = {
              "drain`. Then the master shuts down their agents and all tasks "
              "on them. The agents cannot register again until you run `mesos maintenance stop`.",
      .words = {MANY("MACHINE", CLI_AGENT, false)},
-     .flags = {YES, DRAIN_FLAGS, AT_SERVICE},
+     .flags = {YES, IN_CLUSTER, DRAIN_FLAGS, AT_SERVICE},
      .examples = {{"maintenance start S3", "ask for confirmation first"}},
      .has_output = true,
      .has_ids = true,
      .run = run_maintenance_start},
     {.name = "maintenance stop",
      .summary = "Bring machines back.",
-     .help = "The machines are removed from the schedule, and their agents may register again.",
+     .help = "The machines are removed from the schedule, and their agents may register again. The "
+             "master forgets the agents of a machine that is down, so give its hostname or IP, not "
+             "an agent's id.",
      .words = {MANY("MACHINE", CLI_AGENT, false)},
      .examples = {{"maintenance stop node7.example.org/10.0.0.7",
                    "a machine without a running agent"}},

@@ -27,6 +27,14 @@ int cli_find_container(struct cli *cli, const Mesos__V1__Task **ret_task,
 // `mesos task logs` for that task. NULL stands for the one that the first word names.
 int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, struct error *err);
 
+// ---- before tasks are ended (cli_stakes.c) ----
+
+int cli_check_cluster(struct cli *cli, struct error *err); // by the flag IN_CLUSTER
+const char *cli_leader_text(struct cli *cli); // the master that has answered, as HOST:PORT
+// "3 tasks", of a framework or on some agents, for cli_confirm. With --yes they are not counted.
+const char *cli_tasks_at_stake(struct cli *cli, const char *framework_id,
+                               const char *const *agent_ids, size_t agent_count);
+
 // ---- services (cli_apps.c) ----
 
 int cli_app_service(struct cli *cli, const struct address **ret_service, struct error *err);

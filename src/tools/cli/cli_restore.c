@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -16,9 +17,13 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_backup.h"
+#include "cli/cli_commands.h"
+#include "cli/cli_parts.h"
 #include "replica/backup.h"
 #include "store/backend.h"
 #include "wire/json_tree.h"
+
+enum { LOOK_SECONDS = 4 }; // for a group that still serves
 
 struct target {
     enum backup_kind kind;
@@ -206,6 +211,45 @@ static int check_target(struct cli *cli, const struct target *t, const struct ba
     return 0;
 }
 
+// The masters that this command knows may be those of another cluster.
+static bool is_own_group(struct cli *cli, const struct target *t, const struct backup *backup)
+{
+    const struct store_item *framework = backup_find(backup, "framework");
+    struct json_tree *info;
+    struct error ignored;
+    const char *id = "";
+    if (backup->kind == BACKUP_OF_REGISTRY)
+        return cli_find_cluster_id(cli, &id, &ignored) == 0 &&
+               (strcmp(id, backup->cluster.id) == 0 ||
+                strcmp(id, find_own_cluster(cli, t).id) == 0);
+    if (framework == NULL || cli_app_ask(cli, "GET", "/v2/info", NULL, &info, &ignored) != 0)
+        return false;
+    id = json_tree_text(info, "frameworkId");
+    return id[0] != '\0' && memmem(framework->value, framework->size, id, strlen(id)) != NULL;
+}
+
+// A group that serves would set the backup aside. A restore must also work while masters hang, so
+// a process with a time limit looks.
+static int check_group_stopped(struct cli *cli, const struct target *t, const struct backup *backup,
+                               struct error *err)
+{
+    int status = 0;
+    if (access(path_in(cli, t, t->log_name, ""), F_OK) != 0)
+        return 0;
+    pid_t child = fork();
+    if (child == 0) {
+        alarm(LOOK_SECONDS);
+        _exit(cli_group_serves(cli) && is_own_group(cli, t, backup) ? EXIT_SUCCESS : EXIT_FAILURE);
+    }
+    if (child < 0 || waitpid(child, &status, 0) < 0 || status != 0)
+        return 0;
+    return error_set(err, CLI_ERROR_FAILED,
+                     "The other members still serve, and the group would not use this backup. "
+                     "Stop %s on all of them, restore on each, and only then start them. If only "
+                     "this member is damaged, start it afresh instead (docs/groups.md)",
+                     t->kind == BACKUP_OF_SERVICE ? "mesos-marathon" : "mesos-master");
+}
+
 // ---- replacing ----
 
 static int make_folder(struct cli *cli, const struct target *t, const char **ret_folder,
@@ -276,7 +320,7 @@ static int replace(struct cli *cli, const struct target *t, const struct backup 
 
 int cli_group_restore(struct cli *cli, struct error *err)
 {
-    bool is_service = cli_has_flag(cli, "marathon"), is_check = cli_has_flag(cli, "check");
+    bool is_service = cli_group_is_service(cli), is_check = cli_has_flag(cli, "check");
     const struct target t = target_of(is_service, cli_flag_value(cli, "work-dir"));
     const char *kept = NULL;
     struct backup backup;
@@ -289,6 +333,8 @@ int cli_group_restore(struct cli *cli, struct error *err)
         describe(cli, &backup);
     if (r == 0 && t.work_dir != NULL)
         r = check_target(cli, &t, &backup, err);
+    if (r == 0 && t.work_dir != NULL)
+        r = check_group_stopped(cli, &t, &backup, err);
     if (r == 0 && !is_check)
         r = cli_confirm(cli, err, "Go back to this backup in %s? All later changes are forgotten.",
                         t.work_dir);
@@ -301,8 +347,9 @@ int cli_group_restore(struct cli *cli, struct error *err)
     } else if (!is_check) {
         cli_field(cli, "Former files", kept);
         cli_print(
-            "\nThe backup is in %s. In a group, the other members need the same backup, or empty "
-            "disks. Then start them all.\n",
+            "\nThe backup is in %s, and counts from the daemon's next start.\n"
+            "In a group, nothing is restored unless you 1. stop ALL members, 2. restore on each, "
+            "3. only then start them.\n",
             t.work_dir);
     }
     return 0;

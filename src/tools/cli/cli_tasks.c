@@ -302,8 +302,8 @@ static int run_task_kill(struct cli *cli, struct error *err)
     const char *id = task->task_id->value;
     bool is_shared = container->parent == NULL && task->executor_id != NULL &&
                      strcmp(task->executor_id->value, id) != 0;
-    r = cli_confirm(cli, err, "Kill the container of task %s%s?", id,
-                    is_shared ? ", with all tasks of its executor" : "");
+    r = cli_confirm(cli, err, "Kill the container of task %s at the master %s%s?", id,
+                    cli_leader_text(cli), is_shared ? ", with all tasks of its executor" : "");
     if (r != 0)
         return r;
     Mesos__V1__Agent__Call__KillContainer body = MESOS__V1__AGENT__CALL__KILL_CONTAINER__INIT;

@@ -31,6 +31,8 @@
 enum { UNWRITTEN_SIZE_MAX = 64 << 20 }; // above it, a standby takes no more messages
 
 enum reign { STANDBY, LEADS, HANDS_OVER, OVER };
+// Of a backup, or another file that may found the group.
+enum file_fate { FILE_NONE, FILE_BROUGHT, FILE_USED, FILE_UNUSED };
 
 struct member {
     struct env *env;
@@ -44,6 +46,7 @@ struct member {
     int64_t election_timeout_ns;
     const struct store_item *founding;
     size_t founding_count;
+    enum file_fate file_fate;
     uint64_t left_id;
     struct buf info; // the candidate, encoded
     struct election_callbacks callbacks;
@@ -277,6 +280,40 @@ static void write_log(void *ctx, const struct group_item *items, size_t count)
     store_apply(m->log, copy, count, on_written, write);
 }
 
+// ---- the file that it brings ----
+
+static void note_file_unused(struct member *m)
+{
+    m->file_fate = FILE_UNUSED;
+    log_warning("Nothing is restored from %s, because the group was there before it. For a "
+                "restore, stop all members, restore on each, and only then start them",
+                m->options.file_name);
+}
+
+// The founders bring equal files, and are voters in the group's first state. Whoever joins later
+// has no vote at first.
+static void judge_file(struct member *m)
+{
+    struct group_status status;
+    if (m->file_fate != FILE_BROUGHT)
+        return;
+    group_status(m->group, &status);
+    if (status.id == 0)
+        return;
+    for (size_t i = 0; i < status.member_count; i++)
+        if (status.members[i].is_self && status.members[i].role == GROUP_VOTER)
+            m->file_fate = FILE_USED;
+    if (m->file_fate != FILE_USED)
+        note_file_unused(m);
+    else if (!status.has_founded)
+        log_info("The group was founded from another member's copy of %s", m->options.file_name);
+}
+
+const char *member_unused_file(const struct member *m)
+{
+    return m->file_fate == FILE_UNUSED ? m->options.file_name : NULL;
+}
+
 // ---- messages ----
 
 static void send_message(void *ctx, const char *address, const void *data, size_t size)
@@ -291,7 +328,10 @@ static int on_message(void *ctx, const void *data, size_t size, struct error *er
     if (m->group == NULL || (m->reign == STANDBY && m->unwritten_size > UNWRITTEN_SIZE_MAX))
         return 0;
     touch(m);
-    return group_receive(m->group, data, size, clock_now(), err);
+    int r = group_receive(m->group, data, size, clock_now(), err);
+    if (m->group != NULL)
+        judge_file(m);
+    return r;
 }
 
 static void on_peer_lost(void *ctx, const char *name)
@@ -565,6 +605,10 @@ static void on_log_read(void *ctx, int result, const struct store_item *items, s
         member_name_way_out(m->log_path, &why);
         fail(m, "Failed to read the group's log", &why);
     }
+    struct group_status status;
+    member_status(m, &status);
+    if (m->file_fate == FILE_BROUGHT && status.id != 0)
+        note_file_unused(m);
     touch(m);
 }
 
@@ -574,6 +618,7 @@ void member_set_founding(struct member *m, const struct store_item *items, size_
     m->left_id = left_id;
     m->founding = items;
     m->founding_count = count;
+    m->file_fate = count > 0 ? FILE_BROUGHT : FILE_NONE;
 }
 
 void member_start(struct member *m, const Mesos__V1__MasterInfo *candidate,
