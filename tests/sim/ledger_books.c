@@ -351,7 +351,7 @@ void books_agent_admitted(struct books *l, const char *agent_id,
         a->left = resources_new();
     a->is_stale = true;
     a->is_connected = true;
-    a->has_obstacle = false;
+    a->has_obstacle = description->obstacle != NULL;
     if (message->reregister != NULL)
         take_named(l, a, message->reregister);
 }

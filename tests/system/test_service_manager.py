@@ -98,6 +98,17 @@ def test_an_agent_says_that_its_login_is_refused(cluster, make_manager, tmp_path
     manager.wait("STATUS=Waiting for a master")
 
 
+def test_an_agent_says_that_its_machine_is_down(cluster, master, make_manager):
+    machines, manager = [{"hostname": "127.0.0.1", "ip": "127.0.0.1"}], make_manager()
+    window = {"machine_ids": machines, "unavailability": {"start": {"nanoseconds": 0}}}
+    assert master.post("/maintenance/schedule", {"windows": [window]}).status == 200
+    assert master.post("/machine/down", machines).status == 200
+    cluster.start_agent(wait=False, environment=manager.variables)
+    manager.wait("STATUS=Refused by the master: its machine is DOWN for maintenance")
+    assert master.post("/machine/up", machines).status == 200
+    manager.wait("STATUS=Registered as")
+
+
 def test_a_master_that_executes_itself_anew_goes_on_reporting(cluster, make_manager):
     managers = [make_manager() for _ in range(3)]
     group = Masters(cluster, [{"environment": {**manager.variables, "MESETA_LOG_PRIORITIES": "yes"}} for manager in managers])

@@ -83,6 +83,7 @@ struct agent *agent_free(struct agent *agent)
     resources_free(agent->total);
     resources_free(agent->oversubscribed);
     mem_free(agent->obstacle);
+    mem_free(agent->refusal);
     mem_free(agent->ip);
     mem_free(agent->kept_ip);
     mem_free(agent->pid);

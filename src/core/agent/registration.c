@@ -60,6 +60,13 @@ void agent_send_obstacle(struct agent *agent)
     Meseta__Link__ToMaster__Obstacle obstacle = MESETA__LINK__TO_MASTER__OBSTACLE__INIT;
     obstacle.text = (char *)(uintptr_t)find_obstacle(agent);
     agent_send(agent, TO_MASTER(OBSTACLE, .obstacle = &obstacle));
+    agent->has_named_obstacle = false;
+}
+
+static void set_refusal(struct agent *agent, const char *text)
+{
+    mem_free(agent->refusal);
+    agent->refusal = mem_strdup(text);
 }
 
 struct ended_executor {
@@ -122,6 +129,7 @@ static Meseta__Link__AgentDescription *describe(struct agent *agent, struct aren
     d->version = arena_strdup(arena, SPOKEN_VERSION);
     d->pid = agent->pid;
     d->has_gives_receipts = d->gives_receipts = true;
+    d->obstacle = (char *)(uintptr_t)find_obstacle(agent);
     d->n_capabilities = ARRAY_COUNT(capability_types);
     d->capabilities = arena_calloc(arena, d->n_capabilities, sizeof(d->capabilities[0]));
     for (size_t i = 0; i < d->n_capabilities; i++) {
@@ -207,6 +215,7 @@ static size_t send_registration(struct agent *agent)
     size_t checkpointed_count =
         resources_to_proto(made, arena, RESOURCES_NEW_FORM, false, &checkpointed);
     agent->was_asked = true;
+    agent->has_named_obstacle |= find_obstacle(agent) != NULL;
     if (agent->info->id == NULL) {
         Meseta__Link__ToMaster__Register first = MESETA__LINK__TO_MASTER__REGISTER__INIT;
         first.agent = describe(agent, arena);
@@ -249,6 +258,8 @@ static void on_registration_due(struct timer *timer, struct instant now)
     struct agent *agent = CONTAINER_OF(timer, struct agent, registration);
     if (agent->state != AGENT_CONNECTED || agent->is_resetting || agent->is_recovering)
         return;
+    if (agent->closing.why != NULL && agent->frameworks.count == 0)
+        return; // it exits now, and has no end of a task to report
     int64_t sending_ns = (int64_t)send_registration(agent) * SENDING_NS_PER_BYTE;
     int64_t backoff = agent->registration_backoff_ns;
     int64_t delay = backoff / 2 + (int64_t)(prng_unit(&agent->prng) * (double)(backoff / 2));
@@ -298,6 +309,7 @@ void agent_link_closed(struct agent *agent, struct instant now)
     timer_cancel(&agent->timers, &agent->ping);
     agent_forget_exits(agent);
     agent->was_asked = false;
+    set_refusal(agent, NULL);
     if (agent->state == AGENT_TERMINATING)
         return;
     if (agent->state == AGENT_REGISTERED)
@@ -352,10 +364,12 @@ static void handle_registered(struct agent *agent,
         time_add(registered->ping_timeout_total_ns, registered->ping_timeout_total_ns / 4);
     timer_set_timeout(&agent->timers, &agent->ping, now, agent->ping_timeout_ns);
     agent->state = AGENT_REGISTERED;
+    set_refusal(agent, NULL);
     send_earlier_exits(agent);
     send_exits(agent);
     agent_send_oversubscribed(agent);
-    if (find_obstacle(agent) != NULL)
+    // The obstacle that the registration named may have gone since.
+    if (find_obstacle(agent) != NULL || agent->has_named_obstacle)
         agent_send_obstacle(agent);
     agent_streams_resume(agent, now);
     agent_operations_resume(agent, now);
@@ -613,6 +627,8 @@ void agent_receive(struct agent *agent, const Meseta__Link__ToAgent *message, st
         break;
     case TYPE(REFUSED):
         log_error("Master refused this agent: %s", message->refused->message);
+        if (agent->state == AGENT_CONNECTED)
+            set_refusal(agent, message->refused->message);
         break;
     case TYPE(SHUTDOWN):
         handle_shutdown(agent, message->shutdown, now);

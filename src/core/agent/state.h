@@ -229,8 +229,10 @@ struct agent {
     double recovery_time_s;        // what the recovery took; negative before its end
     struct timer registration;
     int64_t registration_backoff_ns;
-    bool was_asked;    // a registration was sent on the current link
-    struct list exits; // executors that ended while that registration was pending
+    char *refusal;           // the master's answer on the current link; NULL: it has not refused
+    bool has_named_obstacle; // in a registration, and no OBSTACLE has followed
+    bool was_asked;          // a registration was sent on the current link
+    struct list exits;       // executors that ended while that registration was pending
     uint64_t connection_count;
     struct timer ping;
     int64_t ping_timeout_ns;

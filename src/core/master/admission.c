@@ -238,7 +238,7 @@ static void admit_new(struct admission *admission)
     allocator_add_agent(m->allocator, a->id, a->total, NULL, 0);
     allocator_set_agent_info(m->allocator, a->id, a->info);
     a->active = true; // a new id is not deactivated
-    master_agent_connect(a, channel);
+    master_agent_connect(a, channel, description->obstacle);
     master_absent_replace(a);
     master_agent_enter_maintenance(a);
     master_notice_agent(a, NOTICE_AGENT_ADDED);
@@ -276,6 +276,7 @@ static void take_over(struct master *m, struct master_channel *channel,
     a->reregistered = m->now.wall;
     a->returned = m->now.mono;
     a->active = true;
+    a->obstacle = mem_strdup(message->agent->obstacle);
     a->channel = channel;
     a->channel_number = channel->number;
     channel->agent = a;
@@ -383,7 +384,7 @@ void master_agent_reregister(struct master *m, struct master_channel *channel,
     }
     if (known != NULL && wire_is_equal(&known->info->base, &description->info->base)) {
         replace_at(m, description->pid, id);
-        master_agent_connect(known, channel);
+        master_agent_connect(known, channel, description->obstacle);
         master_agent_return(known, message->reregister);
         return;
     }
@@ -441,7 +442,7 @@ static void admit_again(struct admission *admission)
     }
     if (known != NULL) {
         replace_at(m, message->agent->pid, id);
-        master_agent_connect(known, channel);
+        master_agent_connect(known, channel, message->agent->obstacle);
         master_agent_return(known, message);
         return;
     }

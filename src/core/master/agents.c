@@ -308,7 +308,7 @@ void master_agent_free(struct agent *a)
     mem_free(a);
 }
 
-void master_agent_connect(struct agent *a, struct master_channel *channel)
+void master_agent_connect(struct agent *a, struct master_channel *channel, const char *obstacle)
 {
     struct master *m = a->master;
     if (a->channel != NULL && a->channel != channel) {
@@ -323,10 +323,13 @@ void master_agent_connect(struct agent *a, struct master_channel *channel)
     channel->agent = a;
     a->silence_ns = 0;
     master_removal_cancel(m, a->id, "it reregistered");
-    // The agent reports its obstacle again if it still has one.
+    master_before_agent(a);
     mem_free(a->obstacle);
-    a->obstacle = NULL;
-    master_agent_activate(a);
+    a->obstacle = mem_strdup(obstacle);
+    if (obstacle != NULL)
+        master_agent_deactivate(a);
+    else
+        master_agent_activate(a);
 }
 
 void master_agent_rescind_offers(struct agent *a)

@@ -268,7 +268,7 @@ int master_agent_read_total(const Meseta__Link__AgentDescription *description,
                             struct resources **ret_total, struct error *err);
 // Takes ownership of `total`.
 void master_agent_set_total(struct agent *a, struct resources *total);
-void master_agent_connect(struct agent *a, struct master_channel *channel);
+void master_agent_connect(struct agent *a, struct master_channel *channel, const char *obstacle);
 enum agent_removal {
     AGENT_UNREACHABLE, // it is in m->unreachable; its tasks become unreachable
     AGENT_GONE,        // marked gone: its tasks are GONE_BY_OPERATOR; it must exit

@@ -142,7 +142,7 @@ static void publish(struct agent *a)
     }
     allocator_add_agent(m->allocator, a->id, a->total, uses, count);
     allocator_set_agent_info(m->allocator, a->id, a->info);
-    if (master_agent_is_deactivated(a))
+    if (a->obstacle != NULL || master_agent_is_deactivated(a))
         master_agent_deactivate(a);
 }
 

@@ -323,12 +323,12 @@ enum service_state agent_daemon_describe(void *ctx, struct buf *out)
     }
     if (agent->state != AGENT_REGISTERED) {
         bool is_connected = agent_link_connection(d->link) != 0;
-        const char *refusal = agent_link_refusal(d->link);
+        const char *refusal = agent->refusal != NULL ? agent->refusal : agent_link_refusal(d->link);
         if (refusal != NULL)
             buf_printf(out, "Refused by the master: %s", refusal);
         else
             buf_puts(out, is_connected ? "Registering" : "Waiting for a master");
-        return is_connected ? SERVICE_PREPARES : SERVICE_WAITS;
+        return is_connected && refusal == NULL ? SERVICE_PREPARES : SERVICE_WAITS;
     }
     buf_printf(out, "Registered as %s", agent->info->hostname);
     if (agent->obstacle != NULL)

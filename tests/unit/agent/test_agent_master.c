@@ -450,6 +450,20 @@ static void test_no_task_can_be_started(void **state)
     assert_int_equal(f->launched_count, 1);
 }
 
+// The master would otherwise keep the obstacle of the registration for ever.
+static void test_an_obstacle_goes_during_the_registration(void **state)
+{
+    struct fixture *f = *state;
+    agent_set_obstacle(f->agent, "the disk is full");
+    agent_link_opened(f->agent, f->now);
+    f_advance(f, 1);
+    assert_string_equal(f_last_sent(f)->register_->agent->obstacle, "the disk is full");
+    agent_set_obstacle(f->agent, NULL);
+    f_register(f);
+    assert_int_equal(f_last_sent(f)->type, TO_MASTER(OBSTACLE));
+    assert_null(f_last_sent(f)->obstacle->text);
+}
+
 static void finish_task(struct fixture *f, const char *task_id, size_t launch)
 {
     start_task(f, task_id);
@@ -637,6 +651,7 @@ int main(void)
         TEST(reregistration_leaves_out_data),
         TEST(updates_are_ordered_and_retried),
         TEST(no_task_can_be_started),
+        TEST(an_obstacle_goes_during_the_registration),
         TEST(sandboxes_that_cannot_be_removed),
         TEST(very_many_sandboxes),
         TEST(retry_slows_down),
