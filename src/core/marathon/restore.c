@@ -28,6 +28,7 @@ static void restore(struct marathon *m, int64_t backup_at)
 {
     age_note_restore(m);
     reservations_forget_unused(m, false);
+    reservations_void_orders(m);
     closings_restore(m);
     apps_restore(m);
     jobs_restore(m);
@@ -38,6 +39,7 @@ void restore_resume(struct marathon *m)
 {
     char time[TIME_TEXT_SIZE];
     age_resume(m);
+    reservations_resume(m);
     reservations_forget_unused(m, true);
     if (reservations_are_awaited(m))
         age_want_list(m, true); // they may have been destroyed
@@ -202,6 +204,14 @@ static void hold_element(struct marathon *m, const struct json_tree *task)
     runs_note_newer(m, id, false);
 }
 
+static void note_start(struct marathon *m, const struct json_tree *task)
+{
+    if (!is_live(task))
+        return;
+    inherit_note_start(m, json_tree_text(task, "id"), find_start(m, task));
+    reservations_take_live_task(m, json_tree_text(task, "id"), find_start(m, task));
+}
+
 // ---- the list ----
 
 static void take_list(struct listing *l, const struct json_tree *tasks,
@@ -218,6 +228,8 @@ static void take_list(struct listing *l, const struct json_tree *tasks,
     }
     JSON_TREE_FOREACH (tasks, task)
         hold_element(m, task);
+    JSON_TREE_FOREACH (tasks, task)
+        note_start(m, task);
     JSON_TREE_FOREACH (tasks, task)
         take_known(m, task);
     runs_settle(m);
@@ -254,6 +266,6 @@ void marathon_take_tasks(struct marathon *m, const struct json_tree *tasks,
     }
     if (is_first || l.reclaimed > 0)
         status_ask_unanswered(m);
-    if (is_first && (runs_wait(m) || !list_is_empty(queue_apps(m))))
+    if (is_first && (runs_wait(m) || reservations_wait(m) || !list_is_empty(queue_apps(m))))
         instances_want_offers(m);
 }

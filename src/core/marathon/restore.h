@@ -4,8 +4,8 @@
 // (docs/backup.md). A backup says so itself. Any other copy shows by a task in the master's list
 // that only a later state can have launched.
 //
-// Nothing here refuses a state, and no task or volume depends on the finding. The service kills
-// only the tasks that it has given up, and destroys only the volumes that it has (freed.h).
+// Nothing here refuses a state. The service kills only the tasks that it has given up, and destroys
+// only the volumes that it has (freed.h). The volumes that an older copy has given up are kept.
 
 #pragma once
 

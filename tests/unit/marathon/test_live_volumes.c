@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// After a lost or restored state, the successor of a live task gets that task's volume.
+// After a lost or restored state, the successor of a live task gets that task's volume, and no
+// volume is destroyed because an older state says so.
 
 #include <string.h>
 
@@ -382,6 +383,225 @@ static void test_an_agent_that_got_another_id_since_the_backup(void **state)
     story_end(&s);
 }
 
+// ---- orders to destroy in an older state ----
+
+static void define_and_expect(struct story *s, const char *volume)
+{
+    change(s, "PUT", "/v2/apps/db?force=true", DB, 201);
+    assert_string_equal(live_volume(&s->w), volume);
+}
+
+static void restore_a_deletion(bool is_backup, bool has_ended)
+{
+    struct story s;
+    struct world *w = story_begin(&s, is_backup, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    const char *volume = live_volume(w);
+    w->ends_slowly = true;
+    change(&s, "DELETE", "/v2/apps/db", NULL, 200);
+    story_save(&s);
+    change(&s, "PUT", "/v2/apps/db?force=true", DB, 201);
+    w->ends_slowly = false;
+    world_end_task(w, world_task(w, "/db", 0), TASK(KILLED));
+    story_pass(&s, 5);
+    assert_string_equal(live_volume(w), volume);
+    if (has_ended)
+        world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
+    story_restore(&s);
+    story_pass(&s, 40);
+    world_get(w, "/v2/apps");
+    if (has_ended)
+        assert_non_null(strstr(w->answer.body.data, "no app claims them"));
+    define_and_expect(&s, volume);
+    world_get(w, "/v2/apps");
+    assert_null(strstr(w->answer.body.data, "no app claims them"));
+    change(&s, "DELETE", "/v2/apps/db", NULL, 200);
+    assert_true(world_is_free(w));
+    story_end(&s);
+}
+
+static void test_a_deletion_in_an_older_state_is_void(void **state)
+{
+    (void)state;
+    restore_a_deletion(true, false);
+    restore_a_deletion(true, true);
+    restore_a_deletion(false, false);
+}
+
+// After a day the state remembers only the reservation's id.
+static void test_an_order_that_waited_for_its_agent_is_void(void **state)
+{
+    (void)state;
+    for (int days = 0; days < 4; days += 2) {
+        struct story s;
+        struct world *w = story_begin(&s, true, 1);
+        change(&s, "POST", "/v2/apps", DB, 201);
+        const char *volume = live_volume(w);
+        change(&s, "PUT", "/v2/apps/db", "{'instances':0}", 200);
+        world_lose_agent(w, 0);
+        change(&s, "DELETE", "/v2/apps/db", NULL, 200);
+        w->now.wall += days * 86400 * NS_PER_S;
+        w->now.mono += days * 86400 * NS_PER_S;
+        story_pass(&s, 1);
+        story_save(&s);
+        story_restore(&s);
+        world_return_agent(w, 0);
+        story_pass(&s, 5);
+        define_and_expect(&s, volume);
+        story_end(&s);
+    }
+}
+
+static void test_a_restart_finishes_a_deletion_after_the_list(void **state)
+{
+    (void)state;
+    for (int is_refused = 0; is_refused < 2; is_refused++) {
+        struct story s;
+        struct world *w = story_begin(&s, true, 1);
+        change(&s, "POST", "/v2/apps", DB, 201);
+        change(&s, "PUT", "/v2/apps/db", "{'instances':0}", 200);
+        world_lose_agent(w, 0);
+        change(&s, "DELETE", "/v2/apps/db", NULL, 200);
+        story_restart(&s);
+        world_return_agent(w, 0);
+        world_turn(w, 30); // the list does not come
+        assert_false(world_is_free(w));
+        s.is_refused = is_refused;
+        story_pass(&s, 3);
+        assert_true(world_is_free(w));
+        story_end(&s);
+    }
+}
+
+// ---- data in use ----
+
+static void test_a_listed_instance_keeps_its_volume(void **state)
+{
+    (void)state;
+    for (int way = 0; way < 4; way++) {
+        struct story s;
+        struct world *w = story_begin(&s, way < 2, 1);
+        change(&s, "POST", "/v2/apps", DB, 201);
+        const char *volume = live_volume(w);
+        struct world_task *listed = world_task(w, "/db", 0);
+        story_save(&s);
+        change(&s, "PUT", "/v2/apps/db", "{'instances':2}", 200);
+        story_restore(&s);
+        if (way % 2 == 0) {
+            world_end_task(w, listed, TASK(FAILED));
+            story_pass(&s, 10);
+            assert_int_equal(world_count(w, "/db"), 2);
+        }
+        change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
+        expect_volume_to_stay(&s, volume);
+        story_end(&s);
+    }
+}
+
+static void test_a_task_that_returns_to_a_stand_in(void **state)
+{
+    (void)state;
+    for (int way = 0; way < 4; way++) {
+        struct story s;
+        struct world *w = story_begin(&s, true, 2);
+        story_save(&s);
+        change(&s, "POST", "/v2/apps", DB, 201);
+        const char *volume = live_volume(w);
+        const struct world_task *old = world_task(w, "/db", 0);
+        world_lose_agent(w, old->agent);
+        if (way < 2)
+            story_lose_state(&s);
+        else
+            story_restore(&s);
+        change(&s, "POST", "/v2/apps", DB, 201);
+        world_return_agent(w, old->agent);
+        story_pass(&s, 20);
+        story_restart(&s);
+        story_pass(&s, 20);
+        assert_false(old->is_killed);
+        assert_int_equal(world_count(w, "/db"), 2);
+        assert_non_null(find_warning(w, "returned with its older data"));
+        if (way % 2 == 0) {
+            change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
+        } else {
+            change(&s, "POST", "/v2/tasks/delete", arena_printf(w->arena, "{'ids':['%s']}", old->id),
+                   200);
+            assert_string_not_equal(live_volume(w), volume);
+            volume = live_volume(w);
+        }
+        assert_null(find_warning(w, "older data"));
+        assert_string_equal(live_volume(w), volume);
+        change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
+        assert_string_equal(live_volume(w), volume);
+        story_end(&s);
+    }
+}
+
+static void test_a_newer_volume_beside_that_of_the_backup_is_told(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    story_save(&s);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':2}", 200);
+    change(&s, "DELETE",
+           arena_printf(w->arena, "/v2/apps/db/tasks/%s?scale=true", world_task(w, "/db", 0)->id),
+           NULL, 200);
+    world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
+    story_restore(&s);
+    story_pass(&s, 10);
+    assert_non_null(find_warning(w, "may run on a spare"));
+    change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
+    assert_null(find_warning(w, "may run on a spare"));
+    story_end(&s);
+}
+
+static void test_a_definition_with_a_further_volume_is_told(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    const char *volume = live_volume(w);
+    story_lose_state(&s);
+    change(&s, "POST", "/v2/apps", DB_ON(VOLUME("data", "") "," VOLUME("log", "")), 201);
+    assert_non_null(find_warning(w, "does not get the data"));
+    change(&s, "DELETE", "/v2/apps/db", NULL, 200);
+    define_and_expect(&s, volume);
+    assert_null(find_warning(w, "does not get the data"));
+    story_end(&s);
+}
+
+static void test_a_pod_with_a_destroyed_volume_has_a_way_out(void **state)
+{
+    (void)state;
+    for (int is_list = 0; is_list < 2; is_list++) {
+        struct story s;
+        struct world *w = story_begin(&s, true, 1);
+        change(&s, "POST", "/v2/pods",
+               "{'id':'/db','volumes':[{'name':'data','persistent':{'size':100}}],'containers':["
+               "{'name':'a','exec':{'command':{'shell':'x'}},'resources':{'cpus':0.1,'mem':32}}]}",
+               201);
+        story_save(&s);
+        change(&s, "DELETE", "/v2/pods/db", NULL, 202);
+        story_restore(&s);
+        story_pass(&s, 10);
+        world_get(w, "/v2/pods/db::status");
+        const char *path = strstr(w->answer.body.data, "/v2/pods/db::instances/");
+        assert_non_null(path);
+        path = arena_strndup(w->arena, path, strcspn(path, " "));
+        const char *id = strrchr(path, '/') + 1;
+        if (is_list)
+            change(&s, "DELETE", "/v2/pods/db::instances?wipe=true",
+                   arena_printf(w->arena, "['%.*s']", (int)strcspn(id, "?"), id), 200);
+        else
+            change(&s, "DELETE", path, NULL, 200);
+        assert_int_equal(world_count(w, NULL), 1);
+        story_end(&s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -399,6 +619,14 @@ int main(void)
         cmocka_unit_test(test_a_pod_keeps_its_volume),
         cmocka_unit_test(test_a_guess_between_volumes_is_told),
         cmocka_unit_test(test_an_agent_that_got_another_id_since_the_backup),
+        cmocka_unit_test(test_a_deletion_in_an_older_state_is_void),
+        cmocka_unit_test(test_an_order_that_waited_for_its_agent_is_void),
+        cmocka_unit_test(test_a_restart_finishes_a_deletion_after_the_list),
+        cmocka_unit_test(test_a_listed_instance_keeps_its_volume),
+        cmocka_unit_test(test_a_task_that_returns_to_a_stand_in),
+        cmocka_unit_test(test_a_newer_volume_beside_that_of_the_backup_is_told),
+        cmocka_unit_test(test_a_definition_with_a_further_volume_is_told),
+        cmocka_unit_test(test_a_pod_with_a_destroyed_volume_has_a_way_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -85,6 +85,7 @@ enum inherited_kind apps_reclaim(struct app *app, const struct newer_task *task)
         return INHERITED_SURPLUS;
     if (own != NULL)
         instance_remove(m, own);
+    bool leaves_data = stand_in != NULL && stand_in->state != INSTANCE_SCHEDULED && r != NULL;
     if (stand_in != NULL)
         instance_kill(m, stand_in, true);
     struct instance *i = instance_read(app, task->instance_id, task->record);
@@ -97,5 +98,8 @@ enum inherited_kind apps_reclaim(struct app *app, const struct newer_task *task)
         app_note_undone(app, "it got tasks back that are newer than the restored state. If it was "
                              "changed after the backup, they have that later definition. A health "
                              "check ends them only after they have passed it once");
+    if (leaves_data)
+        app_note_undone(app, "a stand-in was ended, because a task has returned with older data. "
+                             "The stand-in's volumes are kept, and a further instance gets them");
     return INHERITED_NONE;
 }

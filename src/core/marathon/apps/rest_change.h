@@ -30,8 +30,7 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
 void rest_app_tasks(struct rest_call *c); // /v2/apps/ID/tasks, in rest_tasks.c
 
 // ---- warnings.c ----
-void warn_of_orphans(struct rest_call *c); // tasks that run without an app, a job or a run
-void warn_of_past(struct rest_call *c, const struct app *app); // what was undone, or runs unlisted
+void warn_of_orphans(struct rest_call *c); // tasks and volumes that belong to nothing
 void warn_of_app(struct rest_call *c, const struct app *app);
 void warn_of_group(struct rest_call *c, const char *id);
 void warn_of_kept_unknown(struct rest_call *c, const struct app *app);

@@ -91,7 +91,7 @@ static void look(struct rest_call *c)
     if (!text_is_equal(c->verb, "status"))
         return;
     warn_of_kept_unknown(c, pod);
-    warn_of_past(c, pod);
+    warn_of_app(c, pod);
 }
 
 // ---- changing ----
@@ -153,10 +153,15 @@ static void delete(struct rest_call *c)
 
 // ---- instances ----
 
-static struct instance *find_instance(const struct app *pod, const char *id)
+// A wipe also frees an instance that has no task, and waits for its volumes.
+static struct instance *find_instance(struct rest_call *c, const struct app *pod, const char *id)
 {
     struct instance *i = map_get(instances_all(pod->marathon), id);
-    return i != NULL && i->app == pod && i->state != INSTANCE_SCHEDULED ? i : NULL;
+    if (i == NULL || i->app != pod)
+        return NULL;
+    if (i->state != INSTANCE_SCHEDULED)
+        return i;
+    return i->reservation != NULL && rest_is_set(c, "wipe", false) ? i : NULL;
 }
 
 // Kills the instance, which then starts again. ?wipe=true destroys its persistent volumes, so it
@@ -165,6 +170,7 @@ static void end(struct rest_call *c, struct instance *i)
 {
     if (rest_is_set(c, "wipe", false))
         reservation_wipe(i);
+    app_touch(i->app);
     instance_end_task(c->marathon, i);
 }
 
@@ -183,7 +189,7 @@ static void end_instances(struct rest_call *c, const struct app *pod)
         return;
     struct map found = MAP_INIT;
     JSON_TREE_FOREACH (ids, one) {
-        struct instance *i = find_instance(pod, one->text);
+        struct instance *i = find_instance(c, pod, one->text);
         if (i != NULL)
             map_put(&found, i->id, i);
     }
@@ -199,7 +205,7 @@ static void end_instances(struct rest_call *c, const struct app *pod)
 
 static void end_instance(struct rest_call *c, const struct app *pod)
 {
-    struct instance *i = find_instance(pod, c->item);
+    struct instance *i = find_instance(c, pod, c->item);
     struct json_writer w;
     if (i == NULL) {
         marathon_answer_error(c->answer, 404, "Instance '%s' does not exist", c->item);

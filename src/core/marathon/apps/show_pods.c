@@ -185,8 +185,8 @@ void show_pod_instance(const struct instance *i, struct json_writer *w)
         JSON_KEY_BOOL(w, "healthy", i->health == HEALTH_GOOD);
     json_object_close(w);
     DOC_OPEN_OBJECT(w, "agentInfo");
-    JSON_KEY_STRING(w, "host", i->host);
-    JSON_KEY_STRING(w, "agentId", i->agent_id);
+    JSON_KEY_STRING(w, "host", i->host != NULL ? i->host : ""); // a waiting one has none
+    DOC_KEY_OPTIONAL(w, "agentId", i->agent_id);
     DOC_KEY_OPTIONAL(w, "region", i->region);
     DOC_KEY_OPTIONAL(w, "zone", i->zone);
     DOC_KEY_RAW(w, "attributes", "[]");
@@ -202,7 +202,7 @@ void show_pod_instance(const struct instance *i, struct json_writer *w)
         json_object_close(w);
     }
     json_object_close(w);
-    DOC_KEY_TIME(w, "runSpecVersion", i->version);
+    DOC_KEY_TIME(w, "runSpecVersion", i->state != INSTANCE_SCHEDULED ? i->version : i->app->current.time);
     DOC_KEY_MESSAGE(w, "unreachableStrategy", &shape_unreachable,
                     i->app->current.definition->unreachable_strategy);
     json_object_close(w);

@@ -115,18 +115,21 @@ static void warn_of_early_failures(struct rest_call *c, const struct app *app)
 // Only a task's status tells that an agent is gone for good. So without a task a person decides.
 static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
 {
-    if (app->current.spec.volume_count == 0 || app->current.spec.is_pod)
+    if (app->current.spec.volume_count == 0)
         return;
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
         const char *agent_id = reservation_agent_with_data(i);
         if (i->state != INSTANCE_SCHEDULED || agent_id == NULL)
             continue;
+        const char *path = app->current.spec.is_pod
+                               ? arena_printf(c->arena, "/v2/pods%s::instances/%s", app->id, i->id)
+                               : arena_printf(c->arena, "/v2/apps%s/tasks/%s", app->id, i->id);
         if (reservation_is_missing(i)) {
             rest_warn(c,
                       "%s: an instance waits for volumes of the backup, which the master does not "
                       "list on the agent %s. If they were destroyed, DELETE "
-                      "/v2/apps%s/tasks/%s?wipe=true gives them up, and makes new ones",
-                      app->id, agent_id, app->id, i->id);
+                      "%s?wipe=true gives them up. It then gets spare volumes, or new ones",
+                      app->id, agent_id, path);
             continue;
         }
         (void)presence_is_fresh(i->app); // for the next request
@@ -135,10 +138,32 @@ static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
         rest_warn(c,
                   "%s: an instance waits for its volumes on the agent %s, which is not connected, "
                   "or cannot start tasks. "
-                  "If it is gone for good, DELETE /v2/apps%s/tasks/%s?wipe=true gives up their "
+                  "If it is gone for good, DELETE %s?wipe=true gives up their "
                   "data, and makes new ones",
-                  app->id, agent_id, app->id, i->id);
+                  app->id, agent_id, path);
     }
+}
+
+// Without an app, it warns of the volumes whose app is not defined.
+static void warn_of_strays(struct rest_call *c, const struct app *app)
+{
+    AUTO_BUF struct buf ids = BUF_INIT;
+    size_t count = reservations_put_strays(c->marathon, app, &ids);
+    if (count == 0)
+        return;
+    reservations_look_again(c->marathon); // for a later request
+    if (app == NULL)
+        rest_warn(c,
+                  "Reservations with volumes are kept, and no app claims them, %zu in all: %s. An "
+                  "app that is defined with them gets them back, and its deletion destroys them",
+                  count, ids.data);
+    else
+        rest_warn(c,
+                  "%s: it does not get the data of its former volumes, unless it is defined with "
+                  "their paths and no others. They are kept: %s. To go back to them, delete it, "
+                  "which destroys only its present volumes, and define it with those paths. Or "
+                  "destroy them at the master",
+                  app->id, ids.data);
 }
 
 // ---- dependencies ----
@@ -166,9 +191,10 @@ void warn_of_orphans(struct rest_call *c)
                   "Tasks that the stored state lacks run unlisted, %zu in all: %s. POST "
                   "/v2/tasks/delete ends them",
                   count, ids.data);
+    warn_of_strays(c, NULL);
 }
 
-void warn_of_past(struct rest_call *c, const struct app *app)
+static void warn_of_past(struct rest_call *c, const struct app *app)
 {
     if (deployed(app)->undone != NULL)
         rest_warn(c, "%s: %s", app->id, deployed(app)->undone);
@@ -180,11 +206,19 @@ void warn_of_past(struct rest_call *c, const struct app *app)
     if (reservation_is_guessed(app))
         rest_warn(c,
                   "%s: it has more volumes than instances, and nothing told which were in use "
-                  "before. So it may run on a spare: check its data. A restart of the app ends "
-                  "this warning",
+                  "before. So it may run on a spare: check its data. Further instances get "
+                  "the other volumes. A restart of the app ends this warning",
                   app->id);
+    warn_of_strays(c, app);
     inherit_put_spared(app, &spared);
-    if (spared.size > 0)
+    if (spared.size > 0 && reservation_is_displaced(app))
+        rest_warn(c,
+                  "%s: tasks have returned with its older data, and run unlisted: %.500s. A "
+                  "stand-in runs on other volumes. A change or a restart goes on with the older "
+                  "data. To go on with the stand-in's, end those tasks by POST /v2/tasks/delete. "
+                  "Both ways keep all volumes",
+                  app->id, spared.data);
+    else if (spared.size > 0)
         rest_warn(c,
                   "%s: tasks that are newer than the restored state run unlisted: %.500s. A change "
                   "or a restart of the app replaces them%s",

@@ -65,6 +65,13 @@ bool freed_has(const struct marathon *m, const char *id)
     return map_has(&m->reservations->freed, id);
 }
 
+void freed_forget_all(struct marathon *m)
+{
+    MAP_FOREACH (&m->reservations->freed, entry)
+        marathon_keep(m, &stored_freed, entry->key);
+    map_clear(&m->reservations->freed);
+}
+
 static char *write_freed(const struct marathon *m, const char *id)
 {
     return write_entry(&m->reservations->freed, id);

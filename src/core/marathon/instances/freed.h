@@ -10,6 +10,7 @@
 
 void freed_add(struct marathon *m, const char *id);
 bool freed_has(const struct marathon *m, const char *id);
+void freed_forget_all(struct marathon *m); // reservations only
 
 void freed_add_tasks(const struct instance *i); // those that may still run
 bool freed_has_task(const struct marathon *m, const char *task_id);

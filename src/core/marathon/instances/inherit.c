@@ -26,7 +26,9 @@ struct inherited_task {
     unsigned missed;
     enum inherited_kind kind;
     int64_t version; // of its app, when its kind was found; -1: the app was removed
+    int64_t started_at; // ms; 0: not known
     bool is_killed;
+    bool is_released; // it was spared, and a user has changed its app since
     bool awaits_list;  // the master is asked which volumes it uses
     int64_t asked_for; // the version of its app at that question
 };
@@ -266,6 +268,8 @@ bool inherit_reconcile(struct marathon *m)
         m->inheritance->has_tasks = false;
         marathon_keep(m, &stored_inheritance, "");
     }
+    if (is_early(m) && m->reservations->by_id.count > 0)
+        reservations_look_again(m); // an agent may have returned with idle volumes
     return is_early(m) || misses_one;
 }
 
@@ -351,6 +355,26 @@ bool inherit_is_new(const struct marathon *m, const char *task_id)
 {
     const struct inherited_task *task = find_task(m, task_id);
     return task != NULL && needs_lookup(task);
+}
+
+void inherit_note_start(struct marathon *m, const char *task_id, int64_t started_at)
+{
+    struct inherited_task *task = find_task(m, task_id);
+    if (task != NULL && task->started_at == 0)
+        task->started_at = started_at;
+}
+
+int64_t inherit_find_last_start(const struct app *app)
+{
+    const struct map *tasks = tasks_of(app->marathon, app->id);
+    int64_t last = 0;
+    if (tasks == NULL)
+        return 0;
+    MAP_FOREACH (tasks, entry) {
+        const struct inherited_task *task = entry->value;
+        last = task->started_at > last ? task->started_at : last;
+    }
+    return last;
 }
 
 static int64_t version_of(const struct app *app)
@@ -454,7 +478,9 @@ void inherit_review(struct app *app, bool is_changing)
             continue;
         if (is_changing && task->version != version_of(app)) {
             task->kind = INHERITED_OUTDATED;
-        } else if (task->kind == INHERITED_SURPLUS && app->scheduled_count > 0) {
+            task->is_released = true;
+        } else if (task->kind == INHERITED_SURPLUS &&
+                   app->scheduled_count > reservation_count_resumable(app)) {
             task->kind = INHERITED_NEW;
             age_want_list(app->marathon, true);
         }
@@ -492,6 +518,20 @@ static bool must_stay_for_volumes(struct app *app, struct inherited_task *task)
     return app->current.spec.instances > 0 && reservation_is_live_and_short(app);
 }
 
+static bool is_in_service(const struct app *app)
+{
+    return !app->is_removed && app->current.spec.instances > 0;
+}
+
+// Both may hold data by now, so a user decides.
+static void spare_beside_stand_in(struct app *app, const char *task_id, struct inherited_task *task)
+{
+    log_warning("Task %s has returned, and '%s' has a stand-in on other volumes. Both keep running",
+                task_id, app->id);
+    task->kind = INHERITED_UNFIT;
+    task->version = version_of(app);
+}
+
 void inherit_keep_only(struct app *app, size_t needed)
 {
     struct map *tasks = tasks_of(app->marathon, app->id);
@@ -502,7 +542,11 @@ void inherit_keep_only(struct app *app, size_t needed)
         struct inherited_task *task = entry->value;
         if (task->kind != INHERITED_OUTDATED || task->is_killed)
             continue;
-        if (!must_stay_for_volumes(app, task) && ++kept > needed)
+        if (must_stay_for_volumes(app, task))
+            continue;
+        if (!task->is_released && is_in_service(app) && reservation_is_displaced(app))
+            spare_beside_stand_in(app, entry->key, task);
+        else if (++kept > needed)
             end_task(app->marathon, entry->key, task);
     }
 }
@@ -536,19 +580,16 @@ size_t inherit_room(const struct app *app)
     if (tasks == NULL)
         return SIZE_MAX;
     size_t running = count_instances(app, tasks);
-    return app->scheduled_count > running ? app->scheduled_count - running : 0;
+    size_t room = app->scheduled_count > running ? app->scheduled_count - running : 0;
+    size_t resumable = reservation_count_resumable(app); // no unlisted task has their volumes
+    return room > resumable ? room : resumable;
 }
 
 // Whether an offer has had a reservation for an app of this id, which no app has claimed.
 static bool has_strays(const struct app *app)
 {
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const struct reservations *all = app->marathon->reservations;
-    MAP_FOREACH (&all->strays, entry)
-        if (!map_has(&all->by_id, entry->key) &&
-            text_is_equal(id_of_label(arena, entry->key), app->id))
-            return true;
-    return false;
+    AUTO_BUF struct buf ids = BUF_INIT;
+    return reservations_put_strays(app->marathon, app, &ids) > 0;
 }
 
 bool inherit_may_reserve(struct app *app)

@@ -199,6 +199,7 @@ void reservations_free(struct marathon *m)
     map_free(&all->by_id);
     map_free(&all->freed);
     map_free(&all->strays);
+    map_free(&all->loaded_instances);
     mem_free(all->reserver);
 }
 
@@ -251,6 +252,7 @@ void reservation_give(struct reservation *r, struct instance *i)
     if (r->holder != NULL)
         r->holder->reservation = NULL;
     r->holder = i;
+    r->is_listed |= i->state != INSTANCE_SCHEDULED && !r->is_found;
     i->reservation = r;
     list_remove(&r->in_app);
     list_append(&i->app->reservations, &r->in_app);

@@ -11,7 +11,8 @@
 // Invariant: a reservation is stored before the master hears of it, and is deleted only after it is
 // gone. Its id is remembered beyond that (freed.h), so a crash between any two steps leaks nothing.
 // Only a reservation that was given up is destroyed. One that the state does not know is kept for
-// its app, because the state may have been lost (inherit.h) or be an older copy.
+// its app, because the state may have been lost (inherit.h) or be an older copy. What an older
+// copy has given up is kept too (reservation_kept.c).
 
 #pragma once
 
@@ -34,6 +35,8 @@ const char *reservation_agent_with_data(const struct instance *i);
 bool reservation_is_missing(const struct instance *i);
 // Returns whether the app got some of its former volumes, and nothing told which were in use.
 bool reservation_is_guessed(const struct app *app);
+// Returns whether stand-ins on newer volumes leave no instance for the volume of an unlisted task.
+bool reservation_is_displaced(const struct app *app);
 // Appends how the app's definition differs from what was reserved for it, if it does.
 void reservation_put_misfit(const struct app *app, struct buf *out);
 int64_t reservation_made_at(const struct instance *i); // ms; INT64_MAX: it has no volumes
@@ -43,11 +46,20 @@ void reservation_show(const struct instance *i, struct json_writer *w); // a lis
 const struct map *reservations_all(const struct marathon *m); // by id
 // Sets the framework id for the labels of all reservations, unless one has been set before.
 void reservations_set_label(struct marathon *m, const char *framework_id);
+bool reservations_wait(const struct marathon *m); // for offers, to be freed
 bool reservations_have_label(const struct marathon *m);
 void reservations_add_roles(const struct marathon *m, struct map *roles); // as keys
 // Forgets the stored reservations that no task has had. In an older copy of the state they may hold
 // data by now. One that exists returns to its app when it is offered.
 void reservations_forget_unused(struct marathon *m, bool only_overdue);
+void reservations_resume(struct marathon *m);      // call when the stored state is loaded
+void reservations_void_orders(struct marathon *m); // keeps all that was to be destroyed
+// Takes a live task of the master's list, which may show that the loaded state's orders are void.
+void reservations_take_live_task(struct marathon *m, const char *task_id, int64_t started_at);
+// Appends the ids of the first few reservations that are kept and unclaimed, and returns how many
+// there are. They bear the id of that app, or of none that is known if it is NULL.
+size_t reservations_put_strays(const struct marathon *m, const struct app *app, struct buf *out);
+void reservations_look_again(struct marathon *m); // asks the master, at most once a minute
 // Takes the master's list of agents. The reservations that unlisted tasks use become the first that
 // their apps' instances get, and the last that they leave.
 void reservations_take_agents(struct marathon *m, const struct json_tree *agents);

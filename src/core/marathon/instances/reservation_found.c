@@ -7,6 +7,7 @@
 #include "marathon/definition/id.h"
 #include "marathon/instances/age.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/freed.h"
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/reservation_parts.h"
@@ -52,47 +53,101 @@ static const Mesos__V1__Offer *read_reserved(const struct json_tree *agent, stru
     return offer;
 }
 
-static void find_live(struct marathon *m, const struct json_tree *agent,
-                      const Mesos__V1__Offer *reserved, struct arena *arena)
+static bool has_task(const struct reservation *r)
+{
+    return r->holder != NULL && r->holder->state != INSTANCE_SCHEDULED;
+}
+
+// Whether an instance got it only because the app's unlisted tasks were not known at that time.
+static bool is_stand_in(const struct reservation *r)
+{
+    if (!has_task(r) || r->is_listed || r->holder->is_reclaimed)
+        return false;
+    if (r->is_found && r->left_in != 0)
+        return false; // it was seen in use before
+    int64_t started_at = inherit_find_last_start(r->app);
+    return started_at != 0 && r->since > started_at && r->holder->staged_at > started_at;
+}
+
+static void note_live(struct reservation *r, const char *agent_id)
+{
+    r->is_live = true;
+    reservation_use(r);
+    reservation_follow(r, agent_id);
+    if (has_task(r) && !is_stand_in(r) && !(r->is_found && r->holder->is_reclaimed))
+        r->is_listed = true;
+}
+
+// Adds the ids of the agent's reservations with volumes to `seen`.
+static void take_agent(struct marathon *m, const struct json_tree *agent,
+                       const Mesos__V1__Offer *reserved, struct map *seen, struct arena *arena)
 {
     const struct json_tree *list = json_tree_get(agent, "used_resources_full");
     Mesos__V1__Offer *used = new_offer(agent, list->count, arena);
     add_reserved(list, used, arena);
     for (size_t i = 0; i < used->n_resources; i++) {
         const char *label = reservation_of_volume(m, used->resources[i]);
-        if (label == NULL || !inherit_has_tasks(m, id_of_label(arena, label)))
+        if (label == NULL)
+            continue;
+        map_put(seen, label, m);
+        if (!inherit_has_tasks(m, id_of_label(arena, label)))
             continue;
         struct reservation *r = reservation_recognize(m, reserved, label, arena);
-        if (r == NULL)
+        if (r != NULL)
+            note_live(r, used->agent_id->value);
+    }
+    // An offer would have the idle ones, but offers come only while an instance waits.
+    for (size_t i = 0; i < reserved->n_resources; i++) {
+        const char *label = reservation_of_volume(m, reserved->resources[i]);
+        if (label == NULL || map_put(seen, label, m) != NULL)
             continue;
-        r->is_live = true;
-        reservation_use(r);
-        reservation_follow(r, used->agent_id->value);
+        if (map_has(&m->reservations->by_id, label) || freed_has(m, label))
+            continue;
+        if (reservation_recognize(m, reserved, label, arena) == NULL)
+            reservation_note_stray(m, label, reserved->hostname);
     }
 }
 
-// Gives the live reservations the rank of the app's first ones. An instance is as old as its
+static bool is_listed(const struct reservation *r)
+{
+    return r->is_listed;
+}
+
+static bool is_needed(const struct reservation *r)
+{
+    return r->is_listed || (r->is_live && !is_stand_in(r));
+}
+
+// Gives the chosen reservations the rank of the app's first ones. An instance is as old as its
 // volumes, and those that were left last return first.
-static void prefer_live(struct app *app)
+static void put_first(struct app *app, bool (*choose)(const struct reservation *r))
 {
     bool keeps_newest = app->current.spec.kills_oldest;
     int64_t end_of_older = 0, begin_of_newer = INT64_MAX;
-    LIST_FOREACH (&app->instances, struct instance, in_app, i)
-        if (i->state == INSTANCE_SCHEDULED && reservation_agent_with_data(i) != NULL)
-            reservation_leave(i); // it chooses again
     LIST_FOREACH (&app->reservations, struct reservation, in_app, r) {
-        if (r->is_live != keeps_newest)
+        if (choose(r) != keeps_newest)
             end_of_older = r->since > end_of_older ? r->since : end_of_older;
         else
             begin_of_newer = r->since < begin_of_newer ? r->since : begin_of_newer;
     }
     LIST_FOREACH (&app->reservations, struct reservation, in_app, r) {
-        if (r->is_used && r->is_live != keeps_newest && end_of_older >= begin_of_newer)
+        bool is_chosen = choose(r);
+        if (r->is_used && is_chosen != keeps_newest && end_of_older >= begin_of_newer)
             r->since -= end_of_older - begin_of_newer + 1;
-        if (r->is_live)
+        if (is_chosen)
             r->left_in = app->current.time;
         marathon_keep(app->marathon, &stored_reservation, r->id);
     }
+}
+
+// The volumes of listed instances come first, then those of unlisted tasks, and then the others.
+static void prefer_live(struct app *app)
+{
+    LIST_FOREACH (&app->instances, struct instance, in_app, i)
+        if (i->state == INSTANCE_SCHEDULED && reservation_agent_with_data(i) != NULL)
+            reservation_leave(i); // it chooses again
+    put_first(app, is_needed);
+    put_first(app, is_listed);
 }
 
 static bool is_from_backup(const struct reservation *r)
@@ -104,6 +159,8 @@ void reservations_take_agents(struct marathon *m, const struct json_tree *agents
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct map reserved = MAP_INIT, apps = MAP_INIT; // by the ids of agents, and of apps
+    struct map seen = MAP_INIT;
+    m->reservations->looked_at = m->now.mono;
     int64_t amounts[AMOUNT_COUNT];
     MAP_FOREACH (&m->reservations->by_id, entry)
         ((struct reservation *)entry->value)->is_live = false;
@@ -112,8 +169,11 @@ void reservations_take_agents(struct marathon *m, const struct json_tree *agents
             continue;
         const Mesos__V1__Offer *offer = read_reserved(agent, arena);
         map_put(&reserved, offer->agent_id->value, (void *)(uintptr_t)offer);
-        find_live(m, agent, offer, arena);
+        take_agent(m, agent, offer, &seen, arena);
     }
+    MAP_FOREACH (&m->reservations->strays, entry)
+        if (reserved.count > 0 && !map_has(&seen, entry->key))
+            map_remove(&m->reservations->strays, entry->key);
     MAP_FOREACH (&m->reservations->by_id, entry) {
         struct reservation *r = entry->value;
         const Mesos__V1__Offer *offer = map_get(&reserved, r->agent_id);
@@ -126,6 +186,7 @@ void reservations_take_agents(struct marathon *m, const struct json_tree *agents
         prefer_live(entry->value);
     map_free(&reserved);
     map_free(&apps);
+    map_free(&seen);
 }
 
 bool reservations_are_awaited(const struct marathon *m)
@@ -143,7 +204,7 @@ bool reservation_is_missing(const struct instance *i)
     return i->reservation != NULL && i->reservation->is_missing;
 }
 
-bool reservation_is_guessed(const struct app *app)
+static bool has_chosen_among_found(const struct app *app)
 {
     bool has_held = false, has_idle = false;
     LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
@@ -155,6 +216,45 @@ bool reservation_is_guessed(const struct app *app)
         has_idle |= r->holder == NULL;
     }
     return has_held && has_idle;
+}
+
+// Whether an instance was started on volumes of the state, while others have turned up since the
+// app's last change.
+static bool has_passed_over_found(const struct app *app)
+{
+    bool has_started = false, has_found = false;
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
+        if (r->is_found)
+            has_found |= r->holder == NULL && r->left_in == 0 && r->since > app->current.time;
+        else if (has_task(r) && !r->is_listed)
+            has_started |= !age_is_doubted(app->marathon, r->holder->staged_at);
+    }
+    return has_started && has_found;
+}
+
+bool reservation_is_guessed(const struct app *app)
+{
+    return has_chosen_among_found(app) || has_passed_over_found(app);
+}
+
+bool reservation_is_displaced(const struct app *app)
+{
+    size_t in_use = 0;
+    bool has_stand_in = false;
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
+        bool is_alive = has_task(r) && instance_is_alive(r->holder);
+        in_use += is_alive || (r->is_live && !has_task(r));
+        has_stand_in |= is_alive && is_stand_in(r);
+    }
+    return has_stand_in && in_use > app->current.spec.instances;
+}
+
+size_t reservation_count_resumable(const struct app *app)
+{
+    size_t count = 0;
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r)
+        count += r->is_listed && !r->is_missing && !has_task(r);
+    return count < app->scheduled_count ? count : app->scheduled_count;
 }
 
 // ---- the reservation of a newer task ----

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "marathon/definition/id.h"
+#include "marathon/instances/age.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
 #include "marathon/instances/instances.h"
@@ -266,6 +267,9 @@ static bool is_kept(struct marathon *m, const Mesos__V1__Offer *offer, const cha
                     struct arena *arena)
 {
     struct reservation *r = map_get(&m->reservations->by_id, label);
+    bool is_given_up = r != NULL ? r->app == NULL : freed_has(m, label);
+    if (is_given_up && m->age->awaits_list)
+        return true; // the list may show that the state is an older copy
     if (r != NULL && r->app == NULL) { // wait and see whether it is offered again
         timer_set(&m->timers, &r->timer, time_add(m->now.mono, FREED_NS));
         return false;
@@ -274,10 +278,7 @@ static bool is_kept(struct marathon *m, const Mesos__V1__Offer *offer, const cha
         return true;
     if (freed_has(m, label))
         return false;
-    if (map_put(&m->reservations->strays, label, m) == NULL)
-        log_warning("The reservation %s on %s may hold data, and no app claims it. It is kept "
-                    "until its app is defined again, or until you destroy it at the master",
-                    label, offer->hostname);
+    reservation_note_stray(m, label, offer->hostname);
     return true;
 }
 

@@ -38,6 +38,7 @@ struct reservation {
     bool is_found;                 // the state lacked it, so it may not fit its app's definition
     int64_t amounts[AMOUNT_COUNT]; // if so: the most that it was seen to have, as scalars
     bool is_live;    // the master's last list shows it in use, and its app has unlisted tasks
+    bool is_listed;  // meanwhile it was seen in use by an instance that is no stand-in
     bool is_missing; // it is older than a restore, and that list shows its agent without it
 };
 
@@ -46,14 +47,18 @@ struct reservations {
     size_t freeing_count;  // of those, how many wait to be freed
     struct map freed;      // id of one that was given up -> when (freed.c)
     struct map strays;     // id of one that is not stored -> any value: it was logged
+    int64_t looked_at;     // monotonic: when the master was last asked for them; 0: never
     char *reserver;        // the framework id in their labels; NULL: none yet
     bool asks_no_feedback; // an agent has refused operation feedback
+    // What tells whether the loaded state's orders to destroy are void (reservation_kept.c).
+    bool has_loaded_orders;
+    int64_t loaded_version;      // its last change
+    struct map loaded_instances; // their ids, as keys
 };
 
 // ---- reservation.c ----
 void reservations_begin(struct marathon *m);
 void reservations_free(struct marathon *m);
-bool reservations_wait(const struct marathon *m); // for offers, to be freed
 struct reservation *reservation_new(struct marathon *m, const char *id);
 void reservation_free(struct reservation *r);      // only forgets it; tells the master nothing
 void reservation_set_timer(struct reservation *r); // sets the timeout for its state
@@ -96,6 +101,11 @@ size_t reservation_sweep(struct marathon *m, const Mesos__V1__Offer *offer, stru
 // run on the app's other reservations too.
 bool reservation_is_correction(const struct app *app, const struct spec *spec);
 bool reservation_is_live_and_short(const struct app *app); // no successor could start on one
+// Returns how many instances lack only a task to go on with the volumes that they had.
+size_t reservation_count_resumable(const struct app *app);
+
+// ---- reservation_kept.c ----
+void reservation_note_stray(struct marathon *m, const char *label, const char *host);
 
 // ---- reservation_make.c ----
 // Chooses a disk from the offer for each PATH or MOUNT volume. The entries for root volumes are
