@@ -19,7 +19,7 @@
             complain((c), FORMAT(&(c)->s.w, __VA_ARGS__));                                         \
     } while (0)
 
-enum { APPS = 4, TIMEOUT_S = 20 };
+enum { APPS = 4, DB = 2, TIMEOUT_S = 20 };
 
 enum way { ON_BACKUP, ON_PLAIN_COPY, WITHOUT_STATE, WAYS };
 
@@ -242,15 +242,42 @@ static void go_on(struct comeback *c)
     }
 }
 
+// Deletes the app, whose tasks take their time to end. Returns whether it has any.
+static bool begin_deletion(struct comeback *c, size_t app)
+{
+    struct world *w = &c->s.w;
+    pass(c, 2);
+    if (world_count(w, apps[app].id) == 0)
+        return false;
+    w->ends_slowly = true;
+    ask(c, "DELETE", FORMAT(w, "/v2/apps%s?force=true", apps[app].id), "");
+    return true;
+}
+
+static void take_deletion_back(struct comeback *c, size_t app)
+{
+    struct world *w = &c->s.w;
+    pass(c, 1);
+    define(c, app);
+    w->ends_slowly = false;
+    for (size_t i = 0; i < w->task_count; i++)
+        if (w->tasks[i].is_killed && !w->tasks[i].is_over)
+            world_end_task(w, &w->tasks[i], TASK(KILLED));
+    pass(c, 1);
+}
+
 static void come_back_on_copy(struct comeback *c)
 {
     struct world *w = &c->s.w;
+    bool is_deleting = c->way == ON_BACKUP && c->seed % 4 == 3 && begin_deletion(c, DB);
     world_store(w);
     story_save(&c->s);
     // The copy may be from the middle of a removal or of a scaling down, which a user has asked
     // for.
     bool was_calm = marathon_count(w->core).deployments == 0;
     buf_puts(&c->told, "the state is saved\n");
+    if (is_deleting)
+        take_deletion_back(c, DB);
     act(c, draw(c, 12));
     pass(c, 2);
     skip_time(w, 60); // a restore takes its time

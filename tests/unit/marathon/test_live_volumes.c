@@ -524,8 +524,9 @@ static void test_a_task_that_returns_to_a_stand_in(void **state)
         if (way % 2 == 0) {
             change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
         } else {
-            change(&s, "POST", "/v2/tasks/delete", arena_printf(w->arena, "{'ids':['%s']}", old->id),
-                   200);
+            change(&s, "POST", "/v2/tasks/delete",
+                   arena_printf(w->arena, "{'ids':['%s']}", old->id), 200);
+            assert_non_null(find_warning(w, "former volumes came back"));
             assert_string_not_equal(live_volume(w), volume);
             volume = live_volume(w);
         }
@@ -573,6 +574,31 @@ static void test_a_definition_with_a_further_volume_is_told(void **state)
     story_end(&s);
 }
 
+static void test_an_app_that_was_created_again_with_other_volumes(void **state)
+{
+    (void)state;
+    const char *two = DB_ON(VOLUME("data", "") "," VOLUME("log", ""));
+    for (int has_more = 0; has_more < 2; has_more++) {
+        struct story s;
+        struct world *w = story_begin(&s, true, 1);
+        change(&s, "POST", "/v2/apps", has_more ? DB : two, 201);
+        story_save(&s);
+        change(&s, "DELETE", "/v2/apps/db", NULL, 200);
+        change(&s, "POST", "/v2/apps", has_more ? two : DB, 201);
+        const char *volume = live_volume(w);
+        story_restore(&s);
+        if (has_more) {
+            change(&s, "PUT", "/v2/apps/db?force=true", two, 200);
+        } else {
+            assert_non_null(find_warning(w, "run unlisted")); // it lacks the backup's volumes
+            change(&s, "DELETE", "/v2/apps/db", NULL, 200);
+            change(&s, "POST", "/v2/apps", DB, 201);
+        }
+        assert_string_equal(live_volume(w), volume);
+        story_end(&s);
+    }
+}
+
 static void test_a_pod_with_a_destroyed_volume_has_a_way_out(void **state)
 {
     (void)state;
@@ -591,6 +617,7 @@ static void test_a_pod_with_a_destroyed_volume_has_a_way_out(void **state)
         const char *path = strstr(w->answer.body.data, "/v2/pods/db::instances/");
         assert_non_null(path);
         path = arena_strndup(w->arena, path, strcspn(path, " "));
+        assert_true(json_tree_has(world_get(w, "/v2/pods/::status")->first, "warnings"));
         const char *id = strrchr(path, '/') + 1;
         if (is_list)
             change(&s, "DELETE", "/v2/pods/db::instances?wipe=true",
@@ -626,6 +653,7 @@ int main(void)
         cmocka_unit_test(test_a_task_that_returns_to_a_stand_in),
         cmocka_unit_test(test_a_newer_volume_beside_that_of_the_backup_is_told),
         cmocka_unit_test(test_a_definition_with_a_further_volume_is_told),
+        cmocka_unit_test(test_an_app_that_was_created_again_with_other_volumes),
         cmocka_unit_test(test_a_pod_with_a_destroyed_volume_has_a_way_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -60,6 +60,20 @@ static struct app *find_pod(struct rest_call *c)
 
 // ---- reading ----
 
+// The pod's warnings become a member of the status that has just been written.
+static void add_own_warnings(const struct rest_call *c, const struct app *pod)
+{
+    struct rest_call own = *c;
+    own.warnings = NULL;
+    warn_of_kept_unknown(&own, pod);
+    warn_of_app(&own, pod);
+    if (own.warnings == NULL)
+        return;
+    AUTO_FREE char *text = doc_print(own.warnings);
+    c->answer->body.size--; // the closing brace
+    buf_printf(&c->answer->body, ",\"warnings\":%s}", text);
+}
+
 static void list(struct rest_call *c, void (*show)(const struct app *pod, struct json_writer *w))
 {
     struct json_writer w;
@@ -67,8 +81,11 @@ static void list(struct rest_call *c, void (*show)(const struct app *pod, struct
     json_array_open(&w);
     MAP_FOREACH (&c->marathon->apps->by_id, entry) {
         const struct app *app = entry->value;
-        if (app->current.spec.is_pod && !app->is_removed)
-            show(app, &w);
+        if (!app->current.spec.is_pod || app->is_removed)
+            continue;
+        show(app, &w);
+        if (c->verb != NULL)
+            add_own_warnings(c, app);
     }
     json_array_close(&w);
 }

@@ -406,8 +406,15 @@ static void replace_inherited(struct app *app)
     if (!inherit_has_tasks(app->marathon, app->id))
         return;
     inherit_review(app, deployed(app)->change != NULL || deployed(app)->scaling != NULL);
-    if (app->is_removed || !waits_for_step(app)) // otherwise it starts no successors yet
-        inherit_keep_only(app, count_needed_inherited(app));
+    if (!app->is_removed && waits_for_step(app))
+        return; // it starts no successors yet
+    if (!inherit_keep_only(app, count_needed_inherited(app)))
+        return;
+    // This note outlasts the returned tasks.
+    const char *note = "its former volumes came back after a stand-in had started on others. "
+                       "They are kept, and further instances get them";
+    if (deployed(app)->undone == NULL || strstr(deployed(app)->undone, note) == NULL)
+        app_note_undone(app, "%s", note);
 }
 
 void app_settle(struct marathon *m, struct app *app)

@@ -202,7 +202,8 @@ void show_pod_instance(const struct instance *i, struct json_writer *w)
         json_object_close(w);
     }
     json_object_close(w);
-    DOC_KEY_TIME(w, "runSpecVersion", i->state != INSTANCE_SCHEDULED ? i->version : i->app->current.time);
+    DOC_KEY_TIME(w, "runSpecVersion",
+                 i->state != INSTANCE_SCHEDULED ? i->version : i->app->current.time);
     DOC_KEY_MESSAGE(w, "unreachableStrategy", &shape_unreachable,
                     i->app->current.definition->unreachable_strategy);
     json_object_close(w);

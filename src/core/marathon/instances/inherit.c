@@ -25,10 +25,10 @@ struct inherited_task {
     char *agent_id;
     unsigned missed;
     enum inherited_kind kind;
-    int64_t version; // of its app, when its kind was found; -1: the app was removed
+    int64_t version;    // of its app, when its kind was found; -1: the app was removed
     int64_t started_at; // ms; 0: not known
     bool is_killed;
-    bool is_released; // it was spared, and a user has changed its app since
+    bool is_released;  // it was spared, and a user has changed its app since
     bool awaits_list;  // the master is asked which volumes it uses
     int64_t asked_for; // the version of its app at that question
 };
@@ -532,23 +532,27 @@ static void spare_beside_stand_in(struct app *app, const char *task_id, struct i
     task->version = version_of(app);
 }
 
-void inherit_keep_only(struct app *app, size_t needed)
+bool inherit_keep_only(struct app *app, size_t needed)
 {
     struct map *tasks = tasks_of(app->marathon, app->id);
     size_t kept = 0;
+    bool has_spared = false;
     if (tasks == NULL)
-        return;
+        return false;
     MAP_FOREACH (tasks, entry) {
         struct inherited_task *task = entry->value;
         if (task->kind != INHERITED_OUTDATED || task->is_killed)
             continue;
         if (must_stay_for_volumes(app, task))
             continue;
-        if (!task->is_released && is_in_service(app) && reservation_is_displaced(app))
+        if (!task->is_released && is_in_service(app) && reservation_is_displaced(app)) {
             spare_beside_stand_in(app, entry->key, task);
-        else if (++kept > needed)
+            has_spared = true;
+        } else if (++kept > needed) {
             end_task(app->marathon, entry->key, task);
+        }
     }
+    return has_spared;
 }
 
 static size_t count_instances(const struct app *app, const struct map *tasks)

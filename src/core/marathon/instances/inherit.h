@@ -41,7 +41,7 @@ const struct map *inherit_get_tasks(const struct marathon *m, const char *key);
 void inherit_add_listed(struct marathon *m, const char *task_id, const char *agent_id);
 void inherit_note_start(struct marathon *m, const char *task_id, int64_t started_at); // ms
 int64_t inherit_find_last_start(const struct app *app); // of its inherited tasks; 0: none is known
-bool inherit_has_outdated(const struct app *app); // that are not being killed yet
+bool inherit_has_outdated(const struct app *app);       // that are not being killed yet
 bool inherit_is_new(const struct marathon *m, const char *task_id);
 void inherit_set_kind(struct marathon *m, const char *task_id, enum inherited_kind kind);
 void inherit_note_unseen(struct marathon *m);   // for all that are still new after a whole list
@@ -58,7 +58,7 @@ void inherit_count_on(const struct marathon *m, const char *agent_id, struct map
 void inherit_review(struct app *app, bool is_changing);
 // Kills the app's outdated tasks, but for `needed` of them. Each container of a pod counts.
 // A task stays until its volumes are known, and while no successor could start on them.
-// It is spared if a stand-in on other volumes has its place.
-void inherit_keep_only(struct app *app, size_t needed);
+// It is spared if a stand-in on other volumes has its place. Returns whether that has happened now.
+bool inherit_keep_only(struct app *app, size_t needed);
 // Returns how many of the app's waiting instances may start without running twice.
 size_t inherit_room(const struct app *app);

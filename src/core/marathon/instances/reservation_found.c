@@ -268,7 +268,7 @@ struct reservation *reservation_find_vacant(const struct app *app, const char *a
     LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r)
         knows_live |= r->is_live && strcmp(r->agent_id, agent_id) == 0;
     LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
-        if (!r->is_used || (knows_live && !r->is_live))
+        if (!r->is_used || r->is_missing || (knows_live && !r->is_live))
             continue;
         if (r->holder != NULL && strcmp(r->holder->id, instance_id) == 0)
             held = r;
@@ -350,7 +350,9 @@ bool reservation_is_correction(const struct app *app, const struct spec *spec)
 {
     bool mends_one = false;
     LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
-        if (is_short(r, spec) && !r->is_missing)
+        if (r->is_missing)
+            continue; // no task can start on it anyway
+        if (is_short(r, spec))
             return false;
         if (!has_all_volumes(r, spec))
             return false; // a task would write into its sandbox instead

@@ -269,7 +269,7 @@ static bool is_kept(struct marathon *m, const Mesos__V1__Offer *offer, const cha
     struct reservation *r = map_get(&m->reservations->by_id, label);
     bool is_given_up = r != NULL ? r->app == NULL : freed_has(m, label);
     if (is_given_up && m->age->awaits_list)
-        return true; // the list may show that the state is an older copy
+        return true;                   // the list may show that the state is an older copy
     if (r != NULL && r->app == NULL) { // wait and see whether it is offered again
         timer_set(&m->timers, &r->timer, time_add(m->now.mono, FREED_NS));
         return false;
