@@ -26,5 +26,8 @@ def test_a_lost_launch_is_replaced(cluster, way):
     if way == "gone":
         wait_for(lambda: "Dropping reconciliation" in master.read_log(), 30, "the service's question")
         assert [task["slaveId"] for task in service.tasks("a")] == [agent_id]  # it may run there
+        shown = subprocess.check_output([f"{BIN}/mesos", "app", "info", "a", "--service=" + service.address],
+                                        stderr=subprocess.STDOUT, text=True, timeout=30)
+        assert "mesos agent gone " + agent_id in shown
         subprocess.run([f"{BIN}/mesos", "agent", "gone", agent_id, "--yes", "--master=" + master.address], check=True, timeout=30)
     wait_for(lambda: [task["slaveId"] for task in service.tasks("a") if task["state"] == "TASK_RUNNING"] == [other_id], 60, "a replacement")

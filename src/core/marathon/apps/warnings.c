@@ -110,6 +110,28 @@ static void warn_of_early_failures(struct rest_call *c, const struct app *app)
             app->id, count, first->host, health_early_cause(first));
 }
 
+// ---- launches ----
+
+// A new master says nothing about the tasks of an agent that has not returned yet.
+static void warn_of_unanswered(struct rest_call *c, const struct app *app)
+{
+    const struct instance *first = NULL;
+    size_t count = 0;
+    if (!c->marathon->is_subscribed)
+        return;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
+        bool is_launching = i->state >= INSTANCE_PROVISIONED && i->state <= INSTANCE_STARTING;
+        if (is_launching && i->is_unanswered && count++ == 0)
+            first = i;
+    }
+    if (first != NULL)
+        rest_warn(c,
+                  "%s: the master cannot tell yet whether %zu of its instances have started. A new "
+                  "master waits --agent_reregister_timeout for an agent such as %s. If that is "
+                  "gone for good, `mesos agent gone %s` ends the wait",
+                  app->id, count, first->host, first->agent_id);
+}
+
 // ---- volumes ----
 
 // Only a task's status tells that an agent is gone for good. So without a task a person decides.
@@ -236,6 +258,7 @@ void warn_of_app(struct rest_call *c, const struct app *app)
     warn_of_past(c, app);
     warn_of_leaving(c, app);
     warn_of_absent_volumes(c, app);
+    warn_of_unanswered(c, app);
     warn_of_doubt(c, app);
     warn_of_early_failures(c, app);
     WIRE_FOREACH (docker, parameters, one)
