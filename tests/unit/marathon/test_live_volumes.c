@@ -574,6 +574,26 @@ static void test_a_definition_with_a_further_volume_is_told(void **state)
     story_end(&s);
 }
 
+// That warning advises a deletion, which would destroy the volumes that the app gets a moment
+// later.
+static void test_a_fitting_definition_is_not_told_to_be_deleted(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    story_save(&s);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    const char *volume = live_volume(w);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':0}", 200);
+    story_restore(&s);
+    world_get(w, "/v2/apps");
+    assert_non_null(strstr(w->answer.body.data, "no app claims them"));
+    change(&s, "POST", "/v2/apps", DB, 201);
+    assert_null(strstr(w->answer.body.data, "delete it"));
+    assert_string_equal(live_volume(w), volume);
+    story_end(&s);
+}
+
 static void test_an_app_that_was_created_again_with_other_volumes(void **state)
 {
     (void)state;
@@ -636,6 +656,7 @@ int main(void)
         cmocka_unit_test(test_a_spare_volume_of_an_app_that_the_backup_lacks),
         cmocka_unit_test(test_several_instances_keep_their_volumes),
         cmocka_unit_test(test_a_machine_that_was_gone_since_the_backup),
+        cmocka_unit_test(test_a_fitting_definition_is_not_told_to_be_deleted),
         cmocka_unit_test(test_an_app_that_was_created_again_since_the_backup),
         cmocka_unit_test(test_a_volume_that_was_wiped_since_the_backup),
         cmocka_unit_test(test_a_destroyed_volume_has_a_way_out),

@@ -174,6 +174,8 @@ static void warn_of_strays(struct rest_call *c, const struct app *app)
     if (count == 0)
         return;
     reservations_look_again(c->marathon); // for a later request
+    if (app != NULL && reservation_has_untried_stray(app))
+        return; // it may get them in a moment, and a deletion would then destroy them
     if (app == NULL)
         rest_warn(c,
                   "Reservations with volumes are kept, and no app claims them, %zu in all: %s. An "

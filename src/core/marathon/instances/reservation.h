@@ -59,6 +59,8 @@ void reservations_take_live_task(struct marathon *m, const char *task_id, int64_
 // Appends the ids of the first few reservations that are kept and unclaimed, and returns how many
 // there are. They bear the id of that app, or of none that is known if it is NULL.
 size_t reservations_put_strays(const struct marathon *m, const struct app *app, struct buf *out);
+// Returns whether one of the app's has not been compared with its present definition yet.
+bool reservation_has_untried_stray(const struct app *app);
 void reservations_look_again(struct marathon *m); // asks the master, at most once a minute
 // Takes the master's list of agents. The reservations that unlisted tasks use become the first that
 // their apps' instances get, and the last that they leave.

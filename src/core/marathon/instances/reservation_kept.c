@@ -74,9 +74,19 @@ void reservations_take_live_task(struct marathon *m, const char *task_id, int64_
 
 // ---- strays ----
 
+// Tells one definition of the app from another, and from none. It is never NULL.
+static void *mark_of(const struct app *app)
+{
+    return (void *)(uintptr_t)(app != NULL && !app->is_removed ? app->current.configured_at + 2
+                                                               : 1);
+}
+
 void reservation_note_stray(struct marathon *m, const char *label, const char *host)
 {
-    if (map_put(&m->reservations->strays, label, m) == NULL)
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *app_id = id_of_label(arena, label);
+    const struct app *app = app_id != NULL ? fleet_find_app(m, app_id) : NULL;
+    if (map_put(&m->reservations->strays, label, mark_of(app)) == NULL)
         log_warning("The reservation %s on %s may hold data, and no app claims it. It is kept "
                     "until its app is defined again, or until you destroy it at the master",
                     label, host);
@@ -95,6 +105,19 @@ size_t reservations_put_strays(const struct marathon *m, const struct app *app, 
             buf_printf(out, "%s%s", count > 1 ? ", " : "", entry->key);
     }
     return count;
+}
+
+bool reservation_has_untried_stray(const struct app *app)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct marathon *m = app->marathon;
+    MAP_FOREACH (&m->reservations->strays, entry) {
+        if (map_has(&m->reservations->by_id, entry->key) || freed_has(m, entry->key))
+            continue;
+        if (entry->value != mark_of(app) && text_is_equal(id_of_label(arena, entry->key), app->id))
+            return true;
+    }
+    return false;
 }
 
 void reservations_look_again(struct marathon *m)

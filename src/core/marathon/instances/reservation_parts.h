@@ -46,7 +46,7 @@ struct reservations {
     struct map by_id;      // struct reservation
     size_t freeing_count;  // of those, how many wait to be freed
     struct map freed;      // id of one that was given up -> when (freed.c)
-    struct map strays;     // id of one that is not stored -> any value: it was logged
+    struct map strays;     // id of one that is not stored -> the definition that it did not fit
     int64_t looked_at;     // monotonic: when the master was last asked for them; 0: never
     char *reserver;        // the framework id in their labels; NULL: none yet
     bool asks_no_feedback; // an agent has refused operation feedback
