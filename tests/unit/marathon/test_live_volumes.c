@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "copies.h"
+#include "marathon/adopt.h"
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
 #define DB_WITH(cpus, size)                                                                        \
@@ -594,6 +595,17 @@ static void test_a_fitting_definition_is_not_told_to_be_deleted(void **state)
     story_end(&s);
 }
 
+static void test_the_way_to_a_former_framework_names_its_price(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    marathon_note_predecessor(w->core, "former");
+    change(&s, "POST", "/v2/apps", DB, 201);
+    assert_non_null(strstr(w->answer.body.data, "pods, which destroys their volumes"));
+    story_end(&s);
+}
+
 static void test_an_app_that_was_created_again_with_other_volumes(void **state)
 {
     (void)state;
@@ -657,6 +669,7 @@ int main(void)
         cmocka_unit_test(test_several_instances_keep_their_volumes),
         cmocka_unit_test(test_a_machine_that_was_gone_since_the_backup),
         cmocka_unit_test(test_a_fitting_definition_is_not_told_to_be_deleted),
+        cmocka_unit_test(test_the_way_to_a_former_framework_names_its_price),
         cmocka_unit_test(test_an_app_that_was_created_again_since_the_backup),
         cmocka_unit_test(test_a_volume_that_was_wiped_since_the_backup),
         cmocka_unit_test(test_a_destroyed_volume_has_a_way_out),

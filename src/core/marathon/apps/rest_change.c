@@ -193,8 +193,8 @@ static void warn_of_predecessor(struct rest_call *c, const struct change *change
     if (volumes_have_persistent(change->definition))
         rest_warn(c,
                   "%s: it gets new, empty volumes, and none of the former framework %s. If you "
-                  "need those, delete all apps and pods, and restart the service with "
-                  "--take_over_framework=%s",
+                  "need those, save the definitions. Delete all apps and pods, which destroys "
+                  "their volumes. Then restart the service with --take_over_framework=%s",
                   change->id, id, id);
 }
 
