@@ -84,6 +84,7 @@ def test_a_machine_that_is_down_by_another_name(master, cli):
         cli("maintenance start --yes " + machine)
     said = cli.fails("maintenance stop S0", NOT_FOUND, "A machine that is down has no agent")
     assert "node7.example.org/10.0.0.7" in said and "127.0.0.1/127.0.0.1" in said
+    cli.fails("maintenance stop 10.0.7", NOT_FOUND, "Down: ")  # the resolver reads that as 10.0.0.7
     assert cli("maintenance stop localhost") == "Machine 127.0.0.1/127.0.0.1 may come back\n"
     assert cli("maintenance stop node7") == "Machine node7.example.org/10.0.0.7 may come back\n"
 

@@ -165,11 +165,17 @@ static bool has_address(const struct addrinfo *addresses, const char *ip)
     return false;
 }
 
+// An IP, or a part of one. It is no name, though the resolver would read 10.0.7 as 10.0.0.7.
+static bool is_numeric(const char *text)
+{
+    return text[strspn(text, "0123456789.")] == '\0';
+}
+
 static bool is_short_name(const char *text, const char *hostname)
 {
     size_t size = strlen(text);
-    return hostname != NULL && strspn(text, "0123456789.") < size &&
-           strncasecmp(hostname, text, size) == 0 && hostname[size] == '.';
+    return hostname != NULL && !is_numeric(text) && strncasecmp(hostname, text, size) == 0 &&
+           hostname[size] == '.';
 }
 
 // "S3", or an id that ends so.
@@ -197,7 +203,8 @@ static int find_down_machine(struct cli *cli, const char *text, Mesos__V1__Machi
     bool is_named = false;
     for (size_t i = 0; i < status->n_down_machines; i++)
         is_named = is_named || is_short_name(text, status->down_machines[i]->hostname);
-    if (is_named || looks_like_agent(text) || getaddrinfo(text, NULL, NULL, &addresses) != 0)
+    if (is_named || is_numeric(text) || looks_like_agent(text) ||
+        getaddrinfo(text, NULL, NULL, &addresses) != 0)
         addresses = NULL;
     for (size_t i = 0; i < status->n_down_machines; i++) {
         Mesos__V1__MachineID *machine = status->down_machines[i];
