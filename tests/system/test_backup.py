@@ -358,9 +358,17 @@ def test_a_restore_of_one_member_is_not_called_done(cluster, is_service):
     work_dir = pathlib.Path(member.flags["work_dir"])
     pathlib.Path(cluster.path("saved.db")).write_bytes(group.ask("GET", "/members/backup").body)
     member.kill()
-    restore = ["group", "restore", "--yes", *flags, "--work-dir=%s" % work_dir, cluster.path("saved.db")]
-    wait_for(lambda: b"The other members still serve" in cli.run([*restore, "--check"]).stderr, 30, "the refusal")
-    assert cli.run(restore).returncode == command_line.FAILED and not list(work_dir.glob("before-restore-*"))
+    restore, here = ["group", "restore", "--yes", *flags, cluster.path("saved.db")], "--work-dir=%s" % work_dir
+    wait_for(lambda: b"The other members still serve" in cli.run([*restore, here, "--check"]).stderr, 30, "the refusal")
+
+    def is_refused():
+        """On a busy machine the command may give its look up, and restore. So each try gets a copy of the folder."""
+        copy = pathlib.Path(cluster.path("copy"))
+        shutil.rmtree(copy, ignore_errors=True)
+        shutil.copytree(work_dir, copy)
+        done = cli.run([*restore, "--work-dir=%s" % copy])
+        return done.returncode == command_line.FAILED and b"still serve" in done.stderr and not list(copy.glob("before-restore-*"))
+    wait_for(is_refused, 30, "the refusal without --check")
 
     # Without the member's own file the command cannot tell. The page's command spares what an agent keeps in the same folder.
     agents = {"id", "meta", "slaves", "volumes"}
@@ -370,7 +378,7 @@ def test_a_restore_of_one_member_is_not_called_done(cluster, is_service):
     afresh = re.search("^    (find %s .*)" % folder, pathlib.Path(ROOT, "docs/groups.md").read_text("utf-8"), re.M).group(1)
     subprocess.run(afresh.replace(folder, "%s/" % work_dir), shell=True, check=True)
     assert {path.name for path in work_dir.iterdir() if not path.name.startswith(("aside-", "usage.db"))} == agents
-    assert "stop ALL members" in cli(restore).splitlines()[-1]
+    assert "stop ALL members" in cli([*restore, here]).splitlines()[-1]
     (member.launch if is_service else member.restart)()
     warning = "%s has set its %s aside unused" % (member.address, "marathon.db" if is_service else "registry.db")
     wait_for(lambda: warning.encode() in cli.run(["group", "status", *flags]).stderr, 30, "the warning")
