@@ -41,6 +41,8 @@ void restore_resume(struct marathon *m)
     age_resume(m);
     reservations_resume(m);
     reservations_forget_unused(m, true);
+    if (m->age->awaits_list && reservations_all(m)->count > 0)
+        status_watch_for_late_agents(m);
     if (reservations_are_awaited(m))
         age_want_list(m, true); // they may have been destroyed
     if (m->age->backup_at == 0)
@@ -206,6 +208,7 @@ static void hold_element(struct marathon *m, const struct json_tree *task)
 
 static void note_start(struct marathon *m, const struct json_tree *task)
 {
+    reservations_take_task(m, json_tree_text(task, "id"), find_start(m, task));
     if (!is_live(task))
         return;
     inherit_note_start(m, json_tree_text(task, "id"), find_start(m, task));
@@ -260,6 +263,7 @@ void marathon_take_tasks(struct marathon *m, const struct json_tree *tasks,
     if (tasks != NULL)
         take_list(&l, tasks, agents);
     map_free(&l.agents);
+    reservations_note_answer(m);
     if (!m->age->wants_whole) {
         inherit_note_unseen(m);
         inherit_note_answered(m);

@@ -474,7 +474,105 @@ static void test_a_restart_finishes_a_deletion_after_the_list(void **state)
     }
 }
 
+// A new master says nothing when an agent returns.
+static void return_silently(struct world *w, unsigned agent)
+{
+    w->agents[agent].is_away = false;
+    w->wants_offers = true;
+}
+
+static void test_a_late_agent_shows_that_a_deletion_is_void(void **state)
+{
+    (void)state;
+    for (int way = 0; way < 4; way++) {
+        struct story s;
+        struct world *w = story_begin(&s, false, 1);
+        change(&s, "POST", "/v2/apps", DB, 201);
+        const char *volume = live_volume(w);
+        w->ends_slowly = true;
+        change(&s, "DELETE", "/v2/apps/db", NULL, 200);
+        story_save(&s);
+        change(&s, "PUT", "/v2/apps/db?force=true", DB, 201);
+        w->ends_slowly = false;
+        world_end_task(w, world_task(w, "/db", 0), TASK(KILLED));
+        story_pass(&s, 5);
+        if (way % 2 == 1)
+            change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
+        struct world_task *newer = world_task(w, "/db", 0);
+        world_lose_agent(w, 0);
+        story_restore(&s);
+        if (way >= 2) {
+            change(&s, "POST", "/v2/apps", "{'id':'/other','cmd':'x','instances':0}", 201);
+            story_restart(&s);
+            story_pass(&s, 2);
+        }
+        return_silently(w, 0);
+        world_end_task(w, newer, TASK(FAILED));
+        story_pass(&s, 40);
+        define_and_expect(&s, volume);
+        story_end(&s);
+    }
+}
+
+static void test_a_task_on_a_late_agent_is_noticed(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, false, 2);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    story_save(&s);
+    change(&s, "POST", "/v2/apps", "{'id':'/newer','cmd':'x'}", 201);
+    const struct world_task *newer = world_task(w, "/newer", 0);
+    world_lose_agent(w, newer->agent);
+    story_restore(&s);
+    return_silently(w, newer->agent);
+    story_pass(&s, 15);
+    world_get(w, "/v2/apps");
+    assert_non_null(strstr(w->answer.body.data, newer->id));
+    story_end(&s);
+}
+
+static void test_void_orders_are_told_while_their_tasks_end(void **state)
+{
+    (void)state;
+    for (int is_wipe = 0; is_wipe < 2; is_wipe++) {
+        struct story s;
+        struct world *w = story_begin(&s, true, 1);
+        change(&s, "POST", "/v2/apps", DB, 201);
+        struct world_task *task = world_task(w, "/db", 0);
+        w->ends_slowly = true;
+        world_ask(w, "DELETE", is_wipe ? "/v2/apps/db/tasks?wipe=true" : "/v2/apps/db", NULL);
+        story_pass(&s, 1);
+        story_save(&s);
+        story_restore(&s);
+        world_end_task(w, task, TASK(KILLED));
+        story_pass(&s, 5);
+        world_get(w, is_wipe ? "/v2/apps/db" : "/v2/apps");
+        assert_non_null(strstr(w->answer.body.data, is_wipe ? "had given up" : "no app claims"));
+        story_end(&s);
+    }
+}
+
 // ---- data in use ----
+
+static void test_a_start_beside_a_spare_of_the_backup_is_told(void **state)
+{
+    (void)state;
+    for (int has_ended = 0; has_ended < 2; has_ended++) {
+        struct story s;
+        struct world *w = story_begin(&s, true, 1);
+        deploy_with_spare(&s);
+        story_save(&s);
+        if (!has_ended)
+            story_restore(&s);
+        world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
+        if (has_ended)
+            story_restore(&s);
+        story_pass(&s, 10);
+        assert_int_equal(find_warning(w, "may run on a spare") != NULL, has_ended);
+        story_end(&s);
+    }
+}
 
 static void test_a_listed_instance_keeps_its_volume(void **state)
 {
@@ -569,6 +667,7 @@ static void test_a_definition_with_a_further_volume_is_told(void **state)
     story_lose_state(&s);
     change(&s, "POST", "/v2/apps", DB_ON(VOLUME("data", "") "," VOLUME("log", "")), 201);
     assert_non_null(find_warning(w, "does not get the data"));
+    assert_non_null(find_warning(w, "destroys all volumes that it has by then"));
     change(&s, "DELETE", "/v2/apps/db", NULL, 200);
     define_and_expect(&s, volume);
     assert_null(find_warning(w, "does not get the data"));
@@ -683,6 +782,10 @@ int main(void)
         cmocka_unit_test(test_a_deletion_in_an_older_state_is_void),
         cmocka_unit_test(test_an_order_that_waited_for_its_agent_is_void),
         cmocka_unit_test(test_a_restart_finishes_a_deletion_after_the_list),
+        cmocka_unit_test(test_a_late_agent_shows_that_a_deletion_is_void),
+        cmocka_unit_test(test_a_task_on_a_late_agent_is_noticed),
+        cmocka_unit_test(test_void_orders_are_told_while_their_tasks_end),
+        cmocka_unit_test(test_a_start_beside_a_spare_of_the_backup_is_told),
         cmocka_unit_test(test_a_listed_instance_keeps_its_volume),
         cmocka_unit_test(test_a_task_that_returns_to_a_stand_in),
         cmocka_unit_test(test_a_newer_volume_beside_that_of_the_backup_is_told),

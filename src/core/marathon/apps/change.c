@@ -365,7 +365,7 @@ static void report(struct marathon *m, const char *id, const char *deployment, c
                         app->is_removed ? ", which deletes this new app" : "", reason);
     if (has_stayed)
         app_note_undone(app, "the rollback has kept this new app for the data in its volumes. "
-                             "Scale it up to use them, or delete it to destroy them");
+                             "Scale it up to use them. Its deletion destroys them");
 }
 
 bool deployment_revert(struct marathon *m, struct deployment *d, struct marathon_answer *answer)

@@ -150,7 +150,8 @@ static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
             rest_warn(c,
                       "%s: an instance waits for volumes of the backup, which the master does not "
                       "list on the agent %s. If they were destroyed, DELETE "
-                      "%s?wipe=true gives them up. It then gets spare volumes, or new ones",
+                      "%s?wipe=true frees it for spare volumes, or new ones. That destroys "
+                      "whatever volumes it has by then, so check first that it still waits",
                       app->id, agent_id, path);
             continue;
         }
@@ -160,8 +161,8 @@ static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
         rest_warn(c,
                   "%s: an instance waits for its volumes on the agent %s, which is not connected, "
                   "or cannot start tasks. "
-                  "If it is gone for good, DELETE %s?wipe=true gives up their "
-                  "data, and makes new ones",
+                  "If it is gone for good, DELETE %s?wipe=true destroys their "
+                  "data, even if the agent returns, and makes new ones",
                   app->id, agent_id, path);
     }
 }
@@ -185,8 +186,9 @@ static void warn_of_strays(struct rest_call *c, const struct app *app)
         rest_warn(c,
                   "%s: it does not get the data of its former volumes, unless it is defined with "
                   "their paths and no others. They are kept: %s. To go back to them, delete it, "
-                  "which destroys only its present volumes, and define it with those paths. Or "
-                  "destroy them at the master",
+                  "and define it with those paths. The deletion destroys all volumes that it has "
+                  "by then, with what it has written there. So check first that this warning "
+                  "still names the volumes that you need",
                   app->id, ids.data);
 }
 
@@ -232,6 +234,11 @@ static void warn_of_past(struct rest_call *c, const struct app *app)
                   "%s: it has more volumes than instances, and nothing told which were in use "
                   "before. So it may run on a spare: check its data. Further instances get "
                   "the other volumes. A restart of the app ends this warning",
+                  app->id);
+    if (reservation_is_unwiped(app))
+        rest_warn(c,
+                  "%s: it has got volumes back that an older state had given up, and may run on "
+                  "their data. A restart of the app ends this warning",
                   app->id);
     warn_of_strays(c, app);
     inherit_put_spared(app, &spared);

@@ -19,6 +19,7 @@ static void on_timer(struct timer *timer, struct instant now)
     if (!m->is_subscribed || age->is_asking || !age->wants_list)
         return;
     age->is_asking = true;
+    age->question_count++;
     age->asks_whole = age->wants_whole;
     age->wants_list = age->wants_whole = false;
     m->effects.list_tasks(m->ctx, age->asks_whole);
@@ -50,6 +51,7 @@ void age_note_answer(struct marathon *m)
 {
     m->age->is_asking = m->age->awaits_list = false;
     m->age->asked_at = m->now.mono;
+    m->age->answered_count = m->age->question_count;
     ask_soon(m);
 }
 

@@ -18,6 +18,7 @@ struct age {
     bool awaits_list;    // the first one
     bool is_asking, asks_whole, wants_list, wants_whole;
     int64_t asked_at; // monotonic
+    size_t question_count, answered_count;
     struct timer timer;
 };
 

@@ -122,6 +122,7 @@ void instance_clear_task(struct instance *i)
 void instance_remove(struct marathon *m, struct instance *i)
 {
     struct app *app = i->app;
+    freed_add_instance(i);
     if (i->state == INSTANCE_SCHEDULED && --app->scheduled_count == 0)
         queue_leave(app);
     app->instance_count--;

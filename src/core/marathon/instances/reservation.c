@@ -200,6 +200,10 @@ void reservations_free(struct marathon *m)
     map_free(&all->freed);
     map_free(&all->strays);
     map_free(&all->loaded_instances);
+    map_free(&all->loaded_orders);
+    map_free(&all->doomed_apps);
+    map_free(&all->checks);
+    map_free(&all->unwiped);
     mem_free(all->reserver);
 }
 

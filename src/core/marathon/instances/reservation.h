@@ -56,6 +56,10 @@ void reservations_resume(struct marathon *m);      // call when the stored state
 void reservations_void_orders(struct marathon *m); // keeps all that was to be destroyed
 // Takes a live task of the master's list, which may show that the loaded state's orders are void.
 void reservations_take_live_task(struct marathon *m, const char *task_id, int64_t started_at);
+// Likewise for a task in any state. `started_at` is 0 if it is not known.
+void reservations_take_task(struct marathon *m, const char *task_id, int64_t started_at);
+bool reservation_is_unwiped(const struct app *app); // it has got volumes back that were given up
+void reservations_note_answer(struct marathon *m);  // call when a list has been looked at
 // Appends the ids of the first few reservations that are kept and unclaimed, and returns how many
 // there are. They bear the id of that app, or of none that is known if it is NULL.
 size_t reservations_put_strays(const struct marathon *m, const struct app *app, struct buf *out);

@@ -78,6 +78,14 @@ static void note_live(struct reservation *r, const char *agent_id)
         r->is_listed = true;
 }
 
+static bool is_unclaimed(struct marathon *m, const char *label, const char *app_id)
+{
+    const struct app *app = app_id != NULL ? fleet_find_app(m, app_id) : NULL;
+    if (app != NULL && !app->is_removed)
+        return false;
+    return !map_has(&m->reservations->by_id, label) && !freed_has(m, label);
+}
+
 // Adds the ids of the agent's reservations with volumes to `seen`.
 static void take_agent(struct marathon *m, const struct json_tree *agent,
                        const Mesos__V1__Offer *reserved, struct map *seen, struct arena *arena)
@@ -90,8 +98,12 @@ static void take_agent(struct marathon *m, const struct json_tree *agent,
         if (label == NULL)
             continue;
         map_put(seen, label, m);
-        if (!inherit_has_tasks(m, id_of_label(arena, label)))
+        const char *app_id = id_of_label(arena, label);
+        if (!inherit_has_tasks(m, app_id)) {
+            if (is_unclaimed(m, label, app_id))
+                reservation_note_stray(m, label, reserved->hostname); // its task is still ending
             continue;
+        }
         struct reservation *r = reservation_recognize(m, reserved, label, arena);
         if (r != NULL)
             note_live(r, used->agent_id->value);
@@ -232,9 +244,25 @@ static bool has_passed_over_found(const struct app *app)
     return has_started && has_found;
 }
 
+// Whether an instance was started as the restored state says, and no live task has confirmed that.
+static bool has_passed_over_spare(const struct app *app)
+{
+    const struct age *age = app->marathon->age;
+    bool has_started = false, has_spare = false;
+    if (age->restored_at < age->loaded_at || !age_is_doubted(app->marathon, app->current.time))
+        return false;
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
+        if (r->holder == NULL)
+            has_spare |= r->is_used && !r->is_missing && !r->is_found;
+        else if (has_task(r) && !r->is_listed && !r->is_confirmed && !r->holder->is_reclaimed)
+            has_started |= !age_is_doubted(app->marathon, r->holder->staged_at);
+    }
+    return has_started && has_spare;
+}
+
 bool reservation_is_guessed(const struct app *app)
 {
-    return has_chosen_among_found(app) || has_passed_over_found(app);
+    return has_chosen_among_found(app) || has_passed_over_found(app) || has_passed_over_spare(app);
 }
 
 bool reservation_is_displaced(const struct app *app)

@@ -268,8 +268,8 @@ static bool is_kept(struct marathon *m, const Mesos__V1__Offer *offer, const cha
 {
     struct reservation *r = map_get(&m->reservations->by_id, label);
     bool is_given_up = r != NULL ? r->app == NULL : freed_has(m, label);
-    if (is_given_up && m->age->awaits_list)
-        return true;                   // the list may show that the state is an older copy
+    if (is_given_up && reservation_hold_order(m, label, offer->agent_id->value))
+        return true;
     if (r != NULL && r->app == NULL) { // wait and see whether it is offered again
         timer_set(&m->timers, &r->timer, time_add(m->now.mono, FREED_NS));
         return false;

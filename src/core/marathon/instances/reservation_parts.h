@@ -37,9 +37,10 @@ struct reservation {
     struct timer timer;
     bool is_found;                 // the state lacked it, so it may not fit its app's definition
     int64_t amounts[AMOUNT_COUNT]; // if so: the most that it was seen to have, as scalars
-    bool is_live;    // the master's last list shows it in use, and its app has unlisted tasks
-    bool is_listed;  // meanwhile it was seen in use by an instance that is no stand-in
-    bool is_missing; // it is older than a restore, and that list shows its agent without it
+    bool is_live;      // the master's last list shows it in use, and its app has unlisted tasks
+    bool is_listed;    // meanwhile it was seen in use by an instance that is no stand-in
+    bool is_confirmed; // a list has shown it in use by a task from before this process
+    bool is_missing;   // it is older than a restore, and that list shows its agent without it
 };
 
 struct reservations {
@@ -54,6 +55,11 @@ struct reservations {
     bool has_loaded_orders;
     int64_t loaded_version;      // its last change
     struct map loaded_instances; // their ids, as keys
+    struct map loaded_orders;    // the ids of their reservations, as keys
+    struct map doomed_apps;      // the ids of the apps of those, as keys
+    struct map checks;           // id of an agent -> the number of the question that covers it
+    struct map unwiped;          // id of one whose wipe is void -> its app's version at that time
+    bool holds_orders;           // until the next answer
 };
 
 // ---- reservation.c ----
@@ -105,6 +111,8 @@ bool reservation_is_live_and_short(const struct app *app); // no successor could
 size_t reservation_count_resumable(const struct app *app);
 
 // ---- reservation_kept.c ----
+// Returns whether an order to destroy must wait for the master's list, and asks for that.
+bool reservation_hold_order(struct marathon *m, const char *label, const char *agent_id);
 void reservation_note_stray(struct marathon *m, const char *label, const char *host);
 
 // ---- reservation_make.c ----

@@ -11,12 +11,14 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
 #include "marathon/instances/pod_tasks.h"
+#include "marathon/instances/reservation.h"
 #include "model/task_state.h"
 
 #define ASK_AGAIN_NS (10 * NS_PER_S) // reconcile again this soon after TASK_UNKNOWN
 #define ASK_FIRST_NS (5 * NS_PER_S)  // the first pause before unanswered tasks are reconciled again
 #define ASK_PAUSE_MAX_NS (30 * NS_PER_S)
 #define UNKNOWN_MAX_NS (60 * NS_PER_S) // time for its agent to reach a new master
+#define LATE_MAX_NS (900 * NS_PER_S)   // agents may return to a new master for this long
 
 enum { ASKED_MAX = 50000 }; // tasks in one call, so that the master takes its size
 
@@ -25,6 +27,8 @@ struct reconciler {
     struct timer timer;     // for the next reconciliation of all tasks
     struct timer ask_timer; // reconciles the unanswered instances again
     int64_t ask_pause_ns;
+    struct timer late_timer; // asks for the tasks of agents that have returned since the start
+    int64_t late_ns;         // for how long it has done that
 };
 
 static void ask_later(struct marathon *m, int64_t pause_ns);
@@ -89,6 +93,7 @@ static bool is_end_for_good(const Mesos__V1__TaskStatus *status)
 // its agent was away.
 static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
+    reservations_take_task(m, status->task_id->value, 0);
     if (inherit_take_status(m, status))
         return;
     if (is_end_for_good(status))
@@ -355,6 +360,29 @@ void status_ask_unanswered(struct marathon *m)
 {
     if (m->is_subscribed)
         ask_unanswered(m, ASK_FIRST_NS);
+}
+
+// A new master does not tell of an agent that returns, and an older copy of the state may not even
+// know that agent. The pauses grow, so these are about a dozen questions.
+static void on_late_timer(struct timer *timer, struct instant now)
+{
+    struct reconciler *r = CONTAINER_OF(timer, struct reconciler, late_timer);
+    struct marathon *m = r->marathon;
+    Mesos__V1__Scheduler__Call__Reconcile all = MESOS__V1__SCHEDULER__CALL__RECONCILE__INIT;
+    int64_t pause_ns = r->late_ns / 2 > ASK_FIRST_NS ? r->late_ns / 2 : ASK_FIRST_NS;
+    m->now = now;
+    if (m->is_subscribed)
+        send_reconcile(m, &all);
+    if (r->late_ns >= LATE_MAX_NS)
+        return;
+    r->late_ns += m->is_subscribed ? pause_ns : 0;
+    timer_set(&m->timers, timer, now.mono + pause_ns);
+}
+
+void status_watch_for_late_agents(struct marathon *m)
+{
+    m->reconciler->late_timer.run = on_late_timer;
+    timer_set(&m->timers, &m->reconciler->late_timer, m->now.mono + ASK_FIRST_NS);
 }
 
 void status_stop_reconciling(struct marathon *m)

@@ -48,3 +48,5 @@ struct outcome {
 
 // Tells how the instance's task has ended. `status` is terminal, or TASK_UNKNOWN.
 struct outcome outcome_of(const struct instance *i, const Mesos__V1__TaskStatus *status);
+// Asks for all tasks now and then in the first minutes. Call it after a start with volumes.
+void status_watch_for_late_agents(struct marathon *m);
