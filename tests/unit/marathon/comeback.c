@@ -82,6 +82,9 @@ static void check_launch(struct comeback *c, struct world_task *task)
     size_t size = (size_t)(strrchr(task->id, '.') - task->id) + 1;
     buf_printf(&c->told, "  %s starts on a%u\n", task->id, task->agent);
     put_volumes(task->info->resources, task->info->n_resources, &c->volumes, task);
+    for (const struct world_task *other = c->s.w.tasks; other < task; other++)
+        EXPECT(c, other->is_over || strcmp(other->id, task->id) != 0,
+               "%s is launched, and a task with that id runs", task->id);
     if (app_of(task) < APPS)
         return;
     for (const struct world_task *other = c->s.w.tasks; other < task; other++)

@@ -346,8 +346,17 @@ static void test_users(void **state)
     assert_true((timeouts > 0 && pauses > 0) || count != NULL);
 }
 
+static void test_comebacks_that_once_failed(void **state)
+{
+    (void)state;
+    static const uint64_t seeds[] = {12559, 17971, 24811};
+    for (size_t i = 0; i < ARRAY_COUNT(seeds); i++)
+        comeback_play(seeds[i]);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_users)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_users),
+                                       cmocka_unit_test(test_comebacks_that_once_failed)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -60,7 +60,7 @@ static struct instance *find_stand_in(struct app *app, int64_t started_at)
     return found;
 }
 
-enum inherited_kind apps_reclaim(struct app *app, const struct newer_task *task)
+static enum inherited_kind reclaim(struct app *app, const struct newer_task *task)
 {
     struct marathon *m = app->marathon;
     const struct changed_app *change = deployed(app)->change;
@@ -102,4 +102,15 @@ enum inherited_kind apps_reclaim(struct app *app, const struct newer_task *task)
         app_note_undone(app, "a stand-in was ended, because a task has returned with older data. "
                              "The stand-in's volumes are kept, and a further instance gets them");
     return INHERITED_NONE;
+}
+
+enum inherited_kind apps_reclaim(struct app *app, const struct newer_task *task)
+{
+    struct marathon *m = app->marathon;
+    enum inherited_kind kind = reclaim(app, task);
+    struct instance *own = map_get(instances_all(m), task->instance_id);
+    // Its next task would get the id of the one that runs unlisted. A new instance takes its place.
+    if (kind != INHERITED_NONE && own != NULL && own->staged_at < m->age->loaded_at)
+        instance_remove(m, own);
+    return kind;
 }
