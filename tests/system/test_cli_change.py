@@ -66,6 +66,20 @@ def test_an_unreachable_agent_by_its_whole_id(cluster):
     assert "(status 404)" in text
 
 
+def test_an_awaited_agent_is_listed_and_has_a_short_id(cluster):
+    master = cluster.start_master(registry="replicated_log")
+    agent, cli = cluster.start_agent(master), command_line.Cli(cluster, master)
+    agent_id = agent.state()["id"]
+    master.kill()
+    agent.kill()
+    master.restart()
+    wait_for(lambda: b"awaited" in cli.run("agent list").stdout, 10, "the agent to be listed")
+    assert [(row["ID"], row["STATE"]) for row in cli.rows("agent list")] == [(agent_id, "awaited")]
+    assert cli("agent list -q") == "" and cli.json("agent list") == []
+    assert cli("agent gone S0 --yes") == "Agent %s is gone for good\n" % agent_id
+    assert cli("agent list") == ""
+
+
 def test_whatever_ends_tasks_says_where_and_how_many(cluster, master, agent, scheduler, cli):
     scheduler.launch(scheduler.wait_offer(), [make_task("sleep 1000", task_id="t")])
     scheduler.wait_update("t", "TASK_RUNNING")

@@ -292,6 +292,24 @@ def test_a_full_disk_stops_only_its_member(cluster):
     assert masters.weights() == {"kept": 3, "more": 4}
 
 
+def test_a_member_whose_file_is_moved_does_not_count(cluster):
+    masters = Masters(cluster, election_timeout=CALM)
+    member = masters.others(masters.wait_whole())[0]
+    cli = command_line.Cli(cluster, masters.list)
+    home, aside = pathlib.Path(member.flags["work_dir"]), pathlib.Path(cluster.path("aside"))
+
+    def shows(*texts):
+        shown = cli.run("group status").stdout.decode()
+        return all(text in shown for text in texts)
+    home.rename(aside)
+    masters.set_weight("kept", 3)
+    wait_for(lambda: shows("its file was moved or deleted", "only 2 without a problem"), 30, "the status to tell")
+    wait_logged(member, "group.db was moved, replaced or deleted while in use")
+    home.symlink_to(aside)  # the path leads to the file again
+    masters.set_weight("more", 4)
+    wait_for(lambda: shows("survives the loss of 1"), 30, "the problem to end")
+
+
 @pytest.mark.rest
 def test_three_services(cluster, master, agent):
     """Standbys forward requests and DNS queries, and a package's task finds each new leader."""

@@ -106,6 +106,8 @@ int group_receive(struct group *group, const void *data, size_t size, int64_t no
                   struct error *err);
 // The oldest unfinished write is durable.
 void group_written(struct group *group, int64_t now);
+// Says whether a restart would miss what is written. Only the members' status depends on it.
+void group_set_misplaced(struct group *group, bool is_misplaced);
 // A hint: the connection to `address` was closed or refused. If that is the leader, the election
 // starts early. A wrong hint does no harm.
 void group_peer_lost(struct group *group, const char *address, int64_t now);
@@ -164,11 +166,12 @@ enum group_trouble {
     GROUP_NEWER,      // it has committed entries that the leader lacks
     GROUP_DIFFERS,    // its state is another at the same index
     GROUP_OTHER_KIND,
-    GROUP_FOREIGN, // it belongs to another group
-    GROUP_STUCK,   // its disk takes no writes
-    GROUP_SLOW,    // its answers come too late for a lease
-    GROUP_BEHIND,  // its disk lacks entries that were committed over a second ago
-    GROUP_LEFT,    // it has left this group, and brings the state with which it went on
+    GROUP_FOREIGN,   // it belongs to another group
+    GROUP_STUCK,     // its disk takes no writes
+    GROUP_SLOW,      // its answers come too late for a lease
+    GROUP_BEHIND,    // its disk lacks entries that were committed over a second ago
+    GROUP_LEFT,      // it has left this group, and brings the state with which it went on
+    GROUP_MISPLACED, // a restart would not find its file
 };
 
 struct group_member {

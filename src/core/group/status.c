@@ -18,6 +18,11 @@ bool group_disk_is_stuck(const struct group *g)
            g->clock - g->write_started_at > STUCK_BEATS * g->beat_ns;
 }
 
+void group_set_misplaced(struct group *g, bool is_misplaced)
+{
+    g->is_misplaced = is_misplaced;
+}
+
 void group_status_sample(struct group *g)
 {
     if (g->clock - g->sampled_at < LASTING_BEATS * g->beat_ns)
@@ -57,6 +62,8 @@ static enum group_trouble find_trouble(const struct group *g, const struct seat 
         return g->aside;
     if (peer == NULL && find_left_fellow(g) != NULL)
         return GROUP_LEFT;
+    if (peer == NULL && g->is_misplaced)
+        return GROUP_MISPLACED;
     if (peer == NULL)
         return group_disk_is_stuck(g) ? GROUP_STUCK : GROUP_SOUND;
     if (group_peer_is_other_kind(g, peer))
@@ -72,6 +79,8 @@ static enum group_trouble find_trouble(const struct group *g, const struct seat 
                                                 : GROUP_DIFFERS;
     if (group_peer_differs(peer) && g->aside == GROUP_SOUND)
         return GROUP_DIFFERS;
+    if (peer->said.flags & HELLO_IS_MISPLACED)
+        return GROUP_MISPLACED;
     if (peer->said.flags & HELLO_IS_STUCK)
         return GROUP_STUCK;
     if (is_slow(g, peer))
@@ -96,6 +105,9 @@ const char *group_trouble_text(const struct group *g, enum group_trouble trouble
         [GROUP_FOREIGN] =
             "it belongs to another group, and joins this one only if it starts " AFRESH,
         [GROUP_STUCK] = "its disk is full or does not answer",
+        [GROUP_MISPLACED] =
+            "its file was moved or deleted while it ran. Put the file back. Or "
+            "take a backup, and restart this member while a majority has no problem",
         [GROUP_SLOW] = "its answers take too long for a leader to serve",
         [GROUP_BEHIND] = "its disk lacks the latest changes",
         [GROUP_LEFT] =
@@ -109,11 +121,25 @@ const char *group_trouble_text(const struct group *g, enum group_trouble trouble
 
 // ---- the members ----
 
+// Whether the peer has got a new seat in this group by changes that this member lacks.
+static bool has_newer_seat(const struct group *g, const struct peer *peer)
+{
+    if (peer == NULL || g->group_id == 0 || g->leader.address[0] != '\0')
+        return false;
+    if (!group_peer_is_near(g, peer))
+        return false;
+    if (peer->group_id != g->group_id || peer->seat_id == 0 || peer->id == peer->seat_id)
+        return false;
+    bool tells_more = (peer->said.flags & HELLO_TELLS_MORE) != 0;
+    return (tells_more ? peer->said.stored_index : peer->last_index) > g->stored_index;
+}
+
 static struct group_member describe(const struct group *g, const struct seat *seat)
 {
     const struct peer *peer = group_peer_find(g, seat->address);
     // A seat whose disk is gone has no vote, even if the leader has not replaced it yet.
     bool is_here = peer == NULL ? seat->id == g->id : peer->id == 0 || peer->id == seat->id;
+    is_here = is_here || has_newer_seat(g, peer);
     struct group_member member = {
         .address = seat->address,
         .role = g->group_id != 0 && is_here ? seat->role : GROUP_AWAITED,
@@ -286,6 +312,22 @@ static const char *find_absence(const struct group *g, const struct peer *peer)
     return "has lost its disk";
 }
 
+// Such a member's own count of the voters would mislead.
+static bool put_outdated(const struct group *g, struct buf *out)
+{
+    for (size_t i = 0; i < g->peer_count; i++) {
+        const struct peer *peer = g->peers[i];
+        if (!has_newer_seat(g, peer) || peer->said.aside != GROUP_SOUND)
+            continue;
+        buf_printf(out,
+                   "this member's list of members is out of date, and it may have been removed. "
+                   "%s has newer changes: keep its files, and ask it for the group's status",
+                   peer->address);
+        return true;
+    }
+    return false;
+}
+
 void group_put_obstacle(const struct group *g, struct buf *out)
 {
     size_t near, voters = group_count_voters(g, NULL, &near);
@@ -315,6 +357,8 @@ void group_put_obstacle(const struct group *g, struct buf *out)
         put_election_obstacle(g, out);
         return;
     }
+    if (put_outdated(g, out))
+        return;
     buf_printf(out, "%zu of %zu voters answer, and a leader needs %zu", near, voters,
                voters / 2 + 1);
     for (size_t i = 0; i < g->roster.count; i++) {

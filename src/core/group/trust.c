@@ -334,6 +334,7 @@ void group_trust_describe(const struct group *g, const struct peer *peer, struct
     hello->flags |= HELLO_TELLS_MORE | (g->is_cold ? HELLO_IS_COLD : 0) |
                     (group_disk_is_stuck(g) ? HELLO_IS_STUCK : 0) |
                     (seat != NULL && seat->role == GROUP_VOTER ? HELLO_SEES_VOTER : 0);
+    hello->flags |= g->is_misplaced ? HELLO_IS_MISPLACED : 0;
     hello->kind = g->kind;
     hello->stored_index = g->stored_index;
     hello->state = (struct state_mark){g->applied, group_state_hash(g->state)};

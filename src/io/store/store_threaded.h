@@ -27,3 +27,6 @@ int store_threaded_open(struct env *env, const struct store_threaded_options *op
 // the store holds ("checkpoints").
 int store_give_thread(struct env *env, struct store *store, const char *name, const char *path,
                       struct error *err);
+// Whether the open file is no longer at its path, so that a restart would not find it. The answer
+// is some seconds old at most. It is false for a store without a thread.
+bool store_is_misplaced(struct store *store);

@@ -4,7 +4,8 @@
 // copies and returns copies. It knows neither the store nor the loop, and signals an eventfd when
 // it is done. One order (a commit or a walk) runs at a time. After one idle second, or ten busy
 // ones, the thread folds the log into the database, so that the database file alone is complete. A
-// backup copy is made in pieces between orders, and has no timeout.
+// backup copy is made in pieces between orders, and has no timeout. The thread also looks whether
+// the file is still at its path: after each order, and every few seconds.
 //
 //   IDLE ──begin_…──> WORKING ──done──> IDLE
 //                      │   ^ └─the disk is full──> WAITING ──after a moment──> WORKING
@@ -17,6 +18,7 @@
 #include <pthread.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -34,7 +36,7 @@
 #define PLACE_MAGIC 0x74687265u
 #define RETRY_NS (500 * NS_PER_MS)
 
-enum { QUIET_S = 1, BUSY_S = 10, END_S = 3 };
+enum { QUIET_S = 1, BUSY_S = 10, LOOK_S = 5, END_S = 3 };
 
 enum order { NOTHING, COMMIT, WALK, QUIT };
 
@@ -48,15 +50,18 @@ struct copying {
     struct error err;
 };
 
-// The thread's state. `lock` guards `order`, `is_done` and both flags of `copying`. The thread owns
-// an order's data until the order is done.
+// The thread's state. `lock` guards `order`, `is_done`, `is_misplaced` and both flags of `copying`.
+// The thread owns an order's data until the order is done.
 struct worker {
     pthread_t thread;
     pthread_mutex_t lock;
     pthread_cond_t ordered;
     enum order order;
     bool is_done;
-    int wake; // the eventfd; the thread writes
+    bool is_misplaced; // the open file is not at `path`
+    char *path;
+    struct stat opened; // st_nlink is 0 if the file could not be looked at
+    int wake;           // the eventfd; the thread writes
     const struct store_backend *backend;
     void *inner;
     bool folds;          // the log is folded in when it is quiet
@@ -82,6 +87,7 @@ struct place {
     enum order order;
     bool was_full; // so that a full disk is logged once per order
     struct error full;
+    bool is_misplaced; // as the thread has last said
     struct env *env;
     struct store *store;
     struct worker *worker;
@@ -140,6 +146,25 @@ static void wake_loop(struct worker *w)
     CHECK(written == (ssize_t)sizeof(one));
 }
 
+// Other errors, as of a network's disk that is away, say nothing about the file. The lock is held
+// before and after.
+static void look_at_path(struct worker *w)
+{
+    if (w->opened.st_nlink == 0)
+        return;
+    pthread_mutex_unlock(&w->lock);
+    struct stat found;
+    bool is_misplaced = w->is_misplaced;
+    if (stat(w->path, &found) == 0)
+        is_misplaced = found.st_dev != w->opened.st_dev || found.st_ino != w->opened.st_ino;
+    else if (errno == ENOENT || errno == ENOTDIR)
+        is_misplaced = true;
+    pthread_mutex_lock(&w->lock);
+    if (is_misplaced != w->is_misplaced)
+        wake_loop(w);
+    w->is_misplaced = is_misplaced;
+}
+
 // With the lock held before and after.
 static void copy_piece(struct worker *w)
 {
@@ -160,12 +185,14 @@ static void copy_piece(struct worker *w)
 // after.
 static void wait_for_order(struct worker *w)
 {
-    if (w->fold_by == 0) {
-        pthread_cond_wait(&w->ordered, &w->lock);
-        return;
-    }
     struct timespec until;
     clock_gettime(CLOCK_MONOTONIC, &until);
+    if (w->fold_by == 0) {
+        until.tv_sec += LOOK_S;
+        if (pthread_cond_clockwait(&w->ordered, &w->lock, CLOCK_MONOTONIC, &until) == ETIMEDOUT)
+            look_at_path(w);
+        return;
+    }
     until.tv_sec = until.tv_sec + QUIET_S < w->fold_by ? until.tv_sec + QUIET_S : w->fold_by;
     if (pthread_cond_clockwait(&w->ordered, &w->lock, CLOCK_MONOTONIC, &until) != ETIMEDOUT)
         return;
@@ -201,6 +228,7 @@ static void *run_worker(void *ctx)
             w->order = NOTHING;
         w->is_done = true;
         wake_loop(w);
+        look_at_path(w);
     }
     pthread_mutex_unlock(&w->lock);
     w->backend->free(w->inner); // folds the log in, too
@@ -232,6 +260,7 @@ static void end_worker(struct worker *w, const char *name)
     pthread_mutex_destroy(&w->lock);
     arena_free(w->arena);
     mem_free(w->found);
+    mem_free(w->path);
     mem_free(w->copying.data);
     close(w->wake);
     mem_free(w);
@@ -279,6 +308,19 @@ static void end_order(struct place *p)
     finish(p, IDLE, w->result, w->result < 0 ? &err : NULL);
 }
 
+// The store goes on with the open file, since that may be the only copy.
+static void note_misplaced(struct place *p, bool is_misplaced)
+{
+    if (is_misplaced && !p->is_misplaced)
+        log_error("%s was moved, replaced or deleted while in use, so a restart would not find "
+                  "the %s. Put the file and its -wal back before a restart. If they are deleted, "
+                  "first take a backup, or drain an agent (docs/damage.md)",
+                  p->path, p->name);
+    if (!is_misplaced && p->is_misplaced)
+        log_info("%s is back in its place", p->path);
+    p->is_misplaced = is_misplaced;
+}
+
 static void on_wake(uv_poll_t *poll, int status, int events)
 {
     (void)status;
@@ -289,7 +331,7 @@ static void on_wake(uv_poll_t *poll, int status, int events)
     if (read(w->wake, &count, sizeof(count)) != (ssize_t)sizeof(count))
         return;
     pthread_mutex_lock(&w->lock);
-    bool is_done = w->is_done;
+    bool is_done = w->is_done, is_misplaced = w->is_misplaced;
     w->is_done = false;
     struct copying copied = {0};
     if (w->copying.is_done) {
@@ -297,6 +339,7 @@ static void on_wake(uv_poll_t *poll, int status, int events)
         w->copying = (struct copying){0};
     }
     pthread_mutex_unlock(&w->lock);
+    note_misplaced(p, is_misplaced);
     // Report the copy first, since it may lack a commit that has also just finished.
     if (copied.is_done)
         store_backend_copied(p->store, copied.result, copied.data, copied.size, &copied.err);
@@ -417,6 +460,13 @@ static void free_place(void *place)
     mem_free(p);
 }
 
+bool store_is_misplaced(struct store *store)
+{
+    const struct store_backend *backend;
+    const struct place *p = store_place(store, &backend);
+    return backend->free == free_place && p->is_misplaced;
+}
+
 int store_give_thread(struct env *env, struct store *store, const char *name, const char *path,
                       struct error *err)
 {
@@ -428,11 +478,15 @@ int store_give_thread(struct env *env, struct store *store, const char *name, co
     struct worker *w = mem_zalloc(sizeof(*w));
     w->inner = store_place(store, &w->backend);
     w->arena = arena_new(0, 0);
+    w->path = mem_strdup(path);
+    if (stat(path, &w->opened) != 0)
+        w->opened.st_nlink = 0;
     int r = start_worker(w, err);
     if (r < 0) {
         if (w->wake >= 0)
             close(w->wake);
         arena_free(w->arena);
+        mem_free(w->path);
         mem_free(w);
         return r;
     }

@@ -263,6 +263,11 @@ int cli_master_walk_tasks(struct cli *cli, cli_task_fn *on_task, void *ctx, stru
 // All agents, in the arena; the array is NULL-terminated.
 int cli_master_agents(struct cli *cli, Mesos__V1__Master__Response__GetAgents__Agent ***ret_agents,
                       size_t *ret_count, struct error *err);
+// The same, followed by the agents that a new leader still awaits. Those have only their
+// agent_info.
+int cli_master_known_agents(struct cli *cli,
+                            Mesos__V1__Master__Response__GetAgents__Agent ***ret_agents,
+                            size_t *ret_count, size_t *ret_awaited_count, struct error *err);
 int cli_master_frameworks(struct cli *cli, Mesos__V1__Master__Response__GetFrameworks **ret,
                           struct error *err);
 
@@ -287,6 +292,10 @@ int cli_match_end(const struct cli_match *match, struct error *err);
 
 int cli_find_agent(struct cli *cli, const char *wanted,
                    Mesos__V1__Master__Response__GetAgents__Agent **ret_agent, struct error *err);
+// Also takes the id of an awaited agent, or a part of it.
+int cli_find_known_agent(struct cli *cli, const char *wanted,
+                         Mesos__V1__Master__Response__GetAgents__Agent **ret_agent,
+                         struct error *err);
 int cli_find_agent_address(struct cli *cli, const char *wanted, struct address *ret_address,
                            struct error *err);
 int cli_find_framework(struct cli *cli, const char *wanted,

@@ -79,6 +79,13 @@ static void add_agent(struct cli *cli, struct cli_table *table, const agent_mess
     cli_table_add(table, version_of(cli, agent, old));
 }
 
+static void add_awaited(struct cli_table *table, const agent_message *agent, size_t column_count)
+{
+    const char *const cells[] = {id_of(agent), agent->agent_info->hostname, "awaited"};
+    for (size_t i = 0; i < column_count; i++)
+        cli_table_add(table, i < ARRAY_COUNT(cells) ? cells[i] : "-");
+}
+
 static int run_agent_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {
@@ -87,8 +94,8 @@ static int run_agent_list(struct cli *cli, struct error *err)
         {"TASKS", CLI_COLUMN_NUMBER}, {"SINCE", CLI_COLUMN_NUMBER}, {"VERSION", CLI_COLUMN_TEXT},
     };
     agent_message **agents;
-    size_t count;
-    int r = cli_master_agents(cli, &agents, &count, err);
+    size_t count, awaited = 0;
+    int r = cli_master_known_agents(cli, &agents, &count, &awaited, err);
     if (r != 0)
         return r;
     struct cli_list list;
@@ -101,6 +108,10 @@ static int run_agent_list(struct cli *cli, struct error *err)
         if (cli_list_put(&list, id, &agents[i]->base))
             add_agent(cli, list.table, agents[i], map_get(&counts, id), &old);
     }
+    // Scripts count the ids or the JSON to see whether all agents are back.
+    if (r == 0 && cli->output != CLI_JSON && !cli->ids_only)
+        for (size_t i = count; i < count + awaited; i++)
+            add_awaited(list.table, agents[i], ARRAY_COUNT(columns));
     map_free(&old);
     map_free(&counts);
     if (r == 0)
@@ -182,7 +193,7 @@ static int run_agent_info(struct cli *cli, struct error *err)
 static int resolve(struct cli *cli, Mesos__V1__AgentID *ret_id, struct error *err)
 {
     agent_message *agent;
-    int r = cli_find_agent(cli, cli->words[0], &agent, err);
+    int r = cli_find_known_agent(cli, cli->words[0], &agent, err);
     bool looks_whole = strstr(cli->words[0], "-S") != NULL && strlen(cli->words[0]) > 36;
     if (r == CLI_ERROR_NOT_FOUND && looks_whole) {
         ret_id->value = cli->words[0];
@@ -288,7 +299,8 @@ static int run_agent_gone(struct cli *cli, struct error *err)
 const struct cli_command cli_agent_commands[] = {
     {.name = "agent list",
      .summary = "List the agents.",
-     .help = "Shows each agent's total and allocated resources, and whether the agent is active.",
+     .help = "Shows each agent's total and allocated resources, and whether the agent is active. "
+             "The table also has the agents that a new leader still awaits.",
      .examples = {{"agent list", "all agents"},
                   {"agent list -q", "only the agents' ids"},
                   {"agent list -o json", "all details, one agent per line"}},

@@ -140,20 +140,21 @@ int cli_match_end(const struct cli_match *match, struct error *err)
 
 // ---- agents ----
 
-int cli_find_agent(struct cli *cli, const char *wanted,
-                   Mesos__V1__Master__Response__GetAgents__Agent **ret_agent, struct error *err)
+static int find_agent(struct cli *cli, const char *wanted, bool takes_awaited,
+                      Mesos__V1__Master__Response__GetAgents__Agent **ret_agent, struct error *err)
 {
     Mesos__V1__Master__Response__GetAgents__Agent **agents;
-    size_t count;
-    int r = cli_master_agents(cli, &agents, &count, err);
+    size_t count, awaited = 0;
+    int r = cli_master_known_agents(cli, &agents, &count, takes_awaited ? &awaited : NULL, err);
     if (r != 0)
         return r;
     struct cli_match match = {.wanted = wanted, .what = "agent"};
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count + awaited; i++) {
         const Mesos__V1__AgentInfo *info = agents[i]->agent_info;
         const char *id = info->id != NULL ? info->id->value : "";
         int rank = cli_match_rank(wanted, id, NULL);
-        if (rank < RANK_NAME && text_is_equal_nocase(wanted, info->hostname))
+        // The host of an awaited agent may have a new agent by now.
+        if (rank < RANK_NAME && i < count && text_is_equal_nocase(wanted, info->hostname))
             rank = RANK_NAME;
         const char *at = agents[i]->pid != NULL ? strchr(agents[i]->pid, '@') : NULL;
         if (rank < RANK_NAME && at != NULL && strcmp(at + 1, wanted) == 0)
@@ -171,6 +172,19 @@ int cli_find_agent(struct cli *cli, const char *wanted,
     if (r == 0)
         *ret_agent = agent;
     return r;
+}
+
+int cli_find_agent(struct cli *cli, const char *wanted,
+                   Mesos__V1__Master__Response__GetAgents__Agent **ret_agent, struct error *err)
+{
+    return find_agent(cli, wanted, false, ret_agent, err);
+}
+
+int cli_find_known_agent(struct cli *cli, const char *wanted,
+                         Mesos__V1__Master__Response__GetAgents__Agent **ret_agent,
+                         struct error *err)
+{
+    return find_agent(cli, wanted, true, ret_agent, err);
 }
 
 int cli_find_agent_address(struct cli *cli, const char *wanted, struct address *ret_address,

@@ -178,11 +178,12 @@ static void warn_of_unused_files(struct cli *cli, const struct json_tree *view,
         if (own == NULL || !json_tree_has(own, "unused_file"))
             continue;
         cli_flush();
-        fprintf(stderr,
-                "mesos: %s has set its %s aside unused, so nothing was restored from it. For a "
-                "restore, stop all members, restore on each, and only then start them\n",
-                cli_clean(cli->arena, name),
-                cli_clean(cli->arena, json_tree_text(own, "unused_file")));
+        fprintf(
+            stderr,
+            "mesos: %s has set its %s aside unused, and has the group's state. If that file was "
+            "a backup, nothing was restored: stop all members, restore on each, and only then "
+            "start them\n",
+            cli_clean(cli->arena, name), cli_clean(cli->arena, json_tree_text(own, "unused_file")));
     }
 }
 

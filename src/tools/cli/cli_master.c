@@ -285,24 +285,51 @@ static void on_agent_message(void *ctx, unsigned number, const ProtobufCMessage 
     agents->items[agents->count++] = (void *)wire_copy(agents->arena, message);
 }
 
-int cli_master_agents(struct cli *cli, Mesos__V1__Master__Response__GetAgents__Agent ***ret_agents,
-                      size_t *ret_count, struct error *err)
+static void on_awaited_message(void *ctx, unsigned number, const ProtobufCMessage *message)
+{
+    (void)number;
+    struct agents *agents = ctx;
+    Mesos__V1__Master__Response__GetAgents__Agent *agent =
+        arena_alloc(agents->arena, sizeof(*agent));
+    *agent = (Mesos__V1__Master__Response__GetAgents__Agent)
+        MESOS__V1__MASTER__RESPONSE__GET_AGENTS__AGENT__INIT;
+    agent->agent_info = (void *)wire_copy(agents->arena, message);
+    agents->items[agents->count++] = agent;
+}
+
+int cli_master_known_agents(struct cli *cli,
+                            Mesos__V1__Master__Response__GetAgents__Agent ***ret_agents,
+                            size_t *ret_count, size_t *ret_awaited_count, struct error *err)
 {
     static const unsigned path[] = {10, 0}; // get_agents
-    static const struct cli_walk_list lists[] = {
-        {1, &mesos__v1__master__response__get_agents__agent__descriptor}};
+    static const struct cli_walk_list registered = {
+        1, &mesos__v1__master__response__get_agents__agent__descriptor};
+    static const struct cli_walk_list awaited = {2, &mesos__v1__agent_info__descriptor};
     struct cli_answer answer;
     int r = call_master(cli, MASTER_CALL(GET_AGENTS), &answer, err);
     if (r != 0)
         return r;
     struct agents agents = {.arena = cli->arena};
-    size_t count = cli_walk_count(answer.body, answer.size, path, 1);
+    size_t count = cli_walk_count(answer.body, answer.size, path, registered.number) +
+                   cli_walk_count(answer.body, answer.size, path, awaited.number);
     agents.items = arena_calloc(cli->arena, count + 1, sizeof(agents.items[0]));
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    r = cli_walk(answer.body, answer.size, path, lists, 1, arena, on_agent_message, &agents, err);
-    *ret_agents = agents.items;
+    r = cli_walk(answer.body, answer.size, path, &registered, 1, arena, on_agent_message, &agents,
+                 err);
     *ret_count = agents.count;
+    if (r == 0 && ret_awaited_count != NULL) {
+        r = cli_walk(answer.body, answer.size, path, &awaited, 1, arena, on_awaited_message,
+                     &agents, err);
+        *ret_awaited_count = agents.count - *ret_count;
+    }
+    *ret_agents = agents.items;
     return r;
+}
+
+int cli_master_agents(struct cli *cli, Mesos__V1__Master__Response__GetAgents__Agent ***ret_agents,
+                      size_t *ret_count, struct error *err)
+{
+    return cli_master_known_agents(cli, ret_agents, ret_count, NULL, err);
 }
 
 int cli_master_frameworks(struct cli *cli, Mesos__V1__Master__Response__GetFrameworks **ret,

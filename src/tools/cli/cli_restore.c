@@ -204,10 +204,12 @@ static int check_target(struct cli *cli, const struct target *t, const struct ba
             note);
     const struct cluster_claim own = find_own_cluster(cli, t);
     if (backup_is_foreign(backup, &own) && !cli_has_flag(cli, "other-cluster"))
-        return error_set(err, CLI_ERROR_FAILED,
-                         "%s is a backup of the cluster %s, and %s belongs to %s. To take it all "
-                         "the same, add --other-cluster",
-                         cli->words[0], backup->cluster.id, t->work_dir, own.id);
+        return error_set(
+            err, CLI_ERROR_FAILED,
+            "%s is a backup of the cluster %s, and %s belongs to %s. %sTo take it all "
+            "the same, add --other-cluster",
+            cli->words[0], backup->cluster.id, t->work_dir, own.id,
+            is_service ? "If the masters have lost their registry too, restore that first. " : "");
     return 0;
 }
 

@@ -121,6 +121,26 @@ static void an_empty_disk_helps_to_elect_nobody(void **state)
     site_settle(site);
 }
 
+// The emptied member has long had a new seat, of which the absent one knows nothing.
+static void a_newer_disk_is_not_called_lost(void **state)
+{
+    (void)state;
+    struct machine *leader = found(6, 5);
+    size_t at = (size_t)(leader - m);
+    struct machine *absent = &m[(at + 1) % 5], *emptied = &m[(at + 2) % 5];
+    machine_kill(absent, true, 0);
+    machine_kill(emptied, true, 0);
+    machine_empty_disk(emptied);
+    machine_start(emptied);
+    run_s(20);
+    machine_kill(leader, true, 0);
+    machine_kill(&m[(at + 3) % 5], true, 0);
+    machine_kill(&m[(at + 4) % 5], true, 0);
+    machine_start(absent);
+    run_s(20);
+    assert_obstacle(absent, "has newer changes: keep its files");
+}
+
 static void empty_disks_found_no_second_group_beside_a_grown_one(void **state)
 {
     (void)state;
@@ -309,6 +329,7 @@ int main(void)
         STORY(a_hand_over_waits_for_no_timeout),
         STORY(a_leader_whose_disk_hangs_hands_over),
         STORY(an_empty_disk_helps_to_elect_nobody),
+        STORY(a_newer_disk_is_not_called_lost),
         STORY(empty_disks_found_no_second_group_beside_a_grown_one),
         STORY(members_come_and_go),
         STORY(a_group_has_limits),

@@ -21,6 +21,7 @@
 #include "replica/backup.h"
 #include "replica/member/member_internal.h"
 #include "replica/transfer.h"
+#include "store/store_threaded.h"
 #include "wire/wire.h"
 
 #define HAND_OVER_NS NS_PER_S
@@ -368,6 +369,7 @@ static void end_turn(struct env_hook *hook, struct instant instant)
     (void)instant;
     struct member *m = CONTAINER_OF(hook, struct member, turn);
     if (m->group != NULL && !m->failed) {
+        group_set_misplaced(m->group, store_is_misplaced(m->log));
         int64_t now = clock_now(), began = (int64_t)uv_hrtime();
         int64_t delay = group_flush(m->group, now) - now;
         // Work that is left waits for the next turn, so that sockets are read in between.

@@ -55,7 +55,7 @@ static int find_service(struct cli *cli, struct address *ret_service, struct err
     }
     return error_set(err, CLI_ERROR_NOT_FOUND,
                      "No framework called 'marathon' is active: start mesos-marathon, or say where "
-                     "it is by --service");
+                     "it is by --service. If it runs, its log says why it has not subscribed");
 }
 
 // Marathon's API has codes for wrong types.
