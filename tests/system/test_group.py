@@ -308,6 +308,9 @@ def test_a_member_whose_file_is_moved_does_not_count(cluster):
     home.symlink_to(aside)  # the path leads to the file again
     masters.set_weight("more", 4)
     wait_for(lambda: shows("survives the loss of 1"), 30, "the problem to end")
+    (aside / "group.db-wal").unlink()  # it has the latest changes
+    masters.set_weight("last", 5)
+    wait_for(lambda: shows("its file was moved or deleted", "only 2 without a problem"), 30, "the status to tell of the log")
 
 
 @pytest.mark.rest

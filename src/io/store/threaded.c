@@ -5,7 +5,7 @@
 // it is done. One order (a commit or a walk) runs at a time. After one idle second, or ten busy
 // ones, the thread folds the log into the database, so that the database file alone is complete. A
 // backup copy is made in pieces between orders, and has no timeout. The thread also looks whether
-// the file is still at its path: after each order, and every few seconds.
+// the file and its log are at their paths: after each order, and every few seconds.
 //
 //   IDLE ──begin_…──> WORKING ──done──> IDLE
 //                      │   ^ └─the disk is full──> WAITING ──after a moment──> WORKING
@@ -50,6 +50,12 @@ struct copying {
     struct error err;
 };
 
+struct watched {
+    char *path;
+    struct stat opened; // st_nlink is 0 until the file was seen
+    bool is_misplaced;
+};
+
 // The thread's state. `lock` guards `order`, `is_done`, `is_misplaced` and both flags of `copying`.
 // The thread owns an order's data until the order is done.
 struct worker {
@@ -58,10 +64,9 @@ struct worker {
     pthread_cond_t ordered;
     enum order order;
     bool is_done;
-    bool is_misplaced; // the open file is not at `path`
-    char *path;
-    struct stat opened; // st_nlink is 0 if the file could not be looked at
-    int wake;           // the eventfd; the thread writes
+    bool is_misplaced; // an open file is not at its path
+    struct watched file, log;
+    int wake; // the eventfd; the thread writes
     const struct store_backend *backend;
     void *inner;
     bool folds;          // the log is folded in when it is quiet
@@ -146,19 +151,26 @@ static void wake_loop(struct worker *w)
     CHECK(written == (ssize_t)sizeof(one));
 }
 
-// Other errors, as of a network's disk that is away, say nothing about the file. The lock is held
-// before and after.
+// Other errors, as of a network's disk that is away, say nothing about the file.
+static void look_at(struct watched *one)
+{
+    struct stat found;
+    if (stat(one->path, &found) != 0) {
+        one->is_misplaced |= one->opened.st_nlink != 0 && (errno == ENOENT || errno == ENOTDIR);
+        return;
+    }
+    if (one->opened.st_nlink == 0)
+        one->opened = found;
+    one->is_misplaced = found.st_dev != one->opened.st_dev || found.st_ino != one->opened.st_ino;
+}
+
+// The lock is held before and after.
 static void look_at_path(struct worker *w)
 {
-    if (w->opened.st_nlink == 0)
-        return;
     pthread_mutex_unlock(&w->lock);
-    struct stat found;
-    bool is_misplaced = w->is_misplaced;
-    if (stat(w->path, &found) == 0)
-        is_misplaced = found.st_dev != w->opened.st_dev || found.st_ino != w->opened.st_ino;
-    else if (errno == ENOENT || errno == ENOTDIR)
-        is_misplaced = true;
+    look_at(&w->file);
+    look_at(&w->log);
+    bool is_misplaced = w->file.is_misplaced || w->log.is_misplaced;
     pthread_mutex_lock(&w->lock);
     if (is_misplaced != w->is_misplaced)
         wake_loop(w);
@@ -260,7 +272,8 @@ static void end_worker(struct worker *w, const char *name)
     pthread_mutex_destroy(&w->lock);
     arena_free(w->arena);
     mem_free(w->found);
-    mem_free(w->path);
+    mem_free(w->file.path);
+    mem_free(w->log.path);
     mem_free(w->copying.data);
     close(w->wake);
     mem_free(w);
@@ -478,15 +491,17 @@ int store_give_thread(struct env *env, struct store *store, const char *name, co
     struct worker *w = mem_zalloc(sizeof(*w));
     w->inner = store_place(store, &w->backend);
     w->arena = arena_new(0, 0);
-    w->path = mem_strdup(path);
-    if (stat(path, &w->opened) != 0)
-        w->opened.st_nlink = 0;
+    w->file.path = mem_strdup(path);
+    w->log.path = mem_printf("%s-wal", path);
+    look_at(&w->file);
+    look_at(&w->log);
     int r = start_worker(w, err);
     if (r < 0) {
         if (w->wake >= 0)
             close(w->wake);
         arena_free(w->arena);
-        mem_free(w->path);
+        mem_free(w->file.path);
+        mem_free(w->log.path);
         mem_free(w);
         return r;
     }
