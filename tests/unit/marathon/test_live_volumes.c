@@ -514,6 +514,61 @@ static void test_a_late_agent_shows_that_a_deletion_is_void(void **state)
     }
 }
 
+#define POD                                                                                        \
+    "{'id':'/pod','volumes':[{'name':'data','persistent':{'size':100}}],'containers':["            \
+    "{'name':'c','exec':{'command':{'shell':'x'}},'resources':{'cpus':0.1,'mem':32}}]}"
+
+static void crash_last_task(struct story *s)
+{
+    world_end_task(&s->w, &s->w.tasks[s->w.task_count - 1], TASK(FAILED));
+    story_pass(s, 10);
+}
+
+static void test_a_restarted_pod_shows_that_a_deletion_is_void(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, false, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    const char *volume = live_volume(w);
+    change(&s, "POST", "/v2/pods", POD, 201);
+    w->ends_slowly = true;
+    change(&s, "DELETE", "/v2/apps/db", NULL, 200);
+    story_save(&s);
+    change(&s, "PUT", "/v2/apps/db?force=true", DB, 201);
+    change(&s, "PUT", "/v2/apps/db?force=true", "{'instances':0}", 200);
+    w->ends_slowly = false;
+    world_end_task(w, world_task(w, "/db", 0), TASK(KILLED));
+    crash_last_task(&s);
+    world_lose_agent(w, 0);
+    story_restore(&s);
+    return_silently(w, 0);
+    story_pass(&s, 40);
+    define_and_expect(&s, volume);
+    story_end(&s);
+}
+
+static void test_a_deletion_after_a_restore_is_finished(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/pods", POD, 201);
+    story_save(&s);
+    crash_last_task(&s);
+    story_restore(&s);
+    story_pass(&s, 5);
+    w->ends_slowly = true;
+    change(&s, "DELETE", "/v2/pods/pod?force=true", NULL, 202);
+    story_restart(&s);
+    story_pass(&s, 5);
+    w->ends_slowly = false;
+    crash_last_task(&s);
+    story_pass(&s, 40);
+    assert_true(world_is_free(w));
+    story_end(&s);
+}
+
 static void test_a_task_on_a_late_agent_is_noticed(void **state)
 {
     (void)state;
@@ -783,6 +838,8 @@ int main(void)
         cmocka_unit_test(test_an_order_that_waited_for_its_agent_is_void),
         cmocka_unit_test(test_a_restart_finishes_a_deletion_after_the_list),
         cmocka_unit_test(test_a_late_agent_shows_that_a_deletion_is_void),
+        cmocka_unit_test(test_a_restarted_pod_shows_that_a_deletion_is_void),
+        cmocka_unit_test(test_a_deletion_after_a_restore_is_finished),
         cmocka_unit_test(test_a_task_on_a_late_agent_is_noticed),
         cmocka_unit_test(test_void_orders_are_told_while_their_tasks_end),
         cmocka_unit_test(test_a_start_beside_a_spare_of_the_backup_is_told),

@@ -4,7 +4,10 @@
 // is void, because nobody knows whether it was taken back later. Its volumes become strays, as are
 // those that the state has never known. A stray returns to an app that is defined with it.
 
+#include <string.h>
+
 #include "base/log.h"
+#include "base/text.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/age.h"
 #include "marathon/instances/fleet.h"
@@ -51,8 +54,10 @@ void reservations_resume(struct marathon *m)
     if (!all->has_loaded_orders)
         return;
     all->loaded_version = m->last_version;
-    MAP_FOREACH (&m->fleet->instances, entry)
-        map_put(&all->loaded_instances, entry->key, m);
+    MAP_FOREACH (&m->fleet->instances, entry) {
+        const struct instance *i = entry->value;
+        map_put(&all->loaded_instances, i->id, (void *)((uintptr_t)i->incarnation + 1));
+    }
 }
 
 static void *version_of(const struct app *app)
@@ -98,6 +103,17 @@ void reservations_void_orders(struct marathon *m)
     age_want_list(m, true); // it tells which of them still exist
 }
 
+// Whether the loaded state has launched the task, or this process has made its instance.
+static bool has_launched(const struct marathon *m, const char *task_id, const char *instance_id)
+{
+    uintptr_t next = (uintptr_t)map_get(&m->reservations->loaded_instances, instance_id);
+    const char *dot = strrchr(task_id, '.');
+    uint64_t number;
+    if (next == 0)
+        return map_has(instances_all(m), instance_id);
+    return dot == NULL || text_parse_u64(dot + 1, &number, NULL) < 0 || number < next;
+}
+
 // Only a later state can have launched such a task.
 void reservations_take_live_task(struct marathon *m, const char *task_id, int64_t started_at)
 {
@@ -112,11 +128,13 @@ void reservations_take_live_task(struct marathon *m, const char *task_id, int64_
         return;
     if (freed_has_task(m, task_id) || age_has_known(m, started_at))
         return;
+    if (age_is_doubted(m, started_at))
+        return; // the last restore has explained it
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const char *instance_id;
     if (id_of_task(arena, task_id, &instance_id) == NULL)
         return;
-    if (!map_has(&all->loaded_instances, instance_id) && !map_has(instances_all(m), instance_id))
+    if (!has_launched(m, task_id, instance_id))
         reservations_void_orders(m);
 }
 
@@ -149,8 +167,8 @@ void reservations_take_task(struct marathon *m, const char *task_id, int64_t sta
     const char *instance_id, *app_id = id_of_task(arena, task_id, &instance_id);
     if (app_id == NULL || !map_has(&m->reservations->doomed_apps, app_id))
         return;
-    if (started_at != 0 && age_is_doubted(m, started_at))
-        return; // the last restore has explained it
+    if (age_is_doubted(m, started_at))
+        return; // the last restore may have explained it; if the time is 0, the list will tell
     if (lacks_task(m, task_id, instance_id, started_at))
         reservations_void_orders(m);
 }

@@ -54,7 +54,7 @@ struct reservations {
     // What tells whether the loaded state's orders to destroy are void (reservation_kept.c).
     bool has_loaded_orders;
     int64_t loaded_version;      // its last change
-    struct map loaded_instances; // their ids, as keys
+    struct map loaded_instances; // the id of each -> the number of its next task
     struct map loaded_orders;    // the ids of their reservations, as keys
     struct map doomed_apps;      // the ids of the apps of those, as keys
     struct map checks;           // id of an agent -> the number of the question that covers it
