@@ -304,7 +304,7 @@ def test_a_member_whose_file_is_moved_does_not_count(cluster):
     home.rename(aside)
     masters.set_weight("kept", 3)
     wait_for(lambda: shows("its file was moved or deleted", "only 2 without a problem"), 30, "the status to tell")
-    wait_logged(member, "group.db was moved, replaced or deleted while in use")
+    wait_logged(member, "group.db or its -wal was moved, replaced or deleted while in use")
     home.symlink_to(aside)  # the path leads to the file again
     masters.set_weight("more", 4)
     wait_for(lambda: shows("survives the loss of 1"), 30, "the problem to end")

@@ -325,8 +325,8 @@ static void end_order(struct place *p)
 static void note_misplaced(struct place *p, bool is_misplaced)
 {
     if (is_misplaced && !p->is_misplaced)
-        log_error("%s was moved, replaced or deleted while in use, so a restart would not find "
-                  "the %s. Put the file and its -wal back before a restart. If they are deleted, "
+        log_error("%s or its -wal was moved, replaced or deleted while in use, so a restart may "
+                  "not find the %s. Put both back before a restart. If they are deleted, "
                   "first take a backup, or drain an agent (docs/damage.md)",
                   p->path, p->name);
     if (!is_misplaced && p->is_misplaced)

@@ -375,7 +375,7 @@ const struct cli_command cli_agent_commands[] = {
      .summary = "Mark an agent as permanently gone.",
      .help = "The agent's tasks become TASK_GONE_BY_OPERATOR at once. The master never accepts its "
              "id again, and tells the agent to shut down if it still runs. You cannot undo this. "
-             "Apps with persistent volumes on that agent get new, empty ones. The machine can "
+             "Instances that run there get new, empty persistent volumes. The machine can "
              "return as a new agent, with the file `meta/new_agent` in its work directory. "
              "To name an unreachable agent, give its full id.",
      .words = {ONE("AGENT", CLI_AGENT)},
