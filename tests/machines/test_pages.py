@@ -75,6 +75,19 @@ def follow_the_page_on_groups(lab, machines):
     pages.Reader(lab, "docs/backup.md").follow()
     m1.wait(has_the_quota)
 
+    def wait_for_both_groups():
+        for flag in "", "--marathon":
+            m1.wait("mesos group status %s | grep 'survives the loss of 1'" % flag)
+    for machine in m1, m2, m3:
+        machine.check("echo m1,m2,m3 >/etc/mesos-marathon/peers; systemctl restart mesos-marathon")
+    wait_for_both_groups()
+    reader.follow("Starting a member afresh")
+    m3.check("systemctl start mesos-master mesos-marathon")
+    wait_for_both_groups()
+    m3.check("ls /var/lib/mesos/aside-*/group.db /var/lib/mesos-marathon/aside-*/marathon-group.db /var/lib/mesos/meta/agent.db")
+    for machine in m1, m2, m3:
+        machine.check("systemctl stop mesos-marathon")
+
     m3.cut_power()
     m1.wait("mesos group status | grep '2 of 3 voters answer'")
     reader.follow("Replacing a machine")
