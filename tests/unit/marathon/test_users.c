@@ -349,7 +349,7 @@ static void test_users(void **state)
 static void test_comebacks_that_once_failed(void **state)
 {
     (void)state;
-    static const uint64_t seeds[] = {12559, 17971, 24811};
+    static const uint64_t seeds[] = {12559, 17971, 24811, 92488};
     for (size_t i = 0; i < ARRAY_COUNT(seeds); i++)
         comeback_play(seeds[i]);
 }

@@ -571,6 +571,23 @@ static size_t count_instances(const struct app *app, const struct map *tasks)
     return count;
 }
 
+// Whether the master's list is about to tell of a later task of a stored instance. That instance
+// would give its next task the same id.
+static bool awaits_later_task(const struct marathon *m, const struct map *tasks)
+{
+    if (!m->age->wants_whole && !(m->age->is_asking && m->age->asks_whole))
+        return false;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    MAP_FOREACH (tasks, entry) {
+        const struct inherited_task *task = entry->value;
+        const char *instance_id;
+        if (task->kind == INHERITED_NEW && id_of_task(arena, entry->key, &instance_id) != NULL &&
+            map_has(instances_all(m), instance_id))
+            return true;
+    }
+    return false;
+}
+
 size_t inherit_room(const struct app *app)
 {
     struct marathon *m = app->marathon;
@@ -583,6 +600,8 @@ size_t inherit_room(const struct app *app)
     const struct map *tasks = tasks_of(m, app->id);
     if (tasks == NULL)
         return SIZE_MAX;
+    if (awaits_later_task(m, tasks))
+        return 0;
     size_t running = count_instances(app, tasks);
     size_t room = app->scheduled_count > running ? app->scheduled_count - running : 0;
     size_t resumable = reservation_count_resumable(app); // no unlisted task has their volumes
