@@ -401,11 +401,21 @@ void inherit_set_kind(struct marathon *m, const char *task_id, enum inherited_ki
     touch(m, key);
 }
 
+static bool is_of_instance(const struct marathon *m, const char *task_id)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *instance_id;
+    return id_of_task(arena, task_id, &instance_id) != NULL &&
+           map_has(instances_all(m), instance_id);
+}
+
 void inherit_note_unseen(struct marathon *m)
 {
     MAP_FOREACH (&m->unlisted->apps, app) {
         MAP_FOREACH ((struct map *)app->value, entry) {
             const struct inherited_task *task = entry->value;
+            if (needs_lookup(task) && is_of_instance(m, entry->key))
+                queue_want_offers(m); // its app's launches have waited for the list
             if (task->kind == INHERITED_NEW && !task->is_killed)
                 inherit_set_kind(m, entry->key, INHERITED_UNSEEN);
         }
@@ -577,14 +587,9 @@ static bool awaits_later_task(const struct marathon *m, const struct map *tasks)
 {
     if (!m->age->wants_whole && !(m->age->is_asking && m->age->asks_whole))
         return false;
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    MAP_FOREACH (tasks, entry) {
-        const struct inherited_task *task = entry->value;
-        const char *instance_id;
-        if (task->kind == INHERITED_NEW && id_of_task(arena, entry->key, &instance_id) != NULL &&
-            map_has(instances_all(m), instance_id))
+    MAP_FOREACH (tasks, entry)
+        if (needs_lookup(entry->value) && is_of_instance(m, entry->key))
             return true;
-    }
     return false;
 }
 
