@@ -1,43 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// After a lost or restored state, the successor of a live task gets that task's volume, and no
-// volume is destroyed because an older state says so.
+// After a lost or restored state, the successor of a live task gets that task's volume. Where that
+// is in doubt, the app says so.
 
 #include <string.h>
 
-#include "copies.h"
 #include "marathon/adopt.h"
+#include "volume_stories.h"
 
-#define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
-#define DB_WITH(cpus, size)                                                                        \
-    "{'id':'/db','cmd':'x','cpus':" #cpus ",'container':{'type':'MESOS',"                          \
-    "'volumes':[{'containerPath':'data','mode':'RW','persistent':{'size':" #size "}}]}}"
-#define DB DB_WITH(1, 100)
 #define VOLUME(path, more)                                                                         \
     "{'containerPath':'" path "','mode':'RW','persistent':{'size':100" more "}}"
 #define DB_ON(volumes) "{'id':'/db','cmd':'x','container':{'type':'MESOS','volumes':[" volumes "]}}"
-
-// JSON is written with single quotes here.
-static void change(struct story *s, const char *method, const char *path, const char *body,
-                   int status)
-{
-    char *text = arena_strdup(s->w.arena, body);
-    for (char *at = text; at != NULL && *at != '\0'; at++)
-        *at = *at == '\'' ? '"' : *at;
-    if (world_ask(&s->w, method, path, text) != status)
-        fail_msg("%s %s: %d %s", method, path, s->w.answer.status, s->w.answer.body.data);
-    story_pass(s, 40);
-}
-
-static const char *live_volume(struct world *w)
-{
-    assert_int_equal(world_count(w, "/db"), 1);
-    const Mesos__V1__TaskInfo *info = world_task(w, "/db", 0)->info;
-    for (size_t i = 0; i < info->n_resources; i++)
-        if (info->resources[i]->disk != NULL)
-            return info->resources[i]->disk->persistence->id;
-    return "";
-}
 
 // Returns the app's warning from `text` on, or NULL.
 static const char *find_warning(struct world *w, const char *text)
@@ -384,230 +357,6 @@ static void test_an_agent_that_got_another_id_since_the_backup(void **state)
     story_end(&s);
 }
 
-// ---- orders to destroy in an older state ----
-
-static void define_and_expect(struct story *s, const char *volume)
-{
-    change(s, "PUT", "/v2/apps/db?force=true", DB, 201);
-    assert_string_equal(live_volume(&s->w), volume);
-}
-
-static void restore_a_deletion(bool is_backup, bool has_ended)
-{
-    struct story s;
-    struct world *w = story_begin(&s, is_backup, 1);
-    change(&s, "POST", "/v2/apps", DB, 201);
-    const char *volume = live_volume(w);
-    w->ends_slowly = true;
-    change(&s, "DELETE", "/v2/apps/db", NULL, 200);
-    story_save(&s);
-    change(&s, "PUT", "/v2/apps/db?force=true", DB, 201);
-    w->ends_slowly = false;
-    world_end_task(w, world_task(w, "/db", 0), TASK(KILLED));
-    story_pass(&s, 5);
-    assert_string_equal(live_volume(w), volume);
-    if (has_ended)
-        world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
-    story_restore(&s);
-    story_pass(&s, 40);
-    world_get(w, "/v2/apps");
-    if (has_ended)
-        assert_non_null(strstr(w->answer.body.data, "no app claims them"));
-    define_and_expect(&s, volume);
-    world_get(w, "/v2/apps");
-    assert_null(strstr(w->answer.body.data, "no app claims them"));
-    change(&s, "DELETE", "/v2/apps/db", NULL, 200);
-    assert_true(world_is_free(w));
-    story_end(&s);
-}
-
-static void test_a_deletion_in_an_older_state_is_void(void **state)
-{
-    (void)state;
-    restore_a_deletion(true, false);
-    restore_a_deletion(true, true);
-    restore_a_deletion(false, false);
-}
-
-// After a day the state remembers only the reservation's id.
-static void test_an_order_that_waited_for_its_agent_is_void(void **state)
-{
-    (void)state;
-    for (int days = 0; days < 4; days += 2) {
-        struct story s;
-        struct world *w = story_begin(&s, true, 1);
-        change(&s, "POST", "/v2/apps", DB, 201);
-        const char *volume = live_volume(w);
-        change(&s, "PUT", "/v2/apps/db", "{'instances':0}", 200);
-        world_lose_agent(w, 0);
-        change(&s, "DELETE", "/v2/apps/db", NULL, 200);
-        w->now.wall += days * 86400 * NS_PER_S;
-        w->now.mono += days * 86400 * NS_PER_S;
-        story_pass(&s, 1);
-        story_save(&s);
-        story_restore(&s);
-        world_return_agent(w, 0);
-        story_pass(&s, 5);
-        define_and_expect(&s, volume);
-        story_end(&s);
-    }
-}
-
-static void test_a_restart_finishes_a_deletion_after_the_list(void **state)
-{
-    (void)state;
-    for (int is_refused = 0; is_refused < 2; is_refused++) {
-        struct story s;
-        struct world *w = story_begin(&s, true, 1);
-        change(&s, "POST", "/v2/apps", DB, 201);
-        change(&s, "PUT", "/v2/apps/db", "{'instances':0}", 200);
-        world_lose_agent(w, 0);
-        change(&s, "DELETE", "/v2/apps/db", NULL, 200);
-        story_restart(&s);
-        world_return_agent(w, 0);
-        world_turn(w, 30); // the list does not come
-        assert_false(world_is_free(w));
-        s.is_refused = is_refused;
-        story_pass(&s, 3);
-        assert_true(world_is_free(w));
-        story_end(&s);
-    }
-}
-
-// A new master says nothing when an agent returns.
-static void return_silently(struct world *w, unsigned agent)
-{
-    w->agents[agent].is_away = false;
-    w->wants_offers = true;
-}
-
-static void test_a_late_agent_shows_that_a_deletion_is_void(void **state)
-{
-    (void)state;
-    for (int way = 0; way < 4; way++) {
-        struct story s;
-        struct world *w = story_begin(&s, false, 1);
-        change(&s, "POST", "/v2/apps", DB, 201);
-        const char *volume = live_volume(w);
-        w->ends_slowly = true;
-        change(&s, "DELETE", "/v2/apps/db", NULL, 200);
-        story_save(&s);
-        change(&s, "PUT", "/v2/apps/db?force=true", DB, 201);
-        w->ends_slowly = false;
-        world_end_task(w, world_task(w, "/db", 0), TASK(KILLED));
-        story_pass(&s, 5);
-        if (way % 2 == 1)
-            change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
-        struct world_task *newer = world_task(w, "/db", 0);
-        world_lose_agent(w, 0);
-        story_restore(&s);
-        if (way >= 2) {
-            change(&s, "POST", "/v2/apps", "{'id':'/other','cmd':'x','instances':0}", 201);
-            story_restart(&s);
-            story_pass(&s, 2);
-        }
-        return_silently(w, 0);
-        world_end_task(w, newer, TASK(FAILED));
-        story_pass(&s, 40);
-        define_and_expect(&s, volume);
-        story_end(&s);
-    }
-}
-
-#define POD                                                                                        \
-    "{'id':'/pod','volumes':[{'name':'data','persistent':{'size':100}}],'containers':["            \
-    "{'name':'c','exec':{'command':{'shell':'x'}},'resources':{'cpus':0.1,'mem':32}}]}"
-
-static void crash_last_task(struct story *s)
-{
-    world_end_task(&s->w, &s->w.tasks[s->w.task_count - 1], TASK(FAILED));
-    story_pass(s, 10);
-}
-
-static void test_a_restarted_pod_shows_that_a_deletion_is_void(void **state)
-{
-    (void)state;
-    struct story s;
-    struct world *w = story_begin(&s, false, 1);
-    change(&s, "POST", "/v2/apps", DB, 201);
-    const char *volume = live_volume(w);
-    change(&s, "POST", "/v2/pods", POD, 201);
-    w->ends_slowly = true;
-    change(&s, "DELETE", "/v2/apps/db", NULL, 200);
-    story_save(&s);
-    change(&s, "PUT", "/v2/apps/db?force=true", DB, 201);
-    change(&s, "PUT", "/v2/apps/db?force=true", "{'instances':0}", 200);
-    w->ends_slowly = false;
-    world_end_task(w, world_task(w, "/db", 0), TASK(KILLED));
-    crash_last_task(&s);
-    world_lose_agent(w, 0);
-    story_restore(&s);
-    return_silently(w, 0);
-    story_pass(&s, 40);
-    define_and_expect(&s, volume);
-    story_end(&s);
-}
-
-static void test_a_deletion_after_a_restore_is_finished(void **state)
-{
-    (void)state;
-    struct story s;
-    struct world *w = story_begin(&s, true, 1);
-    change(&s, "POST", "/v2/pods", POD, 201);
-    story_save(&s);
-    crash_last_task(&s);
-    story_restore(&s);
-    story_pass(&s, 5);
-    w->ends_slowly = true;
-    change(&s, "DELETE", "/v2/pods/pod?force=true", NULL, 202);
-    story_restart(&s);
-    story_pass(&s, 5);
-    w->ends_slowly = false;
-    crash_last_task(&s);
-    story_pass(&s, 40);
-    assert_true(world_is_free(w));
-    story_end(&s);
-}
-
-static void test_a_task_on_a_late_agent_is_noticed(void **state)
-{
-    (void)state;
-    struct story s;
-    struct world *w = story_begin(&s, false, 2);
-    change(&s, "POST", "/v2/apps", DB, 201);
-    story_save(&s);
-    change(&s, "POST", "/v2/apps", "{'id':'/newer','cmd':'x'}", 201);
-    const struct world_task *newer = world_task(w, "/newer", 0);
-    world_lose_agent(w, newer->agent);
-    story_restore(&s);
-    return_silently(w, newer->agent);
-    story_pass(&s, 15);
-    world_get(w, "/v2/apps");
-    assert_non_null(strstr(w->answer.body.data, newer->id));
-    story_end(&s);
-}
-
-static void test_void_orders_are_told_while_their_tasks_end(void **state)
-{
-    (void)state;
-    for (int is_wipe = 0; is_wipe < 2; is_wipe++) {
-        struct story s;
-        struct world *w = story_begin(&s, true, 1);
-        change(&s, "POST", "/v2/apps", DB, 201);
-        struct world_task *task = world_task(w, "/db", 0);
-        w->ends_slowly = true;
-        world_ask(w, "DELETE", is_wipe ? "/v2/apps/db/tasks?wipe=true" : "/v2/apps/db", NULL);
-        story_pass(&s, 1);
-        story_save(&s);
-        story_restore(&s);
-        world_end_task(w, task, TASK(KILLED));
-        story_pass(&s, 5);
-        world_get(w, is_wipe ? "/v2/apps/db" : "/v2/apps");
-        assert_non_null(strstr(w->answer.body.data, is_wipe ? "had given up" : "no app claims"));
-        story_end(&s);
-    }
-}
-
 // ---- data in use ----
 
 static void test_a_start_beside_a_spare_of_the_backup_is_told(void **state)
@@ -834,14 +583,6 @@ int main(void)
         cmocka_unit_test(test_a_pod_keeps_its_volume),
         cmocka_unit_test(test_a_guess_between_volumes_is_told),
         cmocka_unit_test(test_an_agent_that_got_another_id_since_the_backup),
-        cmocka_unit_test(test_a_deletion_in_an_older_state_is_void),
-        cmocka_unit_test(test_an_order_that_waited_for_its_agent_is_void),
-        cmocka_unit_test(test_a_restart_finishes_a_deletion_after_the_list),
-        cmocka_unit_test(test_a_late_agent_shows_that_a_deletion_is_void),
-        cmocka_unit_test(test_a_restarted_pod_shows_that_a_deletion_is_void),
-        cmocka_unit_test(test_a_deletion_after_a_restore_is_finished),
-        cmocka_unit_test(test_a_task_on_a_late_agent_is_noticed),
-        cmocka_unit_test(test_void_orders_are_told_while_their_tasks_end),
         cmocka_unit_test(test_a_start_beside_a_spare_of_the_backup_is_told),
         cmocka_unit_test(test_a_listed_instance_keeps_its_volume),
         cmocka_unit_test(test_a_task_that_returns_to_a_stand_in),
