@@ -104,7 +104,7 @@ void story_pass(struct story *s, unsigned seconds)
         assert_true(s->w.task_count <= STORY_TASKS_MAX);
         for (size_t at = 0; at < s->w.task_count; at++)
             s->started_at[at] = s->started_at[at] != 0 ? s->started_at[at] : s->w.now.wall;
-        if (s->is_asked)
+        if (s->is_asked && !(s->is_slow && s->is_whole))
             answer(s);
     }
 }

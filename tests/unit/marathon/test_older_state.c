@@ -584,6 +584,54 @@ static void test_a_master_that_fails_while_it_is_asked(void **state)
     story_end(&s);
 }
 
+// Both instances of the copy have lost their tasks, and the second has a later one. Returns that
+// task. The master has refused the short list, and owes the whole one.
+static struct world_task *hold_a_launch(struct story *s, void **state)
+{
+    struct world *w = begin(s, state, 1);
+    change(s, "POST", "/v2/apps", WEB, 201);
+    story_save(s);
+    struct world_task *later = fail_newest(s);
+    world_end_task(w, &w->tasks[0], TASK(FAILED));
+    s->is_refused = s->is_slow = true;
+    story_restore(s);
+    assert_true(s->is_asked && s->is_whole);
+    assert_int_equal(w->task_count, 3);
+    assert_int_equal(w->refused.count, 1); // in this world a filter holds until REVIVE
+    return later;
+}
+
+static void expect_launch_beside(struct story *s, const struct world_task *later)
+{
+    story_pass(s, 1);
+    assert_int_equal(s->w.task_count, 4);
+    assert_string_not_equal(s->w.tasks[3].id, later->id);
+}
+
+// The core gets the same answer for a refusal and for a list that has not come in time.
+static void test_a_held_launch_that_gets_no_list_asks_for_offers(void **state)
+{
+    struct story s;
+    const struct world_task *later = hold_a_launch(&s, state);
+    s.is_slow = false;
+    expect_launch_beside(&s, later);
+    assert_int_equal(count_killed(&s.w), 0);
+    story_end(&s);
+}
+
+static void test_a_task_that_is_being_killed_holds_no_launch(void **state)
+{
+    struct story s;
+    const struct world_task *later = hold_a_launch(&s, state);
+    s.w.ends_slowly = true;
+    ask(&s, "POST", "/v2/tasks/delete", arena_printf(s.w.arena, "{'ids':['%s']}", later->id), 200);
+    world_add_agent(&s.w); // its offer has no filter
+    expect_launch_beside(&s, later);
+    assert_true(later->is_killed && !later->is_over);
+    assert_true(s.is_asked);
+    story_end(&s);
+}
+
 static void test_a_task_that_an_earlier_release_gave_up(void **state)
 {
     struct story s;
@@ -743,6 +791,8 @@ int main(void)
         WITH_BOTH(test_a_task_without_an_app_is_shown),
         WITH_BOTH(test_a_master_that_does_not_list_tasks),
         WITH(plain_copy, test_a_master_that_fails_while_it_is_asked),
+        WITH(plain_copy, test_a_held_launch_that_gets_no_list_asks_for_offers),
+        WITH(plain_copy, test_a_task_that_is_being_killed_holds_no_launch),
         WITH(plain_copy, test_a_task_that_an_earlier_release_gave_up),
         WITH_BOTH(test_a_volume_that_was_only_reserved_stays),
         WITH_BOTH(test_a_newer_task_keeps_its_volume),
