@@ -564,6 +564,27 @@ static void test_a_pod_with_a_destroyed_volume_has_a_way_out(void **state)
     }
 }
 
+static void test_an_unlisted_task_hands_its_volume_on(void **state)
+{
+    struct story s;
+    struct world *w = story_begin(&s, false, 1);
+    (void)state;
+    change(&s, "POST", "/v2/apps", DB, 201);
+    const char *volume = live_volume(w);
+    story_save(&s);
+    change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
+    struct world_task *later = world_task(w, "/db", 0);
+    s.is_refused = true;
+    story_restore(&s);
+    story_pass(&s, 1200);
+    assert_false(later->is_killed);
+    world_end_task(w, later, TASK(FAILED));
+    story_pass(&s, 1200);
+    assert_string_equal(live_volume(w), volume);
+    assert_string_not_equal(world_task(w, "/db", 0)->id, later->id);
+    story_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -590,6 +611,7 @@ int main(void)
         cmocka_unit_test(test_a_definition_with_a_further_volume_is_told),
         cmocka_unit_test(test_an_app_that_was_created_again_with_other_volumes),
         cmocka_unit_test(test_a_pod_with_a_destroyed_volume_has_a_way_out),
+        cmocka_unit_test(test_an_unlisted_task_hands_its_volume_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -591,8 +591,10 @@ static struct world_task *hold_a_launch(struct story *s, void **state)
     struct world *w = begin(s, state, 1);
     change(s, "POST", "/v2/apps", WEB, 201);
     story_save(s);
-    struct world_task *later = fail_newest(s);
     world_end_task(w, &w->tasks[0], TASK(FAILED));
+    story_pass(s, 20);
+    struct world_task *later = &w->tasks[2];
+    world_end_task(w, &w->tasks[1], TASK(FAILED));
     s->is_refused = s->is_slow = true;
     story_restore(s);
     assert_true(s->is_asked && s->is_whole);
@@ -615,6 +617,7 @@ static void test_a_held_launch_that_gets_no_list_asks_for_offers(void **state)
     const struct world_task *later = hold_a_launch(&s, state);
     s.is_slow = false;
     expect_launch_beside(&s, later);
+    story_pass(&s, 1200);
     assert_int_equal(count_killed(&s.w), 0);
     story_end(&s);
 }
@@ -625,10 +628,21 @@ static void test_a_task_that_is_being_killed_holds_no_launch(void **state)
     const struct world_task *later = hold_a_launch(&s, state);
     s.w.ends_slowly = true;
     ask(&s, "POST", "/v2/tasks/delete", arena_printf(s.w.arena, "{'ids':['%s']}", later->id), 200);
-    world_add_agent(&s.w); // its offer has no filter
     expect_launch_beside(&s, later);
     assert_true(later->is_killed && !later->is_over);
     assert_true(s.is_asked);
+    story_end(&s);
+}
+
+static void test_updates_of_a_task_do_not_prolong_its_hold(void **state)
+{
+    struct story s;
+    struct world_task *later = hold_a_launch(&s, state);
+    world_set_health(&s.w, later, true);
+    story_pass(&s, 5);
+    s.is_asked = false;
+    marathon_take_tasks(s.w.core, NULL, NULL, s.w.now);
+    expect_launch_beside(&s, later);
     story_end(&s);
 }
 
@@ -793,6 +807,7 @@ int main(void)
         WITH(plain_copy, test_a_master_that_fails_while_it_is_asked),
         WITH(plain_copy, test_a_held_launch_that_gets_no_list_asks_for_offers),
         WITH(plain_copy, test_a_task_that_is_being_killed_holds_no_launch),
+        WITH(plain_copy, test_updates_of_a_task_do_not_prolong_its_hold),
         WITH(plain_copy, test_a_task_that_an_earlier_release_gave_up),
         WITH_BOTH(test_a_volume_that_was_only_reserved_stays),
         WITH_BOTH(test_a_newer_task_keeps_its_volume),

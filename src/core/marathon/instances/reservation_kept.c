@@ -104,7 +104,8 @@ void reservations_void_orders(struct marathon *m)
 }
 
 // Whether the loaded state has launched the task, or this process has made its instance.
-static bool has_launched(const struct marathon *m, const char *task_id, const char *instance_id)
+static bool is_known_to_state(const struct marathon *m, const char *task_id,
+                              const char *instance_id)
 {
     uintptr_t next = (uintptr_t)map_get(&m->reservations->loaded_instances, instance_id);
     const char *dot = strrchr(task_id, '.');
@@ -134,7 +135,7 @@ void reservations_take_live_task(struct marathon *m, const char *task_id, int64_
     const char *instance_id;
     if (id_of_task(arena, task_id, &instance_id) == NULL)
         return;
-    if (!has_launched(m, task_id, instance_id))
+    if (!is_known_to_state(m, task_id, instance_id))
         reservations_void_orders(m);
 }
 
