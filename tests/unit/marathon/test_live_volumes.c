@@ -564,25 +564,61 @@ static void test_a_pod_with_a_destroyed_volume_has_a_way_out(void **state)
     }
 }
 
+// The task outlives the restore, and its successor gets its volume.
+static void restore_without_list(struct story *s)
+{
+    struct world_task *later = world_task(&s->w, "/db", 0);
+    const char *volume = live_volume(&s->w);
+    s->is_refused = true;
+    story_restore(s);
+    story_pass(s, 1200);
+    assert_false(later->is_killed);
+    world_end_task(&s->w, later, TASK(FAILED));
+    story_pass(s, 200);
+    assert_string_equal(live_volume(&s->w), volume);
+    story_end(s);
+}
+
 static void test_an_unlisted_task_hands_its_volume_on(void **state)
 {
     struct story s;
     struct world *w = story_begin(&s, false, 1);
     (void)state;
     change(&s, "POST", "/v2/apps", DB, 201);
-    const char *volume = live_volume(w);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':2}", 200);
+    change(&s, "POST", "/v2/tasks/delete?scale=true",
+           arena_printf(w->arena, "{'ids':['%s']}", w->tasks[0].id), 200);
     story_save(&s);
-    change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
-    struct world_task *later = world_task(w, "/db", 0);
-    s.is_refused = true;
-    story_restore(&s);
-    story_pass(&s, 1200);
-    assert_false(later->is_killed);
-    world_end_task(w, later, TASK(FAILED));
-    story_pass(&s, 1200);
-    assert_string_equal(live_volume(w), volume);
-    assert_string_not_equal(world_task(w, "/db", 0)->id, later->id);
-    story_end(&s);
+    world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
+    story_pass(&s, 30);
+    restore_without_list(&s);
+}
+
+static bool is_stored_as_unused(const struct world *w)
+{
+    MAP_FOREACH (&w->stored, entry)
+        if (strstr(entry->value, "\"used\":false") != NULL)
+            return true;
+    return false;
+}
+
+static void test_an_unlisted_first_task_hands_its_volume_on(void **state)
+{
+    struct story s;
+    struct world *w = story_begin(&s, false, 1);
+    (void)state;
+    assert_int_equal(
+        world_ask(w, "POST", "/v2/apps",
+                  "{\"id\":\"/"
+                  "db\",\"cmd\":\"x\",\"container\":{\"type\":\"MESOS\",\"volumes\":[{"
+                  "\"containerPath\":\"data\",\"mode\":\"RW\",\"persistent\":{\"size\":100}}]}}"),
+        201);
+    for (int turn = 0; turn < 600 && !is_stored_as_unused(w); turn++)
+        world_turn(w, 1);
+    assert_true(is_stored_as_unused(w));
+    story_save(&s);
+    story_pass(&s, 3);
+    restore_without_list(&s);
 }
 
 int main(void)
@@ -612,6 +648,7 @@ int main(void)
         cmocka_unit_test(test_an_app_that_was_created_again_with_other_volumes),
         cmocka_unit_test(test_a_pod_with_a_destroyed_volume_has_a_way_out),
         cmocka_unit_test(test_an_unlisted_task_hands_its_volume_on),
+        cmocka_unit_test(test_an_unlisted_first_task_hands_its_volume_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

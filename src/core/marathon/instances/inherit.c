@@ -273,6 +273,16 @@ bool inherit_reconcile(struct marathon *m)
     return is_early(m) || misses_one;
 }
 
+// The stored instance that has launched this task since the state was saved, or NULL.
+static struct instance *find_own(const struct marathon *m, const char *task_id)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *instance_id;
+    if (id_of_task(arena, task_id, &instance_id) == NULL)
+        return NULL;
+    return map_get(instances_all(m), instance_id);
+}
+
 static struct inherited_task *add_task(struct marathon *m, const char *key, const char *task_id,
                                        const char *agent_id, bool may_be_stale)
 {
@@ -288,6 +298,9 @@ static struct inherited_task *add_task(struct marathon *m, const char *key, cons
     task->kind = is_taking_over(m) ? INHERITED_OUTDATED : INHERITED_NEW;
     map_put(tasks, task_id, task);
     touch(m, key);
+    const struct instance *own = find_own(m, task_id);
+    if (own != NULL && own->reservation != NULL)
+        reservation_use(own->reservation); // the state may be from before its first task
     if (task->kind == INHERITED_NEW && may_be_stale)
         status_ask_about_stray(m, task_id, task->agent_id);
     return task;
@@ -331,35 +344,16 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
         return false;
     }
     struct inherited_task *task = find_task(m, task_id);
-    bool is_covered = task != NULL && m->age->is_asking && m->age->asks_whole;
+    bool is_looked_up = task != NULL && m->age->is_asking && m->age->asks_whole;
     // An agent may repeat an old update of a task whose end the master has told already.
     if (task == NULL)
         task = add_task(m, app_id, task_id, status->agent_id->value, status->has_uuid);
-    if (needs_lookup(task) && !is_covered)
+    if (needs_lookup(task) && !is_looked_up)
         age_want_list(m, true);
     task->missed = 0;
     if (task->is_killed && status->state != MESOS__V1__TASK_STATE__TASK_KILLING)
         end_task(m, task_id, task); // the kill may have been lost
     return true;
-}
-
-// The stored instance that has launched this task since the state was saved, or NULL.
-static struct instance *find_own(const struct marathon *m, const char *task_id)
-{
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char *instance_id;
-    if (id_of_task(arena, task_id, &instance_id) == NULL)
-        return NULL;
-    return map_get(instances_all(m), instance_id);
-}
-
-static void end_hold(struct marathon *m, const char *task_id)
-{
-    struct instance *own = find_own(m, task_id);
-    if (own == NULL)
-        return;
-    app_touch(own->app); // for inherit_review
-    queue_want_offers(m);
 }
 
 void inherit_kill(struct marathon *m, const char *task_id)
@@ -368,7 +362,8 @@ void inherit_kill(struct marathon *m, const char *task_id)
     if (task == NULL)
         return;
     end_task(m, task_id, task);
-    end_hold(m, task_id);
+    if (find_own(m, task_id) != NULL)
+        queue_want_offers(m); // it may have held its app's launches
 }
 
 // ---- tasks that are newer than the state ----
@@ -428,8 +423,8 @@ void inherit_note_unseen(struct marathon *m)
     MAP_FOREACH (&m->unlisted->apps, app) {
         MAP_FOREACH ((struct map *)app->value, entry) {
             const struct inherited_task *task = entry->value;
-            if (needs_lookup(task))
-                end_hold(m, entry->key);
+            if (needs_lookup(task) && find_own(m, entry->key) != NULL)
+                queue_want_offers(m); // its app's launches have waited for the list
             if (task->kind == INHERITED_NEW && !task->is_killed)
                 inherit_set_kind(m, entry->key, INHERITED_UNSEEN);
         }
@@ -491,21 +486,6 @@ void inherit_count_on(const struct marathon *m, const char *agent_id, struct map
     }
 }
 
-// Whether the master's list is about to tell more of the task.
-static bool is_looked_up(const struct marathon *m, const struct inherited_task *task)
-{
-    return needs_lookup(task) && (m->age->wants_whole || (m->age->is_asking && m->age->asks_whole));
-}
-
-// A waiting instance would give its next task the id of the one that runs unlisted. So a new
-// instance takes its place.
-static void replace_own(struct marathon *m, const char *task_id, const struct inherited_task *task)
-{
-    struct instance *own = find_own(m, task_id);
-    if (own != NULL && own->state == INSTANCE_SCHEDULED && !is_looked_up(m, task))
-        instance_remove(m, own);
-}
-
 void inherit_review(struct app *app, bool is_changing)
 {
     struct map *tasks = tasks_of(app->marathon, app->id);
@@ -513,7 +493,6 @@ void inherit_review(struct app *app, bool is_changing)
         return;
     MAP_FOREACH (tasks, entry) {
         struct inherited_task *task = entry->value;
-        replace_own(app->marathon, entry->key, task);
         if (!is_spared(task))
             continue;
         if (is_changing && task->version != version_of(app)) {
@@ -615,10 +594,26 @@ static size_t count_instances(const struct app *app, const struct map *tasks)
 // would give its next task the same id.
 static bool awaits_later_task(const struct marathon *m, const struct map *tasks)
 {
+    if (!m->age->wants_whole && !(m->age->is_asking && m->age->asks_whole))
+        return false;
     MAP_FOREACH (tasks, entry)
-        if (is_looked_up(m, entry->value) && find_own(m, entry->key) != NULL)
+        if (needs_lookup(entry->value) && find_own(m, entry->key) != NULL)
             return true;
     return false;
+}
+
+struct map inherit_find_busy(const struct app *app)
+{
+    struct map busy = MAP_INIT;
+    const struct map *tasks = tasks_of(app->marathon, app->id);
+    if (tasks == NULL)
+        return busy;
+    MAP_FOREACH (tasks, entry) {
+        struct instance *own = find_own(app->marathon, entry->key);
+        if (own != NULL)
+            map_put(&busy, own->id, own);
+    }
+    return busy;
 }
 
 size_t inherit_room(const struct app *app)

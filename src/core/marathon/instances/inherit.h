@@ -62,3 +62,6 @@ void inherit_review(struct app *app, bool is_changing);
 bool inherit_keep_only(struct app *app, size_t needed);
 // Returns how many of the app's waiting instances may start without running twice.
 size_t inherit_room(const struct app *app);
+// Returns the instances whose later task runs unlisted, by their ids. They must not start, since
+// their next task may get that task's id. The caller frees the map.
+struct map inherit_find_busy(const struct app *app);

@@ -6,6 +6,7 @@
 
 #include "marathon/instances/blame_parts.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/inherit.h"
 #include "marathon/instances/offer_parts.h"
 #include "marathon/instances/reservation_parts.h"
 #include "marathon/instances/task.h"
@@ -275,12 +276,16 @@ bool placing_has_room(const struct placing *p, size_t room)
 
 // Places instances with persistent volumes. One that has to wait for its agent does not block the
 // others.
-static void place_at_home(struct placing *p, size_t *room)
+static void place_at_home(struct placing *p, const struct map *busy, size_t *room)
 {
     bool is_full = false, has_waiting = false;
     LIST_FOREACH (&p->app->instances, struct instance, in_app, i) {
         if (i->state != INSTANCE_SCHEDULED || !placing_has_room(p, *room))
             break;
+        if (map_has(busy, i->id)) {
+            has_waiting = true;
+            continue;
+        }
         if (i->reservation == NULL)
             reservation_take_over(i);
         bool has_home = i->reservation != NULL;
@@ -301,12 +306,22 @@ static void place_at_home(struct placing *p, size_t *room)
         note_reasons(p, !is_full);
 }
 
-static void place_anywhere(struct placing *p, size_t *room)
+static struct instance *find_next(struct app *app, const struct map *busy)
+{
+    LIST_FOREACH (&app->instances, struct instance, in_app, i) {
+        if (i->state != INSTANCE_SCHEDULED)
+            break; // those are first in the list
+        if (!map_has(busy, i->id))
+            return i;
+    }
+    return NULL;
+}
+
+static void place_anywhere(struct placing *p, const struct map *busy, size_t *room)
 {
     struct app *app = p->app;
-    while (app->scheduled_count > 0 && placing_has_room(p, *room)) {
-        // SCHEDULED instances are first in the list.
-        struct instance *i = LIST_ENTRY(app->instances.next, struct instance, in_app);
+    struct instance *i;
+    while (placing_has_room(p, *room) && (i = find_next(app, busy)) != NULL) {
         p->failed_on = i->failed_on;
         p->failed_at = i->failed_at;
         struct offer *o = placing_choose(p);
@@ -325,8 +340,12 @@ static void place_anywhere(struct placing *p, size_t *room)
 
 void placing_fill(struct placing *p, size_t *room)
 {
+    if (!placing_has_room(p, *room))
+        return;
+    struct map busy = inherit_find_busy(p->app);
     if (p->version->spec.volume_count > 0)
-        place_at_home(p, room);
+        place_at_home(p, &busy, room);
     else
-        place_anywhere(p, room);
+        place_anywhere(p, &busy, room);
+    map_free(&busy);
 }
