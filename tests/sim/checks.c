@@ -192,6 +192,7 @@ static const char *lacks_leave(struct sim *sim)
     for (size_t i = 0; i < sim->config.agent_count; i++)
         if (sim->agents[i].core != NULL)
             return arena_printf(sim->scratch, "agent %zu has not ended", i);
+    master_teardown_forgotten(sim);
     if (master_agent_count(sim) + master_framework_count(sim) + master_offer_count(sim) > 0)
         return arena_printf(sim->scratch, "the master has %zu agents, %zu frameworks, %zu offers",
                             master_agent_count(sim), master_framework_count(sim),

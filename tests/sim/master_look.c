@@ -135,6 +135,20 @@ void master_teardown_strangers(struct sim *sim)
     arena_free(arena);
 }
 
+void master_teardown_forgotten(struct sim *sim)
+{
+    struct master_host *host = master_leading(sim);
+    size_t later = host->removed.count;
+    MAP_FOREACH (&host->removed, entry) {
+        if (--later < sim->config.max_completed_frameworks)
+            return;
+        if (map_has(&host->core->frameworks, entry->key)) {
+            master_host_teardown(host, entry->key);
+            return;
+        }
+    }
+}
+
 static int compare_texts(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);

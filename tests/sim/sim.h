@@ -360,6 +360,9 @@ enum machine_state master_machine_state(const struct sim *sim, const char *hostn
 size_t master_list_deactivated(const struct sim *sim, struct arena *arena, const char ***ret_ids);
 // Frameworks that a master knows and nobody stands for are an operator's to remove.
 void master_teardown_strangers(struct sim *sim);
+// A master remembers only --max_completed_frameworks, so a delayed SUBSCRIBE may bring an older one
+// back. This removes one such framework again.
+void master_teardown_forgotten(struct sim *sim);
 // "framework/task=STATE" of each task on the agent, ended ones that wait for their acknowledgement
 // included; in the arena, sorted.
 size_t master_list_tasks(const struct sim *sim, const char *agent_id, struct arena *arena,
