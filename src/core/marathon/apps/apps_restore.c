@@ -35,11 +35,19 @@ void apps_restore(struct marathon *m)
 bool app_awaits_answers(const struct app *app)
 {
     const struct marathon *m = app->marathon;
-    if (m->age->restored_at < m->age->loaded_at || m->age->restored_at == 0)
+    if (m->age->restored_at == 0)
         return false;
-    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
-        if (i->state != INSTANCE_SCHEDULED && (i->is_unanswered || !m->is_subscribed))
+    bool is_fresh = m->age->restored_at >= m->age->loaded_at;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
+        if (i->state == INSTANCE_SCHEDULED)
+            continue;
+        if (!is_fresh && !age_is_doubted(m, i->staged_at))
+            continue; // it was started after the restore
+        if (i->is_unanswered || !m->is_subscribed)
             return true;
+        if (i->unknown_since != 0)
+            return true; // it has probably ended, but still counts as alive
+    }
     return false;
 }
 
