@@ -283,11 +283,23 @@ static void on_start_timer(struct timer *timer, struct instant now)
     }
 }
 
+// Returns whether a rank is unreachable, and none has run. It may not have reached its executor.
+static bool misses_rank(struct instance *first)
+{
+    bool is_missing = false;
+    RANKS_FOREACH (first, i) {
+        if (i->started_at != 0)
+            return false;
+        is_missing |= i->state >= INSTANCE_UNREACHABLE;
+    }
+    return is_missing;
+}
+
 // Lets the commands start, once all tasks have reached their executors.
 static void start_together(struct run *run, struct instance *first)
 {
     struct marathon *m = run->marathon;
-    if (is_gathering(first))
+    if (is_gathering(first) || misses_rank(first))
         return;
     RANKS_FOREACH (first, i) {
         if (i->state != INSTANCE_STARTING || i->is_killing)
