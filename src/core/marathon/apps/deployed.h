@@ -50,7 +50,7 @@ void app_note_undone(struct app *app, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 // ---- apps_restore.c ----
-// Whether the state was just restored, and the master has not told yet which instances still run.
+// Whether the state was restored, and it is not known yet which of its instances still run.
 bool app_awaits_answers(const struct app *app);
 
 // ---- deployed_store.c: the caller frees these ----

@@ -299,12 +299,14 @@ static bool misses_rank(struct instance *first)
 static void start_together(struct run *run, struct instance *first)
 {
     struct marathon *m = run->marathon;
-    if (is_gathering(first) || misses_rank(first))
+    if (is_gathering(first))
         return;
+    bool must_wait = misses_rank(first); // the timer looks again, since it may return as running
     RANKS_FOREACH (first, i) {
         if (i->state != INSTANCE_STARTING || i->is_killing)
             continue;
-        send_order(i, TASK_MESSAGE_START);
+        if (!must_wait)
+            send_order(i, TASK_MESSAGE_START);
         run->start_timer.run = on_start_timer;
         if (!timer_is_set(&run->start_timer))
             timer_set(&m->timers, &run->start_timer, m->now.mono + START_AGAIN_NS);
