@@ -62,6 +62,7 @@ cat >/run/containerd/cni.template <<END_OF_FILE
 END_OF_FILE
 
 # The node is as large as the task, less what it needs itself.
+# It shares the agent's disk. By default a kubelet evicts all pods once 85 % of that are taken, however much is left.
 mem=$(awk -v task="$MARATHON_APP_RESOURCE_MEM" '/^MemTotal/ { kept = $2 / 1024 - task + 384; print int(kept > 0 ? kept : 0) }' /proc/meminfo)
 cpu=$(echo "$(getconf _NPROCESSORS_ONLN) $MARATHON_APP_RESOURCE_CPUS" | awk '{ kept = ($1 - $2) * 1000; print int(kept > 0 ? kept : 0) }')
 cat >node/kubelet.json <<END_OF_FILE
@@ -88,6 +89,7 @@ cat >node/kubelet.json <<END_OF_FILE
   "cgroupDriver": "cgroupfs",
   "cgroupRoot": "$GROUP",
   "kubeReserved": {"cpu": "${cpu}m", "memory": "${mem}Mi"},
+  "evictionHard": {"memory.available": "100Mi", "nodefs.available": "1Gi", "imagefs.available": "1Gi", "nodefs.inodesFree": "5%"},
   "failSwapOn": false,
   "failCgroupV1": false
 }

@@ -1,16 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """The catalogue's Kubernetes with its real programs (fetch-kubernetes), on machines of netns.py: what its agents need, and its user."""
 
+import contextlib
 import json
 import os
 import re
 import shutil
 import subprocess
+import tempfile
 import time
 
 import pytest
 
 import cli
+import crashes
 import harness
 import imaged
 import leftovers
@@ -20,7 +23,7 @@ from harness import PATIENCE
 
 PROGRAMS = os.path.abspath(os.environ.get("KUBERNETES_BIN") or os.path.join(harness.ROOT, "build-kubernetes/bin"))
 HOME = netns.SUBNET + "1"  # the master, the service, the registry and the user
-TOOLS = ("containerd", "ctr", "runc", "openssl", "curl", "iptables", "docker-registry", "busybox", "/usr/lib/cni/bridge")
+TOOLS = ("containerd", "ctr", "runc", "openssl", "curl", "iptables", "docker-registry", "busybox", "mkfs.ext4", "/usr/lib/cni/bridge")
 MISSING = [tool for tool in TOOLS if not shutil.which(tool)]
 MARKS = [
     pytest.mark.root,
@@ -53,6 +56,24 @@ def wait_slowly(condition, timeout, what):
     def ask():
         return condition() or time.sleep(0.7)
     return harness.wait_for(ask, timeout, what)
+
+
+@contextlib.contextmanager
+def crowded_disk():
+    """A folder on a disk of 64 GiB that has 4 GiB left: a small share, but room enough. What fills it takes no real space."""
+    with tempfile.TemporaryDirectory(prefix="meseta-test-") as folder:
+        image, place = os.path.join(folder, "image"), os.path.join(folder, "disk")
+        os.chmod(folder, 0o755)
+        os.mkdir(place)
+        subprocess.run(["mkfs.ext4", "-q", "-m0", "-N200000", "-O^has_journal", image, "64G"], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(["mount", "-o", "loop", image, place], check=True)
+        try:
+            with open(os.path.join(place, "filler"), "wb") as file:
+                os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(place).free - (4 << 30))
+            yield place
+        finally:
+            crashes.search_folder(place)
+            subprocess.run(["umount", "-l", place], check=True)
 
 
 def start_registry(cluster):

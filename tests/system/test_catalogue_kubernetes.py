@@ -27,10 +27,10 @@ pytestmark = kubernetes_service.MARKS
 
 
 class World:
-    """The servers all run on the machine `a`. Each machine has room for two nodes."""
+    """The servers all run on the machine `a`. Each machine has room for two nodes, on a disk that is mostly taken."""
 
-    def __init__(self, network, cluster):
-        self.network, self.cluster = network, cluster
+    def __init__(self, network, cluster, disk):
+        self.network, self.cluster, self.disk = network, cluster, disk
         self.master = cluster.start_master(ip=HOME, hostname=HOME)
         self.marathon = Marathon(cluster, self.master, mesos_role="eng", mesos_authentication_principal="marathon", http_address="0.0.0.0",
                                  hostname=HOME).start()
@@ -44,7 +44,7 @@ class World:
         self.machines[machine.ip] = machine
         self.agents[machine.ip] = kubernetes_service.start_agent(
             self.cluster, self.master, machine, self.images, cgroups_root="%s-%d" % (self.cluster.cgroups_root, len(self.agents)),
-            resources="cpus:6;mem:10000;disk:4096;ports:[31000-31099]")
+            work_dir=os.path.join(self.disk, "agent-%d" % len(self.agents)), resources="cpus:6;mem:10000;disk:4096;ports:[31000-31099]")
         return machine.ip
 
     def on(self, host, *words):
@@ -67,17 +67,17 @@ class World:
     def print_logs(self):
         with contextlib.suppress(OSError, subprocess.SubprocessError):
             print(self.kubernetes.run("get", "nodes,pods,events", "-o", "wide", "--request-timeout=5s").stdout)
-        for path in sorted(glob.glob(self.cluster.path("agent-*/work/slaves/*/frameworks/*/executors/*/runs/latest/stderr"))):
+        for path in sorted(glob.glob(self.disk + "/agent-*/slaves/*/frameworks/*/executors/*/runs/latest/stderr")):
             print("==", path, *pathlib.Path(path).read_text(errors="replace").splitlines()[-25:], sep="\n")
         print(self.marathon.read_log())
 
 
 @pytest.fixture
 def world():
-    with netns.Network() as network:
+    with netns.Network() as network, kubernetes_service.crowded_disk() as disk:
         cluster, one = harness.Cluster(), None
         try:
-            one = World(network, cluster)
+            one = World(network, cluster, disk)
             yield one
         finally:
             if one is not None and one.marathon.get("/v2/apps")["apps"]:  # after a failure
@@ -216,6 +216,12 @@ def an_update_starts_no_node_beside_another(world):
         kubernetes.ask("delete", "pod", min(pods))
 
 
+def no_pod_was_evicted(world):
+    """A kubelet first looks at its disk after ten seconds. The steps so far may all have been quicker."""
+    events = world.kubernetes.items("events").values()
+    assert [one["message"] for one in events if one["reason"] in ("NodeHasDiskPressure", "Evicted")] == []
+
+
 def open_a_host_port(world):
     """Nobody will ask this pod to end, so its rules are the node's to remove."""
     container = {"name": "a", "image": world.images.address + "/pause:1", "ports": [{"containerPort": 80, "hostPort": 8081}]}
@@ -259,6 +265,7 @@ def test_a_cluster_from_its_start_to_its_end(world):
     they_say_why(world, third)
     lost_nodes_are_replaced(world)
     an_update_starts_no_node_beside_another(world)
+    no_pod_was_evicted(world)
     open_a_host_port(world)
     the_servers_outlast_their_node(world)
     nothing_is_left(world)
