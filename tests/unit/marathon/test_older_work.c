@@ -1,0 +1,342 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An older copy of the state repeats no run or job, and gives no number twice.
+
+#include "older_stories.h"
+
+#define RETRIED "{'cmd':'x','cpus':0.1,'mem':32,'disk':0,'restart':{'policy':'ON_FAILURE'}}"
+
+// ---- steps of a story ----
+
+static void finish_newest(struct story *s)
+{
+    world_end_task(&s->w, &s->w.tasks[s->w.task_count - 1], TASK(FINISHED));
+    story_pass(s, 2);
+}
+
+// A letter for each element of run 1: Completed, Running, Pending, or Held.
+static const char *show_elements(struct story *s)
+{
+    AUTO_BUF struct buf letters = BUF_INIT;
+    const struct json_tree *run =
+        json_tree_get(world_get(&s->w, "/v1/runs?embed=elements"), "runs")->first;
+    JSON_TREE_FOREACH (json_tree_get(run, "elements"), one)
+        buf_putc(&letters, strcmp(json_tree_text(one, "reason"), "Held") == 0
+                               ? 'H'
+                               : json_tree_text(one, "state")[0]);
+    return arena_strdup(s->w.arena, letters.data);
+}
+
+static int64_t submit(struct story *s)
+{
+    ask(s, "POST", "/v1/runs", "{'run':{'cmd':'x','cpus':0.1}}", 201);
+    return json_tree_integer(s->w.json, "number");
+}
+
+// ---- runs ----
+
+static void test_finished_elements_do_not_run_again(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", ARRAY, 201);
+    story_save(&s);
+    finish_newest(&s);
+    finish_newest(&s);
+    story_restore(&s);
+    assert_string_equal(show_elements(&s), "CCRH");
+    finish_newest(&s);
+    story_restart(&s);
+    story_pass(&s, 30);
+    assert_string_equal(show_elements(&s), "CCCH");
+    assert_int_equal(w->task_count, 3);
+    assert_int_equal(count_killed(w), 0);
+    ask(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    world_store(w);
+    story_restart(&s); // the master's list is no reason to hold it again
+    story_pass(&s, 3);
+    assert_string_equal(show_elements(&s), "CCCR");
+    story_end(&s);
+}
+
+static void test_what_the_master_has_forgotten_is_held(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs",
+           "{'array':'0-1','maxRunning':1,'run':{'cmd':'x','cpus':0.1,'restart':{'policy':'ON_"
+           "FAILURE'}}}",
+           201);
+    story_save(&s);
+    finish_newest(&s);
+    finish_newest(&s);
+    s.forgotten = 2;
+    story_restore(&s);
+    story_pass(&s, 60);
+    assert_string_equal(show_elements(&s), "HH");
+    assert_int_equal(w->task_count, 2);
+    story_end(&s);
+}
+
+static void test_no_number_is_given_twice(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    submit(&s);
+    story_pass(&s, 2);
+    story_save(&s);
+    int64_t last = submit(&s);
+    for (int round = 0; round < 2; round++) {
+        story_pass(&s, 2);
+        story_restore(&s);
+        int64_t next = submit(&s);
+        assert_true(next > last);
+        last = next;
+    }
+    story_pass(&s, 1200);
+    assert_int_equal(world_count(w, NULL), 4);
+    story_end(&s);
+}
+
+static void test_a_restart_is_no_restore(void **state)
+{
+    struct story s;
+    begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", ARRAY, 201);
+    finish_newest(&s);
+    story_restart(&s);
+    story_pass(&s, 3);
+    assert_string_equal(show_elements(&s), "CRPP");
+    assert_int_equal(submit(&s), 5);
+    story_end(&s);
+}
+
+static struct world_task *fail_newest(struct story *s)
+{
+    size_t count = s->w.task_count;
+    world_end_task(&s->w, &s->w.tasks[count - 1], TASK(FAILED));
+    story_pass(s, 20);
+    assert_int_equal(s->w.task_count, count + 1);
+    return &s->w.tasks[count];
+}
+
+static void test_a_retry_since_the_backup_goes_on(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", "{'run':" RETRIED "}", 201);
+    story_save(&s);
+    fail_newest(&s);
+    story_restore(&s);
+    assert_string_equal(show_elements(&s), "R");
+    story_restart(&s);
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    finish_newest(&s);
+    assert_string_equal(show_elements(&s), "C");
+    assert_int_equal(w->task_count, 2);
+    assert_int_equal(count_killed(w), 0);
+    story_end(&s);
+}
+
+static void test_a_requeued_element_has_not_ended(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", "{'run':{'cmd':'x','cpus':0.1}}", 201);
+    finish_newest(&s);
+    story_save(&s);
+    change(&s, "POST", "/v1/runs/1/actions/requeue", NULL, 200);
+    story_restore(&s);
+    assert_string_equal(show_elements(&s), "R");
+    change(&s, "POST", "/v1/runs", "{'run':{'cmd':'x','cpus':0.1},'after':[{'run':1}]}", 201);
+    assert_int_equal(w->task_count, 2);
+    change(&s, "POST", "/v1/runs/1/actions/requeue", NULL, 200);
+    assert_true(w->tasks[1].is_killed);
+    assert_non_null(strstr(w->tasks[2].id, "._app.3"));
+    story_end(&s);
+}
+
+static void test_a_requeued_element_that_has_failed_is_held(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", "{'run':{'cmd':'x','cpus':0.1}}", 201);
+    finish_newest(&s);
+    story_save(&s);
+    change(&s, "POST", "/v1/runs/1/actions/requeue", NULL, 200);
+    world_end_task(w, &w->tasks[1], TASK(FAILED));
+    story_pass(&s, 2);
+    story_restore(&s);
+    assert_string_equal(show_elements(&s), "H");
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    assert_non_null(strstr(w->tasks[2].id, "._app.3"));
+    story_end(&s);
+}
+
+static void test_nothing_starts_over_unlisted_ranks(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 2);
+    change(&s, "POST", "/v1/runs", "{'nodes':2,'run':{'cmd':'x','cpus':0.1}}", 201);
+    world_end_task(w, &w->tasks[0], TASK(FINISHED));
+    finish_newest(&s);
+    story_save(&s);
+    change(&s, "POST", "/v1/runs/1/actions/requeue", NULL, 200);
+    finish_newest(&s);
+    story_restore(&s);
+    assert_string_equal(show_elements(&s), "H");
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 409);
+    assert_non_null(strstr(w->answer.body.data, w->tasks[2].id));
+    story_pass(&s, 30);
+    assert_int_equal(count_killed(w), 0);
+    change(&s, "POST", "/v2/tasks/delete", arena_printf(w->arena, "{'ids':['%s']}", w->tasks[2].id),
+           200);
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    assert_int_equal(w->task_count, 6);
+    assert_non_null(strstr(w->tasks[5].id, "._app.3"));
+    story_end(&s);
+}
+
+static void test_a_cancel_reaches_a_task_that_returns_late(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", "{'hold':true,'run':{'cmd':'x','cpus':0.1}}", 201);
+    story_save(&s);
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    w->agents[0].is_away = true;
+    story_restore(&s);
+    change(&s, "POST", "/v1/runs/1/actions/cancel", NULL, 200);
+    w->agents[0].is_away = false;
+    story_pass(&s, 15);
+    assert_true(w->tasks[0].is_killed);
+    assert_non_null(strstr(show(&s, "/v1/runs/1?embed=elements"), "\"state\":\"CANCELLED\""));
+    story_end(&s);
+}
+
+// ---- jobs ----
+
+static void test_a_newer_run_of_a_job_is_active(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    ask(&s, "POST", "/v1/scheduled-jobs",
+        "{'id':'a.b','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0},'schedules':[{'id':'s','cron':"
+        "'* * * * *','concurrencyPolicy':'FORBID'}]}",
+        201);
+    story_pass(&s, 1);
+    story_save(&s);
+    story_pass(&s, 60);
+    story_restore(&s);
+    story_restart(&s);
+    story_pass(&s, 130);
+    assert_int_equal(w->task_count, 1);
+    assert_int_equal(count_killed(w), 0);
+    assert_int_equal(world_get(w, "/v1/jobs/a.b/runs")->count, 1);
+    change(&s, "DELETE", "/v1/jobs/a.b?stopCurrentJobRuns=true", NULL, 200);
+    assert_int_equal(world_count(w, NULL), 0);
+    story_end(&s);
+}
+
+static void retry_a_job(void **state, bool ends_before)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    w->is_exact = true;
+    ask(&s, "POST", "/v1/jobs", "{'id':'first','run':" RETRIED "}", 201);
+    ask(&s, "POST", "/v1/jobs", "{'id':'next','run':" RETRIED ",'dependencies':[{'id':'first'}]}",
+        201);
+    change(&s, "POST", "/v1/jobs/first/runs", NULL, 201);
+    story_save(&s);
+    fail_newest(&s);
+    if (ends_before)
+        finish_newest(&s);
+    story_restore(&s);
+    story_restart(&s);
+    story_pass(&s, 3);
+    if (!ends_before)
+        finish_newest(&s);
+    assert_non_null(
+        strstr(show(&s, "/v1/jobs/first?embed=history"), "\"successCount\":1,\"failureCount\":0"));
+    assert_int_equal(w->task_count, 3);
+    assert_int_equal(count_killed(w), 0);
+    story_end(&s);
+}
+
+static void test_a_retry_of_a_job_goes_on(void **state)
+{
+    retry_a_job(state, false);
+}
+
+static void test_a_retry_of_a_job_has_succeeded(void **state)
+{
+    retry_a_job(state, true);
+}
+
+static void test_a_job_does_not_run_again(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    ask(&s, "POST", "/v1/scheduled-jobs",
+        "{'id':'once','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0},'schedules':[{'id':'s','cron':"
+        "'R1/2023-11-14T22:13:30Z/PT1H'}]}",
+        201);
+    change(&s, "POST", "/v1/jobs",
+           "{'id':'next','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0},'dependencies':[{'id':'"
+           "once'}]}",
+           201);
+    assert_int_equal(w->task_count, 0);
+    story_save(&s);
+    story_pass(&s, 10);
+    finish_newest(&s);
+    finish_newest(&s);
+    assert_int_equal(w->task_count, 2);
+    story_restore(&s);
+    story_pass(&s, 4000);
+    assert_int_equal(w->task_count, 2);
+    story_end(&s);
+}
+
+static void test_a_running_job_starts_no_follower_again(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    ask(&s, "POST", "/v1/jobs",
+        "{'id':'first','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0,'restart':{'policy':'ON_"
+        "FAILURE'}}}",
+        201);
+    ask(&s, "POST", "/v1/jobs",
+        "{'id':'next','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0},'dependencies':[{'id':'first'}"
+        "]}",
+        201);
+    change(&s, "POST", "/v1/jobs/first/runs", NULL, 201);
+    story_save(&s);
+    finish_newest(&s);
+    finish_newest(&s);
+    story_restore(&s);
+    story_pass(&s, 60);
+    assert_int_equal(w->task_count, 2);
+    assert_non_null(strstr(show(&s, "/v1/jobs/first?embed=history"), "\"successCount\":1"));
+    story_end(&s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_BOTH(test_finished_elements_do_not_run_again),
+        WITH(backup, test_what_the_master_has_forgotten_is_held),
+        WITH_BOTH(test_no_number_is_given_twice),
+        WITH(plain_copy, test_a_restart_is_no_restore),
+        WITH_BOTH(test_a_retry_since_the_backup_goes_on),
+        WITH_BOTH(test_a_requeued_element_has_not_ended),
+        WITH_BOTH(test_a_requeued_element_that_has_failed_is_held),
+        WITH_BOTH(test_nothing_starts_over_unlisted_ranks),
+        WITH(backup, test_a_cancel_reaches_a_task_that_returns_late),
+        WITH_BOTH(test_a_newer_run_of_a_job_is_active),
+        WITH_BOTH(test_a_retry_of_a_job_goes_on),
+        WITH_BOTH(test_a_retry_of_a_job_has_succeeded),
+        WITH_BOTH(test_a_job_does_not_run_again),
+        WITH_BOTH(test_a_running_job_starts_no_follower_again),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
