@@ -123,6 +123,41 @@ static void take_known(struct marathon *m, const struct json_tree *task)
         end_instance(i, id, TASK(GONE)); // so that its successor gets the place in this step
 }
 
+// A new master lists no task that ended before its time. Where it lists a newer task of the app on
+// an agent, the stored ones there that it lacks have ended. Their volumes are free for that task.
+static void end_forgotten(struct marathon *m, const struct json_tree *task,
+                          const struct map *listed)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *instance_id, *app_id = id_of_task(arena, json_tree_text(task, "id"), &instance_id);
+    struct app *app = app_id != NULL ? map_get(apps_all(m), app_id) : NULL;
+    if (app == NULL || app->current.spec.volume_count == 0)
+        return;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i) {
+        if (i->state == INSTANCE_SCHEDULED || i->task_count > 0)
+            continue;
+        if (i->staged_at >= m->age->loaded_at || !age_is_doubted(m, i->staged_at))
+            continue; // the list may be older than its launch
+        if (!doc_is(task, "slave_id", i->agent_id))
+            continue;
+        AUTO_BUF struct buf id = BUF_INIT;
+        instance_put_task_id(i, &id);
+        if (!map_has(listed, id.data))
+            end_instance(i, id.data, TASK(GONE));
+    }
+}
+
+static void end_all_forgotten(struct marathon *m, const struct json_tree *tasks)
+{
+    struct map listed = MAP_INIT;
+    JSON_TREE_FOREACH (tasks, task)
+        map_put(&listed, json_tree_text(task, "id"), m);
+    JSON_TREE_FOREACH (tasks, task)
+        if (is_live(task) && inherit_is_new(m, json_tree_text(task, "id")))
+            end_forgotten(m, task, &listed);
+    map_free(&listed);
+}
+
 static struct newer_task describe(struct listing *l, struct app *app, const struct json_tree *task)
 {
     const struct json_tree *agent = map_get(&l->agents, json_tree_text(task, "slave_id"));
@@ -235,6 +270,8 @@ static void take_list(struct listing *l, const struct json_tree *tasks,
         note_start(m, task);
     JSON_TREE_FOREACH (tasks, task)
         take_known(m, task);
+    if (l->is_whole)
+        end_all_forgotten(m, tasks);
     runs_settle(m);
     if (l->is_whole)
         reservations_take_agents(m, agents);

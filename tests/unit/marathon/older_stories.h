@@ -24,7 +24,8 @@ static inline struct world *begin(struct story *s, void **state, size_t agents)
 }
 
 // JSON is written with single quotes here.
-static inline void ask(struct story *s, const char *method, const char *path, const char *body, int status)
+static inline void ask(struct story *s, const char *method, const char *path, const char *body,
+                       int status)
 {
     char *text = arena_strdup(s->w.arena, body);
     for (char *at = text; at != NULL && *at != '\0'; at++)
@@ -34,7 +35,7 @@ static inline void ask(struct story *s, const char *method, const char *path, co
 }
 
 static inline void change(struct story *s, const char *method, const char *path, const char *body,
-                   int status)
+                          int status)
 {
     ask(s, method, path, body, status);
     story_pass(s, 3);

@@ -8,6 +8,9 @@
     "{'id':'/db','cmd':'x','cpus':1,'container':{'type':'MESOS',"                                  \
     "'volumes':[{'containerPath':'data','mode':'RW','persistent':{'size':100}}]}}"
 #define WEB "{'id':'/web','cmd':'x','cpus':0.1,'instances':2}"
+#define GROUP(command, count)                                                                      \
+    "{'id':'/g','apps':[{'id':'a','cmd':'" command "','cpus':0.1},"                                \
+    "{'id':'b','cmd':'x','cpus':0.1,'instances':" #count ",'dependencies':['/g/a']}]}"
 #define CHECKED(path)                                                                              \
     "{'id':'/web','cmd':'x','cpus':0.1,'healthChecks':[{'protocol':'HTTP','path':'" path           \
     "','intervalSeconds':2,'timeoutSeconds':1,'delaySeconds':1,'gracePeriodSeconds':10}]}"
@@ -114,6 +117,60 @@ static void test_a_deployment_of_the_backup_does_not_go_on(void **state)
     assert_int_equal(w->task_count, launched);
     assert_int_equal(count_killed(w), killed);
     assert_int_equal(world_count(w, "/web"), 2);
+    story_end(&s);
+}
+
+// The app waits for its step, so the backup has the smaller number, and all the tasks.
+static void test_a_scaling_that_had_not_begun_ends_no_task(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v2/groups", GROUP("x", 3), 201);
+    story_pass(&s, 10);
+    w->holds_tasks = true;
+    change(&s, "PUT", "/v2/groups/g", GROUP("y", 1), 200);
+    story_save(&s);
+    story_restore(&s);
+    story_restart(&s);
+    story_pass(&s, 200);
+    assert_int_equal(world_count(w, "/g/b"), 3);
+    assert_non_null(strstr(show(&s, "/v2/apps/g/b"), "keeps its 3 instances, and is not scaled"));
+    change(&s, "PUT", "/v2/apps/g/b", "{'instances':1}", 200);
+    assert_int_equal(world_count(w, "/g/b"), 1);
+    story_end(&s);
+}
+
+static void test_the_surplus_of_a_stopped_update_ends_with_a_word(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v2/apps", WEB, 201);
+    change(&s, "PUT", "/v2/apps/web", "{'cmd':'y','upgradeStrategy':{'minReadySeconds':60}}", 200);
+    assert_int_equal(world_count(w, "/web"), 4);
+    story_save(&s);
+    story_restore(&s);
+    story_pass(&s, 100);
+    assert_int_equal(world_count(w, "/web"), 2);
+    assert_non_null(strstr(show(&s, "/v2/apps/web"), "2 of its 4 instances were ended"));
+    assert_non_null(strstr(w->answer.body.data, "may have another definition"));
+    story_end(&s);
+}
+
+static void test_a_stopped_deployment_hides_no_other_warning(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v2/apps", WEB, 201);
+    w->holds_tasks = true;
+    change(&s, "PUT", "/v2/apps/web", "{'cmd':'y'}", 200);
+    story_save(&s);
+    w->holds_tasks = false;
+    story_pass(&s, 100);
+    change(&s, "PUT", "/v2/apps/web", "{'cmd':'z'}", 200);
+    story_pass(&s, 100);
+    story_restore(&s);
+    assert_non_null(strstr(show(&s, "/v2/apps/web"), "was stopped"));
+    assert_non_null(strstr(w->answer.body.data, "got tasks back"));
     story_end(&s);
 }
 
@@ -329,7 +386,7 @@ static void test_a_volume_that_was_only_reserved_stays(void **state)
     story_end(&s);
 }
 
-static void test_a_newer_task_keeps_its_volume(void **state)
+static void restore_under_a_newer_task(void **state, size_t forgotten)
 {
     struct story s;
     struct world *w = begin(&s, state, 1);
@@ -340,10 +397,21 @@ static void test_a_newer_task_keeps_its_volume(void **state)
     const char *volume =
         json_tree_text(json_tree_get(task, "localVolumes")->first, "persistenceId");
     struct world_task *newer = world_task(w, "/db", 0);
+    s.forgotten = forgotten;
     story_restore(&s);
     assert_true(!newer->is_killed && is_listed(&s, newer));
     assert_non_null(strstr(w->answer.body.data, volume));
     story_end(&s);
+}
+
+static void test_a_newer_task_keeps_its_volume(void **state)
+{
+    restore_under_a_newer_task(state, 0);
+}
+
+static void test_a_newer_task_keeps_its_volume_under_a_new_master(void **state)
+{
+    restore_under_a_newer_task(state, 1);
 }
 
 // ---- after an operator has deleted a damaged record ----
@@ -418,6 +486,9 @@ int main(void)
         WITH_BOTH(test_an_app_says_why_it_waits),
         WITH_BOTH(test_surplus_tasks_stay_until_a_user_acts),
         WITH(backup, test_a_deployment_of_the_backup_does_not_go_on),
+        WITH(backup, test_a_scaling_that_had_not_begun_ends_no_task),
+        WITH(backup, test_the_surplus_of_a_stopped_update_ends_with_a_word),
+        WITH(backup, test_a_stopped_deployment_hides_no_other_warning),
         WITH(backup, test_a_task_whose_agent_returns_late),
         WITH(backup, test_a_drain_of_the_backup_does_not_go_on),
         WITH(backup, test_an_unlisted_pod_takes_one_place),
@@ -430,6 +501,7 @@ int main(void)
         WITH(plain_copy, test_a_task_that_an_earlier_release_gave_up),
         WITH_BOTH(test_a_volume_that_was_only_reserved_stays),
         WITH_BOTH(test_a_newer_task_keeps_its_volume),
+        WITH(backup, test_a_newer_task_keeps_its_volume_under_a_new_master),
         WITH(plain_copy, test_a_deleted_record_takes_no_task_or_volume_along),
         WITH(plain_copy, test_a_new_app_does_not_wait_for_volumes_for_good),
         WITH(plain_copy, test_an_app_that_is_older_than_its_groups_rule),

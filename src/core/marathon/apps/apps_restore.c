@@ -8,6 +8,35 @@
 #include "marathon/instances/age.h"
 #include "marathon/instances/reservation.h"
 
+// The deployment may have been rolled back before it ended the instances that it left no place for.
+static void keep_number(struct app *app)
+{
+    if (app->current.spec.is_daemon || deployed(app)->autoscale != NULL)
+        return;
+    struct census c = app_census(app);
+    size_t fresh = c.fresh - c.waiting; // an update has a set of instances for each definition
+    size_t count = c.old > fresh ? c.old : fresh, wanted = app->current.spec.instances;
+    if (count <= wanted + c.leaving)
+        return;
+    app_set_instances(app, count - c.leaving);
+    app_note_undone(app, "it keeps its %zu instances, and is not scaled down to %zu",
+                    count - c.leaving, wanted);
+}
+
+static void stop_change(struct marathon *m, const struct changed_app *changed)
+{
+    struct app *app = app_find(m, changed->id);
+    if (app == NULL || !changed_is_held(changed))
+        return;
+    app_note_undone(app, "deployment %s was stopped, because the state is from a backup%s",
+                    changed->deployment->id,
+                    changed->sets_definition && changed->before != NULL
+                        ? ". Its instances may have another definition until you restart it"
+                        : "");
+    if (changed->sets_number)
+        keep_number(app);
+}
+
 void apps_restore(struct marathon *m)
 {
     // They have long ended. Going on would replace or roll back tasks that are newer.
@@ -15,12 +44,8 @@ void apps_restore(struct marathon *m)
         struct deployment *d = entry->value;
         if (d->version > m->age->loaded_at)
             continue;
-        for (size_t i = 0; i < d->changed_count; i++) {
-            struct app *app = app_find(m, d->changed[i].id);
-            if (app != NULL && changed_is_held(&d->changed[i]))
-                app_note_undone(
-                    app, "deployment %s was stopped, because the state is from a backup", d->id);
-        }
+        for (size_t i = 0; i < d->changed_count; i++)
+            stop_change(m, &d->changed[i]);
         deployment_cancel(m, d);
     }
     // New instances take the places, so that no id of a task is given twice.
@@ -49,6 +74,20 @@ bool app_awaits_answers(const struct app *app)
             return true; // it has probably ended, but still counts as alive
     }
     return false;
+}
+
+void app_note_surplus(struct app *app)
+{
+    const struct deployed *own = deployed(app);
+    if (app->marathon->age->restored_at == 0 || own->undone == NULL)
+        return; // a user has changed it since, or the restore has not touched it
+    if (own->change != NULL || own->scaling != NULL || own->autoscale != NULL)
+        return;
+    struct census c = app_census(app);
+    size_t launched = c.alive - c.waiting, wanted = app->current.spec.instances;
+    if (launched > wanted)
+        app_note_undone(app, "%zu of its %zu instances were ended, because it is to have %zu",
+                        launched - wanted, launched, wanted);
 }
 
 // Returns the instance whose place a task that has started at that time may take, or NULL. That is
@@ -102,10 +141,9 @@ static enum inherited_kind reclaim(struct app *app, const struct newer_task *tas
     i->is_unanswered = i->is_reclaimed = true;
     instance_keep(i);
     app_touch(app);
-    if (deployed(app)->undone == NULL)
-        app_note_undone(app, "it got tasks back that are newer than the restored state. If it was "
-                             "changed after the backup, they have that later definition. A health "
-                             "check ends them only after they have passed it once");
+    app_note_once(app, "it got tasks back that are newer than the restored state. If it was "
+                       "changed after the backup, they have that later definition. A health "
+                       "check ends them only after they have passed it once");
     if (leaves_data)
         app_note_undone(app, "a stand-in was ended, because a task has returned with older data. "
                              "The stand-in's volumes are kept, and a further instance gets them");

@@ -4,6 +4,8 @@
 
 #include "marathon/apps/deployed.h"
 
+#include <string.h>
+
 #include "base/log.h"
 #include "marathon/apps/autoscale.h"
 #include "marathon/apps/move.h"
@@ -82,6 +84,12 @@ void app_note_undone(struct app *app, const char *format, ...)
                                     marathon_time(marathon_now_ms(app->marathon), time), text.data);
     mem_free(former);
     marathon_keep(app->marathon, &stored_app, app->id);
+}
+
+void app_note_once(struct app *app, const char *text)
+{
+    if (deployed(app)->undone == NULL || strstr(deployed(app)->undone, text) == NULL)
+        app_note_undone(app, "%s", text);
 }
 
 // ---- as an owner ----

@@ -48,10 +48,13 @@ void app_set_instances(struct app *app, size_t count); // in place: no new versi
 // Logs what the service has done by itself, and shows it as a warning of the app.
 void app_note_undone(struct app *app, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+void app_note_once(struct app *app, const char *text); // likewise, unless the warning has it
 
 // ---- apps_restore.c ----
 // Whether the state was restored, and it is not known yet which of its instances still run.
 bool app_awaits_answers(const struct app *app);
+// Call before the instances beyond its number are ended. After a restore nobody has asked for that.
+void app_note_surplus(struct app *app);
 
 // ---- deployed_store.c: the caller frees these ----
 char *app_store(const struct app *app);

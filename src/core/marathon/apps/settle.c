@@ -206,10 +206,14 @@ static void scale(struct marathon *m, struct app *app)
     size_t total = app->instance_count - app->inactive_count;
     if (alive < wanted && total < most)
         app_add_instances(app, least(wanted - alive, most - total));
-    if (alive > wanted && deployed(app)->scaling == NULL && app_awaits_answers(app))
+    if (alive <= wanted)
+        return;
+    if (deployed(app)->scaling == NULL && app_awaits_answers(app)) {
         app_wake(app, m->now.mono + NS_PER_S);
-    else if (alive > wanted)
-        stop_some(m, app, alive - wanted, instance_is_alive);
+        return;
+    }
+    app_note_surplus(app);
+    stop_some(m, app, alive - wanted, instance_is_alive);
 }
 
 bool instance_is_idle(const struct instance *i)
@@ -411,10 +415,8 @@ static void replace_inherited(struct app *app)
     if (!inherit_keep_only(app, count_needed_inherited(app)))
         return;
     // This note outlasts the returned tasks.
-    const char *note = "its former volumes came back after a stand-in had started on others. "
-                       "They are kept, and further instances get them";
-    if (deployed(app)->undone == NULL || strstr(deployed(app)->undone, note) == NULL)
-        app_note_undone(app, "%s", note);
+    app_note_once(app, "its former volumes came back after a stand-in had started on others. "
+                       "They are kept, and further instances get them");
 }
 
 void app_settle(struct marathon *m, struct app *app)
