@@ -62,9 +62,9 @@ cat >/run/containerd/cni.template <<END_OF_FILE
 END_OF_FILE
 
 # The node is as large as the task, less what it needs itself.
-# It shares the agent's disk. By default a kubelet evicts all pods once 85 % of that are taken, however much is left.
 mem=$(awk -v task="$MARATHON_APP_RESOURCE_MEM" '/^MemTotal/ { kept = $2 / 1024 - task + 384; print int(kept > 0 ? kept : 0) }' /proc/meminfo)
 cpu=$(echo "$(getconf _NPROCESSORS_ONLN) $MARATHON_APP_RESOURCE_CPUS" | awk '{ kept = ($1 - $2) * 1000; print int(kept > 0 ? kept : 0) }')
+# It shares the agent's disk. By default a kubelet evicts all pods once 85 % of that are taken, however much is left.
 cat >node/kubelet.json <<END_OF_FILE
 {
   "apiVersion": "kubelet.config.k8s.io/v1beta1",

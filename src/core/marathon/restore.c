@@ -140,6 +140,8 @@ static void end_forgotten(struct marathon *m, const struct json_tree *task,
             continue; // the list may be older than its launch
         if (!doc_is(task, "slave_id", i->agent_id))
             continue;
+        if (map_has(listed, i->id))
+            continue; // it tells which volumes its own newer task has
         AUTO_BUF struct buf id = BUF_INIT;
         instance_put_task_id(i, &id);
         if (!map_has(listed, id.data))
@@ -149,9 +151,14 @@ static void end_forgotten(struct marathon *m, const struct json_tree *task,
 
 static void end_all_forgotten(struct marathon *m, const struct json_tree *tasks)
 {
-    struct map listed = MAP_INIT;
-    JSON_TREE_FOREACH (tasks, task)
-        map_put(&listed, json_tree_text(task, "id"), m);
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct map listed = MAP_INIT; // the ids of tasks, and of the live ones' instances
+    JSON_TREE_FOREACH (tasks, task) {
+        const char *id = json_tree_text(task, "id"), *instance_id;
+        map_put(&listed, id, m);
+        if (is_live(task) && id_of_task(arena, id, &instance_id) != NULL)
+            map_put(&listed, instance_id, m);
+    }
     JSON_TREE_FOREACH (tasks, task)
         if (is_live(task) && inherit_is_new(m, json_tree_text(task, "id")))
             end_forgotten(m, task, &listed);

@@ -128,9 +128,12 @@ static void test_a_scaling_that_had_not_begun_ends_no_task(void **state)
     change(&s, "POST", "/v2/groups", GROUP("x", 3), 201);
     story_pass(&s, 10);
     w->holds_tasks = true;
-    change(&s, "PUT", "/v2/groups/g", GROUP("y", 1), 200);
+    world_end_task(w, world_task(w, "/g/b", 0), TASK(FAILED)); // its instance waits, and counts
+    ask(&s, "PUT", "/v2/groups/g", GROUP("y", 1), 200);
+    world_store(w);
     story_save(&s);
     story_restore(&s);
+    w->holds_tasks = false;
     story_restart(&s);
     story_pass(&s, 200);
     assert_int_equal(world_count(w, "/g/b"), 3);
@@ -414,6 +417,26 @@ static void test_a_newer_task_keeps_its_volume_under_a_new_master(void **state)
     restore_under_a_newer_task(state, 1);
 }
 
+static void test_two_instances_on_an_agent_keep_their_volumes(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':2}", 200);
+    change(&s, "POST", "/v2/apps/db/restart", NULL, 200); // so the volumes have other ids
+    story_pass(&s, 60);
+    story_save(&s);
+    struct world_task *const stored[] = {world_task(w, "/db", 0), world_task(w, "/db", 1)};
+    for (size_t at = 0; at < 2; at++)
+        world_end_task(w, stored[at], TASK(FAILED));
+    story_pass(&s, 60);
+    s.forgotten = w->task_count;
+    story_restore(&s);
+    for (size_t at = 0; at < 2; at++)
+        assert_true(is_listed(&s, world_task(w, "/db", at)));
+    story_end(&s);
+}
+
 // ---- after an operator has deleted a damaged record ----
 
 static void test_a_deleted_record_takes_no_task_or_volume_along(void **state)
@@ -502,6 +525,7 @@ int main(void)
         WITH_BOTH(test_a_volume_that_was_only_reserved_stays),
         WITH_BOTH(test_a_newer_task_keeps_its_volume),
         WITH(backup, test_a_newer_task_keeps_its_volume_under_a_new_master),
+        WITH(backup, test_two_instances_on_an_agent_keep_their_volumes),
         WITH(plain_copy, test_a_deleted_record_takes_no_task_or_volume_along),
         WITH(plain_copy, test_a_new_app_does_not_wait_for_volumes_for_good),
         WITH(plain_copy, test_an_app_that_is_older_than_its_groups_rule),

@@ -3,24 +3,31 @@
 // What becomes of apps when the state is an older copy. Their newer tasks become instances again,
 // as far as the apps have room for them.
 
+#include <string.h>
+
 #include "marathon/apps/deployment.h"
 #include "marathon/apps/settle.h"
 #include "marathon/instances/age.h"
 #include "marathon/instances/reservation.h"
 
+#define STOPPED "was stopped, because the state is from a backup"
+
 // The deployment may have been rolled back before it ended the instances that it left no place for.
-static void keep_number(struct app *app)
+static void keep_number(struct app *app, const char *before)
 {
     if (app->current.spec.is_daemon || deployed(app)->autoscale != NULL)
         return;
-    struct census c = app_census(app);
-    size_t fresh = c.fresh - c.waiting; // an update has a set of instances for each definition
-    size_t count = c.old > fresh ? c.old : fresh, wanted = app->current.spec.instances;
-    if (count <= wanted + c.leaving)
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const Marathon__App *former =
+        definition_load(arena, json_tree_get(doc_parse(arena, before), "definition"));
+    size_t count = app_count_alive(app), wanted = app->current.spec.instances;
+    if (former != NULL && (size_t)former->instances < count)
+        count = (size_t)former->instances; // the others are successors
+    if (count <= wanted)
         return;
-    app_set_instances(app, count - c.leaving);
-    app_note_undone(app, "it keeps its %zu instances, and is not scaled down to %zu",
-                    count - c.leaving, wanted);
+    app_set_instances(app, count);
+    app_note_undone(app, "it keeps its %zu instances, and is not scaled down to %zu", count,
+                    wanted);
 }
 
 static void stop_change(struct marathon *m, const struct changed_app *changed)
@@ -28,13 +35,12 @@ static void stop_change(struct marathon *m, const struct changed_app *changed)
     struct app *app = app_find(m, changed->id);
     if (app == NULL || !changed_is_held(changed))
         return;
-    app_note_undone(app, "deployment %s was stopped, because the state is from a backup%s",
-                    changed->deployment->id,
+    app_note_undone(app, "deployment %s " STOPPED "%s", changed->deployment->id,
                     changed->sets_definition && changed->before != NULL
                         ? ". Its instances may have another definition until you restart it"
                         : "");
-    if (changed->sets_number)
-        keep_number(app);
+    if (changed->sets_number && changed->before != NULL)
+        keep_number(app, changed->before);
 }
 
 void apps_restore(struct marathon *m)
@@ -79,8 +85,8 @@ bool app_awaits_answers(const struct app *app)
 void app_note_surplus(struct app *app)
 {
     const struct deployed *own = deployed(app);
-    if (app->marathon->age->restored_at == 0 || own->undone == NULL)
-        return; // a user has changed it since, or the restore has not touched it
+    if (own->undone == NULL || strstr(own->undone, STOPPED) == NULL)
+        return; // no restore has stopped its last change
     if (own->change != NULL || own->scaling != NULL || own->autoscale != NULL)
         return;
     struct census c = app_census(app);
