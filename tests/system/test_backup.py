@@ -325,6 +325,27 @@ def test_a_restored_service_repeats_and_kills_nothing(cluster, master, agent, is
     assert running(master) == before and starts.read_text("ascii").split() == ["1", "2", "3"]
 
 
+def test_two_databases_on_an_agent_get_their_newer_tasks_back(cluster, master, agent):
+    service = Marathon(cluster, master, mesos_role="eng", mesos_authentication_principal="marathon").start()
+    paths = {"/root": cluster.directory, "/var/lib/mesos-marathon": service.flags["work_dir"]}
+    volume = {"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}
+
+    def volumes():
+        return {task["id"]: task["localVolumes"][0]["persistenceId"] for task in service.tasks("db")}
+
+    service.change("POST", "/v2/apps", {"id": "/db", "instances": 2, **SLEEP, "container": {"type": "MESOS", "volumes": [volume]},
+                                        "upgradeStrategy": {"minReadySeconds": 0, "maximumOverCapacity": 0, "minimumHealthCapacity": 0}}, 201)
+    paste(cluster, master, "group backup --marathon /root", paths)
+    service.change("POST", "/v2/apps/db/restart", {})
+    before = volumes()
+    service.kill()
+    paste(cluster, master, "group restore --yes --marathon", paths)
+    service.start()
+    wait_for(lambda: volumes() == before, 30, "the newer tasks")
+    assert len(before) == 2
+    assert not any("volume_ids" in task for task in master.get("/tasks").json()["tasks"])  # Mesos has no such field
+
+
 def test_a_group_is_restored_with_the_same_file_on_each_member(cluster):
     group = Masters(cluster, election_timeout=CALM)
     group.set_weight("saved", 2)

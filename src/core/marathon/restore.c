@@ -27,6 +27,7 @@ struct listing {
 static void restore(struct marathon *m, int64_t backup_at)
 {
     age_note_restore(m);
+    reservations_note_holders(m);
     reservations_forget_unused(m, false);
     reservations_void_orders(m);
     closings_restore(m);
@@ -60,6 +61,20 @@ static int64_t find_start(const struct marathon *m, const struct json_tree *task
     const struct json_tree *first = json_tree_get(task, "statuses")->first;
     double seconds = first != NULL ? json_tree_number(first, "timestamp") : 0;
     return seconds > 0 && seconds < 1e12 ? (int64_t)(seconds * 1000) : marathon_now_ms(m);
+}
+
+static const char *find_volume_id(const struct json_tree *task)
+{
+    const struct json_tree *first = json_tree_get(task, "volume_ids")->first;
+    return first != NULL ? first->text : NULL;
+}
+
+// Returns NULL for a task of a run or a job, or of an app that is not defined.
+static struct app *find_app(struct listing *l, const struct json_tree *task)
+{
+    const char *instance_id;
+    const char *app_id = id_of_task(l->arena, json_tree_text(task, "id"), &instance_id);
+    return app_id != NULL ? map_get(apps_all(l->m), app_id) : NULL;
 }
 
 static bool is_live(const struct json_tree *task)
@@ -125,12 +140,10 @@ static void take_known(struct marathon *m, const struct json_tree *task)
 
 // A new master lists no task that ended before its time. Where it lists a newer task of the app on
 // an agent, the stored ones there that it lacks have ended. Their volumes are free for that task.
-static void end_forgotten(struct marathon *m, const struct json_tree *task,
-                          const struct map *listed)
+static void end_forgotten(struct listing *l, const struct json_tree *task, const struct map *listed)
 {
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char *instance_id, *app_id = id_of_task(arena, json_tree_text(task, "id"), &instance_id);
-    struct app *app = app_id != NULL ? map_get(apps_all(m), app_id) : NULL;
+    struct marathon *m = l->m;
+    struct app *app = find_app(l, task);
     if (app == NULL || app->current.spec.volume_count == 0)
         return;
     LIST_FOREACH (&app->instances, struct instance, in_app, i) {
@@ -149,19 +162,19 @@ static void end_forgotten(struct marathon *m, const struct json_tree *task,
     }
 }
 
-static void end_all_forgotten(struct marathon *m, const struct json_tree *tasks)
+static void end_all_forgotten(struct listing *l, const struct json_tree *tasks)
 {
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct marathon *m = l->m;
     struct map listed = MAP_INIT; // the ids of tasks, and of the live ones' instances
     JSON_TREE_FOREACH (tasks, task) {
         const char *id = json_tree_text(task, "id"), *instance_id;
         map_put(&listed, id, m);
-        if (is_live(task) && id_of_task(arena, id, &instance_id) != NULL)
+        if (is_live(task) && id_of_task(l->arena, id, &instance_id) != NULL)
             map_put(&listed, instance_id, m);
     }
     JSON_TREE_FOREACH (tasks, task)
         if (is_live(task) && inherit_is_new(m, json_tree_text(task, "id")))
-            end_forgotten(m, task, &listed);
+            end_forgotten(l, task, &listed);
     map_free(&listed);
 }
 
@@ -169,6 +182,7 @@ static struct newer_task describe(struct listing *l, struct app *app, const stru
 {
     const struct json_tree *agent = map_get(&l->agents, json_tree_text(task, "slave_id"));
     struct newer_task newer = {.id = json_tree_text(task, "id"),
+                               .volume_id = find_volume_id(task),
                                .started_at = find_start(l->m, task),
                                .record = adopt_describe(app, task, agent, l->arena)};
     id_of_task(l->arena, newer.id, &newer.instance_id);
@@ -207,9 +221,7 @@ static bool reclaim_work(struct listing *l, const struct json_tree *task)
 
 static enum inherited_kind reclaim(struct listing *l, const struct json_tree *task)
 {
-    const char *instance_id;
-    const char *app_id = id_of_task(l->arena, json_tree_text(task, "id"), &instance_id);
-    struct app *app = app_id != NULL ? map_get(apps_all(l->m), app_id) : NULL;
+    struct app *app = find_app(l, task);
     if (app == NULL)
         return reclaim_work(l, task) ? INHERITED_NONE : INHERITED_UNFIT;
     const struct newer_task newer = describe(l, app, task);
@@ -236,6 +248,14 @@ static void take_newer(struct listing *l, const struct json_tree *task)
     } else if (!is_live(task)) {
         runs_note_newer(m, id, !doc_is(task, "state", "TASK_UNREACHABLE"));
     }
+}
+
+// Such tasks get their apps' places before those on spare volumes, or on newer ones.
+static bool has_held_volume(struct listing *l, const struct json_tree *task)
+{
+    const char *volume_id = find_volume_id(task);
+    const struct app *app = volume_id != NULL ? find_app(l, task) : NULL;
+    return app != NULL && reservation_was_held(app, volume_id);
 }
 
 // The list may come before the reconciliation, and an element must not start or end meanwhile.
@@ -278,12 +298,16 @@ static void take_list(struct listing *l, const struct json_tree *tasks,
     JSON_TREE_FOREACH (tasks, task)
         take_known(m, task);
     if (l->is_whole)
-        end_all_forgotten(m, tasks);
+        end_all_forgotten(l, tasks);
     runs_settle(m);
     if (l->is_whole)
         reservations_take_agents(m, agents);
     JSON_TREE_FOREACH (tasks, task)
-        take_newer(l, task);
+        if (has_held_volume(l, task))
+            take_newer(l, task);
+    JSON_TREE_FOREACH (tasks, task)
+        if (!has_held_volume(l, task))
+            take_newer(l, task);
     if (l->reclaimed > 0)
         log_info("%zu tasks that are newer than the stored state have become instances",
                  l->reclaimed);

@@ -69,7 +69,8 @@ void task_list_ask(void *ctx, bool is_whole)
     list->is_whole = is_whole;
     list->arena = arena_new(0, 0);
     AUTO_BUF struct buf target = BUF_INIT;
-    buf_printf(&target, "/tasks?limit=%d&framework_id=", is_whole ? -1 : NEWEST_COUNT);
+    buf_printf(&target,
+               "/tasks?limit=%d&volume_ids=true&framework_id=", is_whole ? -1 : NEWEST_COUNT);
     text_percent_encode(&target, marathon_framework_id(server->core));
     query_send(&list->query, "GET /tasks", target.data, NULL);
 }

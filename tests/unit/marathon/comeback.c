@@ -328,6 +328,7 @@ void comeback_play(uint64_t seed)
     struct comeback c = {.seed = seed, .way = (enum way)(seed % WAYS)};
     prng_seed(&c.prng, seed);
     story_begin(&c.s, c.way == ON_BACKUP, 2);
+    c.s.is_mesos = seed % 5 == 0;
     ask(&c, "POST", "/v1/jobs", "{'id':'chore','run':{" SMALL ",'disk':0" RETRY "}}");
     act(&c, 4 + draw(&c, 12));
     if (c.way == WITHOUT_STATE)

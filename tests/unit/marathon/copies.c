@@ -34,7 +34,14 @@ static void put_task(const struct story *s, size_t at, struct buf *out)
                    "%s{\"number\":%u,\"labels\":{\"labels\":[{\"key\":\"network-scope\",\"value\":"
                    "\"host\"}]}}",
                    i > 0 ? "," : "", ports->ports[i]->number);
-    buf_puts(out, "]}}}");
+    buf_puts(out, "]}},\"volume_ids\":[");
+    for (size_t i = 0; !s->is_mesos && i < task->info->n_resources; i++) {
+        const Mesos__V1__Resource__DiskInfo *disk = task->info->resources[i]->disk;
+        if (disk != NULL && disk->persistence != NULL)
+            buf_printf(out, "%s\"%s\"", out->data[out->size - 1] != '[' ? "," : "",
+                       disk->persistence->id);
+    }
+    buf_puts(out, "]}");
 }
 
 static void put_resources(struct buf *out, Mesos__V1__Resource **list, size_t count)

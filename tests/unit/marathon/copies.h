@@ -14,6 +14,7 @@ struct story {
     bool is_backup; // the copy says what it is
     bool is_asked, is_whole;
     bool is_refused;  // the master gives no list
+    bool is_mesos;    // its list does not name the tasks' volumes
     bool is_slow;     // it does not answer a question for the whole list
     size_t forgotten; // the master's list lacks so many of the first tasks, once they have ended
     struct map copy;

@@ -431,9 +431,100 @@ static void test_two_instances_on_an_agent_keep_their_volumes(void **state)
         world_end_task(w, stored[at], TASK(FAILED));
     story_pass(&s, 60);
     s.forgotten = w->task_count;
+    s.is_mesos = true;
     story_restore(&s);
     for (size_t at = 0; at < 2; at++)
         assert_true(is_listed(&s, world_task(w, "/db", at)));
+    story_end(&s);
+}
+
+// Returns the volume that the service shows for the task.
+static const char *find_volume(struct story *s, const struct world_task *task)
+{
+    JSON_TREE_FOREACH (json_tree_get(world_get(&s->w, "/v2/tasks"), "tasks"), one)
+        if (strcmp(json_tree_text(one, "id"), task->id) == 0)
+            return json_tree_text(json_tree_get(one, "localVolumes")->first, "persistenceId");
+    return "";
+}
+
+static void test_replaced_tasks_on_an_agent_get_their_own_volumes(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':2}", 200);
+    story_save(&s);
+    change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
+    story_pass(&s, 60);
+    const struct world_task *const tasks[] = {world_task(w, "/db", 0), world_task(w, "/db", 1)};
+    const char *const volumes[] = {find_volume(&s, tasks[0]), find_volume(&s, tasks[1])};
+    assert_string_not_equal(volumes[0], volumes[1]);
+    story_restore(&s);
+    for (size_t at = 0; at < 2; at++)
+        assert_string_equal(find_volume(&s, tasks[at]), volumes[at]);
+    story_end(&s);
+}
+
+// The app has room for one of two newer tasks.
+static void test_the_volume_of_the_backup_goes_before_its_spare(void **state)
+{
+    for (size_t spare = 0; spare < 2; spare++) {
+        struct story s;
+        struct world *w = begin(&s, state, 1);
+        change(&s, "POST", "/v2/apps", DB, 201);
+        change(&s, "PUT", "/v2/apps/db", "{'instances':2}", 200);
+        const char *id = world_task(w, "/db", spare)->id;
+        change(&s, "DELETE", arena_printf(w->arena, "/v2/apps/db/tasks/%s?scale=true", id), NULL,
+               200);
+        const char *used = find_volume(&s, world_task(w, "/db", 0));
+        story_save(&s);
+        change(&s, "PUT", "/v2/apps/db", "{'instances':2}", 200);
+        change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
+        story_pass(&s, 60);
+        story_restore(&s);
+        change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
+        story_pass(&s, 60);
+        assert_int_equal(world_count(w, "/db"), 1);
+        assert_string_equal(find_volume(&s, world_task(w, "/db", 0)), used);
+        story_end(&s);
+    }
+}
+
+static struct world *restore_beside_an_unlisted_volume(struct story *s, void **state)
+{
+    struct world *w = begin(s, state, 1);
+    change(s, "POST", "/v2/apps", DB, 201);
+    story_save(s);
+    change(s, "PUT", "/v2/apps/db", "{'instances':2}", 200);
+    story_restore(s);
+    return w;
+}
+
+static void test_an_app_grows_beyond_its_unlisted_tasks(void **state)
+{
+    struct story s;
+    struct world *w = restore_beside_an_unlisted_volume(&s, state);
+    const char *first = find_volume(&s, world_task(w, "/db", 0));
+    change(&s, "PUT", "/v2/apps/db", "{'instances':3}", 200);
+    story_pass(&s, 120);
+    assert_int_equal(json_tree_get(world_get(w, "/v2/tasks"), "tasks")->count, 3);
+    assert_non_null(strstr(w->answer.body.data, first));
+    assert_int_equal(world_count(w, "/db"), 3);
+    size_t reservations = 0;
+    MAP_FOREACH (&w->stored, entry)
+        reservations += text_starts_with(entry->key, "reservation/");
+    assert_int_equal(reservations, 3);
+    story_end(&s);
+}
+
+static void test_a_wipe_of_an_unlisted_task_is_refused(void **state)
+{
+    struct story s;
+    struct world *w = restore_beside_an_unlisted_volume(&s, state);
+    const char *ids = arena_printf(w->arena, "{'ids':['%s','%s']}", world_task(w, "/db", 0)->id,
+                                   world_task(w, "/db", 1)->id);
+    change(&s, "POST", "/v2/tasks/delete?wipe=true", ids, 409);
+    assert_int_equal(count_killed(w), 0);
     story_end(&s);
 }
 
@@ -526,6 +617,10 @@ int main(void)
         WITH_BOTH(test_a_newer_task_keeps_its_volume),
         WITH(backup, test_a_newer_task_keeps_its_volume_under_a_new_master),
         WITH(backup, test_two_instances_on_an_agent_keep_their_volumes),
+        WITH(backup, test_replaced_tasks_on_an_agent_get_their_own_volumes),
+        WITH(backup, test_the_volume_of_the_backup_goes_before_its_spare),
+        WITH(backup, test_an_app_grows_beyond_its_unlisted_tasks),
+        WITH(backup, test_a_wipe_of_an_unlisted_task_is_refused),
         WITH(plain_copy, test_a_deleted_record_takes_no_task_or_volume_along),
         WITH(plain_copy, test_a_new_app_does_not_wait_for_volumes_for_good),
         WITH(plain_copy, test_an_app_that_is_older_than_its_groups_rule),

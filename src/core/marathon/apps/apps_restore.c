@@ -125,8 +125,8 @@ static enum inherited_kind reclaim(struct app *app, const struct newer_task *tas
         return INHERITED_UNFIT;
     // An earlier task of the same instance has ended, or this one would not have been launched.
     struct instance *own = map_get(instances_all(m), task->instance_id);
-    struct reservation *r =
-        reservation_find_vacant(app, json_tree_text(task->record, "agent"), task->instance_id);
+    struct reservation *r = reservation_find_vacant(app, json_tree_text(task->record, "agent"),
+                                                    task->instance_id, task->volume_id);
     if (app->current.spec.volume_count > 0 && r == NULL)
         return INHERITED_UNFIT;
     bool is_full = !app->current.spec.is_daemon &&

@@ -285,6 +285,14 @@ static void end_given(struct rest_call *c)
             marathon_answer_error(c->answer, 400, "'ids' must have ids of tasks, which are texts");
             return;
         }
+        if (selection.is_wiping && inherit_is_unlisted(c->marathon, one->text)) {
+            marathon_answer_error(
+                c->answer, 409,
+                "Task %s runs unlisted, so a wipe does not reach its volumes. End "
+                "it without a wipe, and wipe the instance that gets them",
+                one->text);
+            return;
+        }
     }
     selection.instances = arena_calloc(c->arena, ids->count + 1, sizeof(*selection.instances));
     struct map seen = MAP_INIT;

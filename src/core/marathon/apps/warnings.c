@@ -256,7 +256,10 @@ static void warn_of_past(struct rest_call *c, const struct app *app)
                   app->id, spared.data,
                   app->scheduled_count > 0 ? ". As many of its instances wait until then" : "");
     else if (inherit_has_outdated(app))
-        rest_warn(c, "%s: tasks that the stored state lacks run unlisted until they are replaced",
+        rest_warn(c,
+                  "%s: tasks that the stored state lacks run unlisted until they are replaced. If "
+                  "their successors cannot start, `mesos task list` shows them, and POST "
+                  "/v2/tasks/delete ends them",
                   app->id);
 }
 

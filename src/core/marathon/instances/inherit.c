@@ -368,6 +368,11 @@ void inherit_kill(struct marathon *m, const char *task_id)
 
 // ---- tasks that are newer than the state ----
 
+bool inherit_is_unlisted(const struct marathon *m, const char *task_id)
+{
+    return find_task(m, task_id) != NULL;
+}
+
 bool inherit_is_new(const struct marathon *m, const char *task_id)
 {
     const struct inherited_task *task = find_task(m, task_id);
@@ -643,10 +648,23 @@ static bool has_strays(const struct app *app)
     return reservations_put_strays(app->marathon, app, &ids) > 0;
 }
 
+// Whether a user wants more instances than the app has volumes, with those of its unlisted tasks.
+// These may have to stay until the further instances run.
+static bool is_growing(const struct app *app, const struct map *tasks)
+{
+    MAP_FOREACH (tasks, entry) {
+        const struct inherited_task *task = entry->value;
+        if (!task->is_released)
+            return false;
+    }
+    return reservation_are_too_few(app, count_instances(app, tasks));
+}
+
 bool inherit_may_reserve(struct app *app)
 {
     struct marathon *m = app->marathon;
-    if (tasks_of(m, app->id) != NULL)
+    const struct map *tasks = tasks_of(m, app->id);
+    if (tasks != NULL && !is_growing(app, tasks))
         return false;
     if (app->volumes_due_at == 0 && (is_early(m) || has_strays(app)))
         app->volumes_due_at = m->now.mono + VOLUME_NS;

@@ -24,6 +24,7 @@ enum inherited_kind {
 // A task of the master's list that the state lacks.
 struct newer_task {
     const char *id, *instance_id;
+    const char *volume_id;          // of one of its volumes; NULL: the master names none
     int64_t started_at;             // ms
     const struct json_tree *record; // for instance_read; NULL: it does not fit the app's definition
 };
@@ -42,6 +43,7 @@ void inherit_add_listed(struct marathon *m, const char *task_id, const char *age
 void inherit_note_start(struct marathon *m, const char *task_id, int64_t started_at); // ms
 int64_t inherit_find_last_start(const struct app *app); // of its inherited tasks; 0: none is known
 bool inherit_has_outdated(const struct app *app);       // that are not being killed yet
+bool inherit_is_unlisted(const struct marathon *m, const char *task_id);
 bool inherit_is_new(const struct marathon *m, const char *task_id);
 void inherit_set_kind(struct marathon *m, const char *task_id, enum inherited_kind kind);
 void inherit_note_unseen(struct marathon *m);   // for all that are still new after a whole list

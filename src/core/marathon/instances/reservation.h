@@ -71,8 +71,13 @@ void reservations_look_again(struct marathon *m); // asks the master, at most on
 void reservations_take_agents(struct marathon *m, const struct json_tree *agents);
 bool reservations_are_awaited(const struct marathon *m); // some that are older than a restore
 // Returns the reservation of a task that runs on that agent, or NULL if that is not certain.
+// `volume_id` is NULL if the master does not name the task's volumes.
 struct reservation *reservation_find_vacant(const struct app *app, const char *agent_id,
-                                            const char *instance_id);
+                                            const char *instance_id, const char *volume_id);
+void reservations_note_holders(struct marathon *m); // call when the state turns out to be older
+bool reservation_was_held(const struct app *app, const char *volume_id); // at that moment
+// Whether the app has fewer than instances, although those of its `unlisted` ones are all known.
+bool reservation_are_too_few(const struct app *app, size_t unlisted);
 void reservation_give(struct reservation *r, struct instance *i); // takes it from its holder
 void reservation_restore(struct marathon *m, const char *id, const struct json_tree *stored);
 // Takes the status of an operation that creates a reservation.

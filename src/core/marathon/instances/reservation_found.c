@@ -285,10 +285,44 @@ size_t reservation_count_resumable(const struct app *app)
     return count < app->scheduled_count ? count : app->scheduled_count;
 }
 
+bool reservation_are_too_few(const struct app *app, size_t unlisted)
+{
+    size_t count = 0, known = 0;
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
+        count++;
+        known += r->is_live && !has_task(r);
+    }
+    return known >= unlisted && count < app->current.spec.instances;
+}
+
 // ---- the reservation of a newer task ----
 
-struct reservation *reservation_find_vacant(const struct app *app, const char *agent_id,
-                                            const char *instance_id)
+static struct reservation *find_by_volume(const struct app *app, const char *volume_id)
+{
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r)
+        for (size_t at = 0; at < r->volume_count; at++)
+            if (text_is_equal(r->volumes[at].id, volume_id))
+                return r;
+    return NULL;
+}
+
+void reservations_note_holders(struct marathon *m)
+{
+    MAP_FOREACH (&m->reservations->by_id, entry) {
+        struct reservation *r = entry->value;
+        r->was_held = r->holder != NULL;
+    }
+}
+
+bool reservation_was_held(const struct app *app, const char *volume_id)
+{
+    const struct reservation *r = find_by_volume(app, volume_id);
+    return r != NULL && r->was_held;
+}
+
+// Apache Mesos' master tells only which of an agent's volumes are in use.
+static struct reservation *deduce_vacant(const struct app *app, const char *agent_id,
+                                         const char *instance_id)
 {
     struct reservation *held = NULL, *named = NULL, *vacant = NULL;
     size_t vacant_count = 0;
@@ -314,6 +348,17 @@ struct reservation *reservation_find_vacant(const struct app *app, const char *a
     if (named != NULL)
         return named;
     return vacant_count == 1 ? vacant : NULL;
+}
+
+struct reservation *reservation_find_vacant(const struct app *app, const char *agent_id,
+                                            const char *instance_id, const char *volume_id)
+{
+    if (volume_id == NULL)
+        return deduce_vacant(app, agent_id, instance_id);
+    struct reservation *r = find_by_volume(app, volume_id);
+    if (r == NULL || !r->is_live || strcmp(r->agent_id, agent_id) != 0)
+        return NULL;
+    return !has_task(r) || strcmp(r->holder->id, instance_id) == 0 ? r : NULL;
 }
 
 // ---- definitions that do not fit ----

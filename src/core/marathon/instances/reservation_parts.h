@@ -39,6 +39,7 @@ struct reservation {
     int64_t amounts[AMOUNT_COUNT]; // if so: the most that it was seen to have, as scalars
     bool is_live;      // the master's last list shows it in use, and its app has unlisted tasks
     bool is_listed;    // meanwhile it was seen in use by an instance that is no stand-in
+    bool was_held;     // an instance had it in the state that this process has restored
     bool is_confirmed; // a list has shown it in use by a task from before this process
     bool is_missing;   // it is older than a restore, and that list shows its agent without it
 };

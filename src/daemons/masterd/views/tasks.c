@@ -12,6 +12,8 @@
 #include "masterd/views/sight.h"
 #include "masterd/views/v0.h"
 
+enum { WITH_VOLUME_IDS = 1 }; // a `filter` of the page
+
 struct task_page {
     struct page page;
     struct arena *arena; // of one task
@@ -49,6 +51,27 @@ static void *begin_tasks(struct master_server *server, const char *parameter)
     return tasks;
 }
 
+// Adds a member to the task's object. A framework that has lost its records learns by it which of
+// an agent's persistent volumes the task has.
+static void add_volume_ids(struct task_page *tasks, const struct task *t)
+{
+    Mesos__V1__Resource **list;
+    struct json_writer w;
+    if (resources_are_simple(t->resources))
+        return;
+    size_t count =
+        resources_to_proto(t->resources, tasks->arena, RESOURCES_ENDPOINT_FORM, false, &list);
+    tasks->text.size--; // the closing brace
+    buf_puts(&tasks->text, ",\"volume_ids\":");
+    json_begin(&w, &tasks->text);
+    json_array_open(&w);
+    for (size_t i = 0; i < count; i++)
+        if (list[i]->disk != NULL && list[i]->disk->persistence != NULL)
+            json_string(&w, list[i]->disk->persistence->id);
+    json_array_close(&w);
+    buf_putc(&tasks->text, '}');
+}
+
 static void visit_task(void *made, enum master_record kind, void *record)
 {
     (void)kind; // tasks only
@@ -63,6 +86,8 @@ static void visit_task(void *made, enum master_record kind, void *record)
     buf_clear(&tasks->text);
     json_begin(&w, &tasks->text);
     master_v0_put_task(&w, tasks->texts, tasks->arena, t);
+    if (tasks->page.query.filter == WITH_VOLUME_IDS)
+        add_volume_ids(tasks, t);
     memcpy(page_add(&tasks->page, key, tasks->text.size), tasks->text.data, tasks->text.size);
 }
 
@@ -137,6 +162,7 @@ static void tasks_endpoint(void *ctx, struct http_request *r)
         .offset = query_number(r, "offset", 0),
         .limit = query_number(r, "limit", 100),
         .descends = !text_is_equal(http_query(r, "order"), "asc"),
+        .filter = text_is_equal(http_query(r, "volume_ids"), "true") ? WITH_VOLUME_IDS : 0,
         .texts[PAGE_FRAMEWORK_ID] = http_query(r, "framework_id"),
     };
     const char *parameter = page_parameter(http_arena(r), &query), *id = http_query(r, "task_id");
@@ -148,6 +174,6 @@ static void tasks_endpoint(void *ctx, struct http_request *r)
 
 const struct api_route master_tasks_routes[] = {
     {"/tasks", ACTION_LOOK, NULL, tasks_endpoint,
-     "Tasks; ?limit=, ?offset=, ?order=asc, ?framework_id=, ?task_id=."},
+     "Tasks; ?limit=, ?offset=, ?order=asc, ?framework_id=, ?task_id=, ?volume_ids=true."},
     {0},
 };
