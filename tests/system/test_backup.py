@@ -329,12 +329,13 @@ def test_two_databases_on_an_agent_get_their_newer_tasks_back(cluster, master, a
     service = Marathon(cluster, master, mesos_role="eng", mesos_authentication_principal="marathon").start()
     paths = {"/root": cluster.directory, "/var/lib/mesos-marathon": service.flags["work_dir"]}
     volume = {"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}
+    strategy = {"minReadySeconds": 0, "maximumOverCapacity": 0, "minimumHealthCapacity": 0}
 
     def volumes():
         return {task["id"]: task["localVolumes"][0]["persistenceId"] for task in service.tasks("db")}
 
     service.change("POST", "/v2/apps", {"id": "/db", "instances": 2, **SLEEP, "container": {"type": "MESOS", "volumes": [volume]},
-                                        "upgradeStrategy": {"minReadySeconds": 0, "maximumOverCapacity": 0, "minimumHealthCapacity": 0}}, 201)
+                                        "upgradeStrategy": strategy}, 201)
     paste(cluster, master, "group backup --marathon /root", paths)
     service.change("POST", "/v2/apps/db/restart", {})
     before = volumes()

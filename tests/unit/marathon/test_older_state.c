@@ -500,12 +500,14 @@ static struct world *restore_beside_an_unlisted_volume(struct story *s, void **s
     return w;
 }
 
-static void test_an_app_grows_beyond_its_unlisted_tasks(void **state)
+static void grow_beyond_an_unlisted_task(void **state, bool restarts)
 {
     struct story s;
     struct world *w = restore_beside_an_unlisted_volume(&s, state);
     const char *first = find_volume(&s, world_task(w, "/db", 0));
     change(&s, "PUT", "/v2/apps/db", "{'instances':3}", 200);
+    if (restarts)
+        story_restart(&s);
     story_pass(&s, 120);
     assert_int_equal(json_tree_get(world_get(w, "/v2/tasks"), "tasks")->count, 3);
     assert_non_null(strstr(w->answer.body.data, first));
@@ -515,6 +517,12 @@ static void test_an_app_grows_beyond_its_unlisted_tasks(void **state)
         reservations += text_starts_with(entry->key, "reservation/");
     assert_int_equal(reservations, 3);
     story_end(&s);
+}
+
+static void test_an_app_grows_beyond_its_unlisted_tasks(void **state)
+{
+    grow_beyond_an_unlisted_task(state, false);
+    grow_beyond_an_unlisted_task(state, true);
 }
 
 static void test_a_wipe_of_an_unlisted_task_is_refused(void **state)

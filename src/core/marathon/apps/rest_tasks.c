@@ -286,11 +286,10 @@ static void end_given(struct rest_call *c)
             return;
         }
         if (selection.is_wiping && inherit_is_unlisted(c->marathon, one->text)) {
-            marathon_answer_error(
-                c->answer, 409,
-                "Task %s runs unlisted, so a wipe does not reach its volumes. End "
-                "it without a wipe, and wipe the instance that gets them",
-                one->text);
+            marathon_answer_error(c->answer, 409,
+                                  "Task %s runs unlisted, so a wipe does not reach it. End "
+                                  "it without a wipe, and wipe the instance that gets them",
+                                  one->text);
             return;
         }
     }

@@ -652,12 +652,14 @@ static bool has_strays(const struct app *app)
 // These may have to stay until the further instances run.
 static bool is_growing(const struct app *app, const struct map *tasks)
 {
+    if (is_taking_over(app->marathon))
+        return false; // nothing tells how many volumes it had, and their agents may be late
     MAP_FOREACH (tasks, entry) {
         const struct inherited_task *task = entry->value;
-        if (!task->is_released)
+        if (task->kind != INHERITED_OUTDATED)
             return false;
     }
-    return reservation_are_too_few(app, count_instances(app, tasks));
+    return reservations_are_too_few(app, count_instances(app, tasks));
 }
 
 bool inherit_may_reserve(struct app *app)

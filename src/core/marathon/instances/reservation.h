@@ -76,8 +76,9 @@ struct reservation *reservation_find_vacant(const struct app *app, const char *a
                                             const char *instance_id, const char *volume_id);
 void reservations_note_holders(struct marathon *m); // call when the state turns out to be older
 bool reservation_was_held(const struct app *app, const char *volume_id); // at that moment
-// Whether the app has fewer than instances, although those of its `unlisted` ones are all known.
-bool reservation_are_too_few(const struct app *app, size_t unlisted);
+// Whether the app wants more instances than it has reservations. Returns false until it knows those
+// of all its `unlisted` instances.
+bool reservations_are_too_few(const struct app *app, size_t unlisted);
 void reservation_give(struct reservation *r, struct instance *i); // takes it from its holder
 void reservation_restore(struct marathon *m, const char *id, const struct json_tree *stored);
 // Takes the status of an operation that creates a reservation.

@@ -285,7 +285,7 @@ size_t reservation_count_resumable(const struct app *app)
     return count < app->scheduled_count ? count : app->scheduled_count;
 }
 
-bool reservation_are_too_few(const struct app *app, size_t unlisted)
+bool reservations_are_too_few(const struct app *app, size_t unlisted)
 {
     size_t count = 0, known = 0;
     LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
@@ -356,7 +356,7 @@ struct reservation *reservation_find_vacant(const struct app *app, const char *a
     if (volume_id == NULL)
         return deduce_vacant(app, agent_id, instance_id);
     struct reservation *r = find_by_volume(app, volume_id);
-    if (r == NULL || !r->is_live || strcmp(r->agent_id, agent_id) != 0)
+    if (r == NULL || !r->is_used || strcmp(r->agent_id, agent_id) != 0)
         return NULL;
     return !has_task(r) || strcmp(r->holder->id, instance_id) == 0 ? r : NULL;
 }
