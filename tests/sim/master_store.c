@@ -19,6 +19,7 @@ struct write {
     size_t count;
     struct master_item *items;
     bool *were_there;  // which of them the registry may have had when this was asked
+    bool *were_stored; // which of them it had ever had by then
     bool is_strangers; // of somebody else who uses the same store
 };
 
@@ -31,6 +32,7 @@ static void free_write(struct write *write)
     }
     mem_free(write->items);
     mem_free(write->were_there);
+    mem_free(write->were_stored);
     mem_free(write);
 }
 
@@ -63,9 +65,14 @@ static void share_store(struct master_host *host);
 static void is_durable(struct write *write)
 {
     struct master_host *host = write->host;
+    // A new key that is put and deleted at once is never written. The answer may be late, and a
+    // later leader may have put the same key meanwhile.
+    uint64_t owner = host->sim->registry.owner;
+    const bool *were_there =
+        owner != 0 && owner != host->env->number ? write->were_stored : write->were_there;
     for (size_t i = 0; i < write->count; i++) {
         const struct master_item *item = &write->items[i];
-        bool is_nothing = item->value == NULL && !write->were_there[i];
+        bool is_nothing = item->value == NULL && !were_there[i];
         if (!is_nothing && !is_superseded(write, item->key))
             registry_told(host->sim, item->key, item->value, item->size);
     }
@@ -125,10 +132,11 @@ static struct write *ask(struct master_host *host, const struct master_item *ite
     write->token = token;
     write->items = mem_calloc(count + 1, sizeof(*write->items));
     write->were_there = mem_calloc(count + 1, sizeof(*write->were_there));
+    write->were_stored = mem_calloc(count + 1, sizeof(*write->were_stored));
     struct store_item *asked = arena_calloc(host->sim->scratch, count + 1, sizeof(*asked));
     for (size_t i = 0; i < count; i++) {
-        write->were_there[i] =
-            registry_ever_had(host->sim, items[i].key) || is_asked(host, items[i].key);
+        write->were_stored[i] = registry_ever_had(host->sim, items[i].key);
+        write->were_there[i] = write->were_stored[i] || is_asked(host, items[i].key);
         struct master_item *item = &write->items[write->count++];
         *item = (struct master_item){.key = mem_strdup(items[i].key), .size = items[i].size};
         if (items[i].value != NULL) {
