@@ -288,7 +288,7 @@ static void end_given(struct rest_call *c)
         if (selection.is_wiping && inherit_is_unlisted(c->marathon, one->text)) {
             marathon_answer_error(c->answer, 409,
                                   "Task %s runs unlisted, so a wipe does not reach it. End "
-                                  "it without a wipe, and wipe the instance that gets them",
+                                  "it without a wipe, and wipe the instance that gets its volumes",
                                   one->text);
             return;
         }
