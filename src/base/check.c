@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+_Thread_local bool check_is_on_worker;
+
 void check_failed(const char *condition, const char *file, int line)
 {
     fprintf(stderr, "%s:%d: CHECK(%s) failed\n", file, line, condition);

@@ -5,6 +5,7 @@
 
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define CHECK(condition)                                                                           \
@@ -17,5 +18,10 @@
         CHECK(cast_ != NULL && cast_->magic == (magic_value));                                     \
         cast_;                                                                                     \
     })
+
+// For code that uses global state without a lock. A worker thread that calls it fails at once, and
+// not in a rare race.
+#define CHECK_NOT_ON_WORKER() CHECK(!check_is_on_worker)
+extern _Thread_local bool check_is_on_worker;
 
 _Noreturn void check_failed(const char *condition, const char *file, int line);

@@ -36,7 +36,7 @@ __errno_location __ctype_b_loc __ctype_tolower_loc __ctype_toupper_loc
 floor ceil trunc round lround llround rint lrint llrint fmod pow exp log log2 log10 sqrt fmin fmax ldexp frexp
 inet_ntop inet_pton gmtime_r timegm
 compress2 compressBound uncompress
-__popcountdi2 __popcountsi2 __stack_chk_fail _GLOBAL_OFFSET_TABLE_
+__popcountdi2 __popcountsi2 __stack_chk_fail __tls_get_addr _GLOBAL_OFFSET_TABLE_
 """.split())
 
 

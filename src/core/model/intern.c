@@ -18,6 +18,7 @@ static struct intern *last;
 struct intern *intern_get(const char *text)
 {
     CHECK(text != NULL);
+    CHECK_NOT_ON_WORKER();
     if (last != NULL && strcmp(last->text, text) == 0)
         return intern_hold(last);
     struct intern *s = map_get(&strings, text);

@@ -206,6 +206,7 @@ void resources_clear(struct resources *r)
 
 struct resources *resources_new(void)
 {
+    CHECK_NOT_ON_WORKER();
     struct resources *r = mem_alloc(sizeof(*r));
     resources_init(r);
     return r;

@@ -5,6 +5,8 @@
 // amounts add up only if name, reservations, disk, revocability, sharing, provider and allocation
 // role are equal. Reservations are kept in the *new form*, a stack. The *old form* (`role` and
 // `reservation`) is converted on the way in and out.
+//
+// All resources of a process share tables without a lock, so no worker thread may use them.
 
 #pragma once
 

@@ -93,6 +93,7 @@ static void *run_thread(void *ctx)
 {
     struct pool *pool = ctx;
     struct env_pools *all = pool->all;
+    check_is_on_worker = true;
     pthread_mutex_lock(&all->lock);
     for (struct env_work *work; (work = take(pool)) != NULL;) {
         pthread_mutex_unlock(&all->lock);

@@ -18,6 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "env/env.h"
@@ -49,6 +50,7 @@ static atomic_int run_count, done_count, drop_count;
 static void run(struct env_work *work)
 {
     struct job *job = CONTAINER_OF(work, struct job, work);
+    CHECK(check_is_on_worker);
     run_count++;
     if (job->has_begun != NULL)
         sem_post(job->has_begun);
@@ -58,6 +60,7 @@ static void run(struct env_work *work)
 
 static void done(struct env_work *work)
 {
+    CHECK_NOT_ON_WORKER();
     done_count++;
     mem_free(CONTAINER_OF(work, struct job, work));
     env_stop(env, 0);

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "world.h"
 
 // Each of two agents has room for four.
@@ -211,6 +212,8 @@ static const char agents[] =
     "{\"agent_info\":{\"hostname\":\"h\",\"id\":{\"value\":\"A1\"}},\"active\":true,"
     "\"version\":\"1.11.0\",\"total_resources\":["
     "{\"name\":\"cpus\",\"type\":\"SCALAR\",\"scalar\":{\"value\":8.0}},"
+    "{\"name\":\"cpus\",\"type\":\"SCALAR\",\"scalar\":{\"value\":3.0},\"revocable\":{}},"
+    "{\"name\":\"cpus\",\"type\":\"SCALAR\",\"scalar\":{\"value\":4.0},\"role\":\"old\"},"
     "{\"name\":\"cpus\",\"type\":\"SCALAR\",\"scalar\":{\"value\":2.0},"
     "\"reservations\":[{\"type\":\"STATIC\",\"role\":\"web\"}]}],"
     "\"allocated_resources\":[{\"name\":\"cpus\",\"type\":\"SCALAR\",\"scalar\":{\"value\":5.5},"
@@ -222,6 +225,7 @@ static void test_reads_answers(void **state)
 {
     (void)state;
     struct error err;
+    check_is_on_worker = true; // the service reads them there
     for (int is_connected = 0; is_connected < 2; is_connected++) {
         struct room *room = room_new();
         AUTO_FREE char *text = mem_strdup(metrics);
@@ -255,6 +259,7 @@ static void test_reads_answers(void **state)
     }
     assert_true(room_read_metrics(room, "[]", "", &err) < 0);
     room_free(room);
+    check_is_on_worker = false;
 }
 
 int main(void)

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "model/resources.h"
 #include "model/value.h"
 #include "proto/master.pb-c.h"
 #include "wire/json_tree.h"
@@ -160,55 +159,57 @@ int room_read_metrics(struct room *room, const char *text, const char *own_id, s
 
 // ---- GET_AGENTS ----
 
-// Reads the resources that are neither reserved nor revocable.
-static int read_firm(Mesos__V1__Resource *const *list, size_t count, struct resources **ret_firm,
-                     struct error *err)
+// Returns the kind of a resource, or ROOM_KINDS if it does not count. This runs on a worker
+// thread, so it reads the message and makes no `struct resources`.
+static size_t find_kind(const Mesos__V1__Resource *one)
 {
-    AUTO_RESOURCES struct resources *all = NULL, *firm = NULL;
-    int r = resources_from_proto(list, count, &all, err);
-    if (r < 0)
-        return r;
-    firm = resources_non_revocable(all);
-    *ret_firm = resources_unreserved(firm);
-    return 0;
+    bool is_reserved =
+        one->n_reservations > 0 || (one->role != NULL && strcmp(one->role, "*") != 0);
+    if (one->scalar == NULL || one->revocable != NULL || is_reserved)
+        return ROOM_KINDS;
+    size_t kind = 0;
+    while (kind < ROOM_KINDS && strcmp(one->name, names[kind]) != 0)
+        kind++;
+    return kind;
 }
 
-static void add_share(struct room *room, struct room_agent *agent, const char *role, size_t kind,
-                      int64_t amount)
+static int64_t amount_of(const Mesos__V1__Resource *one)
+{
+    return bounded(scalar_from_double(one->scalar->value));
+}
+
+static void add_share(struct room_agent *agent, const char *role, size_t kind, int64_t amount)
 {
     size_t i = 0;
     while (i < agent->share_count && strcmp(agent->shares[i].role, role) != 0)
         i++;
     if (i == agent->share_count)
-        agent->shares[agent->share_count++].role = arena_strdup(room->arena, role);
-    agent->shares[i].amounts.of[kind] += amount;
+        agent->shares[agent->share_count++].role = role;
+    agent->shares[i].amounts.of[kind] = bounded(agent->shares[i].amounts.of[kind] + amount);
 }
 
-static int read_agent(struct room *room, const Mesos__V1__Master__Response__GetAgents__Agent *from,
-                      struct error *err)
+static void read_agent(struct room *room, const Mesos__V1__Master__Response__GetAgents__Agent *from)
 {
-    AUTO_RESOURCES struct resources *total = NULL, *used = NULL;
-    struct room_agent *agent = &room->agents[room->agent_count];
-    int r = read_firm(from->total_resources, from->n_total_resources, &total, err);
-    if (r == 0)
-        r = read_firm(from->allocated_resources, from->n_allocated_resources, &used, err);
-    if (r < 0)
-        return r;
+    struct room_agent *agent = &room->agents[room->agent_count++];
+    int64_t *left = agent->free.of;
     agent->id = from->agent_info->id->value;
-    agent->shares = arena_calloc(room->arena, resources_count(used) + 1, sizeof(*agent->shares));
-    for (size_t kind = 0; kind < ROOM_KINDS; kind++) {
-        agent->free.of[kind] = bounded(resources_scalar(total, names[kind]));
-        for (size_t i = 0; i < resources_count(used); i++) {
-            struct resource_amount one = resources_amount(used, i);
-            if (strcmp(one.name, names[kind]) != 0)
-                continue;
-            agent->free.of[kind] = bounded(agent->free.of[kind] - bounded(one.amount));
-            if (one.allocated != NULL)
-                add_share(room, agent, one.allocated, kind, bounded(one.amount));
-        }
+    agent->shares =
+        arena_calloc(room->arena, from->n_allocated_resources + 1, sizeof(*agent->shares));
+    for (size_t i = 0; i < from->n_total_resources; i++) {
+        const Mesos__V1__Resource *one = from->total_resources[i];
+        size_t kind = find_kind(one);
+        if (kind < ROOM_KINDS)
+            left[kind] = bounded(left[kind] + amount_of(one));
     }
-    room->agent_count++;
-    return 0;
+    for (size_t i = 0; i < from->n_allocated_resources; i++) {
+        const Mesos__V1__Resource *one = from->allocated_resources[i];
+        size_t kind = find_kind(one);
+        if (kind == ROOM_KINDS)
+            continue;
+        left[kind] = bounded(left[kind] - amount_of(one));
+        if (one->allocation_info != NULL && one->allocation_info->role != NULL)
+            add_share(agent, one->allocation_info->role, kind, amount_of(one));
+    }
 }
 
 int room_read_agents(struct room *room, const char *text, size_t size, struct error *err)
@@ -224,14 +225,14 @@ int room_read_agents(struct room *room, const char *text, size_t size, struct er
         return error_set(err, -EINVAL, "It has no agents");
     room->agents = arena_calloc(room->arena, agents->n_agents + 1, sizeof(*room->agents));
     room->closed = arena_calloc(room->arena, agents->n_agents + 1, sizeof(*room->closed));
-    for (size_t i = 0; i < agents->n_agents && r == 0; i++) {
+    for (size_t i = 0; i < agents->n_agents; i++) {
         const Mesos__V1__Master__Response__GetAgents__Agent *agent = agents->agents[i];
         if (agent->agent_info->id == NULL)
             continue;
         if (agent->deactivated || agent->drain_info != NULL) // `active` is false then, too
             room->closed[room->closed_count++] = agent->agent_info->id->value;
         else if (agent->active)
-            r = read_agent(room, agent, err);
+            read_agent(room, agent);
     }
-    return r;
+    return 0;
 }
