@@ -557,12 +557,12 @@ bool env_log_flush(void)
 
 void env_log_close(void)
 {
-    log_set_sink(NULL, NULL);
     if (log_file.uses_threads) {
-        // The queues stay, because a worker thread may be adding a line.
+        // The sink and the queues stay, because a worker thread may be adding a line.
         (void)env_log_flush();
         return;
     }
+    log_set_sink(NULL, NULL);
     close_files();
 }
 
