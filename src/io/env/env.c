@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -180,6 +181,11 @@ static void on_check(uv_check_t *check)
     }
 }
 
+static void seed_maps(void)
+{
+    map_seed(env_random_u64());
+}
+
 int env_new(struct env **ret_env, struct error *err)
 {
     fd_fill_standard(O_RDWR); // libuv aborts if a socket gets descriptor 0, 1 or 2
@@ -213,7 +219,8 @@ int env_new(struct env **ret_env, struct error *err)
     struct sigaction present;
     if (sigaction(SIGPIPE, NULL, &present) == 0 && present.sa_handler == SIG_DFL)
         signal(SIGPIPE, SIG_IGN);
-    map_seed(env_random_u64());
+    static pthread_once_t once = PTHREAD_ONCE_INIT; // another seed would spoil the filled maps
+    CHECK(pthread_once(&once, seed_maps) == 0);
     env->woke = env->now.mono = env_read_clock(CLOCK_MONOTONIC);
     env_refresh_now(env);
     *ret_env = env;

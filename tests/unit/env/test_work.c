@@ -20,6 +20,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "env/env.h"
 
@@ -325,6 +326,17 @@ static void test_signal_wakes(void **state)
     assert_true(longest.turn_ns < 1 * NS_PER_S);
 }
 
+// A command makes a further loop to ask ZooKeeper, and libmesos makes one for each scheduler.
+static void test_another_loop_keeps_maps(void **state)
+{
+    (void)state;
+    uint32_t before = map_hash("key", 3);
+    struct env *other;
+    assert_int_equal(env_new(&other, NULL), 0);
+    env_free(other);
+    assert_int_equal(map_hash("key", 3), before);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -336,6 +348,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_long_turns, setup, teardown),
         cmocka_unit_test_setup_teardown(test_signal_at_the_end, setup, teardown),
         cmocka_unit_test_setup_teardown(test_signal_wakes, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_another_loop_keeps_maps, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
