@@ -37,7 +37,7 @@ is_reloaded() { # flag
 # Prints the name of each setting with a digest of its value, and of a file that the daemon reads only once.
 list_settings() {
     local word flag path
-    for word in ${arguments[@]+"${arguments[@]}"} $(compgen -e | grep -E '^(MESOS|MARATHON|MESOSPHERE|LIBPROCESS|SSL)_|^ULIMIT$'); do
+    for word in ${arguments[@]+"${arguments[@]}"} $(compgen -e | grep -E '^(MESOS|MARATHON|MESOSPHERE|LIBPROCESS|SSL)_|^(ULIMIT|MESETA_USER)$'); do
         [[ $word == --* ]] || word=$word=${!word}
         flag=$(guess_flag "$word")
         path=${word#*=}

@@ -69,6 +69,7 @@ refuse_zeroed_files() { # paths
 }
 
 refuse_broken_links "${settings[@]/#/$root/etc/default/}" "$root"/etc/mesos{,/zk,/masters} "${folders[@]}"
+[ "$role" = slave ] || refuse_broken_links "$root/etc/mesos/user"
 refuse_zeroed_files "${settings[@]/#/$root/etc/default/}" "$root"/etc/mesos/{zk,masters}
 for folder in "${folders[@]}"; do
     refuse_zeroed_files "$folder"/* "$folder"/{attributes,resources}/*
@@ -233,6 +234,12 @@ if [ -r "$root/etc/mesos/masters" ]; then
     elif [ -n "$masters" ] || [ -z "${MASTER:-}${MESOS_MASTER:-}${MARATHON_MASTER:-}" ]; then
         set_flag master "${masters:-localhost}:5050"
     fi
+fi
+# A unit with a User= of its own keeps that. This is a variable and no flag, so that earlier releases start too.
+if [[ $role != slave && $EUID == 0 && -z ${MESETA_USER+set} && -e $root/etc/mesos/user ]]; then
+    MESETA_USER=$(drop_comments "$(read_text "$root/etc/mesos/user")")
+    [[ -n $MESETA_USER && $MESETA_USER != *[[:space:]]* ]] || fail "$root/etc/mesos/user must have the name of one user. To run as root, remove the file."
+    export MESETA_USER
 fi
 for folder in "${folders[@]}"; do
     read_folder "$folder"

@@ -34,7 +34,10 @@ static int run(const struct daemon_program *program, struct daemon_flags *flags,
 {
     struct env *env = NULL;
     int r = first_process_leave(err);
-    if (r == 0)
+    if (r == 0 && program->enter_account != NULL)
+        r = program->enter_account(flags, err);
+    bool has_ip = r > 0;
+    if (r >= 0)
         r = env_new(&env, err);
     if (r < 0)
         return r;
@@ -44,7 +47,7 @@ static int run(const struct daemon_program *program, struct daemon_flags *flags,
     if (r == 0)
         r = env_log_open(program->log_name, flags->log_dir, flags->quiet, flags->logging_level,
                          err);
-    if (r == 0)
+    if (r == 0 && !has_ip)
         r = env_discover_ip(flags->ip_discovery_command, &flags->ip, err);
     if (r == 0)
         r = tls_start(&flags->tls, true, err);

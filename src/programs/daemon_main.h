@@ -15,6 +15,8 @@ struct daemon_program {
     // Sets up the daemon and runs its loop. The log, SIGHUP (env_on_reload) and TLS are ready.
     // REPLICA_RESTART makes the process start again, with the same pid and arguments.
     int (*run)(struct env *env, struct daemon_flags *flags, struct error *err);
+    // Calls account_enter, and returns its result. NULL: the daemon keeps its user.
+    int (*enter_account)(struct daemon_flags *flags, struct error *err);
 };
 
 // For a daemon that may start again. Call it first, since parsing flags overwrites their secrets.

@@ -129,14 +129,14 @@ program_aliases += {'mesos-slave': 'mesos-agent'}
 programs += {
   'mesos-master': {
     'sources': files('mesos_master.c', 'daemon_main.c', 'flag_check.c', 'first_process.c'),
-    'dependencies': [dashboard_dep],
+    'dependencies': [account_dep, dashboard_dep],
     'install_dir': get_option('sbindir'),
   },
 }
 programs += {
   'mesos-marathon': {
     'sources': files('mesos_marathon.c', 'daemon_main.c', 'flag_check.c', 'first_process.c'),
-    'dependencies': [marathond_dep],
+    'dependencies': [account_dep, marathond_dep],
     'install_dir': get_option('sbindir'),
   },
 }

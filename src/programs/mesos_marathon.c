@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "account/account.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -54,6 +55,24 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
     return r;
 }
 
+static int enter_account(struct daemon_flags *daemon, struct error *err)
+{
+    struct marathon_flags *flags = CONTAINER_OF(daemon, struct marathon_flags, daemon);
+    const struct account_needs needs = {
+        .program = "mesos-marathon",
+        .work_dir = flags->work_dir,
+        .state_names = (const char *[]){"marathon.", "marathon-group.db", NULL},
+        .input_dir = flags->from_marathon,
+        .input_names = (const char *[]){"groups.json", "state.json", NULL},
+        .has_low_port = account_is_low_port(flags->http_port) ||
+                        account_is_low_port(flags->https_port) ||
+                        account_is_low_port(flags->dns_port),
+    };
+    int r = account_enter(&needs, daemon, err);
+    flags->was_root = r > 0;
+    return r;
+}
+
 static int check_flags(int argc, char *const argv[], char *const environment[], struct error *err)
 {
     struct marathon_flags flags = {0};
@@ -96,9 +115,11 @@ int main(int argc, char *argv[])
 {
     struct marathon_flags flags = {0};
     struct error err = {0};
+    struct daemon_program program = {"mesos-marathon", "mesos-marathon", .run = run,
+                                     .enter_account = enter_account};
+    program.table_count = marathon_flags_tables(&program.tables);
+    account_begin(argc, argv, "MARATHON_", program.tables, program.table_count);
     daemon_keep_command(argc, argv);
     int r = parse(&flags, argc, argv, &err);
-    struct daemon_program program = {"mesos-marathon", "mesos-marathon", .run = run};
-    program.table_count = marathon_flags_tables(&program.tables);
     return daemon_main(&program, r, &err, &flags.daemon, argc, argv);
 }

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "account/account.h"
 #include "api/daemon_flags.h"
 #include "base/check.h"
 #include "base/log.h"
@@ -277,6 +278,21 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
     return r;
 }
 
+static int enter_account(struct daemon_flags *daemon, struct error *err)
+{
+    const struct master_flags *flags = CONTAINER_OF(daemon, struct master_flags, daemon);
+    const struct account_needs needs = {
+        .program = "mesos-master",
+        .work_dir = flags->work_dir,
+        .state_names =
+            (const char *[]){"registry.", "group.db", "usage.db", "mesos_registry", NULL},
+        .input_dir = flags->work_dir,
+        .input_names = (const char *[]){"replicated_log", "replicated_log/CURRENT", NULL},
+        .has_low_port = account_is_low_port(daemon->port),
+    };
+    return account_enter(&needs, daemon, err);
+}
+
 static int check_flags(int argc, char *const argv[], char *const environment[], struct error *err)
 {
     struct master_flags flags = {0};
@@ -293,11 +309,13 @@ int main(int argc, char *argv[])
         return flag_check_main(check_flags, required);
     struct master_flags flags = {0};
     struct error err = {0};
+    struct daemon_program program = {"mesos-master", "mesos-master", .run = run,
+                                     .enter_account = enter_account};
+    program.table_count = master_flags_tables(&program.tables);
+    account_begin(argc, argv, "MESOS_", program.tables, program.table_count);
     daemon_keep_command(argc, argv);
     int r = master_flags_parse(&flags, argc, argv, environ, &err);
     if (r < 0)
         flag_check_tell_all(check_flags, required, argc, argv, environ);
-    struct daemon_program program = {"mesos-master", "mesos-master", .run = run};
-    program.table_count = master_flags_tables(&program.tables);
     return daemon_main(&program, r, &err, &flags.daemon, argc, argv);
 }

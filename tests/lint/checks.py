@@ -25,7 +25,8 @@ import rooms  # noqa: E402
 ORDER = ["base", "wire", "core/model", "core/auth", "core/allocator", "core/master", "core/agent", "core/marathon",
          "core/group",
          "io/env", "io/net", "io/libprocess", "io/store", "io/replica", "io/check", "io/container",
-         "daemons/api", "daemons/agentd", "daemons/masterd", "daemons/dashboard", "tools/client", "daemons/marathond",
+         "daemons/api", "daemons/account",
+         "daemons/agentd", "daemons/masterd", "daemons/dashboard", "tools/client", "daemons/marathond",
          "tools/executor", "tools/cli", "tools/execute", "tools/mpirun", "tools/slurm", "tools/libmesos", "programs"]
 # By the name that includes have for it.
 RANKS = {"proto": -1} | {os.path.basename(room): rank for rank, room in enumerate(ORDER)}

@@ -80,7 +80,7 @@ def test_the_rpm(static, lab, release):
     assert machine.check("mesos task logs hello", "ann").splitlines()[-1] == "Hello"
     assert "zookeeper" in machine.check("mesos package list -q", "ann").split()
     machine.check("rpm --verify meseta; ls /usr/lib/libmesos.so /usr/share/man/man8/mesos-init-wrapper.8.gz;"
-                  "grep -qx cpus,mem,pids /etc/mesos-slave/container_limits")
+                  "grep -qx cpus,mem,pids /etc/mesos-slave/container_limits; pgrep -u mesos -x mesos-master")
 
     # The services start at boot.
     machine.reboot()

@@ -89,6 +89,7 @@ def test_a_master_with_an_agent_moves_and_moves_back(lab, apache):
     assert not is_apaches(m1, "/usr/sbin/mesos-master")
     assert read_pid(m1, "mesos-slave") == agent and m1.check(limited) == "2\n"
     m1.check("command -v xz; grep -q ours /etc/default/mesos-slave; [ ! -s /etc/mesos/zk ]; [ ! -e /etc/mesos-slave/container_limits ]")
+    m1.check("[ ! -e /etc/mesos/user ]; ! id mesos")
     check_launches(m1)
     # Neither an upgrade of Meseta nor a restart changes the agent.
     m1.check("dpkg -i /srv/meseta/meseta_*.deb; systemctl restart mesos-slave")

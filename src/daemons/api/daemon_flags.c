@@ -3,6 +3,7 @@
 #include "api/daemon_flags.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -178,5 +179,5 @@ void api_warn_open(const char *ip, uint16_t port)
                 "in this cluster%s. Demand one, or let only its machines and operators get there, "
                 "by --ip or a firewall (docs/security.md)",
                 (unsigned)port, is_any ? "any address of this machine" : "", is_any ? "" : ip,
-                geteuid() == 0 ? ", as root too" : "");
+                geteuid() == 0 || getenv("MESETA_CLERK_FD") != NULL ? ", as root too" : "");
 }

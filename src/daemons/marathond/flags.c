@@ -102,7 +102,7 @@ static const struct flag rows[] = {
     ROW(mesos_role, FLAG_TEXT, "*", 0,
         "The role whose resources are used, besides the unreserved."),
     ROW(mesos_user, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "As whom tasks run whose app names no user. Not given: as whom the service runs."),
+        "As whom tasks run whose app names no user. Not given: the user who starts the service."),
     NAMED("mesos_authentication_principal", principal, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
           "As whom to log in to the master."),
     NAMED("mesos_authentication_secret", secret, FLAG_TEXT, NULL, FLAG_NOT_EMPTY | FLAG_SECRET,

@@ -44,7 +44,8 @@ struct marathon_flags {
     char *take_over_framework; // NULL: only one whose state was kept in the same place
     char *from_marathon;       // NULL: there is none to take over
     char *mesos_role;
-    char *mesos_user; // NULL: the user that the service runs as
+    char *mesos_user; // NULL: the user that has started the service
+    bool was_root;    // no flag: the service has given up root
     char *principal;
     char *secret;
     char *secret_file;

@@ -238,7 +238,8 @@ static void add_label(Mesos__V1__Labels *labels, const char *key, char *value, s
 
 const char *framework_user(const struct marathon_flags *flags)
 {
-    const struct passwd *user = flags->mesos_user == NULL ? getpwuid(geteuid()) : NULL;
+    uid_t starter = flags->was_root ? 0 : geteuid();
+    const struct passwd *user = flags->mesos_user == NULL ? getpwuid(starter) : NULL;
     return flags->mesos_user != NULL ? flags->mesos_user : user != NULL ? user->pw_name : "root";
 }
 

@@ -63,10 +63,19 @@ static void write_batch(struct line_queue *q, const struct batch *batch)
     q->steps++;
 }
 
+static int kept_fd = STDERR_FILENO;
+
+void line_queue_keep_fd(int fd)
+{
+    kept_fd = fd;
+}
+
 static void *run(void *ctx)
 {
     struct line_queue *q = ctx;
-    (void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_UNSHARE);
+    if (close_range((unsigned)kept_fd + 1, ~0U, CLOSE_RANGE_UNSHARE) == 0)
+        for (int fd = STDERR_FILENO + 1; fd < kept_fd; fd++)
+            close(fd);
     for (bool is_closed = false; !is_closed;) {
         pthread_mutex_lock(&q->lock);
         while (q->asked == q->done)

@@ -26,6 +26,8 @@ struct line_queue_ops {
 
 struct line_queue;
 
+// The threads of all queues keep this descriptor too. Call it before the first one starts.
+void line_queue_keep_fd(int fd);
 // Up to `capacity` bytes wait while as many are being written. NULL: no thread can be started.
 struct line_queue *line_queue_new(const struct line_queue_ops *ops, void *ctx, size_t capacity);
 // Any thread may call these two.

@@ -393,8 +393,9 @@ static void remove_oldest(const char *program, const char *directory, int severi
     if (count > 0)
         qsort(names, count, sizeof(names[0]), compare_starts);
     for (size_t i = 0; i < count; i++) {
+        char *path AUTO_FREE = mem_printf("%s/%s", directory, names[i]);
         if (i + LOGS_KEPT < count && !is_in_use(names[i]))
-            unlinkat(dirfd(dir), names[i], 0);
+            unlink(path);
         mem_free(names[i]);
     }
     mem_free(names);

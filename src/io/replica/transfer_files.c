@@ -100,14 +100,17 @@ static int set_aside(const char *directory, const char *name, struct error *err)
 {
     static const char *const ends[] = {"-shm", "-wal", ""};
     AUTO_CLOSE int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0 && faccessat(fd, name, F_OK, 0) != 0)
+    if (fd < 0)
+        return error_errno(err, -errno, "Failed to open %s", directory);
+    AUTO_FREE char *path = mem_printf("%s/%s", directory, name);
+    if (access(path, F_OK) != 0)
         return 0;
     for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
-        AUTO_FREE char *from = mem_printf("%s%s", name, ends[i]);
-        AUTO_FREE char *to = mem_printf("%s.old%s", name, ends[i]);
-        unlinkat(fd, to, 0); // an older copy's log must not stay beside this one
-        if (renameat(fd, from, fd, to) != 0 && errno != ENOENT)
-            return error_errno(err, -errno, "Failed to rename %s/%s", directory, from);
+        AUTO_FREE char *from = mem_printf("%s%s", path, ends[i]);
+        AUTO_FREE char *to = mem_printf("%s.old%s", path, ends[i]);
+        unlink(to); // an older copy's log must not stay beside this one
+        if (rename(from, to) != 0 && errno != ENOENT)
+            return error_errno(err, -errno, "Failed to rename %s", from);
     }
     return fsync(fd) == 0 ? 0 : error_errno(err, -errno, "Failed to sync %s", directory);
 }
