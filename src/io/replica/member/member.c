@@ -317,9 +317,33 @@ const char *member_unused_file(const struct member *m)
 
 // ---- messages ----
 
+bool member_is_stranger(const struct member *m, const struct group_member *one)
+{
+    if (m->options.credential == NULL)
+        return false;
+    if (one->is_self || one->role == GROUP_VOTER || one->silent_ns >= 0)
+        return false;
+    for (size_t i = 0; i < m->list.count; i++)
+        if (strcmp(m->list.names[i].text, one->address) == 0)
+            return false;
+    return true;
+}
+
+static bool is_stranger_at(const struct member *m, const char *address)
+{
+    struct group_status status;
+    member_status(m, &status);
+    for (size_t i = 0; i < status.member_count; i++)
+        if (strcmp(status.members[i].address, address) == 0)
+            return member_is_stranger(m, &status.members[i]);
+    return false;
+}
+
 static void send_message(void *ctx, const char *address, const void *data, size_t size)
 {
     struct member *m = ctx;
+    if (!member_links_has(m->links, address) && is_stranger_at(m, address))
+        return;
     member_links_send(m->links, address, data, size);
 }
 
@@ -425,6 +449,9 @@ void member_status(const struct member *m, struct group_status *ret_status)
 
 const char *member_problem(const struct member *m, const struct group_member *one)
 {
+    if (member_is_stranger(m, one))
+        return "it has not called with the group's password yet. Start it with the same "
+               "--group_credential and TLS settings, and with a list of all members";
     return member_links_problem(m->links, one->address)
                ?: group_trouble_text(m->group, one->trouble);
 }

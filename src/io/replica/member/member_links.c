@@ -190,6 +190,11 @@ void member_links_send(struct member_links *links, const char *name, const void 
         peer->asked_at = time_listened(now);
 }
 
+bool member_links_has(const struct member_links *links, const char *name)
+{
+    return map_has(&links->peers, name);
+}
+
 const char *member_links_problem(const struct member_links *links, const char *name)
 {
     const struct peer *peer = map_get(&links->peers, name);

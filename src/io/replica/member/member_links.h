@@ -36,6 +36,8 @@ int member_links_new(struct env *env, const char *credential, bool is_plain,
 struct member_links *member_links_free(struct member_links *links);
 
 void member_links_send(struct member_links *links, const char *name, const void *data, size_t size);
+// Whether messages have lately gone to that member.
+bool member_links_has(const struct member_links *links, const char *name);
 // Whether the request has the group's password, or none is needed.
 bool member_links_trust(const struct member_links *links, const struct http_request *r);
 // Responds to a trusted request for MEMBER_LINK_PATH.

@@ -67,7 +67,8 @@ static void walk_peers(const struct replica *replica, void (*visit)(void *ctx, c
     struct group_status status;
     member_status(replica->member, &status);
     for (size_t i = 0; i < status.member_count; i++)
-        visit(ctx, status.members[i].address);
+        if (!member_is_stranger(replica->member, &status.members[i]))
+            visit(ctx, status.members[i].address);
 }
 
 static bool must_wait(struct replica *replica)
