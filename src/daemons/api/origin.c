@@ -160,7 +160,8 @@ int api_origins_allow(struct api_origins *o, const char *list, struct error *err
 {
     AUTO_FREE char *copy = mem_strdup(list != NULL ? list : "");
     char *rest;
-    for (char *one = strtok_r(copy, ",", &rest); one != NULL; one = strtok_r(NULL, ",", &rest)) {
+    for (char *one = strtok_r(copy, ",\n", &rest); one != NULL;
+         one = strtok_r(NULL, ",\n", &rest)) {
         one = text_trim(one);
         if (text_ends_with(one, "/") && !text_ends_with(one, "//"))
             one[strlen(one) - 1] = '\0'; // as it is copied from a browser

@@ -248,8 +248,8 @@ void callbacks_add_endpoints(struct marathon_server *server)
     const char *given = server->flags->http_endpoints;
     AUTO_FREE char *list = mem_strdup(given != NULL ? given : "");
     struct error err;
-    for (char *rest = NULL, *url = strtok_r(list, ", ", &rest); url != NULL;
-         url = strtok_r(NULL, ", ", &rest))
+    for (char *rest = NULL, *url = strtok_r(list, LIST_SEPARATORS, &rest); url != NULL;
+         url = strtok_r(NULL, LIST_SEPARATORS, &rest))
         if (marathon_subscribe(server->core, url, NULL, env_now(server->env), &err) < 0)
             log_warning("--http_endpoints: %s", err.text);
 }

@@ -21,6 +21,7 @@ struct event_listener {
     struct http_stream *stream;
     struct map types; // the event types to send; empty: all
     bool is_bare;     // it gets only the types, because events hold definitions
+    bool is_reader;   // of a user who may not see the subscribers
     char peer[TRANSPORT_NAME_SIZE];
 };
 
@@ -38,7 +39,11 @@ void events_publish(struct marathon_server *server, const char *type, const char
     size_t head_size = frame.size;
     buf_append(&frame, json, size);
     buf_puts(&frame, "\r\n\r\n");
+    // A URL may have a secret in its path or query too, so nothing of it is shown.
+    bool has_url = strcmp(type, "subscribe_event") == 0 || strcmp(type, "unsubscribe_event") == 0;
     LIST_FOREACH (&server->streams, struct event_listener, link, l) {
+        if (has_url && l->is_reader)
+            continue;
         if (l->types.count > 0 && !map_has(&l->types, type))
             continue;
         http_stream_send(l->stream, frame.data, l->is_bare ? head_size : frame.size);
@@ -116,6 +121,7 @@ static void subscribe(struct marathon_server *server, struct http_request *r, bo
     struct event_listener *l = mem_zalloc(sizeof(*l));
     l->server = server;
     l->is_bare = is_bare;
+    l->is_reader = !users_may_write(server, r);
     list_init(&l->link);
     http_peer(r, l->peer);
     for (const char *type;

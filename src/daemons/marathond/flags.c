@@ -328,8 +328,8 @@ static int check(struct marathon_flags *f, struct error *err)
 static int check_endpoints(const struct marathon_flags *f, struct error *err)
 {
     AUTO_FREE char *list = mem_strdup(f->http_endpoints != NULL ? f->http_endpoints : "");
-    for (char *rest = NULL, *url = strtok_r(list, ", ", &rest); url != NULL;
-         url = strtok_r(NULL, ", ", &rest)) {
+    for (char *rest = NULL, *url = strtok_r(list, LIST_SEPARATORS, &rest); url != NULL;
+         url = strtok_r(NULL, LIST_SEPARATORS, &rest)) {
         int r = asker_check_url(url, err);
         if (r < 0)
             return error_wrap(err, r, "Flag 'http_endpoints'");
@@ -340,8 +340,8 @@ static int check_endpoints(const struct marathon_flags *f, struct error *err)
 static int read_features(struct marathon_flags *f, struct error *err)
 {
     AUTO_FREE char *list = mem_strdup(f->enable_features != NULL ? f->enable_features : "");
-    for (char *rest = NULL, *name = strtok_r(list, ",", &rest); name != NULL;
-         name = strtok_r(NULL, ",", &rest)) {
+    for (char *rest = NULL, *name = strtok_r(list, ",\n", &rest); name != NULL;
+         name = strtok_r(NULL, ",\n", &rest)) {
         name = text_trim(name);
         if (strcmp(name, "gpu_resources") == 0)
             f->has_gpus = true;

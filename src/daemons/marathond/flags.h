@@ -13,6 +13,9 @@
 
 enum { MARATHON_FLAGS_MISSING_MAX = 24 };
 
+// In a flag's list. A file of settings may have one item on each line.
+#define LIST_SEPARATORS ", \t\r\n"
+
 struct marathon_flags {
     struct daemon_flags daemon; // only its TLS and log settings are used
     char *master;

@@ -28,8 +28,8 @@ static const char *allowed_origin(const struct marathon_server *server, struct h
     if (allowed == NULL || origin == NULL || strcmp(allowed, "*") == 0)
         return allowed != NULL && origin != NULL ? "*" : NULL;
     char *list = arena_strdup(http_arena(r), allowed);
-    for (char *rest = NULL, *one = strtok_r(list, ", ", &rest); one != NULL;
-         one = strtok_r(NULL, ", ", &rest))
+    for (char *rest = NULL, *one = strtok_r(list, LIST_SEPARATORS, &rest); one != NULL;
+         one = strtok_r(NULL, LIST_SEPARATORS, &rest))
         if (strcmp(one, origin) == 0)
             return origin;
     return NULL;

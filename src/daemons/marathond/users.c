@@ -11,9 +11,8 @@
 
 static bool is_listed(const char *list, const char *name)
 {
-    static const char between[] = ", \t\r\n";
-    for (const char *at = list; *at != '\0'; at += strspn(at, between)) {
-        size_t size = strcspn(at, between);
+    for (const char *at = list; *at != '\0'; at += strspn(at, LIST_SEPARATORS)) {
+        size_t size = strcspn(at, LIST_SEPARATORS);
         if (size > 0 && size == strlen(name) && strncmp(at, name, size) == 0)
             return true;
         at += size;
