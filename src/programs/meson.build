@@ -71,10 +71,10 @@ programs += {
   },
 }
 programs += {
-  'mesos-execute': {'sources': files('mesos_execute.c'), 'dependencies': [execute_dep]},
+  'mesos-execute': {'sources': files('mesos_execute.c'), 'dependencies': [execute_dep, config_dep]},
 }
 programs += {
-  'mesos-mpirun': {'sources': files('mesos_mpirun.c'), 'dependencies': [mpirun_dep]},
+  'mesos-mpirun': {'sources': files('mesos_mpirun.c'), 'dependencies': [mpirun_dep, config_dep]},
 }
 # Slurm's commands are links to the first of these (bin/slurm).
 programs += {

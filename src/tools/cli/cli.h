@@ -215,7 +215,9 @@ void cli_http_ask_many(const struct cli_request *requests, size_t count, cli_ans
 // After a 401 it ends with `login`, which is one of these.
 #define CLI_MASTER_LOGIN "set master.principal and master.secret with `mesos config KEY VALUE`"
 #define CLI_AGENT_LOGIN "set agent.principal and agent.secret with `mesos config KEY VALUE`"
-#define CLI_SERVICE_LOGIN "set MARATHON_HTTP_CREDENTIALS=user:password"
+#define CLI_SERVICE_LOGIN                                                                          \
+    "set marathon.principal and marathon.secret with `mesos config`, or "                          \
+    "MARATHON_HTTP_CREDENTIALS=user:password"
 int cli_http_check(const struct cli_answer *answer, const char *who, const char *login,
                    struct error *err);
 

@@ -136,7 +136,8 @@ static const struct cli_command single_commands[] = {
      .words = {{"KEY", CLI_CHOICE, true, false,
                 "master.address master.zookeeper.addresses master.zookeeper.path "
                 "master.principal master.secret agent.principal agent.secret agent.timeout "
-                "agent.ssl agent.ssl_verify core.output"},
+                "agent.ssl agent.ssl_verify agent.ssl_ca_file marathon.principal marathon.secret "
+                "core.output"},
                OPTIONAL("VALUE", CLI_TEXT)},
      .flags = {{0, "unset", NULL, "Remove the key.", NULL, 0}},
      .examples = {{"config", "show all settings"},

@@ -1,22 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads the configuration file, and implements `mesos config`, which shows and edits it.
+// Reads the configuration file.
 
 #include "cli/cli_config.h"
 
 #include <errno.h>
-#include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
-#include "cli/cli_commands.h"
 
-enum { AGENT_TIMEOUT_S = 5, FILE_MODE = 0600, FOLDER_MODE = 0700, TIMEOUT_S_MAX = 3600 };
+enum { AGENT_TIMEOUT_S = 5, TIMEOUT_S_MAX = 3600 };
 
 const struct cli_config_key cli_config_keys[] = {
     {"master.address", TOML_TEXT,
@@ -40,11 +36,19 @@ const struct cli_config_key cli_config_keys[] = {
     {"agent.ssl_verify", TOML_BOOL,
      "Whether to verify their certificates. LIBPROCESS_SSL_VERIFY_SERVER_CERT overrides this.",
      false},
+    {"agent.ssl_ca_file", TOML_TEXT,
+     "The file of the authority that has signed the certificates of masters, agents and the "
+     "service. With it they are verified, unless agent.ssl_verify is false. "
+     "LIBPROCESS_SSL_CA_FILE overrides this.",
+     false},
+    {"marathon.principal", TOML_TEXT,
+     "The user for logging in to mesos-marathon. MARATHON_HTTP_CREDENTIALS overrides this.", false},
+    {"marathon.secret", TOML_TEXT, "The password of that user.", true},
     {"core.output", TOML_TEXT, "The default output format: table or json.", false},
 };
 const size_t cli_config_key_count = ARRAY_COUNT(cli_config_keys);
 
-static const struct cli_config_key *find_key(const char *name)
+const struct cli_config_key *cli_config_find_key(const char *name)
 {
     for (size_t i = 0; i < cli_config_key_count; i++)
         if (strcmp(cli_config_keys[i].name, name) == 0)
@@ -61,7 +65,7 @@ static const char *const type_names[] = {
 
 static int check_entry(const struct toml_entry *entry, struct error *err)
 {
-    const struct cli_config_key *key = find_key(entry->key);
+    const struct cli_config_key *key = cli_config_find_key(entry->key);
     if (strcmp(entry->key, "plugins") == 0) {
         return entry->type == TOML_LIST && entry->item_count == 0
                    ? 0
@@ -110,6 +114,8 @@ static int read_values(const struct toml *toml, struct arena *arena, struct cli_
     config->secret = text_of(toml, "master.secret");
     config->agent_principal = text_of(toml, "agent.principal");
     config->agent_secret = text_of(toml, "agent.secret");
+    config->service_principal = text_of(toml, "marathon.principal");
+    config->service_secret = text_of(toml, "marathon.secret");
     config->master = text_of(toml, "master.address");
     bool has_zookeeper = toml_get(toml, "master.zookeeper.addresses") != NULL ||
                          toml_get(toml, "master.zookeeper.path") != NULL;
@@ -134,6 +140,9 @@ static int read_values(const struct toml *toml, struct arena *arena, struct cli_
     }
     config->ssl = text_of(toml, "agent.ssl");
     config->ssl_verify = text_of(toml, "agent.ssl_verify");
+    config->ssl_ca_file = text_of(toml, "agent.ssl_ca_file");
+    if (config->ssl_ca_file != NULL && config->ssl_ca_file[0] != '/')
+        return error_set(err, -EINVAL, "agent.ssl_ca_file must be a path that begins with '/'");
     return 0;
 }
 
@@ -148,9 +157,8 @@ int cli_config_read_text(struct arena *arena, const char *text, size_t size,
     return r < 0 ? r : read_values(&toml, arena, config, err);
 }
 
-// The file's text; "" when there is none.
-static int read_file(struct arena *arena, const char *path, const char **ret_text, bool *ret_exists,
-                     struct error *err)
+int cli_config_read_file(struct arena *arena, const char *path, const char **ret_text,
+                         bool *ret_exists, struct error *err)
 {
     *ret_text = "";
     *ret_exists = false;
@@ -161,7 +169,7 @@ static int read_file(struct arena *arena, const char *path, const char **ret_tex
     if (r == -ENOENT || r == -ENOTDIR)
         return 0;
     if (r < 0)
-        return cli_wrap(err, -EINVAL, "Cannot read the configuration");
+        return error_wrap(err, -EINVAL, "Cannot read the configuration");
     *ret_text = arena_strdup(arena, data);
     *ret_exists = true;
     return 0;
@@ -176,161 +184,50 @@ int cli_config_read(struct arena *arena, struct cli_config *ret_config, struct e
     *ret_config = (struct cli_config){.path = path, .agent_timeout_s = AGENT_TIMEOUT_S};
     const char *text;
     bool exists;
-    int r = read_file(arena, ret_config->path, &text, &exists, err);
+    int r = cli_config_read_file(arena, ret_config->path, &text, &exists, err);
     if (r != 0)
         return r;
     r = cli_config_read_text(arena, text, strlen(text), ret_config, err);
     ret_config->exists = exists;
-    return r < 0 ? cli_wrap(err, -EINVAL, "Bad configuration in %s", ret_config->path) : 0;
+    return r < 0 ? error_wrap(err, -EINVAL, "Bad configuration in %s", ret_config->path) : 0;
 }
 
-// ---- mesos config ----
+// ---- TLS ----
 
-static void put_value(const struct toml_entry *entry, struct buf *out)
+#define ON_VARIABLE "LIBPROCESS_SSL_ENABLED"
+#define VERIFY_VARIABLE "LIBPROCESS_SSL_VERIFY_SERVER_CERT"
+#define AUTHORITY_VARIABLE "LIBPROCESS_SSL_CA_FILE"
+
+static bool is_tls_decided(void)
 {
-    if (entry->type != TOML_LIST) {
-        buf_puts(out, entry->text);
+    return getenv(ON_VARIABLE) != NULL || getenv("SSL_ENABLED") != NULL;
+}
+
+void cli_config_apply_tls(const struct cli_config *config)
+{
+    if (config->ssl != NULL)
+        setenv(ON_VARIABLE, config->ssl, false);
+    if (config->ssl != NULL && config->ssl_verify != NULL)
+        setenv(VERIFY_VARIABLE, config->ssl_verify, false);
+    if (config->ssl_ca_file == NULL)
         return;
-    }
-    for (size_t i = 0; i < entry->item_count; i++)
-        buf_printf(out, "%s%s", i > 0 ? "," : "", entry->items[i]);
+    setenv(AUTHORITY_VARIABLE, config->ssl_ca_file, false);
+    setenv(VERIFY_VARIABLE, config->ssl_verify != NULL ? config->ssl_verify : "true", false);
+    if (!is_tls_decided())
+        setenv(ON_VARIABLE, "false", false); // the authority is for addresses with https://
 }
 
-static int show(struct cli *cli, const struct toml *toml)
+void cli_config_lend_tls(void)
 {
-    static const struct cli_column columns[] = {{"KEY", 0}, {"VALUE", 0}};
-    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
-    AUTO_BUF struct buf out = BUF_INIT;
-    struct json_writer w;
-    json_begin(&w, &out);
-    json_object_open(&w);
-    for (size_t i = 0; i < cli_config_key_count; i++) {
-        const struct cli_config_key *key = &cli_config_keys[i];
-        const struct toml_entry *entry = toml_get(toml, key->name);
-        if (entry == NULL)
-            continue;
-        AUTO_BUF struct buf value = BUF_INIT;
-        if (key->is_secret)
-            buf_puts(&value, "***");
-        else
-            put_value(entry, &value);
-        json_key_string(&w, key->name, value.data);
-        cli_table_add(table, key->name);
-        cli_table_add(table, value.data);
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct cli_config config;
+    struct error ignored;
+    if (is_tls_decided() || cli_config_read(arena, &config, &ignored) != 0)
+        return;
+    if (config.ssl_ca_file != NULL) {
+        cli_config_apply_tls(&config);
+    } else if (getenv(AUTHORITY_VARIABLE) != NULL && config.ssl != NULL) {
+        setenv(ON_VARIABLE, config.ssl, false);
+        setenv(VERIFY_VARIABLE, "true", false);
     }
-    json_object_close(&w);
-    if (cli->output == CLI_JSON) {
-        cli_print("%s\n", out.data);
-        return 0;
-    }
-    cli_field(cli, "File",
-              cli->config.exists ? cli->config.path
-                                 : arena_printf(cli->arena, "%s (not there)",
-                                                cli->config.path != NULL ? cli->config.path : "-"));
-    cli_field(cli, "Master", cli_master_shown(cli));
-    cli_field(cli, "Master from", cli->master_source);
-    if (toml->count > 0) {
-        cli_print("\n");
-        cli_table_print(table);
-    }
-    return 0;
-}
-
-// Converts the user's text to a TOML value of the key's type.
-static int make_value(const struct cli_config_key *key, const char *text, struct buf *out,
-                      struct error *err)
-{
-    int64_t number;
-    switch (key->type) {
-    case TOML_TEXT:
-        toml_put_string(text, out);
-        return 0;
-    case TOML_NUMBER:
-        if (text_parse_i64(text, &number, NULL) < 0)
-            return error_set(err, -EINVAL, "%s must be a whole number, not '%s'", key->name, text);
-        buf_put_i64(out, number);
-        return 0;
-    case TOML_BOOL:
-        if (strcmp(text, "true") != 0 && strcmp(text, "false") != 0)
-            return error_set(err, -EINVAL, "%s must be true or false, not '%s'", key->name, text);
-        buf_puts(out, text);
-        return 0;
-    case TOML_LIST:
-        break;
-    }
-    AUTO_FREE char *copy = mem_strdup(text);
-    char *rest = copy;
-    buf_putc(out, '[');
-    for (char *item; (item = strsep(&rest, ",")) != NULL;) {
-        toml_put_string(text_trim(item), out);
-        buf_puts(out, rest != NULL ? ", " : "");
-    }
-    buf_putc(out, ']');
-    return 0;
-}
-
-static int change(struct cli *cli, const struct toml *toml, const char *text,
-                  const struct cli_config_key *key, const char *value, struct error *err)
-{
-    const char *path = cli->config.path;
-    if (path == NULL)
-        return error_set(err, -EINVAL, "There is no home directory: set MESOS_CLI_CONFIG");
-    AUTO_BUF struct buf made = BUF_INIT;
-    AUTO_BUF struct buf out = BUF_INIT;
-    int r = value != NULL ? make_value(key, value, &made, err) : 0;
-    if (r != 0)
-        return r;
-    toml_put_changed(toml, text, strlen(text), key->name, value != NULL ? made.data : NULL, &out);
-    struct cli_config config = cli->config;
-    r = cli_config_read_text(cli->arena, out.size > 0 ? out.data : "", out.size, &config, err);
-    // master.zookeeper needs two keys, which are set one after the other: allow the state between.
-    if (r < 0 && !text_starts_with(key->name, "master.zookeeper."))
-        return r;
-    char real[PATH_MAX]; // if the file is a symbolic link, replace its target
-    if (realpath(path, real) != NULL)
-        path = real;
-    const char *slash = strrchr(path, '/');
-    r = 0;
-    if (slash != NULL && slash != path)
-        r = path_make_directories(arena_strndup(cli->arena, path, (size_t)(slash - path)),
-                                  FOLDER_MODE, err);
-    if (r == 0)
-        r = file_replace(path, out.size > 0 ? out.data : "", out.size, FILE_MODE, err);
-    return r < 0 ? cli_wrap(err, CLI_ERROR_FAILED, "Cannot write the configuration") : 0;
-}
-
-int cli_config_run(struct cli *cli, struct error *err)
-{
-    const char *name = cli->words[0];
-    const char *value = name != NULL ? cli->words[1] : NULL;
-    bool unsets = cli_has_flag(cli, "unset");
-    const char *text;
-    bool exists;
-    struct toml toml;
-    int r = read_file(cli->arena, cli->config.path, &text, &exists, err);
-    if (r == 0)
-        r = toml_parse(cli->arena, text, strlen(text), &toml, err);
-    if (r != 0)
-        return r;
-    if (name == NULL)
-        return unsets ? error_set(err, CLI_ERROR_USAGE, "--unset wants a KEY") : show(cli, &toml);
-    const struct cli_config_key *key = find_key(name);
-    if (key == NULL) {
-        return error_set(err, CLI_ERROR_USAGE,
-                         "There is no setting '%s'; `mesos help config` lists them", name);
-    }
-    if (value != NULL && unsets)
-        return error_set(err, CLI_ERROR_USAGE, "--unset takes no VALUE");
-    if (value != NULL || unsets)
-        return change(cli, &toml, text, key, value, err);
-    const struct toml_entry *entry = toml_get(&toml, name);
-    if (entry == NULL) {
-        return error_set(err, CLI_ERROR_NOT_FOUND, "'%s' is not set in %s", name,
-                         cli->config.path != NULL ? cli->config.path : "any file");
-    }
-    AUTO_BUF struct buf out = BUF_INIT;
-    put_value(entry, &out);
-    buf_putc(&out, '\n');
-    cli_write(out.data, out.size);
-    return 0;
 }

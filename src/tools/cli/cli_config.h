@@ -20,6 +20,8 @@ struct cli_config {
     const char *master; // in the format of --master; may be NULL
     const char *principal, *secret;
     const char *agent_principal, *agent_secret;
+    const char *service_principal, *service_secret;
+    const char *ssl_ca_file;
     int64_t agent_timeout_s;      // connect timeout for agents
     const char *ssl, *ssl_verify; // "true", "false", or NULL
     bool is_json;                 // core.output
@@ -33,9 +35,19 @@ struct cli_config_key {
 };
 extern const struct cli_config_key cli_config_keys[];
 extern const size_t cli_config_key_count;
+// NULL: there is no such key.
+const struct cli_config_key *cli_config_find_key(const char *name);
 
+// The file's text; "" when there is none.
+int cli_config_read_file(struct arena *arena, const char *path, const char **ret_text,
+                         bool *ret_exists, struct error *err);
 // A missing file gives the defaults. The -EINVAL text names the file and the line.
 int cli_config_read(struct arena *arena, struct cli_config *ret_config, struct error *err);
 // Like cli_config_read, but from a string.
 int cli_config_read_text(struct arena *arena, const char *text, size_t size,
                          struct cli_config *config, struct error *err);
+// Sets the variables of TLS that the environment lacks.
+void cli_config_apply_tls(const struct cli_config *config);
+// The same for a program that takes nothing else from the file. It acts only if the file or a
+// variable names an authority, and no variable says whether TLS is on.
+void cli_config_lend_tls(void);

@@ -334,10 +334,7 @@ static void choose_master(struct cli *cli)
 void cli_apply_config(struct cli *cli)
 {
     choose_master(cli);
-    if (cli->config.ssl != NULL)
-        setenv("LIBPROCESS_SSL_ENABLED", cli->config.ssl, false);
-    if (cli->config.ssl != NULL && cli->config.ssl_verify != NULL)
-        setenv("LIBPROCESS_SSL_VERIFY_SERVER_CERT", cli->config.ssl_verify, false);
+    cli_config_apply_tls(&cli->config);
 }
 
 static int complain(struct cli *cli, int code, const struct error *err)

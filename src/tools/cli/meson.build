@@ -2,12 +2,14 @@
 # The command `mesos`. What reads its configuration is a part of its own, for the fuzz target.
 toml_lib = static_library('meseta-toml', files('cli_toml.c'), include_directories: inc, dependencies: [base_dep])
 toml_dep = declare_dependency(link_with: toml_lib, include_directories: inc, dependencies: [base_dep])
+config_lib = static_library('meseta-config', files('cli_config.c'), include_directories: inc, dependencies: [toml_dep])
+config_dep = declare_dependency(link_with: config_lib, include_directories: inc, dependencies: [toml_dep])
 # So is what reads the catalogue.
 package_lib = static_library('meseta-package', files('packages/package.c'), include_directories: inc, dependencies: [wire_dep])
 package_dep = declare_dependency(link_with: package_lib, include_directories: inc, dependencies: [wire_dep])
-command_deps = [backup_dep, toml_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
+command_deps = [backup_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
 command_lib = static_library('meseta-command', files(
-  'cli_agents.c', 'cli_auth.c', 'cli_cluster.c', 'cli_commands.c', 'cli_completion.c', 'cli_config.c', 'cli_events.c',
+  'cli_agents.c', 'cli_auth.c', 'cli_cluster.c', 'cli_commands.c', 'cli_completion.c', 'cli_config_command.c', 'cli_events.c',
   'cli_find.c', 'cli_frameworks.c', 'cli_group.c', 'cli_help.c', 'cli_http.c', 'cli_images.c', 'cli_installed.c', 'cli_io.c',
   'cli_main.c', 'cli_maintenance.c', 'cli_master.c', 'cli_output.c', 'cli_race.c', 'cli_roles.c', 'cli_sandbox.c',
   'cli_stakes.c', 'cli_backup.c', 'cli_drain.c', 'cli_restore.c',

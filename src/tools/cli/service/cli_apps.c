@@ -120,9 +120,9 @@ void cli_app_log_in(struct cli *cli, struct cli_request *request)
 {
     const char *login = getenv("MARATHON_HTTP_CREDENTIALS");
     const char *colon = login != NULL ? strchr(login, ':') : NULL;
-    request->principal =
-        colon != NULL ? arena_strndup(cli->arena, login, (size_t)(colon - login)) : NULL;
-    request->secret = colon != NULL ? colon + 1 : NULL;
+    request->principal = colon != NULL ? arena_strndup(cli->arena, login, (size_t)(colon - login))
+                                       : cli->config.service_principal;
+    request->secret = colon != NULL ? colon + 1 : cli->config.service_secret;
 }
 
 int cli_app_ask(struct cli *cli, const char *method, const char *target, const char *body,
@@ -157,8 +157,10 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
     if (answer.status >= 300) {
         AUTO_BUF struct buf text = BUF_INIT;
         put_trouble(cli, &answer, &text);
+        if (answer.status == 401 && request.principal != NULL)
+            buf_printf(&text, ". It does not take the login of '%s'", request.principal);
         if (answer.status == 401)
-            buf_puts(&text, "; the login is MARATHON_HTTP_CREDENTIALS=user:password");
+            buf_puts(&text, ". To log in, " CLI_SERVICE_LOGIN);
         return error_set(err,
                          answer.status == 404                           ? CLI_ERROR_NOT_FOUND
                          : answer.status == 401 || answer.status == 403 ? CLI_ERROR_DENIED
