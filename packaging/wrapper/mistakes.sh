@@ -52,7 +52,10 @@ refuse_lost_lock() { # variable
 
 refuse_mistakes() {
     local path name
-    if [ "$role" = marathon ]; then # it does not read that file
+    if [ "${settings[0]}" = mesos-marathon ]; then # it does not read that file
+        if ! is_set ssl_enabled && grep -qsE "^(export +)?(LIBPROCESS_)?SSL_ENABLED=[\"']?(true|1)" "$root/etc/default/mesos"; then
+            say "/etc/default/mesos turns TLS on, but this service does not read it. To change that: touch /etc/mesos/shared-defaults"
+        fi
         while read -r name; do
             is_set "$(guess_flag "$name")" || ! is_lock "$(guess_flag "$name")" ||
                 fail "$name is in $root/etc/default/mesos, where it has no effect. Move it to /etc/default/mesos-marathon."

@@ -116,9 +116,20 @@ note_lost_variables() { # text
     done <<<"$1"
 }
 
+has_own_tls() {
+    grep -qsE '^[^#]*SSL_ENABLED=' "$root/etc/default/mesos-marathon" || [[ $unit_tls == *SSL_ENABLED=* ]] ||
+        compgen -G "$root/etc/mesos-marathon/*ssl_enabled" >/dev/null
+}
+unit_tls=$(for name in "${!LIBPROCESS_SSL_@}" "${!SSL_@}"; do declare -p "$name"; done)
+
 # What the service's own environment holds is no setting: only the files are.
 unset ZK MASTER IP PORT CLUSTER LOGS ISOLATION ULIMIT
 for name in "${settings[@]}"; do
+    # A service that turns TLS on or off by itself takes none of the others' TLS, such as their downgrade.
+    if [[ $name == mesos-marathon && ${settings[0]} == mesos ]] && has_own_tls; then
+        unset "${!LIBPROCESS_SSL_@}" "${!SSL_@}"
+        eval "$unit_tls"
+    fi
     if [ -r "$root/etc/default/$name" ]; then
         variables_file=$root/etc/default/$name
         text=$(read_text "$variables_file")
@@ -135,7 +146,7 @@ for name in "${settings[@]}"; do
         note_lost_variables "$text"
     fi
     # The packages of Mesos and Meseta have this line for the agent's tasks. A master needs a file for each agent.
-    if [ "$role" = master ] && [ "$name" = mesos ] && [ "${ULIMIT:-}" = "-n 8192" ]; then
+    if [ "$role" != slave ] && [ "$name" = mesos ] && [ "${ULIMIT:-}" = "-n 8192" ]; then
         unset ULIMIT
         for count in 8192 65536; do
             [ "$(ulimit -Hn)" -ge $count ] || ulimit -n $count 2>/dev/null

@@ -629,3 +629,48 @@ def test_a_service_whose_node_another_cluster_may_use(etc, node, own, is_warned)
         etc.write("etc/mesos-marathon/zk", "zk://z:2181/" + own)
     assert "--zk=zk://z:2181/mesos-marathon" in etc.arguments("marathon")
     assert ("If another cluster uses that too" in etc.stderr) == is_warned
+
+
+SHARED_TLS = 'IP=10.0.0.1\nULIMIT="-n 8192"\nLIBPROCESS_SSL_ENABLED=true\nLIBPROCESS_SSL_SUPPORT_DOWNGRADE=true\n'
+
+
+def list_tls(told):
+    return {name.removeprefix("LIBPROCESS_SSL_"): value for name, value in told["environment"].items() if "SSL_" in name}
+
+
+def test_only_a_new_service_reads_the_shared_defaults(etc):
+    etc.write("etc/default/mesos", SHARED_TLS)
+    before = etc.run("marathon")
+    assert list_tls(before) == {} and "--http_address=10.0.0.1" not in before["arguments"]
+    assert "touch /etc/mesos/shared-defaults" in etc.stderr
+    install_anew(etc)
+    etc.write("etc/default/mesos", SHARED_TLS + "MARATHON_HTTP_USERS=/etc/users\n")
+    told = etc.run("marathon")
+    assert list_tls(told) == {"ENABLED": "true", "SUPPORT_DOWNGRADE": "true"} and "--http_address=10.0.0.1" in told["arguments"]
+    assert told["environment"]["MARATHON_HTTP_USERS"] == "/etc/users"
+    assert told["files_hard"] == etc.run("master")["files_hard"]
+
+
+def test_a_service_with_its_own_tls_takes_no_other(etc):
+    install_anew(etc)
+    etc.write("etc/default/mesos", SHARED_TLS)
+    assert list_tls(etc.run("marathon", LIBPROCESS_SSL_ENABLED="1")) == {"ENABLED": "1"}
+    etc.write("etc/default/mesos-marathon", "LIBPROCESS_SSL_ENABLED=true\n")
+    assert list_tls(etc.run("marathon")) == {"ENABLED": "true"}
+    etc.remove("etc/default/mesos-marathon")
+    etc.write("etc/mesos-marathon/?ssl_enabled", "")
+    assert list_tls(etc.run("marathon")) == {}
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+def test_the_user_of_master_and_service(etc):
+    def list_users():
+        return [etc.run(role)["environment"].get("MESETA_USER") for role in ("master", "slave", "marathon")]
+    assert list_users() == [None] * 3
+    install_anew(etc)
+    assert list_users() == ["mesos", None, "mesos"]
+    etc.write("etc/default/mesos-master", "MESETA_USER=root\n")
+    assert list_users() == ["root", None, "mesos"]
+    etc.write("etc/mesos/user", "")
+    process = etc.start("marathon")
+    assert "To run as root, remove the file" in process.communicate(timeout=20)[1] and process.returncode == 1
