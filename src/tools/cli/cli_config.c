@@ -168,8 +168,10 @@ int cli_config_read_file(struct arena *arena, const char *path, const char **ret
     int r = text_file_read_whole(path, TOML_SIZE_MAX, &data, err);
     if (r == -ENOENT || r == -ENOTDIR)
         return 0;
-    if (r < 0)
-        return error_wrap(err, -EINVAL, "Cannot read the configuration");
+    if (r < 0) {
+        error_wrap(err, r, "Cannot read the configuration");
+        return err->code = -EINVAL;
+    }
     *ret_text = arena_strdup(arena, data);
     *ret_exists = true;
     return 0;
@@ -189,7 +191,10 @@ int cli_config_read(struct arena *arena, struct cli_config *ret_config, struct e
         return r;
     r = cli_config_read_text(arena, text, strlen(text), ret_config, err);
     ret_config->exists = exists;
-    return r < 0 ? error_wrap(err, -EINVAL, "Bad configuration in %s", ret_config->path) : 0;
+    if (r >= 0)
+        return 0;
+    error_wrap(err, r, "Bad configuration in %s", ret_config->path);
+    return err->code = -EINVAL;
 }
 
 // ---- TLS ----
