@@ -9,6 +9,7 @@ import pods
 from harness import Scheduler, make_task, scalar
 
 UNITS = "mesos-master mesos-slave mesos-marathon"
+MASTER_PID = "$(systemctl show -p MainPID --value mesos-master)"
 LOCK_THE_SERVICE = "printf ann:pw >/root/login; echo file:///root/login >/etc/mesos-marathon/http_credentials"
 
 
@@ -32,6 +33,11 @@ def start_task(machine, scheduler, name, on_term, is_pod=False, **fields):
 
 def list_agents(machine):
     return json.loads(machine.check("curl -sf localhost:5050/slaves"))["slaves"]
+
+
+def read_file_limit(machine, pid):
+    """prlimit would need a capability for another user's process."""
+    return int(machine.check(f"grep 'Max open files' /proc/{pid}/limits").split()[3])
 
 
 def read_journal(machine, unit, priority):
@@ -69,10 +75,8 @@ def test_start_reload_and_the_journal(lab):
     m1.check(f"test $(pgrep -cx logger) = 0; kill -0 {pid}")
     m1.check(f"for round in $(seq 8); do systemctl restart mesos-slave; done; kill -0 {pid}")
 
-    def count_files(process):
-        return m1.check(f"prlimit --nofile --noheadings -o SOFT --pid {process}").strip()
-    assert int(count_files("$(systemctl show -p MainPID --value mesos-master)")) > 10000
-    assert count_files(pid) == "8192"
+    assert read_file_limit(m1, MASTER_PID) > 10000
+    assert read_file_limit(m1, pid) == 8192
 
     m1.check(f"systemctl restart mesos-slave; systemctl stop mesos-master mesos-slave; systemctl start mesos-slave; kill -0 {pid}")
     assert 'Status: "Waiting for a master"' in m1.check("systemctl status mesos-slave")
@@ -253,7 +257,7 @@ def test_an_upgrade_under_a_task(lab):
     m1.check(f"systemctl restart mesos-slave; kill -0 {pid}")
     assert [(agent["id"], agent["hostname"]) for agent in list_agents(m1) if agent["active"]] == before
     m1.check("systemctl restart mesos-master mesos-marathon")
-    assert int(m1.check("prlimit --nofile --noheadings -o SOFT --pid $(systemctl show -p MainPID --value mesos-master)")) > 10000
+    assert read_file_limit(m1, MASTER_PID) > 10000
     assert list_outdated() == []
     m1.check("mv /etc/needrestart/conf.d/meseta.conf /root")
     assert list_outdated() != []  # so the old executor is still there
