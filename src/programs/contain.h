@@ -19,6 +19,7 @@ _Noreturn void contain_refuse(const char *before, const char *object, const char
 
 // ---- mounts ----
 
+// Without root, the first of the next two calls also enters a user namespace (user_namespace.h).
 // Joins the mount namespace of `file` ("/proc/PID/ns/mnt").
 void contain_join_mounts(const char *file);
 // Makes a new mount namespace as a copy of the current one. Later mounts outside propagate into it,

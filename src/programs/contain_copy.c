@@ -19,10 +19,10 @@
 #include <unistd.h>
 
 #include "contain.h"
+#include "container/image_attributes.h"
 
 #define WHITEOUT ".wh."
 #define WHITEOUT_ALL ".wh..wh..opq"
-#define OPAQUE "trusted.overlay.opaque"
 
 enum { ATTRIBUTE_SIZE_MAX = 64 * 1024, PIECE_SIZE = 64 * 1024 };
 
@@ -97,7 +97,7 @@ static bool is_whiteout_file(const char *name)
 static void take_hidden(int from, int to)
 {
     char value;
-    if (fgetxattr(from, OPAQUE, &value, 1) == 1 && value == 'y')
+    if (fgetxattr(from, IMAGE_ATTRIBUTE_OPAQUE, &value, 1) == 1 && value == 'y')
         clear_directory(to);
     else if (faccessat(from, WHITEOUT_ALL, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
         clear_directory(to);
@@ -119,10 +119,11 @@ static void take_hidden(int from, int to)
 static void copy_attributes(int from, int to, const char *name)
 {
     char names[ATTRIBUTE_SIZE_MAX], value[ATTRIBUTE_SIZE_MAX];
+    const char *prefix = IMAGE_ATTRIBUTE_PREFIX;
     ssize_t size = flistxattr(from, names, sizeof(names));
     for (char *at = names; size > 0 && at < names + size; at += strlen(at) + 1) {
         ssize_t value_size = fgetxattr(from, at, value, sizeof(value));
-        if (strncmp(at, "trusted.", 8) != 0 && value_size >= 0 &&
+        if (strncmp(at, prefix, strlen(prefix)) != 0 && value_size >= 0 &&
             fsetxattr(to, at, value, (size_t)value_size, 0) < 0 && errno != EOPNOTSUPP)
             contain_fail("Failed to set an attribute of", name);
     }

@@ -6,9 +6,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/nsfs.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -17,15 +19,30 @@
 #include <linux/mount.h>
 
 #include "contain.h"
+#include "container/user_namespace.h"
 
 // The namespace that this process was in before it got its own.
 static int outer_mounts = -1;
+
+static bool has_user_namespace;
+
+// Joins the user namespace that owns the namespace `fd`.
+static void join_owner(int fd, const char *file)
+{
+    int owner = ioctl(fd, NS_GET_USERNS);
+    if (owner < 0 || setns(owner, CLONE_NEWUSER) < 0)
+        contain_fail("Failed to join the user namespace of", file);
+    close(owner);
+    has_user_namespace = true;
+}
 
 void contain_join_mounts(const char *file)
 {
     int fd = open(file, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         contain_fail("Failed to open", file);
+    if (user_namespace_is_needed())
+        join_owner(fd, file);
     if (setns(fd, CLONE_NEWNS) < 0)
         contain_fail("Failed to join the mounts of", file);
     outer_mounts = fd;
@@ -37,6 +54,11 @@ void contain_separate_mounts(void)
         outer_mounts = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
     if (outer_mounts < 0)
         contain_fail("Failed to open", "/proc/self/ns/mnt");
+    if (user_namespace_is_needed() && !has_user_namespace) {
+        if (user_namespace_enter() < 0)
+            contain_fail(USER_NAMESPACE_REFUSED, NULL);
+        has_user_namespace = true;
+    }
     if (unshare(CLONE_NEWNS) < 0)
         contain_fail("Failed to make a namespace of mounts", NULL);
     if (mount(NULL, "/", NULL, MS_SLAVE | MS_REC, NULL) < 0)

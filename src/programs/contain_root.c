@@ -21,6 +21,8 @@
 #include <linux/mount.h>
 
 #include "contain.h"
+#include "container/image_attributes.h"
+#include "container/user_namespace.h"
 
 enum {
     OPTIONS_SIZE = 4096, // the kernel takes one page of mount options
@@ -95,10 +97,16 @@ static bool is_overlayfs(const char *path)
 static int layer_fds[LAYERS_MAX];
 static size_t layer_fd_count;
 
+static const char *first_options(void)
+{
+    return user_namespace_is_needed() ? "userxattr," : "";
+}
+
 static void put_short_names(const struct contain_root *root, int place, char options[OPTIONS_SIZE])
 {
-    int size = snprintf(options, OPTIONS_SIZE, "upperdir=%d/upper,workdir=%d/work,lowerdir=", place,
-                        place);
+    int size =
+        snprintf(options, OPTIONS_SIZE,
+                 "%supperdir=%d/upper,workdir=%d/work,lowerdir=", first_options(), place, place);
     for (const char *at = root->layers; *at != '\0';) {
         char name[NAME_MAX + 1];
         size_t name_size = strcspn(at, ":");
@@ -125,6 +133,8 @@ static bool mount_layers(const struct contain_root *root, const char *target, in
     char options[OPTIONS_SIZE];
     if (is_overlayfs(root->place) || is_overlayfs(root->store))
         return false;
+    if (image_attributes_are_missing(root->place) || image_attributes_are_missing(root->store))
+        return false;
     if (chdir(root->store) < 0)
         contain_fail("Failed to change to", root->store);
     // Name it by descriptor, because commas and colons in a path would be taken as separators.
@@ -134,8 +144,8 @@ static bool mount_layers(const struct contain_root *root, const char *target, in
         snprintf(base, sizeof(base), ":/proc/self/fd/%d", base_fd);
     int size =
         snprintf(options, sizeof(options),
-                 "upperdir=/proc/self/fd/%d/upper,workdir=/proc/self/fd/%d/work,lowerdir=%s%s",
-                 place, place, root->layers, base);
+                 "%supperdir=/proc/self/fd/%d/upper,workdir=/proc/self/fd/%d/work,lowerdir=%s%s",
+                 first_options(), place, place, root->layers, base);
     bool is_long = size >= (int)sizeof(options);
     if (is_long)
         put_short_names(root, place, options); // the base is not needed
@@ -145,6 +155,8 @@ static bool mount_layers(const struct contain_root *root, const char *target, in
     while (layer_fd_count > 0)
         close(layer_fds[--layer_fd_count]);
     errno = code;
+    if (r < 0 && errno == EPERM && user_namespace_is_needed())
+        return false;
     if (r < 0 && errno != EINVAL && errno != ENODEV && errno != EOPNOTSUPP)
         contain_fail("Failed to mount the layers of the image", root->image);
     return r == 0;
@@ -202,6 +214,18 @@ static void mount_on(int root, const char *path, const char *type, unsigned long
     close(fd);
 }
 
+// Mounts the host's `path` at the same path in the root.
+static void share_with_host(int root, const char *path, bool is_directory, bool is_read_only)
+{
+    int source = open(path, O_PATH | O_CLOEXEC);
+    if (source < 0)
+        contain_fail("Failed to open", path);
+    int target = contain_place(root, path, is_directory);
+    contain_bind_place(source, target, is_read_only, path);
+    close(target);
+    close(source);
+}
+
 static void make_devices(int root)
 {
     static const struct {
@@ -216,16 +240,23 @@ static void make_devices(int root)
                                            {"pts/ptmx", "ptmx"}};
     mount_on(root, "dev", "tmpfs", MS_NOSUID | MS_STRICTATIME, "mode=755,size=65536k");
     int dev = find(root, "dev");
-    for (size_t i = 0; i < sizeof(devices) / sizeof(devices[0]); i++)
-        if (mknodat(dev, devices[i].name, S_IFCHR | 0666,
-                    makedev(devices[i].major, devices[i].minor)) < 0)
+    for (size_t i = 0; i < sizeof(devices) / sizeof(devices[0]); i++) {
+        char path[32];
+        snprintf(path, sizeof(path), "/dev/%s", devices[i].name);
+        if (user_namespace_is_needed()) // only root makes devices
+            share_with_host(root, path, false, false);
+        else if (mknodat(dev, devices[i].name, S_IFCHR | 0666,
+                         makedev(devices[i].major, devices[i].minor)) < 0)
             contain_fail("Failed to make the device", devices[i].name);
+    }
     for (size_t i = 0; i < sizeof(links) / sizeof(links[0]); i++)
         if (symlinkat(links[i][0], dev, links[i][1]) < 0)
             contain_fail("Failed to make the link", links[i][1]);
     close(dev);
     mount_on(root, "dev/pts", "devpts", MS_NOSUID | MS_NOEXEC,
-             "newinstance,ptmxmode=0666,mode=0620,gid=5");
+             user_namespace_is_needed()
+                 ? "newinstance,ptmxmode=0666,mode=0600" // it has no group tty
+                 : "newinstance,ptmxmode=0666,mode=0620,gid=5");
     mount_on(root, "dev/shm", "tmpfs", MS_NOSUID | MS_NODEV, "mode=1777");
 }
 
@@ -262,8 +293,14 @@ static void guard_machine(int root)
 
 void contain_enter_root(int root)
 {
-    mount_on(root, "proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
-    mount_on(root, "sys", "sysfs", MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
+    if (user_namespace_is_needed()) {
+        // New ones would need namespaces of pids and of the network.
+        share_with_host(root, "/proc", true, false);
+        share_with_host(root, "/sys", true, true);
+    } else {
+        mount_on(root, "proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
+        mount_on(root, "sys", "sysfs", MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
+    }
     make_devices(root);
     guard_machine(root);
     if (fchdir(root) < 0 || syscall(SYS_pivot_root, ".", ".") < 0 || umount2(".", MNT_DETACH) < 0 ||

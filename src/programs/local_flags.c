@@ -54,6 +54,12 @@ static bool flag_name(const char *word, bool strip_no, char ret_name[FLAG_NAME_S
     return true;
 }
 
+bool local_flag_is(const char *word, const char *name)
+{
+    char found[FLAG_NAME_SIZE];
+    return flag_name(word, false, found) && strcmp(found, name) == 0;
+}
+
 static bool is_ours(const char *word)
 {
     char name[FLAG_NAME_SIZE];
@@ -107,10 +113,11 @@ void local_options_free(struct local_options *o)
 void local_options_put_help(struct buf *out)
 {
     flags_put_help(&table, 1, "mesos-local", out);
-    buf_puts(
-        out,
-        "\nEvery other flag goes to the master and to the agents, whoever has it.\n"
-        "With --marathon, mesos-marathon gets those that only it has, such as --mesos_role.\n");
+    buf_puts(out,
+             "\nEvery other flag goes to the master and to the agents, whoever has it.\n"
+             "With --marathon, mesos-marathon gets those that only it has, such as --mesos_role.\n"
+             "Without root the agents get --image_providers=docker. They also "
+             "get\n--container_limits=cpus,mem,pids, unless you give that flag or --launcher.\n");
 }
 
 static int read_help(const char *directory, const char *program, char **ret_help, struct error *err)

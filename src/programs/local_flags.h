@@ -40,3 +40,5 @@ struct local_flags {
 int local_flags_sort(const struct local_options *options, const char *directory,
                      struct local_flags *ret_flags, struct error *err);
 void local_flags_free(struct local_flags *flags);
+// Whether the word sets the flag of that name, in any of its spellings.
+bool local_flag_is(const char *word, const char *name);

@@ -20,6 +20,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "container/default_limits.h"
 #include "env/machine.h"
 
 enum { LOG_TAIL_SIZE = 2000, LOG_SIZE_MAX = 64 * 1024 * 1024, ARGUMENTS_MAX_OWN = 16 };
@@ -50,12 +51,32 @@ static int find_port(const char *ip, const char *flag, uint16_t *port, struct er
 }
 
 // Whether the user gave the agents this flag. Passing it a second time would be an error.
-static bool is_passed(const struct local_process_order *order, const char *flag)
+static bool is_passed(const struct local_process_order *order, const char *name)
 {
     for (char *const *passed = order->flags->of[LOCAL_AGENT]; *passed != NULL; passed++)
-        if (text_starts_with(*passed, flag))
+        if (local_flag_is(*passed, name))
             return true;
     return false;
+}
+
+// Whether the user has set the agents' flag, on the command line or by its variable.
+static bool is_chosen(const struct local_process_order *order, const char *flag,
+                      const char *variable)
+{
+    return is_passed(order, flag) || getenv(variable) != NULL;
+}
+
+// An ordinary user's agents have images, and limits where the machine allows.
+static size_t put_user_defaults(const struct local_process_order *o, struct arena *arena,
+                                char **arguments)
+{
+    size_t n = 0;
+    if (!is_chosen(o, "image_providers", "MESOS_IMAGE_PROVIDERS"))
+        arguments[n++] = arena_strdup(arena, "--image_providers=docker");
+    if (!is_chosen(o, "container_limits", "MESOS_CONTAINER_LIMITS") &&
+        !is_chosen(o, "launcher", "MESOS_LAUNCHER"))
+        arguments[n++] = arena_strdup(arena, "--container_limits=cpus,mem,pids");
+    return n;
 }
 
 static char **make_arguments(const struct local_process *p, const struct local_process_order *o,
@@ -74,16 +95,18 @@ static char **make_arguments(const struct local_process *p, const struct local_p
     if (is_agent) {
         arguments[n++] = arena_printf(arena, "--master=%s:%u", o->options->ip, o->master_port);
         // Agents on one machine must not share these, and their files are removed with work_dir.
-        if (!is_passed(o, "--runtime_dir="))
+        if (!is_passed(o, "runtime_dir"))
             arguments[n++] = arena_printf(arena, "--runtime_dir=%s/%s/run", o->work_dir, p->name);
-        if (!is_passed(o, "--fetcher_cache_dir=")) {
+        if (!is_passed(o, "fetcher_cache_dir")) {
             arguments[n++] =
                 arena_printf(arena, "--fetcher_cache_dir=%s/%s/fetch", o->work_dir, p->name);
         }
-        if (!is_passed(o, "--cgroups_root=")) {
+        if (!is_passed(o, "cgroups_root")) {
             arguments[n++] =
                 arena_printf(arena, "--cgroups_root=mesos-local-%d-%zu", (int)getpid(), o->index);
         }
+        if (geteuid() != 0)
+            n += put_user_defaults(o, arena, arguments + n);
     }
     for (size_t i = 0; passed[i] != NULL; i++) {
         // Each agent gets its own subdirectory of the user's --runtime_dir.
@@ -150,6 +173,7 @@ int local_process_start(struct local_process *p, const struct local_process_orde
     AUTO_CLOSE int log = open(p->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
     if (log < 0)
         return error_errno(err, -errno, "Cannot open %s", p->log);
+    p->log_start = lseek(log, 0, SEEK_END);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     char **arguments = o->kind == LOCAL_MARATHON ? make_marathon_arguments(p, o, arena)
                                                  : make_arguments(p, o, arena);
@@ -164,6 +188,21 @@ void local_process_end(const struct local_process *p)
 {
     if (p->pid > 0)
         kill(p->pid, p->end_signal);
+}
+
+void local_process_print_lacks(const struct local_process *p, FILE *out)
+{
+    FILE *log = fopen(p->log, "re");
+    if (log == NULL)
+        return;
+    char line[LOG_TAIL_SIZE];
+    (void)fseeko(log, p->log_start, SEEK_SET);
+    while (fgets(line, sizeof(line), log) != NULL) {
+        const char *lack = strstr(line, DEFAULT_LIMITS_LACK);
+        if (lack != NULL)
+            fprintf(out, "The agent cannot limit %s", lack + strlen(DEFAULT_LIMITS_LACK));
+    }
+    fclose(log);
 }
 
 void local_process_print_end(const struct local_process *p, FILE *out)

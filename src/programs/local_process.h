@@ -18,8 +18,9 @@ struct local_process {
     int end_signal; // the signal that shuts it down cleanly
     int status;     // as waitpid gives it, once it has ended
     uint16_t port;
-    char name[32]; // "master", "agent-1", "marathon"
-    char log[512]; // path
+    char name[32];   // "master", "agent-1", "marathon"
+    char log[512];   // path
+    off_t log_start; // earlier runs wrote what comes before
 };
 
 struct local_process_order {
@@ -41,5 +42,7 @@ char *local_program_directory(void);
 int local_process_start(struct local_process *process, const struct local_process_order *order,
                         struct error *err);
 void local_process_end(const struct local_process *process);
+// Prints each line in which an agent has said that it cannot limit its tasks.
+void local_process_print_lacks(const struct local_process *process, FILE *out);
 // Prints how the program ended, and the end of its log.
 void local_process_print_end(const struct local_process *process, FILE *out);

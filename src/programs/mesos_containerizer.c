@@ -489,6 +489,19 @@ static void set_rlimits(struct order_reader reader)
     }
 }
 
+// Without root the score cannot go below the one that systemd gave to the user's session. The
+// process then keeps the agent's.
+static void set_oom_score(const char *score)
+{
+    static const char file[] = "/proc/self/oom_score_adj";
+    int fd = open(file, O_WRONLY | O_CLOEXEC);
+    if (fd < 0)
+        contain_fail("Failed to open", file);
+    if (write(fd, score, strlen(score)) < 0 && (errno != EACCES || geteuid() == 0))
+        contain_fail("Failed to write", file);
+    close(fd);
+}
+
 int main(void)
 {
     if (fcntl(ORDER_FD, F_SETFD, FD_CLOEXEC) < 0 ||
@@ -523,7 +536,7 @@ int main(void)
     if (plan.is_supervised && plan.supervision.processes == NULL)
         begin_supervision(&plan);
     if (plan.oom_score != NULL)
-        write_file("/proc/self/oom_score_adj", plan.oom_score);
+        set_oom_score(plan.oom_score);
     if (plan.has_terminal && ioctl(STDIN_FILENO, TIOCSCTTY, 0) < 0)
         contain_fail("Failed to take the terminal", NULL);
     // The filter comes before the change of user, whose system calls any usual profile allows.

@@ -171,6 +171,8 @@ static void print_addresses(const struct local *l)
                l->processes[l->process_count - 1].port);
     printf("Logs and sandboxes are in %s%s\n", l->work_dir,
            l->has_own_work_dir ? " (removed at the end)" : "");
+    if (l->options->num_slaves > 0)
+        local_process_print_lacks(&l->processes[1], stdout);
     printf("Ready\n");
 }
 

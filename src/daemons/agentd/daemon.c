@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/default_limits.h"
+#include "container/image_use.h"
 #include "env/machine.h"
 #include "env/program.h"
 #include "replica/own_login.h"
@@ -375,6 +376,10 @@ static int set_paths(struct agent_daemon *d, struct error *err)
         d->runtime_dir = "/var/run/mesos";
     else
         d->runtime_dir = arena_printf(d->arena, "%s/run", d->work_dir);
+    d->store_dir = make_absolute(d, f->container.docker_store_dir);
+    if (geteuid() != 0 && strcmp(d->store_dir, IMAGE_STORE_DEFAULT) == 0 &&
+        access(d->store_dir, W_OK) < 0)
+        d->store_dir = arena_printf(d->arena, "%s/images", d->work_dir);
     return 0;
 }
 
@@ -405,10 +410,11 @@ static int start_containerizer(struct agent_daemon *d, struct error *err)
     options.fetcher_cache_dir = fetcher_cache_directory(d, d->own_id);
     if (d->former_id != NULL || d->is_upgraded)
         options.fetcher_former_cache_dir = fetcher_cache_directory(d, d->former_id);
-    options.docker_store_dir = make_absolute(d, f->container.docker_store_dir);
+    options.docker_store_dir = d->store_dir;
     options.has_images = f->image_providers != NULL;
     options.recovers = true;
-    if (strcmp(f->recover, "end_tasks") == 0) // it starts no task, and a shutdown allows no scope
+    // It starts no task, and a shutdown allows no new scope. Without root it joins the old one.
+    if (strcmp(f->recover, "end_tasks") == 0 && geteuid() == 0)
         options.systemd_enable_support = false;
     if (options.image_pull_timeout_ns < f->core.executor_registration_timeout_ns)
         options.image_pull_timeout_ns = f->core.executor_registration_timeout_ns;

@@ -50,6 +50,7 @@ struct agent_daemon {
     const char *work_dir;    // absolute
     const char *launcher_dir;
     const char *runtime_dir;
+    const char *store_dir;          // of images
     const char *own_id, *former_id; // as in struct containerizer_options
     bool is_upgraded;               // a release without such ids used the work directory last
     bool is_address_known;

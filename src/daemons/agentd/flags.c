@@ -72,10 +72,11 @@ static const struct flag rows[] = {
               "machine's with 'pids' in --container_limits, and else any number."),
     CONTAINER(cgroups_hierarchy, FLAG_TEXT, "/sys/fs/cgroup", 0, "Where cgroups are mounted."),
     CONTAINER(cgroups_root, FLAG_TEXT, "mesos", 0,
-              "The cgroup beneath which containers get theirs."),
+              "The cgroup beneath which containers get theirs. Without root it lies in the cgroup "
+              "that is delegated to the agent."),
     CONTAINER(systemd_enable_support, FLAG_BOOL, "true", 0,
-              "Keep tasks out of the agent's systemd unit, in a scope of their own. Only an agent "
-              "of root on a machine with systemd does that."),
+              "Keep tasks out of the agent's systemd unit, in a scope of their own. An agent "
+              "without root asks the user's systemd for one if it needs cgroups."),
     CONTAINER(systemd_runtime_directory, FLAG_TEXT, "/run/systemd/system", 0,
               "The folder that exists only where systemd runs."),
     CONTAINER(cgroups_enable_cfs, FLAG_BOOL, "false", 0,
@@ -281,7 +282,7 @@ static const struct flag rows[] = {
         "runtime_dir, as agent.sock."),
     CONTAINER(frameworks_home, FLAG_TEXT, "", 0, "Put before relative paths of URIs to fetch."),
     ROW(image_providers, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "With 'docker' containers may have images, of Docker's and OCI's form. Needs root."),
+        "With 'docker' containers may have images, of Docker's and OCI's form."),
     CONTAINER(
         docker_registry, FLAG_TEXT, "https://registry-1.docker.io", FLAG_NOT_EMPTY,
         "The registry of images whose name has none; or a folder in which they lie, as 'docker "
@@ -292,7 +293,8 @@ static const struct flag rows[] = {
         "for each pull."),
     CONTAINER(
         docker_store_dir, FLAG_TEXT, IMAGE_STORE_DEFAULT, FLAG_NOT_EMPTY,
-        "Where images are kept. It should survive restarts of the machine; agents may share it."),
+        "Where images are kept. It should survive restarts of the machine; agents may share it. "
+        "Without root the default is the folder 'images' in work_dir."),
     NAMED(container.ignores_image_runtime, "docker_ignore_runtime", FLAG_BOOL, "false", 0,
           "Leave entry point, environment and working directory of images out."),
     NAMED(
@@ -453,7 +455,7 @@ size_t agent_flags_tables(const struct flag_table **ret_tables)
     AUTO_BUF struct buf help = BUF_INIT;
     buf_puts(&help, "The isolators that measure and confine containers, separated by commas:\n");
     isolation_put_help(&help);
-    buf_puts(&help, "Many need root. If one lacks what it needs, the agent says so and exits.");
+    buf_puts(&help, "Some need root. If one lacks what it needs, the agent says so and exits.");
     CHECK(help.size < sizeof(isolation_help));
     memcpy(isolation_help, help.data, help.size + 1);
     *ret_tables = tables;

@@ -91,8 +91,7 @@ static void on_disk(struct agent_daemon *d, const struct agent_disk *disk)
     struct agent_images *images = d->images;
     const Meseta__ImageGcConfig *config = images->config;
     if (disk->error != 0) {
-        log_error("Failed to get disk usage of '%s': %s", d->flags->container.docker_store_dir,
-                  strerror(disk->error));
+        log_error("Failed to get disk usage of '%s': %s", d->store_dir, strerror(disk->error));
         wait_on(images);
         return;
     }
@@ -101,8 +100,7 @@ static void on_disk(struct agent_daemon *d, const struct agent_disk *disk)
         wait_on(images);
         return;
     }
-    log_info("Removing unused images: the disk of '%s' is %.0f%% full",
-             d->flags->container.docker_store_dir, 100 * used);
+    log_info("Removing unused images: the disk of '%s' is %.0f%% full", d->store_dir, 100 * used);
     prune(d, NULL, 0, on_pruned, images);
 }
 
@@ -110,8 +108,7 @@ static void on_due(struct timer *timer, struct instant now)
 {
     struct agent_images *images = CONTAINER_OF(timer, struct agent_images, timer);
     (void)now;
-    agent_disk_look(images->daemon, ENV_POOL_PLACES,
-                    images->daemon->flags->container.docker_store_dir, on_disk);
+    agent_disk_look(images->daemon, ENV_POOL_PLACES, images->daemon->store_dir, on_disk);
 }
 
 // ---- pulls ----

@@ -137,11 +137,29 @@ static int use_v1(struct cgroup_driver *driver, const struct cgroup_mounts *moun
     return check_v1_files(driver, err);
 }
 
+// Whether the file cgroup.subtree_control has all of "+cpu +memory ...".
+static bool has_enabled(const char *path, const char *controllers)
+{
+    AUTO_FREE char *enabled = NULL;
+    AUTO_FREE char *wanted = mem_strdup(controllers);
+    if (file_read(path, CGROUP_STAT_SIZE, &enabled, NULL, NULL) < 0)
+        return false;
+    for (char *rest = wanted, *word; (word = strsep(&rest, " ")) != NULL;)
+        if (!cgroup_has_word(enabled, " \n", word + 1))
+            return false;
+    return true;
+}
+
 // Enables the controllers for the children of `directory`. The kernel refuses while that cgroup
 // holds processes. If this agent is one of them, as in a container, they move to a child cgroup.
 static int delegate(const char *directory, const char *controllers, struct error *err)
 {
     AUTO_FREE char *path = mem_printf("%s/cgroup.subtree_control", directory);
+    if (geteuid() != 0 && has_enabled(path, controllers))
+        return 0; // so it writes to no cgroup above the one that is delegated to it
+    // For cpu and pids the kernel does not refuse. It makes the cgroup threaded, and so useless.
+    if (geteuid() != 0)
+        (void)cgroup_make_way(directory);
     int code = file_write(path, controllers, strlen(controllers), err);
     for (int i = 0; i < ROOT_TRIES_MAX && code == -EBUSY && cgroup_make_way(directory); i++)
         code = file_write(path, controllers, strlen(controllers), err);
@@ -245,6 +263,10 @@ static int open_driver(const struct containerizer_options *options, uint32_t wan
         driver->base_of[i] = -1;
     struct cgroup_mounts mounts = {0};
     int code = cgroup_mounts_find(&mounts, options->cgroups_hierarchy, err);
+    if (code >= 0 && geteuid() != 0) {
+        const char *delegated = options->delegated_cgroup;
+        code = cgroup_mounts_narrow(&mounts, delegated != NULL ? delegated : "", wanted, err);
+    }
     if (code >= 0 && takes_all)
         cgroup_mounts_take_all(&mounts, driver);
     if (code >= 0)

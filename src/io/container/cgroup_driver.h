@@ -134,8 +134,12 @@ bool cgroup_stat_find(const char *text, const char *key, uint64_t *ret_number);
         }                                                                                          \
     } while (0)
 
-// If this process is in the cgroup, moves all of its processes into a child cgroup. Otherwise
-// returns false.
+// Returns the cgroup of a process, or NULL. `tree` is what follows the number in its line of
+// /proc/PID/cgroup: "::" for version 2.
+char *cgroup_of_process(pid_t pid, const char *tree);
+#define CGROUP_AGENT_LEAF "mesos-agent"
+// If this process is in the cgroup, moves all of its processes into the child CGROUP_AGENT_LEAF.
+// Otherwise returns false.
 bool cgroup_make_way(const char *directory);
 // Calls `visit` for each process in the cgroup `path` and in those below it, and returns their
 // number. Safe on any thread.

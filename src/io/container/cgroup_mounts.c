@@ -104,19 +104,12 @@ void cgroup_mounts_parse(struct cgroup_mounts *mounts, char *mountinfo, const ch
     }
 }
 
-int cgroup_mounts_find(struct cgroup_mounts *mounts, const char *preferred, struct error *err)
+// Sets v2_has to what the cgroup `directory` offers.
+static int read_controllers(struct cgroup_mounts *mounts, const char *directory, struct error *err)
 {
-    AUTO_FREE char *text = NULL;
-    size_t size;
-    int code = file_read("/proc/self/mountinfo", MOUNTINFO_SIZE_MAX, &text, &size, err);
-    if (code < 0)
-        return code;
-    cgroup_mounts_parse(mounts, text, preferred);
-    if (mounts->v2 == NULL)
-        return 0;
-    AUTO_FREE char *path = mem_printf("%s/cgroup.controllers", mounts->v2);
+    AUTO_FREE char *path = mem_printf("%s/cgroup.controllers", directory);
     AUTO_FREE char *controllers = NULL;
-    code = file_read(path, MOUNTINFO_SIZE_MAX, &controllers, &size, err);
+    int code = file_read(path, MOUNTINFO_SIZE_MAX, &controllers, NULL, err);
     if (code < 0)
         return code;
     for (int i = 0; i < CGROUP_CONTROLLER_COUNT; i++)
@@ -127,6 +120,44 @@ int cgroup_mounts_find(struct cgroup_mounts *mounts, const char *preferred, stru
     for (size_t i = 0; i < ARRAY_COUNT(others); i++)
         mounts->v2_has[others[i]] = true;
     return 0;
+}
+
+int cgroup_mounts_find(struct cgroup_mounts *mounts, const char *preferred, struct error *err)
+{
+    AUTO_FREE char *text = NULL;
+    size_t size;
+    int code = file_read("/proc/self/mountinfo", MOUNTINFO_SIZE_MAX, &text, &size, err);
+    if (code < 0)
+        return code;
+    cgroup_mounts_parse(mounts, text, preferred);
+    return mounts->v2 != NULL ? read_controllers(mounts, mounts->v2, err) : 0;
+}
+
+int cgroup_mounts_narrow(struct cgroup_mounts *mounts, const char *delegated, uint32_t wanted,
+                         struct error *err)
+{
+    for (int i = 0; i < CGROUP_CONTROLLER_COUNT; i++)
+        mem_free(TAKE_PTR(mounts->v1[i]));
+    if (mounts->v2 == NULL)
+        return 0;
+    AUTO_FREE char *directory = mem_printf("%s%s", mounts->v2, delegated);
+    int code = read_controllers(mounts, directory, err);
+    mounts->v2_has[CGROUP_DEVICES] = mounts->v2_has[CGROUP_PERF_EVENT] = false;
+    const uint32_t of_root =
+        CGROUP_BIT(DEVICES) | CGROUP_BIT(PERF_EVENT) | CGROUP_BIT(NET_CLS) | CGROUP_BIT(NET_PRIO);
+    for (int i = 0; code == 0 && i < CGROUP_CONTROLLER_COUNT; i++) {
+        const char *name = cgroup_controller_names[i];
+        if ((wanted >> i & 1) == 0 || mounts->v2_has[i])
+            continue;
+        if ((of_root >> i & 1) != 0)
+            return error_set(err, -EPERM, "The 'cgroups/%s' isolator requires root permissions",
+                             name);
+        return error_set(err, -EPERM,
+                         "The controller '%s' is not delegated to the cgroup '%s'. Root can add it "
+                         "to Delegate= of the agent's unit, or of user@.service",
+                         i == CGROUP_BLKIO ? "io" : name, directory);
+    }
+    return code;
 }
 
 void cgroup_mounts_free(struct cgroup_mounts *mounts)

@@ -24,6 +24,10 @@ void cgroup_mounts_free(struct cgroup_mounts *mounts);
 // Whether a list of controllers or options holds the word.
 bool cgroup_has_word(const char *words, const char *separators, const char *word);
 
+// For an agent without root: leaves only version 2, and the controllers that it may use in the
+// cgroup `delegated`. Fails if one of `wanted` is not among them.
+int cgroup_mounts_narrow(struct cgroup_mounts *mounts, const char *delegated, uint32_t wanted,
+                         struct error *err);
 // Adds every available controller of the version that will be used to driver->wanted.
 void cgroup_mounts_take_all(const struct cgroup_mounts *mounts, struct cgroup_driver *driver);
 bool cgroup_mounts_needs(const struct cgroup_driver *driver, int controller);

@@ -135,7 +135,21 @@ int cgroup_remove_tree(int base_fd, const char *path)
     return remove_tree(base_fd, path, &room);
 }
 
-// ---- this process ----
+// ---- processes ----
+
+char *cgroup_of_process(pid_t pid, const char *tree)
+{
+    AUTO_FREE char *path = mem_printf("/proc/%d/cgroup", (int)pid);
+    AUTO_FREE char *lines = NULL;
+    if (file_read(path, CGROUP_STAT_SIZE, &lines, NULL, NULL) < 0)
+        return NULL;
+    for (char *rest = lines, *line; (line = strsep(&rest, "\n")) != NULL;) {
+        line += strcspn(line, ":");
+        if (text_starts_with(line, tree))
+            return mem_strdup(line + strlen(tree));
+    }
+    return NULL;
+}
 
 static void find_self(void *ctx, pid_t pid)
 {
@@ -151,7 +165,7 @@ bool cgroup_make_way(const char *directory)
     if (!is_here)
         return false;
     AUTO_FREE char *from = mem_printf("%s/cgroup.procs", directory);
-    AUTO_FREE char *inner = mem_printf("%s/mesos-agent", directory);
+    AUTO_FREE char *inner = mem_printf("%s/" CGROUP_AGENT_LEAF, directory);
     AUTO_FREE char *to = mem_printf("%s/cgroup.procs", inner);
     if (mkdir(inner, 0755) < 0 && errno != EEXIST)
         return false;

@@ -208,6 +208,10 @@ struct capability_set {
     bool is_given;
     uint64_t bits;
 };
+// For an agent without root: finds its delegated cgroup (delegation.h), and puts
+// options.cgroups_root below that. Call it before making a driver.
+int containerizer_find_cgroup(struct containerizer *c, struct error *err);
+
 // The capabilities that the container's first process will have.
 uint64_t container_capabilities(const struct container *container);
 

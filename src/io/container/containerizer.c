@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "container/container.h"
 #include "container/default_limits.h"
+#include "container/delegation.h"
 #include "container/docker/engine.h"
 #include "container/isolators/disk.h"
 #include "container/isolators/isolator.h"
@@ -75,6 +76,21 @@ static void on_epoll(uv_poll_t *poll, int status, int events)
 
 // ---- options ----
 
+int containerizer_find_cgroup(struct containerizer *c, struct error *err)
+{
+    if (geteuid() == 0 || c->options.delegated_cgroup != NULL)
+        return 0;
+    AUTO_FREE char *path = NULL;
+    int code = delegation_find(&c->options, &path, err);
+    if (code < 0)
+        return code;
+    c->options.delegated_cgroup = arena_strdup(c->arena, path);
+    if (path[0] != '\0')
+        c->options.cgroups_root =
+            arena_printf(c->arena, "%s/%s", path + 1, c->options.cgroups_root);
+    return 0;
+}
+
 static int make_driver(struct containerizer *c, struct error *err)
 {
     const char *launcher = c->options.launcher;
@@ -86,12 +102,12 @@ static int make_driver(struct containerizer *c, struct error *err)
     bool wants_linux = chosen ? strcmp(launcher, "linux") == 0 : geteuid() == 0;
     if (!wants_linux && !cgroups)
         return 0;
-    if (geteuid() != 0) {
-        return error_set(err, -EPERM, "The %s requires root permissions",
-                         cgroups ? "'cgroups' isolation" : "linux launcher");
+    int code = containerizer_find_cgroup(c, err);
+    if (code < 0) {
+        return error_wrap(err, code, "This agent cannot have the %s",
+                          cgroups ? "'cgroups' isolation" : "linux launcher");
     }
-    int code =
-        cgroup_driver_new(&c->options, wanted, c->isolation.takes_all_cgroups, &c->driver, err);
+    code = cgroup_driver_new(&c->options, wanted, c->isolation.takes_all_cgroups, &c->driver, err);
     if (code < 0 && !chosen && !cgroups) {
         log_warning("Using the posix launcher: %s", err == NULL ? "no cgroups" : err->text);
         return 0;

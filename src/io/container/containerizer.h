@@ -26,6 +26,7 @@ struct containerizer_options {
     const char *isolation;         // "posix/cpu,posix/mem", "cgroups/cpu,cgroups/mem", ...
     const char *cgroups_hierarchy; // "/sys/fs/cgroup"
     const char *cgroups_root;      // "mesos"
+    const char *delegated_cgroup;  // no flag: containerizer_find_cgroup sets it without root
     bool cgroups_enable_cfs;
     bool cgroups_limit_swap;
     const char *container_limits; // "cpus,mem,pids" or some of them (default_limits.h); or NULL

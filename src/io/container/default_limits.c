@@ -105,8 +105,6 @@ static void tighten(struct containerizer_options *options, const struct cgroup_d
 // Only a trial shows whether a controller is mounted, writable, and may be passed on.
 static int try_limit(struct containerizer *c, int kind, uint32_t wanted, struct error *err)
 {
-    if (geteuid() != 0)
-        return error_set(err, -EPERM, "It does not run as root");
     struct cgroup_driver *driver = NULL;
     int code = cgroup_driver_new(&c->options, wanted, false, &driver, err);
     if (code < 0)
@@ -120,13 +118,18 @@ void default_limits_choose(struct containerizer *c)
 {
     bool is_wished[LIMIT_COUNT] = {false};
     (void)parse(c->options.container_limits, is_wished, NULL); // default_limits_check has passed
+    struct error err;
+    if (memchr(is_wished, true, sizeof(is_wished)) != NULL &&
+        containerizer_find_cgroup(c, &err) < 0) {
+        log_warning(DEFAULT_LIMITS_LACK "tasks: %s", err.text);
+        return;
+    }
     for (int i = 0; i < LIMIT_COUNT; i++) {
-        struct error err;
         uint32_t wanted = isolation_controllers(&c->isolation) | kinds[i].controllers;
         if (!is_wished[i])
             continue;
         if (try_limit(c, i, wanted, &err) < 0) {
-            log_warning("This agent cannot limit the %s of tasks: %s", kinds[i].what, err.text);
+            log_warning(DEFAULT_LIMITS_LACK "the %s of tasks: %s", kinds[i].what, err.text);
             continue;
         }
         isolation_add(&c->isolation, kinds[i].isolator, kinds[i].replaced);

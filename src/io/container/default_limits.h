@@ -8,6 +8,9 @@
 
 #include "base/error.h"
 
+// How the warning begins that a limit is missing. mesos-local repeats such lines.
+#define DEFAULT_LIMITS_LACK "This agent cannot limit "
+
 struct containerizer;
 struct containerizer_options;
 

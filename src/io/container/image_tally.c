@@ -11,7 +11,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#define ATTRIBUTE "trusted.meseta.entries"
+#include "container/image_attributes.h"
 
 // Returns -1 if a part could not be read, which says nothing about its files.
 static long long count_entries(const char *layer)
@@ -41,10 +41,10 @@ void image_tally_note(const char *layer)
 {
     char text[32];
     // Setting a number that every layer reaches shows first whether the walk is of any use.
-    if (setxattr(layer, ATTRIBUTE, "0", 1, 0) < 0)
+    if (setxattr(layer, IMAGE_ATTRIBUTE_ENTRIES, "0", 1, 0) < 0)
         return;
     snprintf(text, sizeof(text), "%lld", count_entries(layer));
-    (void)setxattr(layer, ATTRIBUTE, text, strlen(text), 0);
+    (void)setxattr(layer, IMAGE_ATTRIBUTE_ENTRIES, text, strlen(text), 0);
 }
 
 bool image_tally_is_whole(const char *layer)
@@ -52,7 +52,7 @@ bool image_tally_is_whole(const char *layer)
     char text[32] = "";
     if (access(layer, F_OK) < 0)
         return false;
-    if (getxattr(layer, ATTRIBUTE, text, sizeof(text) - 1) < 0) {
+    if (getxattr(layer, IMAGE_ATTRIBUTE_ENTRIES, text, sizeof(text) - 1) < 0) {
         image_tally_note(layer);
         return true;
     }

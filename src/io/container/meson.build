@@ -29,6 +29,7 @@ container_lib = static_library('meseta-container', files(
     'container_volumes.c',
     'containerizer.c',
     'default_limits.c',
+    'delegation.c',
     'disk_marks.c',
     'docker/cgroup.c',
     'docker/engine.c',
@@ -91,7 +92,7 @@ container_lib = static_library('meseta-container', files(
 container_dep = declare_dependency(link_with: container_lib, include_directories: inc, dependencies: [docker_dep, env_dep, model_dep])
 
 # The helper programs' own parts. mesos-containerizer compiles them anew, for its own C library.
-order_source = files('order.c')
+order_source = files('order.c', 'user_namespace.c')
 order_lib = static_library('meseta-order', order_source, include_directories: inc)
 order_dep = declare_dependency(link_with: order_lib, include_directories: inc)
 

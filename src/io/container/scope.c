@@ -50,16 +50,7 @@ struct scope {
 // Returns the cgroup of a process in that tree, or NULL.
 static char *find_cgroup(pid_t pid, int tree)
 {
-    AUTO_FREE char *path = mem_printf("/proc/%d/cgroup", (int)pid);
-    AUTO_FREE char *lines = NULL;
-    if (file_read(path, CGROUP_STAT_SIZE, &lines, NULL, NULL) < 0)
-        return NULL;
-    for (char *rest = lines, *line; (line = strsep(&rest, "\n")) != NULL;) {
-        line += strcspn(line, ":");
-        if (text_starts_with(line, trees[tree].line))
-            return mem_strdup(line + strlen(trees[tree].line));
-    }
-    return NULL;
+    return cgroup_of_process(pid, trees[tree].line);
 }
 
 static bool has_name(pid_t pid, const char *start)

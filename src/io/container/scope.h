@@ -23,7 +23,7 @@ struct containerizer;
 struct scope;
 
 // Waits until systemd has made the scope. If that fails, it warns and tries again from the loop.
-// Returns NULL for an agent without root, without systemd, or with --no-systemd_enable_support.
+// Returns NULL without systemd, with --no-systemd_enable_support, or without root (delegation.h).
 struct scope *scope_new(struct containerizer *c);
 struct scope *scope_free(struct scope *scope);
 

@@ -23,24 +23,24 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/fetch_steps.h"
+#include "container/image_attributes.h"
+#include "container/user_namespace.h"
 
 #define WHITEOUT ".wh."
 #define WHITEOUT_ALL ".wh..wh..opq"
-#define OPAQUE "trusted.overlay.opaque"
-#define IMPLIED "trusted.meseta.implied"
 
 // ---- in the child: whiteouts ----
 
 // The state of the layer that this process unpacks.
 static struct {
-    bool is_on_overlayfs;
-    bool has_hidden; // a whiteout has been made
+    bool keeps_whiteout_files; // the file system cannot hold whiteouts of overlayfs
+    bool has_hidden;           // a whiteout has been made
     bool has_implied;
 } layer;
 
 static int mark_opaque(const char *directory, struct error *err)
 {
-    if (setxattr(directory, OPAQUE, "y", 1, 0) == 0)
+    if (setxattr(directory, IMAGE_ATTRIBUTE_OPAQUE, "y", 1, 0) == 0)
         return 0;
     return error_errno(err, -errno, "Failed to mark the directory '%s'", directory);
 }
@@ -55,7 +55,8 @@ static int hide(const char *path, struct error *err)
         return 0;
     if (errno != EEXIST || lstat(path, &there) < 0)
         return error_errno(err, -errno, "Failed to hide '%s'", path);
-    (void)lremovexattr(path, IMPLIED); // the old directory's attributes are gone with it
+    (void)lremovexattr(path,
+                       IMAGE_ATTRIBUTE_IMPLIED); // the old directory's attributes are gone with it
     return S_ISDIR(there.st_mode) ? mark_opaque(path, err) : 0;
 }
 
@@ -99,7 +100,7 @@ static int make_parents(const char *path, struct error *err)
     for (char *end = parents; end != NULL;) {
         if ((end = strchr(end + 1, '/')) != NULL)
             *end = '\0';
-        if (mkdir(parents, 0755) == 0 && setxattr(parents, IMPLIED, "y", 1, 0) == 0)
+        if (mkdir(parents, 0755) == 0 && setxattr(parents, IMAGE_ATTRIBUTE_IMPLIED, "y", 1, 0) == 0)
             layer.has_implied = true;
         if (end != NULL)
             *end = '/';
@@ -124,7 +125,7 @@ static int take_whiteout(const char *path, struct error *err)
     int code = make_parents(path, err);
     if (code < 0)
         return code;
-    if (layer.is_on_overlayfs) {
+    if (layer.keeps_whiteout_files) {
         AUTO_CLOSE int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
         return fd < 0 ? error_errno(err, -errno, "Failed to create '%s'", path) : 0;
     }
@@ -153,6 +154,17 @@ static void drop_trusted_attributes(struct archive_entry *entry)
     archive_entry_free(copy);
 }
 
+// Without root every file belongs to the user. She must be able to read, count and remove them all,
+// and no program may run with her rights for another user.
+static void fit_mode(struct archive_entry *entry)
+{
+    mode_t mode = archive_entry_perm(entry);
+    if (archive_entry_filetype(entry) == AE_IFDIR)
+        archive_entry_set_perm(entry, mode | S_IRWXU);
+    else
+        archive_entry_set_perm(entry, (mode | S_IRUSR) & ~(mode_t)(S_ISUID | S_ISGID));
+}
+
 static int check_entry(struct archive_entry *entry, struct error *err)
 {
     if (archive_entry_pathname(entry) == NULL)
@@ -169,11 +181,13 @@ static int check_entry(struct archive_entry *entry, struct error *err)
         return 0;
     if (archive_entry_xattr_count(entry) > 0)
         drop_trusted_attributes(entry);
+    if (user_namespace_is_needed())
+        fit_mode(entry);
     r = make_parents(path, err);
     if (r == 0 && type == AE_IFDIR && layer.has_hidden)
         r = uncover(path, err);
     if (type == AE_IFDIR && layer.has_implied)
-        (void)lremovexattr(path, IMPLIED); // its entry comes after its contents
+        (void)lremovexattr(path, IMAGE_ATTRIBUTE_IMPLIED); // its entry comes after its contents
     return r < 0 ? r : 1;
 }
 
@@ -182,21 +196,24 @@ static int unpack_within(int fd, const char *directory, struct error *err)
     // libarchive converts names to the locale's encoding and drops those that do not fit.
     if (setlocale(LC_CTYPE, "C.UTF-8") == NULL)
         setlocale(LC_CTYPE, "en_US.UTF-8");
+    if (user_namespace_is_needed() && user_namespace_enter() < 0)
+        return error_errno(err, -errno, USER_NAMESPACE_REFUSED);
     if (chroot(directory) < 0 || chdir("/") < 0)
         return error_errno(err, -errno, "Failed to go into '%s'", directory);
     umask(022); // for directories that have no entry in the archive
     struct statfs fs;
-    layer.is_on_overlayfs = statfs("/", &fs) == 0 && fs.f_type == OVERLAYFS_SUPER_MAGIC;
+    layer.keeps_whiteout_files = (statfs("/", &fs) == 0 && fs.f_type == OVERLAYFS_SUPER_MAGIC) ||
+                                 image_attributes_are_missing("/");
     struct archive *reader = archive_read_new();
     archive_read_support_format_tar(reader);
     archive_read_support_filter_gzip(reader);
     archive_read_support_filter_zstd(reader);
-    int flags = ARCHIVE_EXTRACT_TIME | ARCHIVE_EXTRACT_PERM | ARCHIVE_EXTRACT_ACL |
-                ARCHIVE_EXTRACT_XATTR | ARCHIVE_EXTRACT_UNLINK |
-                (geteuid() == 0 ? ARCHIVE_EXTRACT_OWNER : 0);
+    int flags = ARCHIVE_EXTRACT_TIME | ARCHIVE_EXTRACT_PERM | ARCHIVE_EXTRACT_UNLINK;
+    if (!user_namespace_is_needed())
+        flags |= ARCHIVE_EXTRACT_OWNER | ARCHIVE_EXTRACT_ACL | ARCHIVE_EXTRACT_XATTR;
     int r = fetch_unpack(reader, fd, flags, "unpack", check_entry, err);
     if (layer.has_implied)
-        (void)setxattr("/", IMPLIED, "y", 1, 0);
+        (void)setxattr("/", IMAGE_ATTRIBUTE_IMPLIED, "y", 1, 0);
     return r;
 }
 
@@ -248,7 +265,7 @@ int layer_wait(pid_t pid, int reply_fd, struct error *err)
 
 bool layer_is_implied(const char *directory)
 {
-    return lgetxattr(directory, IMPLIED, NULL, 0) > 0;
+    return lgetxattr(directory, IMAGE_ATTRIBUTE_IMPLIED, NULL, 0) > 0;
 }
 
 bool layer_has_whiteout_file(const char *directory, const char *name)
@@ -260,6 +277,6 @@ bool layer_has_whiteout_file(const char *directory, const char *name)
 
 bool layer_is_opaque(const char *directory)
 {
-    return lgetxattr(directory, OPAQUE, NULL, 0) > 0 ||
+    return lgetxattr(directory, IMAGE_ATTRIBUTE_OPAQUE, NULL, 0) > 0 ||
            layer_has_whiteout_file(directory, WHITEOUT ".opq");
 }

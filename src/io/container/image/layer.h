@@ -2,8 +2,9 @@
 //
 // Image layers on disk, in the format of overlayfs. A removed file is a whiteout: a device file
 // 0/0. A directory that hides the lower layers has the "opaque" attribute. A store that is itself
-// on overlayfs supports neither. There the archive's marker files stay (".wh.NAME",
-// ".wh..wh..opq"), and mesos-containerizer copies the layers (src/programs/contain_copy.c).
+// on overlayfs supports neither, and an ordinary user may lack the attribute (image_attributes.h).
+// Then the archive's marker files stay (".wh.NAME", ".wh..wh..opq"), and mesos-containerizer copies
+// the layers (src/programs/contain_copy.c).
 //
 // A directory is *implied* if the archive has entries in it, but none for the directory itself. It
 // gets mode 0755 and a mark, by which stack.h gives it the attributes of the layers below.

@@ -17,6 +17,7 @@
 #include "container/image/digest.h"
 #include "container/image/layer.h"
 #include "container/image/manifest.h"
+#include "container/image_attributes.h"
 
 // A directory of the new layer.
 struct directory {
@@ -117,7 +118,7 @@ static void copy_attributes(const char *from, const char *to)
     ssize_t size = llistxattr(from, names, sizeof(names));
     for (const char *at = names; size > 0 && at < names + size; at += strlen(at) + 1) {
         ssize_t value_size = lgetxattr(from, at, value, sizeof(value));
-        if (value_size >= 0 && !text_starts_with(at, "trusted."))
+        if (value_size >= 0 && !text_starts_with(at, IMAGE_ATTRIBUTE_PREFIX))
             (void)lsetxattr(to, at, value, (size_t)value_size, 0);
     }
 }

@@ -5,7 +5,9 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <limits.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,6 +47,14 @@ static unsigned staged_count;
 static char *claims; // its file of claims; NULL: nothing claimed yet
 static int claims_fd = -1;
 
+// Whether an ordinary user is alone in that group. Her folders are then often writable for it.
+static bool is_private_group(gid_t gid)
+{
+    const struct passwd *user = geteuid() != 0 ? getpwuid(geteuid()) : NULL;
+    const struct group *group = user != NULL && user->pw_gid == gid ? getgrgid(gid) : NULL;
+    return group != NULL && strcmp(group->gr_name, user->pw_name) == 0 && group->gr_mem[0] == NULL;
+}
+
 // Refuses a store that another user could replace: that user's files would run as root. A sticky
 // directory like /tmp is safe, because only an entry's owner can move it.
 static int check_place(const char *path, struct error *err)
@@ -57,7 +67,9 @@ static int check_place(const char *path, struct error *err)
         if (lstat(folder, &there) < 0)
             return error_errno(err, -errno, "Failed to look at '%s'", folder);
         bool is_ours = there.st_uid == 0 || there.st_uid == geteuid();
-        bool is_open = (there.st_mode & (S_IWGRP | S_IWOTH)) != 0 && (there.st_mode & S_ISVTX) == 0;
+        bool is_shared = (there.st_mode & S_IWOTH) != 0 ||
+                         ((there.st_mode & S_IWGRP) != 0 && !is_private_group(there.st_gid));
+        bool is_open = is_shared && (there.st_mode & S_ISVTX) == 0;
         if (!is_ours || is_open) {
             return error_set(err, -EPERM,
                              "The image store '%s' is not safe: other users may change '%s'", path,

@@ -41,10 +41,9 @@ static bool mounts_all(const struct container *container)
 static int add_mount(struct container *container, const struct container_mount *mount,
                      struct error *err)
 {
-    if (!mount->is_link && geteuid() != 0) {
-        return error_set(err, -EPERM, "%s volumes need an agent of root",
-                         mount->is_read_only ? "Read-only" : "Mounted");
-    }
+    // No mount propagates out of a user namespace.
+    if (mount->is_shared && geteuid() != 0)
+        return error_set(err, -EPERM, "BIDIRECTIONAL volumes need an agent of root");
     container->mounts[container->mount_count++] = *mount;
     container->has_mounts |= !mount->is_link;
     return 0;
@@ -352,7 +351,6 @@ static int enter(struct container *container, struct buf *order, struct error *e
 const struct isolator isolator_filesystem_linux = {
     .name = "filesystem/linux",
     .is_given = true,
-    .needs = ISOLATOR_NEEDS_ROOT,
     .check = check,
     .arrange = arrange,
     .prepare = prepare,

@@ -3,9 +3,6 @@
 // Mounts another image as a volume: its layers, and a writable layer on top that is removed with
 // the container.
 
-#include <errno.h>
-#include <unistd.h>
-
 #include "base/mem.h"
 #include "container/isolators/isolator.h"
 #include "container/order_write.h"
@@ -23,8 +20,6 @@ static int check(struct container *container, struct error *err)
         };
         if (volume->image == NULL)
             continue;
-        if (geteuid() != 0)
-            return error_set(err, -EPERM, "Volumes of images need an agent of root");
         r = container_take_target(container, &image.target, err);
         if (r == 0)
             r = container_add_image(container, &image, err);

@@ -16,8 +16,6 @@ static int add(struct container *container, const Mesos__V1__Volume *volume, str
     const char *target = volume->container_path;
     if (container->spec->is_session)
         return error_set(err, -EINVAL, "SECRET volume is not supported for DEBUG containers");
-    if (geteuid() != 0)
-        return error_set(err, -EPERM, "SECRET volumes need an agent of root");
     if (container_take_target(container, &target, err) < 0)
         return -EINVAL;
     container->has_mounts = true;
