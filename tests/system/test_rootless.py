@@ -3,6 +3,7 @@
 
 import base64
 import os
+import shutil
 import signal
 import subprocess
 import tarfile
@@ -174,3 +175,14 @@ def test_local_has_images_and_says_why_it_has_no_limits(cluster):
     local.send_signal(signal.SIGTERM)
     assert local.wait(60) == 0
     assert os.listdir(cluster.path("home")) == []
+
+
+@pytest.mark.parametrize("group, status", [("daemon", 0), ("users", 1)])
+def test_a_store_in_a_folder_that_a_group_may_change(cluster, group, status):
+    """With a umask of 002 all folders of a user are writable for her own group."""
+    os.mkdir(cluster.path("home"))
+    shutil.chown(cluster.path("home"), "daemon", group)
+    os.chmod(cluster.path("home"), 0o775)
+    done = subprocess.run([os.path.join(BIN, "mesos-image"), "list", "--docker_store_dir=" + cluster.path("home", "store")],
+                          user="daemon", group="daemon", extra_groups=[], cwd="/", capture_output=True, text=True, check=False)
+    assert (done.returncode, "is not safe" in done.stderr) == (status, status == 1), done
