@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Any text as credentials, as ACLs and as the header of a login.
+// Any text as credentials, as ACLs, as a roster and as the header of a login.
 
 #include <stdint.h>
 #include <string.h>
 
 #include "auth/acls.h"
 #include "auth/credentials.h"
+#include "auth/roster.h"
 #include "auth/token.h"
 #include "base/check.h"
 #include "base/mem.h"
@@ -67,11 +68,24 @@ static void check_token(const char *text)
     CHECK(strcmp(claims.container_id, again.container_id) == 0);
 }
 
+// A name that the roster lists is never taken for one from a file of credentials.
+static void check_roster(const char *text)
+{
+    struct roster *roster;
+    if (roster_parse(text, strlen(text), &roster, NULL) < 0)
+        return;
+    const Meseta__Roster__Roster *message = roster_message(roster);
+    for (size_t i = 0; i < message->n_accounts; i++)
+        CHECK(roster_find_standing(roster, message->accounts[i]->name).rank != RANK_UNLISTED);
+    roster_free(roster);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     AUTO_FREE char *text = mem_strndup((const char *)data, size);
     check_credentials(text);
     check_acls(text, strlen(text));
+    check_roster(text);
     check_token(text);
     return 0;
 }

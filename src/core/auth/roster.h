@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The roster of a secure cluster (proto/roster.proto), indexed for lookups. It says who the masters
+// are, and which role each principal has.
+//
+// A person's or login's principal is its name. The other principals have a colon, which no name in
+// a file of credentials can have.
+
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/error.h"
+#include "proto/roster.pb-c.h"
+
+#define PRINCIPAL_MASTER_PREFIX "master:" // and the machine's name
+#define PRINCIPAL_AGENT_PREFIX "agent:"
+// Follows the name of an admin for whom only an agent has vouched. She then counts as a member.
+#define PRINCIPAL_MEMBER_SUFFIX ":member"
+
+enum { ROSTER_SIZE_MAX = 16 * 1024 * 1024 };
+
+struct roster;
+
+// Parses JSON. Returns -EBADMSG, -EINVAL or -EFBIG.
+int roster_parse(const char *text, size_t size, struct roster **ret_roster, struct error *err);
+struct roster *roster_free(struct roster *roster); // NULL is fine; returns NULL
+// Replaces the content in place, so that pointers to `roster` stay valid. Frees `with`.
+void roster_replace(struct roster *roster, struct roster *with);
+
+// What the functions below return lives until the roster is replaced.
+const Meseta__Roster__Roster *roster_message(const struct roster *roster);
+const Meseta__Roster__Roster__Master *roster_find_master(const struct roster *roster,
+                                                         const char *key);
+const Meseta__Roster__Roster__Account *roster_find_account(const struct roster *roster,
+                                                           const char *name);
+bool roster_is_revoked(const struct roster *roster, const char *key);
+
+// "Role" alone means a role of resources, so the code calls these ranks.
+enum rank {
+    RANK_UNLISTED, // anonymous, or from a file of credentials: only the ACLs limit it
+    RANK_NONE,     // may do nothing
+    RANK_AGENT,
+    RANK_VIEWER,
+    RANK_MEMBER,
+    RANK_ADMIN,
+};
+
+struct standing {
+    enum rank rank;
+    const char *user; // the Unix account of a person or login, else NULL
+};
+
+// `roster` and `principal` may be NULL.
+struct standing roster_find_standing(const struct roster *roster, const char *principal);
+// The rank that an account's role names: "admin", "member" or "viewer". Otherwise RANK_NONE.
+enum rank rank_from_role(const char *role);
