@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "auth/ranks.h"
 #include "base/arena.h"
 #include "base/check.h"
 #include "base/mem.h"
@@ -113,6 +114,7 @@ struct rule_list {
 
 struct acls {
     struct arena *arena;
+    const struct roster *roster; // NULL: no ranks
     bool is_permissive;
     const char *unknown_key;
     struct rule_list lists[ACTION_COUNT];
@@ -214,8 +216,7 @@ static const char *find_unknown_key(struct arena *arena, const char *text, size_
 
 int acls_parse(const char *text, size_t size, struct acls **ret_acls, struct error *err)
 {
-    struct acls *acls = mem_zalloc(sizeof(*acls));
-    acls->arena = arena_new(0, 0);
+    struct acls *acls = acls_new();
     ProtobufCMessage *message;
     int r = wire_json_decode(&meseta__acls__descriptor, acls->arena, text, size, &message, err);
     for (int i = 0; r == 0 && i < ACTION_COUNT; i++)
@@ -231,6 +232,14 @@ int acls_parse(const char *text, size_t size, struct acls **ret_acls, struct err
     return 0;
 }
 
+struct acls *acls_new(void)
+{
+    struct acls *acls = mem_zalloc(sizeof(*acls));
+    acls->arena = arena_new(0, 0);
+    acls->is_permissive = true;
+    return acls;
+}
+
 struct acls *acls_free(struct acls *acls)
 {
     if (acls == NULL)
@@ -244,6 +253,7 @@ void acls_replace(struct acls *acls, struct acls *with)
 {
     struct acls former = *acls;
     *acls = *with;
+    acls->roster = former.roster;
     *with = former;
     acls_free(with);
 }
@@ -253,7 +263,22 @@ const char *acls_unknown_key(const struct acls *acls)
     return acls->unknown_key;
 }
 
-// ---- deciding ----
+void acls_set_roster(struct acls *acls, const struct roster *roster)
+{
+    acls->roster = roster;
+}
+
+bool acls_has_roster(const struct acls *acls)
+{
+    return acls != NULL && acls->roster != NULL;
+}
+
+struct standing acls_find_standing(const struct acls *acls, const char *principal)
+{
+    return roster_find_standing(acls != NULL ? acls->roster : NULL, principal);
+}
+
+// ---- the rules ----
 
 static bool is_below(const char *role, const char *pattern)
 {
@@ -276,8 +301,21 @@ static bool matches(const struct entity *e, const char *value, bool is_role)
     return e->type != ENTITY_SOME || (value != NULL && has_value(e, value, is_role));
 }
 
-bool acls_allow(const struct acls *acls, const char *principal, enum action action,
-                const char *object, struct acls_reason *ret_reason)
+// A rule that names "ann" also holds for "ann:member".
+static bool is_about(const struct acls *acls, const struct rule *rule, const char *principal)
+{
+    if (matches(&rule->principals, principal, false))
+        return true;
+    if (acls->roster == NULL || principal == NULL ||
+        !text_ends_with(principal, PRINCIPAL_MEMBER_SUFFIX))
+        return false;
+    AUTO_FREE char *name =
+        mem_strndup(principal, strlen(principal) - strlen(PRINCIPAL_MEMBER_SUFFIX));
+    return matches(&rule->principals, name, false);
+}
+
+static bool rules_allow(const struct acls *acls, const char *principal, enum action action,
+                        const char *object, struct acls_reason *ret_reason)
 {
     const struct kind *kind = &kinds[action];
     struct acls_reason reason = {.kind = acls != NULL ? kind->name : NULL};
@@ -287,7 +325,7 @@ bool acls_allow(const struct acls *acls, const char *principal, enum action acti
     for (size_t i = 0; reason.kind != NULL && reason.rule == 0 && i < acls->lists[action].count;
          i++) {
         const struct rule *rule = &acls->lists[action].rules[i];
-        if (!matches(&rule->principals, principal, false) ||
+        if (!is_about(acls, rule, principal) ||
             !matches(&rule->objects, object, kind->form == OBJECT_ROLE))
             continue;
         is_allowed = rule->principals.type != ENTITY_NONE && rule->objects.type != ENTITY_NONE;
@@ -298,11 +336,11 @@ bool acls_allow(const struct acls *acls, const char *principal, enum action acti
     return is_allowed;
 }
 
-bool acls_allow_all(const struct acls *acls, const char *principal, enum action action)
+static bool rules_allow_all(const struct acls *acls, const char *principal, enum action action)
 {
     for (size_t i = 0; acls != NULL && i < acls->lists[action].count; i++) {
         const struct rule *rule = &acls->lists[action].rules[i];
-        if (!matches(&rule->principals, principal, false))
+        if (!is_about(acls, rule, principal))
             continue;
         if (rule->principals.type == ENTITY_NONE || rule->objects.type == ENTITY_NONE)
             return false;
@@ -312,16 +350,53 @@ bool acls_allow_all(const struct acls *acls, const char *principal, enum action 
     return acls == NULL || kinds[action].name == NULL || acls->is_permissive;
 }
 
-bool acls_allow_any(const struct acls *acls, const char *principal, enum action action)
+static bool rules_allow_any(const struct acls *acls, const char *principal, enum action action)
 {
-    bool is_allowed = acls_allow(acls, principal, action, NULL, NULL);
+    bool is_allowed = rules_allow(acls, principal, action, NULL, NULL);
     for (size_t i = 0; !is_allowed && i < acls->lists[action].count; i++) {
         const struct rule *rule = &acls->lists[action].rules[i];
-        is_allowed = matches(&rule->principals, principal, false) &&
-                     rule->principals.type != ENTITY_NONE && rule->objects.type == ENTITY_SOME;
+        is_allowed = is_about(acls, rule, principal) && rule->principals.type != ENTITY_NONE &&
+                     rule->objects.type == ENTITY_SOME;
     }
     return is_allowed;
 }
+
+// ---- ranks and rules ----
+
+bool acls_allow(const struct acls *acls, const char *principal, enum action action,
+                const char *object, struct acls_reason *ret_reason)
+{
+    const char *refusal =
+        acls_has_roster(acls)
+            ? rank_find_refusal(acls_find_standing(acls, principal), action, object)
+            : NULL;
+    if (refusal == NULL)
+        return rules_allow(acls, principal, action, object, ret_reason);
+    if (ret_reason != NULL)
+        *ret_reason = (struct acls_reason){.rank = refusal};
+    return false;
+}
+
+static enum reach find_reach(const struct acls *acls, const char *principal, enum action action)
+{
+    if (!acls_has_roster(acls))
+        return REACH_ALL;
+    return rank_find_reach(acls_find_standing(acls, principal).rank, action);
+}
+
+bool acls_allow_all(const struct acls *acls, const char *principal, enum action action)
+{
+    return find_reach(acls, principal, action) == REACH_ALL &&
+           rules_allow_all(acls, principal, action);
+}
+
+bool acls_allow_any(const struct acls *acls, const char *principal, enum action action)
+{
+    return find_reach(acls, principal, action) != REACH_NONE &&
+           rules_allow_any(acls, principal, action);
+}
+
+// ---- the kinds ----
 
 const char *acls_object_key(enum action action)
 {
@@ -354,7 +429,7 @@ bool action_is_look(enum action action)
     size_t i = 0;
     while (name != NULL && i < ARRAY_COUNT(looks) && !text_starts_with(name, looks[i]))
         i++;
-    return i < ARRAY_COUNT(looks);
+    return i < ARRAY_COUNT(looks) && action != ACTION_ADMINISTER;
 }
 
 bool acls_has_objects(enum action action)

@@ -3,6 +3,9 @@
 // --acls, with the rules of Mesos' local authorizer. Each action has a list of rules, called its
 // *kind*. The first rule whose principals and objects both match decides. If none matches,
 // `permissive` decides.
+//
+// In a secure cluster the ACLs also hold the roster. An action is then allowed only if both the
+// principal's rank (ranks.h) and the rules allow it.
 
 #pragma once
 
@@ -10,6 +13,7 @@
 #include <stddef.h>
 
 #include "auth/action.h"
+#include "auth/roster.h"
 #include "base/error.h"
 
 struct acls;
@@ -18,14 +22,23 @@ struct acls;
 int acls_parse(const char *text, size_t size, struct acls **ret_acls, struct error *err);
 // The same for the text format of protobuf, in which /flags of Apache Mesos shows them.
 int acls_parse_shown(const char *text, struct acls **ret_acls, struct error *err);
+struct acls *acls_new(void);               // has no rules, and so allows everything
 struct acls *acls_free(struct acls *acls); // NULL is fine; returns NULL
 // The first unknown kind of rules or key of an entity, or NULL. These are ignored, as in Mesos.
 const char *acls_unknown_key(const struct acls *acls);
+
+// Makes the ranks count. The roster must outlive the ACLs, and stays through acls_replace.
+void acls_set_roster(struct acls *acls, const struct roster *roster);
+// Whether the cluster is a secure one. `acls` may be NULL, also in the next function.
+bool acls_has_roster(const struct acls *acls);
+// RANK_UNLISTED without a roster.
+struct standing acls_find_standing(const struct acls *acls, const char *principal);
 
 // Which rule decided.
 struct acls_reason {
     const char *kind; // such as "run_tasks"; NULL: no ACLs apply
     size_t rule;      // counted from 1; 0: `permissive` decided
+    const char *rank; // why the principal's rank refused, as a constant phrase; else NULL
 };
 
 // Whether `principal` (NULL: anonymous) may perform the action on `object`, which is a role, a

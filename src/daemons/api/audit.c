@@ -164,7 +164,7 @@ void audit_note(struct audit *a, const struct audit_entry *entry)
         json_key_u64(&w, "rule", d->reason.rule);
     else if (d->reason.kind != NULL)
         json_key_string(&w, "rule", "permissive");
-    put_if(&w, "why", entry->refused);
+    put_if(&w, "why", entry->refused != NULL ? entry->refused : d->reason.rank);
     json_object_close(&w);
     buf_putc(&line, '\n');
     line_queue_add(a->queue, 0, line.data, line.size);

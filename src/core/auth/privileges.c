@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Only what is known to be safe passes. tests/unit/auth/test_privileges.c fails when one of these
+// messages gets a new field.
+//
+// These need no check here:
+// - URIs are fetched as the user, and each user has her own cache.
+// - Executors, checks and variables run as the user. The helpers of root get no variables.
+// - Resources and persistent volumes come from offers for the framework's roles.
+// - Ids are validated before they become paths.
+// - Images, the host's name and mounts cannot mislead a setuid program. The agent of a secure
+//   cluster sets no_new_privs for them, and takes users from the machine, never from an image.
+
+#include "auth/privileges.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#include "base/text.h"
+
+#define SOURCE(name) MESOS__V1__VOLUME__SOURCE__TYPE__##name
+#define RLIMIT(name) MESOS__V1__RLIMIT_INFO__RLIMIT__TYPE__RLMT_##name
+
+enum { OPEN_FILES_MAX = 524288 }; // the hard limit that systemd gives to a login
+
+// The agent resolves a reference with its own rights, whoever asks.
+static const char *find_in_secret(const Mesos__V1__Secret *secret)
+{
+    if (secret == NULL)
+        return NULL;
+    if (secret->type != MESOS__V1__SECRET__TYPE__VALUE || secret->reference != NULL)
+        return "a secret by reference";
+    return NULL;
+}
+
+// ---- commands ----
+
+// The agent mounts the files of the authorities, and connects to the endpoint.
+static bool is_read_by_agent(const char *variable)
+{
+    return text_starts_with(variable, "MESOS_EXECUTOR_SSL_CA_") ||
+           strcmp(variable, "MESOS_AGENT_ENDPOINT") == 0;
+}
+
+const char *privileges_find_in_command(const Mesos__V1__CommandInfo *command, const char *user)
+{
+    if (command == NULL)
+        return NULL;
+    if (command->user != NULL && !text_is_equal(command->user, user))
+        return "another user's account";
+    size_t count = command->environment != NULL ? command->environment->n_variables : 0;
+    for (size_t i = 0; i < count; i++) {
+        const Mesos__V1__Environment__Variable *variable = command->environment->variables[i];
+        if (is_read_by_agent(variable->name))
+            return "a variable that the agent sets (MESOS_EXECUTOR_SSL_CA_* or "
+                   "MESOS_AGENT_ENDPOINT)";
+        const char *found = find_in_secret(variable->secret);
+        if (found != NULL)
+            return found;
+    }
+    return NULL;
+}
+
+// ---- containers ----
+
+static const char *find_in_image(const Mesos__V1__Image *image)
+{
+    if (image == NULL)
+        return NULL;
+    if (image->type != MESOS__V1__IMAGE__TYPE__DOCKER || image->docker == NULL)
+        return "an image that is not of the type DOCKER";
+    return find_in_secret(image->docker->config);
+}
+
+static const char *find_in_source(const Mesos__V1__Volume__Source *source)
+{
+    if (source == NULL)
+        return NULL;
+    if (source->host_path != NULL || source->type == SOURCE(HOST_PATH))
+        return "a volume of a host's path";
+    if (source->docker_volume != NULL || source->csi_volume != NULL)
+        return "an external volume";
+    if (source->type != SOURCE(SANDBOX_PATH) && source->type != SOURCE(SECRET))
+        return "an external volume";
+    return find_in_secret(source->secret);
+}
+
+// Root opens a host's path, and so gets past the folders that are closed to the user.
+static const char *find_in_volume(const Mesos__V1__Volume *volume, bool has_image)
+{
+    if (volume->host_path != NULL && volume->host_path[0] == '/')
+        return "a volume of a host's path";
+    const char *found = find_in_source(volume->source);
+    if (found == NULL)
+        found = find_in_image(volume->image);
+    if (found == NULL && !has_image && volume->container_path[0] == '/')
+        return "a volume at an absolute path, without an image";
+    return found;
+}
+
+static bool has_capabilities(const Mesos__V1__CapabilityInfo *info)
+{
+    return info != NULL && info->n_capabilities > 0;
+}
+
+// A bounding set only takes away. A login shares the machine's pids and IPC too.
+static const char *find_in_linux_info(const Mesos__V1__LinuxInfo *info)
+{
+    if (info == NULL)
+        return NULL;
+    if (has_capabilities(info->capability_info) || has_capabilities(info->effective_capabilities))
+        return "capabilities";
+    if (info->seccomp != NULL && (info->seccomp->unconfined || info->seccomp->profile_name != NULL))
+        return "another seccomp profile than the agent's";
+    return NULL;
+}
+
+// Root sets the limits, so it could raise them.
+static bool is_ordinary_rlimit(const Mesos__V1__RLimitInfo__RLimit *limit)
+{
+    switch (limit->type) {
+    case RLIMIT(AS):
+    case RLIMIT(CORE):
+    case RLIMIT(CPU):
+    case RLIMIT(DATA):
+    case RLIMIT(FSIZE):
+    case RLIMIT(LOCKS):
+    case RLIMIT(RSS):
+    case RLIMIT(STACK):
+        return true;
+    case RLIMIT(NOFILE):
+        return limit->has_hard && limit->hard <= OPEN_FILES_MAX;
+    default:
+        return false;
+    }
+}
+
+static const char *find_in_rlimits(const Mesos__V1__RLimitInfo *info)
+{
+    for (size_t i = 0; info != NULL && i < info->n_rlimits; i++)
+        if (!is_ordinary_rlimit(info->rlimits[i]))
+            return "an rlimit that only root may raise";
+    return NULL;
+}
+
+// A network's plugins run as root, and a port mapping can take over any port of the machine.
+static const char *find_in_network(const Mesos__V1__NetworkInfo *network)
+{
+    if (network->n_port_mappings > 0)
+        return "a port mapping";
+    return network->name != NULL ? "another network than the host's" : NULL;
+}
+
+const char *privileges_find_in_container(const Mesos__V1__ContainerInfo *container)
+{
+    if (container == NULL)
+        return NULL;
+    if (container->type != MESOS__V1__CONTAINER_INFO__TYPE__MESOS || container->docker != NULL)
+        return "the Docker engine (a container of the type MESOS runs the same images)";
+    const Mesos__V1__Image *image = container->mesos != NULL ? container->mesos->image : NULL;
+    const char *found = find_in_image(image);
+    for (size_t i = 0; found == NULL && i < container->n_volumes; i++)
+        found = find_in_volume(container->volumes[i], image != NULL);
+    for (size_t i = 0; found == NULL && i < container->n_network_infos; i++)
+        found = find_in_network(container->network_infos[i]);
+    if (found == NULL)
+        found = find_in_linux_info(container->linux_info);
+    return found != NULL ? found : find_in_rlimits(container->rlimit_info);
+}
+
+// ---- executors and tasks ----
+
+const char *privileges_find_in_executor(const Mesos__V1__ExecutorInfo *executor, const char *user)
+{
+    if (executor == NULL)
+        return NULL;
+    const char *found = privileges_find_in_command(executor->command, user);
+    return found != NULL ? found : privileges_find_in_container(executor->container);
+}
+
+const char *privileges_find_in_task(const Mesos__V1__TaskInfo *task, const char *user)
+{
+    if (task == NULL)
+        return NULL;
+    const char *found = privileges_find_in_command(task->command, user);
+    if (found == NULL)
+        found = privileges_find_in_container(task->container);
+    if (found == NULL)
+        found = privileges_find_in_executor(task->executor, user);
+    if (found == NULL && task->health_check != NULL)
+        found = privileges_find_in_command(task->health_check->command, user);
+    if (found == NULL && task->check != NULL && task->check->command != NULL)
+        found = privileges_find_in_command(task->check->command->command, user);
+    return found;
+}

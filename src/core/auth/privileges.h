@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds what a task asks for beyond the rights that its user has by ssh. A member may not ask for
+// such a thing.
+//
+// Each function returns NULL, or a phrase such as "a volume of a host's path". `user` is the only
+// Unix account that a command may name. The messages may be NULL, and need not be valid yet.
+
+#pragma once
+
+#include "proto/mesos.pb-c.h"
+
+// Includes the task's executor and checks.
+const char *privileges_find_in_task(const Mesos__V1__TaskInfo *task, const char *user);
+const char *privileges_find_in_executor(const Mesos__V1__ExecutorInfo *executor, const char *user);
+const char *privileges_find_in_command(const Mesos__V1__CommandInfo *command, const char *user);
+const char *privileges_find_in_container(const Mesos__V1__ContainerInfo *container);
