@@ -17,6 +17,7 @@ fuzz_targets = {
   'http_request': [net_dep],
   'image_texts': [image_dep, model_dep],
   'jobs': [marathon_dep],
+  'join_token': [auth_dep],
   'json_reader': [wire_dep],
   'jvm_raw': [jvm_raw_dep],
   'libmesos_path': [libmesos_dep, wire_dep],

@@ -22,8 +22,8 @@ import purity  # noqa: E402
 import rooms  # noqa: E402
 
 # A room may include only rooms that stand before it here, and itself.
-ORDER = ["base", "wire", "core/model", "core/auth", "core/allocator", "core/master", "core/agent", "core/marathon",
-         "core/group",
+ORDER = ["base", "wire", "core/model", "core/auth", "core/access", "core/allocator", "core/master", "core/agent",
+         "core/marathon", "core/group",
          "io/env", "io/net", "io/libprocess", "io/store", "io/replica", "io/check", "io/container",
          "daemons/api", "daemons/account",
          "daemons/agentd", "daemons/masterd", "daemons/dashboard", "tools/client", "daemons/marathond",

@@ -17,13 +17,14 @@ if not llhttp_dep.found()
     compile_args: ['-DLLHTTP_STRICT_MODE=1', '-isystem', llhttp_headers])
 endif
 
-net_deps = [env_dep, llhttp_dep, dependency('zlib'), dependency('openssl')]
+net_deps = [env_dep, access_dep, llhttp_dep, dependency('zlib'), dependency('openssl')]
 net_lib = static_library('meseta-net', files(
     'address.c',
     'answer.c',
     'blob.c',
     'conn.c',
     'file_sender.c',
+    'founding.c',
     'frame.c',
     'gzip.c',
     'http_ask.c',
@@ -31,6 +32,7 @@ net_lib = static_library('meseta-net', files(
     'http_origin.c',
     'http_text.c',
     'link.c',
+    'pki.c',
     'request.c',
     'known_head.c', 'request_read.c',
     'response.c',

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Who belongs to a secure cluster: its authorities, machines, accounts, laptops and tokens.
+// proto/access.proto has the records. The shell does all cryptography, and passes fingerprints and
+// hashes. Times are seconds since 1970.
+//
+// A call changes the state at once, or not at all. The shell then stores access_take_changes(), and
+// lets nobody learn of the new state until that is durable. What a call returns lives until then.
+//
+// The error of a refusal is a sentence for the user. Its code is -EINVAL for a bad request, -EACCES
+// for a caller who may not, -ENOENT for what is not there, and -EEXIST or -EPERM for a conflict.
+
+#pragma once
+
+#include "auth/join_token.h"
+#include "auth/roster.h"
+#include "base/arena.h"
+#include "base/map.h"
+#include "proto/access.pb-c.h"
+
+#define ACCESS_KEY_PREFIX "access/" // in the registry
+
+enum {
+    ACCESS_DAY_S = 24 * 3600,
+    ACCESS_LIFETIME_S = 30 * ACCESS_DAY_S, // the default for machines' certificates
+    ACCESS_PASS_LIFETIME_S = 300,
+    ACCESS_MASTERS_MAX = 9,
+    ACCESS_ID_SIZE = 12, // the digits of a token's hash or a laptop's key that users see
+};
+
+struct access;
+
+// ---- the store (store.c) ----
+
+struct access *access_new(void);
+struct access *access_free(struct access *a); // NULL is fine; returns NULL
+// Loads one entry of the registry whose key has the prefix. Call access_loaded after the last.
+int access_load(struct access *a, const char *key, const void *value, size_t size,
+                struct error *err);
+int access_loaded(struct access *a, struct error *err);
+
+// `value` is NULL for a deletion, and valid during the call.
+typedef void access_change_fn(void *ctx, const char *key, const void *value, size_t size);
+// Reports what has changed since the last call. Returns whether the roster is among it.
+bool access_take_changes(struct access *a, int64_t now, access_change_fn *visit, void *ctx);
+
+enum access_table {
+    ACCESS_CLUSTER,
+    ACCESS_MACHINES,
+    ACCESS_ACCOUNTS,
+    ACCESS_LAPTOPS,
+    ACCESS_TOKENS,
+    ACCESS_REVOKED,
+    ACCESS_TABLE_COUNT,
+};
+// The table's messages by their keys.
+const struct map *access_table(const struct access *a, enum access_table table);
+// NULL until it is founded. All functions below but access_found need a founded cluster.
+const Meseta__Access__Cluster *access_cluster(const struct access *a);
+void access_put_roster(const struct access *a, struct buf *out); // as JSON
+
+// ---- authorities and settings (authority.c) ----
+
+int access_found(struct access *a, const Meseta__Access__Founding *founding, struct error *err);
+const Meseta__Access__Authority *access_signer(const struct access *a);
+// With `is_at_once`, no earlier authority stays trusted.
+int access_replace_authority(struct access *a, const Meseta__Access__Authority *next,
+                             bool is_at_once, int64_t now, struct error *err);
+// Whether the cluster's own authority is so old that the shell should replace it.
+bool access_wants_authority(const struct access *a, int64_t now);
+// The machines that may still show a valid certificate of this authority.
+size_t access_count_holders(const struct access *a, const char *authority, int64_t now);
+int access_check_lifetime(int64_t seconds, struct error *err);
+int access_change_settings(struct access *a, const Meseta__Access__Settings *settings,
+                           struct error *err);
+// Drops the authorities, revoked keys and tokens that nobody needs any more.
+void access_tidy(struct access *a, int64_t now);
+
+// ---- tokens (tokens.c) ----
+
+int access_add_token(struct access *a, const Meseta__Access__NewToken *wish, const char *hash,
+                     const char *maker, int64_t now, const Meseta__Access__Token **ret_token,
+                     struct error *err);
+int access_withdraw_token(struct access *a, const char *id, struct error *err);
+// "valid", "withdrawn", "used", "expired", or "outdated" after a change of authority.
+const char *access_token_state(const struct access *a, const Meseta__Access__Token *token,
+                               int64_t now);
+// Refuses a secret that is no token's.
+int access_find_token(const struct access *a, const char *hash,
+                      const Meseta__Access__Token **ret_token, struct error *err);
+
+// ---- machines (machines.c) ----
+
+// A certificate that the shell is to issue.
+struct access_grant {
+    enum member_kind kind;
+    const char *name; // NULL: none
+    const char *voucher;
+    char *const *hosts;
+    size_t host_count;
+    int64_t lifetime_s;
+};
+
+struct access_newcomer {
+    const char *token_hash;
+    const char *name;
+    const char *const *hosts; // the others reach it by the first one
+    size_t host_count;
+    const char *keys[MEMBER_KIND_COUNT]; // that it has proven to hold; NULL: none of that kind
+    uint32_t port, service_port;
+};
+
+// Checks the form of a newcomer, and makes its record in the arena.
+int access_draft_machine(struct arena *arena, const struct access_newcomer *newcomer,
+                         const Meseta__Access__Cluster *cluster, int64_t now,
+                         Meseta__Access__Machine **ret_machine, struct error *err);
+// Admits a machine or laptop.
+int access_join(struct access *a, const struct access_newcomer *newcomer, int64_t now,
+                struct access_grant ret_grants[MEMBER_KIND_COUNT], struct error *err);
+// For the key of a machine or laptop. Without `hosts`, a machine keeps those that it has.
+int access_renew(struct access *a, const char *key, const char *const *hosts, size_t host_count,
+                 int64_t now, struct access_grant *ret_grant, struct error *err);
+int access_find_removable(const struct access *a, const char *name,
+                          const Meseta__Access__Machine **ret_machine, struct error *err);
+// A master knew the authority's key. So `next` replaces the cluster's own authority at once, and a
+// site's is marked as exposed. For an agent, `next` may be NULL.
+int access_remove_machine(struct access *a, const char *name, const Meseta__Access__Authority *next,
+                          int64_t now, struct error *err);
+int access_set_vouching(struct access *a, const char *name, bool may_vouch, struct error *err);
+void access_note_in_group(struct access *a, const char *name);
+
+// ---- people (accounts.c) ----
+
+// Adds an account, or changes its role. A named login gets `secret_hash` in either case.
+int access_put_account(struct access *a, const Meseta__Access__NewAccount *wish,
+                       const char *secret_hash, struct error *err);
+int access_remove_account(struct access *a, const char *name, bool is_login, int64_t now,
+                          struct error *err);
+int access_remove_laptop(struct access *a, const char *user, const char *id, int64_t now,
+                         struct error *err);
+// The machine with this principal asks for a pass of its local user.
+int access_grant_pass(struct access *a, const char *principal, const char *user,
+                      struct access_grant *ret_grant, struct error *err);

@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// People, named logins and laptops, and who gets a pass.
+
+#include "access/internal.h"
+
+// A certificate's name has 64 bytes, and may need room for PRINCIPAL_MEMBER_SUFFIX.
+enum { NAME_SIZE_MAX = 56, ACCOUNTS_MAX = 50000, LAPTOPS_OF_PERSON_MAX = 100 };
+
+static const Meseta__Roster__Roster__Account *find_live(const struct access *a, const char *name)
+{
+    const Meseta__Roster__Roster__Account *account = access_get(a, ACCESS_ACCOUNTS, name);
+    return account != NULL && rank_from_role(account->role) != RANK_NONE ? account : NULL;
+}
+
+int access_find_person(const struct access *a, const char *name,
+                       const Meseta__Roster__Roster__Account **ret_account, struct error *err)
+{
+    const Meseta__Roster__Roster__Account *account = find_live(a, name);
+    if (account == NULL)
+        return error_set(err, -EACCES,
+                         "'%.80s' is no user of this cluster: an admin runs 'mesos user add %.80s'",
+                         name, name);
+    if (account->secret_hash != NULL)
+        return error_set(err, -EACCES,
+                         "'%s' is a named login, not a person: it logs in with its secret", name);
+    *ret_account = account;
+    return 0;
+}
+
+// ---- accounts ----
+
+static int check_kind(const Meseta__Roster__Roster__Account *account, bool is_login,
+                      struct error *err)
+{
+    if (account == NULL || (account->secret_hash != NULL) == is_login)
+        return 0;
+    return error_set(err, -EEXIST, "'%s' is a %s: see 'mesos %s list'", account->name,
+                     is_login ? "person" : "named login", is_login ? "user" : "logins");
+}
+
+static int check_account(const Meseta__Roster__Roster__Account *account, struct error *err)
+{
+    enum rank rank = rank_from_role(account->role);
+    int r = access_check_name(account->name, "an account", NAME_SIZE_MAX, err);
+    if (r < 0)
+        return r;
+    if (rank == RANK_NONE)
+        return error_set(err, -EINVAL, "'%.80s' is no role: take admin, member or viewer",
+                         account->role);
+    if (strcmp(account->name, "root") == 0)
+        return error_set(err, -EINVAL,
+                         "root cannot be an account: on a master, root is an admin anyway");
+    if (account->user == NULL)
+        return 0;
+    if (account->secret_hash == NULL)
+        return error_set(err, -EINVAL, "A person runs work as herself, so she takes no 'user'");
+    if (strcmp(account->user, "root") == 0 && rank != RANK_ADMIN)
+        return error_set(err, -EINVAL, "Only an admin may run work as root: add --role=admin");
+    return access_check_name(account->user, "a Unix account", NAME_SIZE_MAX, err);
+}
+
+int access_put_account(struct access *a, const Meseta__Access__NewAccount *wish,
+                       const char *secret_hash, struct error *err)
+{
+    const Meseta__Roster__Roster__Account *former = find_live(a, wish->name);
+    Meseta__Roster__Roster__Account account = MESETA__ROSTER__ROSTER__ACCOUNT__INIT;
+    account.role = (char *)"member";
+    if (former != NULL)
+        account = *former;
+    account.name = wish->name;
+    account.role = wish->role != NULL ? wish->role : account.role;
+    account.user = wish->user != NULL ? wish->user : account.user;
+    account.secret_hash = wish->is_login ? (char *)secret_hash : NULL;
+    int r = check_kind(former, wish->is_login, err);
+    if (r == 0)
+        r = check_account(&account, err);
+    if (r < 0)
+        return r;
+    if (access_get(a, ACCESS_ACCOUNTS, wish->name) == NULL &&
+        a->tables[ACCESS_ACCOUNTS].count >= ACCOUNTS_MAX)
+        return error_set(err, -EPERM, "A cluster has room for %d names of accounts", ACCOUNTS_MAX);
+    if (former != NULL && rank_from_role(former->role) == RANK_ADMIN &&
+        rank_from_role(account.role) != RANK_ADMIN)
+        access_withdraw_tokens_of(a, account.name);
+    access_put(a, ACCESS_ACCOUNTS, account.name, &account.base);
+    return 0;
+}
+
+static void remove_laptop(struct access *a, const Meseta__Access__Laptop *laptop, int64_t now)
+{
+    access_revoke(a, laptop->key, now + ACCESS_PASS_LIFETIME_S);
+    access_delete(a, ACCESS_LAPTOPS, laptop->key);
+}
+
+// The name stays listed. Otherwise only the ACLs would limit its passes and frameworks.
+int access_remove_account(struct access *a, const char *name, bool is_login, int64_t now,
+                          struct error *err)
+{
+    const Meseta__Roster__Roster__Account *former = find_live(a, name);
+    if (former == NULL)
+        return error_set(err, -ENOENT, "There is no account '%.80s': see 'mesos %s list'", name,
+                         is_login ? "logins" : "user");
+    int r = check_kind(former, is_login, err);
+    if (r < 0)
+        return r;
+    MAP_FOREACH (&a->tables[ACCESS_LAPTOPS], entry) {
+        const Meseta__Access__Laptop *laptop = entry->value;
+        if (strcmp(laptop->user, name) == 0)
+            remove_laptop(a, laptop, now);
+    }
+    access_withdraw_tokens_of(a, name);
+    Meseta__Roster__Roster__Account account = MESETA__ROSTER__ROSTER__ACCOUNT__INIT;
+    account.name = former->name;
+    account.role = (char *)"none";
+    access_put(a, ACCESS_ACCOUNTS, name, &account.base);
+    return 0;
+}
+
+// ---- laptops ----
+
+struct access_grant access_grant_laptop(const struct access *a,
+                                        const Meseta__Access__Laptop *laptop)
+{
+    return (struct access_grant){.kind = MEMBER_KIND_PERSON,
+                                 .name = laptop->user,
+                                 .voucher = laptop->key,
+                                 .lifetime_s = access_pass_lifetime(a)};
+}
+
+static int check_laptop(const struct access *a, const char *user,
+                        const struct access_newcomer *newcomer, struct error *err)
+{
+    const Meseta__Roster__Roster__Account *account;
+    size_t count = 0;
+    MAP_FOREACH (&a->tables[ACCESS_LAPTOPS], entry)
+        if (strcmp(((const Meseta__Access__Laptop *)entry->value)->user, user) == 0)
+            count++;
+    if (count >= LAPTOPS_OF_PERSON_MAX)
+        return error_set(err, -EPERM,
+                         "'%s' has %d laptops: an admin runs 'mesos user remove %s --laptop=ID'",
+                         user, LAPTOPS_OF_PERSON_MAX, user);
+    int r = access_find_person(a, user, &account, err);
+    if (r == 0)
+        r = access_check_name(newcomer->name, "a laptop", 64, err);
+    return r < 0 ? r : access_check_new_key(a, newcomer->keys[MEMBER_KIND_PERSON], err);
+}
+
+int access_join_laptop(struct access *a, const Meseta__Access__Token *token,
+                       const struct access_newcomer *newcomer, int64_t now,
+                       struct access_grant *ret_grant, struct error *err)
+{
+    const char *key = newcomer->keys[MEMBER_KIND_PERSON];
+    const Meseta__Access__Laptop *known = access_get(a, ACCESS_LAPTOPS, key);
+    if (known != NULL && strcmp(known->token, token->hash) == 0) {
+        *ret_grant = access_grant_laptop(a, known);
+        return 0;
+    }
+    int r = access_check_token(a, token, now, err);
+    if (r == 0)
+        r = check_laptop(a, token->user, newcomer, err);
+    if (r < 0)
+        return r;
+    Meseta__Access__Laptop laptop = MESETA__ACCESS__LAPTOP__INIT;
+    laptop.key = (char *)key;
+    laptop.user = token->user;
+    laptop.name = (char *)newcomer->name;
+    laptop.joined = now;
+    laptop.token = token->hash;
+    access_use_token(a, token);
+    *ret_grant = access_grant_laptop(a, access_put(a, ACCESS_LAPTOPS, key, &laptop.base));
+    return 0;
+}
+
+int access_remove_laptop(struct access *a, const char *user, const char *id, int64_t now,
+                         struct error *err)
+{
+    MAP_FOREACH (&a->tables[ACCESS_LAPTOPS], entry) {
+        const Meseta__Access__Laptop *laptop = entry->value;
+        if (strlen(id) < ACCESS_ID_SIZE || !text_starts_with(laptop->key, id))
+            continue;
+        if (strcmp(laptop->user, user) == 0) {
+            remove_laptop(a, laptop, now);
+            return 0;
+        }
+    }
+    return error_set(err, -ENOENT, "'%.80s' has no laptop with this id: see 'mesos user list'",
+                     user);
+}
+
+// ---- passes ----
+
+int access_grant_pass(struct access *a, const char *principal, const char *user,
+                      struct access_grant *ret_grant, struct error *err)
+{
+    bool is_master = text_starts_with(principal, PRINCIPAL_MASTER_PREFIX);
+    if (!is_master && !text_starts_with(principal, PRINCIPAL_AGENT_PREFIX))
+        return error_set(err, -EACCES, "Only a machine of the cluster can ask for a pass");
+    const char *name = strchr(principal, ':') + 1;
+    const Meseta__Access__Machine *machine = access_get(a, ACCESS_MACHINES, name);
+    if (machine == NULL || (is_master && machine->master == NULL))
+        return error_set(err, -EACCES, "The machine '%s' is no member of the cluster", name);
+    if (!is_master && !machine->may_vouch)
+        return error_set(err, -EACCES,
+                         "The machine '%s' may not vouch for its users: work on a master, or ask "
+                         "an admin to run 'mesos machine vouch %s'",
+                         name, name);
+    const Meseta__Roster__Roster__Account *account;
+    int r = access_find_person(a, user, &account, err);
+    if (r < 0)
+        return r;
+    bool is_capped = !is_master && rank_from_role(account->role) == RANK_ADMIN;
+    *ret_grant = (struct access_grant){
+        .kind = MEMBER_KIND_PERSON,
+        .name = is_capped ? arena_printf(a->scratch, "%s%s", user, PRINCIPAL_MEMBER_SUFFIX)
+                          : account->name,
+        .voucher = (is_master ? machine->master : machine->agent)->fingerprint,
+        .lifetime_s = access_pass_lifetime(a),
+    };
+    return 0;
+}

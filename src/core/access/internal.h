@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the files of this core share.
+
+#pragma once
+
+#include <errno.h>
+#include <string.h>
+
+#include "access/access.h"
+#include "base/check.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "wire/wire.h"
+
+// For clocks that are behind the leader's.
+enum { ACCESS_SLACK_S = 3600 };
+
+// A record never changes. A change puts a new one in its place.
+struct access {
+    struct map tables[ACCESS_TABLE_COUNT]; // key -> message
+    struct map arenas;                     // registry key -> the arena of that message
+    struct map changed;                    // registry key -> its table, plus 1
+    struct map by_key;                     // fingerprint -> Machine
+    struct map by_host;                    // host -> Machine; no loopback hosts
+    bool has_new_roster;
+    // These last until access_take_changes.
+    struct arena *scratch;
+    struct arena **retired;
+    size_t retired_count;
+};
+
+// store.c
+// Stores a copy of the message, and returns that.
+const void *access_put(struct access *a, enum access_table table, const char *key,
+                       const ProtobufCMessage *message);
+void access_delete(struct access *a, enum access_table table, const char *key);
+void access_revoke(struct access *a, const char *key, int64_t expires);
+
+static inline const void *access_get(const struct access *a, enum access_table table,
+                                     const char *key)
+{
+    return map_get(&a->tables[table], key);
+}
+
+// names.c
+int access_check_name(const char *name, const char *what, size_t size_max, struct error *err);
+// Returns the host's one spelling, or NULL if it is neither a name nor an IP address.
+char *access_spell_host(struct arena *arena, const char *host);
+bool access_is_loopback(const char *host);
+
+// authority.c
+int64_t access_pass_lifetime(const struct access *a);
+void access_expose_authority(struct access *a);
+
+// tokens.c
+int access_check_token(const struct access *a, const Meseta__Access__Token *token, int64_t now,
+                       struct error *err);
+void access_use_token(struct access *a, const Meseta__Access__Token *token);
+void access_withdraw_tokens_of(struct access *a, const char *user);
+
+// machines.c
+int access_check_new_key(const struct access *a, const char *key, struct error *err);
+
+// accounts.c
+int access_find_person(const struct access *a, const char *name,
+                       const Meseta__Roster__Roster__Account **ret_account, struct error *err);
+int access_join_laptop(struct access *a, const Meseta__Access__Token *token,
+                       const struct access_newcomer *newcomer, int64_t now,
+                       struct access_grant *ret_grant, struct error *err);
+struct access_grant access_grant_laptop(const struct access *a,
+                                        const Meseta__Access__Laptop *laptop);

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The forms of names and hosts that may stand in a certificate.
+
+#include <arpa/inet.h>
+
+#include "access/internal.h"
+
+#define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+
+enum { HOST_SIZE_MAX = 253 };
+
+static bool is_word(const char *text, const char *allowed, size_t size_max)
+{
+    size_t size = strlen(text);
+    return size > 0 && size <= size_max && strspn(text, allowed) == size && text[0] != '-' &&
+           text[0] != '.';
+}
+
+int access_check_name(const char *name, const char *what, size_t size_max, struct error *err)
+{
+    if (is_word(name, LETTERS_AND_DIGITS "._-@", size_max))
+        return 0;
+    return error_set(err, -EINVAL,
+                     "'%.80s' cannot be the name of %s: take up to %zu letters, digits and '._-@', "
+                     "and begin with a letter or digit",
+                     name, what, size_max);
+}
+
+char *access_spell_host(struct arena *arena, const char *host)
+{
+    struct in6_addr ip;
+    char text[INET6_ADDRSTRLEN];
+    if (inet_pton(AF_INET6, host, &ip) == 1)
+        return arena_strdup(arena, inet_ntop(AF_INET6, &ip, text, sizeof(text)));
+    if (!is_word(host, LETTERS_AND_DIGITS "._-", HOST_SIZE_MAX))
+        return NULL;
+    return text_lower(arena_strdup(arena, host));
+}
+
+bool access_is_loopback(const char *host)
+{
+    uint8_t ip[4];
+    if (inet_pton(AF_INET, host, ip) == 1)
+        return ip[0] == 127;
+    return strcmp(host, "localhost") == 0 || strcmp(host, "::1") == 0;
+}

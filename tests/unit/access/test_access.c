@@ -1,0 +1,382 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Who belongs to a secure cluster. After each call the core is built again from what it has stored,
+// and a refused call must have stored nothing.
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <errno.h>
+#include <string.h>
+
+#include "access/access.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "wire/wire.h"
+
+enum { START = 1800000000, DAY = ACCESS_DAY_S };
+
+static struct access *a;
+static struct arena *arena;
+static struct map stored; // key -> struct buf
+static struct roster *roster;
+static int64_t now;
+static size_t change_count;
+static bool has_new_roster;
+static struct error err;
+static char granted[200]; // "KIND NAME VOUCHER HOSTS..." of the last grant
+
+static void store(void *ctx, const char *key, const void *value, size_t size)
+{
+    (void)ctx;
+    change_count++;
+    map_remove(&stored, key);
+    if (value == NULL)
+        return;
+    struct buf *copy = arena_zalloc(arena, sizeof(*copy));
+    *copy = (struct buf){.data = arena_dup(arena, value, size), .size = size};
+    map_put(&stored, key, copy);
+}
+
+static int settle(int result)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    change_count = 0;
+    has_new_roster = access_take_changes(a, now, store, NULL);
+    assert_true(result == 0 || change_count == 0);
+    access_free(a);
+    a = access_new();
+    MAP_FOREACH (&stored, entry) {
+        const struct buf *value = entry->value;
+        assert_int_equal(access_load(a, entry->key, value->data, value->size, NULL), 0);
+    }
+    assert_int_equal(access_loaded(a, NULL), 0);
+    access_put_roster(a, &text);
+    assert_null(strstr(text.data, "PRIVATE"));
+    roster_free(roster);
+    assert_int_equal(roster_parse(text.data, text.size, &roster, NULL), 0);
+    return result;
+}
+
+#define OK(call) assert_int_equal(settle(call), 0)
+#define REFUSED(call, why)                                                                         \
+    do {                                                                                           \
+        assert_true(settle(call) < 0);                                                             \
+        if (strstr(err.text, why) == NULL)                                                         \
+            fail_msg("%s", err.text);                                                              \
+    } while (0)
+
+// JSON with ' for "
+static void *parse(const ProtobufCMessageDescriptor *descriptor, const char *text)
+{
+    char *json = arena_strdup(arena, text);
+    ProtobufCMessage *message = NULL;
+    for (char *at = json; (at = strchr(at, '\'')) != NULL;)
+        *at = '"';
+    assert_int_equal(wire_json_decode(descriptor, arena, json, strlen(json), &message, NULL), 0);
+    return message;
+}
+
+static Meseta__Access__Authority *authority(const char *name, bool is_of_site)
+{
+    return parse(&meseta__access__authority__descriptor,
+                 arena_printf(arena,
+                              "{'certificate':'%s','fingerprint':'%s','key':'PRIVATE',"
+                              "'expires':%lld,'is_of_site':%s}",
+                              name, name, (long long)now + 3650LL * DAY,
+                              is_of_site ? "true" : "false"));
+}
+
+static int note(int result, const struct access_grant *grant)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    if (result < 0)
+        return result;
+    buf_printf(&text, "%s %s", member_kind_name(grant->kind), grant->name);
+    if (grant->voucher != NULL)
+        buf_printf(&text, " by %s", grant->voucher);
+    for (size_t i = 0; i < grant->host_count; i++)
+        buf_printf(&text, " %s", grant->hosts[i]);
+    text_format(granted, sizeof(granted), "%s", text.data);
+    return 0;
+}
+
+static int add_token(const char *hash, const char *wish)
+{
+    const Meseta__Access__Token *token;
+    return access_add_token(a, parse(&meseta__access__new_token__descriptor, wish), hash, "ops",
+                            now, &token, &err);
+}
+
+static int join_as(struct access_newcomer newcomer, enum member_kind kind)
+{
+    struct access_grant grants[MEMBER_KIND_COUNT];
+    return note(access_join(a, &newcomer, now, grants, &err), &grants[kind]);
+}
+
+// Its keys are "agent-KEY" and "master-KEY". A master has a port.
+static int join(const char *token, const char *name, const char *key, const char *host,
+                uint32_t port)
+{
+    struct access_newcomer newcomer = {token, name, (const char *[]){host, "172.17.0.1", "::1"}, 3,
+                                       .port = port};
+    newcomer.keys[MEMBER_KIND_AGENT] = arena_printf(arena, "agent-%s", key);
+    newcomer.keys[MEMBER_KIND_MASTER] = port != 0 ? arena_printf(arena, "master-%s", key) : NULL;
+    return join_as(newcomer, port != 0 ? MEMBER_KIND_MASTER : MEMBER_KIND_AGENT);
+}
+
+static int log_in(const char *token, const char *key)
+{
+    return join_as((struct access_newcomer){token, "laptop", .keys[MEMBER_KIND_PERSON] = key},
+                   MEMBER_KIND_PERSON);
+}
+
+static int renew(const char *key, const char *host)
+{
+    struct access_grant grant;
+    return note(access_renew(a, key, &host, host != NULL, now, &grant, &err), &grant);
+}
+
+static int pass(const char *principal, const char *user)
+{
+    struct access_grant grant;
+    return note(access_grant_pass(a, principal, user, &grant, &err), &grant);
+}
+
+static int put_account(const char *wish)
+{
+    return access_put_account(a, parse(&meseta__access__new_account__descriptor, wish), "hash",
+                              &err);
+}
+
+static size_t tidy_at(int64_t time)
+{
+    now = time;
+    access_tidy(a, now);
+    settle(0);
+    return roster_message(roster)->n_authorities;
+}
+
+// The cluster has the master m1, the agent a1, and the tokens "masters" and "agents".
+static int set_up(void **state)
+{
+    (void)state;
+    now = START;
+    arena = arena_new(0, 0);
+    a = access_new();
+    Meseta__Access__Authority *first = authority("first", false);
+    Meseta__Access__Founding founding = MESETA__ACCESS__FOUNDING__INIT;
+    founding.cluster =
+        parse(&meseta__access__cluster__descriptor, "{'version':1,'lifetime_seconds':86400}");
+    founding.cluster->authorities = &first;
+    founding.cluster->n_authorities = 1;
+    const struct access_newcomer self = {
+        NULL, "m1", (const char *[]){"m1"}, 1, {"master-1", "agent-1"}, 5050, 8080};
+    assert_int_equal(
+        access_draft_machine(arena, &self, founding.cluster, now, &founding.machine, &err), 0);
+    OK(access_found(a, &founding, &err));
+    OK(add_token("masters", "{'kind':'master'}"));
+    OK(add_token("agents", "{'kind':'agent'}"));
+    OK(join("agents", "a1", "a1", "A1.example", 0));
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    a = access_free(a);
+    roster = roster_free(roster);
+    map_free(&stored);
+    arena_free(arena);
+    return 0;
+}
+
+static void test_a_token_admits_its_kind_while_it_lasts(void **state)
+{
+    (void)state;
+    REFUSED(join("wrong", "a2", "2", "a2", 0), "does not know the token");
+    REFUSED(join("agents", "m2", "2", "m2", 5050), "admits only an agent");
+    REFUSED(log_in("masters", "key"), "admits only a master");
+    OK(add_token("once", "{'kind':'agent','uses':1}"));
+    OK(join("once", "a2", "2", "a2", 0));
+    assert_false(has_new_roster);
+    OK(join("once", "a2", "2", "a2", 0));
+    REFUSED(join("once", "a3", "3", "a3", 0), "used up");
+    OK(add_token("0123456789abcdef", "{'kind':'agent'}"));
+    REFUSED(access_withdraw_token(a, "0", &err), "No token");
+    OK(access_withdraw_token(a, "0123456789ab", &err));
+    REFUSED(join("0123456789abcdef", "a3", "3", "a3", 0), "withdrawn");
+    tidy_at(START + DAY);
+    REFUSED(join("agents", "a3", "3", "a3", 0), "has expired");
+    tidy_at(START + 9 * DAY);
+    assert_int_equal(access_table(a, ACCESS_TOKENS)->count, 0);
+    REFUSED(add_token("x", "{'kind':'agent','uses':0}"), "at least one");
+    REFUSED(add_token("x", "{'kind':'agent','ttl_seconds':0}"), "must last");
+}
+
+static void test_names_hosts_and_keys_belong_to_one_machine(void **state)
+{
+    (void)state;
+    assert_string_equal(granted, "agent a1 a1.example 172.17.0.1 ::1");
+    REFUSED(join("agents", "a1", "new", "elsewhere", 0), "mesos machine remove a1");
+    REFUSED(join("agents", "a2", "2", "M1", 0), "mesos machine remove m1");
+    REFUSED(join("agents", "a2", "a1", "a2", 0), "a new key");
+    REFUSED(join("agents", "a:2", "2", "a2", 0), "cannot be the name");
+    REFUSED(join("agents", "a2", "2", "*.example", 0), "neither a host name");
+    OK(join("agents", "a2", "2", "a2", 0));
+    assert_string_equal(granted, "agent a2 a2 ::1");
+    OK(renew("agent-2", "m1"));
+    assert_string_equal(granted, "agent a2 a2 ::1");
+    OK(renew("agent-2", "moved"));
+    assert_string_equal(granted, "agent a2 moved");
+    OK(join("agents", "a3", "3", "a2", 0));
+    OK(join("masters", "m2", "m2", "127.0.0.1", 1));
+    REFUSED(join("masters", "m3", "m3", "127.0.0.1", 1), "mesos machine remove m2");
+    OK(join("masters", "m3", "m3", "127.0.0.1", 2));
+    assert_string_equal(roster_find_master(roster, "master-m3")->address, "127.0.0.1:2");
+}
+
+static void test_only_a_masters_key_changes_its_hosts(void **state)
+{
+    (void)state;
+    OK(renew("agent-1", "other"));
+    assert_string_equal(granted, "agent m1 m1");
+    OK(renew("master-1", "m1"));
+    assert_false(has_new_roster);
+    uint64_t version = roster_message(roster)->version;
+    OK(renew("master-1", "other"));
+    assert_string_equal(granted, "master m1 m1 other");
+    assert_true(roster_message(roster)->version > version);
+}
+
+static void test_a_removed_key_stays_revoked_while_its_certificates_last(void **state)
+{
+    (void)state;
+    OK(access_change_settings(
+        a, parse(&meseta__access__settings__descriptor, "{'lifetime_seconds':60}"), &err));
+    OK(renew("agent-a1", NULL));
+    OK(access_remove_machine(a, "a1", NULL, now, &err));
+    REFUSED(renew("agent-a1", NULL), "was removed");
+    REFUSED(join("agents", "a1", "a1", "a1.example", 0), "a new key");
+    OK(join("agents", "a1", "new", "a1.example", 0));
+    tidy_at(START + DAY);
+    assert_true(roster_is_revoked(roster, "agent-a1"));
+    tidy_at(START + 2 * DAY);
+    assert_false(roster_is_revoked(roster, "agent-a1"));
+    now += 300LL * DAY;
+    OK(renew("agent-new", NULL));
+}
+
+static void test_an_old_authority_stays_while_it_is_needed(void **state)
+{
+    (void)state;
+    OK(access_replace_authority(a, authority("second", false), false, now, &err));
+    assert_string_equal(roster_message(roster)->authorities[0], "second");
+    assert_null(access_cluster(a)->authorities[1]->key);
+    REFUSED(join("agents", "a2", "2", "a2", 0), "older than the cluster's authority");
+    OK(renew("master-1", NULL));
+    OK(renew("agent-1", NULL));
+    assert_int_equal(tidy_at(START + 1000), 2);
+    OK(renew("agent-a1", NULL));
+    assert_int_equal(tidy_at(START + 1001), 2);
+    assert_int_equal(tidy_at(START + 1100), 1);
+    OK(access_replace_authority(a, authority("third", false), false, now, &err));
+    assert_int_equal(tidy_at(START + DAY + 999), 2);
+    assert_int_equal(tidy_at(START + DAY + 1001), 1);
+    OK(access_replace_authority(a, authority("fourth", false), true, now, &err));
+    assert_int_equal(roster_message(roster)->n_authorities, 1);
+    assert_false(access_wants_authority(a, now + 2000LL * DAY));
+    assert_true(access_wants_authority(a, now + 3000LL * DAY));
+}
+
+static void test_a_removed_master_takes_the_authority_with_it(void **state)
+{
+    (void)state;
+    REFUSED(access_remove_machine(a, "m1", authority("second", false), now, &err), "last master");
+    OK(join("masters", "m2", "2", "m2", 5050));
+    OK(access_remove_machine(a, "m1", authority("second", false), now, &err));
+    assert_null(roster_find_master(roster, "master-1"));
+    assert_true(roster_is_revoked(roster, "master-1") && roster_is_revoked(roster, "agent-1"));
+    assert_int_equal(roster_message(roster)->n_authorities, 1);
+    assert_string_equal(roster_message(roster)->authorities[0], "second");
+
+    OK(access_replace_authority(a, authority("site", true), false, now, &err));
+    assert_false(access_wants_authority(a, now + 3600LL * DAY));
+    OK(add_token("later", "{'kind':'master'}"));
+    OK(join("later", "m3", "3", "m3", 5050));
+    OK(access_remove_machine(a, "m2", authority("unused", false), now, &err));
+    assert_true(access_signer(a)->is_of_site && access_signer(a)->is_exposed);
+    REFUSED(access_replace_authority(a, authority("site", true), false, now, &err), "a new key");
+    OK(access_replace_authority(a, authority("new site", true), false, now, &err));
+    assert_int_equal(roster_message(roster)->n_authorities, 1);
+}
+
+static void test_who_vouches_for_whom(void **state)
+{
+    (void)state;
+    REFUSED(pass("master:m1", "ann"), "mesos user add ann");
+    OK(put_account("{'name':'ann'}"));
+    OK(pass("master:m1", "ann"));
+    assert_string_equal(granted, "person ann by master-1");
+    REFUSED(pass("agent:a1", "ann"), "mesos machine vouch a1");
+    REFUSED(pass("master:a1", "ann"), "no member");
+    REFUSED(pass("ann", "ann"), "Only a machine");
+    OK(access_set_vouching(a, "a1", true, &err));
+    OK(put_account("{'name':'ann','role':'admin'}"));
+    OK(put_account("{'name':'ann'}"));
+    OK(pass("agent:a1", "ann"));
+    assert_string_equal(granted, "person ann:member by agent-a1");
+    OK(put_account("{'name':'ci','is_login':true,'user':'builder'}"));
+    REFUSED(pass("master:m1", "ci"), "named login");
+    REFUSED(put_account("{'name':'ci'}"), "named login");
+    REFUSED(put_account("{'name':'root'}"), "root cannot");
+    REFUSED(put_account("{'name':'ci','is_login':true,'user':'root'}"), "Only an admin");
+    REFUSED(put_account("{'name':'bob','user':'ann'}"), "as herself");
+    REFUSED(put_account("{'name':'master:m1'}"), "cannot be the name");
+    REFUSED(put_account("{'name':'bob','role':'none'}"), "no role");
+}
+
+static void test_a_removed_person_keeps_nothing(void **state)
+{
+    (void)state;
+    REFUSED(add_token("one", "{'kind':'person','user':'ops'}"), "mesos user add ops");
+    OK(put_account("{'name':'ops','role':'admin'}"));
+    OK(add_token("one", "{'kind':'person','user':'ops'}"));
+    OK(add_token("two", "{'kind':'person','user':'ops'}"));
+    OK(log_in("one", "0123456789abcdef"));
+    OK(log_in("one", "0123456789abcdef"));
+    REFUSED(log_in("one", "second"), "mesos user token ops");
+    OK(log_in("two", "second"));
+    OK(access_remove_laptop(a, "ops", "0123456789ab", now, &err));
+    REFUSED(renew("0123456789abcdef", NULL), "was removed");
+    OK(renew("second", "ignored"));
+    assert_string_equal(granted, "person ops by second");
+    OK(access_remove_account(a, "ops", false, now, &err));
+    assert_int_equal(roster_find_standing(roster, "ops").rank, RANK_NONE);
+    assert_true(roster_is_revoked(roster, "second"));
+    REFUSED(join("masters", "m2", "2", "m2", 5050), "withdrawn");
+    OK(put_account("{'name':'ops'}"));
+    assert_int_equal(roster_find_standing(roster, "ops").rank, RANK_MEMBER);
+    REFUSED(renew("second", NULL), "was removed");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_a_token_admits_its_kind_while_it_lasts),
+        TEST(test_names_hosts_and_keys_belong_to_one_machine),
+        TEST(test_only_a_masters_key_changes_its_hosts),
+        TEST(test_a_removed_key_stays_revoked_while_its_certificates_last),
+        TEST(test_an_old_authority_stays_while_it_is_needed),
+        TEST(test_a_removed_master_takes_the_authority_with_it),
+        TEST(test_who_vouches_for_whom),
+        TEST(test_a_removed_person_keeps_nothing),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
