@@ -18,6 +18,7 @@
 #include "base/text_file.h"
 #include "env/service.h"
 #include "model/operation.h"
+#include "net/membership.h"
 
 enum { FILE_SIZE_MAX = 16 << 20 };
 
@@ -388,6 +389,7 @@ int api_router_set_gate(struct api_router *router, const struct api_gate_options
                          : strcmp(router->process, "marathon") == 0 ? "marathon-"
                                                                     : "mesos-agent-";
     router->env = options->env;
+    router->roster = membership_roster();
     int r = 0;
     if (options->audit_log != NULL)
         r = audit_new(options->env, options->audit_log, options->audit_looks, &router->audit, err);
@@ -436,6 +438,11 @@ const char *api_router_secret(const struct api_router *router, const char *princ
 const struct acls *api_router_acls(const struct api_router *router)
 {
     return router->acls;
+}
+
+const struct roster *api_router_roster(const struct api_router *router)
+{
+    return router->roster;
 }
 
 void api_router_set_check(struct api_router *router, api_check_fn *check, void *ctx)

@@ -22,6 +22,7 @@
 struct api_router;
 struct env;
 struct http_request;
+struct roster;
 
 // Groups of routes that can each require a password. `WWW-Authenticate` names them like
 // "mesos-master-readonly".
@@ -66,6 +67,9 @@ const char *api_router_secret(const struct api_router *router, const char *princ
                               bool *ret_is_hashed);
 // Lives as long as the router. NULL: everybody may do everything.
 const struct acls *api_router_acls(const struct api_router *router);
+// The newest roster of a daemon with --membership, else NULL. The pointer stays the same while the
+// content changes. net/membership.h tells of changes, and takes the leading master's roster.
+const struct roster *api_router_roster(const struct api_router *router);
 
 // The client of a request. Lives as long as the router; its view changes when the ACLs are
 // reloaded.

@@ -31,9 +31,10 @@ struct api_router {
     struct map disabled; // paths of no route that are disabled -> the router
     struct api_origins origins;
     struct env *env;
-    struct audit *audit; // NULL: no audit log
-    struct login *login; // NULL: no login is required
-    struct acls *acls;   // NULL: everybody may do everything
+    struct audit *audit;         // NULL: no audit log
+    struct login *login;         // NULL: no login is required
+    struct acls *acls;           // NULL: everybody may do everything
+    const struct roster *roster; // NULL: the daemon has no --membership
     struct principal nobody;
     api_judge_fn *judge; // NULL: the ACLs
     void *judge_ctx;

@@ -34,7 +34,8 @@ static int address_fill(const char *text, const char *host, size_t size, const c
     memcpy(ret_address->host, host, size);
     ret_address->host[size] = '\0';
     ret_address->port = (uint16_t)number;
-    ret_address->is_tls = ret_address->is_plain = false;
+    ret_address->is_tls = ret_address->is_plain = ret_address->is_agent = false;
+    ret_address->trust = NULL;
     return 0;
 }
 

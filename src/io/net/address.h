@@ -17,8 +17,10 @@ enum { ADDRESS_TEXT_SIZE = ADDRESS_HOST_SIZE + 8 };
 struct address {
     char host[ADDRESS_HOST_SIZE]; // name or IP; an IPv6 address without its brackets
     uint16_t port;
-    bool is_tls;   // it was written with https://
-    bool is_plain; // speak no TLS there, whatever the settings of this process are
+    bool is_tls;             // it was written with https://
+    bool is_plain;           // speak no TLS there, whatever the settings of this process are
+    bool is_agent;           // in a secure cluster, any other server must have a master's key
+    struct tls_trust *trust; // in place of the process' TLS settings; NULL: none. It is not held
 };
 
 // Parses "host:port", "[::1]:5050", or "host" with `default_port`. The -EINVAL text quotes the
@@ -46,5 +48,8 @@ static inline struct http_client *address_new_client(struct env *env, const stru
     struct http_client *client = http_client_new(env, address->host, address->port);
     if (address->is_plain)
         http_client_speak_plainly(client);
+    if (address->is_agent)
+        http_client_expect_agent(client, NULL);
+    http_client_use_trust(client, address->trust);
     return client;
 }

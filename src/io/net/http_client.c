@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "net/answer.h"
+#include "net/tls_session.h"
 #include "net/transport.h"
 
 #define CLIENT_MAGIC UINT32_C(0x48434c49)
@@ -47,6 +48,7 @@ struct http_client {
     bool is_plain;
     uint16_t port;
     char *host;
+    struct tls_goal goal;
     struct env *env;
     struct transport *transport;
     struct http_call *current; // the one that is being sent or answered
@@ -176,6 +178,7 @@ static void advance(struct http_client *c)
         return;
     if (c->transport == NULL) {
         c->transport = transport_connect(c->env, c->host, c->port, &client_callbacks, c);
+        transport_set_goal(c->transport, &c->goal);
         if (c->is_plain)
             transport_speak_plainly(c->transport);
     } else if (c->connected) {
@@ -206,6 +209,7 @@ static void on_client_hook(struct env_hook *hook, struct instant now)
         return;
     }
     answer_free(&c->answer);
+    tls_goal_free(&c->goal);
     mem_free(c->host);
     c->magic = 0;
     mem_free(c);
@@ -357,6 +361,20 @@ struct http_client *http_client_new(struct env *env, const char *host, uint16_t 
 void http_client_speak_plainly(struct http_client *c)
 {
     c->is_plain = true;
+}
+
+void http_client_use_trust(struct http_client *c, struct tls_trust *trust)
+{
+    tls_trust_hold(trust);
+    tls_trust_release(c->goal.trust);
+    c->goal.trust = trust;
+}
+
+void http_client_expect_agent(struct http_client *c, const char *machine)
+{
+    mem_free(c->goal.machine);
+    c->goal.is_agent = true;
+    c->goal.machine = mem_strdup(machine);
 }
 
 void http_client_pipeline(struct http_client *c, size_t under_way_max)

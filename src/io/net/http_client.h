@@ -14,6 +14,7 @@
 
 struct http_client;
 struct http_call;
+struct tls_trust;
 
 struct http_call_options {
     const char *method;                // "POST"
@@ -40,6 +41,13 @@ struct http_call_callbacks {
 struct http_client *http_client_new(struct env *env, const char *host, uint16_t port);
 // Turns TLS off for this client, whatever the process' settings are. Call it before the first send.
 void http_client_speak_plainly(struct http_client *c);
+// New connections speak TLS with this trust, in place of the process' settings. It holds a
+// reference.
+void http_client_use_trust(struct http_client *c, struct tls_trust *trust);
+// In a secure cluster, a server must have a master's key unless this is called before the first
+// send. `machine` is the agent's name in the cluster; with NULL, its certificate must name the
+// host.
+void http_client_expect_agent(struct http_client *c, const char *machine);
 // Enables pipelining: up to `under_way_max` calls (by default 1) may be in flight, once the
 // connection has delivered a response. If it breaks, the calls in flight fail, and the peer may or
 // may not have handled them.

@@ -27,7 +27,19 @@ static struct {
     bool is_server;
     void (*on_reloaded)(void *ctx);
     void *ctx;
+    // In a secure cluster, one of these stands in for `context`.
+    struct tls_trust *trust;
+    tls_find_trust_fn *find_trust;
 } active;
+
+static char curves_default[] = "auto", scheme_default[] = "openssl";
+static const struct tls_settings member_settings = {
+    .enabled = true,
+    .enable_tls_v1_2 = true,
+    .enable_tls_v1_3 = true,
+    .ecdh_curves = curves_default,
+    .hostname_validation_scheme = scheme_default,
+};
 
 bool tls_is_on(void)
 {
@@ -47,7 +59,17 @@ const struct tls_settings *tls_active_settings(void)
 
 SSL_CTX *tls_active_context(void)
 {
-    return active.context;
+    return active.trust != NULL ? active.trust->context : active.context;
+}
+
+struct tls_trust *tls_active_trust(void)
+{
+    return active.trust;
+}
+
+tls_find_trust_fn *tls_active_trust_finder(void)
+{
+    return active.find_trust;
 }
 
 const char *tls_last_reason(void)
@@ -194,9 +216,11 @@ static int set_protocols(const struct tls_settings *s, SSL_CTX *context, struct 
     return 0;
 }
 
-static int make_context(const struct tls_settings *s, bool is_server, SSL_CTX **ret_context,
-                        struct error *err)
+int tls_make_bare_context(const struct tls_settings *settings, SSL_CTX **ret_context,
+                          struct error *err)
 {
+    // Threads may still use OpenSSL at exit, so it must not clean up then.
+    OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
     ERR_clear_error();
     SSL_CTX *context = SSL_CTX_new(TLS_method());
     if (context == NULL)
@@ -205,15 +229,29 @@ static int make_context(const struct tls_settings *s, bool is_server, SSL_CTX **
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(context, 0);
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
+    int r = set_protocols(settings != NULL ? settings : &member_settings, context, err);
+    if (r < 0)
+        SSL_CTX_free(context);
+    else
+        *ret_context = context;
+    return r;
+}
+
+static int make_context(const struct tls_settings *s, bool is_server, SSL_CTX **ret_context,
+                        struct error *err)
+{
+    SSL_CTX *context;
+    int r = tls_make_bare_context(s, &context, err);
+    if (r < 0)
+        return r;
     SSL_CTX_set_verify_depth(context, (int)s->verification_depth);
-    int r = set_protocols(s, context, err);
     bool has_certificate = s->cert_file != NULL && s->key_file != NULL;
-    if (r == 0 && s->load_keystore != NULL) {
+    if (s->load_keystore != NULL) {
         r = s->load_keystore(s, context, err);
         if (r == 0)
             warn_of_dates(context, s->keystore);
         has_certificate = false; // the keystore takes precedence
-    } else if (r == 0 && is_server && !has_certificate && !s->asks_only)
+    } else if (is_server && !has_certificate && !s->asks_only)
         r = error_set(err, -EINVAL,
                       "TLS needs a certificate and its key: set LIBPROCESS_SSL_CERT_FILE and "
                       "LIBPROCESS_SSL_KEY_FILE, or --ssl_cert_file and --ssl_key_file");
@@ -238,8 +276,6 @@ int tls_start(const struct tls_settings *settings, bool is_server, struct error 
     CHECK(active.settings == NULL);
     if (!settings->enabled)
         return 0;
-    // Threads may still use OpenSSL at exit, so it must not clean up then.
-    OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
     int r = make_context(settings, is_server, &active.context, err);
     if (r < 0)
         return r;
@@ -248,8 +284,17 @@ int tls_start(const struct tls_settings *settings, bool is_server, struct error 
     return 0;
 }
 
+void tls_use_trust(const struct tls_settings *settings, struct tls_trust *trust)
+{
+    CHECK(active.context == NULL);
+    tls_trust_release(active.trust);
+    active.trust = trust;
+    active.settings = settings;
+}
+
 void tls_stop(void)
 {
+    active.trust = tls_trust_release(active.trust);
     SSL_CTX_free(TAKE_PTR(active.context));
     active.settings = NULL;
 }
@@ -306,8 +351,8 @@ void tls_on_reloaded(void (*run)(void *ctx), void *ctx)
 
 void tls_reload(struct env *env)
 {
-    if (!tls_is_on())
-        return;
+    if (active.context == NULL)
+        return; // TLS is off, or the membership follows its own files
     struct reload *reload = mem_zalloc(sizeof(*reload));
     reload->work = (struct env_work){.run = run_reload, .done = on_reloaded, .drop = drop_reload};
     reload->settings = active.settings;
@@ -337,6 +382,22 @@ int tls_start_client(char *const environment[], bool is_wanted, struct error *er
         is_client_started = r == 0;
     } else if (is_wanted && !tls_is_on()) {
         r = error_set(err, -EINVAL, "This program has begun without TLS already");
+    }
+    pthread_mutex_unlock(&client_lock);
+    return r;
+}
+
+int tls_use_trust_finder(tls_find_trust_fn *find, struct error *err)
+{
+    int r = 0;
+    pthread_mutex_lock(&client_lock);
+    if (is_client_started || tls_is_on()) {
+        r = error_set(err, -EBUSY, "This program has begun without the cluster's membership");
+    } else {
+        client_settings = member_settings;
+        active.find_trust = find;
+        active.settings = &client_settings;
+        is_client_started = true;
     }
     pthread_mutex_unlock(&client_lock);
     return r;

@@ -15,11 +15,13 @@
 #include "net/tls_context.h"
 
 struct tls_session {
-    SSL *ssl;
-    char *host;      // of a client session; NULL: a server session
-    const char *in;  // input of the current call
-    size_t in_size;  // bytes left of it
-    struct buf *out; // output of the current call
+    SSL *ssl;              // NULL until the first step, if that has to find the trust
+    struct tls_goal goal;  // its trust is NULL outside secure clusters
+    struct tls_peer *peer; // of a server session with a trust
+    char *host;            // of a client session; NULL: a server session
+    const char *in;        // input of the current call
+    size_t in_size;        // bytes left of it
+    struct buf *out;       // output of the current call
 };
 
 // ---- OpenSSL's input and output ----
@@ -71,30 +73,73 @@ static bool is_ip(const char *host)
     return inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
 }
 
-struct tls_session *tls_session_new(const char *host)
+struct tls_trust *tls_trust_hold(struct tls_trust *trust)
+{
+    if (trust != NULL)
+        atomic_fetch_add(&trust->references, 1);
+    return trust;
+}
+
+struct tls_trust *tls_trust_release(struct tls_trust *trust)
+{
+    if (trust != NULL && atomic_fetch_sub(&trust->references, 1) == 1)
+        trust->destroy(trust);
+    return NULL;
+}
+
+struct tls_goal tls_goal_copy(const struct tls_goal *goal)
+{
+    return (struct tls_goal){tls_trust_hold(goal->trust), goal->is_agent,
+                             mem_strdup(goal->machine)};
+}
+
+void tls_goal_free(struct tls_goal *goal)
+{
+    tls_trust_release(goal->trust);
+    mem_free(goal->machine);
+    *goal = (struct tls_goal){0};
+}
+
+static int find_verify_mode(const struct tls_session *s)
+{
+    if (s->goal.trust != NULL) // a client may show no certificate, or a bad one
+        return s->host == NULL ? SSL_VERIFY_PEER : SSL_VERIFY_NONE;
+    const struct tls_settings *settings = tls_active_settings();
+    if (s->host == NULL && settings->require_client_cert)
+        return SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+    return s->host != NULL && settings->verify_server_cert ? SSL_VERIFY_PEER : SSL_VERIFY_NONE;
+}
+
+static void make_ssl(struct tls_session *s)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once(&once, make_method);
-    const struct tls_settings *settings = tls_active_settings();
-    struct tls_session *s = mem_zalloc(sizeof(*s));
-    s->host = mem_strdup(host);
-    s->ssl = SSL_new(tls_active_context());
+    s->ssl = SSL_new(s->goal.trust != NULL ? s->goal.trust->context : tls_active_context());
     BIO *bio = BIO_new(method);
     CHECK(s->ssl != NULL && bio != NULL);
     BIO_set_data(bio, s);
     BIO_set_init(bio, 1);
     SSL_set_bio(s->ssl, bio, bio);
-    if (host == NULL) {
+    SSL_set_verify(s->ssl, find_verify_mode(s), NULL);
+    if (s->host == NULL) {
         SSL_set_accept_state(s->ssl);
-        if (settings->require_client_cert)
-            SSL_set_verify(s->ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
-        return s;
+        return;
     }
     SSL_set_connect_state(s->ssl);
-    if (settings->verify_server_cert)
-        SSL_set_verify(s->ssl, SSL_VERIFY_PEER, NULL);
-    if (!is_ip(host))
-        SSL_set_tlsext_host_name(s->ssl, host);
+    if (!is_ip(s->host))
+        SSL_set_tlsext_host_name(s->ssl, s->host);
+}
+
+struct tls_session *tls_session_new(const char *host, const struct tls_goal *goal)
+{
+    struct tls_session *s = mem_zalloc(sizeof(*s));
+    s->host = mem_strdup(host);
+    if (goal != NULL)
+        s->goal = tls_goal_copy(goal);
+    if (s->goal.trust == NULL)
+        s->goal.trust = tls_trust_hold(tls_active_trust());
+    if (s->goal.trust != NULL || tls_active_trust_finder() == NULL)
+        make_ssl(s);
     return s;
 }
 
@@ -102,6 +147,8 @@ struct tls_session *tls_session_free(struct tls_session *s)
 {
     if (s != NULL) {
         SSL_free(s->ssl);
+        tls_goal_free(&s->goal);
+        mem_free(s->peer);
         mem_free(s->host);
         mem_free(s);
     }
@@ -111,6 +158,11 @@ struct tls_session *tls_session_free(struct tls_session *s)
 SSL *tls_session_ssl(const struct tls_session *s)
 {
     return s->ssl;
+}
+
+const struct tls_peer *tls_session_peer(const struct tls_session *s)
+{
+    return s != NULL ? s->peer : NULL;
 }
 
 static void begin(struct tls_session *s, const char *data, size_t size, struct buf *out)
@@ -142,14 +194,34 @@ static int explain(const struct tls_session *s, struct error *err)
     return error_set(err, -EPROTO, "TLS: %s", tls_last_reason());
 }
 
+// In a secure cluster, the trust judges the peer as the last part of the handshake.
+static int judge_peer(struct tls_session *s, struct error *err)
+{
+    const struct tls_trust *trust = s->goal.trust;
+    X509 *certificate = SSL_get0_peer_certificate(s->ssl);
+    STACK_OF(X509) *chain = SSL_get_peer_cert_chain(s->ssl);
+    if (s->host != NULL)
+        return trust->check_server(trust, certificate, chain, &s->goal, s->host, err);
+    if (certificate != NULL)
+        s->peer = trust->identify_client(trust, certificate, chain);
+    return TLS_DONE;
+}
+
 int tls_session_shake(struct tls_session *s, const char *data, size_t size, size_t *ret_used,
                       struct buf *out, struct error *err)
 {
+    *ret_used = 0;
+    if (s->ssl == NULL) {
+        int found = tls_active_trust_finder()(&s->goal.trust, err);
+        if (found < 0)
+            return found;
+        make_ssl(s);
+    }
     begin(s, data, size, out);
     int r = SSL_do_handshake(s->ssl);
     *ret_used = size - s->in_size;
     if (r == 1)
-        return TLS_DONE;
+        return s->goal.trust != NULL ? judge_peer(s, err) : TLS_DONE;
     if (SSL_get_error(s->ssl, r) == SSL_ERROR_WANT_READ)
         return TLS_NEEDS_MORE;
     r = explain(s, err);
@@ -160,6 +232,8 @@ int tls_session_shake(struct tls_session *s, const char *data, size_t size, size
 bool tls_session_is_nearly_open(const struct tls_session *s)
 {
     char ours;
+    if (s->goal.trust != NULL || s->ssl == NULL)
+        return false;
     bool is_asking = s->host == NULL && SSL_get_verify_mode(s->ssl) != SSL_VERIFY_NONE;
     return SSL_get_finished(s->ssl, &ours, sizeof(ours)) > 0 && !is_asking;
 }
@@ -183,6 +257,8 @@ static int refuse_names(const char *expected, struct error *err)
 int tls_session_check_peer(struct tls_session *s, const char *ip, const char *name,
                            struct error *err)
 {
+    if (s->goal.trust != NULL)
+        return TLS_DONE; // by judge_peer
     const struct tls_settings *settings = tls_active_settings();
     bool is_legacy = strcmp(settings->hostname_validation_scheme, "legacy") == 0;
     bool is_client = s->host != NULL;

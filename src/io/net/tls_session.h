@@ -7,12 +7,13 @@
 
 #include "base/buf.h"
 #include "net/tls.h"
+#include "net/tls_trust.h"
 
 struct tls_session;
 
 // Call tls_start() first. `host` is the server that a client connects to; NULL makes a server
-// session.
-struct tls_session *tls_session_new(const char *host);
+// session. `goal` is copied, and may be NULL. With a trust of its own it needs no tls_start().
+struct tls_session *tls_session_new(const char *host, const struct tls_goal *goal);
 struct tls_session *tls_session_free(struct tls_session *s); // NULL is fine; returns NULL
 
 enum tls_progress { TLS_DONE = 0, TLS_NEEDS_MORE = 1, TLS_ENDED = 2 };
@@ -38,7 +39,11 @@ int tls_session_open(struct tls_session *s, const char *data, size_t size, char 
 void tls_session_seal(struct tls_session *s, const char *data, size_t size, struct buf *out);
 void tls_session_finish(struct tls_session *s, struct buf *out); // appends close_notify
 
-// ---- tls.c ----
+struct tls_goal tls_goal_copy(const struct tls_goal *goal);
+void tls_goal_free(struct tls_goal *goal);
+
+// ---- tls.c, tls_settings.c ----
+const char *tls_find_variable(char *const environment[], const char *name); // NULL: it is not set
 bool tls_is_on(void);
 bool tls_takes_plain(void); // plain connections are accepted and tried
 // Like tls_settings_read(), starting from the defaults.

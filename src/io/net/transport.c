@@ -179,7 +179,7 @@ static struct transport *begin_accepted(struct transport *t, int64_t handshake_t
 {
     t->connected = true;
     if (tls_is_on() && handshake_timeout_ns > 0)
-        transport_tls_begin(t, NULL, handshake_timeout_ns);
+        transport_tls_begin(t, NULL, NULL, handshake_timeout_ns);
     return t;
 }
 

@@ -15,6 +15,7 @@
 #include "env/env.h"
 
 struct shared_bytes;
+struct tls_goal;
 struct transport;
 
 struct transport_callbacks {
@@ -48,6 +49,9 @@ struct transport *transport_connect(struct env *env, const char *host, uint16_t 
                                     const struct transport_callbacks *callbacks, void *ctx);
 // Turns TLS off for this connection. Call it right after transport_connect().
 void transport_speak_plainly(struct transport *t);
+// Says whom this connection must reach in a secure cluster (tls_trust.h). The goal is copied. Call
+// it right after transport_connect().
+void transport_set_goal(struct transport *t, const struct tls_goal *goal);
 // Like transport_connect(), from a given source address. Both addresses must be IPv4 literals.
 struct transport *transport_connect_from(struct env *env, const char *source, const char *host,
                                          uint16_t port, const struct transport_callbacks *callbacks,

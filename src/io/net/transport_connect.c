@@ -39,6 +39,7 @@ struct connecting {
     const struct sockaddr *tried;
     bool is_plain; // no TLS, because the peer doesn't speak it
     bool is_open;  // no TLS, because the owner turned it off
+    struct tls_goal goal;
     struct transport *transport;
     struct timer timer; // timeout for the current address
     char *host;
@@ -59,6 +60,7 @@ void connecting_free(struct connecting *c)
         return;
     if (c->found != NULL)
         freeaddrinfo(c->found);
+    tls_goal_free(&c->goal);
     mem_free(c->own);
     mem_free(c->host);
     mem_free(c);
@@ -123,12 +125,13 @@ static void on_uv_connect(uv_connect_t *request, int status)
     }
     t->connected = true;
     transport_prepare_socket(&t->tcp);
-    if (!tls_is_on() || c->is_plain || c->is_open || tls_active_settings()->serves_only) {
+    bool has_tls = c->goal.trust != NULL || (tls_is_on() && !tls_active_settings()->serves_only);
+    if (!has_tls || c->is_plain || c->is_open) {
         connecting_done(t);
         return;
     }
     env_timeout_set(t->env, &c->timer, CONNECT_MAX_NS);
-    transport_tls_begin(t, c->host, 0);
+    transport_tls_begin(t, c->host, &c->goal, 0);
 }
 
 void connecting_done(struct transport *t)
@@ -193,7 +196,7 @@ static void reopen(struct transport *t, bool is_plain)
 void connecting_failed_tls(struct transport *t, const struct error *err, bool speaks_tls)
 {
     env_timer_cancel(t->env, &t->connecting->timer);
-    if (!speaks_tls && tls_takes_plain())
+    if (!speaks_tls && t->connecting->goal.trust == NULL && tls_takes_plain())
         reopen(t, true);
     else
         connect_failed_by(t, err->code, err->text);
@@ -239,6 +242,12 @@ void transport_speak_plainly(struct transport *t)
 {
     if (t->connecting != NULL)
         t->connecting->is_open = true;
+}
+
+void transport_set_goal(struct transport *t, const struct tls_goal *goal)
+{
+    if (t->connecting != NULL)
+        t->connecting->goal = tls_goal_copy(goal);
 }
 
 static void on_path_connected(struct env_hook *hook, struct instant now)

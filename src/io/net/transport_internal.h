@@ -11,6 +11,7 @@
 struct block;
 struct connecting;
 struct peer_watch;
+struct tls_goal;
 struct tls_session;
 struct transport_tls;
 
@@ -75,9 +76,10 @@ void transport_watch_stop(struct transport *t);
 
 // ---- transport_tls.c ----
 enum { TRANSPORT_PLAIN_SIZE = 64 * 1024 + 17 * 1024 }; // the most that one read can decrypt to
-// A connected client passes the server's name as `host`. A server passes NULL; `timeout_ns` then
-// limits the handshake, counted from its first bytes.
-void transport_tls_begin(struct transport *t, const char *host, int64_t timeout_ns);
+// A connected client passes the server's name as `host`, and its goal. A server passes NULL;
+// `timeout_ns` then limits the handshake, counted from its first bytes.
+void transport_tls_begin(struct transport *t, const char *host, const struct tls_goal *goal,
+                         int64_t timeout_ns);
 void transport_tls_stop(struct transport *t); // cancels timer and work; NULL is fine, also below
 void transport_tls_free(struct transport *t);
 // Whether to read from the socket now. Buffered input is delivered at the end of the turn.

@@ -72,7 +72,8 @@ static void begin_step(struct transport *t);
 
 static void on_timeout(struct timer *timer, struct instant now);
 
-void transport_tls_begin(struct transport *t, const char *host, int64_t timeout_ns)
+void transport_tls_begin(struct transport *t, const char *host, const struct tls_goal *goal,
+                         int64_t timeout_ns)
 {
     struct transport_tls *s = mem_zalloc(sizeof(*s));
     s->transport = t;
@@ -83,7 +84,7 @@ void transport_tls_begin(struct transport *t, const char *host, int64_t timeout_
     if (host != NULL) {
         s->host = mem_strdup(host);
         s->phase = SHAKING;
-        s->session = tls_session_new(host);
+        s->session = tls_session_new(host, goal);
         begin_step(t);
     }
 }
@@ -318,7 +319,7 @@ static void look(struct transport *t, const char *data, size_t size)
         s->phase = SHAKING;
         s->speaks_tls = true;
         s->shaken = s->in.size;
-        s->session = tls_session_new(NULL);
+        s->session = tls_session_new(NULL, NULL);
         begin_step(t);
     }
 }

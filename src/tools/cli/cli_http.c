@@ -64,6 +64,8 @@ static const struct tls_settings *settings_for(const struct address *address)
 static bool is_plain(const struct address *address)
 {
     const struct tls_settings *tls = settings_for(address);
+    if (address->trust != NULL)
+        return false;
     return tls == NULL || !tls->enabled || address->is_plain ||
            (address->port == plain_one.port && strcmp(address->host, plain_one.host) == 0);
 }
@@ -88,13 +90,37 @@ static void set_tls(CURL *curl, const struct tls_settings *tls)
                                                    : CURL_SSLVERSION_TLSv1_2));
 }
 
+static CURLcode on_context(CURL *curl, void *context, void *ctx)
+{
+    (void)curl;
+    tls_trust_apply(&(struct tls_goal){.trust = ctx}, "", context);
+    return CURLE_OK;
+}
+
+// The trust checks the server in place of libcurl. A libcurl that cannot call it keeps its own
+// checks.
+static void set_trust(CURL *curl, const struct address *address)
+{
+    if (curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, on_context) != CURLE_OK)
+        return;
+    curl_easy_setopt(curl, CURLOPT_SSL_CTX_DATA, address->trust);
+    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
+    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
+    curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L);
+    // libcurl would reuse a connection that another trust has checked.
+    curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, 1L);
+    curl_easy_setopt(curl, CURLOPT_FORBID_REUSE, 1L);
+}
+
 void cli_curl_set_url(CURL *curl, const struct address *address, const char *target)
 {
     bool is_ip6 = strchr(address->host, ':') != NULL;
     const char *scheme = is_plain(address) ? "http" : "https";
     AUTO_FREE char *url = mem_printf("%s://%s%s%s:%u%s", scheme, is_ip6 ? "[" : "", address->host,
                                      is_ip6 ? "]" : "", address->port, target);
-    if (!is_plain(address))
+    if (address->trust != NULL)
+        set_trust(curl, address);
+    else if (!is_plain(address))
         set_tls(curl, settings_for(address));
     curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
@@ -131,6 +157,9 @@ int cli_curl_status(CURL *curl)
 int cli_curl_error(CURLcode code, const char *text, const struct address *address,
                    struct error *err)
 {
+    const char *refusal = tls_trust_take_refusal();
+    if (refusal != NULL)
+        text = refusal;
     return error_set(err, CLI_ERROR_UNREACHABLE, "%s:%u: %s", address->host, address->port,
                      text[0] != '\0' ? text : curl_easy_strerror(code));
 }
@@ -203,7 +232,7 @@ static struct curl_slist *prepare(struct taking *taking)
 
 static bool may_downgrade(CURLcode code, const struct address *address)
 {
-    return code == CURLE_SSL_CONNECT_ERROR && !is_plain(address) &&
+    return code == CURLE_SSL_CONNECT_ERROR && !is_plain(address) && address->trust == NULL &&
            settings_for(address)->support_downgrade;
 }
 

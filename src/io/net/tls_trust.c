@@ -1,0 +1,343 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// OpenSSL's own verification is turned off for these contexts. A handshake only proves that the
+// peer has the key of its certificate. check_server and identify_client judge that certificate,
+// before any data is sent or read.
+
+#include "net/tls_trust.h"
+
+#include <errno.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
+#include <pthread.h>
+#include <string.h>
+
+#include "auth/roster.h"
+#include "base/check.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "net/tls_context.h"
+
+struct trust {
+    struct tls_trust base;
+    bool checks_nothing;
+    X509_STORE *authorities;
+    // Fingerprints, each followed by a space. A map would not outlast the next env_new().
+    struct buf masters; // empty: a master counts by its chain
+    struct buf revoked;
+};
+
+static const struct trust *trust_of(const struct tls_trust *base)
+{
+    return (const struct trust *)(const void *)base;
+}
+
+static bool is_listed(const struct buf *list, const char *key)
+{
+    return list->size > 0 && key[0] != '\0' && strstr(list->data, key) != NULL;
+}
+
+// ---- reading a certificate ----
+
+// Gives "" if the key cannot be read.
+static void find_fingerprint(const X509 *certificate, char ret_key[TLS_FINGERPRINT_SIZE])
+{
+    unsigned char *der = NULL, hash[SHA256_DIGEST_LENGTH];
+    int size = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &der);
+    ret_key[0] = '\0';
+    if (size > 0 && SHA256(der, (size_t)size, hash) != NULL)
+        for (size_t i = 0; i < sizeof(hash); i++)
+            text_format(ret_key + 2 * i, 3, "%02x", hash[i]);
+    OPENSSL_free(der);
+}
+
+// Gives "" unless the subject has this field once, as a text that fits.
+static void find_field(const X509 *certificate, int nid, char *ret_text, size_t room)
+{
+    const X509_NAME *subject = X509_get_subject_name(certificate);
+    int at = X509_NAME_get_index_by_NID(subject, nid, -1);
+    ret_text[0] = '\0';
+    if (at < 0 || X509_NAME_get_index_by_NID(subject, nid, at) >= 0)
+        return;
+    unsigned char *text = NULL;
+    int size =
+        ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+    if (size > 0 && (size_t)size < room && memchr(text, '\0', (size_t)size) == NULL)
+        text_format(ret_text, room, "%s", (const char *)text);
+    OPENSSL_free(text);
+}
+
+static const char *find_kind(const X509 *certificate)
+{
+    static const char *const kinds[] = {TLS_KIND_MASTER, TLS_KIND_AGENT, TLS_KIND_PERSON};
+    char unit[16];
+    find_field(certificate, NID_organizationalUnitName, unit, sizeof(unit));
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
+        if (strcmp(unit, kinds[i]) == 0)
+            return kinds[i];
+    return "";
+}
+
+// Returns words that follow "the certificate", or NULL if chain and dates are good.
+static const char *find_problem(const struct trust *trust, X509 *certificate,
+                                STACK_OF(X509) * chain, int purpose)
+{
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    CHECK(check != NULL && X509_STORE_CTX_init(check, trust->authorities, certificate, chain) == 1);
+    X509_STORE_CTX_set_flags(check, X509_V_FLAG_PARTIAL_CHAIN);
+    X509_STORE_CTX_set_purpose(check, purpose);
+    bool is_good = X509_verify_cert(check) == 1;
+    int code = X509_STORE_CTX_get_error(check);
+    X509_STORE_CTX_free(check);
+    ERR_clear_error();
+    if (is_good)
+        return NULL;
+    if (code == X509_V_ERR_CERT_HAS_EXPIRED)
+        return "has expired";
+    if (code == X509_V_ERR_CERT_NOT_YET_VALID)
+        return "is not valid yet, so a clock is wrong";
+    if (code == X509_V_ERR_INVALID_PURPOSE)
+        return "was not made for this use";
+    return "is of another cluster, or of an authority that was replaced";
+}
+
+// ---- judging ----
+
+static bool names_host(X509 *certificate, const char *host)
+{
+    unsigned flags = X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT;
+    return X509_check_ip_asc(certificate, host, 0) == 1 ||
+           X509_check_host(certificate, host, 0, flags, NULL) == 1;
+}
+
+static int check_agent(X509 *certificate, const struct tls_goal *goal, const char *host,
+                       struct error *err)
+{
+    char name[TLS_NAME_SIZE];
+    find_field(certificate, NID_commonName, name, sizeof(name));
+    if (goal->machine != NULL && strcmp(name, goal->machine) != 0)
+        return error_set(err, -EPROTO, "another machine than %s answers there", goal->machine);
+    if (goal->machine == NULL && !names_host(certificate, host))
+        return error_set(err, -EPROTO, "the agent's certificate is not for %s", host);
+    return 0;
+}
+
+static int check_server(const struct tls_trust *base, X509 *certificate, STACK_OF(X509) * chain,
+                        const struct tls_goal *goal, const char *host, struct error *err)
+{
+    const struct trust *trust = trust_of(base);
+    if (trust->checks_nothing)
+        return 0;
+    if (certificate == NULL)
+        return error_set(err, -EPROTO, "the other side shows no certificate");
+    char key[TLS_FINGERPRINT_SIZE];
+    find_fingerprint(certificate, key);
+    if (!goal->is_agent && trust->masters.size > 0)
+        return is_listed(&trust->masters, key)
+                   ? 0
+                   : error_set(err, -EPROTO, "it has the key of no master of this cluster");
+    const char *problem = find_problem(trust, certificate, chain, X509_PURPOSE_SSL_SERVER);
+    if (problem != NULL)
+        return error_set(err, -EPROTO, "its certificate %s", problem);
+    const char *kind = goal->is_agent ? TLS_KIND_AGENT : TLS_KIND_MASTER;
+    if (strcmp(find_kind(certificate), kind) != 0)
+        return error_set(err, -EPROTO, "its certificate is no %s's", kind);
+    if (is_listed(&trust->revoked, key))
+        return error_set(err, -EPROTO, "its machine was removed from the cluster");
+    return goal->is_agent ? check_agent(certificate, goal, host, err) : 0;
+}
+
+static struct tls_peer *identify_client(const struct tls_trust *base, X509 *certificate,
+                                        STACK_OF(X509) * chain)
+{
+    char name[TLS_NAME_SIZE];
+    find_field(certificate, NID_commonName, name, sizeof(name));
+    struct tls_peer *peer = mem_zalloc(sizeof(*peer) + strlen(name) + 1);
+    memcpy(peer->name, name, strlen(name) + 1);
+    peer->kind = find_kind(certificate);
+    find_fingerprint(certificate, peer->key);
+    if (strcmp(peer->kind, TLS_KIND_PERSON) == 0)
+        find_field(certificate, NID_serialNumber, peer->voucher, sizeof(peer->voucher));
+    if (peer->voucher[0] == '\0')
+        memcpy(peer->voucher, peer->key, sizeof(peer->key));
+    peer->problem = find_problem(trust_of(base), certificate, chain, X509_PURPOSE_SSL_CLIENT);
+    return peer;
+}
+
+// ---- life ----
+
+static void destroy(struct tls_trust *base)
+{
+    struct trust *trust = CONTAINER_OF(base, struct trust, base);
+    SSL_CTX_free(base->context);
+    X509_STORE_free(trust->authorities);
+    buf_free(&trust->masters);
+    buf_free(&trust->revoked);
+    mem_free(trust);
+}
+
+// Only the first certificate of the text counts. The others may lead to a site's root.
+static int add_authority(struct trust *trust, const char *pem, struct error *err)
+{
+    BIO *bio = BIO_new_mem_buf(pem, -1);
+    X509 *authority = PEM_read_bio_X509(bio, NULL, NULL, NULL);
+    BIO_free(bio);
+    if (authority == NULL)
+        return error_set(err, -EINVAL, "The certificate of an authority cannot be read");
+    X509_STORE_add_cert(trust->authorities, authority);
+    // So a browser does not offer its user's other certificates.
+    SSL_CTX_add_client_CA(trust->base.context, authority);
+    X509_free(authority);
+    return 0;
+}
+
+static int add_roster(struct trust *trust, const struct roster *roster, struct error *err)
+{
+    const Meseta__Roster__Roster *message = roster_message(roster);
+    for (size_t i = 0; i < message->n_masters; i++)
+        buf_printf(&trust->masters, "%s ", message->masters[i]->key);
+    for (size_t i = 0; i < message->n_revoked; i++)
+        buf_printf(&trust->revoked, "%s ", message->revoked[i]->key);
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < message->n_authorities; i++)
+        r = add_authority(trust, message->authorities[i], err);
+    return r;
+}
+
+static int use_certificate(SSL_CTX *context, const char *certificate, const char *key,
+                           struct error *err)
+{
+    char no_password[] = "";
+    BIO *bio = BIO_new_mem_buf(key, -1);
+    EVP_PKEY *own_key = PEM_read_bio_PrivateKey(bio, NULL, NULL, no_password);
+    BIO_free(bio);
+    bio = BIO_new_mem_buf(certificate, -1);
+    X509 *own = PEM_read_bio_X509(bio, NULL, NULL, NULL);
+    STACK_OF(X509) *chain = sk_X509_new_null();
+    for (X509 *one; (one = PEM_read_bio_X509(bio, NULL, NULL, NULL)) != NULL;)
+        CHECK(sk_X509_push(chain, one) > 0);
+    BIO_free(bio);
+    int r = 0;
+    if (own == NULL || own_key == NULL)
+        r = error_set(err, -EINVAL, "The %s cannot be read", own == NULL ? "certificate" : "key");
+    else if (SSL_CTX_use_cert_and_key(context, own, own_key, chain, 1) != 1)
+        r = error_set(err, -EINVAL, "The key is not that of the certificate");
+    sk_X509_pop_free(chain, X509_free);
+    X509_free(own);
+    EVP_PKEY_free(own_key);
+    return r;
+}
+
+static int skip_verification(X509_STORE_CTX *check, void *ctx)
+{
+    (void)check;
+    (void)ctx;
+    return 1;
+}
+
+int tls_trust_new(const struct tls_trust_options *options, struct tls_trust **ret_trust,
+                  struct error *err)
+{
+    CHECK((options->roster != NULL) + (options->authority != NULL) + options->checks_nothing == 1);
+    SSL_CTX *context;
+    int r = tls_make_bare_context(options->protocols, &context, err);
+    if (r < 0)
+        return r;
+    SSL_CTX_set_cert_verify_callback(context, skip_verification, NULL);
+    struct trust *trust = mem_zalloc(sizeof(*trust));
+    trust->base.references = 1;
+    trust->base.context = context;
+    trust->base.check_server = check_server;
+    trust->base.identify_client = identify_client;
+    trust->base.destroy = destroy;
+    trust->checks_nothing = options->checks_nothing;
+    trust->authorities = X509_STORE_new();
+    CHECK(trust->authorities != NULL);
+    if (options->roster != NULL)
+        r = add_roster(trust, options->roster, err);
+    if (options->authority != NULL)
+        r = add_authority(trust, options->authority, err);
+    if (r == 0 && options->certificate != NULL)
+        r = use_certificate(context, options->certificate, options->key, err);
+    ERR_clear_error();
+    if (r < 0)
+        destroy(&trust->base);
+    else
+        *ret_trust = &trust->base;
+    return r;
+}
+
+void tls_trust_put_own_key(const struct tls_trust *trust, struct buf *out)
+{
+    char key[TLS_FINGERPRINT_SIZE] = "";
+    const X509 *own = SSL_CTX_get0_certificate(trust->context);
+    if (own != NULL)
+        find_fingerprint(own, key);
+    buf_puts(out, key);
+}
+
+// ---- libcurl's contexts ----
+
+// It belongs to the context.
+struct errand {
+    struct tls_goal goal;
+    char *host;
+};
+
+static int errand_index;
+static _Thread_local struct error refusal;
+
+static void free_errand(void *context, void *ctx, CRYPTO_EX_DATA *data, int index, long number,
+                        void *pointer)
+{
+    (void)context, (void)data, (void)index, (void)number, (void)pointer;
+    struct errand *errand = ctx;
+    if (errand == NULL)
+        return;
+    tls_goal_free(&errand->goal);
+    mem_free(errand->host);
+    mem_free(errand);
+}
+
+static void make_errand_index(void)
+{
+    errand_index = SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, free_errand);
+}
+
+static int verify_errand(X509_STORE_CTX *check, void *ctx)
+{
+    const struct errand *errand = ctx;
+    if (check_server(errand->goal.trust, X509_STORE_CTX_get0_cert(check),
+                     X509_STORE_CTX_get0_untrusted(check), &errand->goal, errand->host,
+                     &refusal) == 0)
+        return 1;
+    X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REJECTED);
+    return 0;
+}
+
+void tls_trust_apply(const struct tls_goal *goal, const char *host, SSL_CTX *context)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, make_errand_index);
+    struct errand *errand = mem_zalloc(sizeof(*errand));
+    errand->goal = tls_goal_copy(goal);
+    errand->host = mem_strdup(host);
+    CHECK(SSL_CTX_set_ex_data(context, errand_index, errand) == 1);
+    SSL_CTX_set_cert_verify_callback(context, verify_errand, errand);
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+    refusal.code = 0;
+    SSL_CTX *own = goal->trust->context;
+    STACK_OF(X509) *chain = NULL;
+    SSL_CTX_get0_chain_certs(own, &chain);
+    if (SSL_CTX_get0_certificate(own) != NULL)
+        SSL_CTX_use_cert_and_key(context, SSL_CTX_get0_certificate(own),
+                                 SSL_CTX_get0_privatekey(own), chain, 1);
+}
+
+const char *tls_trust_take_refusal(void)
+{
+    bool is_refused = refusal.code != 0;
+    refusal.code = 0;
+    return is_refused ? refusal.text : NULL;
+}
