@@ -172,7 +172,7 @@ static bool is_of_kind(const struct master_item *item, size_t kind)
 
 static int check_known(const struct master_item *item, struct error *err)
 {
-    if (text_starts_with(item->key, "mesos/"))
+    if (text_starts_with(item->key, "mesos/") || text_starts_with(item->key, "access/"))
         return 0; // the shell's
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
         if (is_of_kind(item, i))

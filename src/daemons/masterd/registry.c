@@ -10,6 +10,7 @@
 
 #include "api/rope.h"
 #include "base/mem.h"
+#include "masterd/access/access.h"
 #include "masterd/views/answers.h"
 #include "masterd/views/v0.h"
 #include "proto/registry.pb-c.h"
@@ -220,7 +221,7 @@ static const struct answer_kind registry_kind = {
 static void registry_endpoint(void *ctx, struct http_request *r)
 {
     struct master_server *server = ctx;
-    if (master_require_recovery(server, r))
+    if (master_require_recovery(server, r) && master_require_admin(r))
         master_answers_respond(server, r, &registry_kind, "");
 }
 
@@ -254,6 +255,8 @@ static void backup_endpoint(void *ctx, struct http_request *r)
     struct master_server *server = ctx;
     if (!master_require_recovery(server, r) || !api_require_method(r, "GET"))
         return;
+    if (!master_require_admin(r))
+        return; // it holds the authority's key
     if (!master_answers_have_room(server)) {
         http_respond_text(r, 503,
                           "Too many large answers wait to be read (--max_answers_size): ask again "

@@ -13,14 +13,17 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "masterd/access/access.h"
 #include "masterd/internal.h"
 #include "masterd/move/move.h"
 #include "masterd/move/old_agents.h"
 #include "masterd/usage/ended.h"
 #include "masterd/v1.h"
 #include "masterd/views/answers.h"
+#include "net/membership.h"
 
 enum { REQUESTS_AT_AGENT_MAX = 50 }; // forwarded to one agent at a time
+enum { MEMBERS_CONNECTIONS_MAX = 40000 }; // each machine has one for its agent, and two for its door
 
 // ---- the turn ----
 
@@ -228,6 +231,7 @@ static void begin_serving(struct master_server *server)
 {
     log_info("The cluster's id is %s", server->claim.id);
     server->recovered = true;
+    master_access_begin(server);
     master_leader_update(server);
     master_server_touch(server);
 }
@@ -268,7 +272,9 @@ static void on_registry_loaded(void *ctx, int result, const struct store_item *i
             note_size(server, items[i].key, true, items[i].size);
         }
         server->load_took_ms = (double)(clock_ns() - server->load_began) / (double)NS_PER_MS;
-        result = master_move_recover(server, copy, count, &own);
+        result = master_access_recover(server, copy, count, &own);
+        if (result == 0)
+            result = master_move_recover(server, copy, count, &own);
         if (result == 0)
             result = master_cluster_settle(copy, count, &server->identity, &server->claim, &own);
         for (size_t i = 0; result >= 0 && i < count; i++)
@@ -607,12 +613,16 @@ int master_server_new(const struct master_server_options *options,
         options->event_stream_timeout_ns > 0 ? options->event_stream_timeout_ns : 60 * NS_PER_S;
     struct http_options http = {.queue_size_max = server->event_stream_size_max,
                                 .stream_timeout_ns = server->event_stream_timeout_ns};
+    if (membership_roster() != NULL)
+        http.connection_count_max = MEMBERS_CONNECTIONS_MAX;
     api_router_add_name(server->router, options->master.hostname);
     int r = api_router_set_firewall(server->router, options->firewall_rules, err);
     if (r == 0)
         r = api_router_allow_origins(server->router, options->allowed_origins, err);
     if (r == 0)
         r = master_move_open(server, &options->move, err);
+    if (r == 0)
+        r = master_access_open(server, err);
     struct api_gate_options gate = options->gate;
     gate.env = options->env;
     gate.find_principal = master_driver_principal;
@@ -662,6 +672,7 @@ struct master_server *master_server_free(struct master_server *server)
     CHECK(server->magic == MASTER_SERVER_MAGIC);
     replica_stop(server->replica);
     api_members_free(server->members);
+    master_access_free(server);
     env_timer_cancel(server->env, &server->timer);
     if (server->core != NULL)
         master_refuse_held_calls(server->core);

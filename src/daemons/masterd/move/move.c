@@ -7,6 +7,7 @@
 // leader from importing an older copy: leaders of both kinds are ordered by their terms in the
 // election.
 
+#include "access/access.h"
 #include "masterd/move/move.h"
 
 #include <errno.h>
@@ -90,7 +91,8 @@ static void replace_registry(struct master_server *server, const struct master_i
     AUTO_FREE struct master_item *deletions = mem_calloc(count + 1, sizeof(*deletions));
     size_t deletion_count = 0;
     for (size_t i = 0; i < count; i++)
-        if (strcmp(items[i].key, import_key) != 0 && strcmp(items[i].key, CLUSTER_KEY) != 0)
+        if (strcmp(items[i].key, import_key) != 0 && strcmp(items[i].key, CLUSTER_KEY) != 0 &&
+            !text_starts_with(items[i].key, ACCESS_KEY_PREFIX))
             deletions[deletion_count++].key = items[i].key;
     write_mark(server, "", 0);
     apply_in_batches(server, deletions, deletion_count);

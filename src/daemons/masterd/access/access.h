@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The master's part in a secure cluster: the shell of src/core/access, and the routes below
+// /meseta that docs/cluster.md lists.
+
+#pragma once
+
+#include "masterd/internal.h"
+
+// With --membership, adds the routes, and reads the founding file if there is one.
+int master_access_open(struct master_server *server, struct error *err);
+// Answers what waits with 503. Call it after replica_stop. It is harmless without an open.
+void master_access_free(struct master_server *server);
+
+// A new leader loads its entries. It fails if this master may not lead that registry.
+int master_access_recover(struct master_server *server, const struct master_item *items,
+                          size_t count, struct error *err);
+void master_access_begin(struct master_server *server); // when the leader begins to serve
+
+// In a secure cluster, responds with 403 and returns false unless the client is an admin.
+bool master_require_admin(struct http_request *r);

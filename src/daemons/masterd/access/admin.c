@@ -1,0 +1,403 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The admin's routes: tokens, machines, accounts and settings. GET lists, POST adds or changes, and
+// DELETE removes.
+
+#include "api/understood.h"
+#include "masterd/access/shell.h"
+
+static bool is_method(const struct http_request *r, const char *method)
+{
+    return strcmp(http_method(r), method) == 0;
+}
+
+// `removal` has the parameters of a DELETE, and `needed` is the one that it must have.
+static bool admit(struct master_access *s, struct http_request *r, const char *removal,
+                  const char *needed)
+{
+    bool is_removal = is_method(r, "DELETE");
+    if (!access_require_leader(s, r) || !master_require_admin(r) ||
+        !api_require_understood(r, is_removal ? removal : ""))
+        return false;
+    if (is_removal && http_query(r, needed) == NULL) {
+        http_respond_text(r, 400, "Parameter '%s' is missing", needed);
+        return false;
+    }
+    return true;
+}
+
+struct answer {
+    struct buf out;
+    struct json_writer w;
+};
+
+static struct json_writer *open_answer(struct answer *answer)
+{
+    answer->out = BUF_INIT;
+    json_begin(&answer->w, &answer->out);
+    json_object_open(&answer->w);
+    return &answer->w;
+}
+
+static void send_answer(struct master_access *s, struct http_request *r, struct answer *answer)
+{
+    json_object_close(&answer->w);
+    access_respond(s, r, &answer->out);
+    buf_free(&answer->out);
+}
+
+// Refuses for a negative `result`, and returns false then. Else logs and audits the change.
+static bool note_change(struct http_request *r, int result, const struct error *err,
+                        const char *what)
+{
+    if (result < 0) {
+        access_refuse(r, what, err);
+        return false;
+    }
+    log_info("%s has asked to %s", api_principal(r)->name, what);
+    api_audit(r, what, NULL);
+    return true;
+}
+
+static void finish_change(struct master_access *s, struct http_request *r, int result,
+                          const struct error *err, const char *what)
+{
+    struct answer answer;
+    if (!note_change(r, result, err, what))
+        return;
+    open_answer(&answer);
+    send_answer(s, r, &answer);
+}
+
+static void put_id(struct json_writer *w, const char *digits)
+{
+    json_key(w, "id");
+    json_string_n(w, digits, strnlen(digits, ACCESS_ID_SIZE));
+}
+
+static void put_if_set(struct json_writer *w, const char *key, const char *text)
+{
+    if (text != NULL)
+        json_key_string(w, key, text);
+}
+
+typedef void put_fn(struct master_access *s, struct json_writer *w, const void *record);
+
+static void put_table(struct master_access *s, struct json_writer *w, const char *key,
+                      enum access_table table, put_fn *put)
+{
+    json_key(w, key);
+    json_array_open(w);
+    MAP_FOREACH (access_table(s->core, table), entry) {
+        json_object_open(w);
+        put(s, w, entry->value);
+        json_object_close(w);
+    }
+    json_array_close(w);
+}
+
+// ---- tokens ----
+
+static void put_token(struct master_access *s, struct json_writer *w, const void *record)
+{
+    const Meseta__Access__Token *token = record;
+    put_id(w, token->hash);
+    json_key_string(w, "kind", token->kind);
+    json_key_string(w, "state", access_token_state(s->core, token, access_now(s)));
+    json_key_i64(w, "expires", token->expires);
+    json_key_u64(w, "uses", token->uses);
+    if (token->uses_max > 0)
+        json_key_u64(w, "uses_max", token->uses_max);
+    json_key_bool(w, "may_vouch", token->may_vouch);
+    put_if_set(w, "user", token->user);
+    put_if_set(w, "maker", token->maker);
+}
+
+static void put_word(const Meseta__Access__Token *token, struct join_token *word, struct buf *out)
+{
+    AUTO_FREE char *masters = membership_list_masters(membership_roster());
+    member_kind_parse(token->kind, &word->kind);
+    word->expires = token->expires;
+    text_format(word->authority, sizeof(word->authority), "%s", token->authority);
+    text_format(word->masters, sizeof(word->masters), "%s", masters);
+    join_token_put(word, out);
+}
+
+static void add_token(struct master_access *s, struct http_request *r)
+{
+    const Meseta__Access__NewToken *wish;
+    const Meseta__Access__Token *token = NULL;
+    struct join_token word = {0};
+    char hash[PKI_FINGERPRINT_SIZE];
+    struct error err;
+    struct answer answer;
+    AUTO_BUF struct buf text = BUF_INIT;
+    if (!access_read_body(r, http_arena(r), &meseta__access__new_token__descriptor, true, &wish))
+        return;
+    pki_make_secret(word.secret);
+    pki_hash_secret(word.secret, hash);
+    int result =
+        access_add_token(s->core, wish, hash, api_principal(r)->name, access_now(s), &token, &err);
+    if (!note_change(r, result, &err,
+                     arena_printf(http_arena(r), "make the token %.*s for %.80s", ACCESS_ID_SIZE,
+                                  hash, wish->user != NULL ? wish->user : wish->kind)))
+        return;
+    put_word(token, &word, &text);
+    struct json_writer *w = open_answer(&answer);
+    json_key_string(w, "token", text.data);
+    put_token(s, w, token);
+    send_answer(s, r, &answer);
+}
+
+static void serve_tokens(void *ctx, struct http_request *r)
+{
+    struct master_access *s = ctx;
+    struct answer answer;
+    struct error err;
+    if (!admit(s, r, "id", "id"))
+        return;
+    if (is_method(r, "POST")) {
+        add_token(s, r);
+    } else if (is_method(r, "DELETE")) {
+        const char *id = http_query(r, "id");
+        finish_change(s, r, access_withdraw_token(s->core, id, &err), &err,
+                      arena_printf(http_arena(r), "withdraw the token %.*s", ACCESS_ID_SIZE, id));
+    } else {
+        put_table(s, open_answer(&answer), "tokens", ACCESS_TOKENS, put_token);
+        send_answer(s, r, &answer);
+    }
+}
+
+// ---- machines ----
+
+static void put_machine(struct master_access *s, struct json_writer *w, const void *record)
+{
+    const Meseta__Access__Machine *machine = record;
+    const Meseta__Access__Key *older = machine->agent;
+    if (machine->master != NULL && machine->master->renewed < older->renewed)
+        older = machine->master;
+    json_key_string(w, "name", machine->name);
+    json_key_string(w, "kind", machine->master != NULL ? "master" : "agent");
+    json_key(w, "hosts");
+    json_array_open(w);
+    for (size_t i = 0; i < machine->n_hosts; i++)
+        json_string(w, machine->hosts[i]);
+    json_array_close(w);
+    put_if_set(w, "address", machine->address);
+    json_key_bool(w, "may_vouch", machine->master != NULL || machine->may_vouch);
+    json_key_i64(w, "joined", machine->joined);
+    json_key_i64(w, "renewed", older->renewed);
+    json_key_i64(w, "expires", older->expires);
+    const char *state = "valid";
+    if (older->expires < access_now(s))
+        state = "expired";
+    else if (strcmp(older->authority, access_signer(s->core)->fingerprint) != 0)
+        state = "outdated";
+    json_key_string(w, "certificate", state);
+}
+
+void access_finish_removal(struct master_access *s, struct http_request *r, const char *name,
+                           const Meseta__Access__Authority *next)
+{
+    struct answer answer;
+    struct error err;
+    int result = access_remove_machine(s->core, name, next, access_now(s), &err);
+    if (!note_change(r, result, &err, arena_printf(http_arena(r), "remove the machine %s", name)))
+        return;
+    const char *authority = "kept";
+    if (next != NULL)
+        authority = access_signer(s->core)->is_exposed ? "exposed" : "replaced";
+    json_key_string(open_answer(&answer), "authority", authority);
+    send_answer(s, r, &answer);
+}
+
+static void remove_machine(struct master_access *s, struct http_request *r, const char *name)
+{
+    const Meseta__Access__Machine *machine;
+    struct error err;
+    if (access_find_removable(s->core, name, &machine, &err) < 0)
+        access_refuse(r, name, &err);
+    else if (machine->master != NULL)
+        access_remove_master(s, r, name);
+    else
+        access_finish_removal(s, r, name, NULL);
+}
+
+static void change_machine(struct master_access *s, struct http_request *r)
+{
+    const Meseta__Access__Vouch *wish;
+    struct error err;
+    if (!access_read_body(r, http_arena(r), &meseta__access__vouch__descriptor, true, &wish))
+        return;
+    finish_change(s, r, access_set_vouching(s->core, wish->name, wish->may_vouch, &err), &err,
+                  arena_printf(http_arena(r), "let %.80s vouch%s", wish->name,
+                               wish->may_vouch ? "" : " no more"));
+}
+
+static void serve_machines(void *ctx, struct http_request *r)
+{
+    struct master_access *s = ctx;
+    struct answer answer;
+    if (!admit(s, r, "name", "name"))
+        return;
+    if (is_method(r, "POST")) {
+        change_machine(s, r);
+    } else if (is_method(r, "DELETE")) {
+        remove_machine(s, r, http_query(r, "name"));
+    } else {
+        put_table(s, open_answer(&answer), "machines", ACCESS_MACHINES, put_machine);
+        send_answer(s, r, &answer);
+    }
+}
+
+// ---- accounts ----
+
+static void put_account(struct master_access *s, struct json_writer *w, const void *record)
+{
+    (void)s;
+    const Meseta__Roster__Roster__Account *account = record;
+    json_key_string(w, "name", account->name);
+    json_key_string(w, "role", account->role);
+    json_key_string(w, "user", account->user != NULL ? account->user : account->name);
+    json_key_bool(w, "is_login", account->secret_hash != NULL);
+}
+
+static void put_laptop(struct master_access *s, struct json_writer *w, const void *record)
+{
+    (void)s;
+    const Meseta__Access__Laptop *laptop = record;
+    put_id(w, laptop->key);
+    json_key_string(w, "user", laptop->user);
+    json_key_string(w, "name", laptop->name);
+    json_key_i64(w, "joined", laptop->joined);
+}
+
+static int store_account(struct master_access *s, const Meseta__Access__NewAccount *wish,
+                         const char *secret, struct error *err)
+{
+    char hash[PKI_FINGERPRINT_SIZE];
+    bool is_hashed;
+    if (api_router_secret(s->server->router, wish->name, &is_hashed) != NULL)
+        return error_set(err, -EEXIST,
+                         "'%s' is a login in the file of --credentials: choose another name, or "
+                         "take it out of that file and reload the masters",
+                         wish->name);
+    pki_hash_secret(secret, hash);
+    return access_put_account(s->core, wish, hash, err);
+}
+
+static void add_account(struct master_access *s, struct http_request *r)
+{
+    const Meseta__Access__NewAccount *wish;
+    char secret[JOIN_SECRET_SIZE];
+    struct answer answer;
+    struct error err;
+    if (!access_read_body(r, http_arena(r), &meseta__access__new_account__descriptor, true, &wish))
+        return;
+    pki_make_secret(secret);
+    if (store_account(s, wish, secret, &err) < 0) {
+        access_refuse(r, wish->name, &err);
+        return;
+    }
+    const Meseta__Roster__Roster__Account *account =
+        map_get(access_table(s->core, ACCESS_ACCOUNTS), wish->name);
+    note_change(r, 0, NULL,
+                arena_printf(http_arena(r), "give %s the role %s", account->name, account->role));
+    struct json_writer *w = open_answer(&answer);
+    put_account(s, w, account);
+    put_if_set(w, "secret", wish->is_login ? secret : NULL);
+    send_answer(s, r, &answer);
+}
+
+static void remove_account(struct master_access *s, struct http_request *r)
+{
+    const char *name = http_query(r, "name"), *laptop = http_query(r, "laptop");
+    const char *login = http_query(r, "is_login");
+    struct error err;
+    if (login != NULL && (laptop != NULL || strcmp(login, "true") != 0))
+        http_respond_text(r, 400, "Parameter 'is_login' must be 'true', and takes no 'laptop'");
+    else if (laptop != NULL)
+        finish_change(s, r, access_remove_laptop(s->core, name, laptop, access_now(s), &err), &err,
+                      arena_printf(http_arena(r), "remove the laptop %.80s of %.80s", laptop, name));
+    else
+        finish_change(s, r,
+                      access_remove_account(s->core, name, login != NULL, access_now(s), &err), &err,
+                      arena_printf(http_arena(r), "remove the account %.80s", name));
+}
+
+static void serve_accounts(void *ctx, struct http_request *r)
+{
+    struct master_access *s = ctx;
+    struct answer answer;
+    if (!admit(s, r, "name laptop is_login", "name"))
+        return;
+    if (is_method(r, "POST")) {
+        add_account(s, r);
+    } else if (is_method(r, "DELETE")) {
+        remove_account(s, r);
+    } else {
+        put_table(s, open_answer(&answer), "accounts", ACCESS_ACCOUNTS, put_account);
+        put_table(s, &answer.w, "laptops", ACCESS_LAPTOPS, put_laptop);
+        send_answer(s, r, &answer);
+    }
+}
+
+// ---- settings ----
+
+void access_respond_settings(struct master_access *s, struct http_request *r)
+{
+    const Meseta__Access__Cluster *cluster = access_cluster(s->core);
+    struct answer answer;
+    struct json_writer *w = open_answer(&answer);
+    json_key_i64(w, "lifetime_seconds", cluster->lifetime_seconds);
+    json_key_bool(w, "is_locking", cluster->is_locking);
+    json_key(w, "authorities");
+    json_array_open(w);
+    for (size_t i = 0; i < cluster->n_authorities; i++) {
+        const Meseta__Access__Authority *authority = cluster->authorities[i];
+        json_object_open(w);
+        json_key_string(w, "fingerprint", authority->fingerprint);
+        json_key_bool(w, "signs", i == 0);
+        json_key_bool(w, "is_of_site", authority->is_of_site);
+        json_key_bool(w, "is_exposed", authority->is_exposed);
+        json_key_i64(w, "expires", authority->expires);
+        json_key_u64(w, "machines",
+                     access_count_holders(s->core, authority->fingerprint, access_now(s)));
+        json_object_close(w);
+    }
+    json_array_close(w);
+    send_answer(s, r, &answer);
+}
+
+static void serve_settings(void *ctx, struct http_request *r)
+{
+    struct master_access *s = ctx;
+    const Meseta__Access__Settings *wish;
+    AUTO_BUF struct buf what = BUF_INIT;
+    struct error err;
+    if (!admit(s, r, "", ""))
+        return;
+    if (is_method(r, "POST")) {
+        if (!access_read_body(r, http_arena(r), &meseta__access__settings__descriptor, true, &wish))
+            return;
+        buf_puts(&what, "set ");
+        wire_json_encode(&wish->base, &what);
+        if (!note_change(r, access_change_settings(s->core, wish, &err), &err, what.data))
+            return;
+    }
+    access_respond_settings(s, r);
+}
+
+const struct api_route access_admin_routes[] = {
+    {"/meseta/tokens", ACTION_ADMINISTER, "GET,POST,DELETE", serve_tokens,
+     "Lists, makes and withdraws the tokens of a secure cluster."},
+    {"/meseta/machines", ACTION_ADMINISTER, "GET,POST,DELETE", serve_machines,
+     "Lists and removes the machines of a secure cluster, and lets them vouch."},
+    {"/meseta/accounts", ACTION_ADMINISTER, "GET,POST,DELETE", serve_accounts,
+     "Lists, adds and removes the people and named logins of a secure cluster."},
+    {"/meseta/settings", ACTION_ADMINISTER, "GET,POST", serve_settings,
+     "Shows the authorities of a secure cluster, and sets how long certificates last."},
+    {"/meseta/authority/replace", ACTION_ADMINISTER, "POST", access_replace,
+     "Replaces the authority of a secure cluster."},
+    {0},
+};

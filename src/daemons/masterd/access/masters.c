@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Keeps the masters' group in step with the machines, and replaces the authority.
+//
+// A new master is first stored, so that the others learn its key. Then it is added to the group,
+// where it has no vote until it has caught up. A removed one leaves the group first, since that may
+// be refused.
+
+#include "api/understood.h"
+#include "masterd/access/shell.h"
+#include "replica/member/member.h"
+
+_Static_assert(ACCESS_MASTERS_MAX == GROUP_MEMBERS_MAX, "each master is a member of the group");
+
+// ---- the authority ----
+
+struct change {
+    const Meseta__Access__Replace *wish; // NULL: the cluster makes an authority, and it is no wish
+    const char *removed;                 // the master's name
+    int64_t now;
+};
+
+static struct change *begin_change(struct access_job *job)
+{
+    struct change *change = job->state = arena_zalloc(job->arena, sizeof(*change));
+    change->now = access_now(job->shell);
+    return change;
+}
+
+static bool is_of_site(const struct change *change)
+{
+    return change->wish != NULL && change->wish->key != NULL;
+}
+
+static void make_authority(struct access_job *job)
+{
+    const struct change *change = job->state;
+    if (is_of_site(change))
+        job->result = pki_check_authority(change->wish->certificate, change->wish->key, change->now,
+                                          &job->authority, &job->err);
+    else
+        job->result = pki_make_authority(change->now, &job->authority, &job->err);
+    if (job->result < 0)
+        error_wrap(&job->err, job->result, "The authority stays as it is");
+}
+
+static Meseta__Access__Authority describe_authority(struct access_job *job)
+{
+    Meseta__Access__Authority next = MESETA__ACCESS__AUTHORITY__INIT;
+    next.certificate = job->authority.certificate;
+    next.key = job->authority.key;
+    next.fingerprint = job->authority.fingerprint;
+    next.expires = job->authority.expires;
+    next.has_is_of_site = next.is_of_site = is_of_site(job->state);
+    return next;
+}
+
+static int take_authority(struct access_job *job, bool is_at_once)
+{
+    struct master_access *s = job->shell;
+    if (job->result < 0)
+        return job->result;
+    const Meseta__Access__Authority next = describe_authority(job);
+    int r = access_replace_authority(s->core, &next, is_at_once, access_now(s), &job->err);
+    if (r == 0)
+        log_info("The authority %.*s signs from now on", ACCESS_ID_SIZE, next.fingerprint);
+    return r;
+}
+
+static void on_wished_authority(struct access_job *job)
+{
+    struct master_access *s = job->shell;
+    const struct change *change = job->state;
+    if (take_authority(job, change->wish->now) < 0) {
+        access_job_refuse(job, NULL);
+        return;
+    }
+    api_audit(job->request, job->authority.fingerprint, NULL);
+    access_commit(s);
+    access_respond_settings(s, access_job_end(job));
+}
+
+static int check_wish(const struct master_access *s, const Meseta__Access__Replace *wish,
+                      struct error *err)
+{
+    if ((wish->certificate == NULL) != (wish->key == NULL))
+        return error_set(err, -EINVAL, "A site's authority needs its certificate and its key");
+    if (wish->own && wish->key != NULL)
+        return error_set(err, -EINVAL, "Give either --own or a site's authority");
+    if (!wish->own && wish->key == NULL && access_signer(s->core)->is_of_site)
+        return error_set(err, -EPERM,
+                         "The site's own authority signs: bring the next with --certificate and "
+                         "--key, or let the cluster make one with --own");
+    return 0;
+}
+
+void access_replace(void *ctx, struct http_request *r)
+{
+    struct master_access *s = ctx;
+    const Meseta__Access__Replace *wish;
+    struct error err;
+    if (!access_require_leader(s, r) || !master_require_admin(r) ||
+        !api_require_understood(r, "") ||
+        !access_read_body(r, http_arena(r), &meseta__access__replace__descriptor, true, &wish))
+        return;
+    if (check_wish(s, wish, &err) < 0) {
+        access_refuse(r, NULL, &err);
+        return;
+    }
+    struct access_job *job = access_job_new(s, r, false);
+    if (job == NULL)
+        return;
+    begin_change(job)->wish = WIRE_COPY(job->arena, Meseta__Access__Replace, wish);
+    access_job_run(job, make_authority, on_wished_authority);
+}
+
+static void on_due_authority(struct access_job *job)
+{
+    struct master_access *s = job->shell;
+    s->is_making_authority = false;
+    if (access_wants_authority(s->core, access_now(s)) && take_authority(job, false) < 0)
+        log_error("%s", job->err.text);
+    access_commit(s);
+    access_job_end(job);
+}
+
+// ---- the group ----
+
+bool access_takes_masters(const struct master_access *s)
+{
+    const struct master_server *server = s->server;
+    return replica_member(server->replica) != NULL || replica_election(server->replica) != NULL;
+}
+
+static bool is_in_group(const struct member *member, const char *address)
+{
+    struct group_status status;
+    member_status(member, &status);
+    for (size_t i = 0; i < status.member_count; i++)
+        if (strcmp(status.members[i].address, address) == 0)
+            return true;
+    return false;
+}
+
+static void on_added(void *ctx, int result, const struct error *err)
+{
+    struct master_access *s = ctx;
+    s->is_changing_group = false;
+    if (result < 0 && result != s->last_group_error)
+        log_warning("Cannot add a new master to the group yet: %s", err->text);
+    s->last_group_error = result;
+}
+
+static void add_to_group(struct master_access *s)
+{
+    struct member *member = replica_member(s->server->replica);
+    const Meseta__Roster__Roster *durable = roster_message(membership_roster());
+    for (size_t i = 0; i < durable->n_masters && !s->is_changing_group; i++) {
+        const Meseta__Access__Machine *machine =
+            map_get(access_table(s->core, ACCESS_MACHINES), durable->masters[i]->name);
+        if (machine == NULL || !machine->awaits_group)
+            continue;
+        if (member == NULL || is_in_group(member, machine->address)) {
+            access_note_in_group(s->core, machine->name);
+        } else {
+            s->is_changing_group = true;
+            member_change(member, machine->address, NULL, on_added, s);
+        }
+    }
+}
+
+void access_tend_masters(struct master_access *s)
+{
+    add_to_group(s);
+    if (s->is_making_authority || !access_wants_authority(s->core, access_now(s)))
+        return;
+    struct access_job *job = access_job_new(s, NULL, false);
+    s->is_making_authority = true;
+    begin_change(job);
+    access_job_run(job, make_authority, on_due_authority);
+}
+
+// ---- removing a master ----
+
+static void finish_removal(struct access_job *job)
+{
+    const Meseta__Access__Authority next = describe_authority(job);
+    struct http_request *r = TAKE_PTR(job->request);
+    access_finish_removal(job->shell, r, ((const struct change *)job->state)->removed, &next);
+    access_job_end(job);
+}
+
+static void on_left_group(void *ctx, int result, const struct error *err)
+{
+    struct access_job *job = ctx;
+    const char *name = ((const struct change *)job->state)->removed;
+    job->shell->is_changing_group = false;
+    if (result == 0) {
+        finish_removal(job);
+        return;
+    }
+    if (result == -ESTALE)
+        error_set(&job->err, -EAGAIN, "The lead passes to another master: ask again");
+    else
+        error_set(&job->err, result == -EBUSY ? -EAGAIN : -EPERM, "'%s' cannot leave the group: %s",
+                  name, err->text);
+    access_job_refuse(job, name);
+}
+
+static int check_removal(struct access_job *job, const char *name,
+                         const Meseta__Access__Machine **ret_machine)
+{
+    struct master_access *s = job->shell;
+    const Meseta__Roster__Roster__Master *self = membership_own_master();
+    int r = access_find_removable(s->core, name, ret_machine, &job->err);
+    if (r < 0)
+        return r;
+    if (s->is_changing_group || (*ret_machine)->master == NULL)
+        return error_set(&job->err, -EAGAIN, "Another change of the masters is under way: ask again");
+    // This process would store the new authority's key, which its machine must not learn.
+    struct member *member = replica_member(s->server->replica);
+    bool hands_over = member != NULL && is_in_group(member, (*ret_machine)->address);
+    if (self != NULL && strcmp(self->name, name) == 0 && !hands_over)
+        return error_set(&job->err, -EPERM, "'%s' leads: stop its master, and ask the next leader",
+                         name);
+    return 0;
+}
+
+static void leave_group(struct access_job *job)
+{
+    struct master_access *s = job->shell;
+    struct member *member = replica_member(s->server->replica);
+    const char *name = ((const struct change *)job->state)->removed;
+    const Meseta__Access__Machine *machine = NULL;
+    if (job->result < 0 || check_removal(job, name, &machine) < 0) {
+        access_job_refuse(job, name);
+    } else if (member != NULL && is_in_group(member, machine->address)) {
+        s->is_changing_group = true;
+        member_change(member, NULL, machine->address, on_left_group, job);
+    } else {
+        finish_removal(job);
+    }
+}
+
+void access_remove_master(struct master_access *s, struct http_request *r, const char *name)
+{
+    struct access_job *job = access_job_new(s, r, false);
+    if (job == NULL)
+        return;
+    begin_change(job)->removed = arena_strdup(job->arena, name);
+    access_job_run(job, make_authority, leave_group);
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the files of this folder share.
+
+#pragma once
+
+#include <errno.h>
+#include <string.h>
+
+#include "access/access.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "masterd/access/access.h"
+#include "net/membership.h"
+#include "net/pki.h"
+#include "wire/wire.h"
+
+struct master_access {
+    struct master_server *server;
+    struct access *core;
+
+    // shell.c
+    struct arena *founding_arena;
+    const Meseta__Access__Founding *founding; // NULL: there is no such file
+    struct list commits;                      // not durable yet, the oldest first
+    struct timer chores;
+    int64_t next_warning;
+
+    // roster.c
+    struct membership_follower follower;
+    struct http_blob *roster; // the newest durable one, as JSON
+    struct list waiting;      // for another roster
+    struct list woken;        // to be answered
+    struct env_hook wake;
+
+    // jobs.c
+    struct list jobs;
+    struct list queue, anonymous_queue;
+    size_t job_count, anonymous_count, running_count;
+    struct map jobs_by_peer; // IP address -> the number of its anonymous jobs
+
+    // masters.c
+    bool is_changing_group;
+    bool is_making_authority;
+    int last_group_error;
+};
+
+// ---- shell.c ----
+
+int64_t access_now(const struct master_access *s); // seconds since 1970
+// These respond when they return false.
+bool access_require_leader(struct master_access *s, struct http_request *r);
+// With `is_strict`, a key that the message lacks is refused.
+bool access_read_body(struct http_request *r, struct arena *arena,
+                      const ProtobufCMessageDescriptor *descriptor, bool is_strict,
+                      void *ret_message);
+// Stores what the core has changed.
+void access_commit(struct master_access *s);
+// Commits, and responds once all changes so far are durable. It takes the bytes of `json`.
+void access_respond(struct master_access *s, struct http_request *r, struct buf *json);
+// Responds with an error of the core, and audits it.
+void access_refuse(struct http_request *r, const char *object, const struct error *err);
+
+// ---- jobs.c: cryptography on threads ----
+
+// The work for one request. It takes turns on a thread and on the loop.
+struct access_job;
+typedef void access_step_fn(struct access_job *job);
+struct access_job {
+    struct master_access *shell;  // not for the thread
+    struct http_request *request; // likewise; NULL for the leader's own work
+    struct arena *arena;          // holds all that the thread reads
+    void *state;                  // of the route, in the arena
+    struct pki_authority authority;
+    int result; // of the thread
+    struct error err;
+
+    // Private to jobs.c.
+    struct env_work work;
+    struct list link, queue_link;
+    access_step_fn *on_thread, *then;
+    char *peer; // only of an anonymous job
+    bool is_running;
+};
+
+// Responds with 503 and returns NULL if too many wait. Anonymous jobs wait behind all others.
+struct access_job *access_job_new(struct master_access *s, struct http_request *r,
+                                  bool is_anonymous);
+// Lets the job end when its client goes away.
+void access_job_follow_client(struct access_job *job);
+// `then` runs on the loop. It must run the job again, or end it.
+void access_job_run(struct access_job *job, access_step_fn *on_thread, access_step_fn *then);
+// Frees the job, and returns its request for the response.
+struct http_request *access_job_end(struct access_job *job);
+void access_job_refuse(struct access_job *job, const char *object); // ends it with its `err`
+void access_jobs_free(struct master_access *s);
+
+// ---- roster.c ----
+
+void access_roster_open(struct master_access *s);
+void access_roster_free(struct master_access *s);
+
+// ---- masters.c ----
+
+// Adds a new master to the group, and replaces an old authority.
+void access_tend_masters(struct master_access *s);
+bool access_takes_masters(const struct master_access *s);
+void access_remove_master(struct master_access *s, struct http_request *r, const char *name);
+void access_replace(void *ctx, struct http_request *r);
+
+// ---- admin.c ----
+
+void access_respond_settings(struct master_access *s, struct http_request *r);
+void access_finish_removal(struct master_access *s, struct http_request *r, const char *name,
+                           const Meseta__Access__Authority *next);
+
+extern const struct api_route access_roster_routes[], access_issue_routes[], access_admin_routes[];
