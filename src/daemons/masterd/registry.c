@@ -10,7 +10,7 @@
 
 #include "api/rope.h"
 #include "base/mem.h"
-#include "masterd/access/access.h"
+#include "masterd/access/secure.h"
 #include "masterd/views/answers.h"
 #include "masterd/views/v0.h"
 #include "proto/registry.pb-c.h"

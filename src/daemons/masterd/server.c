@@ -13,7 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "masterd/access/access.h"
+#include "masterd/access/secure.h"
 #include "masterd/internal.h"
 #include "masterd/move/move.h"
 #include "masterd/move/old_agents.h"

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/access/cli_access.h"
 
 const struct cli_flag cli_global_flags[] = {
     {'m', "master", "MASTER",
@@ -80,6 +81,13 @@ static const struct cli_command single_commands[] = {
      .examples = {{"cluster-id", "of this cluster"}, {"cluster-id -m t1,t2,t3", "of another one"}},
      .has_output = true,
      .run = cli_cluster_id},
+    {.name = "whoami",
+     .summary = "Show who a secure cluster takes you for.",
+     .help = "The output shows your principal, your role, and the Unix account of your work. A login "
+             "of a credential file has the role unlisted: only the ACLs limit it.",
+     .examples = {{"whoami", "your principal and role"}},
+     .has_output = true,
+     .run = cli_whoami},
     {.name = "log-level",
      .summary = "Show or raise the log verbosity of the master or an agent.",
      .help = "LEVEL is a number, 0 or higher. The previous level returns after --duration.",
@@ -185,6 +193,10 @@ const struct cli_group cli_groups[] = {
      "Schedule maintenance, take machines down, and bring them back."},
     {"group", cli_group_commands,
      "Show and change the members of a group of masters, and make backups."},
+    {"cluster", cli_cluster_commands, "Make a secure cluster, and add machines to it."},
+    {"machine", cli_machine_commands, "List and remove the machines of a secure cluster."},
+    {"user", cli_user_commands, "Manage the people of a secure cluster."},
+    {"logins", cli_logins_commands, "Manage the logins of frameworks and scripts in a secure cluster."},
     {"offer", cli_offer_commands, "Inspect the outstanding offers."},
     {"auth", cli_auth_commands, "Check what the rules of --acls allow."},
     {"image", cli_image_commands, "Manage container images on an agent or in a local store."},

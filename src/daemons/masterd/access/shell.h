@@ -11,7 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "masterd/access/access.h"
+#include "masterd/access/secure.h"
 #include "net/membership.h"
 #include "net/pki.h"
 #include "wire/wire.h"

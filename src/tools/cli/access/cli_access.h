@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The admin's commands of a secure cluster, and what they share.
+
+#pragma once
+
+#include "cli/cli.h"
+#include "wire/json_tree.h"
+
+// ---- cli_access.c ----
+
+// Asks a route below /meseta. `body` may be NULL.
+int cli_access_ask(struct cli *cli, const char *method, const char *target,
+                   const ProtobufCMessage *body, struct json_tree **ret_json, struct error *err);
+// Appends "?KEY=VALUE", or "&KEY=VALUE".
+const char *cli_access_query(struct cli *cli, const char *target, const char *key,
+                             const char *value);
+// With -o json or -q, prints the list or each item's `id_key`, and returns true.
+bool cli_access_put_plainly(struct cli *cli, const struct json_tree *list, const char *id_key);
+const char *cli_access_time(struct cli *cli, const struct json_tree *json, const char *key);
+// Reads a flag such as --ttl, if it is given.
+int cli_access_read_seconds(struct cli *cli, const char *flag, protobuf_c_boolean *ret_is_given,
+                            int64_t *ret_seconds, struct error *err);
+
+// ---- commands whose rows are elsewhere ----
+
+int cli_whoami(struct cli *cli, struct error *err);
+int cli_cluster_token(struct cli *cli, struct error *err);
+int cli_cluster_authority(struct cli *cli, struct error *err);
+int cli_user_token(struct cli *cli, struct error *err);
+
+#define TOKEN_TTL {0, "ttl", "DURATION", "Let the token last this long. Default: 24hrs.", NULL, 0}
+
+#define CLI_CLUSTER_TOKEN \
+    {.name = "cluster token", \
+     .summary = "Make, list or withdraw the tokens with which machines join.", \
+     .help = "A token admits machines of one KIND until it expires, and is shown only once. " \
+             "Whoever has a master's token can take the cluster over.", \
+     .words = {{"KIND", CLI_CHOICE, true, false, "master agent"}}, \
+     .flags = {TOKEN_TTL, \
+               {0, "uses", "NUMBER", "Admit at most this many machines.", NULL, 0}, \
+               {0, "vouch", NULL, "Let the agents vouch for their users.", NULL, 0}, \
+               {0, "list", NULL, "List the tokens, also those of laptops.", NULL, 0}, \
+               {0, "withdraw", "ID", "End this token.", NULL, 0}}, \
+     .examples = {{"cluster token agent", "for any number of agents, for a day"}, \
+                  {"cluster token master --uses=1 --ttl=1hrs", "for one more master"}, \
+                  {"cluster token --list", "show their ids and states"}}, \
+     .has_output = true, \
+     .has_ids = true, \
+     .run = cli_cluster_token}
+
+#define CLI_CLUSTER_AUTHORITY \
+    {.name = "cluster authority", \
+     .summary = "Show or replace the authority that signs the cluster's certificates.", \
+     .help = "A new authority signs at once, and earlier tokens end. The old one stays trusted " \
+             "until the machines have renewed. Tasks keep running.", \
+     .words = {{"ACTION", CLI_CHOICE, true, false, "show replace"}}, \
+     .flags = {{0, "now", NULL, "With replace: trust no earlier authority from now on.", NULL, 0}, \
+               {0, "certificate", "FILE", "With replace: the site's own authority.", NULL, CLI_FILE}, \
+               {0, "key", "FILE", "Its key, without a passphrase.", NULL, CLI_FILE}, \
+               {0, "own", NULL, "With replace: go from a site's authority to the cluster's own.", NULL, 0}, \
+               {0, "lifetime", "DURATION", "Let machines' certificates last this long from now on.", NULL, 0}}, \
+     .examples = {{"cluster authority", "show the trusted ones"}, \
+                  {"cluster authority replace", "make a new one"}, \
+                  {"cluster authority replace --now", "after its key has leaked"}}, \
+     .has_output = true, \
+     .run = cli_cluster_authority}

@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos user` and `mesos logins`: the people and the named logins of a secure cluster.
+
+#include <pwd.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "cli/access/cli_access.h"
+#include "cli/cli_commands.h"
+#include "cli/cli_parts.h"
+#include "proto/access.pb-c.h"
+
+static const char path[] = "/meseta/accounts";
+
+// ---- listing ----
+
+static struct json_tree *select_accounts(struct cli *cli, const struct json_tree *json,
+                                         bool is_login)
+{
+    struct json_tree *list = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    JSON_TREE_FOREACH (json_tree_get(json, "accounts"), account)
+        if (json_tree_is_true(account, "is_login") == is_login &&
+            strcmp(json_tree_text(account, "role"), "none") != 0)
+            json_tree_add(list, json_tree_copy(cli->arena, account));
+    return list;
+}
+
+static struct json_tree *select_laptops(struct cli *cli, const struct json_tree *json,
+                                        const char *user)
+{
+    struct json_tree *list = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    JSON_TREE_FOREACH (json_tree_get(json, "laptops"), laptop)
+        if (strcmp(json_tree_text(laptop, "user"), user) == 0)
+            json_tree_add(list, json_tree_copy(cli->arena, laptop));
+    return list;
+}
+
+static void add_laptops(struct cli_table *table, const struct json_tree *laptops)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    JSON_TREE_FOREACH (laptops, laptop)
+        buf_printf(&text, "%s%s (%s)", text.size > 0 ? ", " : "", json_tree_text(laptop, "id"),
+                   json_tree_text(laptop, "name"));
+    cli_table_add(table, text.size > 0 ? text.data : "-");
+}
+
+static int run_user_list(struct cli *cli, struct error *err)
+{
+    static const struct cli_column columns[] = {
+        {"NAME", CLI_COLUMN_TEXT}, {"ROLE", CLI_COLUMN_TEXT}, {"LAPTOPS", CLI_COLUMN_TEXT}};
+    struct json_tree *json;
+    int r = cli_access_ask(cli, "GET", path, NULL, &json, err);
+    if (r != 0)
+        return r;
+    struct json_tree *people = select_accounts(cli, json, false);
+    JSON_TREE_FOREACH (people, person)
+        json_tree_set(person, "laptops", select_laptops(cli, json, json_tree_text(person, "name")));
+    if (cli_access_put_plainly(cli, people, "name"))
+        return 0;
+    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    JSON_TREE_FOREACH (people, person) {
+        cli_table_add(table, json_tree_text(person, "name"));
+        cli_table_add(table, json_tree_text(person, "role"));
+        add_laptops(table, json_tree_get(person, "laptops"));
+    }
+    cli_table_print_or(table, "There are no users. Add one with `mesos user add NAME`.");
+    return 0;
+}
+
+static int run_logins_list(struct cli *cli, struct error *err)
+{
+    static const struct cli_column columns[] = {
+        {"NAME", CLI_COLUMN_TEXT}, {"ROLE", CLI_COLUMN_TEXT}, {"UNIX USER", CLI_COLUMN_TEXT}};
+    struct json_tree *json;
+    int r = cli_access_ask(cli, "GET", path, NULL, &json, err);
+    if (r != 0)
+        return r;
+    const struct json_tree *logins = select_accounts(cli, json, true);
+    if (cli_access_put_plainly(cli, logins, "name"))
+        return 0;
+    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    JSON_TREE_FOREACH (logins, login) {
+        cli_table_add(table, json_tree_text(login, "name"));
+        cli_table_add(table, json_tree_text(login, "role"));
+        cli_table_add(table, json_tree_text(login, "user"));
+    }
+    cli_table_print_or(table, "There are no named logins.");
+    return 0;
+}
+
+// ---- adding ----
+
+static void warn_if_unknown(const char *user)
+{
+    if (getpwnam(user) != NULL)
+        return;
+    cli_flush();
+    fprintf(stderr,
+            "mesos: this machine has no Unix account '%s'. Work runs only on agents that have it\n",
+            user);
+}
+
+static int run_user_add(struct cli *cli, struct error *err)
+{
+    Meseta__Access__NewAccount wish = MESETA__ACCESS__NEW_ACCOUNT__INIT;
+    struct json_tree *account;
+    wish.name = cli->words[0];
+    wish.role = (char *)cli_flag_value(cli, "role");
+    const struct passwd *local = getpwnam(wish.name);
+    if (local != NULL && local->pw_uid == 0)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "'%s' cannot be a user: on a master, root is an admin anyway", wish.name);
+    int r = cli_access_ask(cli, "POST", path, &wish.base, &account, err);
+    if (r != 0)
+        return r;
+    if (cli->output == CLI_JSON)
+        cli_app_put_json(cli, account);
+    else
+        cli_say(cli, "%s has the role %s.", wish.name,
+                cli_clean(cli->arena, json_tree_text(account, "role")));
+    warn_if_unknown(wish.name);
+    return 0;
+}
+
+static int run_logins_add(struct cli *cli, struct error *err)
+{
+    Meseta__Access__NewAccount wish = MESETA__ACCESS__NEW_ACCOUNT__INIT;
+    struct json_tree *account;
+    wish.name = cli->words[0];
+    wish.role = (char *)cli_flag_value(cli, "role");
+    wish.user = (char *)cli_flag_value(cli, "user");
+    wish.has_is_login = wish.is_login = true;
+    int r = cli_access_ask(cli, "POST", path, &wish.base, &account, err);
+    if (r != 0)
+        return r;
+    if (cli->output == CLI_JSON) {
+        cli_app_put_json(cli, account);
+    } else if (cli->ids_only) {
+        cli_print("%s\n", cli_clean(cli->arena, json_tree_text(account, "secret")));
+    } else {
+        cli_field(cli, "Principal", json_tree_text(account, "name"));
+        cli_field(cli, "Secret", json_tree_text(account, "secret"));
+        cli_field(cli, "Role", json_tree_text(account, "role"));
+        cli_field(cli, "Unix user", json_tree_text(account, "user"));
+        cli_print("\nThe secret is not shown again, and an earlier one has ended.\n");
+    }
+    if (strcmp(json_tree_text(account, "role"), "member") == 0)
+        warn_if_unknown(cli_clean(cli->arena, json_tree_text(account, "user")));
+    return 0;
+}
+
+// ---- removing ----
+
+static int run_user_remove(struct cli *cli, struct error *err)
+{
+    const char *name = cli->words[0], *laptop = cli_flag_value(cli, "laptop");
+    const char *target = cli_access_query(cli, path, "name", name);
+    struct json_tree *json;
+    if (laptop != NULL)
+        target = cli_access_query(cli, target, "laptop", laptop);
+    int r = cli_access_ask(cli, "DELETE", target, NULL, &json, err);
+    if (r == 0 && laptop != NULL)
+        cli_done(cli, "laptop", laptop, "removed", "Removed the laptop %s of %s.", laptop, name);
+    else if (r == 0)
+        cli_done(cli, "name", name, "removed",
+                 "Removed the user %s. Work that was submitted goes on until an admin stops it.",
+                 name);
+    return r;
+}
+
+static int run_logins_remove(struct cli *cli, struct error *err)
+{
+    const char *name = cli->words[0];
+    const char *target =
+        cli_access_query(cli, cli_access_query(cli, path, "name", name), "is_login", "true");
+    struct json_tree *json;
+    int r = cli_access_ask(cli, "DELETE", target, NULL, &json, err);
+    if (r == 0)
+        cli_done(cli, "name", name, "removed",
+                 "Removed the login %s. Work that was submitted goes on until an admin stops it.",
+                 name);
+    return r;
+}
+
+// ---- the commands ----
+
+#define ROLE                                                                                       \
+    {0,                                                                                            \
+     "role",                                                                                       \
+     "ROLE",                                                                                       \
+     "An admin does everything, a member runs and sees her own work, and a viewer only looks. "    \
+     "Default: the present role, or member.",                                                      \
+     "admin member viewer",                                                                        \
+     CLI_CHOICE}
+
+const struct cli_command cli_user_commands[] = {
+    {.name = "user add",
+     .summary = "Let a person use a secure cluster, or change her role.",
+     .help = "NAME is her Unix account. On a machine that vouches for its users, she then needs no "
+             "password. Root and system accounts cannot be users.",
+     .words = {ONE("NAME", CLI_TEXT)},
+     .flags = {ROLE},
+     .examples = {{"user add ann", "a member"}, {"user add ann --role=admin", "make her an admin"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_user_add},
+    {.name = "user list",
+     .summary = "List the people, with their roles and laptops.",
+     .help = "Root on a master is an admin too, and is not listed.",
+     .examples = {{"user list", "all people"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_user_list},
+    {.name = "user remove",
+     .summary = "Shut a person, or one of her laptops, out at once.",
+     .help = "Her laptops and tokens end too. Her work goes on until an admin stops it.",
+     .words = {ONE("NAME", CLI_TEXT)},
+     .flags = {{0, "laptop", "ID", "Remove only this laptop; `mesos user list` shows its id.", NULL,
+                0}},
+     .examples = {{"user remove ann", "remove her"},
+                  {"user remove ann --laptop=3f9a1c07b2d4", "her laptop was stolen"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_user_remove},
+    {.name = "user token",
+     .summary = "Make a token with which a person logs in from one laptop.",
+     .help = "The token works once. Whoever uses it first is that person.",
+     .words = {ONE("NAME", CLI_TEXT)},
+     .flags = {TOKEN_TTL},
+     .examples = {{"user token ann", "for ann's laptop"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = cli_user_token},
+    {0},
+};
+
+const struct cli_command cli_logins_commands[] = {
+    {.name = "logins add",
+     .summary = "Make a login for a framework or script, or replace its secret.",
+     .help = "The login is NAME with a random secret, which is shown only once. With -q, the "
+             "command prints only the secret.",
+     .words = {ONE("NAME", CLI_TEXT)},
+     .flags = {ROLE,
+               {0, "user", "USER",
+                "The Unix account that a member's work runs as. Default: the present one, or NAME.",
+                NULL, 0}},
+     .examples = {{"logins add spark --user=spark", "for a framework"},
+                  {"logins add prometheus --role=viewer", "for reading metrics"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_logins_add},
+    {.name = "logins list",
+     .summary = "List the named logins.",
+     .help = "The logins of credential files are not among them.",
+     .examples = {{"logins list", "all named logins"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_logins_list},
+    {.name = "logins remove",
+     .summary = "End a named login at once.",
+     .help = "Its work goes on until an admin stops it.",
+     .words = {ONE("NAME", CLI_TEXT)},
+     .examples = {{"logins remove spark", "end one login"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_logins_remove},
+    {0},
+};

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos machine`: the machines of a secure cluster.
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "cli/access/cli_access.h"
+#include "cli/cli_commands.h"
+#include "cli/cli_parts.h"
+#include "proto/access.pb-c.h"
+
+enum { TRIES_MAX = 40, PAUSE_US = 250 * 1000 };
+
+static const char path[] = "/meseta/machines";
+
+static void add_row(struct cli *cli, struct cli_table *table, const struct json_tree *machine)
+{
+    const struct json_tree *host = json_tree_get(machine, "hosts")->first;
+    cli_table_add(table, json_tree_text(machine, "name"));
+    cli_table_add(table, json_tree_text(machine, "kind"));
+    if (json_tree_has(machine, "address") || host == NULL || host->text == NULL)
+        cli_table_add(table, json_tree_text(machine, "address"));
+    else
+        cli_table_add(table, host->text);
+    cli_table_add(table, json_tree_is_true(machine, "may_vouch") ? "yes" : "no");
+    cli_table_add(table, json_tree_text(machine, "certificate"));
+    cli_table_add(table, cli_access_time(cli, machine, "expires"));
+}
+
+static int run_list(struct cli *cli, struct error *err)
+{
+    static const struct cli_column columns[] = {
+        {"NAME", CLI_COLUMN_TEXT},         {"KIND", CLI_COLUMN_TEXT},
+        {"ADDRESS", CLI_COLUMN_TEXT},      {"VOUCHES", CLI_COLUMN_TEXT},
+        {"CERTIFICATE", CLI_COLUMN_STATE}, {"EXPIRES", CLI_COLUMN_TEXT}};
+    struct json_tree *json;
+    int r = cli_access_ask(cli, "GET", path, NULL, &json, err);
+    if (r != 0 || cli_access_put_plainly(cli, json_tree_get(json, "machines"), "name"))
+        return r;
+    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    JSON_TREE_FOREACH (json_tree_get(json, "machines"), machine)
+        add_row(cli, table, machine);
+    cli_table_print(table);
+    return 0;
+}
+
+static int confirm_removal(struct cli *cli, const char *name, struct error *err)
+{
+    struct json_tree *json;
+    int r = cli_access_ask(cli, "GET", path, NULL, &json, err);
+    if (r != 0)
+        return r;
+    JSON_TREE_FOREACH (json_tree_get(json, "machines"), machine) {
+        if (strcmp(json_tree_text(machine, "name"), name) != 0)
+            continue;
+        bool is_master = json_tree_has(machine, "address");
+        return cli_confirm(cli, err, "Remove the %s %s? Its tasks become unreachable%s.",
+                           is_master ? "master" : "agent", name,
+                           is_master ? ", and the authority must change" : "");
+    }
+    return error_set(err, CLI_ERROR_NOT_FOUND, "There is no machine '%s': see `mesos machine list`",
+                     name);
+}
+
+// A leader that is to be removed first hands over, and the next one does the rest.
+static int ask_removal(struct cli *cli, const char *name, struct json_tree **ret_json,
+                       struct error *err)
+{
+    const char *target = cli_access_query(cli, path, "name", name);
+    for (int tries = 1;; tries++) {
+        int r = cli_access_ask(cli, "DELETE", target, NULL, ret_json, err);
+        if (r != CLI_ERROR_UNREACHABLE || tries == TRIES_MAX)
+            return r;
+        if (tries > 2 && cli->status != 503)
+            return r; // the search for a leader has waited already
+        cli->has_leader = false;
+        usleep(PAUSE_US);
+    }
+}
+
+static int run_remove(struct cli *cli, struct error *err)
+{
+    const char *name = cli->words[0];
+    struct json_tree *json;
+    int r = confirm_removal(cli, name, err);
+    if (r == 0)
+        r = ask_removal(cli, name, &json, err);
+    if (r != 0)
+        return r;
+    const char *authority = json_tree_text(json, "authority");
+    cli_done(cli, "name", name, "removed", "Removed the machine %s.%s", name,
+             strcmp(authority, "replaced") == 0
+                 ? " The authority is new, and earlier tokens have ended."
+                 : "");
+    cli_flush();
+    if (strcmp(authority, "exposed") == 0)
+        fprintf(stderr,
+                "mesos: %s knows the key of your authority, and can still pose as any person or "
+                "agent. Make an authority with a new key, and run: mesos cluster authority replace "
+                "--certificate=FILE --key=FILE\n",
+                name);
+    return 0;
+}
+
+static int run_vouch(struct cli *cli, struct error *err)
+{
+    Meseta__Access__Vouch wish = MESETA__ACCESS__VOUCH__INIT;
+    struct json_tree *json;
+    wish.name = cli->words[0];
+    wish.may_vouch = !cli_has_flag(cli, "off");
+    int r = cli_access_ask(cli, "POST", path, &wish.base, &json, err);
+    if (r != 0)
+        return r;
+    if (wish.may_vouch)
+        cli_done(cli, "name", wish.name, "vouches", "%s vouches for its users.", wish.name);
+    else
+        cli_done(cli, "name", wish.name, "does not vouch",
+                 "%s gets no more passes. Those that it has last for up to five minutes.",
+                 wish.name);
+    return 0;
+}
+
+const struct cli_command cli_machine_commands[] = {
+    {.name = "machine list",
+     .summary = "List the machines of a secure cluster.",
+     .help = "A certificate is valid, expired, or outdated if an earlier authority has signed it. "
+             "A machine that runs renews it by itself.",
+     .examples = {{"machine list", "all machines"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_list},
+    {.name = "machine remove",
+     .summary = "Shut a machine out of the cluster at once.",
+     .help = "Its keys are revoked, and its tasks become unreachable. A master also leaves the "
+             "group, and the authority is replaced, since it knew the key. A reinstalled machine "
+             "must be removed before it joins again.",
+     .words = {ONE("NAME", CLI_TEXT)},
+     .flags = {YES},
+     .examples = {{"machine remove node7", "remove one machine"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_remove},
+    {.name = "machine vouch",
+     .summary = "Let an agent's machine tell the cluster who its users are.",
+     .help = "People can then work on that machine, and jobs there can submit jobs. Root there can "
+             "act as any user, though never as an admin. Masters always vouch.",
+     .words = {ONE("NAME", CLI_TEXT)},
+     .flags = {{0, "off", NULL, "Take that right away.", NULL, 0}},
+     .examples = {{"machine vouch login1", "let people work on login1"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_vouch},
+    {0},
+};
