@@ -22,7 +22,7 @@ ROOMS = {
     "definition": ([], ALL),
     "state": (["definition"], ALL),
     "instances": (["definition", "state"],
-                  "age.h app.h blame.h closing.h health.h inherit.h instance.h instances.h launch.h offers.h owner.h placing.h "
+                  "age.h app.h blame.h closing.h health.h inherit.h instance.h instances.h launch.h member.h offers.h owner.h placing.h "
                   "pod_tasks.h presence.h queue.h reservation.h room.h status.h yield.h"),
     "names": (["definition", "state", "instances"], "dns.h dns_kept.h names.h"),
     "apps": (["definition", "state", "instances", "names"], "apps.h"),

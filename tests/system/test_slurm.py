@@ -15,6 +15,7 @@ import pytest
 import harness
 import netns
 from harness import PATIENCE, is_running, wait_for
+from pods import call
 from real_slurm import RealSlurm
 from slurm_cluster import CPUS, MEMORY, SlurmCluster, run_shell
 
@@ -182,6 +183,22 @@ def test_a_login_and_a_service_that_is_away(cluster):
     assert lines(slurm.shell("squeue; echo $?"))[::2] == ["slurm_load_jobs error: Unable to contact slurm controller (connect failure)", "1"]
     slurm.service.start()
     assert slurm.shell("scontrol release %s; ended %s; cat %s" % (number, number, cluster.path("out"))) == "RUNNING\n"
+
+
+def test_no_view_shows_a_jobs_login(cluster):
+    login = pwd.getpwuid(os.getuid()).pw_name + ":hush"
+    slurm = SlurmCluster(cluster, 1, login=login)
+    slurm.shell("submit -o out --wrap='echo started; sleep 1000'; await 'grep started out'")
+    executors = call(slurm.agents[0], "GET_EXECUTORS").json()["get_executors"]["executors"]
+    variables = [one for executor in executors for one in executor["executor_info"]["command"]["environment"]["variables"]]
+    orders = [one for one in variables if one["name"].startswith("MESOS_SLURM_ORDER_")]
+    assert orders and not any(one.get("value") or one["secret"]["value"].get("data") for one in orders)
+    # With a file, the job has only its path, and still submits jobs.
+    with open(cluster.path("login"), "w", encoding="utf-8") as file:
+        file.write(login + "\n")
+    printed = slurm.shell("ended $(submit -o out2 --wrap='env | grep -c hus[h]; sbatch -H --parsable --wrap=true'); cat out2",
+                          MARATHON_HTTP_CREDENTIALS="file://" + cluster.path("login"))
+    assert lines(printed) == ["0", "3"]
 
 
 @pytest.mark.root

@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "auth/roster.h"
 #include "base/check.h"
 #include "marathon/apps/apps.h"
 #include "marathon/instances/age.h"
@@ -14,6 +15,7 @@
 #include "marathon/instances/closing.h"
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/instances.h"
+#include "marathon/instances/member.h"
 #include "marathon/instances/offers.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation.h"
@@ -291,18 +293,34 @@ void marathon_take_probe(struct marathon *m, const char *id, int status, const c
 void marathon_ask_too(const struct marathon *m, struct room *room)
 {
     LIST_FOREACH (queue_apps(m), struct app, waiting, app)
-        if (!queue_has_only_spare(app))
+        if (!queue_has_only_spare(app) && !app_is_barred(app))
             room_note_asking(room, app->current.spec.role);
     runs_note_asking(m, room);
 }
 
 // ---- time ----
 
+static bool has_new_roster(const struct marathon *m)
+{
+    const struct roster *roster = m->options.roster;
+    return roster != NULL && roster_message(roster)->version != m->roster_version;
+}
+
 int64_t marathon_next(const struct marathon *m)
 {
     bool has_work = instances_are_touched(m) || deployments_have_moved(m) || runs_have_work(m) ||
-                    offers_need_step(m) || m->unwritten.count > 0;
+                    offers_need_step(m) || m->unwritten.count > 0 || has_new_roster(m);
     return has_work ? INT64_MIN : timers_next(&m->timers);
+}
+
+// An account may have been removed, or have come back.
+static void follow_roster(struct marathon *m)
+{
+    if (!has_new_roster(m))
+        return;
+    m->roster_version = roster_message(m->options.roster)->version;
+    runs_review_owners(m);
+    queue_want_offers(m);
 }
 
 void marathon_step(struct marathon *m, struct instant now)
@@ -310,6 +328,7 @@ void marathon_step(struct marathon *m, struct instant now)
     CHECK(m->magic == MARATHON_MAGIC);
     m->now = now;
     instances_begin_step(m);
+    follow_roster(m);
     timers_run(&m->timers, now);
     // A deployment whose step is done touches the apps of its next one.
     while (instances_are_touched(m) || deployments_have_moved(m)) {

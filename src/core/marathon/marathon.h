@@ -22,6 +22,7 @@
 
 struct arena;
 struct marathon;
+struct roster;
 
 struct marathon_item {
     const char *key;
@@ -90,6 +91,8 @@ struct marathon_options {
     int64_t trial_ns;       // the default of upgradeStrategy.minReadySeconds
     bool heeds_maintenance; // instances avoid and leave machines with a maintenance window
     int64_t draining_ns;    // from so long before that window
+    // Of a secure cluster, else NULL. It is not copied. A change makes a step due.
+    const struct roster *roster;
 };
 void marathon_options_init(struct marathon_options *options); // sets the flags' defaults
 
@@ -168,15 +171,24 @@ int64_t marathon_next(const struct marathon *m); // when marathon_step is due (m
 void marathon_step(struct marathon *m, struct instant now);
 
 // ---- users ----
+// Who asks. docs/people.md says what each may do.
+enum marathon_rights {
+    MARATHON_ADMIN,     // or a writer, or anybody at a service without logins
+    MARATHON_NO_WRITER, // a login of a file; the shell lets only its reads and its runs through
+    MARATHON_MEMBER,
+    MARATHON_VIEWER,
+};
+
 struct marathon_request {
     const char *method; // "GET"
     const char *path;   // decoded, from "/v2" on
     const char *query;  // not decoded, without the question mark; NULL: none
     const void *body;
     size_t size;
-    const char *client;  // its address, for events
-    const char *login;   // its user; NULL: none
-    bool is_limited;     // that user is no writer, and may change only their own runs
+    const char *client; // its address, for events
+    const char *login;  // its user; NULL: none
+    enum marathon_rights rights;
+    const char *user;    // a member's Unix account
     bool wants_text;     // the client prefers plain text, which /v2/tasks can give
     bool is_from_python; // by its User-Agent
 };
@@ -197,6 +209,8 @@ void marathon_request(struct marathon *m, const struct marathon_request *request
 // Lists the apps and pods that have a label with that prefix, and where their tasks listen.
 void marathon_show_endpoints(const struct marathon *m, const char *prefix,
                              struct marathon_answer *answer);
+// Appends what members and viewers get of an event.
+void marathon_outline_event(const char *json, size_t size, struct buf *out);
 // Iterates over the decoded values of one parameter of a raw query. Start with *at = 0. The values
 // are in the arena.
 const char *marathon_query_next(struct arena *arena, const char *query, const char *name,

@@ -9,30 +9,52 @@
 #include "marathon/jobs/jobs.h"
 #include "marathon/rest_query.h"
 #include "marathon/runs/runs.h"
+#include "marathon/state/asker.h"
+
+// What members and viewers may ask.
+enum access {
+    FOR_ADMINS,  // nothing
+    FOR_READERS, // they read; the handler shows only outlines of other users' work
+    FOR_OWNERS,  // members change too; the handler checks whose work it is, and what it asks for
+};
 
 static const struct route {
     const char *path;
     void (*handler)(struct rest_call *c);
     // The verbs that may follow an id, with spaces around each. NULL: the handler parses the path.
     const char *verbs;
+    enum access access;
 } routes[] = {
-    {"/v2/apps", rest_apps, " restart tasks versions "},
-    {"/v2/pods", rest_pods, NULL},
-    {"/v2/groups", rest_groups, " apps versions "},
-    {"/v2/tasks", rest_tasks, " "},
-    {"/v2/queue", rest_queue, " delay "},
-    {"/v2/rests", rest_rests, NULL},
-    {"/v2/deployments", rest_deployments, " continue "},
-    {"/v2/drains", rest_drains, NULL},
-    {"/v2/eventSubscriptions", rest_subscribers, " "},
-    {"/v1/jobs", rest_jobs, NULL},
-    {"/v1/runs", rest_runs, NULL},
-    {"/v0/scheduled-jobs", rest_jobs, NULL},
-    {"/v1/scheduled-jobs", rest_jobs, NULL},
-    {"/v1/queue", rest_job_queue, NULL},
-    {"/v1/scheduler", rest_chronos, NULL},
-    {"/scheduler", rest_chronos, NULL},
+    {"/v2/apps", rest_apps, " restart tasks versions ", FOR_OWNERS},
+    {"/v2/pods", rest_pods, NULL, FOR_OWNERS},
+    {"/v2/groups", rest_groups, " apps versions ", FOR_OWNERS},
+    {"/v2/tasks", rest_tasks, " ", FOR_OWNERS},
+    {"/v2/queue", rest_queue, " delay ", FOR_OWNERS},
+    {"/v2/rests", rest_rests, NULL, FOR_READERS},
+    {"/v2/deployments", rest_deployments, " continue ", FOR_OWNERS},
+    {"/v2/drains", rest_drains, NULL, FOR_READERS},
+    {"/v2/eventSubscriptions", rest_subscribers, " ", FOR_ADMINS},
+    {"/v1/jobs", rest_jobs, NULL, FOR_OWNERS},
+    {"/v1/runs", rest_runs, NULL, FOR_OWNERS},
+    {"/v0/scheduled-jobs", rest_jobs, NULL, FOR_OWNERS},
+    {"/v1/scheduled-jobs", rest_jobs, NULL, FOR_OWNERS},
+    {"/v1/queue", rest_job_queue, NULL, FOR_READERS},
+    {"/v1/scheduler", rest_chronos, NULL, FOR_OWNERS},
+    {"/scheduler", rest_chronos, NULL, FOR_OWNERS},
 };
+
+static bool check_access(struct rest_call *c, const struct route *route)
+{
+    if (c->request->rights != MARATHON_MEMBER && c->request->rights != MARATHON_VIEWER)
+        return true;
+    if (route->access == FOR_ADMINS)
+        return asker_refuse(c, "use %s", route->path);
+    if (rest_is_get(c))
+        return true;
+    if (!asker_is_member(c))
+        return asker_refuse(c, "change anything");
+    return route->access == FOR_OWNERS || asker_refuse(c, "change %s", route->path);
+}
 
 static bool is_verb(const struct route *route, const char *text)
 {
@@ -89,6 +111,8 @@ void marathon_request(struct marathon *m, const struct marathon_request *request
         if (strncmp(request->path, routes[i].path, size) != 0 ||
             strchr("/:", request->path[size]) == NULL)
             continue;
+        if (!check_access(&c, &routes[i]))
+            return;
         if ((routes[i].verbs == NULL || split(&c, &routes[i])) && rest_check_request(&c))
             routes[i].handler(&c);
         rest_add_warnings(&c);

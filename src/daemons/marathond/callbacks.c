@@ -90,6 +90,8 @@ static bool has_login(const struct marathon_server *server, const char *maker)
     bool is_hashed;
     if (maker[0] == '\0' || !api_router_is_closed(server->router, API_REALM_READONLY))
         return true;
+    if (ranks_find(server, maker).rank != RANK_UNLISTED)
+        return !ranks_is_limited(server, maker);
     const char *secret = api_router_secret(server->router, maker, &is_hashed);
     return secret != NULL && !(is_hashed && credential_is_disabled(secret));
 }

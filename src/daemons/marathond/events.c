@@ -22,6 +22,7 @@ struct event_listener {
     struct map types; // the event types to send; empty: all
     bool is_bare;     // it gets only the types, because events hold definitions
     bool is_reader;   // of a user who may not see the subscribers
+    char *principal;  // NULL: none
     char peer[TRANSPORT_NAME_SIZE];
 };
 
@@ -29,12 +30,13 @@ static void free_listener(struct event_listener *l)
 {
     list_remove(&l->link);
     map_free(&l->types);
+    mem_free(l->principal);
     mem_free(l);
 }
 
 void events_publish(struct marathon_server *server, const char *type, const char *json, size_t size)
 {
-    AUTO_BUF struct buf frame = BUF_INIT;
+    AUTO_BUF struct buf frame = BUF_INIT, outline = BUF_INIT;
     buf_printf(&frame, "event: %s\r\ndata: ", type);
     size_t head_size = frame.size;
     buf_append(&frame, json, size);
@@ -46,6 +48,15 @@ void events_publish(struct marathon_server *server, const char *type, const char
             continue;
         if (l->types.count > 0 && !map_has(&l->types, type))
             continue;
+        if (!l->is_bare && ranks_is_limited(server, l->principal)) {
+            if (outline.size == 0) {
+                buf_append(&outline, frame.data, head_size);
+                marathon_outline_event(json, size, &outline);
+                buf_puts(&outline, "\r\n\r\n");
+            }
+            http_stream_send(l->stream, outline.data, outline.size);
+            continue;
+        }
         http_stream_send(l->stream, frame.data, l->is_bare ? head_size : frame.size);
         if (l->is_bare)
             http_stream_send(l->stream, "{}\r\n\r\n", 6);
@@ -122,6 +133,7 @@ static void subscribe(struct marathon_server *server, struct http_request *r, bo
     l->server = server;
     l->is_bare = is_bare;
     l->is_reader = !users_may_write(server, r);
+    l->principal = mem_strdup(api_principal(r)->name);
     list_init(&l->link);
     http_peer(r, l->peer);
     for (const char *type;

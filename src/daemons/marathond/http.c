@@ -200,11 +200,10 @@ void http_serve(void *ctx, struct http_request *r)
         .path = http_own_path(r),
         .query = query != NULL ? query + 1 : NULL,
         .client = peer,
-        .login = api_principal(r)->name,
-        .is_limited = !users_may_write(server, r),
         .wants_text = wants_text(r),
         .is_from_python = agent != NULL && text_starts_with(agent, "python-requests/"),
     };
+    ranks_describe(server, r, &request);
     request.body = http_body(r, &request.size);
     struct held_answer *held = mem_zalloc(sizeof(*held));
     held->request = r;

@@ -7,6 +7,7 @@
 #include "api/api.h"
 #include "api/members.h"
 #include "api/relay.h"
+#include "auth/roster.h"
 #include "base/list.h"
 #include "base/log.h"
 #include "base/map.h"
@@ -15,6 +16,7 @@
 #include "marathon/marathon.h"
 #include "marathond/pieces.h"
 #include "marathond/server.h"
+#include "net/membership.h"
 
 #define MARATHON_SERVER_MAGIC UINT32_C(0x4d524453)
 #define MARATHON_VERSION "1.11.24" // clients compare it
@@ -43,8 +45,9 @@ struct marathon_server {
     struct api_members *members;
     const Mesos__V1__MasterInfo *leader; // NULL: none is known
     struct env_hook turn;
-    struct timer timer;             // the core's next deadline
-    struct timer late;              // looks for writes that take too long
+    struct membership_follower roster_follower; // steps the core
+    struct timer timer;                         // the core's next deadline
+    struct timer late;                          // looks for writes that take too long
     struct list effects;            // struct effect: collected since the core's last write
     struct list batches;            // struct batch: writes in flight, in order
     size_t unconfirmed_count;       // users' changes among them
@@ -205,6 +208,16 @@ const char *sandbox_task_target(const struct marathon_server *server, struct htt
 // ---- page.c ----
 void page_serve(void *ctx, struct http_request *r); // GET /page/...
 void page_sign_out(void *ctx, struct http_request *r);
+
+// ---- ranks.c ----
+struct standing ranks_find(const struct marathon_server *server, const char *principal);
+// Whether the principal, which may be NULL, has a rank in the roster that is not the admins'.
+bool ranks_is_limited(const struct marathon_server *server, const char *principal);
+// Fills in who asks.
+void ranks_describe(const struct marathon_server *server, const struct http_request *r,
+                    struct marathon_request *request);
+// Returns false after it has answered 403. Leaves the logins of files to users_check.
+bool ranks_check(struct marathon_server *server, struct http_request *r);
 
 // ---- users.c ----
 bool users_may_write(const struct marathon_server *server, const struct http_request *r);

@@ -17,7 +17,12 @@ static void respond_status(struct marathon_server *server, struct http_request *
     json_object_open(&w);
     if (api_principal(r)->name != NULL)
         json_key_string(&w, "principal", api_principal(r)->name);
-    json_key_bool(&w, "mayChange", users_may_write(server, r));
+    struct marathon_request asker = {0};
+    ranks_describe(server, r, &asker);
+    json_key_bool(&w, "mayChange",
+                  asker.rights == MARATHON_ADMIN || asker.rights == MARATHON_MEMBER);
+    if (asker.rights == MARATHON_MEMBER)
+        json_key_string(&w, "member", asker.user);
     json_key_bool(&w, "hasMaster",
                   server->scheduler != NULL && scheduler_master(server->scheduler, &master));
     json_object_close(&w);

@@ -482,7 +482,7 @@ static void touch(void *ctx)
 static bool check_request(void *ctx, struct http_request *r)
 {
     struct marathon_server *server = ctx;
-    return users_check(server, r) && api_members_admit(server->members, r);
+    return ranks_check(server, r) && api_members_admit(server->members, r);
 }
 
 static int listen_for_requests(struct marathon_server *server, struct error *err)
@@ -565,8 +565,14 @@ static struct marathon *make_core(struct marathon_server *server)
     options.user = framework_user(flags);
     options.history_age_ns = flags->run_history_age;
     options.history_size = flags->run_history_size;
+    options.roster = membership_roster();
     options.seed = env_random_u64();
     return marathon_new(&options, &effects, server);
+}
+
+static void on_roster(struct membership_follower *follower)
+{
+    server_touch(CONTAINER_OF(follower, struct marathon_server, roster_follower));
 }
 
 int marathon_server_new(struct env *env, const struct marathon_flags *flags,
@@ -592,6 +598,8 @@ int marathon_server_new(struct env *env, const struct marathon_flags *flags,
     server->relays.env = env;
     find_names(server);
     server->core = make_core(server);
+    server->roster_follower.run = on_roster;
+    membership_follow(&server->roster_follower);
     zones_load(server->core);
     former_read(server);
     tls_on_reloaded(framework_update, server); // a label names the certificate
@@ -613,6 +621,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
         return NULL;
     CHECK(server->magic == MARATHON_SERVER_MAGIC);
     tls_on_reloaded(NULL, NULL);
+    membership_unfollow(&server->roster_follower);
     replica_stop(server->replica);
     api_members_free(server->members);
     scheduler_free(server->scheduler);

@@ -40,6 +40,7 @@ const char *cli_tasks_at_stake(struct cli *cli, const char *framework_id,
 int cli_app_service(struct cli *cli, const struct address **ret_service, struct error *err);
 // HOST[:PORT], perhaps after http:// or https://.
 int cli_app_parse_service(const char *text, struct address *ret_service, struct error *err);
+#define CLI_SERVICE_VARIABLE "MARATHON_HTTP_CREDENTIALS"
 void cli_app_log_in(struct cli *cli, struct cli_request *request); // sets its principal and secret
 const char *cli_app_state(const struct json_tree *app);            // "running"
 // Sends one request to mesos-marathon. `ret_json` may be NULL. An error carries the service's text;

@@ -229,9 +229,10 @@ int slurm_parse_dependency(struct arena *arena, const char *text, struct json_tr
 struct words slurm_export(const char *option, const struct words *environment)
 {
     // Without these, the job's own commands would not find the job or the service.
-    static const char *const always[] = {"SLURM_",          "MESOS_SLURM_",
-                                         "MESOS_MASTER=",   "MESOS_CLI_CONFIG=",
-                                         "LIBPROCESS_SSL_", "MARATHON_HTTP_CREDENTIALS="};
+    static const char *const always[] = {"SLURM_",           "MESOS_SLURM_",
+                                         "MESOS_MASTER=",    "MESOS_CLI_CONFIG=",
+                                         "LIBPROCESS_SSL_",  "MARATHON_HTTP_CREDENTIALS=",
+                                         "MESOS_MEMBERSHIP="};
     struct words wanted = words_split(environment->arena, option, ',');
     struct words result = {.arena = environment->arena};
     bool takes_all = option == NULL;

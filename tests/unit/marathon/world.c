@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "auth/roster.h"
 #include "base/text.h"
 #include "marathon/definition/id.h"
 #include "wire/wire.h"
@@ -274,8 +275,15 @@ int world_ask(struct world *w, const char *method, const char *path, const char 
         .size = body != NULL ? strlen(body) : 0,
         .client = "127.0.0.1",
         .login = w->login,
-        .is_limited = w->login != NULL && !w->is_writer,
+        .rights = w->login != NULL && !w->is_writer ? MARATHON_NO_WRITER : MARATHON_ADMIN,
     };
+    struct standing standing = roster_find_standing(w->options.roster, w->login);
+    if (standing.rank != RANK_UNLISTED) {
+        request.rights = standing.rank == RANK_ADMIN    ? MARATHON_ADMIN
+                         : standing.rank == RANK_MEMBER ? MARATHON_MEMBER
+                                                        : MARATHON_VIEWER;
+        request.user = standing.user;
+    }
     marathon_answer_free(&w->answer);
     marathon_request(w->core, &request, &w->answer, w->now);
     w->json = json_tree_new(w->arena, JSON_TREE_NULL, NULL);

@@ -3,7 +3,7 @@
 // What several pages of services show or ask.
 import { html, useEffect, useRef, useState, useStore } from '../lib.js';
 import { getJson } from '../data.js';
-import { warning } from '../live.js';
+import { reader, warning } from '../live.js';
 import { go, href, seg } from '../router.js';
 import { amount, number } from '../format.js';
 import { t, tn } from '../words.js';
@@ -127,6 +127,15 @@ export function useForce(isChanging) {
   };
 }
 
+/** Whether the reader may change the work of that user. A member changes only her own. */
+export function useMayChange(user) {
+  const member = useStore(reader)?.member;
+  return useMay() && (member === undefined || member === user);
+}
+
+/** Its children, for a reader who may change the work of that user. Without a user, that is an admin. */
+export const ForOwner = ({ user, children }) => (useMayChange(user) ? children : null);
+
 /** A change that asks first. `path` and `body` are of the call; children say what will happen. */
 export function ChangeButton({ id, isChanging, method = 'PUT', path, body, done, children, onOpen, ...rest }) {
   const force = useForce(isChanging);
@@ -161,7 +170,7 @@ export function ScaleButton({ count, body, ...rest }) {
 }
 
 export function AppActions({ app }) {
-  if (!useMay()) return null;
+  if (!useMayChange(app.user)) return null;
   const isChanging = app.deployments.length > 0;
   const { id } = app;
   const isDaemon = app.scheduler === 'daemon'; // once on every agent: there is no number to set
@@ -226,7 +235,7 @@ export function Waiting({ item }) {
   const total = reasons.reduce((sum, one) => sum + one.declined, 0);
   const isDelayed = delay.timeLeftSeconds > 0;
   const isAway = useStore(warning);
-  const mayChange = useMay();
+  const mayChange = useMayChange(item.app?.user);
   return html`<div class="card waiting" data-id=${id}>
     <p><b>${tn(item.count, '{0} instance waits.', '{0} instances wait.')}</b>${' '}
       ${isDelayed ? t('The last one ended by itself; the next is started in {0} s.', delay.timeLeftSeconds)

@@ -189,9 +189,9 @@ async function readStatus() {
   clearTimeout(statusTimer);
   try {
     if (['live', 'connecting'].includes(link.get().kind) && (!document.hidden || !reader.get())) {
-      const { principal, mayChange, hasMaster: isConnected } = await getJson('/page/status');
+      const { principal, mayChange, member, hasMaster: isConnected } = await getJson('/page/status');
       if (link.get().kind === 'out') return;
-      reader.set({ principal, forbidden: mayChange ? [] : ['*'], exits: ['/page/sign-out'] });
+      reader.set({ principal, member, forbidden: mayChange ? [] : ['*'], exits: ['/page/sign-out'] });
       hasMaster.set(isConnected);
       if (isConnected && !info.get()?.frameworkId) readInfo();
       const trouble = await findTrouble(isConnected);

@@ -6,10 +6,9 @@ import { useLive } from '../data.js';
 import { go, seg } from '../router.js';
 import { amount, date } from '../format.js';
 import { t } from '../words.js';
-import { useMay } from '../parts/ask.js';
 import { Code, Empty, Facts, Failure, PageHead, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { pathOf } from './data.js';
-import { ChangeButton, SandboxLinks, appHref, appOfTask, nameOf, seconds, shortTask, trailOf } from './bits.js';
+import { ChangeButton, SandboxLinks, appHref, appOfTask, nameOf, seconds, shortTask, trailOf, useMayChange } from './bits.js';
 import { Addresses, Health } from './one_app.js';
 import { Shell } from './shell.js';
 import { instanceOf, useInstances } from './use.js';
@@ -37,11 +36,11 @@ export default function Instance({ params }) {
   const task = data?.app.tasks.find((one) => one.id === params.task);
   const use = useInstances(id, Boolean(task)).get(instanceOf(params.task));
   const usedOf = (name) => use?.[name] !== undefined ? t('{0} of {1}', amount(name, use[name]), amount(name, data.app[name])) : null;
-  const mayChange = useMay();
+  const mayChange = useMayChange(data?.app.user);
   const trail = [...trailOf(id), [nameOf(id), appHref(id)]];
   const head = html`<${PageHead} title=${shortTask(params.task)} trail=${trail}>
     ${task && html`<p class="under"><${TaskState} state=${task.state} /> <${Health} task=${task} /> <${SandboxLinks} agent=${task.slaveId} task=${task.id} /></p>
-      <div class="agent-actions"><${EndButton} id=${id} task=${task} /></div>`}<//>`;
+      <div class="agent-actions">${mayChange && html`<${EndButton} id=${id} task=${task} />`}</div>`}<//>`;
   if (isLoading && !data) return html`${head}<${Skeleton} lines=${6} />`;
   if (error && error.status !== 404) return html`${head}<${Failure} error=${error} retry=${reload} />`;
   if (!task) return html`${head}<${Empty} title=${t('This instance has ended')}><a href=${appHref(id)}>${t('To its app')}</a><//>`;

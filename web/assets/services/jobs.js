@@ -11,7 +11,7 @@ import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
 import { PageHead, Pill, Time } from '../parts/bits.js';
 import { call } from './data.js';
-import { DefinitionButton, seconds } from './bits.js';
+import { DefinitionButton, ForOwner, seconds } from './bits.js';
 import { keyOfJob, sumOf, useSums } from './use.js';
 
 const EXAMPLE = { id: 'report', run: { cmd: 'date', cpus: 0.1, mem: 32, disk: 0 }, schedules: [{ id: 'daily', cron: '0 3 * * *', enabled: true }] };
@@ -44,7 +44,7 @@ const columns = (reload) => [
     cell: (job) => html`<${Last} of=${job.historySummary} />` },
   { key: 'active', title: t('Running'), width: '7rem', align: 'end', hide: 'phone', sort: (job) => job.activeRuns?.length ?? 0, cell: (job) => number(job.activeRuns?.length ?? 0) },
   ...measuredColumns(undefined, []),
-  { key: 'run', title: t('Run'), width: '8.5rem', cell: (job) => html`<span class="edit-cell"><${RunNow} id=${job.id} done=${reload} /></span>` },
+  { key: 'run', title: t('Run'), width: '8.5rem', cell: (job) => html`<span class="edit-cell"><${ForOwner} user=${job.run.user}><${RunNow} id=${job.id} done=${reload} /><//></span>` },
 ];
 
 /** A moment to come, in the reader's time zone. */

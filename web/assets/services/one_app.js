@@ -7,11 +7,10 @@ import { href, seg } from '../router.js';
 import { amount, date, megabytes, number } from '../format.js';
 import { t } from '../words.js';
 import { DataTable } from '../parts/table.js';
-import { useMay } from '../parts/ask.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Code, Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { pathOf, store } from './data.js';
-import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, seconds, shortTask, stateOf, trailOf, useQueueItem } from './bits.js';
+import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, seconds, shortTask, stateOf, trailOf, useQueueItem, useMayChange } from './bits.js';
 import { Changes, Definition, Warnings, definitionOf } from './compare.js';
 import { Failures } from './failures.js';
 import { Deployment } from './steps.js';
@@ -51,7 +50,7 @@ function Versions({ app }) {
   const former = useLive(chosen ? `${pathOf(app.id)}/versions/${chosen}` : null, {});
   const others = (list?.versions ?? []).filter((version) => version !== app.version);
   const definition = definitionOf(app);
-  const mayChange = useMay();
+  const mayChange = useMayChange(app.user);
   const actions = others.length > 0 && html`<label>${t('Compare with')}${' '}<select id="versions" value=${chosen} onChange=${(event) => choose(event.target.value)}>
     <option value="">${t('no other')}</option>${others.map((version) => html`<option key=${version} value=${version}>${date(seconds(version))}</option>`)}</select></label>`;
   return html`<${Section} id="configuration" title=${t('Configuration')} note=${html`${t('Changed')} <${Time} at=${seconds(app.version)} />`} actions=${actions}>

@@ -11,7 +11,7 @@ import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, Time } from '../parts/bits.js';
 import { call } from './data.js';
-import { DefinitionButton, FindOutput, seconds } from './bits.js';
+import { DefinitionButton, FindOutput, ForOwner, seconds } from './bits.js';
 import { Definition } from './compare.js';
 import { Moment, RunNow, Schedule, jobPath, usedByRun } from './jobs.js';
 import { useSums } from './use.js';
@@ -23,7 +23,7 @@ const STATES = {
 const Stop = ({ job, run, done }) => html`<${AskButton} text=${t('Stop')} label=${t('Stop run {0}', run.id)} title=${t('Stop this run?')} submit=${t('Stop it')}
   send=${() => call('POST', `${jobPath(job)}/runs/${seg(run.id)}/actions/stop`).then(done)} />`;
 
-const columns = (job, reload) => [
+const columns = (job, user, reload) => [
   { key: 'id', title: t('Run'), width: '20%', sort: true, cell: (run) => run.id },
   { key: 'status', title: t('State'), width: '8rem', sort: true, cell: (run) => html`<${Pill} kind=${(STATES[run.status] ?? ['quiet'])[0]}>${(STATES[run.status] ?? ['', run.status])[1]}<//>` },
   { key: 'createdAt', title: t('Started'), width: '9rem', hide: 'phone', descends: true, sort: (run) => seconds(run.createdAt), cell: (run) => html`<${Time} at=${seconds(run.createdAt)} />` },
@@ -34,7 +34,7 @@ const columns = (job, reload) => [
     const last = run.tasks?.at(-1);
     return last ? html`<${FindOutput} task=${last.id ?? last} />` : '';
   } },
-  { key: 'stop', title: t('Stop'), width: '7rem', hide: 'phone', cell: (run) => (run.status === 'ACTIVE' || run.status === 'STARTING' ? html`<span class="edit-cell"><${Stop} job=${job} run=${run} done=${reload} /></span>` : '') },
+  { key: 'stop', title: t('Stop'), width: '7rem', hide: 'phone', cell: (run) => (run.status === 'ACTIVE' || run.status === 'STARTING' ? html`<span class="edit-cell"><${ForOwner} user=${user}><${Stop} job=${job} run=${run} done=${reload} /><//></span>` : '') },
 ];
 
 const OTHERS = new Set(['activeRuns', 'history', 'historySummary']);
@@ -54,15 +54,15 @@ export default function OneJob({ params }) {
   const runs = [...data.activeRuns.map((run) => ({ ...run, measured: usedByRun(sums, id, run) })), ...data.history.successfulFinishedRuns.map((run) => ({ ...run, status: 'SUCCESS' })), ...data.history.failedFinishedRuns.map((run) => ({ ...run, status: 'FAILED' }))];
   return html`<${PageHead} title=${id} trail=${trail}>
       ${data.description && html`<p>${data.description}</p>`}
-      <div class="agent-actions"><${RunNow} id=${id} done=${reload} />
+      <div class="agent-actions"><${ForOwner} user=${data.run.user}><${RunNow} id=${id} done=${reload} />
         <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${editable} path=${`/v1/scheduled-jobs/${seg(id)}`} done=${reload} />
         <${AskButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this job')} send=${() => call('DELETE', `${path}?stopCurrentJobRuns=true`).then(() => go('/jobs'))}>
-          <p>${t('Its runs are stopped, and its definition goes.')}</p><//></div><//>
+          <p>${t('Its runs are stopped, and its definition goes.')}</p><//><//></div><//>
     <${Facts} of=${[
       [t('Schedule'), schedule && html`<${Schedule} of=${schedule} />`], [t('Next run'), nextRunAt && html`<${Moment} at=${seconds(nextRunAt)} />`],
       [t('Succeeded'), number(data.history.successCount)], [t('Failed'), number(data.history.failureCount)],
     ]} />
-    <${Section} id="runs" title=${t('Runs')} count=${runs.length}><${DataTable} label=${t('Runs')} rows=${runs} columns=${columns(id, reload)} sort="createdAt" order="desc"
+    <${Section} id="runs" title=${t('Runs')} count=${runs.length}><${DataTable} label=${t('Runs')} rows=${runs} columns=${columns(id, data.run.user, reload)} sort="createdAt" order="desc"
       search=${runs.length > 10} empty=${t('It has not run yet')} /><//>
     <${Section} id="configuration" title=${t('Configuration')}><div class="card"><${Definition} of=${definition} /></div><//>`;
 }

@@ -11,7 +11,7 @@ import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { call, store } from './data.js';
-import { ChangeButton, DefinitionButton, SandboxLinks, ScaleButton, Waiting, idOf, podHref, seconds, shortTask, useQueueItem } from './bits.js';
+import { ChangeButton, DefinitionButton, ForOwner, SandboxLinks, ScaleButton, Waiting, idOf, podHref, seconds, shortTask, useQueueItem } from './bits.js';
 import { Definition, Warnings } from './compare.js';
 import { Failures } from './failures.js';
 import { instanceOf, keyOf, useInstances, useSums } from './use.js';
@@ -41,8 +41,8 @@ function AllPods() {
   const { data, error, reload } = useLive('/v2/pods/::status', {}, { topics: ['apps', 'link'], keep: true });
   const sums = useSums(data?.length > 0);
   const rows = useMemo(() => data?.map((pod) => ({ ...pod, measured: sums.get(keyOf(pod.id)) })) ?? null, [data, sums]);
-  return html`<${PageHead} title=${t('Pods')}><div class="agent-actions beside"><${DefinitionButton} text=${t('New pod')} title=${t('New pod')} submit=${t('Start it')} value=${EXAMPLE}
-      method="POST" path="/v2/pods" done=${reload} /></div><//>
+  return html`<${PageHead} title=${t('Pods')}><div class="agent-actions beside"><${ForOwner}><${DefinitionButton} text=${t('New pod')} title=${t('New pod')} submit=${t('Start it')} value=${EXAMPLE}
+      method="POST" path="/v2/pods" done=${reload} /><//></div><//>
     <div id="pods"><${DataTable} label=${t('Pods')} rows=${rows} error=${error} retry=${reload} columns=${columns} sort="id" tall search=${(data?.length ?? 0) > 10}
       rowHref=${(pod) => podHref(pod.id)} empty=${t('No pod yet')} emptyNote=${t('A pod keeps several containers running together, which share their network and files.')} /></div>`;
 }
@@ -57,8 +57,8 @@ function Instance({ of, path, reload, use }) {
   return html`<div class="card stack" data-instance=${of.id}><p class="under"><b>${shortTask(of.id)}</b> <${PodState} state=${of.status} /> <span class="muted">${of.agentHostname}</span>
       <${Time} at=${seconds(of.lastChanged)} />
       ${use && html`<span>${t('Uses {0} CPUs and {1}', amount('cpus', use.cpus), amount('mem', use.mem))}</span>`}
-      <${AskButton} text=${t('End')} label=${t('End {0}', of.id)} title=${t('End this instance?')} submit=${t('End it')} send=${() => call('DELETE', `${path}::instances/${seg(of.id)}`).then(reload)}>
-        <p>${t('Another one takes its place.')}</p><//></p>
+      <${ForOwner}><${AskButton} text=${t('End')} label=${t('End {0}', of.id)} title=${t('End this instance?')} submit=${t('End it')} send=${() => call('DELETE', `${path}::instances/${seg(of.id)}`).then(reload)}>
+        <p>${t('Another one takes its place.')}</p><//><//></p>
     <ul class="plain stack">${of.containers.map((one) => html`<${Container} key=${one.name} of=${one} agent=${of.agentId} host=${of.agentHostname} />`)}</ul></div>`;
 }
 
@@ -80,11 +80,11 @@ function OnePod({ id }) {
   const { version, ...spec } = data.spec;
   const count = spec.scaling?.instances ?? 1;
   return html`<${PageHead} title=${id} trail=${trail}><p class="under" id="state"><${PodState} state=${data.status} /> <span>${t('{0} of {1} run', number(stable(data)), number(count))}</span></p>
-      <div class="agent-actions">
+      <div class="agent-actions"><${ForOwner}>
         <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${spec} isChanging=${isChanging} path=${path} done=${reload} />
         <${ScaleButton} id=${id} count=${count} isChanging=${isChanging} path=${path} done=${reload} body=${(instances) => ({ ...spec, scaling: { kind: 'fixed', instances } })} />
         <${ChangeButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this pod')} method="DELETE" path=${path} done=${() => go('/pods')}>
-          <p>${t('All its instances end, and its definition goes.')}</p><//></div><//>
+          <p>${t('All its instances end, and its definition goes.')}</p><//><//></div><//>
     <${Warnings} of=${data.warnings} />
     <${Facts} of=${[[t('Changed'), html`<${Time} at=${seconds(version)} />`]]} />
     ${item && html`<${Section} id="waiting" title=${t('Waiting')} count=${item.count}><${Waiting} item=${item} /><//>`}

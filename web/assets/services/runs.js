@@ -10,7 +10,7 @@ import { AskButton } from '../parts/ask.js';
 import { DataTable } from '../parts/table.js';
 import { Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, Time } from '../parts/bits.js';
 import { call, info } from './data.js';
-import { sandboxHref } from './bits.js';
+import { ForOwner, sandboxHref } from './bits.js';
 
 const SHOWN = 1000;
 const LIVE = { topics: ['link'], keep: true, every: 3000 }; // no event tells of a submission
@@ -23,6 +23,7 @@ const STATES = {
 const REASONS = {
   Resources: t('Waits for resources'), Held: t('Is held'), Dependency: t('Waits for another run'), MaxRunning: t('Waits for its turn'),
   DependencyNeverSatisfied: t('Its condition cannot come true'), RetryDelay: t('Waits for its retry'),
+  InvalidAccount: t('Its user was removed'),
 };
 
 export const runHref = (id, query) => href(`/runs/${seg(id)}`, query);
@@ -71,8 +72,8 @@ function OneRun({ id, state }) {
   if (error?.status === 404) return html`<${PageHead} title=${id} trail=${trail} /><${Empty} title=${t('There is no such run')} />`;
   if (!run) return html`<${PageHead} title=${id} trail=${trail} />${error ? html`<${Failure} error=${error} retry=${reload} />` : html`<${Skeleton} lines=${8} />`}`;
   return html`<${PageHead} title=${`${run.number} ${run.name}`} trail=${trail}>
-      ${!run.ended && html`<div class="agent-actions"><${AskButton} text=${t('Stop')} title=${t('Stop this run?')} submit=${t('Stop it')}
-        send=${() => call('POST', `${path}/actions/cancel`).then(reload)} /></div>`}<//>
+      ${!run.ended && html`<div class="agent-actions"><${ForOwner} user=${run.user}><${AskButton} text=${t('Stop')} title=${t('Stop this run?')} submit=${t('Stop it')}
+        send=${() => call('POST', `${path}/actions/cancel`).then(reload)} /><//></div>`}<//>
     <${Facts} of=${[
       [t('User'), run.user], [t('Submitted'), html`<${Time} at=${run.submitted / 1000} />`], [t('Took'), took(run)],
       [t('Each task'), `${number(run.cpus, 3)} CPU, ${megabytes(run.mem)}`], [t('Elements'), html`<a href=${runHref(id)}>${number(run.count)}</a>`],

@@ -335,6 +335,7 @@ export default {
   'Waiting': 'Esperando',
   'Waits for another run': 'Espera por outra execução',
   'Waits for its retry': 'Espera a nova tentativa',
+  'Its user was removed': 'O seu usuário foi removido',
   'Waits for its turn': 'Espera a sua vez',
   'Waits for resources': 'Espera por recursos',
   'What has changed since {0}:': 'O que mudou desde {0}:',

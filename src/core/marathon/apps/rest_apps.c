@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "marathon/apps/rest_change.h"
+#include "marathon/apps/rest_rights.h"
 #include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/selector.h"
@@ -19,6 +20,11 @@ static bool is_wanted(struct rest_call *c, const struct app *app, bool *ret_is_w
     const char *selector = rest_query(c, "label");
     struct error err;
     bool matches = true;
+    if (!asker_reads(c, app_user(app)) &&
+        (doc_filled(cmd) != NULL || doc_filled(selector) != NULL)) {
+        *ret_is_wanted = false; // a search would tell what the outline hides
+        return true;
+    }
     if (selector != NULL && selector[0] != '\0' &&
         selector_matches(selector, app->current.definition->labels,
                          app->current.definition->n_labels, &matches, &err) < 0) {
@@ -47,7 +53,7 @@ static void list(struct rest_call *c)
         if (!is_wanted(c, app, &is_shown))
             return;
         if (is_shown && (!c->is_group || (id_is_in(app->id, c->id) && strcmp(app->id, c->id) != 0)))
-            show_app(app, what, &w);
+            ASKER_SHOW(c, app_user(app), show_app(app, what, &w));
     }
     json_array_close(&w);
     json_object_close(&w);
@@ -63,7 +69,7 @@ static void look(struct rest_call *c)
         return;
     rest_open_object(c, &w);
     JSON_KEY(&w, "app");
-    show_app(app, rest_embedded(c) | SHOW_TASKS | SHOW_FAILURE, &w);
+    ASKER_SHOW(c, app_user(app), show_app(app, rest_embedded(c) | SHOW_TASKS | SHOW_FAILURE, &w));
     json_object_close(&w);
     warn_of_kept_unknown(c, app);
     warn_of_app(c, app);
@@ -187,6 +193,8 @@ static void restart_or_delete(struct rest_call *c, bool is_restart)
     struct change change = {.id = arena_strdup(c->arena, app->id), .is_restart = is_restart};
     if (is_restart)
         change.definition = definition_copy(c->arena, app->current.definition);
+    if (!rights_check_changes(c, &change, 1))
+        return;
     struct change_set set = {
         .arena = c->arena,
         .changes = &change,

@@ -2,8 +2,10 @@
 
 #include "marathon/apps/rest_change.h"
 
+#include "marathon/apps/rest_rights.h"
 #include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
+#include "marathon/definition/maker.h"
 #include "marathon/definition/volume.h"
 
 // ---- lookup ----
@@ -12,7 +14,7 @@ struct app *rest_find_app(struct rest_call *c, const char *id)
 {
     struct app *app = app_find(c->marathon, id);
     if (app != NULL && !app->current.spec.is_pod)
-        return app;
+        return rest_is_get(c) || rights_check_app(c, app) ? app : NULL;
     marathon_answer_error(c->answer, 404, "App '%s' does not exist", id);
     return NULL;
 }
@@ -30,7 +32,10 @@ void rest_show_version(struct rest_call *c, const struct app *app)
         return;
     }
     rest_open(c, &w);
-    show_stored(stored, c->arena, &w);
+    const Marathon__App *definition =
+        definition_load(c->arena, json_tree_get(stored, "definition"));
+    ASKER_SHOW(c, definition != NULL ? definition_user(definition) : NULL,
+               show_stored(stored, c->arena, &w));
 }
 
 unsigned rest_embedded(const struct rest_call *c)
@@ -120,6 +125,8 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
     if (id == NULL && text[0] != '\0' && id_resolve(c->arena, update->base, text, &id, &err) < 0)
         id = NULL; // definition_read reports it
     const struct app *app = id != NULL ? app_find(m, id) : NULL;
+    if (!rights_check_app(c, app)) // before an error could quote its definition
+        return false;
     if (app != NULL && app->current.spec.is_daemon && update->is_partial &&
         update->given->count == 1 &&
         json_tree_get(update->given, "instances")->type == JSON_TREE_NUMBER) {
@@ -163,7 +170,7 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
                   ret_change->id);
     if (is_scaling)
         *ret_change = scale_to(app, ret_change->definition, c->arena);
-    return true;
+    return is_scaling || rights_take_definition(c, ret_change->definition, order.former);
 }
 
 // A number whose name is misspelt falls back to its default. Returns false after it has set an
@@ -201,6 +208,8 @@ static void warn_of_predecessor(struct rest_call *c, const struct change *change
 bool rest_change(struct rest_call *c, struct change *changes, size_t count,
                  const struct map *groups)
 {
+    if (!rights_check_changes(c, changes, count))
+        return false;
     for (size_t i = 0; i < count; i++) {
         if (!check_number(c, &changes[i]))
             return false;

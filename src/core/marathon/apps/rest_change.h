@@ -8,7 +8,8 @@
 #include "marathon/state/rest.h"
 
 // ---- rest_change.c ----
-struct app *rest_find_app(struct rest_call *c, const char *id); // NULL: it has answered 404
+// Returns NULL after it has answered 404, or 403 to a change by somebody else than its owner.
+struct app *rest_find_app(struct rest_call *c, const char *id);
 // Answers with the version of an app or pod that the path names, or with 404.
 void rest_show_version(struct rest_call *c, const struct app *app);
 unsigned rest_embedded(const struct rest_call *c); // the SHOW_... flags that ?embed= asks for

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "marathon/apps/change.h"
+#include "marathon/apps/rest_rights.h"
 #include "marathon/apps/show.h"
 #include "marathon/apps/steps.h"
 #include "marathon/definition/id.h"
@@ -22,7 +23,7 @@ static void list_queue(struct rest_call *c)
     DOC_OPEN_ARRAY(&w, "queue");
     LIST_FOREACH (queue_apps(c->marathon), struct app, waiting, app)
         if (app->owner == &apps_owner && !queue_has_only_spare(app))
-            show_queue_item(app, with_offers, &w);
+            ASKER_SHOW(c, app_user(app), show_queue_item(app, with_offers, &w));
     json_array_close(&w);
     json_object_close(&w);
 }
@@ -45,6 +46,8 @@ void rest_queue(struct rest_call *c)
         marathon_answer_error(c->answer, 404, "Nothing of '%s' is in the queue", c->id);
         return;
     }
+    if (!rights_check_app(c, app))
+        return;
     app_reset_delay(app);
     c->answer->status = 204;
 }
@@ -82,11 +85,13 @@ void rest_deployments(struct rest_call *c)
         rest_open(c, &w);
         json_array_open(&w);
         MAP_FOREACH (&m->apps->deployments, entry)
-            show_deployment(m, entry->value, &w);
+            ASKER_SHOW(c, deployment_user(c, entry->value), show_deployment(m, entry->value, &w));
         json_array_close(&w);
         return;
     }
     struct deployment *d = map_get(&m->apps->deployments, c->id + 1);
+    if (d != NULL && !asker_may_change(c, deployment_user(c, d), d->id))
+        return;
     if (c->verb != NULL) {
         go_on(c, d);
     } else if (!rest_is(c, "DELETE")) {
@@ -96,7 +101,7 @@ void rest_deployments(struct rest_call *c)
     } else if (rest_is_set(c, "force", false)) {
         deployment_cancel(m, d);
         c->answer->status = 202;
-    } else {
+    } else if (rights_check_rollback(c, d)) {
         deployment_revert(m, d, c->answer);
     }
 }

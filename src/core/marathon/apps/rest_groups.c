@@ -8,8 +8,10 @@
 
 #include "marathon/apps/group.h"
 #include "marathon/apps/rest_group_guards.h"
+#include "marathon/apps/rest_rights.h"
 #include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
+#include "marathon/definition/maker.h"
 #include "marathon/definition/pod.h"
 
 // ---- reading ----
@@ -44,14 +46,14 @@ static void add_member(struct map *lists, const char *id, const void *value, str
     }
 }
 
-static void put_apps(const struct contents *contents, const char *id, unsigned what,
-                     struct json_writer *w)
+static void put_apps(struct rest_call *c, const struct contents *contents, const char *id,
+                     unsigned what, struct json_writer *w)
 {
     json_array_open(w);
     for (const struct member *at = map_get(&contents->apps, id); at != NULL; at = at->next) {
         const struct app *app = at->value;
         if (!app->current.spec.is_pod)
-            show_app(app, what, w);
+            ASKER_SHOW(c, app_user(app), show_app(app, what, w));
     }
     json_array_close(w);
 }
@@ -81,7 +83,7 @@ static void put_group(struct rest_call *c, const struct contents *contents, cons
         JSON_KEY_BOOL(w, "enforceRole", true);
     if (parts & GROUP_APPS) {
         JSON_KEY(w, "apps");
-        put_apps(contents, id, what, w);
+        put_apps(c, contents, id, what, w);
     }
     DOC_KEY_RAW(w, "dependencies", group != NULL ? group->dependencies : "[]");
     if (parts & GROUP_GROUPS) {
@@ -94,7 +96,7 @@ static void put_group(struct rest_call *c, const struct contents *contents, cons
         DOC_OPEN_ARRAY(w, "pods");
         for (const struct member *at = map_get(&contents->apps, id); at != NULL; at = at->next)
             if (((const struct app *)at->value)->current.spec.is_pod)
-                show_pod_status(at->value, w);
+                ASKER_SHOW(c, app_user(at->value), show_pod_status(at->value, w));
         json_array_close(w);
     }
     JSON_KEY_STRING(w, "id", id);
@@ -114,10 +116,12 @@ static void put_old(struct rest_call *c, const struct contents *contents, const 
         if (definition == NULL)
             continue;
         bool is_pod = definition_is_pod(definition);
+        size_t start = w->out->size;
         if (is_pod && wants_pods)
             shape_put(w, &shape_pod, pod_show(c->arena, definition), SHAPE_SHOWN);
         else if (!is_pod && !wants_pods)
             show_stored(doc_parse(c->arena, at->value), c->arena, w);
+        asker_trim(c, definition_user(definition), start);
     }
     json_array_close(w);
 }
@@ -186,7 +190,7 @@ static void look_now(struct rest_call *c)
     if (c->verb == NULL)
         put_group(c, &contents, c->id, rest_embedded(c), &w);
     else
-        put_apps(&contents, c->id, rest_embedded(c), &w);
+        put_apps(c, &contents, c->id, rest_embedded(c), &w);
     map_free(&contents.apps);
     map_free(&contents.groups);
 }
@@ -436,6 +440,8 @@ static bool read_group(struct wish *wish, const char *id, struct json_tree *give
         problem_add_member(&problems, at, "enforceRole", "is for groups right below '/'");
     if (rest_refuse(wish->call, &problems))
         return false;
+    if (json_tree_is_true(given, "enforceRole") && asker_is_member(wish->call))
+        return asker_refuse(wish->call, "set 'enforceRole'");
     guard_note_unknown(wish, id, given);
     // The rule takes effect at once, for the apps in this request. A failed change undoes it.
     bool is_on = json_tree_is_true(given, "enforceRole");
@@ -561,6 +567,10 @@ static bool read_wish(struct wish *wish, struct json_tree *given, const char *id
 // Takes {"enforceRole": true or false} for a top-level group.
 static void patch_group(struct rest_call *c)
 {
+    if (asker_is_member(c)) {
+        asker_refuse(c, "set 'enforceRole'");
+        return;
+    }
     struct json_tree *given = rest_body(c);
     if (given == NULL)
         return;
@@ -598,7 +608,7 @@ static void change_group(struct rest_call *c, bool is_new)
         return;
     }
     c->id = id;
-    if (!guard_own_id(c, text, is_new))
+    if (!guard_own_id(c, text, is_new) || !rights_check_group(c, id))
         return;
     if (app_find(c->marathon, id) != NULL && is_new)
         marathon_answer_error(c->answer, 409, "An app with the path %s already exists.", id);
@@ -628,6 +638,8 @@ static void change_group(struct rest_call *c, bool is_new)
 static void delete_group(struct rest_call *c)
 {
     struct wish wish = {.call = c};
+    if (!rights_check_group(c, c->id))
+        return;
     MAP_FOREACH (&c->marathon->apps->by_id, entry) {
         const struct app *app = entry->value;
         if (!app->is_removed && id_is_in(app->id, c->id))

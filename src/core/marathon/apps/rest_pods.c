@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "marathon/apps/rest_change.h"
+#include "marathon/apps/rest_rights.h"
 #include "marathon/apps/show.h"
 #include "marathon/definition/pod.h"
 #include "marathon/instances/reservation.h"
@@ -53,7 +54,7 @@ static struct app *find_pod(struct rest_call *c)
 {
     struct app *pod = app_find(c->marathon, c->id);
     if (pod != NULL && pod->current.spec.is_pod)
-        return pod;
+        return rest_is_get(c) || rights_check_app(c, pod) ? pod : NULL;
     marathon_answer_error(c->answer, 404, "Pod '%s' does not exist", c->id);
     return NULL;
 }
@@ -83,8 +84,8 @@ static void list(struct rest_call *c, void (*show)(const struct app *pod, struct
         const struct app *app = entry->value;
         if (!app->current.spec.is_pod || app->is_removed)
             continue;
-        show(app, &w);
-        if (c->verb != NULL)
+        ASKER_SHOW(c, app_user(app), show(app, &w));
+        if (c->verb != NULL && asker_reads(c, app_user(app)))
             add_own_warnings(c, app);
     }
     json_array_close(&w);
@@ -98,9 +99,9 @@ static void look(struct rest_call *c)
         return;
     rest_open(c, &w);
     if (c->verb == NULL)
-        show_definition(pod, &w);
+        ASKER_SHOW(c, app_user(pod), show_definition(pod, &w));
     else if (strcmp(c->verb, "status") == 0)
-        show_pod_status(pod, &w);
+        ASKER_SHOW(c, app_user(pod), show_pod_status(pod, &w));
     else if (c->item == NULL)
         show_app_versions(pod, rest_is_set(c, "skipUnfinished", false), &w);
     else

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "marathon/apps/rest_change.h"
+#include "marathon/apps/rest_rights.h"
 #include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/inherit.h"
@@ -127,7 +128,7 @@ static void list_app_tasks(struct rest_call *c)
             continue;
         LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
             if (i->state != INSTANCE_SCHEDULED)
-                show_task(i, true, &w);
+                ASKER_SHOW(c, app_user(app), show_task(i, true, &w));
     }
     json_array_close(&w);
     json_object_close(&w);
@@ -262,7 +263,7 @@ static void list_all(struct rest_call *c)
     MAP_FOREACH (instances_all(c->marathon), entry) {
         const struct instance *i = entry->value;
         if (has_app_task(i) && has_status(c, i))
-            show_task(i, true, &w);
+            ASKER_SHOW(c, app_user(i->app), show_task(i, true, &w));
     }
     json_array_close(&w);
     json_object_close(&w);
@@ -285,6 +286,9 @@ static void end_given(struct rest_call *c)
             marathon_answer_error(c->answer, 400, "'ids' must have ids of tasks, which are texts");
             return;
         }
+        const struct instance *i = find_task(c->marathon, one->text);
+        if (!asker_may_change(c, i != NULL ? app_user(i->app) : c->request->user, one->text))
+            return;
         if (selection.is_wiping && inherit_is_unlisted(c->marathon, one->text)) {
             marathon_answer_error(c->answer, 409,
                                   "Task %s runs unlisted, so a wipe does not reach it. End "
@@ -299,7 +303,7 @@ static void end_given(struct rest_call *c)
         struct instance *i = find_task(c->marathon, one->text);
         if (i != NULL && !i->is_stopping && map_put(&seen, i->id, i) == NULL)
             selection.instances[selection.count++] = i;
-        else if (i == NULL)
+        else if (i == NULL && !asker_is_member(c))
             inherit_kill(c->marathon, one->text);
     }
     map_free(&seen);

@@ -8,6 +8,8 @@
 #include "marathon/apps/group.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/rest_change.h"
+#include "marathon/apps/rest_rights.h"
+#include "marathon/definition/maker.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/presence.h"
 #include "marathon/instances/reservation.h"
@@ -16,7 +18,7 @@
 
 void warn_of_kept_unknown(struct rest_call *c, const struct app *app)
 {
-    if (deployed(app)->unknown != NULL)
+    if (deployed(app)->unknown != NULL && asker_reads(c, app_user(app)))
         warn_of_unknown(c, app->id, doc_parse(c->arena, deployed(app)->unknown));
 }
 
@@ -211,6 +213,8 @@ void warn_of_group(struct rest_call *c, const char *id)
 void warn_of_orphans(struct rest_call *c)
 {
     AUTO_BUF struct buf ids = BUF_INIT;
+    if (!asker_reads(c, NULL))
+        return; // only admins can act on them
     size_t count = inherit_put_orphans(c->marathon, &ids);
     if (count > 0)
         rest_warn(c,
@@ -267,6 +271,16 @@ void warn_of_app(struct rest_call *c, const struct app *app)
 {
     const Marathon__Container *container = app->current.definition->container;
     const Marathon__Docker *docker = WIRE_GET(container, docker);
+    if (app_is_barred(app))
+        rest_warn(
+            c,
+            "%s: no task starts, since '%s' is no member any more. An admin can delete it, or "
+            "deploy it without the label " MAKER_LABEL,
+            app->id, definition_maker(app->current.definition));
+    if (!asker_reads(c, app_user(app))) {
+        rest_warn(c, "%s: its commands, variables and messages are hidden from you", app->id);
+        return;
+    }
     warn_of_past(c, app);
     warn_of_leaving(c, app);
     warn_of_absent_volumes(c, app);

@@ -4,6 +4,7 @@
 
 #include "marathon/definition/doc.h"
 #include "marathon/instances/blame_parts.h"
+#include "marathon/state/asker.h"
 
 #define PATH "/v2/rests"
 
@@ -38,11 +39,15 @@ static void list_rests(struct rest_call *c)
     rest_open_object(c, &w);
     DOC_OPEN_ARRAY(&w, "rests");
     MAP_FOREACH (&all->agents, entry)
-        show_rest(all, entry->key, NULL, &((struct known_agent *)entry->value)->streak, &w);
+        ASKER_SHOW(
+            c, NULL,
+            show_rest(all, entry->key, NULL, &((struct known_agent *)entry->value)->streak, &w));
     MAP_FOREACH (&all->works, entry) {
         const struct work *work = entry->value;
         MAP_FOREACH (&work->scores, one)
-            show_rest(all, one->key, work->id, &((struct score *)one->value)->streak, &w);
+            ASKER_SHOW(
+                c, NULL,
+                show_rest(all, one->key, work->id, &((struct score *)one->value)->streak, &w));
     }
     json_array_close(&w);
     json_object_close(&w);

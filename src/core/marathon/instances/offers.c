@@ -7,6 +7,7 @@
 #include "marathon/instances/blame_parts.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/inherit.h"
+#include "marathon/instances/member.h"
 #include "marathon/instances/offer_parts.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation_parts.h"
@@ -271,6 +272,8 @@ bool offers_place_queue(struct marathon *m)
     all->is_in_round = false;
     LIST_FOREACH (queue_apps(m), struct app, waiting, app) {
         if (app->round == all->round || app_is_delayed(app) || all->launch_room == 0)
+            continue;
+        if (app_is_barred(app))
             continue;
         if (looks >= LOOKS_MAX) {
             all->is_in_round = true;

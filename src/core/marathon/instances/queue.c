@@ -3,6 +3,7 @@
 #include "marathon/instances/queue.h"
 
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/member.h"
 #include "marathon/instances/offer_parts.h"
 #include "marathon/instances/reservation_parts.h"
 
@@ -119,7 +120,7 @@ static bool needs_offers(const struct marathon *m)
     if (reservations_wait(m))
         return true;
     LIST_FOREACH (&m->queue->apps, struct app, waiting, app)
-        if (!app_is_delayed(app))
+        if (!app_is_delayed(app) && !app_is_barred(app))
             return true;
     return false;
 }

@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "marathon/definition/maker.h"
 #include "marathon/instances/age.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/state/asker.h"
 
 enum {
     MS_PER_S = 1000,
@@ -109,6 +111,20 @@ int marathon_add_zone(struct marathon *m, const char *name, const void *bytes, s
     return r;
 }
 
+// ---- whose it is ----
+
+const char *job_user(const struct job *job)
+{
+    return doc_filled(job->definition->run->user);
+}
+
+bool job_is_barred(const struct job *job)
+{
+    const Marathon__Job *own = job->definition;
+    return account_is_barred(job->marathon,
+                             definition_find_text(own->labels, own->n_labels, MAKER_LABEL));
+}
+
 // ---- schedules ----
 
 bool job_is_alone(const struct job *job)
@@ -179,7 +195,7 @@ static void on_due(struct timer *timer, struct instant instant)
     int64_t now = marathon_now_ms(m);
     if (now >= job->due) {
         bool is_free = !job->schedule.is_alone || job->active_count == 0;
-        if (is_free && is_in_time(job, now)) {
+        if (is_free && is_in_time(job, now) && !job_is_barred(job)) {
             job->left -= job->left > 0;
             job_run_start(job, NULL, now + job->schedule.deadline_ms, NULL);
         }

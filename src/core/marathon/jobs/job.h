@@ -95,7 +95,9 @@ void job_continue_schedule(struct job *job, const struct job *former);
 void job_remove(struct job *job); // and stops its runs
 void job_free(struct job *job);
 bool job_follows(const struct job *job, const char *id);
-bool job_is_alone(const struct job *job); // whether concurrent runs are forbidden
+const char *job_user(const struct job *job); // NULL: it names none
+bool job_is_barred(const struct job *job);   // its maker's account may start no work any more
+bool job_is_alone(const struct job *job);    // whether concurrent runs are forbidden
 int64_t job_next(const struct job *job, int64_t after_ms);
 void job_set_timer(struct job *job);
 // Records the end of a run. That may start dependent jobs, or this job again.
@@ -147,5 +149,10 @@ void show_schedule(const struct job *job, struct json_writer *w);
 void show_job_run(const struct job_run *run, struct json_writer *w);
 
 // ---- rest_jobs.c ----
+struct rest_call;
+// These two return false after they have answered 403.
+// Call for a normalized definition that a request has. It becomes the asker's, if she is a member.
+bool job_take_definition(struct rest_call *c, Marathon__Job *definition);
+bool job_may_start(struct rest_call *c, const struct job *job); // call for its owner
 // Checks the job's dependencies: each must exist, and none may depend on this job.
 bool job_check_parents(struct marathon *m, const Marathon__Job *definition, struct problems *p);

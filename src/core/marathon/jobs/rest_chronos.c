@@ -6,6 +6,7 @@
 
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/state/asker.h"
 #include "marathon/state/rest.h"
 
 static void refuse(struct rest_call *c, const char *message)
@@ -46,6 +47,8 @@ static struct job *find(struct rest_call *c, const char *name)
     struct job *job = job_find(c->marathon, name);
     if (job == NULL)
         refuse(c, arena_printf(c->arena, "Job '%s' not found", name));
+    else if (!rest_is_get(c) && !asker_may_change(c, job_user(job), job->id))
+        return NULL;
     return job;
 }
 
@@ -57,6 +60,8 @@ static bool is_searched(struct rest_call *c, const struct job *job)
     const char *any = rest_query(c, "any");
     const Marathon__Run *run = job->definition->run;
     const char *cmd = run->n_args > 0 ? run->args[0] : run->cmd != NULL ? run->cmd : "";
+    if (!asker_reads(c, job_user(job)))
+        cmd = ""; // a search would tell what the outline hides
     bool is_right = (name == NULL || strcasestr(job->id, name) != NULL) &&
                     (command == NULL || strcasestr(cmd, command) != NULL);
     if (any == NULL || any[0] == '\0')
@@ -86,7 +91,7 @@ static void list(struct rest_call *c, bool is_search)
             skip--;
         } else if (most > 0) {
             most--;
-            chronos_show(job, &w);
+            ASKER_SHOW(c, job_user(job), chronos_show(job, &w));
         }
     }
     json_array_close(&w);
@@ -171,7 +176,7 @@ static void define(struct rest_call *c, bool is_dependent)
                                : "A job with 'parents' goes to /v1/scheduler/dependency");
         return;
     }
-    const Marathon__Job *definition = chronos_read(c->marathon, &p, given);
+    Marathon__Job *definition = chronos_read(c->marathon, &p, given);
     const char *id = definition != NULL ? definition->id : "";
     warn_of_unknown(c, definition != NULL ? id : "job", p.unknown);
     const struct job *former = map_get(&c->marathon->jobs->by_id, id);
@@ -179,7 +184,7 @@ static void define(struct rest_call *c, bool is_dependent)
         refuse_problems(c, &p);
     } else if (former != NULL && former->is_removed) {
         refuse(c, "The job was removed, and its last run is ending");
-    } else {
+    } else if (job_take_definition(c, definition)) {
         job_define(c->marathon, definition);
         c->answer->status = 204;
     }
@@ -238,9 +243,11 @@ static void handle_job(struct rest_call *c, const char *name)
         return;
     if (rest_is_get(c)) {
         rest_open(c, &w);
-        chronos_show(job, &w);
+        ASKER_SHOW(c, job_user(job), chronos_show(job, &w));
     } else if (rest_is(c, "PUT")) {
         struct problems p = {.arena = c->arena};
+        if (!job_may_start(c, job))
+            return;
         if (job->active_count > 0 && job_is_alone(job))
             refuse(c, "The job is running, and is not 'concurrent'");
         else if (job_run_start(job, rest_query(c, "arguments"), 0, &p) == NULL)
@@ -248,6 +255,10 @@ static void handle_job(struct rest_call *c, const char *name)
         else
             c->answer->status = 204;
     } else if (rest_is(c, "DELETE")) {
+        MAP_FOREACH (&c->marathon->jobs->by_id, entry) // its followers are changed too
+            if (job_follows(entry->value, job->id) &&
+                !asker_may_change(c, job_user(entry->value), entry->key))
+                return;
         MAP_FOREACH (&c->marathon->jobs->by_id, entry)
             if (job_follows(entry->value, job->id))
                 pass_on(c->marathon, job, entry->value, c->arena);

@@ -4,8 +4,11 @@
 
 #include <string.h>
 
+#include "marathon/definition/maker.h"
+#include "marathon/instances/member.h"
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/state/asker.h"
 #include "marathon/state/rest.h"
 
 enum { PARTS_MAX = 6 }; // of a path: "prod.email/runs/20260131103000Ab3dE/actions/stop"
@@ -33,7 +36,7 @@ static void answer_run(const struct jobs_call *c, const struct job_run *run, int
 {
     struct json_writer w;
     rest_open(c->rest, &w);
-    show_job_run(run, &w);
+    ASKER_SHOW(c->rest, job_user(run->job), show_job_run(run, &w));
     c->rest->answer->status = status;
 }
 
@@ -80,6 +83,45 @@ bool job_check_parents(struct marathon *m, const Marathon__Job *definition, stru
     return p->details == NULL;
 }
 
+// ---- members ----
+
+static bool check_member(struct rest_call *c, const Marathon__Job *definition)
+{
+    struct problems p = {.arena = c->arena};
+    if (!asker_is_member(c))
+        return true;
+    const Marathon__App *app = job_app_read(c->marathon, &p, definition, "/job", NULL);
+    return !rest_refuse(c, &p) && member_check(c, app);
+}
+
+bool job_take_definition(struct rest_call *c, Marathon__Job *definition)
+{
+    const struct job *former = map_get(&c->marathon->jobs->by_id, definition->id);
+    if (former != NULL && !asker_may_change(c, job_user(former), former->id))
+        return false;
+    // A job cannot be deleted while another follows it.
+    WIRE_FOREACH (definition, dependencies, one) {
+        const struct job *parent = job_find(c->marathon, one->id);
+        if (parent != NULL && !asker_reads(c, job_user(parent)))
+            return asker_refuse(c, "follow the job '%s', which is another user's", one->id);
+    }
+    member_sign(c, &definition->run->user, &definition->labels, &definition->n_labels);
+    return check_member(c, definition);
+}
+
+// An admin may have given her job more than she could ask for.
+bool job_may_start(struct rest_call *c, const struct job *job)
+{
+    if (!job_is_barred(job))
+        return check_member(c, job->definition);
+    marathon_answer_error(
+        c->answer, 403,
+        "The maker of '%s' is no member any more. An admin can delete the job, or "
+        "define it without the label " MAKER_LABEL,
+        job->id);
+    return false;
+}
+
 // ---- jobs ----
 
 // Creates a job, or replaces `former`. Returns NULL after it has set an error response.
@@ -106,7 +148,7 @@ static struct job *take_job(const struct jobs_call *c, const struct job *former,
         marathon_answer_error(c->rest->answer, 409, "Job with this id already exists");
         return NULL;
     }
-    return job_define(m, definition);
+    return job_take_definition(c->rest, definition) ? job_define(m, definition) : NULL;
 }
 
 // Parses ?embed=. Returns false after it has set an error response.
@@ -167,7 +209,7 @@ static void handle_job(const struct jobs_call *c, struct job *job)
         if (!read_embedded(c, &what))
             return;
         rest_open(c->rest, &w);
-        show_job(job, what, &w);
+        ASKER_SHOW(c->rest, job_user(job), show_job(job, what, &w));
     } else if (rest_is(c->rest, "PUT")) {
         if (take_job(c, job, rest_body(c->rest)) != NULL)
             answer_job(c, job, 200);
@@ -189,7 +231,7 @@ static void handle_jobs(const struct jobs_call *c)
         json_array_open(&w);
         MAP_FOREACH (&c->rest->marathon->jobs->by_id, entry)
             if (!((struct job *)entry->value)->is_removed)
-                show_job(entry->value, what, &w);
+                ASKER_SHOW(c->rest, job_user(entry->value), show_job(entry->value, what, &w));
         json_array_close(&w);
     } else if (rest_is(c->rest, "POST")) {
         const struct job *job = take_job(c, NULL, rest_body(c->rest));
@@ -207,6 +249,8 @@ static void handle_runs(const struct jobs_call *c, struct job *job)
     struct json_writer w;
     if (rest_is(c->rest, "POST")) {
         struct problems p = {.arena = c->rest->arena};
+        if (!job_may_start(c->rest, job))
+            return;
         const struct job_run *run = job_run_start(job, NULL, 0, &p);
         if (!rest_refuse(c->rest, &p))
             answer_run(c, run, 201);
@@ -214,7 +258,7 @@ static void handle_runs(const struct jobs_call *c, struct job *job)
         rest_open(c->rest, &w);
         json_array_open(&w);
         LIST_FOREACH (&job->active, struct job_run, in_job, run)
-            show_job_run(run, &w);
+            ASKER_SHOW(c->rest, job_user(job), show_job_run(run, &w));
         json_array_close(&w);
     } else {
         rest_refuse_method(c->rest, "GET, POST");
@@ -260,6 +304,8 @@ static void set_schedule(const struct jobs_call *c, struct job *job, struct json
     if (p.details == NULL)
         job_definition_normalize(c->rest->marathon, &p, definition);
     if (rest_refuse(c->rest, &p))
+        return;
+    if (schedule != NULL && !job_take_definition(c->rest, definition))
         return;
     job_define(c->rest->marathon, definition);
     if (schedule != NULL)
@@ -333,6 +379,8 @@ void rest_jobs(struct rest_call *rest)
         return;
     }
     struct job *job = job_find(rest->marathon, c.parts[0]);
+    if (job != NULL && !rest_is_get(rest) && !asker_may_change(rest, job_user(job), job->id))
+        return;
     if (job == NULL || (c.has_schedules && c.parts[1] != NULL))
         not_found(&c, "Job");
     else if (c.parts[1] == NULL)

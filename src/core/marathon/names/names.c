@@ -51,6 +51,11 @@ struct names {
 
 // ---- the index ----
 
+char *names_key(struct arena *arena, const char *app_id)
+{
+    return names_label(arena, id_reverse(arena, app_id));
+}
+
 static void count_parents(struct names *names, const char *name, bool is_added)
 {
     for (const char *dot = strchr(name, '.'); dot != NULL; dot = strchr(dot + 1, '.')) {

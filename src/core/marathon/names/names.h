@@ -9,6 +9,7 @@
 #include "marathon/names/dns.h"
 
 struct app;
+struct arena;
 struct marathon;
 
 // The hosts that only the shell knows.
@@ -19,6 +20,9 @@ struct names_hosts {
 // Answers a query whose code is DNS_NOERROR.
 void names_answer(struct marathon *m, const struct names_hosts *hosts,
                   const struct dns_query *query, struct buf *out);
+
+// Apps with the same key answer to the same name.
+char *names_key(struct arena *arena, const char *app_id);
 
 // For the core. The last three do nothing while the names are off. See marathon_begin_names.
 int names_begin(struct marathon *m, const char *domain, const char *framework, uint32_t ttl,

@@ -4,7 +4,9 @@
 
 #include <stdlib.h>
 
+#include "marathon/instances/member.h"
 #include "marathon/runs/run.h"
+#include "marathon/state/asker.h"
 #include "marathon/state/rest.h"
 #include "model/task_message.h"
 
@@ -63,13 +65,14 @@ static bool add_state(struct rest_call *c, const char *word, unsigned *states)
 static bool may_change(const struct rest_call *c, const struct run *run)
 {
     const char *login = c->request->login;
-    return !c->request->is_limited ||
-           (login != NULL && (strcmp(login, run->user) == 0 || text_is_equal(login, run->owner)));
+    if (c->request->rights != MARATHON_NO_WRITER)
+        return asker_reads(c, run->user);
+    return login != NULL && (strcmp(login, run->user) == 0 || text_is_equal(login, run->owner));
 }
 
 // ---- submitting ----
 
-// Returns what a limited user may not have in a run, or NULL. Each would give more rights than the
+// Returns what a submitter may not have in a run, or NULL. Each would give more rights than the
 // user's own account has.
 static const char *find_forbidden(const struct rest_call *c, const Marathon__Submission *given)
 {
@@ -89,14 +92,19 @@ static const char *find_forbidden(const struct rest_call *c, const Marathon__Sub
 static const char *choose_user(struct rest_call *c, Marathon__Submission *given)
 {
     Marathon__Run *work = given->run;
-    const char *forbidden = c->request->is_limited ? find_forbidden(c, given) : NULL;
+    bool is_submitter = c->request->rights == MARATHON_NO_WRITER;
+    const char *forbidden = is_submitter ? find_forbidden(c, given) : NULL;
     if (forbidden != NULL) {
         marathon_answer_error(c->answer, 403, "The user '%s' may not name %s. See --http_writers",
                               c->request->login, forbidden);
         return NULL;
     }
-    if (c->request->is_limited)
+    if (is_submitter)
         work->user = TEXT(c->request->login);
+    if (asker_is_member(c) && doc_filled(work->user) == NULL)
+        work->user = TEXT(c->request->user);
+    if (asker_is_member(c) && !member_check(c, run_sample_app(c->marathon, given, c->arena)))
+        return NULL;
     const char *user = doc_filled(work->user) != NULL ? work->user : c->marathon->options.user;
     if (work->docker == NULL && work->ucr == NULL) // an image may have a user of its own
         work->user = TEXT(user);
@@ -255,6 +263,7 @@ static uint32_t seek(const struct query *q, const struct span *span, uint32_t at
 static void put_run(struct query *q, const struct span *spans, size_t count)
 {
     const struct run *run = spans->run;
+    size_t start = q->w.out->size;
     json_object_open(&q->w);
     show_run(run, q->with_definition && may_change(q->call, run), &q->w);
     q->room -= !q->with_elements;
@@ -274,6 +283,7 @@ static void put_run(struct query *q, const struct span *spans, size_t count)
     if (q->next != 0 && q->call->id != NULL)
         JSON_KEY_U64(&q->w, "next", q->next);
     json_object_close(&q->w);
+    asker_trim(q->call, run->user, start);
 }
 
 static void put_if_selected(struct query *q, const struct span *spans, size_t count)

@@ -208,6 +208,9 @@ bool run_check(struct marathon *m, struct problems *p, Marathon__Submission *giv
 // Makes a run from its stored record. Returns NULL if that is invalid.
 struct run *run_new(struct marathon *m, uint64_t number, const char *stored, size_t size,
                     const struct json_tree *json);
+// Returns the definition that the app of a checked submission would have.
+Marathon__App *run_sample_app(const struct marathon *m, const Marathon__Submission *given,
+                              struct arena *arena);
 struct app *run_app(struct run *run); // makes `app` and `given`, if need be
 void run_drop_app(struct run *run);
 

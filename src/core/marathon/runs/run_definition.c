@@ -195,6 +195,13 @@ bool run_check(struct marathon *m, struct problems *p, Marathon__Submission *giv
     return p->details == NULL && make_app(m, p, given, "/run", false) != NULL;
 }
 
+Marathon__App *run_sample_app(const struct marathon *m, const Marathon__Submission *given,
+                              struct arena *arena)
+{
+    struct problems ignored = {.arena = arena};
+    return make_app(m, &ignored, given, "/run", true);
+}
+
 // ---- the run ----
 
 static Marathon__Submission *load(struct arena *arena, const struct json_tree *record)

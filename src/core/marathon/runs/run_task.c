@@ -78,6 +78,28 @@ static void set_variables(struct making *t)
         set(t, TASK_MESSAGE_VARIABLE, "message");
 }
 
+// A job that submits jobs may have its owner's login, also among the variables that Slurm's
+// commands pack. As a secret, it is left out wherever masters and agents show a task.
+static void hide_logins(struct making *t)
+{
+    enum { HIDDEN_MAX = 32 }; // an agent limits the secrets of a task
+    size_t count = 0;
+    WIRE_FOREACH (t->command->environment, variables, one) {
+        if (one->value == NULL || count == HIDDEN_MAX)
+            continue;
+        if (strcmp(one->name, "MARATHON_HTTP_CREDENTIALS") != 0 &&
+            !text_starts_with(one->name, "MESOS_SLURM_ORDER_"))
+            continue;
+        char *text = TAKE_PTR(one->value);
+        WIRE_SET(one, type, MESOS__V1__ENVIRONMENT__VARIABLE__TYPE__SECRET);
+        one->secret = WIRE_NEW(t->arena, Mesos__V1__Secret, mesos__v1__secret);
+        WIRE_SET(one->secret, type, MESOS__V1__SECRET__TYPE__VALUE);
+        one->secret->value = WIRE_NEW(t->arena, Mesos__V1__Secret__Value, mesos__v1__secret__value);
+        one->secret->value->data = (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
+        count++;
+    }
+}
+
 // ---- patterns ----
 
 bool run_is_pattern(const char *path)
@@ -297,6 +319,8 @@ void run_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task, s
     task->name = run->name;
     task->discovery = NULL;
     task_limit_time(task, run->given->run->max_completion_time, arena);
+    if (run->owner != NULL)
+        hide_logins(&t);
     set_variables(&t);
     if (run->given->expand_args && t.command->n_arguments > 0) {
         WIRE_RESERVE(arena, t.command, arguments, 1); // a copy, because the app has the list

@@ -7,6 +7,7 @@
 // Conditions are read from the parents' current state, so they need no stored state of their own.
 
 #include "marathon/runs/run.h"
+#include "marathon/state/asker.h"
 
 #define PAUSE_NS NS_PER_S
 
@@ -175,9 +176,9 @@ void run_review(struct run *run)
     for (uint32_t at = 0; is_hopeless && run->counts[ELEMENT_PENDING] > 0; at++)
         if (run_element(run, at)->state == ELEMENT_PENDING)
             give_up(run, at);
-    run_set_queued(run, run->verdict == VERDICT_TRUE && run->ready_count > 0 &&
-                            run_running(run) < run->max_running &&
-                            !timer_is_set(&run->pause_timer));
+    bool is_ready = run->verdict == VERDICT_TRUE && run->ready_count > 0 &&
+                    run_running(run) < run->max_running && !timer_is_set(&run->pause_timer);
+    run_set_queued(run, is_ready && !account_is_barred(run->marathon, run->owner));
     if (!run->in_queue.is_in)
         run->stuck_since = 0;
     if (run->outline == outline_run(run))
@@ -187,12 +188,23 @@ void run_review(struct run *run)
         run_touch(c->child);
 }
 
+void runs_review_owners(struct marathon *m)
+{
+    TREE_FOREACH (&m->runs->active, node) {
+        struct run *run = CONTAINER_OF(node, struct run, in_active);
+        if (run->ready_count > 0 && run->in_queue.is_in == account_is_barred(m, run->owner))
+            run_touch(run);
+    }
+}
+
 const char *run_reason(const struct run *run, uint32_t position)
 {
     const struct element *e = run_element(run, position);
     enum verdict own = judge_element(run, position);
     if (e->flags & ELEMENT_IS_HELD)
         return "Held";
+    if (account_is_barred(run->marathon, run->owner))
+        return "InvalidAccount";
     if (own == VERDICT_NEVER || run->verdict == VERDICT_NEVER)
         return "DependencyNeverSatisfied";
     if (own == VERDICT_OPEN || run->verdict == VERDICT_OPEN)

@@ -31,6 +31,7 @@ void runs_note_running(struct instance *i); // the master has that very task
 
 // ---- a step ----
 bool runs_have_work(const struct marathon *m);
+void runs_review_owners(struct marathon *m); // call when the roster has changed
 void runs_settle(struct marathon *m);
 bool runs_wait(const struct marathon *m); // whether an element waits for offers
 void runs_place(struct marathon *m);      // on what the apps have left of the round's offers

@@ -25,6 +25,7 @@ struct marathon {
     struct instant now;
     struct timers timers;
     int64_t last_version;
+    uint64_t roster_version; // that the last step has followed
     // The store.
     bool is_recovered;    // the stored state has been loaded
     struct map unwritten; // key -> struct stored_kind: to be written at the end of the step

@@ -115,10 +115,23 @@ int cli_app_service(struct cli *cli, const struct address **ret_service, struct 
     return r;
 }
 
-// The same variable configures the service's login.
+// The same variable configures the service's login. With file://PATH, a job inherits only the path.
+static const char *find_login(struct cli *cli)
+{
+    enum { FILE_SIZE_MAX = 4096 };
+    const char *value = getenv(CLI_SERVICE_VARIABLE);
+    AUTO_FREE char *text = NULL;
+    struct error err;
+    if (value == NULL || !text_starts_with(value, "file://"))
+        return value;
+    if (text_file_read(value + strlen("file://"), FILE_SIZE_MAX, &text, &err) < 0)
+        fprintf(stderr, "Warning: " CLI_SERVICE_VARIABLE ": %s\n", err.text);
+    return arena_strdup(cli->arena, text);
+}
+
 void cli_app_log_in(struct cli *cli, struct cli_request *request)
 {
-    const char *login = getenv("MARATHON_HTTP_CREDENTIALS");
+    const char *login = find_login(cli);
     const char *colon = login != NULL ? strchr(login, ':') : NULL;
     request->principal = colon != NULL ? arena_strndup(cli->arena, login, (size_t)(colon - login))
                                        : cli->config.service_principal;

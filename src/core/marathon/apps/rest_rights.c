@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Ids are first come, first served. A member takes a new id only if nothing of another user is in
+// its top-level group, or has its name in the DNS.
+
+#include "marathon/apps/rest_rights.h"
+
+#include "marathon/definition/id.h"
+#include "marathon/definition/maker.h"
+#include "marathon/names/names.h"
+
+bool rights_check_app(struct rest_call *c, const struct app *app)
+{
+    return app == NULL || asker_may_change(c, app_user(app), app->id);
+}
+
+bool rights_take_definition(struct rest_call *c, Marathon__App *definition,
+                            const Marathon__App *former)
+{
+    if (asker_is_member(c)) {
+        member_sign(c, &definition->user, &definition->labels, &definition->n_labels);
+        return true;
+    }
+    if (c->marathon->options.roster == NULL || former == NULL || definition_maker(former) == NULL)
+        return true;
+    if (text_is_equal(definition_user(former), definition_user(definition)))
+        return true;
+    // The admin may take the id for unused. The member's variables would then run as that user.
+    marathon_answer_error(c->answer, 409,
+                          "The member '%s' has made '%s'. To run it as another user, send the "
+                          "whole definition with PUT and ?partialUpdate=false",
+                          definition_maker(former), definition->id);
+    return false;
+}
+
+// ---- ids ----
+
+static const char *top_of(struct arena *arena, const char *id)
+{
+    return arena_strndup(arena, id, 1 + strcspn(id + 1, "/"));
+}
+
+bool rights_check_group(struct rest_call *c, const char *id)
+{
+    if (!asker_is_member(c))
+        return true;
+    const char *top = top_of(c->arena, id);
+    if (strcmp(top, "/") == 0)
+        return asker_refuse(c, "change the group '/', only groups below it");
+    if (map_has(&c->marathon->apps->enforcing, top))
+        return asker_refuse(c, "use the group '%s', which enforces a role", top);
+    MAP_FOREACH (&c->marathon->apps->by_id, entry)
+        if (id_is_in(entry->key, top) && !asker_reads(c, app_user(entry->value)))
+            return asker_refuse(c, "use '%s', since '%s' is another user's", top, entry->key);
+    return true;
+}
+
+// What a request has learnt about ids, so that many new apps cost one pass over the others.
+struct taken {
+    struct map names; // a name in the DNS -> the app that has it, and must not share it
+    struct map tops;  // the top-level groups that the asker may use, as keys
+    bool has_names;
+};
+
+// Apps with the same name share its traffic. That is fine among those of the admins.
+static const struct app *find_namesake(struct rest_call *c, struct taken *taken, const char *id)
+{
+    if (!taken->has_names) {
+        MAP_FOREACH (&c->marathon->apps->by_id, entry) {
+            const struct app *app = entry->value;
+            bool is_foreign = asker_is_member(c)
+                                  ? !asker_reads(c, app_user(app))
+                                  : definition_maker(app->current.definition) != NULL;
+            if (is_foreign)
+                map_put(&taken->names, names_key(c->arena, app->id), entry->value);
+        }
+    }
+    taken->has_names = true;
+    return map_get(&taken->names, names_key(c->arena, id));
+}
+
+static bool check_new_id(struct rest_call *c, struct taken *taken, const struct change *change)
+{
+    const char *id = change->id;
+    if (map_put(&taken->tops, top_of(c->arena, id), taken) == NULL && !rights_check_group(c, id))
+        return false;
+    if (asker_is_member(c) && inherit_has_tasks(c->marathon, id))
+        return asker_refuse(c, "use the id '%s', under which tasks of a lost state run", id);
+    const struct app *other = find_namesake(c, taken, id);
+    if (other == NULL || text_is_equal(app_user(other), definition_user(change->definition)))
+        return true;
+    marathon_answer_error(c->answer, 409,
+                          "'%s' would have the same name in the DNS as '%s', which is another "
+                          "user's. Choose another id",
+                          id, other->id);
+    return false;
+}
+
+// ---- changes ----
+
+static bool check_change(struct rest_call *c, struct taken *taken, const struct change *change)
+{
+    const struct app *app = deployed_find(c->marathon, change->id); // also one that is ending
+    if (!rights_check_app(c, app))
+        return false;
+    if (change->definition == NULL)
+        return true;
+    if (app == NULL && !check_new_id(c, taken, change))
+        return false;
+    const char *measured = WIRE_GET(change->definition->autoscale, app);
+    const struct app *other = measured != NULL ? deployed_find(c->marathon, measured) : NULL;
+    if (other != NULL && !asker_reads(c, app_user(other)))
+        return asker_refuse(c, "scale by '%s', which is another user's", measured);
+    return member_check(c, change->definition);
+}
+
+bool rights_check_changes(struct rest_call *c, const struct change *changes, size_t count)
+{
+    struct taken taken = {0};
+    bool is_good = true;
+    if (c->marathon->options.roster == NULL && !asker_is_member(c))
+        return true;
+    for (size_t i = 0; i < count && is_good; i++)
+        is_good = check_change(c, &taken, &changes[i]);
+    map_free(&taken.names);
+    map_free(&taken.tops);
+    return is_good;
+}
+
+// ---- deployments ----
+
+const char *deployment_user(const struct rest_call *c, const struct deployment *d)
+{
+    const char *user = NULL;
+    for (size_t i = 0; asker_is_member(c) && i < d->changed_count; i++) {
+        const struct app *app = deployed_find(d->marathon, d->changed[i].id);
+        const Marathon__App *before = app_parse(d->changed[i].before, c->arena);
+        if (app == NULL && !changed_is_held(&d->changed[i]))
+            continue; // another deployment has removed it
+        if (app == NULL || app_user(app) == NULL)
+            return NULL;
+        if (user != NULL && strcmp(user, app_user(app)) != 0)
+            return NULL;
+        user = app_user(app);
+        if (before != NULL && !text_is_equal(definition_user(before), user))
+            return NULL;
+    }
+    return user;
+}
+
+// An admin may have taken something away from a member's app, and the rollback must not return it.
+bool rights_check_rollback(struct rest_call *c, const struct deployment *d)
+{
+    for (size_t i = 0; asker_is_member(c) && i < d->changed_count; i++) {
+        const Marathon__App *before = app_parse(d->changed[i].before, c->arena);
+        if (before != NULL && !member_check(c, before))
+            return false;
+    }
+    return true;
+}

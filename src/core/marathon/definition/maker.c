@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/definition/maker.h"
+
+#include "base/mem.h"
+#include "wire/wire.h"
+
+const char *definition_user(const Marathon__App *definition)
+{
+    return definition_is_pod(definition) ? NULL : doc_filled(definition->user);
+}
+
+const char *definition_maker(const Marathon__App *definition)
+{
+    return definition_find_text(definition->labels, definition->n_labels, MAKER_LABEL);
+}
+
+void maker_set(struct arena *arena, Marathon__TextEntry ***labels, size_t *count,
+               const char *principal)
+{
+    Marathon__TextEntry **all = arena_calloc(arena, *count + 1, sizeof(*all));
+    Marathon__TextEntry *label = WIRE_NEW(arena, Marathon__TextEntry, marathon__text_entry);
+    size_t kept = 0;
+    label->key = TEXT(MAKER_LABEL);
+    label->value = arena_strdup(arena, principal);
+    for (size_t i = 0; i < *count; i++) {
+        if (label != NULL && strcmp((*labels)[i]->key, MAKER_LABEL) >= 0)
+            all[kept++] = TAKE_PTR(label);
+        if (strcmp((*labels)[i]->key, MAKER_LABEL) != 0)
+            all[kept++] = (*labels)[i];
+    }
+    if (label != NULL)
+        all[kept++] = label;
+    *labels = all;
+    *count = kept;
+}

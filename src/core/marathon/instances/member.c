@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A definition is judged by the task that it would launch, and by what the service does for it in
+// its own name.
+
+#include "marathon/instances/member.h"
+
+#include <strings.h>
+
+#include "auth/privileges.h"
+#include "marathon/definition/check.h"
+#include "marathon/definition/maker.h"
+#include "marathon/instances/owner.h"
+#include "marathon/instances/task.h"
+#include "marathon/state/asker.h"
+
+const char *app_user(const struct app *app)
+{
+    return definition_user(app->current.definition);
+}
+
+bool app_is_barred(const struct app *app)
+{
+    const struct marathon *m = app->marathon;
+    return m->options.roster != NULL &&
+           account_is_barred(m, definition_maker(app->current.definition));
+}
+
+void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***labels,
+                 size_t *label_count)
+{
+    if (!asker_is_member(c))
+        return;
+    if (doc_filled(*user) == NULL)
+        *user = arena_strdup(c->arena, c->request->user);
+    maker_set(c->arena, labels, label_count, c->request->login);
+}
+
+// ---- the task ----
+
+// Owners add only variables of the service, and a shell that runs as the task's user.
+static void add_nothing(const struct launch *launch, Mesos__V1__TaskInfo *task, struct arena *arena)
+{
+    (void)launch;
+    (void)task;
+    (void)arena;
+}
+
+static const Mesos__V1__TaskInfo *make_sample(struct rest_call *c, const struct version *version)
+{
+    static const struct owner owner = {.complete_task = add_nothing};
+    struct app app = {.id = version->definition->id, .marathon = c->marathon, .owner = &owner};
+    struct instance instance = {
+        .id = TEXT("sample"),
+        .app = &app,
+        .host = TEXT("host"),
+        .port_count = version->spec.port_count,
+        .ports = arena_calloc(c->arena, version->spec.port_count + 1, sizeof(int32_t)),
+        .marathon = c->marathon,
+    };
+    for (size_t at = 0; at < instance.port_count; at++)
+        instance.ports[at] = version->spec.ports[at].host_port >= 0 ? 1 : 0;
+    return task_make(&(struct launch){.instance = &instance, .version = version}, NULL, c->arena);
+}
+
+static bool starts_nocase(const char *text, const char *prefix)
+{
+    return strncasecmp(text, prefix, strlen(prefix)) == 0;
+}
+
+// A package's task gets a token, and a load balancer obeys its labels in everybody's name.
+static const char *find_label(const Mesos__V1__TaskInfo *task)
+{
+    WIRE_FOREACH (task->labels, labels, one) {
+        if (starts_nocase(one->key, "HAPROXY_") || starts_nocase(one->key, "traefik."))
+            return "a load balancer's labels";
+        if (starts_nocase(one->key, "MESOS_PACKAGE"))
+            return "a package";
+    }
+    WIRE_FOREACH (task->command->environment, variables, one)
+        if (text_starts_with(one->name, "MARATHON_APP_LABEL_MESOS_PACKAGE"))
+            return "a package";
+    return NULL;
+}
+
+// ---- the definition ----
+
+// Returns what the member may not ask for, or NULL.
+static const char *find_forbidden(struct rest_call *c, const struct version *version)
+{
+    const Marathon__App *app = version->definition;
+    if (version->spec.is_pod)
+        return "a pod, whose executor runs as the service's user";
+    const Mesos__V1__TaskInfo *task = make_sample(c, version);
+    const char *found = find_label(task);
+    if (found != NULL)
+        return found;
+    if (!text_is_equal(definition_user(app), c->request->user))
+        return "another user's account";
+    if (strcmp(version->spec.role, c->marathon->options.role) != 0)
+        return "another role than the service's";
+    if (version->spec.volume_count > 0)
+        return "a persistent volume, which the service reserves in its own name";
+    WIRE_FOREACH (app, health_checks, one)
+        if (app_health_kind(one) == NULL && one->has_port)
+            return "a health check by the service at a 'port' (a 'portIndex' is fine)";
+    return privileges_find_in_task(task, c->request->user);
+}
+
+bool member_check(struct rest_call *c, const Marathon__App *definition)
+{
+    struct version version = {0};
+    if (!asker_is_member(c))
+        return true;
+    version_define(&version, definition);
+    const char *found = find_forbidden(c, &version);
+    version_clear(&version);
+    return found == NULL || asker_refuse(c, "ask for %s", found);
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a member of a secure cluster may run. The service is an admin at the master, so nothing
+// checks her work after this.
+
+#pragma once
+
+#include "marathon/instances/app.h"
+#include "marathon/state/rest.h"
+
+const char *app_user(const struct app *app); // as definition_user
+bool app_is_barred(const struct app *app);   // its maker's account may start no work any more
+
+// These two do nothing unless a member asks.
+// Makes her the user of a definition that names none, and names her in its labels.
+void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***labels,
+                 size_t *label_count);
+// Returns false after it has answered 403. `definition` is normalized.
+bool member_check(struct rest_call *c, const Marathon__App *definition);

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/state/asker.h"
+
+#include <stdarg.h>
+
+#include "auth/roster.h"
+#include "marathon/state/outline.h"
+
+bool asker_is_member(const struct rest_call *c)
+{
+    return c->request->rights == MARATHON_MEMBER;
+}
+
+static bool owns(const struct rest_call *c, const char *user)
+{
+    return asker_is_member(c) && user != NULL && text_is_equal(user, c->request->user);
+}
+
+bool asker_reads(const struct rest_call *c, const char *user)
+{
+    enum marathon_rights rights = c->request->rights;
+    return rights == MARATHON_ADMIN || rights == MARATHON_NO_WRITER || owns(c, user);
+}
+
+bool asker_may_change(struct rest_call *c, const char *user, const char *id)
+{
+    if (c->request->rights == MARATHON_ADMIN || owns(c, user))
+        return true;
+    if (user == NULL)
+        return asker_refuse(c, "change '%s', which belongs to the admins", id);
+    return asker_refuse(c, "change '%s', which belongs to '%s'", id, user);
+}
+
+bool asker_refuse(struct rest_call *c, const char *format, ...)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    va_list args;
+    va_start(args, format);
+    buf_vprintf(&text, format, args);
+    va_end(args);
+    const char *rank = asker_is_member(c)                      ? "member"
+                       : c->request->rights == MARATHON_VIEWER ? "viewer"
+                                                               : "user";
+    marathon_answer_error(c->answer, 403, "The %s '%s' may not %s. An admin may", rank,
+                          c->request->login, text.data);
+    return false;
+}
+
+void asker_trim(struct rest_call *c, const char *user, size_t start)
+{
+    struct buf *body = &c->answer->body;
+    if (!asker_reads(c, user) && start < body->size)
+        outline_cut(body, start + (body->data[start] == ','));
+}
+
+bool account_is_barred(const struct marathon *m, const char *principal)
+{
+    struct standing standing = roster_find_standing(m->options.roster, principal);
+    if (standing.user == NULL) // a machine, or a login of a file
+        return false;
+    return standing.rank != RANK_MEMBER && standing.rank != RANK_ADMIN;
+}

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the one who asks may do with a piece of work. Work belongs to the Unix account that it runs
+// as. `user` below is that account, or NULL if the work names none.
+
+#pragma once
+
+#include "marathon/state/rest.h"
+
+bool asker_is_member(const struct rest_call *c);
+bool asker_reads(const struct rest_call *c, const char *user); // all of it, not just its outline
+// Returns false after it has answered 403. `id` names the work.
+bool asker_may_change(struct rest_call *c, const char *user, const char *id);
+// Answers 403, and returns false. The text goes on from "The member 'ann' may not ".
+bool asker_refuse(struct rest_call *c, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+// Call after one JSON value was appended to the answer, from `start` on. Cuts it down to its
+// outline, unless the asker reads that user's work.
+void asker_trim(struct rest_call *c, const char *user, size_t start);
+#define ASKER_SHOW(c, user, show)                                                                  \
+    do {                                                                                           \
+        size_t start_ = (c)->answer->body.size;                                                    \
+        (show);                                                                                    \
+        asker_trim((c), (user), start_);                                                           \
+    } while (false)
+
+// Returns whether the principal, which may be NULL, is an account that may start no work any more.
+bool account_is_barred(const struct marathon *m, const char *principal);

@@ -1,0 +1,491 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What members and viewers of a secure cluster may do (docs/people.md). All of bob's and the
+// admins' secrets contain the word HUSH.
+
+#include "auth/roster.h"
+#include "run_stories.h"
+
+static struct roster *roster;
+static const char *old_version; // of /bobs/web
+
+static void set_roster(struct world *w, const char *anns_role)
+{
+    static unsigned version;
+    struct roster *parsed;
+    const char *text = requote(
+        w,
+        FORMAT(
+            w,
+            "{'version':%u,'authorities':['x'],'masters':[{'name':'m','key':'k','address':'m:1'}],"
+            "'accounts':[{'name':'ann','role':'%s'},{'name':'bob','role':"
+            "'member'},{'name':'zoe','role':'admin'},{'name':'eve','role':'viewer','user':"
+            "'bob'},{'name':'ci','role':'member','user':'ann'}]}",
+            ++version, anns_role));
+    assert_int_equal(roster_parse(text, strlen(text), &parsed, NULL), 0);
+    if (roster != NULL)
+        roster_replace(roster, parsed);
+    else
+        roster = parsed;
+}
+
+static void as(struct world *w, const char *login, const char *method, const char *path,
+               const char *body, int status, const char *words)
+{
+    w->login = login;
+    expect_answer(w, method, path, body, status, words);
+}
+
+static void open_cluster(struct world *w, void **state)
+{
+    open_world(w, 4, state);
+    set_roster(w, "member");
+    w->options.roster = roster;
+    world_crash(w);
+}
+
+static void close_cluster(struct world *w)
+{
+    world_close(w);
+    roster = roster_free(roster);
+}
+
+static void fail_task(struct world *w, struct world_task *task)
+{
+    task->message = "HUSH";
+    world_end_task(w, task, TASK(FAILED));
+}
+
+#define SECRETS "'cmd':'HUSH','cpus':0.1,'env':{'HUSH':'HUSH'}"
+#define LABELS "'labels':{'id':'HUSH','HUSH':'x'}"
+
+// Each kind of work, with a failure, an old version and an unfinished deployment.
+static void add_others_work(struct world *w)
+{
+    as(w, "bob", "POST", "/v1/jobs",
+       "{'id':'bobs','description':'HUSH'," LABELS ",'run':{" SECRETS "}}", 201, "");
+    as(w, "bob", "POST", "/v1/jobs/bobs/schedules", "{'id':'s','cron':'0 0 1 1 *'}", 201, "");
+    as(w, "bob", "POST", "/v1/jobs/bobs/runs", "", 201, "");
+    world_turn(w, 5);
+    fail_task(w, &w->tasks[0]);
+    as(w, "bob", "POST", "/v1/runs",
+       "{'array':'0-1','workDir':'/HUSH','stdout':'HUSH','script':'HUSH','run':{'args':['HUSH']},"
+       "'labels':{'slurm.command':'HUSH','slurm.partition':'gpu'}}",
+       201, "");
+    world_turn(w, 5);
+    fail_task(w, &w->tasks[1]);
+    as(w, "bob", "POST", "/v1/jobs/bobs/runs", "", 201, "");
+    as(w, "bob", "POST", "/v2/apps",
+       "{'id':'/bobs/web','HUSHED':1,'instances':2," SECRETS "," LABELS ",'fetch':[{'uri':'http://"
+       "HUSH'}],'healthChecks':[{'path':'/"
+       "HUSH','intervalSeconds':1}],'portDefinitions':[{'name':'http-api'," LABELS "}]}",
+       201, "");
+    old_version = json_tree_text(w->json, "version");
+    as(w, "zoe", "POST", "/v2/pods",
+       "{'id':'/pod','user':'ann'," LABELS ",'environment':{'A':'HUSH'},'containers':[{'name':'c',"
+       "'resources':{'cpus':0.1},'exec':{'command':{'shell':'HUSH'}}}]}",
+       201, "");
+    as(w, "zoe", "POST", "/v2/apps", "{'id':'/prod/db','args':['HUSH'],'cpus':100}", 201, "");
+    world_pass(w, 5);
+    fail_task(w, world_task(w, "/bobs/web", 0));
+    w->probe_status = 503;
+    w->probe_body = "HUSH";
+    as(w, "bob", "PUT", "/v2/apps/bobs/web?force=true",
+       "{'readinessChecks':[{'preserveLastResponse':true}]}", 200, "");
+    world_pass(w, 3);
+}
+
+// ---- reading ----
+
+static void test_others_see_outlines(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    add_others_work(&w);
+    // The path, and what everybody sees there.
+    const char *const rows[][2] = {
+        {"/v2/apps?embed=apps.tasks&embed=apps.failures&embed=apps.readiness", "'user':'bob'"},
+        {"/v2/apps/bobs/web?embed=app.earlierTaskFailures", "'state':'TASK_FAILED'"},
+        {"/v2/apps/bobs/*", "'instances':2"},
+        {FORMAT(&w, "/v2/apps/bobs/web/versions/%s", old_version), "'cpus':0.1"},
+        {"/v2/groups", "'id':'/pod'"},
+        {"/v2/groups/bobs/apps", "'id':'/bobs/web'"},
+        {FORMAT(&w, "/v2/groups/bobs/versions/%s", old_version), "'id':'/bobs/web'"},
+        {"/v2/pods", "'id':'/pod'"},
+        {"/v2/pods/pod", "'name':'c'"},
+        {"/v2/pods::status", "'status':'STABLE'"},
+        {"/v2/pods/pod::status", "'agentHostname':'a"},
+        {"/v2/queue?embed=lastUnusedOffers", "'id':'/prod/db'"},
+        {"/v2/deployments", "'affectedApps':['/bobs/web']"},
+        {"/v1/jobs?embed=history,activeRuns", "'failureCount':1"},
+        {"/v1/jobs/bobs?embed=history", "'cron':'0 0 1 1 *'"},
+        {"/v0/scheduled-jobs", "'user':'bob'"},
+        {"/v1/scheduler/jobs", "'runAsUser':'bob'"},
+        {"/scheduler/job/bobs", "'name':'bobs'"},
+        {"/v1/runs?embed=elements,definition", "'labels':{'slurm.partition':'gpu'}"},
+        {"/v1/runs/1?embed=elements", "'hosts':['a"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        as(&w, "zoe", "GET", rows[i][0], "", 200, "HUSH");
+        for (int who = 0; who < 2; who++) {
+            as(&w, who == 0 ? "ann" : "eve", "GET", rows[i][0], "", 200, requote(&w, rows[i][1]));
+            if (strstr(w.answer.body.data, "HUSH") != NULL)
+                fail_msg("%s: %s", rows[i][0], w.answer.body.data);
+            assert_true(w.answer.warning == NULL || strstr(w.answer.warning, "HUSH") == NULL);
+        }
+    }
+    as(&w, "bob", "GET", "/v2/apps/bobs/web", "", 200, "\"cmd\":\"HUSH\"");
+    as(&w, "bob", "GET", "/v2/deployments", "", 200, "\"body\":\"HUSH\"");
+    as(&w, "bob", "GET", "/v1/jobs/bobs", "", 200, "\"cmd\":\"HUSH\"");
+    as(&w, "bob", "GET", "/v1/runs/1?embed=definition", "", 200, "\"script\":\"HUSH\"");
+    // A search tells nothing either.
+    static const char *const searches[] = {"/v2/apps?cmd=HUS", "/v2/apps?label=HUSH",
+                                           "/v1/scheduler/jobs/search?command=HUS",
+                                           "/v1/scheduler/jobs/search?any=HUS"};
+    for (size_t i = 0; i < ARRAY_COUNT(searches); i++) {
+        as(&w, "bob", "GET", searches[i], "", 200, "bobs");
+        as(&w, "ann", "GET", searches[i], "", 200, "[]");
+        assert_null(strstr(w.answer.body.data, "bobs"));
+    }
+    as(&w, "ann", "GET", "/v2/eventSubscriptions", "", 403, "An admin may");
+    close_cluster(&w);
+}
+
+static size_t secret_events;
+
+static void check_event(struct world *w, const struct json_tree *event)
+{
+    AUTO_FREE char *text = doc_print(event);
+    AUTO_BUF struct buf outline = BUF_INIT;
+    marathon_outline_event(text, strlen(text), &outline);
+    secret_events += strstr(text, "HUSH") != NULL;
+    assert_null(strstr(outline.data, "HUSH"));
+    assert_true(
+        doc_is(doc_parse(w->arena, outline.data), "eventType", json_tree_text(event, "eventType")));
+}
+
+static void test_outlines_of_events(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    w.on_event = check_event;
+    add_others_work(&w);
+    as(&w, "zoe", "POST", "/v2/eventSubscriptions?callbackUrl=http://a:HUSH@b", "", 200, "");
+    assert_true(secret_events >= 8);
+    close_cluster(&w);
+}
+
+// ---- changing ----
+
+static const char *show_state(struct world *w)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    world_store(w);
+    MAP_FOREACH (&w->stored, entry)
+        buf_printf(&text, "%s=%s\n", entry->key, (const char *)entry->value);
+    return arena_strdup(w->arena, text.data);
+}
+
+static void test_others_work_stays(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    add_others_work(&w);
+    const char *task = world_task(&w, "/bobs/web", 0)->id;
+    const char *run = json_tree_text(world_get(&w, "/v1/jobs/bobs/runs")->first, "id");
+    const char *deployment = NULL;
+    JSON_TREE_FOREACH (world_get(&w, "/v2/deployments"), one)
+        if (text_is_equal(WIRE_GET(json_tree_get(one, "affectedApps")->first, text), "/bobs/web"))
+            deployment = json_tree_text(one, "id");
+    assert_non_null(deployment);
+    const char *version = FORMAT(&w, "{'version':'%s'}", old_version);
+    const char *const rows[][3] = {
+        {"PUT", "/v2/apps/bobs/web?force=true", "{'user':'ann'}"},
+        {"PUT", "/v2/apps/bobs/web?plan=true", "{'cmd':'x'}"},
+        {"PUT", "/v2/apps/bobs/web?partialUpdate=false&force=true", "{'cmd':'x'}"},
+        {"PUT", "/v2/apps/bobs/web?force=true", version},
+        {"PATCH", "/v2/apps/bobs/web?force=true", "{'instances':0}"},
+        {"PUT", "/v2/apps?force=true",
+         "[{'id':'/new','cmd':'x'},{'id':'/bobs/web','instances':0}]"},
+        {"POST", "/v2/apps", "{'id':'/bobs/more','cmd':'x'}"},
+        {"POST", "/v2/apps", "{'id':'/prod/cache','cmd':'x'}"},
+        {"POST", "/v2/apps/bobs/web/restart?force=true", ""},
+        {"DELETE", "/v2/apps/bobs/web", ""},
+        {"DELETE", "/v2/apps/bobs/web/tasks", ""},
+        {"DELETE", FORMAT(&w, "/v2/apps/bobs/web/tasks/%s?scale=true", task), ""},
+        {"POST", "/v2/tasks/delete", FORMAT(&w, "{'ids':['%s']}", task)},
+        {"DELETE", "/v2/queue/prod/db/delay", ""},
+        {"DELETE", FORMAT(&w, "/v2/deployments/%s", deployment), ""},
+        {"DELETE", FORMAT(&w, "/v2/deployments/%s?force=true", deployment), ""},
+        {"POST", FORMAT(&w, "/v2/deployments/%s/continue", deployment), ""},
+        {"PUT", "/v2/groups?force=true", "{'groups':[]}"},
+        {"PUT", "/v2/groups?force=true", "{'id':'/bobs','apps':[]}"},
+        {"PUT", "/v2/groups/bobs?force=true", "{'scaleBy':0}"},
+        {"PUT", "/v2/groups/bobs?force=true", version},
+        {"PUT", "/v2/groups/bobs", "{'dependencies':['/prod']}"},
+        {"POST", "/v2/groups/prod", "{'id':'sub'}"},
+        {"POST", "/v2/groups", "{'id':'/new','enforceRole':true}"},
+        {"PATCH", "/v2/groups/bobs", "{'enforceRole':true}"},
+        {"DELETE", "/v2/groups/bobs?force=true", ""},
+        {"DELETE", "/v2/groups/?force=true", ""},
+        {"PUT", "/v2/pods/pod",
+         "{'user':'ann','containers':[{'name':'c','exec':{'command':{'shell':'x'}}}]}"},
+        {"DELETE", "/v2/pods/pod", ""},
+        {"DELETE", "/v2/pods/pod::instances", "[]"},
+        {"PUT", "/v2/drains/a0", ""},
+        {"DELETE", "/v2/rests/a0", ""},
+        {"POST", "/v2/eventSubscriptions?callbackUrl=http://b", ""},
+        {"PUT", "/v1/jobs/bobs", "{'run':{'cmd':'x'}}"},
+        {"PUT", "/v0/scheduled-jobs/bobs", "{'run':{'cmd':'x'}}"},
+        {"DELETE", "/v1/jobs/bobs?stopCurrentJobRuns=true", ""},
+        {"POST", "/v1/jobs/bobs/runs", ""},
+        {"POST", FORMAT(&w, "/v1/jobs/bobs/runs/%s/actions/stop", run), ""},
+        {"DELETE", "/v1/jobs/bobs/schedules/s", ""},
+        {"POST", "/v1/jobs", "{'id':'new','dependencies':[{'id':'bobs'}],'run':{'cmd':'x'}}"},
+        {"POST", "/v1/scheduler/iso8601", "{'name':'bobs','command':'x','schedule':'R//PT1H'}"},
+        {"PUT", "/v1/scheduler/job/bobs?arguments=x", ""},
+        {"PUT", "/scheduler/job/success/bobs", ""},
+        {"DELETE", "/v1/scheduler/task/kill/bobs", ""},
+        {"DELETE", "/v1/scheduler/job/bobs", ""},
+        {"POST", "/v1/runs/1/actions/cancel", ""},
+        {"POST", "/v1/runs/1_0/actions/requeue", ""},
+        {"POST", "/v1/runs/2/actions/signal", "{'signal':'KILL'}"},
+    };
+    const char *before = show_state(&w);
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        as(&w, "ann", rows[i][0], rows[i][1], rows[i][2], 403, "");
+        as(&w, "eve", rows[i][0], rows[i][1], rows[i][2], 403, "The viewer 'eve' may not");
+        assert_int_equal(w.call_count, 0);
+        assert_string_equal(show_state(&w), before);
+    }
+    as(&w, "bob", "POST", "/v2/tasks/delete", FORMAT(&w, "{'ids':['%s']}", task), 200, task);
+    as(&w, "bob", "DELETE", FORMAT(&w, "/v2/deployments/%s", deployment), "", 200, "");
+    as(&w, "bob", "PUT", "/v2/groups/bobs?force=true", "{'scaleBy':2}", 200, "");
+    as(&w, "bob", "PUT", "/v2/groups/bobs?force=true", version, 200, "");
+    as(&w, "bob", "POST", "/v1/runs/1/actions/cancel", "", 200, "\"changed\":1");
+    as(&w, "bob", "DELETE", "/v1/scheduler/job/bobs", "", 204, "");
+    as(&w, "bob", "DELETE", "/v2/groups/bobs?force=true", "", 200, "");
+    close_cluster(&w);
+}
+
+static void test_members_work_runs_as_her(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/a','cmd':'x','healthChecks':[{'portIndex':0}]}", 201,
+       "");
+    as(&w, "ci", "PUT", "/v2/groups/g", "{'apps':[{'id':'b','cmd':'x','user':''}]}", 200, "");
+    as(&w, "ci", "PUT", "/v2/apps/a?force=true", "{'user':null,'mem':64}", 200, "");
+    as(&w, "ann", "POST", "/v2/apps",
+       "{'id':'/g/image','container':{'type':'MESOS','docker':{'image':'i'}}}", 201, "");
+    as(&w, "ann", "POST", "/v1/jobs", "{'id':'j','run':{'cmd':'x'}}", 201, "");
+    as(&w, "ann", "POST", "/v1/jobs/j/runs", "", 201, "");
+    as(&w, "ann", "POST", "/scheduler/iso8601", "{'name':'c','command':'x','schedule':'R//PT1H'}",
+       204, "");
+    as(&w, "zoe:member", "POST", "/v1/runs", "{'run':{'cmd':'x','user':'root'}}", 403, "account");
+    as(&w, "ci", "POST", "/v1/runs", "{'run':{'ucr':{'image':{'id':'i'}}}}", 201, "");
+    world_pass(&w, 2);
+    assert_int_equal(world_count(&w, NULL), 6);
+    for (size_t i = 0; i < w.task_count; i++)
+        assert_string_equal(w.tasks[i].info->command->user, "ann");
+    close_cluster(&w);
+}
+
+static void test_nothing_gives_her_more(void **state)
+{
+    static const char *const apps[][2] = {
+        {"'user':'root'", "another user"},
+        {"'container':{'docker':{'image':'i'}}", "Docker engine"},
+        {"'container':{'volumes':[{'hostPath':'/etc','containerPath':'e'}]}", "host's path"},
+        {"'container':{'volumes':[{'containerPath':'d','persistent':{'size':1}}]}", "persistent"},
+        {"'container':{'linuxInfo':{'seccomp':{'unconfined':true}}}", "seccomp"},
+        {"'networks':[{'mode':'container/bridge'}]", "may not ask for"},
+        {"'networks':[{'name':'n'}]", "network"},
+        {"'secrets':{'s':{'source':'db'}},'env':{'A':{'secret':'s'}}", "secret"},
+        {"'secrets':{'s':{'source':'db'}},'container':{'volumes':[{'containerPath':'s','secret':'s'"
+         "}]}",
+         "secret"},
+        {"'healthChecks':[{'port':22}]", "portIndex"},
+        {"'labels':{'HAPROXY_0_VHOST':'shop'}", "load balancer"},
+        {"'labels':{'mesos.package.group':'/'}", "package"},
+        {"'env':{'MARATHON_APP_LABEL_MESOS_PACKAGE_GROUP':'/?'}", "package"},
+        {"'autoscale':{'app':'/db','values':['v'],'maxInstances':2}", "scale by"},
+    };
+    static const char *const runs[][2] = {
+        {"'user':'bob'", "another user"},
+        {"'docker':{'image':'i'}", "Docker engine"},
+        {"'volumes':[{'hostPath':'/etc','containerPath':'e','mode':'RO'}]", "host's path"},
+        {"'secrets':{'s':{'source':'db'}},'env':{'A':{'secret':'s'}}", "secret"},
+    };
+    struct world w;
+    restarts = *state != NULL;
+    world_open_as(&w, 1, "apps", "cpus:4;mem:4096;disk:1000;ports:[31000-31099]");
+    set_roster(&w, "member");
+    w.options.roster = roster;
+    world_crash(&w);
+    as(&w, "zoe", "POST", "/v2/apps", "{'id':'/db','cmd':'x'}", 201, "");
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/own','cmd':'x'}", 201, "");
+    as(&w, "ann", "POST", "/v1/jobs", "{'id':'own','run':{'cmd':'x'}}", 201, "");
+    for (size_t i = 0; i < ARRAY_COUNT(apps); i++) {
+        const char *app = FORMAT(&w, "{'id':'/g/a','cmd':'x',%s}", apps[i][0]);
+        as(&w, "ann", "POST", "/v2/apps", app, 403, apps[i][1]);
+        as(&w, "ann", "PUT", "/v2/apps", FORMAT(&w, "[%s]", app), 403, apps[i][1]);
+        as(&w, "ann", "PUT", "/v2/groups/g", FORMAT(&w, "{'apps':[%s]}", app), 403, apps[i][1]);
+        as(&w, "ann", "PUT", "/v2/apps/own?force=true&partialUpdate=false",
+           FORMAT(&w, "{'cmd':'x',%s}", apps[i][0]), 403, apps[i][1]);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(runs); i++) {
+        const char *run = FORMAT(&w, "'run':{'cmd':'x',%s}", runs[i][0]);
+        as(&w, "ann", "POST", "/v1/runs", FORMAT(&w, "{%s}", run), 403, runs[i][1]);
+        as(&w, "ann", "POST", "/v1/jobs", FORMAT(&w, "{'id':'j',%s}", run), 403, runs[i][1]);
+        as(&w, "ann", "PUT", "/v1/jobs/own", FORMAT(&w, "{%s}", run), 403, runs[i][1]);
+    }
+    as(&w, "zoe", "PUT", "/v2/groups/other", "{'enforceRole':true}", 200, "");
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/other/a','cmd':'x'}", 403, "enforces a role");
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/g/a','cmd':'x','role':'g'}", 403, "another role");
+    as(&w, "ann", "POST", "/v1/runs", "{'role':'r','run':{'cmd':'x'}}", 403, "role");
+    as(&w, "ann", "POST", "/scheduler/iso8601",
+       "{'name':'c','command':'x','schedule':'R//PT1H','runAsUser':'root'}", 403, "another user");
+    as(&w, "ann", "POST", "/v2/pods",
+       "{'id':'/p','user':'ann','containers':[{'name':'c','exec':{'command':{'shell':'x'}}}]}", 403,
+       "a pod");
+    close_cluster(&w);
+}
+
+// What an admin has given or taken away is no way to more.
+static void test_what_an_admin_has_made(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "zoe", "POST", "/v2/apps", "{'id':'/g/a','cmd':'HUSH'}", 201, "");
+    const char *first = json_tree_text(w.json, "version");
+    const char *rollback = FORMAT(&w, "{'version':'%s'}", first);
+    world_pass(&w, 5);
+    w.holds_tasks = true;
+    as(&w, "zoe", "PUT", "/v2/apps/g/a", "{'user':'ann','cmd':'x'}", 200, "");
+    as(&w, "ann", "DELETE", FORMAT(&w, "/v2/deployments/%s", w.answer.deployment), "", 403, "");
+    as(&w, "ann", "GET", FORMAT(&w, "/v2/apps/g/a/versions/%s", first), "", 200, "");
+    assert_null(strstr(w.answer.body.data, "HUSH"));
+    as(&w, "ann", "PUT", "/v2/apps/g/a?force=true", rollback, 403, "another user");
+    as(&w, "ann", "PUT", "/v2/groups/g?force=true", rollback, 403, "another user");
+    as(&w, "zoe", "PUT", "/v2/apps/b", "{'user':'ann','container':{'docker':{'image':'i'}}}", 201,
+       "");
+    as(&w, "ann", "PUT", "/v2/apps/b?force=true", "{'cmd':'x'}", 403, "Docker engine");
+    as(&w, "zoe", "PUT", "/v2/apps/b?force=true&partialUpdate=false", "{'user':'ann','cmd':'x'}",
+       200, "");
+    as(&w, "ann", "DELETE", FORMAT(&w, "/v2/deployments/%s", w.answer.deployment), "", 403,
+       "Docker");
+    as(&w, "zoe", "POST", "/v1/jobs",
+       "{'id':'j','run':{'user':'ann','cmd':'x','docker':{'image':'i'}}}", 201, "");
+    as(&w, "ann", "PUT", "/scheduler/job/j?arguments=more", "", 403, "Docker engine");
+    as(&w, "ann", "POST", "/v1/jobs/j/schedules", "{'id':'s','cron':'* * * * *'}", 403, "Docker");
+    as(&w, "zoe", "POST", "/v1/jobs", "{'id':'k','dependencies':[{'id':'j'}],'run':{'cmd':'x'}}",
+       201, "");
+    as(&w, "ann", "DELETE", "/scheduler/job/j", "", 403, "'k'");
+    // Nor does her app wait for an admin who takes its id for unused.
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/c','cmd':'x','env':{'LD_PRELOAD':'/tmp/x'}}", 201,
+       "");
+    as(&w, "zoe", "PUT", "/v2/apps/c?force=true", "{'cmd':'y','user':'root'}", 409,
+       "partialUpdate");
+    as(&w, "zoe", "PUT", "/v2/apps/c?force=true&partialUpdate=false", "{'cmd':'y'}", 200, "");
+    close_cluster(&w);
+}
+
+static void test_ids_and_names(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "bob", "POST", "/v2/apps", "{'id':'/shop/web','cmd':'HUSH'}", 201, "");
+    const char *first = json_tree_text(w.json, "version");
+    world_pass(&w, 5);
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/web-shop','cmd':'x'}", 409, "DNS");
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/web.shop','cmd':'x'}", 409, "DNS");
+    as(&w, "zoe", "POST", "/v2/apps", "{'id':'/web-shop','cmd':'x'}", 409, "DNS");
+    w.ends_slowly = true;
+    as(&w, "bob", "DELETE", "/v2/apps/shop/web", "", 200, "");
+    world_turn(&w, 3);
+    as(&w, "ann", "PUT", "/v2/apps/shop/web?force=true", "{'cmd':'x'}", 403, "belongs to 'bob'");
+    world_end_task(&w, &w.tasks[0], TASK(KILLED));
+    world_turn(&w, 3);
+    // The id is free now, but its past is not hers.
+    as(&w, "ann", "PUT", "/v2/apps/shop/web", "{'cmd':'x'}", 201, "");
+    as(&w, "zoe", "GET", FORMAT(&w, "/v2/groups/shop/versions/%s", first), "", 200, "HUSH");
+    as(&w, "ann", "GET", FORMAT(&w, "/v2/groups/shop/versions/%s", first), "", 200, "");
+    assert_null(strstr(w.answer.body.data, "HUSH"));
+    as(&w, "ann", "PUT", "/v2/groups/shop?force=true", FORMAT(&w, "{'version':'%s'}", first), 403,
+       "");
+    close_cluster(&w);
+}
+
+static void test_nothing_starts_for_a_removed_member(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "ann", "POST", "/v2/apps",
+       "{'id':'/a','cmd':'x','instances':2,'labels':{'MESOS_MEMBER':'zoe'}}", 201, "");
+    as(&w, "ann", "POST", "/v1/runs", "{'array':'0-2','maxRunning':1,'run':{'cmd':'x'}}", 201, "");
+    as(&w, "ann", "POST", "/v0/scheduled-jobs",
+       "{'id':'j','schedules':[{'id':'s','cron':'0 0 1 1 *'}],'run':{'cmd':'x'}}", 201, "");
+    world_pass(&w, 5);
+    as(&w, "ann", "PUT", "/v1/jobs/j/schedules/s", "{'cron':'* * * * *'}", 200, "");
+    as(&w, "ann", "POST", "/v1/runs", "{'run':{'cmd':'x'}}", 201, "");
+    size_t launched = w.task_count;
+    assert_int_equal(launched, 3);
+    set_roster(&w, "none");
+    world_store(&w);
+    w.login = "zoe";
+    fail_task(&w, world_task(&w, "/a", 0));
+    skip_time(&w, 120);
+    if (restarts)
+        world_crash(&w);
+    world_pass(&w, 5);
+    assert_int_equal(w.task_count, launched);
+    assert_int_equal(world_count(&w, NULL), 2);
+    expect_at(&w, "/v1/runs/4?embed=elements", "{'elements':[{'reason':'InvalidAccount'}]}");
+    as(&w, "zoe", "GET", "/v2/apps/a", "", 200, "'ann' is no member any more");
+    as(&w, "zoe", "POST", "/v1/jobs/j/runs", "", 403, "MESOS_MEMBER");
+    // Work behind hers starts, and so does the admins' under her Unix account.
+    as(&w, "bob", "POST", "/v1/runs", "{'run':{'cmd':'x'}}", 201, "");
+    as(&w, "zoe", "POST", "/v2/apps", "{'id':'/b','cmd':'x','user':'ann'}", 201, "");
+    world_pass(&w, 1);
+    assert_int_equal(w.task_count, launched + 2);
+    set_roster(&w, "member");
+    world_pass(&w, 1);
+    assert_int_equal(w.task_count, launched + 4);
+    close_cluster(&w);
+}
+
+static void test_a_login_travels_as_a_secret(void **state)
+{
+    struct world w;
+    size_t count = 0;
+    open_world(&w, 1, state);
+    as(&w, "ann", "POST", "/v1/runs",
+       "{'run':{'cmd':'x','env':{'A':'a','MARATHON_HTTP_CREDENTIALS':'HUSH','MESOS_SLURM_ORDER_0':'"
+       "HUSH'}}}",
+       201, "");
+    world_pass(&w, 1);
+    WIRE_FOREACH (w.tasks[0].info->command->environment, variables, one) {
+        assert_false(text_is_equal(one->value, "HUSH"));
+        count += one->secret != NULL && one->secret->value->data.len == strlen("HUSH");
+    }
+    assert_int_equal(count, 2);
+    assert_string_equal(world_variable(&w.tasks[0], "A"), "a");
+    world_close(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_others_see_outlines),
+        cmocka_unit_test(test_outlines_of_events),
+        cmocka_unit_test(test_others_work_stays),
+        cmocka_unit_test(test_members_work_runs_as_her),
+        cmocka_unit_test(test_nothing_gives_her_more),
+        cmocka_unit_test(test_what_an_admin_has_made),
+        cmocka_unit_test(test_ids_and_names),
+        cmocka_unit_test(test_a_login_travels_as_a_secret),
+        TWICE(test_nothing_starts_for_a_removed_member),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
