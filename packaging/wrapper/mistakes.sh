@@ -12,9 +12,9 @@ is_set() { # flag
 
 is_lock() { # flag
     case $role in
-    master) [[ $1 == @(acls|credentials|group_credential|authenticate_*|firewall_rules|whitelist|ip|ssl_enabled) ]] ;;
-    slave) [[ $1 == @(acls|http_credentials|authenticate_*|firewall_rules|container_limits|ip|ssl_enabled) ]] ;;
-    marathon) [[ $1 == @(http_@(credentials|users|writers|submitters|tls|address)|https_address|group_credential|ssl_@(enabled|keystore_path)) ]] ;;
+    master) [[ $1 == @(membership|acls|credentials|group_credential|authenticate_*|firewall_rules|whitelist|ip|ssl_enabled) ]] ;;
+    slave) [[ $1 == @(membership|acls|http_credentials|authenticate_*|firewall_rules|container_limits|ip|ssl_enabled) ]] ;;
+    marathon) [[ $1 == @(membership|http_@(credentials|users|writers|submitters|tls|address)|https_address|group_credential|ssl_@(enabled|keystore_path)) ]] ;;
     esac
 }
 

@@ -16,6 +16,7 @@
 #include "env/program.h"
 #include "env/service.h"
 #include "first_process.h"
+#include "net/membership.h"
 #include "replica/replica.h"
 
 // On SIGHUP, reopen the log files and reload the files that were read at start.
@@ -49,7 +50,9 @@ static int run(const struct daemon_program *program, struct daemon_flags *flags,
                          err);
     if (r == 0 && !has_ip)
         r = env_discover_ip(flags->ip_discovery_command, &flags->ip, err);
-    if (r == 0)
+    if (r == 0 && flags->membership != NULL)
+        r = membership_start(env, flags->membership, program->kind, &flags->tls, err);
+    else if (r == 0)
         r = tls_start(&flags->tls, true, err);
     if (r == 0) {
         env_on_signal(env, SIGHUP, on_hangup, env);
@@ -57,6 +60,7 @@ static int run(const struct daemon_program *program, struct daemon_flags *flags,
     }
     if (r == REPLICA_RESTART)
         log_info("Starting again, as a standby");
+    membership_stop();
     env_free(env);
     env_log_close();
     return r;

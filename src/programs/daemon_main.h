@@ -6,10 +6,12 @@
 
 #include "api/daemon_flags.h"
 #include "env/env.h"
+#include "net/tls_trust.h"
 
 struct daemon_program {
     const char *name;
     const char *log_name; // the prefix of its log files
+    const char *kind;     // of its key in --membership (TLS_KIND_...)
     const struct flag_table *tables;
     size_t table_count;
     // Sets up the daemon and runs its loop. The log, SIGHUP (env_on_reload) and TLS are ready.

@@ -38,7 +38,8 @@ static void on_signal(void *ctx, int signal)
 
 static int run(struct env *env, struct daemon_flags *flags, struct error *err)
 {
-    const struct agent_flags *all = CONTAINER_OF(flags, struct agent_flags, daemon);
+    struct agent_flags *all = CONTAINER_OF(flags, struct agent_flags, daemon);
+    daemon_flags_take_masters(&all->master);
     if (all->give_back || all->dry_run)
         return agent_daemon_hand_over(env, all, err);
     struct agent_daemon *daemon = NULL;
@@ -94,7 +95,8 @@ int main(int argc, char *argv[])
         agent_flags_free(&flags);
         r = verdict;
     }
-    struct daemon_program program = {"mesos-agent", agent_program_name(), .run = run};
+    struct daemon_program program = {"mesos-agent", agent_program_name(), .kind = TLS_KIND_AGENT,
+                                     .run = run};
     program.table_count = agent_flags_tables(&program.tables);
     int status = daemon_main(&program, r, &err, &flags.daemon, argc, argv);
     return is_interrupted ? EX_TEMPFAIL : status;

@@ -28,6 +28,7 @@
 #include "local_flags.h"
 #include "local_process.h"
 #include "net/http_ask.h"
+#include "net/membership.h"
 #include "net/tls.h"
 
 #define POLL_INTERVAL_NS (50 * NS_PER_MS)
@@ -338,6 +339,7 @@ static int local_run(const struct local_options *options)
     struct local l = {.magic = LOCAL_MAGIC, .options = options, .status = EXIT_SUCCESS};
     struct error err = {0};
     share_tls_flags(options);
+    unsetenv(MEMBERSHIP_VARIABLE); // these daemons are a cluster of their own
     // Without an entry in the user database, mesos-marathon would ask for root.
     AUTO_FREE char *user = machine_user_name();
     setenv("MARATHON_MESOS_USER", user, false);

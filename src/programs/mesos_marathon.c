@@ -44,7 +44,8 @@ static int serve(struct env *env, const struct marathon_flags *flags, struct rep
 
 static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
 {
-    const struct marathon_flags *flags = CONTAINER_OF(daemon, struct marathon_flags, daemon);
+    struct marathon_flags *flags = CONTAINER_OF(daemon, struct marathon_flags, daemon);
+    marathon_flags_take_roster(flags);
     struct replica_options options = marathon_flags_place(flags);
     struct replica *replica = NULL;
     daemon_raise_file_limit();
@@ -115,8 +116,8 @@ int main(int argc, char *argv[])
 {
     struct marathon_flags flags = {0};
     struct error err = {0};
-    struct daemon_program program = {"mesos-marathon", "mesos-marathon", .run = run,
-                                     .enter_account = enter_account};
+    struct daemon_program program = {"mesos-marathon", "mesos-marathon", .kind = TLS_KIND_MASTER,
+                                     .run = run, .enter_account = enter_account};
     program.table_count = marathon_flags_tables(&program.tables);
     account_begin(argc, argv, "MARATHON_", program.tables, program.table_count);
     daemon_keep_command(argc, argv);

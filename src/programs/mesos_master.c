@@ -309,8 +309,8 @@ int main(int argc, char *argv[])
         return flag_check_main(check_flags, required);
     struct master_flags flags = {0};
     struct error err = {0};
-    struct daemon_program program = {"mesos-master", "mesos-master", .run = run,
-                                     .enter_account = enter_account};
+    struct daemon_program program = {"mesos-master", "mesos-master", .kind = TLS_KIND_MASTER,
+                                     .run = run, .enter_account = enter_account};
     program.table_count = master_flags_tables(&program.tables);
     account_begin(argc, argv, "MESOS_", program.tables, program.table_count);
     daemon_keep_command(argc, argv);

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "net/address.h"
+#include "net/membership_client.h"
 #include "net/tls.h"
 #include "replica/follow/leader_watch.h"
 #include "replica/follow/master_list.h"
@@ -73,7 +74,9 @@ static int look_up(const char *master, int64_t wait_ns, char ret_host[256], uint
     if (r < 0)
         return r;
     struct address address = list.items[0];
-    if (list.count > 1)
+    if (list.count > 1) // anybody may ask who leads, so a pass is not needed
+        r = membership_start_client(environ, list.items, list.count, true, err);
+    if (list.count > 1 && r >= 0)
         r = tls_start_client(environ, master_list_has_tls(&list), err);
     if (list.count > 1 && r == 0)
         r = leader_watch_find(&list, wait_ns, &address, err);

@@ -179,6 +179,11 @@ void master_unreachable_give_up(struct master *m, struct unreachable_agent *u, c
     master_orders_review_soon(m);
 }
 
+static const char *newcomer_key(struct master *m, const char *address, const char *machine)
+{
+    return machine != NULL ? arena_printf(m->scratch, "%s %s", machine, address) : address;
+}
+
 // The registry has no IP address of a recovered agent, and two machines may have the same host
 // name. So such an agent still gets its time to return.
 void master_absent_replace(const struct agent *a)
@@ -186,20 +191,22 @@ void master_absent_replace(const struct agent *a)
     struct master *m = a->master;
     if (m->unreachable.count + m->recovered.count == 0)
         return;
+    const char *machine = master_agent_owner(m, a->id);
     const char *addresses[] = {a->pid, host_address(m, a->info->hostname, a->info->port)};
     for (size_t i = 0; i < ARRAY_COUNT(addresses); i++) {
         struct unreachable_agent *u = map_get(&m->unreachable_at, addresses[i]);
-        if (u != NULL && !map_has(&m->writing, u->id))
+        if (u != NULL && !map_has(&m->writing, u->id) && !master_owner_is_other(m, u->id, machine))
             master_unreachable_give_up(m, u, AGENT_REPLACED_TEXT);
     }
     if (m->recovered.count > 0)
-        map_put(&m->newcomers, addresses[1], m);
+        map_put(&m->newcomers, newcomer_key(m, addresses[1], machine), m);
 }
 
 bool master_recovered_is_replaced(const struct recovered_agent *r)
 {
-    return map_has(&r->master->newcomers,
-                   host_address(r->master, r->info->hostname, r->info->port));
+    struct master *m = r->master;
+    const char *address = host_address(m, r->info->hostname, r->info->port);
+    return map_has(&m->newcomers, newcomer_key(m, address, master_agent_owner(m, r->id)));
 }
 
 // ---- forgetting ----
@@ -247,6 +254,7 @@ static void forget_unreachable(struct master *m)
         struct unreachable_agent *u = map_get(&m->unreachable, aged[i].id);
         LIST_FOREACH (&u->tasks, struct task, by_agent, t)
             master_task_report_end(t, NULL);
+        master_owner_forget(m, aged[i].id);
         master_unreachable_remove(m, aged[i].id);
     }
 }

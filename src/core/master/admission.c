@@ -78,6 +78,7 @@ void master_registry_forget_agent(struct master *m, const char *id)
     if (map_has(&m->deactivations, id))
         items[count++].key = master_deactivation_key(m, id);
     master_deactivation_drop(m, id);
+    master_owner_forget(m, id);
     items[count++].key = agent_key(m, id);
     m->ops->apply(m->ctx, items, count, 0);
 }
@@ -108,8 +109,10 @@ static struct admission *begin(struct master *m, enum admission_kind kind, const
     admission->agent_id = mem_strdup(agent_id);
     count_writes(m, agent_id, 1);
     admission->channel = channel;
-    if (channel != NULL)
+    if (channel != NULL) {
         channel->admission = admission;
+        master_owner_set(m, agent_id, channel->machine);
+    }
     if (message != NULL && m->lent != NULL) {
         admission->arena = TAKE_PTR(m->lent);
         admission->message = arena_dup(admission->arena, message, sizeof(*message));
@@ -153,11 +156,13 @@ static void refuse(struct master *m, struct master_channel *channel,
 // ---- registration ----
 
 // Removes the agent that had this address before. It must have lost its state, or it would have
-// come back under its own id.
+// come back under its own id. Another machine's agent stays, since an address is only a claim.
 static void replace_at(struct master *m, const char *pid, const char *id)
 {
     struct agent *old = map_get(&m->agents_by_pid, pid);
     if (old == NULL || strcmp(old->id, id) == 0)
+        return;
+    if (master_owner_is_other(m, old->id, master_agent_owner(m, id)))
         return;
     master_count(m, COUNT_SLAVE_REMOVALS_REGISTERED);
     master_registry_forget_agent(m, old->id);
@@ -205,6 +210,7 @@ void master_agent_register(struct master *m, struct master_channel *channel,
         refuse(m, channel, description, err.text);
         return;
     }
+    master_owner_set(m, id, channel->machine);
     replace_at(m, description->pid, id);
     log_info("Registering agent at %s (%s) with id %s", description->pid,
              description->info->hostname, id);
@@ -213,6 +219,7 @@ void master_agent_register(struct master *m, struct master_channel *channel,
     whole.register_ = message;
     struct admission *admission = begin(m, ADMIT_NEW, id, channel, &whole);
     admission->total = TAKE_PTR(total);
+    items[0] = master_owner_add(m, items[0], channel->machine);
     master_write(m, &admission->write, items, AGENT_ITEMS);
 }
 
@@ -345,6 +352,10 @@ void master_agent_reregister(struct master *m, struct master_channel *channel,
     if (r == 0 && channel->agent != NULL &&
         strcmp(channel->agent->id, description->info->id->value) != 0)
         r = error_set(&err, -EINVAL, "it was registered as %s before", channel->agent->id);
+    if (r == 0 && master_owner_is_other(m, description->info->id->value, channel->machine))
+        r = error_set(&err, -EACCES,
+                      "its id belongs to another machine of the cluster. Give this agent an empty "
+                      "--work_dir, or let its machine join under its former name");
     if (r == 0) {
         map_fetch_ahead(&m->recovered, description->info->id->value);
         map_fetch_ahead(&m->agents, description->info->id->value);
@@ -382,13 +393,14 @@ void master_agent_reregister(struct master *m, struct master_channel *channel,
         refuse(m, channel, description, "it is being marked unreachable or gone; try again");
         return;
     }
-    if (known != NULL && wire_is_equal(&known->info->base, &description->info->base)) {
+    bool is_owned = channel->machine == NULL || master_agent_owner(m, id) != NULL; // else: write it
+    if (known != NULL && is_owned && wire_is_equal(&known->info->base, &description->info->base)) {
         replace_at(m, description->pid, id);
         master_agent_connect(known, channel, description->obstacle);
         master_agent_return(known, message->reregister);
         return;
     }
-    if (known == NULL && is_registered_as(m, description->info)) {
+    if (known == NULL && is_owned && is_registered_as(m, description->info)) {
         take_over(m, channel, message->reregister, TAKE_PTR(total));
         return;
     }
@@ -400,6 +412,7 @@ void master_agent_reregister(struct master *m, struct master_channel *channel,
     struct admission *admission =
         begin(m, known != NULL ? UPDATE_KNOWN : ADMIT_AGAIN, id, channel, message);
     admission->total = TAKE_PTR(total);
+    items[0] = master_owner_add(m, items[0], master_agent_owner(m, id));
     master_write(m, &admission->write, items, AGENT_ITEMS);
 }
 
@@ -474,7 +487,8 @@ static void write_unreachable(struct master *m, const char *id, const char *reas
     Meseta__Registry__Unreachable entry = describe_unreachable(admission);
     struct master_item items[] = {
         {.key = agent_key(m, id)},
-        master_item_put(m, unreachable_key(m, id), &entry.base),
+        master_owner_add(m, master_item_put(m, unreachable_key(m, id), &entry.base),
+                         master_agent_owner(m, id)),
     };
     master_write(m, &admission->write, items, ARRAY_COUNT(items));
 }

@@ -568,3 +568,13 @@ void master_normalise_executor(struct framework *f, Mesos__V1__ExecutorInfo *inf
 // ---- reconcile.c ----
 void master_call_reconcile(struct framework *f, const Mesos__V1__Scheduler__Call__Reconcile *call);
 struct reconciliation *master_reconciliation_free(struct reconciliation *r); // returns NULL
+
+// ---- agent_owners.c; outside a secure cluster `machine` is NULL, and these do nothing ----
+bool master_owner_is_other(const struct master *m, const char *id, const char *machine);
+void master_owner_set(struct master *m, const char *id, const char *machine);
+void master_owner_forget(struct master *m, const char *id);
+void master_owners_free(struct master *m);
+// Returns the agent's registry entry with its owner added.
+struct master_item master_owner_add(struct master *m, struct master_item item, const char *machine);
+// Takes the owner out of such an entry, and returns the size of the rest.
+size_t master_owner_load(struct master *m, const char *id, const struct master_item *item);

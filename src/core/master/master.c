@@ -298,6 +298,7 @@ struct master *master_free(struct master *m)
     MAP_FOREACH (&m->agents, entry)
         master_agent_free(entry->value);
     map_free(&m->agents);
+    master_owners_free(m);
     map_free(&m->agents_by_pid);
     map_free(&m->descriptions);
     free_absent_agents(m);

@@ -42,6 +42,7 @@ struct master_channel {
     struct agent *agent;         // once admitted
     struct admission *admission; // while the registry is being written
     const char *principal;       // the agent's login, or NULL; must outlive the master
+    const char *machine;         // the same for its name in a secure cluster
     // Links are numbered as they connect (master_number_link), so that a late message on an old
     // link is recognized. If this is 0, the first message assigns a number.
     uint64_t number;
@@ -259,6 +260,10 @@ void master_agent_operations(struct master *m, struct master_channel *channel,
 // Returns the number for all channels of a newly connected link.
 uint64_t master_number_link(struct master *m);
 void master_channel_closed(struct master *m, struct master_channel *channel, struct instant now);
+// The channel's machine was removed from a secure cluster, so its agent is unreachable at once.
+void master_channel_revoke(struct master *m, struct master_channel *channel, struct instant now);
+// The machine of a secure cluster to which the agent's id belongs, or NULL.
+const char *master_agent_owner(const struct master *m, const char *id);
 
 // ---- operators ----
 // These return 0 if ops->answer will get `waiter` once the change is durable. Otherwise they return

@@ -403,6 +403,7 @@ struct master {
     struct agent *recent_agent;         // cache of master_agent()
     struct framework *recent_framework; // cache of master_framework()
     struct map agents;                  // id -> struct agent
+    struct map agent_owners;            // id -> the name of its machine
     struct map agents_by_pid;           // pid -> struct agent
     struct map descriptions;            // hash -> struct shared_description
     struct map recovered;               // id -> struct recovered_agent

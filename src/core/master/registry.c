@@ -185,8 +185,11 @@ static int load_item(struct master *m, const struct master_item *item, size_t ki
                      struct error *err)
 {
     ProtobufCMessage *message;
-    int r = wire_decode_own(kinds[kind].descriptor, m->scratch, item->value, item->size, NULL,
-                            &message, err);
+    bool has_owner = kinds[kind].load == load_agent || kinds[kind].load == load_unreachable;
+    size_t size =
+        has_owner ? master_owner_load(m, item->key + strlen(kinds[kind].prefix), item) : item->size;
+    int r =
+        wire_decode_own(kinds[kind].descriptor, m->scratch, item->value, size, NULL, &message, err);
     if (r == 0 && kinds[kind].load != NULL)
         r = kinds[kind].load(m, item->key + strlen(kinds[kind].prefix), message, err);
     return r < 0 ? error_wrap(err, r, "Cannot read registry entry %s", item->key) : 0;

@@ -440,6 +440,7 @@ static int set_gate(struct agent_daemon *d, struct error *err)
         .is_judged_later = agent_drivers_may_be_foreign,
         .ctx = d,
         .tokens = &d->tokens,
+        .takes_only_viewers = true,
         .credentials = d->flags->daemon.credentials,
         .credentials_flag = "http_credentials",
         .acls = d->flags->daemon.acls,

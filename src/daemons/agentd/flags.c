@@ -37,7 +37,7 @@ static char isolation_help[4096]; // filled in by agent_flags_tables
 static const struct flag rows[] = {
     ROW(master, FLAG_TEXT, NULL, FLAG_REQUIRED | FLAG_URL,
         "The masters, as host1:port1,host2:port2,... One of them will do, since it names the "
-        "others. "
+        "others. With --membership, the default is the roster's masters. "
         "Or the ZooKeeper where masters elect their leader: "
         "zk://[user:password@]host1:port1,host2:port2,.../path. May be file:///path of a file with "
         "the same in it."),
@@ -599,10 +599,12 @@ int agent_flags_parse(struct agent_flags *flags, int argc, char *const argv[],
     for (int i = 1; i < argc; i++)
         if (strcmp(argv[i], "--give_back") == 0 || strcmp(argv[i], "--give_back=true") == 0)
             environment = variables_merge(arena, no_master, environment);
+    environment = daemon_flags_add_masters(arena, "MESOS_", argc, argv, environment);
     int r = daemon_flags_parse(tables, &flags->daemon, sizeof(*flags), argc, argv, environment,
                                &given, err);
     if (r != 0)
         return r;
+    flags->daemon.tls.is_plain_locally = flags->daemon.membership != NULL;
     if (flags->container.fetcher_cache_dir == NULL)
         flags->container.fetcher_cache_dir = mem_printf("%s/fetch", flags->container.work_dir);
     r = check_values(flags, err);

@@ -15,6 +15,7 @@
 #include "base/prng.h"
 #include "base/text.h"
 #include "net/link.h"
+#include "net/membership.h"
 #include "net/tls_session.h"
 #include "replica/follow/leader_watch.h"
 #include "replica/follow/master_list.h"
@@ -293,6 +294,8 @@ const char *agent_link_refusal(const struct agent_link *l)
         return "it leads another cluster; the agent's log has the ways out";
     switch (l->refusal) {
     case 401:
+        if (membership_roster() != NULL)
+            return "it refuses this machine's certificate; see the log of mesos-door";
         return "it wants another login (--credential)";
     case 403:
         return "it forbids this agent (its --acls or --firewall_rules)";

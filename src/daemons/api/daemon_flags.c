@@ -9,6 +9,8 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "base/variables.h"
+#include "net/membership.h"
 
 #define ROW(member, type, text, options, help)                                                     \
     FLAG_ROW(struct daemon_flags, member, #member, NULL, type, text, options, help)
@@ -42,6 +44,7 @@ const struct flag daemon_flag_rows[] = {
     ROW(authenticate_http_readonly, FLAG_BOOL, "false", 0,
         "Whether a principal and its secret are needed to look at anything (HTTP Basic). /health, "
         "/version and the dashboard's empty page stay open."),
+    ROW(membership, FLAG_TEXT, NULL, FLAG_OWN_FILE, DAEMON_MEMBERSHIP_HELP),
     ROW(audit_log, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
         "Not in Mesos. A file that is told who asked what of which object, and which rule allowed "
         "or "
@@ -118,6 +121,95 @@ static int check(const struct daemon_flags *f, bool is_ip_given, struct error *e
     return 0;
 }
 
+// ---- --membership ----
+
+static const char *find_contradiction(const struct tls_settings *tls)
+{
+    if (!tls->enabled)
+        return "ssl_enabled=false would send everything in clear text";
+    if (tls->support_downgrade)
+        return "ssl_support_downgrade would take connections in clear text";
+    if (tls->cert_file != NULL || tls->key_file != NULL)
+        return "ssl_cert_file and ssl_key_file would replace the machine's own certificate";
+    if (tls->ca_file != NULL || tls->ca_dir != NULL)
+        return "ssl_ca_file and ssl_ca_dir would admit other authorities than the cluster's";
+    if (tls->require_client_cert)
+        return "ssl_require_client_cert would shut out new machines and named logins";
+    if (tls->enable_tls_v1_0 || tls->enable_tls_v1_1)
+        return "ssl_enable_tls_v1_0 and ssl_enable_tls_v1_1 would allow weak versions of TLS";
+    return NULL;
+}
+
+int daemon_flags_read_member_tls(struct daemon_flags *flags, const bool *tls_given,
+                                 char *const environment[], struct error *err)
+{
+    if (flags->membership[0] == '\0')
+        return error_set(err, -EINVAL,
+                         "Flag 'membership' is empty, so nobody would need a login. Give it a "
+                         "folder, or leave it out");
+    flags->tls.enabled = flags->tls.enabled || !tls_given[0];
+    flags->tls.is_of_member = true;
+    int r = tls_settings_read(&flags->tls, tls_given, environment, err);
+    const char *why = r == 0 ? find_contradiction(&flags->tls) : NULL;
+    if (why != NULL)
+        return error_set(err, -EINVAL,
+                         "With --membership, %s. Leave out that flag, and its variable "
+                         "LIBPROCESS_SSL_...",
+                         why);
+    return r;
+}
+
+// Turns on the flags that require logins. Executors without a token are judged by where they are.
+static int close_realms(const struct flag_table *table, const bool *given,
+                        struct daemon_flags *flags, struct error *err)
+{
+    for (size_t i = 0; i < table->count; i++) {
+        const struct flag *row = &table->rows[i];
+        if (row->type != FLAG_BOOL || !text_starts_with(row->name, "authenticate_") ||
+            strcmp(row->name, "authenticate_http_executors") == 0)
+            continue;
+        bool *is_on = (bool *)((char *)flags + row->offset);
+        if (given[i] && !*is_on)
+            return error_set(err, -EINVAL,
+                             "With --membership everybody must log in, so --%s cannot be false. "
+                             "Leave it out",
+                             row->name);
+        *is_on = true;
+    }
+    return 0;
+}
+
+static int read_membership(const struct flag_table tables[DAEMON_TABLE_COUNT], const bool *given,
+                           struct daemon_flags *flags, struct error *err)
+{
+    int r = close_realms(&tables[DAEMON_TABLE_SHARED], given, flags, err);
+    return r < 0 ? r
+                 : close_realms(&tables[DAEMON_TABLE_OWN],
+                                given + tables[DAEMON_TABLE_SHARED].count, flags, err);
+}
+
+char *const *daemon_flags_add_masters(struct arena *arena, const char *prefix, int argc,
+                                      char *const argv[], char *const environment[])
+{
+    const char *variable = arena_printf(arena, "%sMEMBERSHIP", prefix);
+    bool is_member = find_variable(environment, variable) != NULL;
+    for (int i = 1; i < argc; i++)
+        is_member = is_member || text_starts_with(argv[i], "--membership=");
+    char *const masters[] = {arena_printf(arena, "%sMASTER=" DAEMON_MASTERS_OF_ROSTER, prefix),
+                             NULL};
+    return is_member ? variables_merge(arena, masters, environment) : environment;
+}
+
+void daemon_flags_take_masters(char **master)
+{
+    if (membership_roster() == NULL || !text_is_equal(*master, DAEMON_MASTERS_OF_ROSTER))
+        return;
+    mem_free(*master);
+    *master = membership_list_masters(membership_roster());
+}
+
+// ---- parsing ----
+
 int daemon_flags_parse(const struct flag_table tables[DAEMON_TABLE_COUNT],
                        struct daemon_flags *flags, size_t size, int argc, char *const argv[],
                        char *const environment[], bool **ret_given, struct error *err)
@@ -146,8 +238,12 @@ int daemon_flags_parse(const struct flag_table tables[DAEMON_TABLE_COUNT],
         const bool *tls_given = given;
         for (size_t i = 0; i < DAEMON_TABLE_TLS; i++)
             tls_given += tables[i].count;
-        r = tls_settings_read(&flags->tls, tls_given, environment, err);
+        r = flags->membership != NULL
+                ? daemon_flags_read_member_tls(flags, tls_given, environment, err)
+                : tls_settings_read(&flags->tls, tls_given, environment, err);
     }
+    if (r == 0 && flags->membership != NULL)
+        r = read_membership(tables, given, flags, err);
     if (r != 0)
         flags_free(tables, DAEMON_TABLE_COUNT, flags);
     else

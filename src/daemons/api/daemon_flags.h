@@ -18,6 +18,7 @@
 // The first member of each daemon's struct of flags, which its tables describe too.
 struct daemon_flags {
     struct tls_settings tls; // first: its rows are tls_flag_rows
+    char *membership;        // a folder; NULL: none
     char *ip;
     int64_t port; // each daemon has its own row, for its own default
     char *advertise_ip;
@@ -51,7 +52,7 @@ enum {
     DAEMON_TABLE_TLS,
     DAEMON_TABLE_COUNT
 };
-extern const struct flag daemon_flag_rows[19];
+extern const struct flag daemon_flag_rows[20];
 #define DAEMON_FLAG_TABLES(own, missing)                                                           \
     {                                                                                              \
         {daemon_flag_rows, ARRAY_COUNT(daemon_flag_rows)},                                         \
@@ -69,6 +70,26 @@ int daemon_flags_parse(const struct flag_table tables[DAEMON_TABLE_COUNT],
 // Whether a flag was given; `given` is what daemon_flags_parse returned.
 bool daemon_flags_is_given(const struct flag_table tables[DAEMON_TABLE_COUNT], const bool *given,
                            const char *name);
+
+// ---- --membership ----
+
+#define DAEMON_MEMBERSHIP_HELP                                                                     \
+    "Not in Mesos. The folder that `mesos cluster init` or `join` has made. The daemon then "      \
+    "speaks "                                                                                      \
+    "TLS with its files, and serves only those whom the cluster knows."
+// Checks that no flag or variable contradicts --membership, and turns TLS on. Call it in place of
+// tls_settings_read.
+int daemon_flags_read_member_tls(struct daemon_flags *flags, const bool *tls_given,
+                                 char *const environment[], struct error *err);
+// The value of --master while the roster is not read yet.
+#define DAEMON_MASTERS_OF_ROSTER "roster"
+// Gives a member's --master that default, through the variable PREFIX + "MASTER". The result is in
+// the arena.
+char *const *daemon_flags_add_masters(struct arena *arena, const char *prefix, int argc,
+                                      char *const argv[], char *const environment[]);
+// After membership_start: replaces the default by the roster's masters.
+void daemon_flags_take_masters(char **master);
+
 // --domain as a message in the arena; NULL: none.
 int daemon_flags_domain(const struct daemon_flags *flags, struct arena *arena,
                         Mesos__V1__DomainInfo **ret_domain, struct error *err);

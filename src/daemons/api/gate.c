@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "api/identity.h"
 #include "api/router.h"
 #include "auth/credentials.h"
 #include "base/check.h"
@@ -18,7 +19,6 @@
 #include "base/text_file.h"
 #include "env/service.h"
 #include "model/operation.h"
-#include "net/membership.h"
 
 enum { FILE_SIZE_MAX = 16 << 20 };
 
@@ -379,6 +379,32 @@ static void reload(struct env_reload *reload)
     env_work_start(router->env, ENV_POOL_FILES, &f->work);
 }
 
+// ---- the roster ----
+
+static void on_roster(struct membership_follower *follower)
+{
+    struct api_router *router = CONTAINER_OF(follower, struct api_router, follower);
+    api_set_view(&router->nobody, router->acls, 1);
+    login_set_views(router->login, router->acls);
+    api_router_close_revoked(router);
+}
+
+const char *api_speak_for(struct http_request *r)
+{
+    const struct roster *roster = entry_of(r)->router->roster;
+    const char *name = api_principal(r)->name;
+    if (roster == NULL)
+        return NULL;
+    AUTO_BUF struct buf value = BUF_INIT;
+    if (name != NULL)
+        text_percent_encode(&value, name);
+    // A principal that is gone may be an account that the roster has just lost.
+    if (name == NULL ||
+        (!api_principal(r)->is_gone && roster_find_standing(roster, name).rank == RANK_UNLISTED))
+        buf_puts(&value, IDENTITY_OF_FILE);
+    return arena_strdup(http_arena(r), value.data);
+}
+
 // ---- life ----
 
 int api_router_set_gate(struct api_router *router, const struct api_gate_options *options,
@@ -397,6 +423,10 @@ int api_router_set_gate(struct api_router *router, const struct api_gate_options
         r = read_acls(options->acls, &router->acls, err);
     if (r == 0 && router->acls != NULL)
         warn_of_unknown_key(router->acls);
+    if (r == 0 && router->roster != NULL) {
+        router->acls = router->acls != NULL ? router->acls : acls_new();
+        acls_set_roster(router->acls, router->roster);
+    }
     api_set_view(&router->nobody, router->acls, 1);
     if (r == 0)
         r = login_new(options, router->acls, router->audit, realms, api_router_dispatch, router,
@@ -406,6 +436,8 @@ int api_router_set_gate(struct api_router *router, const struct api_gate_options
     if (options->acls != NULL && !settings_is_json(options->acls))
         router->acls_path = mem_strdup(options->acls);
     router->credentials_path = mem_strdup(options->credentials);
+    router->follower.run = on_roster;
+    membership_follow(&router->follower);
     router->reload.run = reload;
     if (router->acls_path != NULL || router->credentials_path != NULL)
         env_on_reload(router->env, &router->reload);
@@ -414,6 +446,7 @@ int api_router_set_gate(struct api_router *router, const struct api_gate_options
 
 void api_gate_free(struct api_router *router)
 {
+    membership_unfollow(&router->follower);
     env_reload_forget(&router->reload);
     if (router->files != NULL)
         env_work_forget(&router->files->work);

@@ -8,6 +8,9 @@
 //
 // If the route's realm requires a password, the client is first authenticated by HTTP Basic against
 // a file of credentials. Otherwise it is anonymous. The ACLs then decide what it may do.
+//
+// With --membership every realm is closed, certificates and named logins count too (identity.h),
+// and the ACLs also hold the ranks.
 
 #pragma once
 
@@ -45,6 +48,7 @@ struct api_gate_options {
     const struct token_key *tokens;  // verifies executors' tokens; NULL: no tokens
     const char *acls;                // --acls: JSON, or the path of a file with it; NULL: none
     const char *audit_log;           // a path; NULL: none
+    bool takes_only_viewers;         // of named logins, since an agent could replay a password
     bool audit_looks;                // also audit requests that only read
     // Returns the principal of a client that logged in earlier by other means than HTTP Basic, else
     // NULL. Used in the realms of schedulers, executors and agents. May be NULL.
@@ -71,6 +75,12 @@ const struct acls *api_router_acls(const struct api_router *router);
 // content changes. net/membership.h tells of changes, and takes the leading master's roster.
 const struct roster *api_router_roster(const struct api_router *router);
 
+// A master or service that asks another daemon for a client shows its own certificate, and names
+// the client in this header.
+#define API_FOR_HEADER "Meseta-For"
+// The header's value for the client of this request, in its arena. NULL without --membership.
+const char *api_speak_for(struct http_request *r);
+
 // The client of a request. Lives as long as the router; its view changes when the ACLs are
 // reloaded.
 struct principal {
@@ -80,7 +90,8 @@ struct principal {
     // Set for an executor that has shown its token. It may do only what its agent allows for its
     // own container. Lives as long as the request.
     const struct token_claims *executor;
-    bool is_gone; // it was removed, or its secret has changed
+    bool is_gone;      // it was removed, or its secret has changed
+    bool is_of_roster; // and not of this daemon's file of credentials
 };
 const struct principal *api_principal(const struct http_request *r);
 // Whether the principal may see the object, by an action such as ACTION_VIEW_TASK.

@@ -15,6 +15,7 @@
 #include <strings.h>
 
 #include "api/audit.h"
+#include "api/identity.h"
 #include "auth/credentials.h"
 #include "base/check.h"
 #include "base/list.h"
@@ -23,6 +24,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "net/http_origin.h"
+#include "net/membership.h"
 
 #define FAILURE_NS NS_PER_S
 
@@ -50,6 +53,8 @@ struct login {
     bool (*needs_token)(void *ctx, const struct http_request *r);
     bool (*is_judged_later)(void *ctx, const struct http_request *r);
     void *find_ctx;
+    struct identities *identities; // NULL: the daemon has no --membership
+    bool takes_only_viewers;
     struct audit *audit;
     struct list users; // user.link, also those that are gone
     unsigned user_count;
@@ -148,6 +153,8 @@ void login_set_views(struct login *login, const struct acls *acls)
 {
     LIST_FOREACH (&login->users, struct user, link, user)
         api_set_view(&user->base, acls, user->number);
+    if (login->identities != NULL)
+        identities_refresh(login->identities);
 }
 
 int login_new(const struct api_gate_options *options, const struct acls *acls, struct audit *audit,
@@ -167,12 +174,17 @@ int login_new(const struct api_gate_options *options, const struct acls *acls, s
     login->audit = audit;
     list_init(&login->users);
     list_init(&login->waiting);
+    if (membership_roster() != NULL)
+        login->identities = identities_new(membership_roster(), acls);
+    login->takes_only_viewers = options->takes_only_viewers;
     int r = 0;
     for (int i = 0; i < API_REALM_COUNT; i++) {
         login->is_closed[i] = options->is_closed[i];
-        if (options->is_closed[i] && options->credentials == NULL &&
-            options->credentials_text == NULL &&
-            !(i == API_REALM_EXECUTOR && options->tokens != NULL))
+        if (login->identities != NULL) // enter_as_executor closes that realm
+            login->is_closed[i] |= i != API_REALM_NONE && i != API_REALM_EXECUTOR;
+        else if (options->is_closed[i] && options->credentials == NULL &&
+                 options->credentials_text == NULL &&
+                 !(i == API_REALM_EXECUTOR && options->tokens != NULL))
             r = error_set(err, -EINVAL,
                           "Nobody could log in: passwords are demanded, and --%s is missing",
                           options->credentials_flag);
@@ -217,6 +229,7 @@ struct login *login_free(struct login *login)
         mem_free(user->known);
         mem_free(user);
     }
+    identities_free(login->identities);
     map_free(&login->by_name);
     mem_free(login);
     return NULL;
@@ -240,18 +253,35 @@ static void note_refusal(const struct login *login, const struct http_request *r
     audit_note(login->audit, &e);
 }
 
-static void refuse(const struct login *login, struct http_request *r, enum api_realm realm)
+static void refuse_with(const struct login *login, struct http_request *r, enum api_realm realm,
+                        const char *text)
 {
     static const char *const names[API_REALM_COUNT] = {
         [API_REALM_READONLY] = "readonly",   [API_REALM_READWRITE] = "readwrite",
         [API_REALM_SCHEDULER] = "scheduler", [API_REALM_EXECUTOR] = "executor",
         [API_REALM_AGENT] = "agent",
     };
-    static const char text[] = "401 Unauthorized.";
     struct http_header header = {
         "WWW-Authenticate",
         arena_printf(http_arena(r), "Basic realm=\"%s%s\"", login->realms, names[realm])};
-    http_respond(r, 401, "text/plain; charset=utf-8", text, sizeof(text) - 1, &header, 1);
+    http_respond(r, 401, "text/plain; charset=utf-8", text, strlen(text), &header, 1);
+}
+
+static void refuse(const struct login *login, struct http_request *r, enum api_realm realm)
+{
+    refuse_with(login, r, realm, "401 Unauthorized.");
+}
+
+// The connection ends too, since only a new one can bring a better certificate.
+static bool refuse_member(const struct login *login, struct http_request *r, enum api_realm realm,
+                          const char *why)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    text_put_visible(&text, why);
+    note_refusal(login, r, NULL, why);
+    http_close_after(r);
+    refuse_with(login, r, realm, text.data);
+    return false;
 }
 
 static void on_failure_due(struct timer *timer, struct instant now)
@@ -416,6 +446,85 @@ static bool take_principal(const struct login *login, struct http_request *r, en
     return true;
 }
 
+// Checks a login of HTTP Basic against the file.
+static bool check_user(struct login *login, struct http_request *r, enum api_realm realm,
+                       const struct credential *given, const struct principal **ret_principal)
+{
+    struct user *user = map_get(&login->by_name, given->principal);
+    const char *secret = user == NULL ? "" : user->is_hashed ? user->known : user->secret;
+    if (secret != NULL && credential_is_secret(secret, given->secret) && user != NULL) {
+        *ret_principal = &user->base;
+        return true;
+    }
+    struct waiter *w = hold(login, r, realm);
+    if (user != NULL && user->is_hashed) {
+        compare_later(w, user, given->secret);
+        return false;
+    }
+    tell_failure(login, r, given->principal);
+    refuse_later(w);
+    return false;
+}
+
+static bool find_credential(const struct login *login, struct http_request *r,
+                            struct credential *ret_given)
+{
+    return credential_from_header(http_arena(r), http_get_header(r, "Authorization"), ret_given) &&
+           (strcmp(ret_given->principal, LOGIN_SIGNED_OUT) != 0 ||
+            map_has(&login->by_name, ret_given->principal));
+}
+
+// ---- a secure cluster ----
+
+// Without a token, only a process of this machine comes in. The handler then checks whose it is.
+static bool enter_as_executor(const struct login *login, struct http_request *r)
+{
+    if (login->is_judged_later != NULL && login->is_judged_later(login->find_ctx, r) &&
+        http_origin_is_local(r))
+        return true;
+    return refuse_member(login, r, API_REALM_EXECUTOR,
+                         "An executor must show its MESOS_EXECUTOR_AUTHENTICATION_TOKEN");
+}
+
+static bool check_password(struct login *login, struct http_request *r, enum api_realm realm,
+                           const struct credential *given, const struct principal **ret_principal)
+{
+    const struct principal *named = identities_by_login(login->identities, given);
+    if (named == NULL)
+        return check_user(login, r, realm, given, ret_principal);
+    if (login->takes_only_viewers &&
+        roster_find_standing(membership_roster(), named->name).rank != RANK_VIEWER)
+        return refuse_member(login, r, realm,
+                             "An agent takes only the named logins of viewers: ask through the "
+                             "master, at /agent/AGENT_ID/");
+    *ret_principal = named;
+    return true;
+}
+
+// What the request says goes before what its connection says.
+static bool check_member(struct login *login, struct http_request *r, enum api_realm realm,
+                         const struct principal **ret_principal)
+{
+    const struct tls_peer *peer = tls_session_peer(http_origin_tls(r));
+    const char *spoken_for = http_get_header(r, API_FOR_HEADER);
+    bool is_agents_link = realm == API_REALM_AGENT && peer != NULL;
+    struct credential given;
+    struct error err;
+    if (spoken_for != NULL)
+        *ret_principal = identities_by_master(login->identities, peer, spoken_for, &err);
+    else if (!is_agents_link && find_credential(login, r, &given))
+        return check_password(login, r, realm, &given, ret_principal);
+    else if (peer != NULL)
+        *ret_principal = identities_by_certificate(login->identities, peer, &err);
+    else
+        error_set(&err, -EACCES,
+                  "You have shown neither a certificate nor a login: use `mesos` on a machine of "
+                  "the cluster, or ask an admin for a token or a named login");
+    return *ret_principal != NULL || refuse_member(login, r, realm, err.text);
+}
+
+// ---- any cluster ----
+
 bool login_check(struct login *login, struct http_request *r, enum api_realm realm,
                  const struct principal **ret_principal)
 {
@@ -426,38 +535,30 @@ bool login_check(struct login *login, struct http_request *r, enum api_realm rea
         refuse(login, r, realm);
         return false;
     }
-    if (!login->is_closed[realm])
+    bool is_members_executor = login->identities != NULL && realm == API_REALM_EXECUTOR;
+    if (is_members_executor && !login->is_closed[realm] && http_origin_is_local(r))
+        return true;
+    if (!login->is_closed[realm] && !is_members_executor)
         return true;
     bool takes_tokens =
         login->tokens != NULL && (realm == API_REALM_EXECUTOR || realm == API_REALM_READWRITE);
     if (takes_tokens && take_token(login, r, ret_principal))
         return true;
+    if (is_members_executor)
+        return enter_as_executor(login, r);
+    if (login->identities != NULL)
+        return check_member(login, r, realm, ret_principal);
     if (realm == API_REALM_EXECUTOR && login->is_judged_later != NULL &&
         login->is_judged_later(login->find_ctx, r))
         return true;
     if (take_principal(login, r, realm, ret_principal))
         return true;
     struct credential given;
-    if (!credential_from_header(http_arena(r), http_get_header(r, "Authorization"), &given) ||
-        (strcmp(given.principal, LOGIN_SIGNED_OUT) == 0 &&
-         !map_has(&login->by_name, given.principal))) {
+    if (!find_credential(login, r, &given)) {
         if (!takes_tokens || http_get_header(r, "Authorization") == NULL)
             note_refusal(login, r, NULL, "nobody has logged in");
         refuse(login, r, realm);
         return false;
     }
-    struct user *user = map_get(&login->by_name, given.principal);
-    const char *secret = user == NULL ? "" : user->is_hashed ? user->known : user->secret;
-    if (secret != NULL && credential_is_secret(secret, given.secret) && user != NULL) {
-        *ret_principal = &user->base;
-        return true;
-    }
-    struct waiter *w = hold(login, r, realm);
-    if (user != NULL && user->is_hashed) {
-        compare_later(w, user, given.secret);
-        return false;
-    }
-    tell_failure(login, r, given.principal);
-    refuse_later(w);
-    return false;
+    return check_user(login, r, realm, &given, ret_principal);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Authentication by HTTP Basic against a file of credentials. Used by router.c.
+// Authentication by HTTP Basic against a file of credentials, and in a secure cluster also by
+// identity.h. Used by router.c.
 
 #pragma once
 
@@ -35,7 +36,7 @@ int login_file_read(const char *path, struct login_file *ret_file, struct error 
 void login_file_free(struct login_file *file);
 // Replaces the set of principals that can log in. Those whose secret is unchanged are not affected.
 void login_take_file(struct login *login, const struct login_file *file, const struct acls *acls);
-// Recomputes all views after the ACLs have changed.
+// Recomputes all views after the ACLs or the roster have changed.
 void login_set_views(struct login *login, const struct acls *acls);
 
 // Returns true if the client has logged in, or need not (then *ret_principal is NULL). After false

@@ -11,12 +11,14 @@
 #include "base/text.h"
 #include "replica/follow/master_list.h"
 #include "replica/member/member.h"
+#include "replica/member/roster_group.h"
 
 #define REFUSAL_NS NS_PER_S // as for other logins, a wrong secret is answered late
 
 struct api_members {
     struct api_members_options options;
-    struct member *member; // NULL: the daemon is in no group
+    struct member *member;             // NULL: the daemon is in no group
+    struct roster_group *roster_group; // NULL: also without --membership
     // Lists of struct waiter.
     struct list refused;    // for their timers
     struct list held;       // for the lease, or the next leader
@@ -243,6 +245,12 @@ static void change(struct api_members *m, struct http_request *r, const char *ad
     if (!require_group(m, r) || !read_name(m, r, added_field, &added) ||
         !read_name(m, r, removed_field, &removed) || !api_members_require_leader(m, r))
         return;
+    if (m->options.has_services) {
+        http_respond_text(r, 409,
+                          "This group follows the cluster's masters: use `mesos cluster join` or "
+                          "`mesos machine remove`");
+        return;
+    }
     // A client may ask again when it has lost the answer.
     if (is_listed(m, added.text) && !is_listed(m, removed.text)) {
         respond_status(m, r);
@@ -299,14 +307,15 @@ static void accept_link(void *ctx, struct http_request *r)
     if (!require_group(m, r))
         return;
     struct member_links *links = member_links_of(m->member);
-    if (member_links_trust(links, r)) {
+    const char *lack = member_links_find_lack(links, r);
+    if (lack == NULL) {
         member_links_accept(links, r);
         return;
     }
     char peer[TRANSPORT_NAME_SIZE];
     http_peer(r, peer);
-    log_warning("Refused %s as a member: it lacks the login of --group_credential", peer);
-    api_audit(r, NULL, "it lacks the login of --group_credential");
+    log_warning("Refused %s as a member: %s", peer, lack);
+    api_audit(r, NULL, lack);
     struct waiter *w = wait_in(m, &m->refused, r);
     w->timer.run = refuse;
     env_timer_set(m->options.env, &w->timer, REFUSAL_NS);
@@ -397,8 +406,10 @@ struct api_members *api_members_new(const struct api_members_options *options)
     list_init(&m->recoveries);
     list_init(&m->readers);
     list_init(&m->later);
-    if (m->member != NULL)
+    if (m->member != NULL) {
         member_watch(m->member, on_change, m);
+        m->roster_group = roster_group_new(options->env, m->member, options->has_services);
+    }
     api_router_add(options->router, api_members_routes, m);
     return m;
 }
@@ -412,6 +423,7 @@ struct api_members *api_members_free(struct api_members *m)
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
         for (struct http_request *r; (r = take_first(lists[i])) != NULL;)
             http_respond_text(r, 503, "This process is ending");
+    roster_group_free(m->roster_group);
     mem_free(m);
     return NULL;
 }

@@ -16,6 +16,7 @@ struct api_members_options {
     struct replica *replica;
     const char *flag;      // that makes a group, for messages: "--masters"
     const char *file_name; // of a backup: "registry.db"
+    bool has_services;     // the members are to be the roster's services
     // The daemon has work to do: a wait is over, or its store needs a flush.
     void (*touch)(void *ctx);
     void (*on_backup)(void *ctx, struct http_blob *blob); // before it is sent; may be NULL

@@ -258,7 +258,10 @@ static void ask(struct relay *p)
         if (value != NULL && p->order.rewrite == NULL)
             headers[count++] = (struct http_header){names[i], value};
     }
-    if (p->order.authorization != NULL && (p->order.own_realm == NULL || p->has_logged_in))
+    const char *client = api_speak_for(r);
+    if (client != NULL)
+        headers[count++] = (struct http_header){API_FOR_HEADER, client};
+    else if (p->order.authorization != NULL && (p->order.own_realm == NULL || p->has_logged_in))
         headers[count++] = (struct http_header){"Authorization", p->order.authorization};
     headers[count++] = (struct http_header){"Connection", "close"};
     const void *body = http_body(r, &body_size);
@@ -303,6 +306,10 @@ void relay_request(struct relays *relays, struct http_request *r, const struct r
     p->body = BUF_INIT;
     p->timer.run = on_time_over;
     p->client = http_client_new(relays->env, order->host, order->port);
+    if (order->is_agent)
+        http_client_expect_agent(p->client, order->machine);
+    if (api_speak_for(r) != NULL)
+        p->order.own_realm = NULL;
     p->next = relays->first;
     relays->first = p;
     relays->count++;

@@ -27,9 +27,12 @@ struct relays {
 struct relay_order {
     const char *host;
     uint16_t port;
-    const char *name;          // the peer, for error texts: "Agent X"
-    const char *target;        // "/files/read?path=..."
-    const char *authorization; // a header's value; NULL: none
+    const char *name;   // the peer, for error texts: "Agent X"
+    const char *target; // "/files/read?path=..."
+    bool is_agent;
+    const char *machine; // of an agent in a secure cluster; NULL: unknown
+    // A header's value; NULL: none. In a secure cluster, API_FOR_HEADER is sent in its place.
+    const char *authorization;
     // If set, `authorization` is the daemon's own login, and is sent only when the peer asks for
     // this realm. A 401 from the peer then reaches the client as 403.
     const char *own_realm;

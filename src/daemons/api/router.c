@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/http_origin.h"
 #include "proto/firewall.pb-c.h"
 #include "wire/wire.h"
 
@@ -232,7 +233,10 @@ static enum api_realm realm_of(const struct entry *entry, const struct http_requ
 {
     switch (entry->route->action) {
     case ACTION_ANYBODY:
-        return API_REALM_NONE;
+        // Messages of libprocess rely on their sender's address, which is no proof.
+        return entry->router->roster != NULL && text_starts_with(entry->route->path, "/mesos.")
+                   ? API_REALM_SCHEDULER
+                   : API_REALM_NONE;
     case ACTION_AS_FRAMEWORK:
         return API_REALM_SCHEDULER;
     case ACTION_AS_EXECUTOR:
@@ -326,21 +330,40 @@ void api_router_watch(struct api_router *router, struct http_server *server)
     router->servers[router->server_count++] = server;
 }
 
-// Frameworks, executors and agents keep their connections: their tasks might end with them.
+// With a login of a file, frameworks, executors and agents keep their connections: their tasks
+// might end with them. Whoever is removed from a secure cluster keeps nothing.
 static bool is_revoked(struct http_request *r)
 {
     const struct http_memo *memo = http_memo(r);
     const struct principal *who = memo->principal;
-    if (memo->route == NULL || who == NULL || !who->is_gone)
+    if (memo->route == NULL || who == NULL)
         return false;
+    const struct entry *entry = memo->route;
+    if (roster_find_standing(entry->router->roster, who->name).rank == RANK_NONE)
+        return true;
+    if (!who->is_gone)
+        return false;
+    if (who->is_of_roster)
+        return true;
     enum api_realm realm = realm_of(memo->route, r);
     return realm == API_REALM_READONLY || realm == API_REALM_READWRITE;
 }
 
+// A connection keeps what its handshake has found, so it could outlast the key's entry in the list.
+static bool has_revoked_key(void *ctx, const struct tls_peer *peer)
+{
+    const struct api_router *router = ctx;
+    return roster_is_revoked(router->roster, peer->key) ||
+           roster_is_revoked(router->roster, peer->voucher);
+}
+
 void api_router_close_revoked(struct api_router *router)
 {
-    for (size_t i = 0; i < router->server_count; i++)
+    for (size_t i = 0; i < router->server_count; i++) {
         http_server_close_some(router->servers[i], is_revoked);
+        if (router->roster != NULL)
+            http_server_close_peers(router->servers[i], has_revoked_key, router);
+    }
 }
 
 void api_router_dispatch(void *ctx, struct http_request *r)

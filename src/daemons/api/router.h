@@ -10,6 +10,7 @@
 #include "api/login.h"
 #include "api/origin.h"
 #include "base/map.h"
+#include "net/membership.h"
 
 #define ROUTER_MAGIC UINT32_C(0x41524f55)
 
@@ -35,6 +36,7 @@ struct api_router {
     struct login *login;         // NULL: no login is required
     struct acls *acls;           // NULL: everybody may do everything
     const struct roster *roster; // NULL: the daemon has no --membership
+    struct membership_follower follower;
     struct principal nobody;
     api_judge_fn *judge; // NULL: the ACLs
     void *judge_ctx;

@@ -8,9 +8,11 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "base/variables.h"
 #include "marathond/asker.h"
 #include "marathond/pieces.h"
 #include "model/cluster_id.h"
+#include "net/membership.h"
 
 #define ROW(member, type, text, options, help)                                                     \
     FLAG_ROW(struct marathon_flags, member, #member, NULL, type, text, options, help)
@@ -19,13 +21,17 @@
 
 static const struct flag rows[] = {
     ROW(master, FLAG_TEXT, NULL, FLAG_REQUIRED | FLAG_NOT_EMPTY | FLAG_URL,
-        "The masters: host1:port1,host2:port2, or zk://host1:2181,host2:2181/mesos."),
+        "The masters: host1:port1,host2:port2, or zk://host1:2181,host2:2181/mesos. With "
+        "--membership, the default is the roster's masters."),
+    FLAG_ROW(struct marathon_flags, daemon.membership, "membership", NULL, FLAG_TEXT, NULL,
+             FLAG_OWN_FILE, DAEMON_MEMBERSHIP_HELP),
     ROW(work_dir, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Marathon. A directory for the state of a service that runs alone, or with "
         "--peers."),
     ROW(peers, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Marathon. All services of a group, this one too: s1,s2,s3, or with ports s1:8081. "
-        "They elect their leader and keep the state among themselves, without ZooKeeper."),
+        "They elect their leader and keep the state among themselves, without ZooKeeper. With "
+        "--membership, the default is the roster's services."),
     ROW(group_credential, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
         "Not in Marathon. With --peers: a file with a principal and its secret, the same for all "
         "members. "
@@ -456,6 +462,44 @@ static int read_tls(struct marathon_flags *f, bool *given, char *const environme
     return 0;
 }
 
+// The one port of a member speaks only TLS, with the machine's certificate.
+static int read_member_tls(struct marathon_flags *f, const bool *given, char *const environment[],
+                           struct error *err)
+{
+    if (f->ssl_keystore_path != NULL)
+        return error_set(err, -EINVAL,
+                         "With --membership, --ssl_keystore_path would replace the machine's own "
+                         "certificate. Leave it out");
+    if (f->http_tls != NULL && strcmp(f->http_tls, "required") != 0)
+        return error_set(err, -EINVAL,
+                         "With --membership the port speaks only TLS, so --http_tls must be "
+                         "'required'. Leave it out");
+    f->serves_tls = true;
+    return daemon_flags_read_member_tls(&f->daemon, given, environment, err);
+}
+
+void marathon_flags_take_roster(struct marathon_flags *f)
+{
+    const Meseta__Roster__Roster__Master *own = membership_own_master();
+    daemon_flags_take_masters(&f->master);
+    f->has_peers_of_roster =
+        own != NULL && own->service != NULL && f->peers == NULL && f->zk == NULL && !f->leave_group;
+    if (f->has_peers_of_roster)
+        f->peers = membership_list_services(membership_roster());
+}
+
+// MESOS_MEMBERSHIP counts here too, as for all other programs.
+static char *const *add_membership(struct arena *arena, int argc, char *const argv[],
+                                   char *const environment[])
+{
+    const char *folder = variables_get(environment, MEMBERSHIP_VARIABLE);
+    if (folder != NULL) {
+        char *const own[] = {arena_printf(arena, "MARATHON_MEMBERSHIP=%s", folder), NULL};
+        environment = variables_merge(arena, own, environment);
+    }
+    return daemon_flags_add_masters(arena, "MARATHON_", argc, argv, environment);
+}
+
 // Maps Marathon's names of log levels to ours.
 static void name_level(struct marathon_flags *f)
 {
@@ -495,7 +539,8 @@ struct replica_options marathon_flags_place(const struct marathon_flags *f)
                  .hostname = f->hostname,
                  .port = (uint16_t)(f->disable_http ? f->https_port : f->http_port)},
         .credential = f->group_credential,
-        .needs_credential = f->http_credentials != NULL || f->http_users != NULL,
+        .needs_credential =
+            (f->http_credentials != NULL || f->http_users != NULL) && f->daemon.membership == NULL,
         .is_plain = !f->disable_http && !f->serves_tls,
         .election_timeout_ns = f->election_timeout,
         .leaves_group = f->leave_group,
@@ -520,6 +565,8 @@ int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const arg
     AUTO_FREE bool *given = NULL;
     int count;
     char **joined = marathon_flags_join(argc, argv, &count);
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    environment = add_membership(arena, count, joined, environment);
     int r = flags_parse(tables, TABLE_COUNT, flags, count, joined, environment, "MARATHON_", &given,
                         err);
     for (int i = 0; i < count; i++)
@@ -542,7 +589,9 @@ int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const arg
         r = read_features(flags, err);
     if (r == 0)
         r = read_secret(flags, err);
-    if (r == 0)
+    if (r == 0 && flags->daemon.membership != NULL)
+        r = read_member_tls(flags, given + first_tls, environment, err);
+    else if (r == 0)
         r = read_tls(flags, given + first_tls, environment, err);
     if (r == 0)
         r = check_place(flags, err);

@@ -32,7 +32,8 @@ struct marathon_flags {
     int64_t https_port;
     char *ssl_keystore_path; // NULL: no HTTPS beside HTTP
     char *ssl_keystore_password;
-    char *http_tls;         // "optional", "required" or NULL
+    char *http_tls; // "optional", "required" or NULL
+    bool has_peers_of_roster;
     bool serves_tls;        // at http_port, by --ssl_cert_file
     char *http_credentials; // "user:password"; NULL: no login is required
     char *http_users;       // a file of logins, instead of that
@@ -90,4 +91,6 @@ int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const arg
 char **marathon_flags_join(int argc, char *const argv[], int *ret_argc);
 size_t marathon_flags_tables(const struct flag_table **ret_tables);
 // What the flags say about the place of the state.
+// After membership_start: fills in --master and --peers, unless they were given.
+void marathon_flags_take_roster(struct marathon_flags *flags);
 struct replica_options marathon_flags_place(const struct marathon_flags *flags);

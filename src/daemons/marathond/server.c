@@ -499,16 +499,19 @@ static int listen_for_requests(struct marathon_server *server, struct error *err
         server->credentials = make_credentials(flags->http_credentials);
         gate.credentials_text = server->credentials;
     }
-    bool has_login = flags->http_credentials != NULL || flags->http_users != NULL;
+    bool has_login = flags->http_credentials != NULL || flags->http_users != NULL ||
+                     flags->daemon.membership != NULL;
     gate.is_closed[API_REALM_READONLY] = gate.is_closed[API_REALM_READWRITE] = has_login;
     gate.credentials = flags->http_users;
-    server->members = api_members_new(&(struct api_members_options){.env = server->env,
-                                                                    .router = server->router,
-                                                                    .replica = server->replica,
-                                                                    .flag = "--peers",
-                                                                    .file_name = "marathon.db",
-                                                                    .touch = touch,
-                                                                    .ctx = server});
+    server->members =
+        api_members_new(&(struct api_members_options){.env = server->env,
+                                                      .router = server->router,
+                                                      .replica = server->replica,
+                                                      .flag = "--peers",
+                                                      .file_name = "marathon.db",
+                                                      .has_services = flags->has_peers_of_roster,
+                                                      .touch = touch,
+                                                      .ctx = server});
     api_router_set_check(server->router, check_request, server);
     int r = api_router_allow_origins(server->router, flags->allowed_origins, err);
     if (r == 0)
@@ -522,7 +525,7 @@ static int listen_for_requests(struct marathon_server *server, struct error *err
         log_warning("Requests are taken without TLS: that needs a certificate, by "
                     "--ssl_keystore_path");
     if (r == 0 && flags->serves_tls && !flags->daemon.tls.support_downgrade &&
-        flags->http_tls == NULL)
+        flags->http_tls == NULL && flags->daemon.membership == NULL)
         log_warning("The port speaks TLS, and %s",
                     flags->daemon.tls.serves_plain_too
                         ? "takes plain requests too. --http_tls=required refuses those"

@@ -60,6 +60,7 @@ struct shell {
     struct marathon_server *server;
     char id[UUID_TEXT_SIZE];
     int64_t rows, columns;
+    char *client_name;            // for API_FOR_HEADER; NULL: none is sent
     struct http_client *client;   // to the master, then to the agent
     struct http_client *typist;   // sends input to the agent
     unsigned typed_count;         // its requests in flight
@@ -85,6 +86,7 @@ static void shell_free(struct shell *s)
     arena_free(s->arena);
     mem_free(s->container);
     s->magic = 0;
+    mem_free(s->client_name);
     mem_free(s);
 }
 
@@ -134,7 +136,9 @@ static void ask_master(struct shell *s, const char *target,
     const char *login = sandbox_login(s->server, arena);
     struct http_call_options options = {
         .method = "GET", .target = target, .headers = headers, .header_count = 1};
-    if (login != NULL)
+    if (s->client_name != NULL)
+        headers[options.header_count++] = (struct http_header){API_FOR_HEADER, s->client_name};
+    else if (login != NULL)
         headers[options.header_count++] = (struct http_header){"Authorization", login};
     buf_clear(&s->body);
     s->next = next;
@@ -229,8 +233,10 @@ static void take_agent(struct shell *s, const struct json_tree *answer)
 {
     static const struct http_call_callbacks callbacks = {on_session_head, on_session_data,
                                                          on_session_end};
-    static const struct http_header headers[] = {
-        {"Content-Type", JSON}, {"Accept", RECORDS}, {"Message-Accept", JSON}};
+    const struct http_header headers[] = {{"Content-Type", JSON},
+                                          {"Accept", RECORDS},
+                                          {"Message-Accept", JSON},
+                                          {API_FOR_HEADER, s->client_name}};
     const struct json_tree *agent = json_tree_get(answer, "slaves")->first;
     const char *at = agent != NULL ? strchr(json_tree_text(agent, "pid"), '@') : NULL;
     AUTO_BUF struct buf call = BUF_INIT;
@@ -244,13 +250,14 @@ static void take_agent(struct shell *s, const struct json_tree *answer)
         .method = "POST",
         .target = "/api/v1",
         .headers = headers,
-        .header_count = ARRAY_COUNT(headers),
+        .header_count = ARRAY_COUNT(headers) - (s->client_name == NULL),
         .body = call.data,
         .body_size = call.size,
     };
     buf_clear(&s->body);
     http_client_free(s->client);
     s->client = http_client_new(s->server->env, s->agent.host, s->agent.port);
+    http_client_expect_agent(s->client, NULL);
     http_client_send(s->client, &options, &callbacks, s);
 }
 
@@ -314,6 +321,7 @@ static void open_shell(struct marathon_server *server, struct http_request *r)
     s->magic = SHELL_MAGIC;
     s->server = server;
     s->request = r;
+    s->client_name = mem_strdup(api_speak_for(r));
     s->rows = read_size(r, "rows", 24);
     s->columns = read_size(r, "columns", 80);
     s->arena = arena_new(0, 0);
@@ -379,8 +387,10 @@ static void type(struct shell *s, struct http_request *r)
             .body = records.data,
             .body_size = records.size,
         };
-        if (s->typist == NULL)
+        if (s->typist == NULL) {
             s->typist = http_client_new(s->server->env, s->agent.host, s->agent.port);
+            http_client_expect_agent(s->typist, NULL);
+        }
         s->typed_count++;
         http_client_send(s->typist, &options, &callbacks, s);
     }

@@ -7,13 +7,17 @@
 // its connection is closed if no other agent uses it. Otherwise such a frame tells the agent to
 // register again. Its other pending messages are dropped.
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "masterd/move/old_agents.h"
+#include "net/http_origin.h"
 #include "net/link.h"
+#include "net/membership.h"
 #include "wire/raw.h"
 #include "wire/wire.h"
 
@@ -29,9 +33,12 @@ enum { SHARED_SIZE_MIN = 16 * 1024 };
 struct agent_link {
     struct master_server *server;
     struct link *net;
-    struct list link;            // server->links
-    uint64_t age;                // master_number_link
-    const char *principal;       // its login; NULL: none
+    struct list link; // server->links
+    uint64_t age;     // master_number_link
+    const struct principal *who;
+    const char *machine; // in a secure cluster: that of its certificate; else NULL
+    struct membership_follower follower;
+    struct timer cut;            // once its machine is removed
     struct agent_channel **near; // by number
     uint32_t near_size;
     uint32_t channel_count; // all
@@ -98,6 +105,8 @@ static void channel_free(struct agent_channel *c)
 
 static void link_drop(struct agent_link *l)
 {
+    membership_unfollow(&l->follower);
+    env_timer_cancel(l->server->env, &l->cut);
     visit_channels(l, channel_free);
     mem_free(l->near);
     map_free(&l->far);
@@ -226,7 +235,8 @@ static struct agent_channel *channel_get(struct agent_link *l, uint32_t number,
     c->owner = l;
     c->number = number;
     c->base.number = l->age;
-    c->base.principal = l->principal;
+    c->base.principal = l->who->name;
+    c->base.machine = l->machine;
     channel_put(l, c);
     return c;
 }
@@ -235,6 +245,8 @@ static void on_frame(void *ctx, struct link *net, uint32_t number, const void *d
 {
     struct agent_link *l = ctx;
     struct master_server *server = l->server;
+    if (timer_is_set(&l->cut))
+        return;
     if (size == 0) {
         struct agent_channel *closed = channel_find(l, number);
         if (closed != NULL) {
@@ -292,6 +304,41 @@ static void on_close(void *ctx, struct link *net, const struct error *err)
     master_server_touch(server);
 }
 
+static void channel_is_revoked(struct agent_channel *c)
+{
+    struct master_server *server = c->owner->server;
+    master_channel_revoke(server->core, &c->base, env_now(server->env));
+}
+
+static void cut(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct agent_link *l = CONTAINER_OF(timer, struct agent_link, cut);
+    struct error why;
+    error_set(&why, -EACCES, "its machine %s was removed from the cluster", l->machine);
+    visit_channels(l, channel_is_revoked);
+    on_close(l, l->net, &why);
+}
+
+// The gate has followed the roster first. The core may be at work, so the link ends a little later.
+static void on_roster(struct membership_follower *follower)
+{
+    struct agent_link *l = CONTAINER_OF(follower, struct agent_link, follower);
+    if (l->who->is_gone)
+        env_timer_set(l->server->env, &l->cut, 0);
+}
+
+// The name in the agent's certificate with which the client has logged in, or NULL.
+static const char *find_machine(const struct http_request *r)
+{
+    const struct tls_peer *peer = tls_session_peer(http_origin_tls(r));
+    const char *name = api_principal(r)->name;
+    if (peer == NULL || strcmp(peer->kind, TLS_KIND_AGENT) != 0 ||
+        !text_starts_with(name, PRINCIPAL_AGENT_PREFIX))
+        return NULL;
+    return name + strlen(PRINCIPAL_AGENT_PREFIX);
+}
+
 void master_link_free_all(struct master_server *server)
 {
     LIST_FOREACH (&server->links, struct agent_link, link, l) {
@@ -303,13 +350,25 @@ void master_link_free_all(struct master_server *server)
 static void accept_link(void *ctx, struct http_request *r)
 {
     struct master_server *server = ctx;
+    const char *machine = find_machine(r);
+    if (machine == NULL && api_router_roster(server->router) != NULL) {
+        api_audit(r, NULL, "it has no agent's certificate");
+        http_respond_text(r, 403,
+                          "An agent of this cluster needs an agent's certificate: run `mesos "
+                          "cluster join` on its machine");
+        return;
+    }
     if (!master_require_recovery(server, r))
         return;
     static const struct link_callbacks callbacks = {.on_frame = on_frame, .on_close = on_close};
     struct agent_link *l = mem_zalloc(sizeof(*l));
     l->age = master_number_link(server->core);
     l->server = server;
-    l->principal = api_principal(r)->name;
+    l->who = api_principal(r);
+    l->machine = machine;
+    l->cut.run = cut;
+    l->follower.run = on_roster;
+    membership_follow(&l->follower);
     list_append(&server->links, &l->link);
     master_leader_add_header(server, r);
     l->net = link_accept(server->env, r, &callbacks, l);

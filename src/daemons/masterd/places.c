@@ -56,7 +56,7 @@ static struct replica_options describe(const struct master_flags *f)
         .hostname = d->hostname,
         .port = (uint16_t)(d->advertise_port != 0 ? d->advertise_port : d->port),
     };
-    o.needs_credential = has_logins(f);
+    o.needs_credential = has_logins(f) && d->membership == NULL;
     return o;
 }
 
@@ -66,6 +66,10 @@ static int check_move(const struct master_flags *f, bool is_in_memory, struct er
         return error_set(err, -EINVAL, "--mesos_credential is only for --join_mesos");
     if (!f->join_mesos)
         return 0;
+    if (f->daemon.membership != NULL)
+        return error_set(err, -EINVAL,
+                         "--join_mesos cannot go with --membership, since the daemons of Apache "
+                         "Mesos have no key of this cluster. Finish the move first");
     if (f->place.zk == NULL || f->place.members != NULL || f->mesos_registry != NULL)
         return error_set(err, -EINVAL,
                          "--join_mesos needs the --zk of Mesos' masters, and goes with neither "

@@ -284,6 +284,8 @@ static void forward(void *ctx, struct http_request *r)
         .name = arena_printf(http_arena(r), "Agent %s", id),
         .target = arena_printf(http_arena(r), "/%s%s", is_call ? call_path + 1 : target->path,
                                query != NULL ? query : ""),
+        .is_agent = true,
+        .machine = master_agent_owner(server->core, id),
         .authorization = authorization_for_agent(server, r),
     };
     if (is_filtered) {

@@ -98,6 +98,7 @@ static void send_waiting(struct libprocess_out *out)
         list_append(&out->peers, &peer->link);
         peer->transport =
             transport_connect(out->env, peer->ip, peer->port, &callbacks_of_transport, peer);
+        transport_expect_driver(peer->transport);
         transport_write(peer->transport, peer->messages.data, peer->messages.size);
         transport_finish(peer->transport);
         buf_free(&peer->messages);
@@ -261,6 +262,7 @@ struct libprocess_peer *libprocess_connect(struct libprocess_out *out, const cha
     peer->queue_size_max = queue_size_max;
     list_append(&out->peers, &peer->link);
     peer->transport = transport_connect(out->env, ip, port, &callbacks_of_transport, peer);
+    transport_expect_driver(peer->transport);
     return peer;
 }
 

@@ -107,6 +107,8 @@ void http_peer(const struct http_request *r, char ret_name[TRANSPORT_NAME_SIZE])
 void http_local_ip(const struct http_request *r, char ret_ip[TRANSPORT_NAME_SIZE]);
 // Turns the idle timeout off, for peers that take a closed connection as our death.
 void http_keep_open(struct http_request *r);
+// Closes the connection after this request's response.
+void http_close_after(struct http_request *r);
 // Names the call, for the log of slow turns (env_step_detail()).
 void http_tell_step(const struct http_request *r, const char *detail);
 struct arena *http_arena(struct http_request *r); // lives as long as the request

@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 
 #include "net/http_server.h"
+#include "net/tls_trust.h"
 #include "net/transport_internal.h"
 
 const struct http_server *http_origin_server(const struct http_request *r)
@@ -28,4 +29,21 @@ bool http_origin_user(const struct http_request *r, uid_t *ret_uid)
 const struct tls_session *http_origin_tls(const struct http_request *r)
 {
     return r->conn != NULL ? transport_tls_session(r->conn->transport) : NULL;
+}
+
+bool http_origin_is_local(const struct http_request *r)
+{
+    return r->conn != NULL && (r->conn->server->is_local || transport_is_local(r->conn->transport));
+}
+
+void http_server_close_peers(struct http_server *server,
+                             bool (*choose)(void *ctx, const struct tls_peer *peer), void *ctx)
+{
+    LIST_FOREACH (&server->conns, struct conn, all, conn) {
+        const struct tls_peer *peer = conn->transport != NULL
+                                          ? tls_session_peer(transport_tls_session(conn->transport))
+                                          : NULL;
+        if (peer != NULL && choose(ctx, peer))
+            conn_break_later(conn);
+    }
 }

@@ -15,3 +15,8 @@ const struct http_server *http_origin_server(const struct http_request *r);
 // For a request on a Unix socket: the user of the process that connected.
 bool http_origin_user(const struct http_request *r, uid_t *ret_uid);
 const struct tls_session *http_origin_tls(const struct http_request *r); // NULL: it is plain
+bool http_origin_is_local(const struct http_request *r); // a Unix socket, or transport_is_local()
+// Closes each connection, busy or idle, whose client's certificate `choose` picks.
+struct tls_peer;
+void http_server_close_peers(struct http_server *server,
+                             bool (*choose)(void *ctx, const struct tls_peer *peer), void *ctx);

@@ -15,7 +15,8 @@
 #include "base/shared_bytes.h"
 #include "net/answer.h"
 #include "net/frame.h"
-#include "net/transport.h"
+#include "net/tls_context.h"
+#include "net/transport_internal.h"
 
 #define LINK_MAGIC UINT32_C(0x4c494e4b)
 
@@ -347,6 +348,9 @@ static void take_answer(struct link *link, const char *data, size_t size)
                  status == 404   ? ". It is no master of Meseta; one of Apache Mesos takes only "
                                    "agents of Apache Mesos"
                  : status == 426 ? ". The master speaks TLS only (--ssl_enabled)"
+                 : status == 401 && tls_is_on() && tls_active_settings()->is_of_member
+                     ? ". This machine's certificate has expired, or the machine was removed; see "
+                       "the log of mesos-door"
                  : status == 401 ? ". The master knows no such principal, or another secret of it "
                                    "(--credential)"
                                  : "");
@@ -410,6 +414,14 @@ void link_set_authorization(struct link *link, const char *value)
 {
     CHECK(link->magic == LINK_MAGIC && link->authorization == NULL);
     link->authorization = mem_strdup(value);
+}
+
+void link_server_key(const struct link *link, char ret_key[TLS_FINGERPRINT_SIZE])
+{
+    const struct tls_session *session = transport_tls_session(link->transport);
+    ret_key[0] = '\0';
+    if (session != NULL && tls_active_trust() != NULL)
+        tls_find_fingerprint(SSL_get0_peer_certificate(tls_session_ssl(session)), ret_key);
 }
 
 void link_speak_plainly(struct link *link)

@@ -16,6 +16,7 @@
 
 #include "env/env.h"
 #include "net/http.h"
+#include "net/tls_trust.h"
 
 #define LINK_PATH "/meseta/link"
 #define LINK_PROTOCOL "meseta-link/1"
@@ -47,6 +48,8 @@ struct link *link_connect_from(struct env *env, const char *source, const char *
 void link_set_authorization(struct link *link, const char *value);
 // In on_open: a header of the server's response, or NULL.
 const char *link_header(const struct link *link, const char *name);
+// In on_open: the fingerprint of the server's key in a secure cluster, else "".
+void link_server_key(const struct link *link, char ret_key[TLS_FINGERPRINT_SIZE]);
 // Turns TLS off for this link. Call it right after connecting.
 void link_speak_plainly(struct link *link);
 // For a link between the members of a group, right after connecting or accepting. It is read in

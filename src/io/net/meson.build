@@ -32,7 +32,7 @@ net_lib = static_library('meseta-net', files(
     'http_origin.c',
     'http_text.c',
     'link.c',
-    'membership.c', 'membership_daemon.c',
+    'door_pass.c', 'membership.c', 'membership_client.c', 'membership_daemon.c',
     'pki.c',
     'request.c',
     'known_head.c', 'request_read.c',

@@ -185,3 +185,8 @@ void http_on_abort(struct http_request *r, void (*on_abort)(void *ctx, struct ht
     r->on_abort = on_abort;
     r->on_abort_ctx = ctx;
 }
+
+void http_close_after(struct http_request *r)
+{
+    r->keep_alive = r->keeps_alive_whole = false;
+}

@@ -35,6 +35,7 @@ static struct {
 static char curves_default[] = "auto", scheme_default[] = "openssl";
 static const struct tls_settings member_settings = {
     .enabled = true,
+    .is_of_member = true,
     .enable_tls_v1_2 = true,
     .enable_tls_v1_3 = true,
     .ecdh_curves = curves_default,
@@ -391,12 +392,11 @@ int tls_use_trust_finder(tls_find_trust_fn *find, struct error *err)
 {
     int r = 0;
     pthread_mutex_lock(&client_lock);
-    if (is_client_started || tls_is_on()) {
+    if (tls_is_on()) {
         r = error_set(err, -EBUSY, "This program has begun without the cluster's membership");
     } else {
-        client_settings = member_settings;
         active.find_trust = find;
-        active.settings = &client_settings;
+        active.settings = &member_settings;
         is_client_started = true;
     }
     pthread_mutex_unlock(&client_lock);
@@ -419,5 +419,7 @@ void tls_follow(void)
 
 const struct tls_settings *tls_client_settings(void)
 {
+    if (active.find_trust != NULL)
+        return &member_settings;
     return is_client_started ? &client_settings : NULL;
 }

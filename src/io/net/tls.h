@@ -47,6 +47,8 @@ struct tls_settings {
     char *keystore_password; // NULL: it has none
     bool serves_only;        // outgoing connections are plain
     bool serves_plain_too;   // incoming ones may be plain, even without support_downgrade
+    bool is_of_member;       // the files and checks are those of --membership
+    bool is_plain_locally;   // executors of this machine may connect without TLS, and are called so
     bool asks_only;          // incoming ones are plain, so no certificate is needed
 };
 

@@ -39,3 +39,5 @@ struct tls_trust *tls_active_trust(void); // NULL: tls_use_trust was not called
 typedef int tls_find_trust_fn(struct tls_trust **ret_trust, struct error *err);
 int tls_use_trust_finder(tls_find_trust_fn *find, struct error *err);
 tls_find_trust_fn *tls_active_trust_finder(void); // NULL: there is none
+// Gives "" if the key cannot be read (tls_trust.c).
+void tls_find_fingerprint(const X509 *certificate, char ret_key[TLS_FINGERPRINT_SIZE]);

@@ -195,7 +195,10 @@ int tls_settings_read(struct tls_settings *settings, const bool *given, char *co
                       struct error *err)
 {
     static const char *const prefixes[] = {PREFIX, "", NULL};
-    return read_settings(settings, given, environment, prefixes, err);
+    // SSL_CERT_FILE is OpenSSL's variable too, and must not keep a member from starting.
+    static const char *const of_member[] = {PREFIX, NULL};
+    return read_settings(settings, given, environment,
+                         settings->is_of_member ? of_member : prefixes, err);
 }
 
 void tls_settings_free(struct tls_settings *settings)
@@ -248,7 +251,7 @@ void tls_tell_executor(const struct tls_settings *settings, const char *server_n
                        void (*put)(void *ctx, const char *name, const char *value), void *ctx)
 {
     struct tls_settings told = *settings; // a shallow copy
-    if (!told.enabled)
+    if (!told.enabled || told.is_plain_locally)
         return;
     told.support_downgrade = told.support_downgrade || !told.verify_server_cert;
     for (size_t i = 0; i < TLS_FLAG_COUNT; i++) {

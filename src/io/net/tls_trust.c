@@ -40,8 +40,7 @@ static bool is_listed(const struct buf *list, const char *key)
 
 // ---- reading a certificate ----
 
-// Gives "" if the key cannot be read.
-static void find_fingerprint(const X509 *certificate, char ret_key[TLS_FINGERPRINT_SIZE])
+void tls_find_fingerprint(const X509 *certificate, char ret_key[TLS_FINGERPRINT_SIZE])
 {
     unsigned char *der = NULL, hash[SHA256_DIGEST_LENGTH];
     int size = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &der);
@@ -132,11 +131,11 @@ static int check_server(const struct tls_trust *base, X509 *certificate, STACK_O
     if (certificate == NULL)
         return error_set(err, -EPROTO, "the other side shows no certificate");
     char key[TLS_FINGERPRINT_SIZE];
-    find_fingerprint(certificate, key);
+    tls_find_fingerprint(certificate, key);
     if (!goal->is_agent && trust->masters.size > 0)
         return is_listed(&trust->masters, key)
                    ? 0
-                   : error_set(err, -EPROTO, "it has the key of no master of this cluster");
+                   : error_set(err, -EKEYREJECTED, "it has the key of no master of this cluster");
     const char *problem = find_problem(trust, certificate, chain, X509_PURPOSE_SSL_SERVER);
     if (problem != NULL)
         return error_set(err, -EPROTO, "its certificate %s", problem);
@@ -156,7 +155,7 @@ static struct tls_peer *identify_client(const struct tls_trust *base, X509 *cert
     struct tls_peer *peer = mem_zalloc(sizeof(*peer) + strlen(name) + 1);
     memcpy(peer->name, name, strlen(name) + 1);
     peer->kind = find_kind(certificate);
-    find_fingerprint(certificate, peer->key);
+    tls_find_fingerprint(certificate, peer->key);
     if (strcmp(peer->kind, TLS_KIND_PERSON) == 0)
         find_field(certificate, NID_serialNumber, peer->voucher, sizeof(peer->voucher));
     if (peer->voucher[0] == '\0')
@@ -273,7 +272,7 @@ void tls_trust_put_own_key(const struct tls_trust *trust, struct buf *out)
     char key[TLS_FINGERPRINT_SIZE] = "";
     const X509 *own = SSL_CTX_get0_certificate(trust->context);
     if (own != NULL)
-        find_fingerprint(own, key);
+        tls_find_fingerprint(own, key);
     buf_puts(out, key);
 }
 

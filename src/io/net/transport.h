@@ -52,6 +52,8 @@ void transport_speak_plainly(struct transport *t);
 // Says whom this connection must reach in a secure cluster (tls_trust.h). The goal is copied. Call
 // it right after transport_connect().
 void transport_set_goal(struct transport *t, const struct tls_goal *goal);
+// Likewise: the peer is a driver of libmesos, so `is_plain_locally` of the TLS settings applies.
+void transport_expect_driver(struct transport *t);
 // Like transport_connect(), from a given source address. Both addresses must be IPv4 literals.
 struct transport *transport_connect_from(struct env *env, const char *source, const char *host,
                                          uint16_t port, const struct transport_callbacks *callbacks,
@@ -102,4 +104,6 @@ size_t transport_queued_by_all(void);
 enum { TRANSPORT_NAME_SIZE = 64 };
 // "127.0.0.1:40312", "[::1]:5050"; "" when it is not connected.
 void transport_peer(const struct transport *t, char ret_name[TRANSPORT_NAME_SIZE]);
+// Whether the other end is on this machine: it has a loopback address, or that of our own end.
+bool transport_is_local(const struct transport *t);
 void transport_local_ip(const struct transport *t, char ret_ip[TRANSPORT_NAME_SIZE]);

@@ -39,6 +39,7 @@ struct connecting {
     const struct sockaddr *tried;
     bool is_plain; // no TLS, because the peer doesn't speak it
     bool is_open;  // no TLS, because the owner turned it off
+    bool is_to_driver;
     struct tls_goal goal;
     struct transport *transport;
     struct timer timer; // timeout for the current address
@@ -126,6 +127,8 @@ static void on_uv_connect(uv_connect_t *request, int status)
     t->connected = true;
     transport_prepare_socket(&t->tcp);
     bool has_tls = c->goal.trust != NULL || (tls_is_on() && !tls_active_settings()->serves_only);
+    if (has_tls && c->is_to_driver && tls_active_settings()->is_plain_locally)
+        has_tls = !transport_is_local(t);
     if (!has_tls || c->is_plain || c->is_open) {
         connecting_done(t);
         return;
@@ -242,6 +245,12 @@ void transport_speak_plainly(struct transport *t)
 {
     if (t->connecting != NULL)
         t->connecting->is_open = true;
+}
+
+void transport_expect_driver(struct transport *t)
+{
+    if (t->connecting != NULL)
+        t->connecting->is_to_driver = true;
 }
 
 void transport_set_goal(struct transport *t, const struct tls_goal *goal)
@@ -400,4 +409,12 @@ void transport_peer_ip(const struct transport *t, char ret_ip[TRANSPORT_NAME_SIZ
 void transport_local_ip(const struct transport *t, char ret_ip[TRANSPORT_NAME_SIZE])
 {
     get_ip(t, uv_tcp_getsockname, ret_ip);
+}
+
+bool transport_is_local(const struct transport *t)
+{
+    char peer[TRANSPORT_NAME_SIZE], own[TRANSPORT_NAME_SIZE];
+    transport_peer_ip(t, peer);
+    transport_local_ip(t, own);
+    return text_starts_with(peer, "127.") || (peer[0] != '\0' && strcmp(peer, own) == 0);
 }

@@ -289,7 +289,9 @@ static void become_plain(struct transport *t)
     t->tls->in = BUF_INIT;
     transport_tls_stop(t);
     transport_tls_free(t);
-    if (tls_takes_plain() || tls_active_settings()->serves_plain_too)
+    const struct tls_settings *settings = tls_active_settings();
+    if (tls_takes_plain() || settings->serves_plain_too ||
+        (settings->is_plain_locally && transport_is_local(t)))
         transport_deliver(t, early.data, early.size);
     else if (t->callbacks->on_refused_plain != NULL)
         t->callbacks->on_refused_plain(t->ctx);

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "cli/cli_backup.h"
 #include "cli/cli_commands.h"
+#include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
 #include "cli/cli_race.h"
 #include "net/tls.h"
@@ -281,7 +282,8 @@ static int run_recover(struct cli *cli, struct error *err)
     struct json_tree *view;
     int r = is_service(cli) ? cli_app_parse_service(cli->words[0], &member, err)
                             : address_parse_master(cli->words[0], &member, err);
-    if (r != 0 || tls_start_client(environ, member.is_tls, err) < 0)
+    if (r != 0 || cli_membership_start(&member, 1, err) < 0 ||
+        tls_start_client(environ, member.is_tls, err) < 0)
         return cli_wrap(err, CLI_ERROR_USAGE, "MEMBER");
     r = cli_confirm(cli, err,
                     "Found a new group from %s alone? Changes that it lacks are lost, and the "

@@ -13,6 +13,8 @@
 #include "base/text.h"
 #include "cli/cli.h"
 #include "cli/cli_curl.h"
+#include "cli/cli_membership.h"
+#include "net/membership_client.h"
 #include "net/tls.h"
 #include "net/tls_session.h"
 
@@ -97,16 +99,47 @@ static CURLcode on_context(CURL *curl, void *context, void *ctx)
     return CURLE_OK;
 }
 
-// The trust checks the server in place of libcurl. A libcurl that cannot call it keeps its own
+static CURLcode apply_membership(CURL *curl, void *context, bool is_agent)
+{
+    struct tls_goal goal = {.is_agent = is_agent};
+    struct address server;
+    char *url = NULL;
+    curl_easy_getinfo(curl, CURLINFO_EFFECTIVE_URL, &url);
+    if (url == NULL || address_parse_location(url, &server, NULL) < 0 ||
+        membership_get_trust(&goal.trust, NULL) < 0)
+        return CURLE_SSL_CERTPROBLEM;
+    tls_trust_apply(&goal, server.host, context);
+    tls_goal_free(&goal);
+    return CURLE_OK;
+}
+
+static CURLcode on_master_context(CURL *curl, void *context, void *ctx)
+{
+    (void)ctx;
+    return apply_membership(curl, context, false);
+}
+
+static CURLcode on_agent_context(CURL *curl, void *context, void *ctx)
+{
+    (void)ctx;
+    return apply_membership(curl, context, true);
+}
+
+// A trust checks the server in place of libcurl. A libcurl that cannot call it keeps its own
 // checks.
 static void set_trust(CURL *curl, const struct address *address)
 {
-    if (curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, on_context) != CURLE_OK)
+    curl_ssl_ctx_callback apply = address->is_agent ? on_agent_context : on_master_context;
+    if (address->trust != NULL)
+        apply = on_context;
+    if (curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, apply) != CURLE_OK)
         return;
     curl_easy_setopt(curl, CURLOPT_SSL_CTX_DATA, address->trust);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
     curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L);
+    if (address->trust == NULL)
+        return;
     // libcurl would reuse a connection that another trust has checked.
     curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, 1L);
     curl_easy_setopt(curl, CURLOPT_FORBID_REUSE, 1L);
@@ -118,7 +151,7 @@ void cli_curl_set_url(CURL *curl, const struct address *address, const char *tar
     const char *scheme = is_plain(address) ? "http" : "https";
     AUTO_FREE char *url = mem_printf("%s://%s%s%s:%u%s", scheme, is_ip6 ? "[" : "", address->host,
                                      is_ip6 ? "]" : "", address->port, target);
-    if (address->trust != NULL)
+    if (address->trust != NULL || (!is_plain(address) && settings_for(address)->is_of_member))
         set_trust(curl, address);
     else if (!is_plain(address))
         set_tls(curl, settings_for(address));
@@ -272,6 +305,9 @@ int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_
                                                    request->address->host, request->address->port)
                                        : taking.result;
     }
+    int r = code == CURLE_SSL_CERTPROBLEM ? cli_membership_check(err) : 0;
+    if (r < 0)
+        return r;
     return code == CURLE_OK ? 0 : cli_curl_error(code, text, request->address, err);
 }
 
@@ -365,7 +401,9 @@ int cli_http_check(const struct cli_answer *answer, const char *who, const char 
                : status == 404                ? CLI_ERROR_NOT_FOUND
                : status == 503                ? CLI_ERROR_UNREACHABLE
                                               : CLI_ERROR_FAILED;
-    AUTO_FREE char *hint = status == 401 ? mem_printf(". To log in, %s", login) : mem_strdup("");
+    AUTO_FREE char *hint = status == 401 && !membership_is_used()
+                               ? mem_printf(". To log in, %s", login)
+                               : mem_strdup("");
     if (text[0] == '\0')
         return error_set(err, code, "%s answers with status %d%s", who, status, hint);
     return error_set(err, code, "%s: %s (status %d)%s", who, text, status, hint);

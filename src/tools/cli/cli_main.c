@@ -19,6 +19,7 @@
 #include "base/text.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_installed.h"
+#include "cli/cli_membership.h"
 #include "cli/packages/package.h"
 
 #define MASTER_DEFAULT "localhost:5050"
@@ -323,6 +324,8 @@ static void choose_master(struct cli *cli)
     } else if (cli->config.master != NULL) {
         cli->master = cli->config.master;
         cli->master_source = cli->config.path;
+    } else if (cli_membership_choose_master(cli)) {
+        return;
     } else if (!cli_installed_master(cli->arena, "/etc", &cli->master, &cli->master_source) ||
                cli_default_port_is_open()) {
         // A master that runs here, such as that of mesos-local, wins over the package's settings.
@@ -334,6 +337,7 @@ static void choose_master(struct cli *cli)
 void cli_apply_config(struct cli *cli)
 {
     choose_master(cli);
+    cli_membership_note_login(cli);
     cli_config_apply_tls(&cli->config);
 }
 

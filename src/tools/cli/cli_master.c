@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "cli/cli.h"
+#include "cli/cli_membership.h"
 #include "cli/cli_race.h"
 #include "cli/cli_walk.h"
 #include "net/tls.h"
@@ -93,9 +94,11 @@ int cli_master_list(struct cli *cli, struct master_list *ret_list, struct error 
 {
     if (master_list_parse(cli->master, ret_list, err) < 0)
         return cli_wrap(err, CLI_ERROR_USAGE, "The master from %s", cli->master_source);
+    if (cli_membership_start(ret_list->items, ret_list->count, err) < 0)
+        return CLI_ERROR_USAGE;
     if (tls_start_client(environ, master_list_has_tls(ret_list), err) < 0)
         return cli_wrap(err, CLI_ERROR_USAGE, "TLS");
-    return 0;
+    return cli_membership_check(err);
 }
 
 // Sends the request to the leader among the addresses of --master.
@@ -128,7 +131,7 @@ int cli_master_ask(struct cli *cli, struct cli_request *request, struct cli_answ
     request->secret = cli->config.secret;
     int r;
     if (!cli->has_leader && election_is_url(cli->master)) {
-        if (tls_start_client(environ, false, err) < 0)
+        if (cli_membership_start(NULL, 0, err) < 0 || tls_start_client(environ, false, err) < 0)
             return cli_wrap(err, CLI_ERROR_USAGE, "TLS");
         r = find_elected(cli, err);
         if (r < 0)
@@ -234,10 +237,13 @@ int cli_agent_address(const Mesos__V1__Master__Response__GetAgents__Agent *agent
     const struct tls_settings *tls = tls_client_settings();
     bool needs_name = tls != NULL && tls->verify_server_cert && !tls->verify_ipadd;
     const char *at = agent->pid != NULL && !needs_name ? strchr(agent->pid, '@') : NULL;
-    if (at != NULL && address_parse(at + 1, ADDRESS_PORT_AGENT, ret_address, NULL) == 0)
+    if (at != NULL && address_parse(at + 1, ADDRESS_PORT_AGENT, ret_address, NULL) == 0) {
+        ret_address->is_agent = true;
         return 0;
+    }
     int r = address_parse(agent->agent_info->hostname, (uint16_t)agent->agent_info->port,
                           ret_address, err);
+    ret_address->is_agent = true;
     return r < 0 ? cli_wrap(err, CLI_ERROR_FAILED, "The agent has no address") : 0;
 }
 

@@ -19,6 +19,7 @@
 #include "client/stream.h"
 #include "net/address.h"
 #include "net/http_client.h"
+#include "net/membership_client.h"
 #include "net/tls.h"
 #include "replica/follow/leader_watch.h"
 #include "replica/follow/master_list.h"
@@ -321,7 +322,12 @@ static int scheduler_find_master(struct scheduler *s, const char *master, struct
         leader_watch_new(s->env, master, SCHEDULER_ZK_SESSION_NS, &callbacks, s, &s->watch, err);
     if (r < 0)
         return election_is_url(master) ? error_wrap(err, r, "Cannot look for the master") : r;
-    return tls_start_client(environ, leader_watch_wants_tls(s->watch), err);
+    struct master_list list = {0};
+    if (!election_is_url(master))
+        r = master_list_parse(master, &list, err);
+    if (r == 0)
+        r = membership_start_client(environ, list.items, list.count, s->authorization != NULL, err);
+    return r < 0 ? r : tls_start_client(environ, leader_watch_wants_tls(s->watch), err);
 }
 
 int scheduler_new(struct env *env, const struct scheduler_options *options,

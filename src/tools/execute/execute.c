@@ -25,6 +25,8 @@
 #include "execute/execute_offers.h"
 #include "model/resources.h"
 #include "model/task_state.h"
+#include "net/membership_client.h"
+#include <unistd.h>
 
 #define EXIT_TIMEOUT_NS (5 * NS_PER_S) // for the response to the last call
 #define ASK_MIN_NS (5 * NS_PER_S)      // first delay before reconciling; most agents return sooner
@@ -515,6 +517,8 @@ static int execute_run(const struct execute_options *options, const Mesos__V1__T
     int r = env_new(&e.env, &err);
     if (r == 0)
         r = scheduler_new(e.env, &scheduler_options, &callbacks, &e, &e.scheduler, &err);
+    if (r == 0)
+        r = membership_check_client(&err);
     if (r < 0) {
         fprintf(stderr, "%s\n", err.text);
     } else {
@@ -562,8 +566,10 @@ int execute_main(int argc, char **argv)
     setvbuf(stdout, NULL, _IOLBF, 0); // scripts read the lines as they come
     struct execute_options options = {0};
     struct error err = {0};
-    // As in Mesos, the environment sets no flag here.
-    int r = flags_parse(&execute_flag_table, 1, &options, argc, argv, NULL, "MESOS_", NULL, &err);
+    // As in Mesos, the environment sets no flag here. A membership gives the default masters.
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    int r = flags_parse(&execute_flag_table, 1, &options, argc, argv,
+                        membership_make_defaults(arena, environ), "MESOS_", NULL, &err);
     AUTO_BUF struct buf help = BUF_INIT;
     if (r == FLAGS_HELP) {
         flags_put_help(&execute_flag_table, 1, "mesos-execute", &help);
@@ -575,7 +581,6 @@ int execute_main(int argc, char **argv)
         return EXIT_SUCCESS;
     }
     flags_hide_secrets(&execute_flag_table, 1, argc, argv);
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
     Mesos__V1__TaskGroupInfo *tasks = NULL;
     Mesos__V1__FrameworkInfo *framework = NULL;
     bool was_parsed = r == FLAGS_DONE;

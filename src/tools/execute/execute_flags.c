@@ -15,7 +15,8 @@ static const struct flag rows[] = {
     ROW(master, FLAG_TEXT, NULL, FLAG_REQUIRED | FLAG_URL | FLAG_OWN_FILE,
         "The masters: host:port,..., or zk://[user:password@]host1:port1,host2:port2,.../path "
         "where "
-        "masters elect their leader, or file:///path to a file that holds one of these."),
+        "masters elect their leader, or file:///path to a file that holds one of these. On a "
+        "member of a secure cluster, the default is its masters."),
     ROW(task, FLAG_TEXT, NULL, 0,
         "A TaskInfo as JSON, or a file that holds it (file:///path or /path). Its agent_id need "
         "not be set. Takes the place of --name, --command and --env."),

@@ -9,6 +9,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "mpirun/mpirun.h"
+#include "net/membership_client.h"
+#include <unistd.h>
 
 enum { NAME_SIZE_MAX = 64, RANKS_MAX = 1000000 };
 
@@ -21,7 +23,8 @@ static const struct flag rows[] = {
     ROW(master, FLAG_TEXT, NULL, FLAG_REQUIRED | FLAG_URL | FLAG_OWN_FILE,
         "The masters: host:port,..., or zk://[user:password@]host1:port1,host2:port2,.../path "
         "where "
-        "masters elect their leader, or file:///path to a file that holds one of these."),
+        "masters elect their leader, or file:///path to a file that holds one of these. On a "
+        "member of a secure cluster, the default is its masters."),
     ALIAS(n, "np", FLAG_INT, NULL, 0,
           "How many ranks to start; also -n 4 and -np 4. Without it: as many as --hostfile says."),
     ALIAS(ranks_per_host, "ppn", FLAG_INT, NULL, 0,
@@ -144,8 +147,8 @@ int mpirun_options_parse(int argc, char *const argv[], struct mpirun_options *op
             return r;
         i += r;
     }
-    int r =
-        flags_parse(&mpirun_flag_table, 1, options, flag_count, flags, NULL, "MESOS_", NULL, err);
+    int r = flags_parse(&mpirun_flag_table, 1, options, flag_count, flags,
+                        membership_make_defaults(arena, environ), "MESOS_", NULL, err);
     flags_hide_secrets(&mpirun_flag_table, 1, i, argv);
     if (r != 0)
         return r;

@@ -20,6 +20,7 @@
 #include "execute/execute.h"
 #include "model/task_state.h"
 #include "mpirun/job.h"
+#include "net/membership_client.h"
 
 // Offers are held briefly in case more arrive, and longer if earlier offers showed enough room. The
 // times are random, so that of two jobs that block each other, one gives way first.
@@ -578,6 +579,8 @@ static int start(struct job *job, const Mesos__V1__FrameworkInfo *info, struct e
     int r = env_new(&job->env, err);
     if (r == 0)
         r = scheduler_new(job->env, &options, &callbacks, job, &job->scheduler, err);
+    if (r == 0)
+        r = membership_check_client(err);
     if (r < 0)
         return r;
     env_on_signal(job->env, SIGINT, on_signal, job);

@@ -32,9 +32,9 @@ static int ask_once(struct slurm *s, const char *target, const char *body,
                     struct json_tree **ret_json, struct error *err)
 {
     const struct address *service;
-    if (s->cli.flags[0] != NULL && tls_start_client(environ, false, err) < 0)
-        return CLI_ERROR_USAGE;
     int r = cli_app_service(&s->cli, &service, err);
+    if (r == 0 && s->cli.flags[0] != NULL && tls_start_client(environ, false, err) < 0)
+        return CLI_ERROR_USAGE;
     if (r == CLI_ERROR_NOT_FOUND)
         return error_set(err, CLI_ERROR_UNREACHABLE,
                          "No framework called 'marathon' is active: start mesos-marathon, or set "

@@ -16,6 +16,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/cli_membership.h"
 #include "slurm/slurm.h"
 
 #define NO_SUCH_NODES "Requested node configuration is not available"
@@ -348,7 +349,9 @@ static int put_master(struct job *job, struct error *err)
     Mesos__V1__Master__Response *answer;
     if (cli->flags[0] != NULL)
         return 0;
-    if (!text_starts_with(cli->master, "localhost") && !text_starts_with(cli->master, "127.")) {
+    bool is_local =
+        text_starts_with(cli->master, "localhost") || text_starts_with(cli->master, "127.");
+    if (!is_local || strcmp(cli->master_source, CLI_FROM_ROSTER) == 0) {
         words_putf(&job->variables, SLURM_MASTER "=%s", cli->master);
         return 0;
     }

@@ -37,7 +37,7 @@ static inline void on_request(void *ctx, struct http_request *r)
     door->request_count++;
     if (door->links == NULL)
         http_respond_status(r, door->status);
-    else if (member_links_trust(door->links, r))
+    else if (member_links_find_lack(door->links, r) == NULL)
         member_links_accept(door->links, r);
     else
         http_respond_status(r, 401);

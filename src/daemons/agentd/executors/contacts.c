@@ -242,8 +242,9 @@ int agent_contacts_renew(struct agent_daemon *d, const struct agent_executor *e,
     put_variable(&file, "MESOS_DOMAIN_SOCKET", is_mounted ? NULL : d->domain_socket);
     put_variable(&file, "MESOS_AGENT_ENDPOINT",
                  d->is_address_known ? strchr(d->agent->pid, '@') + 1 : NULL);
+    const struct tls_settings *tls = &d->flags->daemon.tls;
     put_variable(&file, TLS_EXECUTOR_PREFIX "SSL_ENABLED",
-                 d->flags->daemon.tls.enabled ? "true" : NULL);
+                 tls->enabled && !tls->is_plain_locally ? "true" : NULL);
     return put_file(fd, CONTACT_FILE, &file, sandbox.st_uid, 0400, err);
 }
 

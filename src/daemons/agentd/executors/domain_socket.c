@@ -169,7 +169,8 @@ static int open_token_socket(struct agent_daemon *d, struct error *err)
 int agent_sockets_open(struct agent_daemon *d, struct error *err)
 {
     int r = d->flags->http_executor_domain_sockets ? open_domain_socket(d, err) : 0;
-    if (r == 0 && open_token_socket(d, err) < 0 && d->flags->daemon.tls.enabled)
+    if (r == 0 && open_token_socket(d, err) < 0 && d->flags->daemon.tls.enabled &&
+        !d->flags->daemon.tls.is_plain_locally)
         log_warning("Executors have to speak TLS, for lack of a socket: %s%s", err->text,
                     d->flags->daemon.tls.require_client_cert
                         ? ". Tasks fail unless --executor_environment_variables names a "

@@ -186,6 +186,16 @@ static bool turns_to_tls(const struct habits *h)
            memmem(program, size, mark, sizeof(mark) - 1) != NULL;
 }
 
+static bool has_own_network(const struct agent_executor *e)
+{
+    const Mesos__V1__ContainerInfo *info = e->info->container;
+    for (size_t i = 0; info != NULL && i < info->n_network_infos; i++)
+        if (info->network_infos[i]->name != NULL)
+            return true;
+    return info != NULL && !e->is_generated && info->docker != NULL &&
+           info->docker->network != MESOS__V1__CONTAINER_INFO__DOCKER_INFO__NETWORK__HOST;
+}
+
 // This and the functions like it return why the executor could not come back, or NULL.
 static const char *judge_tls(const struct agent_daemon *d, const struct habits *h,
                              struct arena *arena)
@@ -198,6 +208,10 @@ static const char *judge_tls(const struct agent_daemon *d, const struct habits *
         return speaks_tls && !falls_back ? "it speaks only TLS, which is turned off" : NULL;
     }
     if (!speaks_tls && tls->support_downgrade)
+        return NULL;
+    if (tls->is_plain_locally && (!speaks_tls || h->token == NULL) && has_own_network(h->executor))
+        return "it has a network of its own, from which --membership takes only TLS with a token";
+    if (!speaks_tls && tls->is_plain_locally)
         return NULL;
     if (!speaks_tls && !turns_to_tls(h))
         return "it speaks no TLS, and LIBPROCESS_SSL_SUPPORT_DOWNGRADE is not set";

@@ -375,6 +375,10 @@ static bool is_from_agent(const struct master_server *server, const struct old_a
 static void receive(void *ctx, struct http_request *r)
 {
     struct master_server *server = ctx;
+    if (api_router_roster(server->router) != NULL) {
+        http_respond_text(r, 403, "A secure cluster takes no agents of Apache Mesos");
+        return;
+    }
     if (!master_require_recovery(server, r))
         return;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);

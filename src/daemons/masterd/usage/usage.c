@@ -235,6 +235,8 @@ static void ask_peer(void *ctx, const char *address)
         text_percent_encode(&target, http_query(r, texts[i]));
     }
     struct http_header login = {"Authorization", http_get_header(r, "Authorization")};
+    if (api_speak_for(r) != NULL)
+        login = (struct http_header){API_FOR_HEADER, api_speak_for(r)};
     struct http_call_options call = {
         .method = "GET",
         .target = target.data,

@@ -6,6 +6,7 @@
 #include <signal.h>
 
 #include "base/mem.h"
+#include "net/membership.h"
 #include "replica/follow/foreign_master.h"
 #include "replica/follow/list_watch.h"
 #include "replica/zookeeper/election.h"
@@ -98,9 +99,9 @@ int leader_watch_new(struct env *env, const char *master, int64_t zk_session_tim
                                     : master_list_parse(master, &w->given, err);
     if (r < 0)
         return r;
-    if (w->given.count == 1)
+    if (w->given.count == 1 && membership_roster() == NULL)
         env_timer_set(env, &w->first, 0);
-    else if (w->given.count > 1)
+    else if (w->given.count > 0)
         watch_list(w);
     *ret_watch = TAKE_PTR(w);
     return 0;

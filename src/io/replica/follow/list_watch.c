@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/membership.h"
 
 #define RETRY_MIN_NS (50 * NS_PER_MS)
 #define RETRY_MAX_NS (1 * NS_PER_S)
@@ -294,10 +295,22 @@ static void entry_free(struct entry *e)
     mem_free(e);
 }
 
+// A daemon that was cut off for long may know none of today's masters, but its roster does.
+static void add_roster(struct master_list *list)
+{
+    struct master_list listed = {0};
+    AUTO_FREE char *text =
+        membership_roster() != NULL ? membership_list_masters(membership_roster()) : NULL;
+    if (text != NULL && master_list_parse(text, &listed, NULL) == 0)
+        for (size_t i = 0; i < listed.count; i++)
+            master_list_add(list, &listed.items[i]);
+}
+
 // Adds the masters that others have named, and drops those that nobody names any more.
 static void learn(struct list_watch *w)
 {
     struct master_list named = w->members;
+    add_roster(&named);
     for (size_t i = 0; i < w->count; i++)
         if (w->entries[i]->is_foreign && w->entries[i]->view.masters.count > 0)
             master_list_add(&named, &w->entries[i]->view.masters.items[0]);

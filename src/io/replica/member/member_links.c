@@ -14,7 +14,9 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/http_origin.h"
 #include "net/link.h"
+#include "net/membership.h"
 #include "replica/member/member_names.h"
 #include "replica/own_login.h"
 
@@ -55,7 +57,8 @@ struct peer {
     int64_t asked_at; // the first message since the last receipt, on the listening clock; 0: none
     int64_t connected_at; // when the last try began
     bool is_open;
-    bool refuses; // the last try has failed at the password or at TLS
+    char key[TLS_FINGERPRINT_SIZE]; // in a secure cluster, while it is open
+    bool refuses;                   // the last try has failed at the password or at TLS
     char *problem;
 };
 
@@ -66,6 +69,7 @@ struct caller {
     struct link *link;
     struct timer receipt;
     int64_t answered_at;
+    char key[TLS_FINGERPRINT_SIZE]; // in a secure cluster
 };
 
 // ---- sending ----
@@ -97,8 +101,8 @@ static void peer_fail(struct peer *peer, const char *why, bool is_silent)
 
 static void on_open(void *ctx, struct link *link)
 {
-    (void)link;
     struct peer *peer = ctx;
+    link_server_key(link, peer->key);
     peer->is_open = true;
     peer->refuses = false;
     peer->asked_at = 0;
@@ -125,7 +129,9 @@ static void on_peer_closed(void *ctx, struct link *link, const struct error *err
     int status = link_refusal(link);
     peer->refuses = status == 401 || status == 426 || err->code == -EPROTO;
     peer_fail(peer,
-              status == 401   ? "it needs another --group_credential than this member has"
+              status == 401 && membership_roster() != NULL && peer->links->authorization == NULL
+                  ? "its roster does not list this machine, or it needs --group_credential"
+              : status == 401 ? "it needs another --group_credential than this member has"
               : status == 404 ? "it does not run as a member of a group"
               : status == 426 ? "it speaks TLS only (--ssl_enabled)"
                               : err->text,
@@ -262,11 +268,33 @@ static void on_caller_closed(void *ctx, struct link *link, const struct error *e
     caller_free(ctx);
 }
 
-bool member_links_trust(const struct member_links *links, const struct http_request *r)
+static bool is_master(const char *key)
 {
+    return roster_find_master(membership_roster(), key) != NULL;
+}
+
+const char *member_links_find_lack(const struct member_links *links, const struct http_request *r)
+{
+    const struct tls_peer *peer = tls_session_peer(http_origin_tls(r));
     const char *given = http_get_header(r, "Authorization");
-    return links->authorization == NULL ||
-           (given != NULL && credential_is_secret(links->authorization, given));
+    if (membership_roster() != NULL && (peer == NULL || !is_master(peer->key)))
+        return "it has the key of no master in the roster";
+    if (links->authorization != NULL &&
+        (given == NULL || !credential_is_secret(links->authorization, given)))
+        return "it lacks the login of --group_credential";
+    return NULL;
+}
+
+void member_links_cut_removed(struct member_links *links)
+{
+    LIST_FOREACH (&links->callers, struct caller, place, caller)
+        if (!is_master(caller->key))
+            caller_free(caller);
+    MAP_FOREACH (&links->peers, entry) {
+        struct peer *peer = entry->value;
+        if (peer->is_open && !is_master(peer->key))
+            peer_fail(peer, "it was removed from the cluster", false);
+    }
 }
 
 void member_links_accept(struct member_links *links, struct http_request *r)
@@ -275,6 +303,9 @@ void member_links_accept(struct member_links *links, struct http_request *r)
                                                     .on_close = on_caller_closed};
     struct caller *caller = mem_alloc(sizeof(*caller));
     *caller = (struct caller){.links = links, .receipt.run = send_receipt};
+    const struct tls_peer *client = tls_session_peer(http_origin_tls(r));
+    if (client != NULL)
+        memcpy(caller->key, client->key, sizeof(caller->key));
     list_append(&links->callers, &caller->place);
     links->caller_count++;
     caller->link = link_accept(links->env, r, &callbacks, caller);

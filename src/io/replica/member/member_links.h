@@ -3,6 +3,7 @@
 // The connections between the members of a group. They are links (net/link.h) to the daemons' own
 // ports, with the daemons' TLS. A member sends on links that it has opened, and receives on links
 // that it has accepted. So it takes messages only from those that have shown the password.
+// In a secure cluster both ends must have a master's key, and need no password.
 //
 // Messages may be lost. A link is opened for the first message, and again when it has broken or
 // gone silent. Its host is resolved each time.
@@ -38,8 +39,11 @@ struct member_links *member_links_free(struct member_links *links);
 void member_links_send(struct member_links *links, const char *name, const void *data, size_t size);
 // Whether messages have lately gone to that member.
 bool member_links_has(const struct member_links *links, const char *name);
-// Whether the request has the group's password, or none is needed.
-bool member_links_trust(const struct member_links *links, const struct http_request *r);
+// Why the request is no member's: it lacks the group's password, or a master's key. NULL: it is
+// one.
+const char *member_links_find_lack(const struct member_links *links, const struct http_request *r);
+// In a secure cluster: ends the links of machines that the roster lists no longer.
+void member_links_cut_removed(struct member_links *links);
 // Responds to a trusted request for MEMBER_LINK_PATH.
 void member_links_accept(struct member_links *links, struct http_request *r);
 

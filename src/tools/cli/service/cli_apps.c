@@ -12,13 +12,15 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "cli/cli_commands.h"
+#include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
+#include "net/membership_client.h"
 
 enum { PORT_DEFAULT = 8080, PORT_HTTPS = 8443 };
 
 // ---- the service ----
 
-int cli_app_parse_service(const char *text, struct address *ret_service, struct error *err)
+static int parse_service(const char *text, struct address *ret_service, struct error *err)
 {
     bool is_tls = text_starts_with(text, "https://");
     if (!is_tls && !text_starts_with(text, "http://"))
@@ -30,10 +32,23 @@ int cli_app_parse_service(const char *text, struct address *ret_service, struct 
         return r;
     ret_service->is_tls = is_tls;
     ret_service->is_plain = !is_tls;
-    return is_tls ? cli_http_allow_https(err) : 0;
+    return 0;
 }
 
-// Uses --service, or else the web URL of the newest active framework called "marathon".
+int cli_app_parse_service(const char *text, struct address *ret_service, struct error *err)
+{
+    int r = parse_service(text, ret_service, err);
+    if (r == 0)
+        r = cli_membership_start(ret_service, 1, err);
+    if (r > 0)
+        ret_service->is_tls = ret_service->is_plain = false; // the membership decides
+    if (r != 0)
+        return r < 0 ? r : 0;
+    return ret_service->is_tls ? cli_http_allow_https(err) : 0;
+}
+
+// Uses --service, or else the roster's, or else the web URL of the newest active framework called
+// "marathon".
 static int find_service(struct cli *cli, struct address *ret_service, struct error *err)
 {
     const char *given = cli_flag_value(cli, "service");
@@ -42,7 +57,10 @@ static int find_service(struct cli *cli, struct address *ret_service, struct err
                    ? cli_wrap(err, CLI_ERROR_USAGE, "--service")
                    : 0;
     Mesos__V1__Master__Response__GetFrameworks *frameworks;
-    int r = cli_master_frameworks(cli, &frameworks, err);
+    int r = cli_membership_find_service(cli, ret_service, err);
+    if (r != 0)
+        return r < 0 ? r : 0;
+    r = cli_master_frameworks(cli, &frameworks, err);
     if (r != 0)
         return r;
     for (size_t i = frameworks->n_frameworks; i > 0; i--) {
@@ -82,7 +100,10 @@ static void put_trouble(struct cli *cli, const struct cli_answer *answer, struct
     struct json_tree *json;
     if (json_tree_read(cli->arena, answer->body, answer->size, &json, NULL) < 0 ||
         json_tree_text(json, "message")[0] == '\0') {
-        buf_printf(out, "it answers with status %d", answer->status);
+        if (answer->status == 401 && membership_is_used())
+            buf_printf(out, "%.600s", answer->body); // the gate's sentence
+        else
+            buf_printf(out, "it answers with status %d", answer->status);
         return;
     }
     if (answer->status == 409 && json_tree_get(json, "deployments")->count > 0) {
@@ -172,7 +193,7 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
         put_trouble(cli, &answer, &text);
         if (answer.status == 401 && request.principal != NULL)
             buf_printf(&text, ". It does not take the login of '%s'", request.principal);
-        if (answer.status == 401)
+        if (answer.status == 401 && !membership_is_used())
             buf_puts(&text, ". To log in, " CLI_SERVICE_LOGIN);
         return error_set(err,
                          answer.status == 404                           ? CLI_ERROR_NOT_FOUND

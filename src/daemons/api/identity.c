@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An identity is a name together with what proves it. So a person's requests from a removed laptop
+// end, and those from her other machines go on. Like a user of login.c, it lives as long as the
+// router. Only the cluster's authority and its masters can cause new ones.
+
+#include "api/identity.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "api/login.h"
+#include "base/list.h"
+#include "base/map.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "net/pki.h"
+
+#define VIEW_FIRST (1u << 30) // above those of login.c
+
+enum proof {
+    PROOF_MASTER, // a master's key: its own, or that of the master which speaks for it
+    PROOF_KEY,    // the key of an agent or a laptop, or the key that has vouched
+    PROOF_SECRET, // the hash of a named login's secret
+};
+
+struct identity {
+    struct principal base;
+    struct list link;
+    unsigned view;
+    enum proof proof;
+    char *name, *hash;
+    enum rank rank;
+    char *user;
+};
+
+struct identities {
+    const struct roster *roster;
+    const struct acls *acls;
+    struct list all; // identity.link, also those that are gone
+    unsigned count;
+    struct map current; // by make_key
+};
+
+static char *make_key(enum proof proof, const char *hash, const char *name)
+{
+    return mem_printf("%d %s %s", (int)proof, hash, name);
+}
+
+static const struct principal *get(struct identities *all, enum proof proof, const char *hash,
+                                   const char *name)
+{
+    AUTO_FREE char *key = make_key(proof, hash, name);
+    struct identity *one = map_get(&all->current, key);
+    if (one != NULL)
+        return &one->base;
+    struct standing standing = roster_find_standing(all->roster, name);
+    one = mem_zalloc(sizeof(*one));
+    one->view = VIEW_FIRST + all->count++;
+    one->proof = proof;
+    one->base.name = one->name = mem_strdup(name);
+    one->base.is_of_roster = true;
+    one->hash = mem_strdup(hash);
+    one->rank = standing.rank;
+    one->user = mem_strdup(standing.user);
+    api_set_view(&one->base, all->acls, one->view);
+    list_append(&all->all, &one->link);
+    map_put(&all->current, key, one);
+    return &one->base;
+}
+
+static bool still_counts(const struct roster *roster, const struct identity *one)
+{
+    struct standing standing = roster_find_standing(roster, one->name);
+    if (standing.rank != one->rank || !text_is_equal(standing.user, one->user))
+        return false;
+    if (one->proof == PROOF_MASTER)
+        return roster_find_master(roster, one->hash) != NULL;
+    if (one->proof == PROOF_KEY)
+        return !roster_is_revoked(roster, one->hash);
+    const Meseta__Roster__Roster__Account *account = roster_find_account(roster, one->name);
+    return account != NULL && text_is_equal(account->secret_hash, one->hash);
+}
+
+void identities_refresh(struct identities *all)
+{
+    LIST_FOREACH (&all->all, struct identity, link, one) {
+        api_set_view(&one->base, all->acls, one->view);
+        if (one->base.is_gone || still_counts(all->roster, one))
+            continue;
+        AUTO_FREE char *key = make_key(one->proof, one->hash, one->name);
+        map_remove(&all->current, key);
+        one->base.is_gone = true;
+    }
+}
+
+// ---- who it is ----
+
+static const struct principal *refuse_account(const char *name, struct error *err)
+{
+    int size = (int)strcspn(name, ":");
+    error_set(err, -EACCES,
+              "%.*s is not a user of this cluster: ask an admin for `mesos user add %.*s`", size,
+              name, size, name);
+    return NULL;
+}
+
+static const struct principal *find_person(struct identities *all, const struct tls_peer *peer,
+                                           struct error *err)
+{
+    struct standing standing = roster_find_standing(all->roster, peer->name);
+    if (standing.user == NULL || standing.rank == RANK_NONE)
+        return refuse_account(peer->name, err);
+    if (roster_find_master(all->roster, peer->voucher) != NULL)
+        return get(all, PROOF_MASTER, peer->voucher, peer->name);
+    // She may have become an admin after an agent got this pass.
+    bool is_capped = standing.rank == RANK_ADMIN && strcmp(peer->voucher, peer->key) != 0;
+    AUTO_FREE char *name = mem_printf("%s%s", peer->name, is_capped ? PRINCIPAL_MEMBER_SUFFIX : "");
+    return get(all, PROOF_KEY, peer->voucher, name);
+}
+
+const struct principal *identities_by_certificate(struct identities *all,
+                                                  const struct tls_peer *peer, struct error *err)
+{
+    const Meseta__Roster__Roster__Master *master = roster_find_master(all->roster, peer->key);
+    if (master != NULL) {
+        AUTO_FREE char *name = mem_printf(PRINCIPAL_MASTER_PREFIX "%s", master->name);
+        return get(all, PROOF_MASTER, peer->key, name);
+    }
+    if (roster_is_revoked(all->roster, peer->key) ||
+        roster_is_revoked(all->roster, peer->voucher)) {
+        error_set(err, -EACCES,
+                  "Your certificate is revoked, since its machine or laptop was removed from the "
+                  "cluster: ask an admin for a token");
+        return NULL;
+    }
+    if (peer->problem != NULL) {
+        error_set(err, -EACCES, "Your certificate %s", peer->problem);
+        return NULL;
+    }
+    if (strcmp(peer->kind, TLS_KIND_PERSON) == 0)
+        return find_person(all, peer, err);
+    if (strcmp(peer->kind, TLS_KIND_AGENT) == 0 && peer->name[0] != '\0') {
+        AUTO_FREE char *name = mem_printf(PRINCIPAL_AGENT_PREFIX "%s", peer->name);
+        return get(all, PROOF_KEY, peer->key, name);
+    }
+    error_set(err, -EACCES,
+              "Your certificate is of no person, no agent and no master that the roster lists");
+    return NULL;
+}
+
+const struct principal *identities_by_master(struct identities *all, const struct tls_peer *peer,
+                                             const char *value, struct error *err)
+{
+    if (peer == NULL || roster_find_master(all->roster, peer->key) == NULL) {
+        error_set(err, -EACCES, "Only a master's key may send " API_FOR_HEADER);
+        return NULL;
+    }
+    bool is_of_file = text_ends_with(value, IDENTITY_OF_FILE);
+    size_t size = strlen(value) - (is_of_file ? strlen(IDENTITY_OF_FILE) : 0);
+    AUTO_FREE char *name = NULL;
+    if (size == 0 || text_percent_decode(value, size, false, &name) < 0) {
+        error_set(err, -EACCES, API_FOR_HEADER " names nobody");
+        return NULL;
+    }
+    enum rank rank = roster_find_standing(all->roster, name).rank;
+    if (rank == RANK_NONE || (rank == RANK_UNLISTED && !is_of_file))
+        return refuse_account(name, err);
+    return get(all, PROOF_MASTER, peer->key, name);
+}
+
+const struct principal *identities_by_login(struct identities *all, const struct credential *given)
+{
+    char hash[PKI_FINGERPRINT_SIZE];
+    pki_hash_secret(given->secret, hash);
+    const Meseta__Roster__Roster__Account *account =
+        roster_find_account(all->roster, given->principal);
+    if (account == NULL || account->secret_hash == NULL ||
+        rank_from_role(account->role) == RANK_NONE)
+        return NULL;
+    return credential_is_secret(account->secret_hash, hash)
+               ? get(all, PROOF_SECRET, hash, given->principal)
+               : NULL;
+}
+
+// ---- life ----
+
+struct identities *identities_new(const struct roster *roster, const struct acls *acls)
+{
+    struct identities *all = mem_zalloc(sizeof(*all));
+    all->roster = roster;
+    all->acls = acls;
+    list_init(&all->all);
+    return all;
+}
+
+struct identities *identities_free(struct identities *all)
+{
+    if (all == NULL)
+        return NULL;
+    LIST_FOREACH (&all->all, struct identity, link, one) {
+        mem_free(one->name);
+        mem_free(one->hash);
+        mem_free(one->user);
+        mem_free(one);
+    }
+    map_free(&all->current);
+    mem_free(all);
+    return NULL;
+}

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The trust is kept until the folder's files change, or half of the pass's time is over. A loop
+// never waits here: the transport asks for the trust on the thread of a handshake.
+
+#include "net/membership_client.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "net/door_pass.h"
+#include "net/membership.h"
+#include "net/tls_context.h"
+
+// Set once, under start_lock.
+static pthread_mutex_t start_lock = PTHREAD_MUTEX_INITIALIZER;
+static char *_Atomic used_folder;
+static atomic_bool may_lack_pass;
+
+static pthread_mutex_t trust_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct {
+    struct tls_trust *trust;
+    uint64_t stamp;
+    int64_t renew_at, expires; // seconds since 1970
+} kept;
+
+// ---- whose addresses they are ----
+
+static int find_list(char *const environment[], char *(*list)(const struct roster *roster),
+                     char **ret_list, struct error *err)
+{
+    AUTO_FREE char *folder = membership_find(environment);
+    struct roster *roster = NULL;
+    int r = folder != NULL ? membership_read_roster(folder, &roster, err) : 0;
+    *ret_list = roster != NULL ? list(roster) : NULL;
+    roster_free(roster);
+    return r;
+}
+
+int membership_find_masters(char *const environment[], char **ret_list, struct error *err)
+{
+    return find_list(environment, membership_list_masters, ret_list, err);
+}
+
+int membership_find_services(char *const environment[], char **ret_list, struct error *err)
+{
+    return find_list(environment, membership_list_services, ret_list, err);
+}
+
+char *const *membership_make_defaults(struct arena *arena, char *const environment[])
+{
+    AUTO_FREE char *masters = NULL;
+    if (membership_find_masters(environment, &masters, NULL) < 0 || masters == NULL)
+        return NULL;
+    char **defaults = arena_calloc(arena, 2, sizeof(*defaults));
+    defaults[0] = arena_printf(arena, "MESOS_MASTER=%s", masters);
+    return defaults;
+}
+
+static bool is_loopback(const char *host)
+{
+    return text_is_equal_nocase(host, "localhost") || text_starts_with(host, "127.") ||
+           strcmp(host, "::1") == 0;
+}
+
+// `listed` is the master's address or its service's, and may be NULL.
+static bool means(const struct address *given, const Meseta__Roster__Roster__Master *master,
+                  const char *listed, bool is_on_master)
+{
+    struct address own;
+    if (listed == NULL || address_parse(listed, ADDRESS_PORT_MASTER, &own, NULL) < 0 ||
+        own.port != given->port)
+        return false;
+    if (text_is_equal_nocase(given->host, own.host))
+        return true;
+    if (is_loopback(given->host))
+        return is_on_master; // elsewhere it is another program, such as mesos-local
+    for (size_t i = 0; i < master->n_hosts; i++)
+        if (text_is_equal_nocase(given->host, master->hosts[i]))
+            return true;
+    return text_is_equal_nocase(given->host, master->name);
+}
+
+static bool has_address(const char *folder, const struct roster *roster,
+                        const struct address *addresses, size_t count)
+{
+    const Meseta__Roster__Roster *message = roster_message(roster);
+    AUTO_FREE char *path = mem_printf("%s/" TLS_KIND_MASTER, folder);
+    bool is_on_master = access(path, F_OK) == 0;
+    for (size_t i = 0; i < message->n_masters; i++) {
+        const Meseta__Roster__Roster__Master *master = message->masters[i];
+        for (size_t k = 0; k < count; k++)
+            if (means(&addresses[k], master, master->address, is_on_master) ||
+                means(&addresses[k], master, master->service, is_on_master))
+                return true;
+    }
+    return false;
+}
+
+int membership_start_client(char *const environment[], const struct address *addresses,
+                            size_t count, bool has_login, struct error *err)
+{
+    if (tls_is_on() && !membership_is_used())
+        return 0; // a daemon, or a program that has chosen other settings
+    AUTO_FREE char *folder = membership_find(environment);
+    bool is_named = tls_find_variable(environment, MEMBERSHIP_VARIABLE) != NULL;
+    if (folder == NULL || (count == 0 && !is_named))
+        return 0;
+    struct roster *roster;
+    int r = membership_read_roster(folder, &roster, err);
+    if (r < 0)
+        return is_named ? r : 0; // a damaged folder must not keep anybody from other clusters
+    bool is_ours = count == 0 || has_address(folder, roster, addresses, count);
+    roster_free(roster);
+    if (!is_ours)
+        return 0;
+    pthread_mutex_lock(&start_lock);
+    may_lack_pass = may_lack_pass || has_login;
+    if (used_folder == NULL && (r = tls_use_trust_finder(membership_get_trust, err)) == 0)
+        used_folder = TAKE_PTR(folder);
+    pthread_mutex_unlock(&start_lock);
+    return r < 0 ? r : 1;
+}
+
+bool membership_is_used(void)
+{
+    return used_folder != NULL;
+}
+
+// ---- who this is ----
+
+static const char *find_kind(const char *folder)
+{
+    if (membership_has_key(folder, TLS_KIND_MASTER))
+        return TLS_KIND_MASTER;
+    return membership_has_key(folder, TLS_KIND_PERSON) ? TLS_KIND_PERSON : NULL;
+}
+
+static int trust_with_pass(const char *folder, const struct roster *roster,
+                           struct tls_trust **ret_trust, int64_t *ret_expires, struct error *err)
+{
+    struct door_pass pass = {0};
+    int r = door_pass_ask(folder, &pass, err);
+    if (r < 0 && !may_lack_pass)
+        return r;
+    struct tls_trust_options options = {
+        .roster = roster, .certificate = pass.certificate, .key = pass.key};
+    r = tls_trust_new(&options, ret_trust, err);
+    *ret_expires = pass.expires;
+    door_pass_free(&pass);
+    return r;
+}
+
+static int renew(const char *folder, const char *kind, int64_t now, struct error *err)
+{
+    struct roster *roster;
+    struct tls_trust *trust;
+    int64_t expires = INT64_MAX;
+    int r = membership_read_roster(folder, &roster, err);
+    if (r < 0)
+        return r;
+    r = kind != NULL ? membership_read_trust(folder, roster, kind, &trust, err)
+                     : trust_with_pass(folder, roster, &trust, &expires, err);
+    roster_free(roster);
+    if (r < 0)
+        return r;
+    tls_trust_release(kept.trust);
+    kept.trust = trust;
+    kept.expires = expires;
+    kept.renew_at = expires > now ? now + (expires - now) / 2 : now;
+    return 0;
+}
+
+int membership_get_trust(struct tls_trust **ret_trust, struct error *err)
+{
+    pthread_mutex_lock(&start_lock);
+    const char *folder = used_folder;
+    pthread_mutex_unlock(&start_lock);
+    const char *kind = find_kind(folder);
+    uint64_t stamp = membership_stamp(folder, kind);
+    int64_t now = time(NULL);
+    int r = 0;
+    pthread_mutex_lock(&trust_lock);
+    if (kept.trust == NULL || kept.stamp != stamp || now > kept.renew_at)
+        r = renew(folder, kind, now, err);
+    if (r == 0)
+        kept.stamp = stamp;
+    if (r == -EAGAIN && kept.trust != NULL && now < kept.expires)
+        r = 0; // the former pass is still good
+    if (r == 0)
+        *ret_trust = tls_trust_hold(kept.trust);
+    pthread_mutex_unlock(&trust_lock);
+    return r;
+}
+
+int membership_check_client(struct error *err)
+{
+    struct tls_trust *trust = NULL;
+    int r = membership_is_used() ? membership_get_trust(&trust, err) : 0;
+    tls_trust_release(trust);
+    return r;
+}

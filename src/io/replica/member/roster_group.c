@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The leader makes one change at a time, and the core refuses any that would leave no majority. But
+// a removed machine's links end too, and the group may need its vote to drop it. So:
+//
+//   - A leader that needs such votes keeps those links for GRACE_NS at most, while it drops them.
+//   - If the removed machine led a group of two, the other member goes on alone. It has every
+//     committed change, since each needed both.
+
+#include "replica/member/roster_group.h"
+
+#include <string.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "net/membership.h"
+
+#define REVIEW_NS (500 * NS_PER_MS)
+#define GRACE_NS (10 * NS_PER_S)
+
+struct roster_group {
+    struct env *env;
+    struct member *member;
+    bool has_services;
+    struct membership_follower follower;
+    struct timer timer;
+    int64_t changed_at; // of a roster whose links are not cut yet; 0: there is none
+    bool is_changing;
+    struct error refusal; // the last one that was logged
+};
+
+static bool parse_service(const Meseta__Roster__Roster__Master *master, struct member_name *ret)
+{
+    return master->service != NULL && member_name_parse(master->service, 0, ret, NULL) == 0;
+}
+
+static bool is_in_roster(const char *address)
+{
+    const Meseta__Roster__Roster *roster = roster_message(membership_roster());
+    struct member_name name;
+    for (size_t i = 0; i < roster->n_masters; i++)
+        if (parse_service(roster->masters[i], &name) && strcmp(name.text, address) == 0)
+            return true;
+    return false;
+}
+
+// The voters that the roster still lists.
+static size_t count_staying(const struct group_status *status)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < status->member_count; i++)
+        count += status->members[i].role == GROUP_VOTER && is_in_roster(status->members[i].address);
+    return count;
+}
+
+// A member that the roster lacks, or NULL. One that does not answer goes first, which costs no
+// vote.
+static const char *find_stranger(const struct group_status *status)
+{
+    const char *found = NULL;
+    for (size_t i = 0; i < status->member_count; i++) {
+        const struct group_member *one = &status->members[i];
+        if (!one->is_self && !is_in_roster(one->address) && (found == NULL || !one->is_reachable))
+            found = one->address;
+    }
+    return found;
+}
+
+static bool find_missing(const struct group_status *status, struct member_name *ret_name)
+{
+    const Meseta__Roster__Roster *roster = roster_message(membership_roster());
+    for (size_t i = 0; i < roster->n_masters; i++) {
+        bool is_missing = parse_service(roster->masters[i], ret_name);
+        for (size_t k = 0; is_missing && k < status->member_count; k++)
+            is_missing = strcmp(status->members[k].address, ret_name->text) != 0;
+        if (is_missing)
+            return true;
+    }
+    return false;
+}
+
+static void on_changed(void *ctx, int result, const struct error *err)
+{
+    struct roster_group *g = ctx;
+    g->is_changing = false;
+    if (result == 0) {
+        log_info("Changed the group's members, to follow the roster");
+        g->refusal.text[0] = '\0';
+        env_timer_set(g->env, &g->timer, 0);
+    } else if (strcmp(g->refusal.text, err->text) != 0) {
+        log_warning("The group cannot follow the roster yet: %s", err->text);
+        g->refusal = *err;
+    }
+}
+
+static void change_members(struct roster_group *g, const struct group_status *status)
+{
+    struct member_name missing;
+    const char *stranger = find_stranger(status);
+    if (g->is_changing || (stranger == NULL && !find_missing(status, &missing)))
+        return;
+    g->is_changing = true;
+    member_change(g->member, stranger == NULL ? missing.text : NULL, stranger, on_changed, g);
+}
+
+static bool is_left_of_two(const struct roster_group *g, const struct group_status *status)
+{
+    if (member_leader(g->member) != NULL || status->voter_count != 2 || count_staying(status) != 1)
+        return false;
+    for (size_t i = 0; i < status->member_count; i++) {
+        const struct group_member *one = &status->members[i];
+        if (one->is_self)
+            return one->role == GROUP_VOTER && one->trouble == GROUP_SOUND &&
+                   is_in_roster(one->address);
+    }
+    return false;
+}
+
+static bool needs_grace(const struct roster_group *g, const struct group_status *status)
+{
+    return g->has_services && member_leads(g->member) && find_stranger(status) != NULL &&
+           count_staying(status) <= status->voter_count / 2 &&
+           env_now(g->env).mono - g->changed_at < GRACE_NS;
+}
+
+static void review(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct roster_group *g = CONTAINER_OF(timer, struct roster_group, timer);
+    struct group_status status;
+    member_status(g->member, &status);
+    if (g->changed_at != 0 && !needs_grace(g, &status)) {
+        g->changed_at = 0;
+        member_links_cut_removed(member_links_of(g->member));
+    }
+    if (!g->has_services)
+        return;
+    env_timer_set(g->env, &g->timer, REVIEW_NS);
+    if (member_leads(g->member))
+        change_members(g, &status);
+    else if (is_left_of_two(g, &status) && member_recover(g->member, NULL) == 0)
+        log_warning("The other member was removed from the cluster, so this one goes on alone");
+}
+
+static void on_roster(struct membership_follower *follower)
+{
+    struct roster_group *g = CONTAINER_OF(follower, struct roster_group, follower);
+    if (g->changed_at == 0)
+        g->changed_at = env_now(g->env).mono;
+    env_timer_set(g->env, &g->timer, 0);
+}
+
+struct roster_group *roster_group_new(struct env *env, struct member *member, bool has_services)
+{
+    if (membership_roster() == NULL)
+        return NULL;
+    struct roster_group *g = mem_zalloc(sizeof(*g));
+    g->env = env;
+    g->member = member;
+    g->has_services = has_services;
+    g->timer.run = review;
+    g->follower.run = on_roster;
+    membership_follow(&g->follower);
+    env_timer_set(env, &g->timer, REVIEW_NS);
+    return g;
+}
+
+struct roster_group *roster_group_free(struct roster_group *g)
+{
+    if (g != NULL) {
+        membership_unfollow(&g->follower);
+        env_timer_cancel(g->env, &g->timer);
+        mem_free(g);
+    }
+    return NULL;
+}

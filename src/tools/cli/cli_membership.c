@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decides whether the commands speak to a secure cluster as its member, or with Mesos' TLS
+// settings.
+
+#include "cli/cli_membership.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "net/membership_client.h"
+#include "replica/follow/master_list.h"
+#include "wire/json_tree.h"
+
+enum { SERVICE_CONNECT_MS = 2000, SERVICE_ANSWER_MS = 5000 };
+
+static bool has_login;
+
+bool cli_membership_choose_master(struct cli *cli)
+{
+    AUTO_FREE char *masters = NULL;
+    if (membership_find_masters(environ, &masters, NULL) < 0 || masters == NULL)
+        return false;
+    cli->master = arena_strdup(cli->arena, masters);
+    cli->master_source = CLI_FROM_ROSTER;
+    return true;
+}
+
+void cli_membership_note_login(const struct cli *cli)
+{
+    has_login = cli->config.principal != NULL || getenv("MARATHON_HTTP_CREDENTIALS") != NULL;
+}
+
+int cli_membership_start(const struct address *addresses, size_t count, struct error *err)
+{
+    int r = membership_start_client(environ, addresses, count, has_login, err);
+    if (r < 0)
+        return err->code = CLI_ERROR_USAGE;
+    return r;
+}
+
+int cli_membership_check(struct error *err)
+{
+    int r = membership_check_client(err);
+    if (r == -EAGAIN)
+        return err->code = CLI_ERROR_UNREACHABLE;
+    if (r < 0 && r != CLI_ERROR_DENIED)
+        return err->code = CLI_ERROR_FAILED;
+    return r;
+}
+
+// Any answer will do. A standby that names no leader forwards requests, or says what is wrong.
+static int ask_for_leader(struct cli *cli, const struct address *service,
+                          struct address *ret_leader, struct error *err)
+{
+    struct cli_request request = {.method = "GET",
+                                  .address = service,
+                                  .target = "/v2/leader",
+                                  .connect_ms = SERVICE_CONNECT_MS,
+                                  .timeout_ms = SERVICE_ANSWER_MS};
+    struct cli_answer answer;
+    struct json_tree *json;
+    int r = cli_http_ask(cli, &request, &answer, err);
+    if (r < 0)
+        return r;
+    bool is_named = answer.status == 200 &&
+                    json_tree_read(cli->arena, answer.body, answer.size, &json, NULL) == 0 &&
+                    address_parse(json_tree_text(json, "leader"), 0, ret_leader, NULL) == 0;
+    if (!is_named)
+        *ret_leader = *service;
+    return is_named;
+}
+
+int cli_membership_find_service(struct cli *cli, struct address *ret_service, struct error *err)
+{
+    AUTO_FREE char *services = NULL;
+    struct master_list list;
+    if (master_list_parse(cli->master, &list, NULL) < 0)
+        return 0;
+    int r = cli_membership_start(list.items, list.count, err);
+    if (r <= 0)
+        return r;
+    if (membership_find_services(environ, &services, NULL) < 0 || services == NULL ||
+        master_list_parse(services, &list, NULL) < 0)
+        return 0;
+    r = cli_membership_check(err);
+    if (r < 0)
+        return r;
+    bool has_answered = false;
+    for (size_t i = 0; i < list.count && r != 1; i++) {
+        r = ask_for_leader(cli, &list.items[i], ret_service, err);
+        has_answered = has_answered || r >= 0;
+    }
+    return has_answered
+               ? 1
+               : cli_wrap(err, CLI_ERROR_UNREACHABLE, "Cannot reach a service (%s, from %s)",
+                          services, CLI_FROM_ROSTER);
+}

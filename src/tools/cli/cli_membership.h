@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The commands on a member machine or laptop of a secure cluster (net/membership_client.h). Errors
+// are CLI_ERROR_...
+
+#pragma once
+
+#include "cli/cli.h"
+
+#define CLI_FROM_ROSTER "the cluster's roster" // a value of cli.master_source
+
+// Takes the roster's masters as the default. False: there is no membership.
+bool cli_membership_choose_master(struct cli *cli);
+// A user who has set a login needs no pass.
+void cli_membership_note_login(const struct cli *cli);
+// Call it before tls_start_client. Returns 1 if these addresses are the cluster's, 0 if not.
+int cli_membership_start(const struct address *addresses, size_t count, struct error *err);
+// Fails with the door's sentence if the membership is used, and there is no pass.
+int cli_membership_check(struct error *err);
+// Returns 1 with the leading service, or one that answers. 0: the roster has none for this master.
+int cli_membership_find_service(struct cli *cli, struct address *ret_service, struct error *err);
