@@ -141,5 +141,8 @@ programs += {
   },
 }
 programs += {
+  'mesos-door': {'sources': files('mesos_door.c'), 'dependencies': [door_dep], 'install_dir': get_option('sbindir')},
+}
+programs += {
   'mesos-resolve': {'sources': files('mesos_resolve.c'), 'dependencies': [client_dep, election_dep, env_dep]},
 }

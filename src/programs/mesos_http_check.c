@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "net/errand_name.h"
+
 enum { REDIRECTS_MAX = 50 };
 
 static size_t drop_body(char *data, size_t size, size_t count, void *ctx)
@@ -24,6 +26,7 @@ static CURLcode ask(CURL *curl, const char *url, long *ret_status, char *text)
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, text);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, drop_body);
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(curl, CURLOPT_USERAGENT, ERRAND_USER_AGENT);
     curl_easy_setopt(curl, CURLOPT_PROXY, ""); // the task is on this machine
     curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L);
     curl_easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);

@@ -26,7 +26,7 @@ ORDER = ["base", "wire", "core/model", "core/auth", "core/access", "core/allocat
          "core/marathon", "core/group",
          "io/env", "io/net", "io/libprocess", "io/store", "io/replica", "io/check", "io/container",
          "daemons/api", "daemons/account",
-         "daemons/agentd", "daemons/masterd", "daemons/dashboard", "tools/client", "daemons/marathond",
+         "daemons/agentd", "daemons/masterd", "daemons/door", "daemons/dashboard", "tools/client", "daemons/marathond",
          "tools/executor", "tools/cli", "tools/execute", "tools/mpirun", "tools/slurm", "tools/libmesos", "programs"]
 # By the name that includes have for it.
 RANKS = {"proto": -1} | {os.path.basename(room): rank for rank, room in enumerate(ORDER)}
@@ -87,8 +87,9 @@ def check_gate():
     """Requests reach their handlers through the gate (src/daemons/api/gate.h) only, and each daemon's server hands all to its router."""
     doors = {r"->handler?\(": ("src/io/net/conn.c", "src/daemons/api/router.c", "src/daemons/api/v1_common.c"),
              r"http_guard\(": ("src/io/net/request.c", "src/daemons/api/router.c", "src/daemons/api/gate.c"),
-             # The domain socket hands on two paths, and refuses the others. What mesos-mpirun serves is no API.
-             r"http_server_new\((?![^;]*api_router_dispatch)": ("src/io/net/server.c", "src/daemons/agentd/executors/domain_socket.c", "src/tools/mpirun/serve.c")}
+             # The domain socket hands on two paths, and refuses the others. What mesos-mpirun and the door serve is no API.
+             r"http_server_new\((?![^;]*api_router_dispatch)": ("src/io/net/server.c", "src/daemons/agentd/executors/domain_socket.c", "src/tools/mpirun/serve.c",
+                                                                 "src/daemons/door/socket.c", "src/daemons/door/ports.c")}
     return ["%s: %s leads past the gate" % (path, match.group(0)) for path in find_sources(("src",), (".c",))
             for door, files in doors.items() if path not in files for match in re.finditer(door, read(path))]
 

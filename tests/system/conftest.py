@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import harness  # noqa: E402
 import leftovers  # noqa: E402
 import tls  # noqa: E402
+from secure import run_secure  # noqa: E402
 
 
 def pytest_configure(config):
@@ -54,10 +55,13 @@ def pytest_runtest_makereport(item, call):
         cluster = item.funcargs.get("cluster")
         for daemon in cluster.masters + cluster.agents if cluster else []:
             report.sections.append(("log of " + daemon.name, daemon.read_log()))
+        for door in (machine.door for machine in getattr(item.funcargs.get("secure"), "machines", []) if machine.door):
+            report.sections.append(("log of " + door.name, door.read_log()))
 
 
 cluster = pytest.fixture(harness.run_cluster)
 certificates = pytest.fixture(scope="module")(tls.make_certificates)
+secure = pytest.fixture(run_secure)
 speak_tls = pytest.fixture(tls.speak_tls)
 
 

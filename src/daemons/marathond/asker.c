@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "net/errand_name.h"
 
 enum {
     ANSWER_SIZE_MAX = 64 * 1024, // the rest of a longer body is not read
@@ -111,6 +112,7 @@ static void begin(struct asker *asker, struct question *q)
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_answer);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, q);
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(curl, CURLOPT_USERAGENT, ERRAND_USER_AGENT);
     curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); // don't wait for a lookup after a timeout
     curl_easy_setopt(curl, CURLOPT_PROXY, "");      // ignore proxies in the environment
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");

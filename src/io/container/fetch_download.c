@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "container/fetch_steps.h"
+#include "net/errand_name.h"
 
 enum { REDIRECTS_MAX = 50, CONNECT_TIMEOUT_S = 60 };
 
@@ -62,6 +63,7 @@ static void set_options(CURL *curl, const char *uri, int64_t stall_timeout_s, ch
     curl_easy_setopt(curl, CURLOPT_URL, uri);
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, text);
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(curl, CURLOPT_USERAGENT, ERRAND_USER_AGENT);
     curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L);
     curl_easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
     // A redirect may not lead to a file of this machine.

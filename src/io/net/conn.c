@@ -85,6 +85,8 @@ void conn_destroy(struct conn *conn)
     list_remove(&conn->all);
     conn->server->conn_count--;
     conn->transport = transport_close(conn->transport);
+    if (conn->tag != NULL)
+        conn->server->options.on_closed(conn->server->ctx, conn->tag);
     env_at_turn_end(conn->server->env, &conn->hook);
 }
 
@@ -520,9 +522,10 @@ static const struct transport_callbacks conn_callbacks = {
     .on_refused_plain = on_refused_plain,
 };
 
-void conn_new(struct http_server *server, struct transport *transport)
+void conn_new(struct http_server *server, struct transport *transport, void *tag)
 {
     struct conn *conn = mem_zalloc(sizeof(*conn));
+    conn->tag = tag;
     conn->magic = CONN_MAGIC;
     conn->server = server;
     conn->transport = transport;

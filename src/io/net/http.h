@@ -39,6 +39,10 @@ struct http_options {
     // Called with the server's ctx once the head is complete. Returns whether the handler takes the
     // body in parts, as it arrives (http_on_part()). NULL: never.
     bool (*wants_parts)(void *ctx, const struct http_request *request);
+    // Both or neither. on_open gets each new connection's socket, and returns its tag
+    // (http_origin_tag()), or NULL to close it. on_closed follows its last on_abort or on_close.
+    void *(*on_open)(void *ctx, int fd);
+    void (*on_closed)(void *ctx, void *tag);
     bool is_plain;               // no TLS, whatever the process's settings say
     size_t head_size_max;        // 0: 64 KiB
     size_t header_count_max;     // 0: 100
@@ -133,6 +137,9 @@ void http_on_abort(struct http_request *r, void (*on_abort)(void *ctx, struct ht
 // request gets no body.
 void http_respond(struct http_request *r, int status, const char *content_type, const void *body,
                   size_t body_size, const struct http_header *headers, size_t header_count);
+// Closes the connection without a response, at the end of the turn. on_abort must be set; it
+// follows.
+void http_hang_up(struct http_request *r);
 // Responds with a status and no body.
 void http_respond_status(struct http_request *r, int status);
 // Takes the body out of `body`, which is left empty. A large one is not copied.

@@ -486,6 +486,12 @@ bool http_call_header_at(const struct http_call *call, size_t index, struct http
     return name != NULL;
 }
 
+bool http_call_was_sent(const struct http_call *call)
+{
+    CHECK(call->magic == CALL_MAGIC);
+    return call->sent || call->sent_again || call->lost;
+}
+
 void http_call_cancel(struct http_call *call)
 {
     CHECK(call->magic == CALL_MAGIC);

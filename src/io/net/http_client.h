@@ -60,4 +60,6 @@ void http_client_pause(struct http_client *c, bool is_paused);
 const char *http_call_header(const struct http_call *call, const char *name); // in on_head
 // Likewise. Returns false behind the last header.
 bool http_call_header_at(const struct http_call *call, size_t index, struct http_header *ret);
+// False: the server has seen nothing of it. Valid until on_end returns.
+bool http_call_was_sent(const struct http_call *call);
 void http_call_cancel(struct http_call *call); // no further callback

@@ -13,6 +13,11 @@ const struct http_server *http_origin_server(const struct http_request *r)
     return r->conn != NULL ? r->conn->server : NULL;
 }
 
+void *http_origin_tag(const struct http_request *r)
+{
+    return r->conn != NULL ? r->conn->tag : NULL;
+}
+
 bool http_origin_user(const struct http_request *r, uid_t *ret_uid)
 {
     struct ucred peer;

@@ -36,6 +36,7 @@ struct conn {
     bool kept_open;  // conn_keep_open
     struct http_server *server;
     struct transport *transport;
+    void *tag;                    // from options.on_open
     struct http_request *request; // being read, or with the handler
     struct file_sender *file;
     struct blob_sender *blob;
@@ -86,7 +87,7 @@ int64_t server_phase_limit(const struct http_server *server, enum conn_phase pha
 void server_watch_phase(struct http_server *server, enum conn_phase phase);
 
 // conn.c
-void conn_new(struct http_server *server, struct transport *transport);
+void conn_new(struct http_server *server, struct transport *transport, void *tag);
 // Closes at once, and notifies the request, stream or upgrade.
 void conn_destroy(struct conn *conn);
 // Closes the oldest connection whose peer has stopped reading a large response. Returns false if

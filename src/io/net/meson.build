@@ -32,6 +32,7 @@ net_lib = static_library('meseta-net', files(
     'http_origin.c',
     'http_text.c',
     'link.c',
+    'member_folder.c',
     'door_pass.c', 'membership.c', 'membership_client.c', 'membership_daemon.c',
     'pki.c',
     'request.c',

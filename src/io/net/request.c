@@ -158,6 +158,12 @@ void http_keep_open(struct http_request *r)
         conn_keep_open(r->conn);
 }
 
+void http_hang_up(struct http_request *r)
+{
+    CHECK(r->on_abort != NULL);
+    conn_break_later(r->conn);
+}
+
 void http_on_part(struct http_request *r,
                   void (*on_part)(void *ctx, const void *data, size_t size, bool is_last),
                   void *ctx)

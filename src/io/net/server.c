@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/http_server.h"
+#include "net/transport_internal.h"
 
 enum {
     BACKLOG = 4096,
@@ -131,6 +132,17 @@ static void warn_of_refusals(struct http_server *server, struct instant now)
 
 static void admit(struct http_server *server, struct transport *transport)
 {
+    // This comes first, so that a connection that is refused here displaces no other.
+    void *tag = NULL;
+    if (server->options.on_open != NULL) {
+        uv_os_fd_t fd;
+        if (uv_fileno((const uv_handle_t *)&transport->tcp, &fd) == 0)
+            tag = server->options.on_open(server->ctx, fd);
+        if (tag == NULL) {
+            transport_close(transport);
+            return;
+        }
+    }
     struct list *idle = &server->phases[CONN_IDLE];
     bool is_full = server->conn_count >= server->options.connection_count_max ||
                    is_short_of_descriptors(server);
@@ -138,10 +150,12 @@ static void admit(struct http_server *server, struct transport *transport)
         conn_destroy(LIST_ENTRY(idle->next, struct conn, timed));
     } else if (is_full && !close_unread(server)) {
         transport_close(transport);
+        if (tag != NULL)
+            server->options.on_closed(server->ctx, tag);
         warn_of_refusals(server, env_now(server->env));
         return;
     }
-    conn_new(server, transport);
+    conn_new(server, transport, tag);
 }
 
 static void on_connection(uv_stream_t *listener, int status)

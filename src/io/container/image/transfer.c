@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/fetch_steps.h"
+#include "net/errand_name.h"
 
 enum {
     ERROR_BODY_SIZE_MAX = 4096,
@@ -163,6 +164,7 @@ static void set_options(struct attempt *attempt, struct curl_slist *headers, cha
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, text);
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(curl, CURLOPT_USERAGENT, ERRAND_USER_AGENT);
     // libcurl drops the Authorization header on a redirect to another host, port or scheme, but it
     // would send a form there.
     curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, t->form == NULL ? 1L : 0L);

@@ -10,6 +10,7 @@
 #include "cli/access/cli_access.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
+#include "cli/join/cli_join_rows.h"
 #include "net/pki.h"
 #include "proto/access.pb-c.h"
 
@@ -104,4 +105,5 @@ int cli_cluster_authority(struct cli *cli, struct error *err)
     return r;
 }
 
-const struct cli_command cli_cluster_commands[] = {CLI_CLUSTER_TOKEN, CLI_CLUSTER_AUTHORITY, {0}};
+const struct cli_command cli_cluster_commands[] = {
+    CLI_CLUSTER_INIT, CLI_CLUSTER_JOIN, CLI_CLUSTER_TOKEN, CLI_CLUSTER_AUTHORITY, {0}};

@@ -1,0 +1,297 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The door's life, and what its parts share: the roster, the machine's certificates, and who leads.
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "door/internal.h"
+#include "net/membership.h"
+#include "net/tls_context.h"
+#include "replica/follow/list_watch.h"
+
+// A relayed connection needs two descriptors. So one user can take a quarter of them at most.
+enum { CONNECTIONS_PER_USER_MAX = 1024, DESCRIPTORS_PER_CONNECTION = 8 };
+
+int64_t door_jitter(int64_t ns)
+{
+    return ns / 2 + (int64_t)(env_random_u64() % (uint64_t)(ns / 2 + 1));
+}
+
+// ---- the masters ----
+
+struct address door_pick_master(const struct door *door, unsigned attempt)
+{
+    if (door->has_leader && attempt % 2 == 0)
+        return door->leader;
+    const Meseta__Roster__Roster *message = roster_message(door->roster);
+    size_t index = (door->has_leader ? attempt / 2 : attempt) % message->n_masters;
+    struct address address = {0};
+    (void)address_parse(message->masters[index]->address, ADDRESS_PORT_MASTER, &address, NULL);
+    return address;
+}
+
+static void on_leader(void *ctx, const struct address *leader)
+{
+    struct door *door = ctx;
+    char name[ADDRESS_TEXT_SIZE];
+    if (!door->has_leader || !address_is_equal(leader, &door->leader))
+        log_info("The master at %s leads", address_text(leader, name));
+    door->has_leader = true;
+    door->leader = *leader;
+    follower_ask_again(door->follower);
+    relay_ports_on_leader(door->ports);
+}
+
+static void watch_masters(struct door *door)
+{
+    const Meseta__Roster__Roster *message = roster_message(door->roster);
+    struct master_list masters = {0};
+    for (size_t i = 0; i < message->n_masters; i++) {
+        struct address address;
+        if (address_parse(message->masters[i]->address, ADDRESS_PORT_MASTER, &address, NULL) == 0)
+            master_list_add(&masters, &address);
+    }
+    list_watch_free(door->watch);
+    door->watch = list_watch_new(door->env, &masters, on_leader, door);
+}
+
+// ---- the roster and the certificate ----
+
+static int make_own_trust(const struct door *door, const struct roster *roster,
+                          const char *certificate, struct tls_trust **ret_trust, struct error *err)
+{
+    const struct tls_trust_options options = {
+        .roster = roster, .certificate = certificate, .key = door->keys[door->machine.kind]};
+    return tls_trust_new(&options, ret_trust, err);
+}
+
+static int make_trusts(struct door *door, const struct roster *roster, struct error *err)
+{
+    static const struct tls_settings settings = {.enabled = true};
+    struct tls_trust *own = NULL, *bare = NULL;
+    int r = make_own_trust(door, roster, door->certificates[door->machine.kind], &own, err);
+    if (r == 0)
+        r = tls_trust_new(&(struct tls_trust_options){.roster = roster}, &bare, err);
+    if (r < 0) {
+        tls_trust_release(own);
+        return r;
+    }
+    tls_trust_release(door->own_trust);
+    tls_trust_release(door->bare_trust);
+    door->own_trust = own;
+    door->bare_trust = bare;
+    tls_use_trust(&settings, tls_trust_hold(bare)); // for the watch
+    return 0;
+}
+
+int door_show_certificate(struct door *door, const char *certificate, struct error *err)
+{
+    struct tls_trust *trust;
+    int r = make_own_trust(door, door->roster, certificate, &trust, err);
+    if (r < 0)
+        return r;
+    tls_trust_release(door->own_trust);
+    door->own_trust = trust;
+    follower_ask_again(door->follower);
+    return 0;
+}
+
+void door_set_removed(struct door *door, bool is_removed)
+{
+    if (is_removed && !door->is_removed)
+        log_error(DOOR_REMOVED_TEXT);
+    if (!is_removed && door->is_removed)
+        log_info("The cluster lists this machine again");
+    door->is_removed = is_removed;
+}
+
+int door_take_roster(struct door *door, struct roster *roster, const char *text, struct error *err)
+{
+    int r = make_trusts(door, roster, err);
+    if (r < 0) {
+        roster_free(roster);
+        return r;
+    }
+    AUTO_FREE char *former = membership_list_masters(door->roster);
+    AUTO_FREE char *masters = membership_list_masters(roster);
+    roster_replace(door->roster, roster);
+    mem_free(door->roster_text);
+    door->roster_text = mem_strdup(text);
+    log_info("The roster has version %" PRIu64 ", and the masters %s",
+             roster_message(door->roster)->version, masters);
+    saver_save(door->saver, SAVE_ROSTER);
+    if (strcmp(former, masters) != 0)
+        watch_masters(door);
+    renewer_on_roster(door->renewer);
+    passes_on_roster(door->passes);
+    return 0;
+}
+
+// ---- connections ----
+
+bool door_count_connection(struct door *door, uid_t uid)
+{
+    char key[TEXT_U64_SIZE + 1];
+    text_format(key, sizeof(key), "%u", (unsigned)uid);
+    size_t *counter = map_get(&door->connection_counts, key);
+    if (counter == NULL) {
+        counter = mem_zalloc(sizeof(*counter));
+        map_put(&door->connection_counts, key, counter);
+    }
+    if (*counter >= door->connections_per_user_max)
+        return false;
+    ++*counter;
+    return true;
+}
+
+void door_uncount_connection(struct door *door, uid_t uid)
+{
+    char key[TEXT_U64_SIZE + 1];
+    text_format(key, sizeof(key), "%u", (unsigned)uid);
+    size_t *counter = map_get(&door->connection_counts, key);
+    if (--*counter == 0)
+        mem_free(map_remove(&door->connection_counts, key));
+}
+
+static size_t find_connection_limit(void)
+{
+    struct rlimit files = {0};
+    (void)getrlimit(RLIMIT_NOFILE, &files);
+    rlim_t share = files.rlim_cur / DESCRIPTORS_PER_CONNECTION;
+    return share > 0 && share < CONNECTIONS_PER_USER_MAX ? share : CONNECTIONS_PER_USER_MAX;
+}
+
+// ---- life ----
+
+static int lock_folder(struct door *door, struct error *err)
+{
+    const char *folder = door->options->membership;
+    struct stat status;
+    door->lock_fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (door->lock_fd < 0 || fstat(door->lock_fd, &status) < 0)
+        return error_errno(err, -errno, "Failed to open '%s'", folder);
+    // Files that another user writes would be closed to the daemons.
+    if (status.st_uid != geteuid())
+        return error_set(err, -EPERM, "Run the door as the owner of %s, the user %u", folder,
+                         (unsigned)status.st_uid);
+    if (flock(door->lock_fd, LOCK_EX | LOCK_NB) < 0)
+        return error_set(err, -EBUSY, "Another door, or `mesos cluster`, is using %s", folder);
+    return 0;
+}
+
+static int read_kind(struct door *door, enum member_kind kind, struct error *err)
+{
+    const char *folder = door->options->membership;
+    struct pki_facts facts;
+    int r = membership_read_key(folder, member_kind_name(kind), &door->certificates[kind],
+                                &door->keys[kind], err);
+    if (r < 0)
+        return r;
+    r = pki_read_certificate(door->certificates[kind], &facts, err);
+    return r < 0
+               ? error_wrap(err, r, "%s/%s/" MEMBERSHIP_CERTIFICATE, folder, member_kind_name(kind))
+               : 0;
+}
+
+static int read_folder(struct door *door, struct error *err)
+{
+    const char *folder = door->options->membership;
+    int r = member_folder_read_roster(folder, &door->roster, err);
+    if (r == -ENOENT)
+        return error_set(err, r,
+                         "%s is no member's folder. Run `mesos cluster init` or `mesos cluster "
+                         "join` first",
+                         folder);
+    if (r == 0)
+        r = lock_folder(door, err);
+    if (r == 0)
+        r = member_folder_read_machine(folder, &door->machine, err);
+    if (r == 0)
+        r = read_kind(door, MEMBER_KIND_AGENT, err);
+    if (r == 0 && door->machine.kind == MEMBER_KIND_MASTER)
+        r = read_kind(door, MEMBER_KIND_MASTER, err);
+    if (r == 0 && fchdir(door->lock_fd) < 0)
+        r = error_errno(err, -errno, "Failed to enter '%s'", folder);
+    return r < 0 ? r : make_trusts(door, door->roster, err);
+}
+
+int door_new(struct env *env, const struct door_options *options, struct door **ret_door,
+             struct error *err)
+{
+    struct door *door = mem_zalloc(sizeof(*door));
+    door->env = env;
+    door->options = options;
+    door->lock_fd = -1;
+    door->connections_per_user_max = find_connection_limit();
+    int r = read_folder(door, err);
+    if (r == 0)
+        r = door_socket_open(door, err);
+    if (r < 0) {
+        door_free(door);
+        return r;
+    }
+    log_info("This is the door of %s, at %s", door->machine.name, door->machine.address);
+    door->saver = saver_new(door);
+    door->passes = passes_new(door);
+    door->follower = follower_new(door);
+    door->renewer = renewer_new(door);
+    door->ports = relay_ports_new(door);
+    watch_masters(door);
+    *ret_door = door;
+    return 0;
+}
+
+void door_free(struct door *door)
+{
+    door_socket_close(door);
+    if (door->saver != NULL) {
+        list_watch_free(door->watch);
+        relay_ports_free(door->ports);
+        renewer_free(door->renewer);
+        follower_free(door->follower);
+        passes_free(door->passes);
+        saver_free(door->saver);
+    }
+    for (enum member_kind kind = 0; kind < MEMBER_KIND_PERSON; kind++) {
+        mem_free(door->keys[kind]);
+        mem_free(door->certificates[kind]);
+    }
+    map_free(&door->connection_counts);
+    tls_trust_release(door->own_trust);
+    tls_trust_release(door->bare_trust);
+    roster_free(door->roster);
+    mem_free(door->roster_text);
+    fd_close_at(&door->lock_fd);
+    mem_free(door);
+}
+
+// The masters may start after their doors. So a door is ready as soon as it listens.
+enum service_state door_describe(void *ctx, struct buf *out)
+{
+    const struct door *door = ctx;
+    const char *const troubles[] = {
+        door->is_removed ? DOOR_REMOVED_TEXT : NULL,
+        saver_trouble(door->saver),
+        renewer_trouble(door->renewer),
+        follower_trouble(door->follower),
+        relay_ports_trouble(door->ports),
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(troubles); i++) {
+        if (troubles[i] != NULL) {
+            text_put_visible(out, troubles[i]);
+            return SERVICE_SERVES;
+        }
+    }
+    buf_puts(out, door->has_leader ? "Follows the roster" : "Waits for a leading master");
+    return SERVICE_SERVES;
+}

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the parts of the door share. Each part keeps its own state to itself.
+
+#pragma once
+
+#include <sys/types.h>
+
+#include "base/map.h"
+#include "door/door.h"
+#include "net/address.h"
+#include "net/member_folder.h"
+#include "net/tls_trust.h"
+
+// The folder is the working directory. So a door never writes into another one of the same name.
+#define DOOR_FOLDER "."
+
+struct door {
+    struct env *env;
+    const struct door_options *options;
+    int lock_fd;
+    struct member_machine machine;
+    char *keys[MEMBER_KIND_COUNT], *certificates[MEMBER_KIND_COUNT]; // NULL: not of that kind
+    struct roster *roster;
+    char *roster_text;
+    // Both accept only the roster's masters.
+    struct tls_trust *own_trust;  // shows the certificate of machine.kind
+    struct tls_trust *bare_trust; // shows none
+    bool is_removed;
+    bool has_leader;
+    struct address leader; // the last one that was known
+
+    struct list_watch *watch;
+    struct saver *saver;
+    struct follower *follower;
+    struct renewer *renewer;
+    struct passes *passes;
+    struct http_server *socket;
+    struct relay_ports *ports;
+    struct map connection_counts; // by uid
+    size_t connections_per_user_max;
+};
+
+// ---- door.c ----
+
+#define DOOR_REMOVED_TEXT                                                                          \
+    "This machine was removed from the cluster. To bring it back, run `mesos cluster leave` "      \
+    "here, and join with a new token"
+
+// Uses this roster from now on, and saves it. It takes `roster` over, also after an error.
+int door_take_roster(struct door *door, struct roster *roster, const char *text, struct error *err);
+// From now on, own_trust shows this certificate.
+int door_show_certificate(struct door *door, const char *certificate, struct error *err);
+void door_set_removed(struct door *door, bool is_removed);
+// Where to ask at that attempt. Every second one goes to the leader, and the rest to all masters.
+struct address door_pick_master(const struct door *door, unsigned attempt);
+// Counts a connection of that user. False: she has too many.
+bool door_count_connection(struct door *door, uid_t uid);
+void door_uncount_connection(struct door *door, uid_t uid);
+// Between half of `ns` and all of it.
+int64_t door_jitter(int64_t ns);
+
+// ---- errand.c: one POST to the leading master, which waits through an election ----
+
+struct errand;
+struct errand_result {
+    int status;           // 0: no leader has answered
+    const char *text;     // the body; or why there is none
+    const char *location; // of the last redirect, or NULL
+};
+struct errand_order {
+    const char *target, *body;  // copied
+    struct tls_trust *trust;    // it is held
+    const struct address *only; // NULL: find the leader
+    int64_t patience_ns;
+    void (*on_result)(void *ctx, const struct errand_result *result); // the errand is gone then
+    void *ctx;
+};
+struct errand *errand_start(struct door *door, const struct errand_order *order);
+void errand_cancel(struct errand *errand); // NULL is fine
+
+// ---- saver.c: writes the folder on a thread, and tries until that works ----
+
+struct saver *saver_new(struct door *door);
+void saver_free(struct saver *saver);
+enum saver_part { SAVE_ROSTER = 1, SAVE_CERTIFICATES = 2 }; // machine.json goes with the latter
+void saver_save(struct saver *saver, enum saver_part part);
+const char *saver_trouble(const struct saver *saver); // NULL: none; likewise below
+
+// ---- follower.c: follows the roster ----
+
+struct follower *follower_new(struct door *door);
+void follower_free(struct follower *follower);
+void follower_ask_again(struct follower *follower); // there is another leader, or certificate
+const char *follower_trouble(const struct follower *follower);
+
+// ---- renewer.c: renews the machine's certificates ----
+
+struct renewer *renewer_new(struct door *door);
+void renewer_free(struct renewer *renewer);
+void renewer_on_roster(struct renewer *renewer);
+void renewer_on_refusal(struct renewer *renewer); // a master has refused own_trust
+const char *renewer_trouble(const struct renewer *renewer);
+
+// ---- passes.c: gets and keeps the passes of local users ----
+
+struct pass {
+    char *key, *certificate;
+    int64_t expires;
+    struct tls_trust *trust; // shows it, and accepts only the roster's masters
+};
+struct pass_waiter {
+    struct list link; // call list_init first, and list_remove to cancel
+    // Without a pass, `status` is 403 or 503, and `why` is one sentence for the user.
+    void (*on_pass)(struct pass_waiter *waiter, const struct pass *pass, int status,
+                    const char *why);
+};
+struct passes *passes_new(struct door *door);
+void passes_free(struct passes *passes); // no waiter is left
+// May call back before it returns.
+void passes_get(struct passes *passes, uid_t uid, struct pass_waiter *waiter);
+void passes_on_roster(struct passes *passes);
+
+// ---- socket.c: door.sock ----
+
+int door_socket_open(struct door *door, struct error *err);
+void door_socket_close(struct door *door);
+
+// ---- ports.c: the loopback ports for old clients ----
+
+struct relay_ports *relay_ports_new(struct door *door);
+void relay_ports_free(struct relay_ports *ports);
+void relay_ports_on_leader(struct relay_ports *ports);
+const char *relay_ports_trouble(const struct relay_ports *ports);

@@ -1,0 +1,389 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Renews the machine's certificates, one at a time. The request proves the key by itself, so the
+// connection shows no certificate, and one that has long expired is no obstacle.
+//
+//   due -> find the address, if the old one is gone -> sign the request -> ask the leader
+
+#include <string.h>
+
+#include "base/arena.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "door/internal.h"
+#include "env/own_address.h"
+#include "net/membership.h"
+#include "wire/json_tree.h"
+
+#define LOOK_NS NS_PER_S
+#define PATIENCE_NS (5 * NS_PER_S)
+#define PAUSE_MIN_NS (2 * NS_PER_S)
+#define PAUSE_MAX_NS (60 * NS_PER_S)
+#define NEW_AUTHORITY_NS (3 * NS_PER_S) // the machines spread their requests over this time
+
+enum { CLOCKS_APART_MAX_S = 60 };
+
+struct plan {
+    int64_t at;         // when it is due, in seconds since 1970
+    int64_t not_before; // monotonic; so a clock that is ahead causes no flood of renewals
+    int64_t forced_at;  // monotonic; when it is due whatever its dates are. 0: never
+};
+
+struct signing {
+    struct env_work work;
+    struct renewer *renewer;
+    char *key, *request;
+    struct pki_hosts hosts;
+    struct error err;
+};
+
+struct renewer {
+    struct door *door;
+    struct plan plans[MEMBER_KIND_COUNT];
+    struct timer timer; // not set during an attempt
+    int64_t pause_ns;   // after the next failure
+    int64_t renewed_at; // monotonic
+    bool is_refused;    // a master has refused own_trust since the last renewal
+    struct error trouble;
+    // The attempt.
+    enum member_kind kind;
+    char address[PKI_HOST_SIZE];
+    struct own_address_search *search;
+    struct signing *signing;
+    char *body;
+    struct errand *errand;
+};
+
+// ---- when ----
+
+static struct pki_facts read_facts(const struct door *door, enum member_kind kind)
+{
+    struct pki_facts facts = {0}; // the door has read each certificate before it took it
+    (void)pki_read_certificate(door->certificates[kind], &facts, NULL);
+    return facts;
+}
+
+static void force(struct renewer *n, enum member_kind kind, int64_t delay_ns)
+{
+    if (n->door->keys[kind] != NULL && n->plans[kind].forced_at == 0)
+        n->plans[kind].forced_at = env_now(n->door->env).mono + delay_ns;
+}
+
+// It is due after a quarter to a third of its life.
+static void plan_next(struct renewer *n, enum member_kind kind, bool is_fresh)
+{
+    struct pki_facts facts = read_facts(n->door, kind);
+    int64_t life = facts.expires - facts.issued;
+    int64_t wait = life > 0 ? life / 6 + door_jitter(life / 6) : 0;
+    int64_t least = wait > 2 ? time_from_s(wait) : PAUSE_MIN_NS;
+    n->plans[kind] = (struct plan){
+        .at = facts.issued + wait,
+        .not_before = is_fresh ? time_add(env_now(n->door->env).mono, least / 2) : 0,
+    };
+}
+
+void renewer_on_roster(struct renewer *n)
+{
+    struct door *door = n->door;
+    const char *signer = roster_message(door->roster)->authorities[0];
+    for (enum member_kind kind = 0; kind < MEMBER_KIND_PERSON; kind++) {
+        if (door->keys[kind] == NULL)
+            continue;
+        struct pki_facts facts = read_facts(door, kind);
+        if (roster_is_revoked(door->roster, facts.key))
+            force(n, kind, 0); // the leader then says whether it is so
+        else if (pki_verify(door->certificates[kind], signer, facts.issued, NULL) < 0)
+            force(n, kind, door_jitter(NEW_AUTHORITY_NS));
+    }
+}
+
+void renewer_on_refusal(struct renewer *n)
+{
+    // A standby may refuse a good certificate for a while.
+    bool is_fresh = n->renewed_at != 0 && env_now(n->door->env).mono - n->renewed_at < PAUSE_MIN_NS;
+    n->is_refused = true;
+    force(n, n->door->machine.kind, is_fresh ? PAUSE_MIN_NS : 0);
+}
+
+static bool has_moved(const struct door *door)
+{
+    char other[INET_ADDRSTRLEN];
+    if (door->machine.address_is_given)
+        return false;
+    return !own_address_is_here(door->machine.address) && own_address_guess(other);
+}
+
+static bool is_due(const struct renewer *n, enum member_kind kind, struct instant now)
+{
+    const struct plan *plan = &n->plans[kind];
+    if (n->door->keys[kind] == NULL)
+        return false;
+    if (plan->forced_at != 0 && now.mono >= plan->forced_at)
+        return true;
+    return now.mono >= plan->not_before && now.wall / NS_PER_S >= plan->at;
+}
+
+// ---- the end of an attempt ----
+
+static void fail(struct renewer *n, const char *why)
+{
+    struct door *door = n->door;
+    struct error former = n->trouble;
+    error_set(&n->trouble, -1, "The certificate of this %s cannot be renewed: %s",
+              member_kind_name(n->kind), why);
+    if (!door->is_removed && (former.code == 0 || strcmp(former.text, n->trouble.text) != 0))
+        log_warning("%s", n->trouble.text);
+    // A short certificate must get several attempts before its end.
+    struct pki_facts facts = read_facts(door, n->kind);
+    int64_t most = time_from_s(facts.expires - facts.issued) / 12;
+    most = most > PAUSE_MAX_NS ? PAUSE_MAX_NS : most;
+    env_timer_set(door->env, &n->timer, door_jitter(n->pause_ns));
+    if (2 * n->pause_ns <= most)
+        n->pause_ns *= 2;
+}
+
+static int take_certificate(struct renewer *n, const char *certificate, struct error *err)
+{
+    struct door *door = n->door;
+    struct pki_facts facts;
+    int r = pki_read_certificate(certificate, &facts, err);
+    if (r < 0)
+        return r;
+    if (strcmp(facts.key, read_facts(door, n->kind).key) != 0)
+        return error_set(err, -1, "the master has sent a certificate for another key");
+    if (n->kind == door->machine.kind && door_show_certificate(door, certificate, err) < 0)
+        return -1;
+    mem_free(door->certificates[n->kind]);
+    door->certificates[n->kind] = mem_strdup(certificate);
+    int64_t apart = env_now(door->env).wall / NS_PER_S - facts.issued;
+    if (apart > CLOCKS_APART_MAX_S || apart < -CLOCKS_APART_MAX_S)
+        log_warning("This machine's clock is %lld s %s the leader's. Set the wrong one",
+                    (long long)(apart > 0 ? apart : -apart), apart > 0 ? "ahead of" : "behind");
+    return 0;
+}
+
+static void succeed(struct renewer *n)
+{
+    struct door *door = n->door;
+    log_info("Renewed the certificate of this %s", member_kind_name(n->kind));
+    if (strcmp(n->address, door->machine.address) != 0) {
+        log_warning("This machine's address has changed from %s to %s", door->machine.address,
+                    n->address);
+        text_format(door->machine.address, sizeof(door->machine.address), "%s", n->address);
+        force(n, MEMBER_KIND_MASTER, 0);
+        force(n, MEMBER_KIND_AGENT, 0);
+    }
+    plan_next(n, n->kind, true);
+    n->trouble.code = 0;
+    n->is_refused = false;
+    n->pause_ns = PAUSE_MIN_NS;
+    n->renewed_at = env_now(door->env).mono;
+    door_set_removed(door, false);
+    saver_save(door->saver, SAVE_CERTIFICATES);
+    env_timer_set(door->env, &n->timer, 0);
+}
+
+// The certificate in an answer, or "". The caller frees it.
+static char *find_certificate(const char *text)
+{
+    struct arena *arena = arena_new(0, 0);
+    struct json_tree *answer;
+    bool is_json = json_tree_read(arena, text, strlen(text), &answer, NULL) == 0;
+    char *certificate = mem_strdup(is_json ? json_tree_text(answer, "certificate") : "");
+    arena_free(arena);
+    return certificate;
+}
+
+// ---- asking ----
+
+static void ask(struct renewer *n, struct tls_trust *trust, const struct address *only,
+                void (*on_result)(void *ctx, const struct errand_result *result))
+{
+    const struct errand_order order = {.target = "/meseta/renew",
+                                       .body = n->body,
+                                       .trust = trust,
+                                       .only = only,
+                                       .patience_ns = PATIENCE_NS,
+                                       .on_result = on_result,
+                                       .ctx = n};
+    n->errand = errand_start(n->door, &order);
+}
+
+static void on_strangers_result(void *ctx, const struct errand_result *result)
+{
+    struct renewer *n = ctx;
+    n->errand = NULL;
+    AUTO_FREE char *certificate = find_certificate(result->text);
+    if (result->status == 200)
+        (void)door_show_certificate(n->door, certificate, NULL);
+    n->pause_ns = PAUSE_MIN_NS;
+    fail(n, "the leader cannot be reached, or is not yet in this machine's roster");
+}
+
+// A machine that was off for long may know only standbys. They give the roster only for a good
+// certificate, and only the unknown leader gives that. So the door asks it without checks, which is
+// safe since the request holds no secret. The certificate serves only to get the roster.
+static bool ask_stranger(struct renewer *n, const char *location)
+{
+    struct address leader;
+    struct tls_trust *trust;
+    if (location == NULL || !n->is_refused || n->kind != n->door->machine.kind)
+        return false;
+    if (address_parse_location(location, &leader, NULL) < 0)
+        return false;
+    if (tls_trust_new(&(struct tls_trust_options){.checks_nothing = true}, &trust, NULL) < 0)
+        return false;
+    ask(n, trust, &leader, on_strangers_result);
+    tls_trust_release(trust);
+    return true;
+}
+
+static void on_result(void *ctx, const struct errand_result *result)
+{
+    struct renewer *n = ctx;
+    struct error err;
+    n->errand = NULL;
+    if (result->status == 0 && ask_stranger(n, result->location))
+        return;
+    if (result->status == 403)
+        door_set_removed(n->door, true);
+    if (result->status != 200) {
+        fail(n, result->text);
+        return;
+    }
+    AUTO_FREE char *certificate = find_certificate(result->text);
+    if (take_certificate(n, certificate, &err) < 0)
+        fail(n, err.text);
+    else
+        succeed(n);
+}
+
+static void sign(struct env_work *work)
+{
+    struct signing *s = CONTAINER_OF(work, struct signing, work);
+    const char *hosts[PKI_HOSTS_MAX];
+    for (size_t i = 0; i < s->hosts.count; i++)
+        hosts[i] = s->hosts.names[i];
+    (void)pki_make_request(s->key, hosts, s->hosts.count, &s->request, &s->err);
+}
+
+static void drop_signing(struct env_work *work)
+{
+    struct signing *s = CONTAINER_OF(work, struct signing, work);
+    mem_free(s->key);
+    mem_free(s->request);
+    mem_free(s);
+}
+
+static void on_signed(struct env_work *work)
+{
+    struct signing *s = CONTAINER_OF(work, struct signing, work);
+    struct renewer *n = s->renewer;
+    n->signing = NULL;
+    if (s->request != NULL) {
+        AUTO_BUF struct buf body = BUF_INIT;
+        struct json_writer w;
+        json_begin(&w, &body);
+        json_object_open(&w);
+        json_key_string(&w, "request", s->request);
+        json_object_close(&w);
+        mem_free(n->body);
+        n->body = buf_take(&body);
+        ask(n, n->door->bare_trust, NULL, on_result);
+    } else {
+        fail(n, s->err.text);
+    }
+    drop_signing(work);
+}
+
+// The address comes first. The other hosts stay, but for addresses that the machine has lost.
+static void list_hosts(const struct renewer *n, struct pki_hosts *hosts)
+{
+    const struct door *door = n->door;
+    AUTO_FREE struct pki_hosts *former = mem_zalloc(sizeof(*former));
+    (void)pki_read_hosts(door->certificates[n->kind], former, NULL);
+    text_format(hosts->names[hosts->count++], PKI_HOST_SIZE, "%s", n->address);
+    for (size_t i = 0; i < former->count && hosts->count < PKI_HOSTS_MAX; i++) {
+        const char *host = former->names[i];
+        bool is_ip = host[strspn(host, "0123456789.")] == '\0';
+        if (!text_is_equal_nocase(host, n->address) && (!is_ip || own_address_is_here(host)))
+            text_format(hosts->names[hosts->count++], PKI_HOST_SIZE, "%s", host);
+    }
+}
+
+static void on_address(void *ctx, const char *ip)
+{
+    struct renewer *n = ctx;
+    n->search = NULL;
+    text_format(n->address, sizeof(n->address), "%s", ip != NULL ? ip : n->door->machine.address);
+    struct signing *s = mem_zalloc(sizeof(*s));
+    s->work = (struct env_work){.run = sign, .done = on_signed, .drop = drop_signing};
+    s->renewer = n;
+    s->key = mem_strdup(n->door->keys[n->kind]);
+    list_hosts(n, &s->hosts);
+    n->signing = s;
+    env_work_start(n->door->env, ENV_POOL_SECRETS, &s->work);
+}
+
+static void on_timer(struct timer *timer, struct instant now)
+{
+    struct renewer *n = CONTAINER_OF(timer, struct renewer, timer);
+    struct door *door = n->door;
+    n->kind = door->machine.kind;
+    if (has_moved(door)) {
+        AUTO_FREE char *masters = membership_list_masters(door->roster);
+        n->search = own_address_search(door->env, masters, on_address, n);
+        return;
+    }
+    if (!is_due(n, n->kind, now))
+        n->kind = MEMBER_KIND_AGENT;
+    if (is_due(n, n->kind, now)) {
+        on_address(n, NULL);
+        return;
+    }
+    n->trouble.code = 0;
+    env_timer_set(door->env, timer, LOOK_NS);
+}
+
+// ---- life ----
+
+const char *renewer_trouble(const struct renewer *n)
+{
+    return n->trouble.code != 0 ? n->trouble.text : NULL;
+}
+
+// An operator may have written another address into machine.json.
+static bool names_address(const struct door *door, enum member_kind kind)
+{
+    AUTO_FREE struct pki_hosts *hosts = mem_zalloc(sizeof(*hosts));
+    (void)pki_read_hosts(door->certificates[kind], hosts, NULL);
+    return hosts->count > 0 && text_is_equal_nocase(hosts->names[0], door->machine.address);
+}
+
+struct renewer *renewer_new(struct door *door)
+{
+    struct renewer *n = mem_zalloc(sizeof(*n));
+    n->door = door;
+    n->pause_ns = PAUSE_MIN_NS;
+    n->timer.run = on_timer;
+    for (enum member_kind kind = 0; kind < MEMBER_KIND_PERSON; kind++) {
+        if (door->keys[kind] == NULL)
+            continue;
+        plan_next(n, kind, false);
+        if (!names_address(door, kind))
+            force(n, kind, 0);
+    }
+    renewer_on_roster(n);
+    env_timer_set(door->env, &n->timer, 0);
+    return n;
+}
+
+void renewer_free(struct renewer *n)
+{
+    env_timer_cancel(n->door->env, &n->timer);
+    own_address_forget(n->search);
+    env_work_forget(n->signing != NULL ? &n->signing->work : NULL);
+    errand_cancel(n->errand);
+    mem_free(n->body);
+    mem_free(n);
+}

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// door.sock, where a client of ours gets a pass. The kernel says who has connected.
+
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "door/internal.h"
+#include "net/http_origin.h"
+#include "net/membership.h"
+#include "wire/json.h"
+
+#define TIMEOUT_NS (10 * NS_PER_S)
+
+struct visitor {
+    uid_t uid;
+    struct pass_waiter waiter;
+    struct http_request *request;
+};
+
+static void *on_open(void *ctx, int fd)
+{
+    struct ucred peer;
+    socklen_t size = sizeof(peer);
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) < 0)
+        return NULL;
+    if (!door_count_connection(ctx, peer.uid))
+        return NULL;
+    struct visitor *visitor = mem_zalloc(sizeof(*visitor));
+    visitor->uid = peer.uid;
+    list_init(&visitor->waiter.link);
+    return visitor;
+}
+
+static void on_closed(void *ctx, void *tag)
+{
+    struct visitor *visitor = tag;
+    door_uncount_connection(ctx, visitor->uid);
+    mem_free(visitor);
+}
+
+static void on_abort(void *ctx, struct http_request *r)
+{
+    (void)r;
+    struct visitor *visitor = ctx;
+    list_remove(&visitor->waiter.link);
+}
+
+static void on_pass(struct pass_waiter *waiter, const struct pass *pass, int status,
+                    const char *why)
+{
+    struct http_request *r = CONTAINER_OF(waiter, struct visitor, waiter)->request;
+    if (pass == NULL) {
+        http_respond_text(r, status, "%s\n", why);
+        return;
+    }
+    AUTO_BUF struct buf body = BUF_INIT;
+    struct json_writer w;
+    json_begin(&w, &body);
+    json_object_open(&w);
+    json_key_string(&w, "key", pass->key);
+    json_key_string(&w, "certificate", pass->certificate);
+    json_key_i64(&w, "expires", pass->expires);
+    json_object_close(&w);
+    http_respond_buf(r, 200, "application/json", &body, NULL, 0);
+}
+
+static void on_request(void *ctx, struct http_request *r)
+{
+    struct door *door = ctx;
+    struct visitor *visitor = http_origin_tag(r);
+    if (strcmp(http_path(r), "/pass") != 0 || strcmp(http_method(r), "GET") != 0) {
+        http_respond_text(r, 404, "The door's socket serves only GET /pass\n");
+        return;
+    }
+    visitor->request = r;
+    visitor->waiter.on_pass = on_pass;
+    http_on_abort(r, on_abort, visitor);
+    passes_get(door->passes, visitor->uid, &visitor->waiter);
+}
+
+int door_socket_open(struct door *door, struct error *err)
+{
+    const struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = MEMBERSHIP_DOOR};
+    (void)unlink(MEMBERSHIP_DOOR); // the folder's lock shows that no door serves it
+    AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
+        chmod(MEMBERSHIP_DOOR, 0666) < 0)
+        return error_errno(err, -errno, "Failed to make %s/" MEMBERSHIP_DOOR,
+                           door->options->membership);
+    const struct http_options options = {.on_open = on_open,
+                                         .on_closed = on_closed,
+                                         .head_size_max = 4096,
+                                         .body_size_max = 1,
+                                         .idle_timeout_ns = TIMEOUT_NS,
+                                         .head_timeout_ns = TIMEOUT_NS,
+                                         .body_timeout_ns = TIMEOUT_NS};
+    int r = http_server_new(door->env, &options, on_request, door, &door->socket, err);
+    return r < 0 ? r : http_server_listen_local(door->socket, TAKE_FD(fd), err);
+}
+
+void door_socket_close(struct door *door)
+{
+    if (door->socket != NULL)
+        (void)unlink(MEMBERSHIP_DOOR);
+    door->socket = http_server_free(door->socket);
+}

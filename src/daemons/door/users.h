@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which users of this machine are people, for whom the door may vouch.
+
+#pragma once
+
+#include <sys/types.h>
+
+#include "base/error.h"
+
+// The lowest uid of a person, by the text of /etc/login.defs: its UID_MIN, or else 1000.
+uid_t users_parse_first_uid(const char *login_defs);
+// Returns -EPERM for root, nobody and the system's accounts. The text is for that user.
+int users_check_uid(uid_t uid, uid_t first_uid, struct error *err);
+// The same, and finds the name; the caller frees it. -EAGAIN: the name service fails. It blocks.
+int users_find_person(uid_t uid, char **ret_name, struct error *err);

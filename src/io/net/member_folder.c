@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "net/member_folder.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/fd.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "wire/json_tree.h"
+#include "wire/wire.h"
+
+enum { MACHINE_SIZE_MAX = 4096 };
+
+static bool take_text(const struct json_tree *json, const char *key, char *to, size_t size)
+{
+    const char *text = json_tree_text(json, key);
+    text_format(to, size, "%s", text);
+    return text[0] != '\0' && strlen(text) < size;
+}
+
+static bool take_machine(const struct json_tree *json, struct member_machine *m)
+{
+    m->address_is_given = json_tree_is_true(json, "address_is_given");
+    m->port = (uint16_t)json_tree_integer(json, "port");
+    m->service_port = (uint16_t)json_tree_integer(json, "service_port");
+    return take_text(json, "name", m->name, sizeof(m->name)) &&
+           take_text(json, "address", m->address, sizeof(m->address)) &&
+           member_kind_parse(json_tree_text(json, "kind"), &m->kind) &&
+           m->kind != MEMBER_KIND_PERSON;
+}
+
+int member_folder_read_machine(const char *folder, struct member_machine *ret_machine,
+                               struct error *err)
+{
+    AUTO_FREE char *path = mem_printf("%s/machine.json", folder);
+    AUTO_FREE char *text = NULL;
+    size_t size;
+    int r = file_read(path, MACHINE_SIZE_MAX, &text, &size, err);
+    if (r < 0)
+        return r;
+    struct arena *arena = arena_new(0, 0);
+    struct json_tree *json;
+    struct member_machine machine = {0};
+    r = json_tree_read(arena, text, size, &json, err);
+    if (r == 0 && !take_machine(json, &machine))
+        r = error_set(err, -EINVAL, "it lacks the machine's name, address or kind");
+    arena_free(arena);
+    if (r < 0)
+        return error_wrap(err, r, "%s is damaged", path);
+    *ret_machine = machine;
+    return 0;
+}
+
+static int write_public(const char *folder, const char *file, const struct buf *text,
+                        struct error *err)
+{
+    AUTO_FREE char *path = mem_printf("%s/%s", folder, file);
+    return file_replace(path, text->data, text->size, 0644, err);
+}
+
+int member_folder_write_machine(const char *folder, const struct member_machine *machine,
+                                struct error *err)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    json_begin(&w, &text);
+    json_object_open(&w);
+    json_key_string(&w, "name", machine->name);
+    json_key_string(&w, "kind", member_kind_name(machine->kind));
+    json_key_string(&w, "address", machine->address);
+    json_key_bool(&w, "address_is_given", machine->address_is_given);
+    json_key_u64(&w, "port", machine->port);
+    json_key_u64(&w, "service_port", machine->service_port);
+    json_object_close(&w);
+    buf_putc(&text, '\n');
+    return write_public(folder, "machine.json", &text, err);
+}
+
+int member_folder_read_pem(const char *folder, enum member_kind kind, const char *file,
+                           char **ret_pem, struct error *err)
+{
+    AUTO_FREE char *path = mem_printf("%s/%s/%s", folder, member_kind_name(kind), file);
+    size_t size;
+    return file_read(path, PKI_TEXT_SIZE_MAX, ret_pem, &size, err);
+}
+
+int member_folder_write_pem(const char *folder, enum member_kind kind, const char *file,
+                            const char *pem, struct error *err)
+{
+    AUTO_FREE char *inner = mem_printf("%s/%s", folder, member_kind_name(kind));
+    AUTO_FREE char *path = mem_printf("%s/%s", inner, file);
+    int r = path_make_private_directory(inner, err);
+    return r < 0 ? r : file_replace(path, pem, strlen(pem), 0600, err);
+}
+
+int member_folder_read_roster(const char *folder, struct roster **ret_roster, struct error *err)
+{
+    AUTO_FREE char *path = mem_printf("%s/roster.json", folder);
+    AUTO_FREE char *text = NULL;
+    size_t size;
+    int r = file_read(path, ROSTER_SIZE_MAX, &text, &size, err);
+    if (r < 0)
+        return r;
+    r = roster_parse(text, size, ret_roster, err);
+    return r < 0 ? error_wrap(err, r, "%s is damaged", path) : 0;
+}
+
+int member_folder_write_roster(const char *folder, const struct roster *roster, struct error *err)
+{
+    const Meseta__Roster__Roster *message = roster_message(roster);
+    AUTO_BUF struct buf text = BUF_INIT;
+    for (size_t i = 0; i < message->n_authorities; i++) {
+        const char *pem = message->authorities[i];
+        buf_printf(&text, "%s%s", pem, text_ends_with(pem, "\n") ? "" : "\n");
+    }
+    int r = write_public(folder, "ca.pem", &text, err);
+    if (r < 0)
+        return r;
+    buf_clear(&text);
+    wire_json_encode(&message->base, &text);
+    buf_putc(&text, '\n');
+    return write_public(folder, "roster.json", &text, err);
+}

@@ -1,0 +1,365 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos cluster init` and `join`: the flags, and the steps that make a member's folder.
+
+#include "cli/join/cli_join.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/text_file.h"
+#include "cli/cli_parts.h"
+#include "cli/join/cli_join_rows.h"
+#include "env/own_address.h"
+#include "net/founding.h"
+#include "net/membership.h"
+
+enum { SERVICE_PORT = 8080, FURTHER_ADDRESSES_MAX = 8, TOKEN_SIZE_MAX = 8192 };
+
+// What the flags and the machine say, before anything is changed.
+struct plan {
+    const char *folder;
+    struct member_machine machine;
+    const char *hosts[PKI_HOSTS_MAX]; // for its certificates; the first is machine.address
+    size_t host_count;
+};
+
+// ---- the plan ----
+
+static int read_port(const struct cli *cli, const char *flag, uint16_t *port, struct error *err)
+{
+    const char *text = cli_flag_value(cli, flag);
+    uint64_t value;
+    if (text == NULL)
+        return 0;
+    if (*port == 0)
+        return error_set(err, CLI_ERROR_USAGE, "--%s is for masters, and this token admits agents",
+                         flag);
+    if (text_parse_u64(text, &value, NULL) < 0 || value == 0 || value > UINT16_MAX)
+        return error_set(err, CLI_ERROR_USAGE, "--%s must be from 1 to 65535, not '%s'", flag,
+                         text);
+    *port = (uint16_t)value;
+    return 0;
+}
+
+static bool is_host(const char *text)
+{
+    struct in6_addr ip;
+    size_t size = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_");
+    if (inet_pton(AF_INET6, text, &ip) == 1)
+        return !IN6_IS_ADDR_UNSPECIFIED(&ip);
+    return size > 0 && size < PKI_HOST_SIZE && text[size] == '\0' && strcmp(text, "0.0.0.0") != 0;
+}
+
+static void add_host(struct cli *cli, struct plan *plan, const char *host)
+{
+    for (size_t i = 0; i < plan->host_count; i++)
+        if (text_is_equal_nocase(plan->hosts[i], host))
+            return;
+    if (is_host(host) && plan->host_count < PKI_HOSTS_MAX)
+        plan->hosts[plan->host_count++] = arena_strdup(cli->arena, host);
+}
+
+// The others get an IP address, since they may be unable to resolve this machine's name.
+static int find_addresses(struct cli *cli, const char *peers, struct plan *plan, struct error *err)
+{
+    struct env *env;
+    int r = env_new(&env, err);
+    if (r < 0)
+        return r;
+    add_host(cli, plan, own_address_wait(env, NULL, peers).ip);
+    env_free(env);
+    struct sockaddr_in further[FURTHER_ADDRESSES_MAX];
+    size_t count = own_address_list(further, ARRAY_COUNT(further));
+    for (size_t i = 0; i < count; i++) {
+        char ip[INET_ADDRSTRLEN];
+        add_host(cli, plan, inet_ntop(AF_INET, &further[i].sin_addr, ip, sizeof(ip)));
+    }
+    return 0;
+}
+
+static int find_names(struct cli *cli, const char *peers, struct plan *plan, struct error *err)
+{
+    struct member_machine *m = &plan->machine;
+    const char *address = cli_flag_value(cli, "address"), *name = cli_flag_value(cli, "name");
+    if (address != NULL && !is_host(address))
+        return error_set(err, CLI_ERROR_USAGE,
+                         "--address must be one IP address or host name without a port, not '%s'",
+                         address);
+    if (name != NULL && (name[0] == '\0' || strlen(name) >= sizeof(m->name)))
+        return error_set(err, CLI_ERROR_USAGE, "--name must have from 1 to %zu letters",
+                         sizeof(m->name) - 1);
+    m->address_is_given = address != NULL;
+    if (address != NULL)
+        add_host(cli, plan, address);
+    else if (find_addresses(cli, peers, plan, err) < 0)
+        return err->code;
+    char own[HOST_NAME_MAX + 1] = "";
+    if (name == NULL) {
+        (void)gethostname(own, sizeof(own) - 1);
+        add_host(cli, plan, own);
+        own[strcspn(own, ".")] = '\0';
+        name = own;
+    }
+    add_host(cli, plan, name);
+    add_host(cli, plan, "localhost");
+    add_host(cli, plan, "127.0.0.1");
+    text_format(m->name, sizeof(m->name), "%s", name);
+    text_format(m->address, sizeof(m->address), "%s", plan->hosts[0]);
+    return 0;
+}
+
+static const char *find_folder(const struct cli *cli)
+{
+    const char *folder = cli_flag_value(cli, "membership");
+    if (folder == NULL)
+        folder = getenv(MEMBERSHIP_VARIABLE);
+    return folder != NULL && folder[0] != '\0' ? folder : MEMBERSHIP_OF_PACKAGE;
+}
+
+// `token` is NULL for the first machine.
+static int make_plan(struct cli *cli, const struct join_token *token, struct plan *plan,
+                     struct error *err)
+{
+    struct member_machine *m = &plan->machine;
+    plan->folder = find_folder(cli);
+    m->kind = token != NULL ? token->kind : MEMBER_KIND_MASTER;
+    if (m->kind == MEMBER_KIND_MASTER) {
+        m->port = ADDRESS_PORT_MASTER;
+        m->service_port = SERVICE_PORT;
+    }
+    int r = read_port(cli, "port", &m->port, err);
+    if (r == 0)
+        r = read_port(cli, "service-port", &m->service_port, err);
+    if (r == 0 && m->port != 0 && m->port == m->service_port)
+        r = error_set(err, CLI_ERROR_USAGE, "--port and --service-port must differ");
+    if (r == 0)
+        r = join_folder_check(plan->folder, token != NULL ? token->authority : NULL, err);
+    return r < 0 ? r : find_names(cli, token != NULL ? token->masters : NULL, plan, err);
+}
+
+static int require_no_start(const struct cli *cli, struct error *err)
+{
+    if (cli_has_flag(cli, "no-start"))
+        return 0;
+    return error_set(err, CLI_ERROR_USAGE,
+                     "This command cannot start the daemons. Add --no-start, and start them "
+                     "yourself with --membership");
+}
+
+static void tell_folder(const struct cli *cli, const struct plan *plan, const char *what)
+{
+    const struct member_machine *m = &plan->machine;
+    cli_say(cli, "%s, at %s, %s. Start mesos-door%s and mesos-agent with --membership=%s", m->name,
+            m->address, what, m->kind == MEMBER_KIND_MASTER ? ", mesos-master, mesos-marathon" : "",
+            plan->folder);
+    if (!m->address_is_given && own_address_is_loopback(m->address))
+        fputs("mesos: This machine has no network address, so no other machine can reach it\n",
+              stderr);
+}
+
+// ---- init ----
+
+static int read_life(const struct cli *cli, int64_t *ret_s, struct error *err)
+{
+    const char *text = cli_flag_value(cli, "certificate-life");
+    int64_t ns = 0;
+    int r = text != NULL ? cli_read_duration("certificate-life", text, &ns, err) : 0;
+    if (r < 0)
+        return r;
+    if (text != NULL && ns < 60 * NS_PER_S)
+        return error_set(err, CLI_ERROR_USAGE, "--certificate-life must be at least 1mins");
+    *ret_s = ns / NS_PER_S;
+    return 0;
+}
+
+static int read_pem(struct cli *cli, const char *flag, const char **ret_pem, struct error *err)
+{
+    const char *path = cli_flag_value(cli, flag);
+    AUTO_FREE char *text = NULL;
+    if (path != NULL && text_file_read_whole(path, (size_t)4 * PKI_TEXT_SIZE_MAX, &text, err) < 0)
+        return cli_wrap(err, CLI_ERROR_USAGE, "--%s", flag);
+    *ret_pem = arena_strdup(cli->arena, text);
+    return 0;
+}
+
+static int read_founding_flags(struct cli *cli, struct founding_options *o, struct error *err)
+{
+    if (cli_has_flag(cli, "authority-cert") != cli_has_flag(cli, "authority-key"))
+        return error_set(err, CLI_ERROR_USAGE, "Give both --authority-cert and --authority-key");
+    int r = read_life(cli, &o->lifetime_s, err);
+    if (r == 0)
+        r = read_pem(cli, "authority-cert", &o->authority_certificate, err);
+    return r < 0 ? r : read_pem(cli, "authority-key", &o->authority_key, err);
+}
+
+static int found(const struct plan *plan, const struct join_folder *folder,
+                 struct founding_options *options, bool *is_begun, struct error *err)
+{
+    options->name = plan->machine.name;
+    options->hosts = plan->hosts;
+    options->host_count = plan->host_count;
+    options->port = plan->machine.port;
+    options->service_port = plan->machine.service_port;
+    options->master_key = folder->keys[MEMBER_KIND_MASTER];
+    options->agent_key = folder->keys[MEMBER_KIND_AGENT];
+    options->now = (int64_t)cli_now();
+    struct founding founding;
+    int r = founding_make(options, &founding, err);
+    if (r < 0)
+        return r;
+    *is_begun = true;
+    const char *const certificates[MEMBER_KIND_COUNT] = {
+        [MEMBER_KIND_MASTER] = founding.master_certificate,
+        [MEMBER_KIND_AGENT] = founding.agent_certificate,
+    };
+    r = join_folder_fill(folder, &plan->machine, certificates, founding.json, founding.roster, err);
+    founding_free(&founding);
+    return r;
+}
+
+static int make_first_folder(struct cli *cli, const struct plan *plan, struct error *err)
+{
+    struct founding_options options = {0};
+    int r = read_founding_flags(cli, &options, err);
+    if (r < 0)
+        return r;
+    struct join_folder folder;
+    bool is_begun = false;
+    r = join_folder_open(&folder, plan->folder, MEMBER_KIND_MASTER, err);
+    if (r == 0)
+        r = found(plan, &folder, &options, &is_begun, err);
+    join_folder_close(&folder, !is_begun);
+    return r;
+}
+
+int cli_cluster_init(struct cli *cli, struct error *err)
+{
+    struct plan plan = {0};
+    int r = require_no_start(cli, err);
+    if (r == 0)
+        r = make_plan(cli, NULL, &plan, err);
+    if (r == 0)
+        r = make_first_folder(cli, &plan, err);
+    if (r == 0)
+        tell_folder(cli, &plan, "is the first master of a new cluster");
+    return r;
+}
+
+// ---- join ----
+
+static int read_token(const struct cli *cli, struct join_token *ret_token, struct error *err)
+{
+    const char *word = cli->word_count > 0 ? cli->words[0] : NULL;
+    const char *path = cli_flag_value(cli, "token-file");
+    if ((word == NULL) == (path == NULL))
+        return error_set(err, CLI_ERROR_USAGE,
+                         "Give one token: as a word, as '-' for standard input, or by "
+                         "--token-file. `mesos cluster token` on a master prints one");
+    char line[TOKEN_SIZE_MAX] = "";
+    AUTO_FREE char *text = NULL;
+    if (path != NULL && text_file_read(path, TOKEN_SIZE_MAX, &text, err) < 0)
+        return cli_wrap(err, CLI_ERROR_USAGE, "--token-file");
+    if (text_is_equal(word, "-"))
+        word = fgets(line, sizeof(line), stdin) != NULL ? text_trim(line) : "";
+    int r = join_token_parse(text != NULL ? text : word, ret_token, err);
+    if (r == 0 && ret_token->kind == MEMBER_KIND_PERSON)
+        return error_set(err, CLI_ERROR_USAGE,
+                         "This token admits a person, not a machine. Use `mesos login` with it");
+    return r;
+}
+
+static int put_request(const struct plan *plan, const struct join_folder *folder,
+                       const struct join_token *token, struct buf *out, struct error *err)
+{
+    struct json_writer w;
+    json_begin(&w, out);
+    json_object_open(&w);
+    json_key_string(&w, "secret", token->secret);
+    json_key_string(&w, "name", plan->machine.name);
+    if (plan->machine.kind == MEMBER_KIND_MASTER) {
+        json_key_u64(&w, "port", plan->machine.port);
+        json_key_u64(&w, "service_port", plan->machine.service_port);
+    }
+    json_key(&w, "hosts");
+    json_array_open(&w);
+    for (size_t i = 0; i < plan->host_count; i++)
+        json_string(&w, plan->hosts[i]);
+    json_array_close(&w);
+    json_key(&w, "requests");
+    json_object_open(&w);
+    for (enum member_kind kind = 0; kind < MEMBER_KIND_PERSON; kind++) {
+        if (folder->keys[kind] == NULL)
+            continue;
+        AUTO_FREE char *request = NULL;
+        int r = pki_make_request(folder->keys[kind], plan->hosts, plan->host_count, &request, err);
+        if (r < 0)
+            return r;
+        json_key_string(&w, member_kind_name(kind), request);
+    }
+    json_object_close(&w);
+    json_object_close(&w);
+    return 0;
+}
+
+static int take_admission(struct cli *cli, const struct plan *plan,
+                          const struct join_folder *folder, const struct json_tree *answer,
+                          struct error *err)
+{
+    const char *certificates[MEMBER_KIND_COUNT] = {0};
+    for (enum member_kind kind = 0; kind < MEMBER_KIND_PERSON; kind++) {
+        struct pki_facts facts;
+        certificates[kind] =
+            json_tree_text(json_tree_get(answer, "certificates"), member_kind_name(kind));
+        if (folder->keys[kind] != NULL && pki_read_certificate(certificates[kind], &facts, err) < 0)
+            return cli_wrap(err, CLI_ERROR_FAILED, "The master has sent a bad certificate");
+    }
+    return join_folder_fill(folder, &plan->machine, certificates, NULL,
+                            cli_json_text(cli, json_tree_get(answer, "roster")), err);
+}
+
+static int make_further_folder(struct cli *cli, const struct plan *plan,
+                               const struct join_token *token, struct error *err)
+{
+    int r = join_find_master(cli, token, err);
+    if (r < 0)
+        return r;
+    struct join_folder folder;
+    struct json_tree *answer = NULL;
+    AUTO_BUF struct buf request = BUF_INIT;
+    bool may_be_admitted = false;
+    r = join_folder_open(&folder, plan->folder, token->kind, err);
+    if (r == 0)
+        r = put_request(plan, &folder, token, &request, err);
+    if (r == 0)
+        r = join_ask(cli, token, request.data, &answer, &may_be_admitted, err);
+    if (r == 0)
+        r = take_admission(cli, plan, &folder, answer, err);
+    join_folder_close(&folder, !may_be_admitted);
+    return r;
+}
+
+int cli_cluster_join(struct cli *cli, struct error *err)
+{
+    struct join_token token;
+    struct plan plan = {0};
+    int r = read_token(cli, &token, err);
+    if (r == 0)
+        r = require_no_start(cli, err);
+    if (r == 0)
+        r = make_plan(cli, &token, &plan, err);
+    if (r == 0)
+        r = make_further_folder(cli, &plan, &token, err);
+    if (r == 0)
+        tell_folder(cli, &plan,
+                    token.kind == MEMBER_KIND_MASTER ? "has joined as a master"
+                                                     : "has joined as an agent");
+    return r;
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The steps of `mesos cluster init` and `join`.
+
+#pragma once
+
+#include <sys/types.h>
+
+#include "cli/cli.h"
+#include "net/member_folder.h"
+#include "wire/json_tree.h"
+
+// ---- the folder (cli_join_folder.c) ----
+
+struct join_folder {
+    const char *path;
+    int fd;                        // holds the lock; -1: the folder is not open
+    bool is_new;                   // this attempt has made it
+    bool acts_as_owner;            // root has taken the ids of the folder's owner
+    char *keys[MEMBER_KIND_COUNT]; // those of the machine's kinds
+    bool is_key_new[MEMBER_KIND_COUNT];
+};
+
+// Refuses if the folder is a member's. `authority` is the fingerprint in a token, or NULL.
+int join_folder_check(const char *path, const char *authority, struct error *err);
+// Makes and locks the folder, and makes the keys that it lacks. Close it also after an error.
+int join_folder_open(struct join_folder *folder, const char *path, enum member_kind kind,
+                     struct error *err);
+// Makes the machine a member. `founding` is the text of FOUNDING_FILE, or NULL.
+int join_folder_fill(const struct join_folder *folder, const struct member_machine *machine,
+                     const char *const certificates[MEMBER_KIND_COUNT], const char *founding,
+                     const char *roster_json, struct error *err);
+// With `undo`, it removes what join_folder_open has made.
+void join_folder_close(struct join_folder *folder, bool undo);
+
+// ---- the masters (cli_join_ask.c) ----
+
+// Finds a master that fits the token, and checks the clock and the token's end. It sends nothing.
+int join_find_master(struct cli *cli, const struct join_token *token, struct error *err);
+// Sends `body` to /meseta/join of the leader. `may_be_admitted` is set even after an error: a
+// master may have got the request, and its answer is lost.
+int join_ask(struct cli *cli, const struct join_token *token, const char *body,
+             struct json_tree **ret_answer, bool *may_be_admitted, struct error *err);

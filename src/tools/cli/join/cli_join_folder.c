@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The member's folder while `init` or `join` fills it. Root writes as the folder's owner, since the
+// door runs as that user.
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/fd.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/join/cli_join.h"
+#include "net/founding.h"
+
+static bool has_authority(const struct roster *roster, const char *authority)
+{
+    const Meseta__Roster__Roster *message = roster_message(roster);
+    for (size_t i = 0; i < message->n_authorities; i++) {
+        char fingerprint[PKI_FINGERPRINT_SIZE];
+        if (pki_fingerprint(message->authorities[i], fingerprint, NULL) == 0 &&
+            text_is_equal(fingerprint, authority))
+            return true;
+    }
+    return false;
+}
+
+int join_folder_check(const char *path, const char *authority, struct error *err)
+{
+    struct roster *roster;
+    struct error why;
+    int r = member_folder_read_roster(path, &roster, &why);
+    if (r == -ENOENT)
+        return 0;
+    if (r < 0)
+        return error_set(err, CLI_ERROR_FAILED, "%s. Nothing was changed", why.text);
+    const char *which = authority == NULL                  ? "a"
+                        : has_authority(roster, authority) ? "this"
+                                                           : "another";
+    r = error_set(err, CLI_ERROR_FAILED,
+                  "This machine is already a member of %s cluster, which has a master at %s. "
+                  "Nothing was changed. To begin anew, run `mesos cluster leave` first",
+                  which, roster_message(roster)->masters[0]->address);
+    roster_free(roster);
+    return r;
+}
+
+static int refuse_path(const char *path, struct error *err)
+{
+    int code = errno;
+    return error_set(err, code == EACCES ? CLI_ERROR_DENIED : CLI_ERROR_FAILED,
+                     "Cannot write the folder %s: %s%s", path, strerror(code),
+                     code == EACCES ? ". Run the command with sudo" : "");
+}
+
+static int lock(struct join_folder *folder, struct error *err)
+{
+    folder->is_new = mkdir(folder->path, 0755) == 0;
+    if (!folder->is_new && errno != EEXIST)
+        return refuse_path(folder->path, err);
+    AUTO_CLOSE int fd = open(folder->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct stat status;
+    if (fd < 0 || fstat(fd, &status) < 0 || access(folder->path, W_OK) < 0)
+        return refuse_path(folder->path, err);
+    if (flock(fd, LOCK_EX | LOCK_NB) < 0)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "Another command, or a door, is using %s. Wait for its end, or stop it",
+                         folder->path);
+    folder->fd = TAKE_FD(fd);
+    // Every user reads the roster, whatever the umask is.
+    if (folder->is_new && fchmod(folder->fd, 0755) < 0)
+        return refuse_path(folder->path, err);
+    folder->acts_as_owner = geteuid() == 0 && status.st_uid != 0;
+    if (folder->acts_as_owner && (setegid(status.st_gid) < 0 || seteuid(status.st_uid) < 0))
+        return refuse_path(folder->path, err);
+    return 0;
+}
+
+static int find_key(struct join_folder *folder, enum member_kind kind, struct error *err)
+{
+    int r = member_folder_read_pem(folder->path, kind, "key.pem", &folder->keys[kind], err);
+    if (r != -ENOENT)
+        return r;
+    r = pki_make_key(&folder->keys[kind], err);
+    folder->is_key_new[kind] = r == 0;
+    return r < 0 ? r
+                 : member_folder_write_pem(folder->path, kind, "key.pem", folder->keys[kind], err);
+}
+
+int join_folder_open(struct join_folder *folder, const char *path, enum member_kind kind,
+                     struct error *err)
+{
+    *folder = (struct join_folder){.path = path, .fd = -1};
+    int r = lock(folder, err);
+    if (r == 0)
+        r = join_folder_check(path, NULL, err); // another command may just have ended
+    if (r == 0)
+        r = find_key(folder, MEMBER_KIND_AGENT, err);
+    if (r == 0 && kind == MEMBER_KIND_MASTER)
+        r = find_key(folder, MEMBER_KIND_MASTER, err);
+    return r;
+}
+
+static void remove_file(const struct join_folder *folder, const char *name)
+{
+    (void)unlinkat(folder->fd, name, 0);
+}
+
+static int write_files(const struct join_folder *folder, const struct member_machine *machine,
+                       const char *const certificates[MEMBER_KIND_COUNT], const char *founding,
+                       struct error *err)
+{
+    // An interrupted command of another kind may have left these.
+    remove_file(folder, FOUNDING_FILE);
+    remove_file(folder, "master/cert.pem");
+    if (machine->kind != MEMBER_KIND_MASTER) {
+        remove_file(folder, "master/key.pem");
+        (void)unlinkat(folder->fd, "master", AT_REMOVEDIR);
+    }
+    int r = 0;
+    for (enum member_kind kind = 0; r == 0 && kind < MEMBER_KIND_PERSON; kind++)
+        if (folder->keys[kind] != NULL)
+            r = member_folder_write_pem(folder->path, kind, "cert.pem", certificates[kind], err);
+    AUTO_FREE char *path = mem_printf("%s/" FOUNDING_FILE, folder->path);
+    if (r == 0 && founding != NULL)
+        r = file_replace(path, founding, strlen(founding), 0600, err);
+    return r < 0 ? r : member_folder_write_machine(folder->path, machine, err);
+}
+
+int join_folder_fill(const struct join_folder *folder, const struct member_machine *machine,
+                     const char *const certificates[MEMBER_KIND_COUNT], const char *founding,
+                     const char *roster_json, struct error *err)
+{
+    struct roster *roster;
+    int r = roster_parse(roster_json, strlen(roster_json), &roster, err);
+    if (r < 0)
+        return cli_wrap(err, CLI_ERROR_FAILED, "The cluster's roster cannot be read");
+    r = write_files(folder, machine, certificates, founding, err);
+    if (r == 0)
+        r = member_folder_write_roster(folder->path, roster, err);
+    roster_free(roster);
+    return r < 0 ? cli_wrap(err, CLI_ERROR_FAILED, "Mend this, and type the command again") : 0;
+}
+
+void join_folder_close(struct join_folder *folder, bool undo)
+{
+    for (enum member_kind kind = 0; kind < MEMBER_KIND_PERSON; kind++) {
+        if (undo && folder->is_key_new[kind]) {
+            AUTO_FREE char *key = mem_printf("%s/key.pem", member_kind_name(kind));
+            remove_file(folder, key);
+            (void)unlinkat(folder->fd, member_kind_name(kind), AT_REMOVEDIR);
+        }
+        mem_free(folder->keys[kind]);
+    }
+    if (folder->acts_as_owner)
+        CHECK(seteuid(0) == 0 && setegid(getgid()) == 0);
+    if (undo && folder->is_new && folder->fd >= 0)
+        (void)rmdir(folder->path);
+    fd_close_at(&folder->fd);
+}
