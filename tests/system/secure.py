@@ -153,9 +153,8 @@ class Machine:
         return self.agent
 
     def launch_service(self, **flags):
-        peers = [master["service"] for master in self.roster()["masters"]]
         self.service = Marathon(self.secure.cluster, None, self.name + "-service", master_flag="none", prefix=self.secure.prefix, **{
-            "membership": self.folder, "http_port": self.service_port, "peers": ",".join(peers) if len(peers) > 1 else None, **flags})
+            "membership": self.folder, "http_port": self.service_port, **flags})
         del self.service.flags["master"]
         self.service.port, self.service.address = self.service_port, "127.0.0.1:%d" % self.service_port
         return self.service.launch()
@@ -209,7 +208,8 @@ class Secure:
             machine.start_master(**master_flags)
             self.masters.wait_whole()
         for who in people:
-            self.mesos("admin", "user", "add", who, "--role=" + ROLES[who])
+            answer = self.masters.ask("POST", "/meseta/accounts", {"name": who, "role": ROLES[who]})
+            assert answer.status == 200, answer.text
         for _ in range(agents):
             machine = self.join("agent")
             machine.start_door()
@@ -316,7 +316,7 @@ class Secure:
         return exchange(connection, method, path, body, **options)
 
     def command(self, who, *words, machine=None, environment=None):
-        """The arguments of subprocess.run or Cluster.popen for a command of a person or the admin. Ours are in its PATH."""
+        """The arguments of subprocess.run for a command of a person or the admin. Ours are in its PATH."""
         ids = [] if who == "admin" else ["setpriv", "--reuid=%d" % UIDS[who], "--regid=%d" % UIDS[who], "--clear-groups"]
         kept = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
         user = "root" if who == "admin" else who
@@ -328,6 +328,11 @@ class Secure:
         """A subprocess.CompletedProcess. `options`: machine, environment."""
         return subprocess.run(**self.command(who, *words, **options), input=stdin, capture_output=True, timeout=timeout * PATIENCE,
                               check=False)
+
+    def popen(self, who, *words, machine=None, environment=None, **options):
+        """Starts a command that the cluster ends."""
+        arguments = self.command(who, *words, machine=machine, environment=environment)
+        return self.cluster.popen(arguments.pop("args"), **arguments, **options)
 
     def mesos(self, who, *words, **options):
         """The output of a `mesos` command that must succeed."""

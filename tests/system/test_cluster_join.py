@@ -1,0 +1,164 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`mesos cluster init` and `join`, as far as they make a member's folder."""
+
+import contextlib
+import glob
+import http.server
+import json
+import os
+import shutil
+import ssl
+import stat
+import threading
+import time
+
+import pytest
+
+import harness
+from harness import wait_for
+from secure import UIDS, Machine, run_secure
+
+cluster = pytest.fixture(scope="module")(harness.run_cluster)
+unstarted = pytest.fixture(scope="module")(run_secure)
+
+
+@pytest.fixture(scope="module")
+def secure(unstarted):
+    return unstarted.start(agents=0, people=())
+
+
+def read_all(folder):
+    files = {}
+    for path in glob.glob(folder + "/**", recursive=True):
+        if os.path.isfile(path):
+            with open(path, "rb") as file:
+                files[os.path.relpath(path, folder)] = file.read()
+    return files
+
+
+def refusal(secure, machine, *words):
+    """What `mesos cluster ...` says. It must fail, and leave the folder as it was."""
+    before = os.path.exists(machine.folder), read_all(machine.folder)
+    done = secure.run("admin", "mesos", "cluster", *words, *machine.flags(words[0] == "init"))
+    assert done.returncode != 0 and (os.path.exists(machine.folder), read_all(machine.folder)) == before
+    return done.stderr
+
+
+def test_root_gives_the_files_to_the_folders_owner(secure):
+    machine = Machine(secure, "owned")
+    os.mkdir(machine.folder)
+    os.chown(machine.folder, UIDS["eve"], UIDS["eve"])
+    done = secure.run("admin", "sh", "-c", 'umask 077 && exec mesos cluster init "$@"', "sh", *machine.flags())
+    assert done.returncode == 0, done.stderr
+    found = {name: os.stat(machine.path(name)) for name in [*read_all(machine.folder), "master", "agent"]}
+    assert {status.st_uid for status in found.values()} == {UIDS["eve"]}
+    assert {name: stat.S_IMODE(status.st_mode) for name, status in found.items()} == {
+        "roster.json": 0o644, "ca.pem": 0o644, "machine.json": 0o644, "master": 0o700, "agent": 0o700, "master/founding.json": 0o600,
+        **{"%s/%s.pem" % (kind, name): 0o600 for kind in ("master", "agent") for name in ("key", "cert")}}
+
+
+def test_the_address_is_not_debians_loopback_name(secure):
+    if not shutil.which("ip"):
+        pytest.skip("needs iproute2")
+    machine = Machine(secure, "debian")
+    script = """hostname node7.site.example && echo '127.0.1.1 node7.site.example node7' > hosts && mount --bind hosts /etc/hosts &&
+        ip link set lo up && ip link add v0 type veth peer name v1 && ip address add 192.0.2.7/24 dev v0 &&
+        ip link set v0 up && ip link set v1 up && ip route add default via 192.0.2.1 && exec mesos cluster init "$@" """
+    done = secure.run("admin", "unshare", "--net", "--uts", "sh", "-c", script, "sh", *machine.flags()[:2])
+    assert done.returncode == 0, done.stderr
+    (master,) = machine.roster()["masters"]
+    assert (master["name"], master["address"], master["service"]) == ("node7", "192.0.2.7:5050", "192.0.2.7:8080")
+    assert "node7.site.example" in master["hosts"]
+
+
+def test_a_member_refuses_both_commands(secure):
+    other, token = Machine(secure, "other"), secure.token("agent")
+    secure.mesos("admin", "cluster", "init", *other.flags())
+    assert "already a member of a cluster" in refusal(secure, other, "init")
+    assert "already a member of another cluster" in refusal(secure, other, "join", token)
+    assert "already a member of this cluster" in refusal(secure, secure.join("agent", token), "join", token)
+
+
+def test_bad_flags_change_nothing(secure):
+    machine = Machine(secure, "flags")
+    assert "at least 1mins" in refusal(secure, machine, "init", "--certificate-life=5secs")
+    assert "both" in refusal(secure, machine, "init", "--authority-key=/dev/null")
+    refusal(secure, machine, "init", "--authority-key=" + secure["m1"].path("agent", "key.pem"),
+            "--authority-cert=" + secure["m1"].path("agent", "cert.pem"))
+    assert "Give one token" in refusal(secure, machine, "join")
+    machine.name = "no good"
+    refusal(secure, machine, "init")
+
+
+def test_bad_tokens_change_nothing(secure):
+    machine = Machine(secure, "newcomer")
+    once, brief = secure.token("agent", "--uses=1"), secure.token("agent", "--ttl=1secs")
+    end = time.time() + 2
+    assert "token" in refusal(secure, machine, "join", once[:-9])
+    secure.join("agent", once)
+    assert "used" in refusal(secure, machine, "join", once)
+    wait_for(lambda: time.time() > end)
+    assert "expired" in refusal(secure, machine, "join", brief)
+
+
+def test_an_interrupted_join_can_be_typed_again(secure):
+    machine, token = Machine(secure, "again"), secure.token("agent", "--uses=1")
+    os.makedirs(machine.path("ca.pem"))  # so it fails after the master has admitted the machine
+    done = secure.run("admin", "mesos", "cluster", "join", "-", *machine.flags(False), stdin=token + "\n")
+    assert done.returncode == 1 and "type the command again" in done.stderr
+    os.rmdir(machine.path("ca.pem"))
+    path = secure.cluster.path("token")
+    with open(path, "w", encoding="ascii") as file:
+        file.write(token + "\r\n")
+    secure.mesos("admin", "cluster", "join", "--token-file=" + path, *machine.flags(False))
+    assert secure.request("agent", "GET", "/meseta/whoami", machine=machine).json()["principal"] == "agent:again"
+
+
+@contextlib.contextmanager
+def stand_in(port, folder, authority, ahead):
+    """A server with the certificate in `folder`. It yields the list of the POSTs that it gets."""
+    posts = []
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            body = json.dumps({"authorities": [authority], "time": int(time.time()) + ahead}).encode()
+            self.send_response(200)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def do_POST(self):
+            posts.append(self.path)
+            self.send_error(403)
+
+        def log_message(self, *_):
+            pass
+
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(os.path.join(folder, "cert.pem"), os.path.join(folder, "key.pem"))
+    with http.server.HTTPServer(("127.0.0.1", port), Handler) as server:
+        server.socket = context.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        try:
+            yield posts
+        finally:
+            server.shutdown()
+
+
+def test_the_newcomer_checks_whom_it_joins_and_the_clock(secure):
+    m1, other, machine, token = secure["m1"], Machine(secure, "foreign"), Machine(secure, "careful"), secure.token("agent")
+    secure.mesos("admin", "cluster", "init", *other.flags())
+    ours, theirs = (read_all(one.folder)["ca.pem"].decode() for one in (m1, other))
+    m1.master.stop()
+    try:
+        assert "can be reached" in refusal(secure, machine, "join", token)
+        for folder, authority, ahead, text in ((other.path("master"), theirs, 0, "for another cluster"),
+                                               (other.path("master"), ours, 0, "cannot prove"),
+                                               (m1.path("agent"), ours, 0, "cannot prove"),
+                                               (m1.path("master"), ours, 600, "behind that of the master"),
+                                               (m1.path("master"), ours, -600, "ahead of that of the master")):
+            with stand_in(m1.port, folder, authority, ahead) as posts:
+                assert text in refusal(secure, machine, "join", token) and not posts
+    finally:
+        m1.master.restart()
+        secure.masters.wait_leader()

@@ -1,0 +1,317 @@
+# SPDX-License-Identifier: Apache-2.0
+"""mesos-door in a secure cluster: passes, the roster, renewals, and the ports for old clients."""
+
+import contextlib
+import http.server
+import json
+import os
+import signal
+import socket
+import ssl
+import subprocess
+import sys
+import threading
+
+import pytest
+
+import harness
+from group import CALM
+from harness import PATIENCE, wait_for
+from secure import UIDS, call_as, run_secure
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+ANN, BOB = UIDS["ann"], UIDS["bob"]
+
+
+def read(path):
+    with open(path, encoding="utf-8") as file:
+        return file.read()
+
+
+def port_of(address):
+    return int(address.rpartition(":")[2])
+
+
+class TestOneMaster:
+    cluster = pytest.fixture(scope="class")(staticmethod(harness.run_cluster))
+    secure = pytest.fixture(scope="class")(staticmethod(run_secure))
+
+    @pytest.fixture(scope="class")
+    def door(self, secure):
+        return secure.start(services=True)["m1"].door
+
+    @staticmethod
+    def ask(secure, uid, address=None, path="/meseta/whoami", **options):
+        return secure.request_plainly(uid, address or secure["m1"].door.address, "GET", path, **options)
+
+    def test_only_people_with_an_account_get_a_pass(self, secure, door):
+        m1 = secure["m1"]
+        assert secure.request("ann", "GET", "/meseta/whoami").json()["principal"] == "ann"
+        assert m1.ask_pass(BOB).json()["key"] == m1.ask_pass(BOB).json()["key"] != m1.ask_pass(ANN).json()["key"]
+        for uid, text in ((0, "Root gets no pass"), (1, "system account"), (65534, "system account"), (41999, "has no name"),
+                          (UIDS["eve"], "mesos user add")):
+            answer = m1.ask_pass(uid)
+            assert answer.status == 403 and text in answer.text, (uid, answer.text)
+        answer = secure["a1"].ask_pass(ANN)
+        assert answer.status == 403 and "vouch" in answer.text
+
+    def test_one_user_cannot_take_all_connections(self, secure, door):
+        machine = secure.join("agent")
+        machine.start_door().stop()
+        machine.door.prefix = [*secure.prefix, "prlimit", "--nofile=128"]
+        machine.start_door()
+        with contextlib.ExitStack() as held:
+            for _ in range(200):
+                with contextlib.suppress(BrokenPipeError, ConnectionResetError):
+                    held.enter_context(machine.connect_to_door(ANN)).sendall(b"GET /pa")
+            assert "vouch" in machine.ask_pass(BOB).text
+
+    def test_a_request_at_a_port_counts_as_its_senders(self, secure, door):
+        assert self.ask(secure, ANN).json()["principal"] == "ann"
+        assert self.ask(secure, 0).json()["role"] == "admin"
+        assert self.ask(secure, 0, headers={"Meseta-For": "bob"}).json()["principal"] == "master:m1"
+        assert self.ask(secure, 1).status == 403
+        assert "Root gets no pass" in self.ask(secure, 0, secure["a1"].door.address).text
+        assert self.ask(secure, 0, path="/redirect").headers["Location"] == "//" + door.address
+
+    def test_ipv6(self, secure, door):
+        with socket.socket(socket.AF_INET6) as probe:
+            try:
+                probe.bind(("::1", 0))
+            except OSError:
+                pytest.skip("needs ::1")
+        assert self.ask(secure, BOB, "[::1]:%d" % port_of(door.address)).json()["principal"] == "bob"
+        mapped = "[::ffff:127.0.0.1]:%d" % port_of(door.address)
+        assert self.ask(secure, BOB, mapped, headers={"Host": "localhost"}).json()["principal"] == "bob"
+
+    def test_a_login_stands_in_for_the_pass(self, secure, door):
+        made = secure.request("admin", "POST", "/meseta/accounts", {"name": "robot", "role": "viewer", "is_login": True})
+        login = "robot:" + made.json()["secret"]
+        assert self.ask(secure, 1, login=login).json()["principal"] == "robot"
+        assert self.ask(secure, 0, login="robot:wrong").status == 401
+
+    def test_pages_are_refused(self, secure, door):
+        for headers in ({"Host": "rebound.example:5049"}, {"Origin": "http://localhost"}, {"Sec-Fetch-Site": "cross-site"},
+                        {"Referer": "http://localhost/"}):
+            assert self.ask(secure, 0, headers=headers).status == 403, headers
+        assert self.ask(secure, 0, path="/state?jsonp=f").status == 403
+        assert self.ask(secure, 0, headers={"Sec-Fetch-Mode": "cors", "Host": "localhost"}).status == 200  # Node.js
+
+    def test_a_closed_socket_is_not_roots(self, secure, door):
+        body = json.dumps([{"role": "closed", "weight": 2}])
+        request = "PUT /weights HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
+        assert self.ask(secure, 0).status == 200
+        door.send_signal(signal.SIGSTOP)
+        try:
+            with call_as(ANN, socket.socket) as early:
+                early.connect(("127.0.0.1", port_of(door.address)))
+                early.sendall(request.encode())
+        finally:
+            door.send_signal(signal.SIGCONT)
+        assert secure.request_plainly(0, door.address, "PUT", "/weights", body.replace("closed", "open")).status == 200
+        assert [row["role"] for row in self.ask(secure, 0, path="/weights").json()] == ["open"]
+
+    def test_root_of_a_user_namespace_is_its_owner(self, secure, door):
+        if secure.run("ann", "unshare", "--map-root-user", "true").returncode != 0:
+            pytest.skip("needs user namespaces")
+        done = secure.run("ann", "unshare", "--map-root-user", "curl", "-sS", door.address + "/meseta/whoami")
+        assert json.loads(done.stdout)["principal"] == "ann"
+
+    def test_a_container_is_refused(self, secure, door):
+        top = next((top for top in ("/sys/fs/cgroup", "/sys/fs/cgroup/unified") if os.path.exists(top + "/cgroup.controllers")), None)
+        if top is None or not os.access(top, os.W_OK):
+            pytest.skip("needs cgroups of version 2")
+        place = os.path.join(top, "docker-%s.scope" % secure.cluster.cgroups_root)
+        os.mkdir(place)
+        try:
+            done = secure.run("admin", "sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec curl -sS "$1"', place, door.address + "/flags")
+        finally:
+            os.rmdir(place)
+        assert "runs in a task, a container or a daemon" in done.stdout
+
+    def test_a_download_gets_no_pass(self, secure, door):
+        scheduler = secure.cluster.scheduler(secure.leader)
+        _, end = scheduler.run({"value": "true", "uris": [{"value": "http://%s/flags" % door.address}]})
+        scheduler.teardown()
+        assert end["state"] == "TASK_FAILED" and "403" in end["message"]
+
+    def test_the_service(self, secure, door):
+        address = door.service_address
+        with socket.create_connection(("127.0.0.1", port_of(address)), 20 * PATIENCE) as events, events.makefile("rb") as lines:
+            events.sendall(b"GET /v2/events HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n")
+            assert b" 200 " in lines.readline()
+            app = {"id": "/old", "cmd": "true", "instances": 0}
+            assert secure.request_plainly(UIDS["vic"], address, "POST", "/v2/apps", app).status == 403
+            made = secure.request_plainly(0, address, "POST", "/v2/apps", app)
+            assert made.status == 201 and "X-Marathon-Leader" not in made.headers
+            assert any(b"deployment_success" in line for line in lines)
+
+    def test_a_removed_machine_says_so(self, secure, door):
+        machine = secure.join("agent")
+        machine.start_door()
+        secure.mesos("admin", "machine", "remove", machine.name, "--yes")
+        wait_for(lambda: "This machine was removed" in machine.door.read_log(), 45, "the door to notice")
+        assert "This machine was removed" in machine.ask_pass(ANN).text
+        machine.door.stop()
+
+    def test_a_door_refuses_a_folder_that_is_not_its_own(self, secure, door):
+        for who, folder, text in (("admin", secure["m1"].folder, "Another door"), ("ann", secure["m1"].folder, "as the owner"),
+                                  ("admin", secure.home("admin"), "no member's folder")):
+            done = secure.run(who, "mesos-door", "--membership=" + folder, "--master_port=0", "--service_port=0")
+            assert done.returncode == 1 and text in done.stderr
+
+
+def test_old_frameworks_go_through_a_failover(secure):
+    pytest.importorskip("pymesos")
+    secure.start(masters=3, agents=0, people=["bob"])
+    door, log = secure["m2"].door, secure.cluster.path("tutorial.log")
+    with open(log, "w", encoding="utf-8") as output:
+        tutorial = secure.popen("admin", sys.executable, "-B", os.path.join(HERE, "tutorial_framework.py"), door.address,
+                                secure.home("admin"), stdout=output, stderr=output)
+    wait_for(lambda: "Registered" in read(log), 20, lambda: read(log))
+    secure.leader.kill()
+    assert secure["m3"].ask_pass(BOB).status == 200  # it waits for the election
+    wait_for(lambda: read(log).count("Registered") > 1, 40, lambda: read(log))
+    machine = secure.join("agent")
+    machine.start_door()
+    machine.start_agent()
+    assert tutorial.wait(60 * PATIENCE) == 0, read(log)
+    assert os.path.isdir(os.path.join(secure.home("admin"), "made")) and "redirect" not in read(log)
+
+
+def test_a_stream_ends_when_its_paused_master_is_replaced(secure):
+    secure.start(masters=3, agents=0, people=(), calm=False)
+    door = secure["m1"].door
+    body = json.dumps({"type": "SUBSCRIBE"})
+    with socket.create_connection(("127.0.0.1", port_of(door.address)), 40 * PATIENCE) as events, events.makefile("rb") as lines:
+        events.sendall(("POST /api/v1 HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s"
+                        % (len(body), body)).encode())
+        assert b" 200 " in lines.readline()
+        paused = secure.leader
+        paused.send_signal(signal.SIGSTOP)
+        try:
+            assert not lines.read().endswith(b"\r\n0\r\n\r\n")  # cut, as by a crash
+
+            def is_served():
+                with contextlib.suppress(OSError):
+                    return secure.request_plainly(0, door.address, "GET", "/maintenance/schedule").status == 200
+            wait_for(is_served, 40, "the next leader")
+        finally:
+            paused.send_signal(signal.SIGCONT)
+
+
+def openssl(*words, stdin=None):
+    return subprocess.run(["openssl", *words], input=stdin, capture_output=True, text=True, check=True).stdout
+
+
+def test_a_machine_that_was_off_for_long_comes_back(secure):
+    """Its certificate has expired, and it knows only a standby. The site's own authority lets the test make that certificate."""
+    key, certificate = secure.cluster.path("site.key"), secure.cluster.path("site.pem")
+    openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=Site", "-days", "900",
+            "-keyout", key, "-out", certificate)
+    m1 = secure.init("--authority-cert=" + certificate, "--authority-key=" + key)
+    assert read(m1.path("ca.pem")) == read(certificate)
+    m1.start_door()
+    m1.start_master(election_timeout=CALM)
+    secure.masters.wait_leader()
+    off = secure.join("agent")
+    for _ in range(2):
+        machine = secure.join("master")
+        machine.start_door()
+        machine.start_master(election_timeout=CALM)
+        secure.masters.wait_whole()
+    secure.wait_for_roster()
+    m1.master.kill()
+    secure.masters.wait_leader()
+    m1.master.restart()
+    secure.masters.wait_whole()
+    path = off.path("agent", "cert.pem")
+    request = openssl("req", "-new", "-key", off.path("agent", "key.pem"), "-subj", "/OU=agent/CN=a1")
+    openssl("x509", "-req", "-CA", certificate, "-CAkey", key, "-days", "0", "-out", path, stdin=request)
+    expired = read(path)
+    wait_for(lambda: secure.run("admin", "openssl", "verify", "-CAfile", certificate, path).returncode != 0, what="its end")
+
+    assert len(off.roster()["masters"]) == 1
+    off.start_door()
+    wait_for(lambda: read(path) != expired, 60, "the renewal")
+    openssl("verify", "-CAfile", certificate, path)
+    secure.wait_for_roster()
+    assert len(off.roster()["masters"]) == 3
+
+
+def test_certificates_are_renewed_before_their_end(secure):
+    secure.start(agents=0, people=(), life="1mins")
+    paths = [secure["m1"].path(kind, name) for name in ("cert.pem", "key.pem") for kind in ("master", "agent")]
+    before = list(map(read, paths))
+    wait_for(lambda: read(paths[0]) != before[0] and read(paths[1]) != before[1], 40, "both renewals")
+    assert list(map(read, paths[2:])) == before[2:]
+
+
+def change_json(path, **changes):
+    changed = {**json.loads(read(path)), **changes}
+    with open(path, "w", encoding="utf-8") as file:
+        json.dump(changed, file)
+    return changed
+
+
+def test_the_door_follows_a_restore_and_a_new_address(secure):
+    secure.start(agents=0, people=())
+    machine = secure.join("agent")
+    version = machine.roster()["version"]
+    change_json(machine.path("roster.json"), version=2 * version, accounts=[{"name": "later", "role": "admin"}])
+    change_json(machine.path("machine.json"), address="127.0.0.77")
+    machine.start_door()
+    wait_for(lambda: "accounts" not in machine.roster(), 20, "the leader's roster")
+    wait_for(lambda: "127.0.0.77" in openssl("x509", "-noout", "-text", "-in", machine.path("agent", "cert.pem")), 20, "the address")
+
+
+class Standby(http.server.ThreadingHTTPServer):
+    """A master that does not lead, and answers each request for the roster at once."""
+
+    def __init__(self, port, folder, roster):
+        self.roster, self.asked, self.connections = roster, 0, 0
+        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.show(folder)
+        super().__init__(("127.0.0.1", port), self.Handler)
+
+    def show(self, folder):
+        self.context.load_cert_chain(os.path.join(folder, "cert.pem"), os.path.join(folder, "key.pem"))
+
+    def finish_request(self, request, client_address):
+        with contextlib.suppress(OSError), self.context.wrap_socket(request, server_side=True) as connection:
+            super().finish_request(connection, client_address)
+        self.connections += 1
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            is_roster = self.path.startswith("/meseta/roster")
+            body = json.dumps(self.server.roster if is_roster else {"self": "s", "leader": "", "masters": [], "tag": "t"}).encode()
+            self.server.asked += is_roster
+            self.send_response(200)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def log_message(self, *_):
+            pass
+
+
+def test_only_a_listed_master_brings_a_roster_and_a_standby_no_older_one(secure):
+    m1 = secure.init()
+    own = m1.roster()
+    with Standby(m1.port, m1.path("agent"), {**own, "version": own["version"] + 1}) as standby:
+        threading.Thread(target=standby.serve_forever, args=(0.02,), daemon=True).start()
+        try:
+            m1.start_door()
+            wait_for(lambda: standby.connections >= 6, what="the door's attempts")
+            assert standby.asked == 0 and m1.roster() == own
+            standby.roster = {**own, "version": own["version"] - 1}
+            standby.show(m1.path("master"))
+            m1.door.stop()
+            m1.start_door()
+            wait_for(lambda: standby.asked >= 3, what="the door's requests")
+            assert m1.roster() == own
+            standby.roster = {**own, "version": own["version"] + 2}
+            wait_for(lambda: m1.roster()["version"] == own["version"] + 2, what="the newer roster")
+        finally:
+            standby.shutdown()
