@@ -23,7 +23,9 @@
 #include "net/membership.h"
 
 enum { REQUESTS_AT_AGENT_MAX = 50 }; // forwarded to one agent at a time
-enum { MEMBERS_CONNECTIONS_MAX = 40000 }; // each machine has one for its agent, and two for its door
+enum {
+    MEMBERS_CONNECTIONS_MAX = 40000
+}; // each machine has one for its agent, and two for its door
 
 // ---- the turn ----
 

@@ -83,8 +83,9 @@ static const struct cli_command single_commands[] = {
      .run = cli_cluster_id},
     {.name = "whoami",
      .summary = "Show who a secure cluster takes you for.",
-     .help = "The output shows your principal, your role, and the Unix account of your work. A login "
-             "of a credential file has the role unlisted: only the ACLs limit it.",
+     .help =
+         "The output shows your principal, your role, and the Unix account of your work. A login "
+         "of a credential file has the role unlisted: only the ACLs limit it.",
      .examples = {{"whoami", "your principal and role"}},
      .has_output = true,
      .run = cli_whoami},
@@ -196,7 +197,8 @@ const struct cli_group cli_groups[] = {
     {"cluster", cli_cluster_commands, "Make a secure cluster, and add machines to it."},
     {"machine", cli_machine_commands, "List and remove the machines of a secure cluster."},
     {"user", cli_user_commands, "Manage the people of a secure cluster."},
-    {"logins", cli_logins_commands, "Manage the logins of frameworks and scripts in a secure cluster."},
+    {"logins", cli_logins_commands,
+     "Manage the logins of frameworks and scripts in a secure cluster."},
     {"offer", cli_offer_commands, "Inspect the outstanding offers."},
     {"auth", cli_auth_commands, "Check what the rules of --acls allow."},
     {"image", cli_image_commands, "Manage container images on an agent or in a local store."},

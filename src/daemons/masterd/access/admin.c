@@ -317,12 +317,13 @@ static void remove_account(struct master_access *s, struct http_request *r)
     if (login != NULL && (laptop != NULL || strcmp(login, "true") != 0))
         http_respond_text(r, 400, "Parameter 'is_login' must be 'true', and takes no 'laptop'");
     else if (laptop != NULL)
-        finish_change(s, r, access_remove_laptop(s->core, name, laptop, access_now(s), &err), &err,
-                      arena_printf(http_arena(r), "remove the laptop %.80s of %.80s", laptop, name));
+        finish_change(
+            s, r, access_remove_laptop(s->core, name, laptop, access_now(s), &err), &err,
+            arena_printf(http_arena(r), "remove the laptop %.80s of %.80s", laptop, name));
     else
         finish_change(s, r,
-                      access_remove_account(s->core, name, login != NULL, access_now(s), &err), &err,
-                      arena_printf(http_arena(r), "remove the account %.80s", name));
+                      access_remove_account(s->core, name, login != NULL, access_now(s), &err),
+                      &err, arena_printf(http_arena(r), "remove the account %.80s", name));
 }
 
 static void serve_accounts(void *ctx, struct http_request *r)

@@ -216,7 +216,8 @@ static int check_removal(struct access_job *job, const char *name,
     if (r < 0)
         return r;
     if (s->is_changing_group || (*ret_machine)->master == NULL)
-        return error_set(&job->err, -EAGAIN, "Another change of the masters is under way: ask again");
+        return error_set(&job->err, -EAGAIN,
+                         "Another change of the masters is under way: ask again");
     // This process would store the new authority's key, which its machine must not learn.
     struct member *member = replica_member(s->server->replica);
     bool hands_over = member != NULL && is_in_group(member, (*ret_machine)->address);

@@ -7,8 +7,8 @@
 // leader from importing an older copy: leaders of both kinds are ordered by their terms in the
 // election.
 
-#include "access/access.h"
 #include "masterd/move/move.h"
+#include "access/access.h"
 
 #include <errno.h>
 #include <string.h>

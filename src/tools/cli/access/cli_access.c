@@ -49,12 +49,11 @@ const char *cli_access_query(struct cli *cli, const char *target, const char *ke
 
 bool cli_access_put_plainly(struct cli *cli, const struct json_tree *list, const char *id_key)
 {
-    if (cli->ids_only) {
+    if (cli->ids_only)
         JSON_TREE_FOREACH (list, item)
             cli_print("%s\n", cli_clean(cli->arena, json_tree_text(item, id_key)));
-    } else if (cli->output == CLI_JSON) {
+    else if (cli->output == CLI_JSON)
         cli_app_put_json(cli, list);
-    }
     return cli->ids_only || cli->output == CLI_JSON;
 }
 

@@ -31,37 +31,40 @@ int cli_user_token(struct cli *cli, struct error *err);
 
 #define TOKEN_TTL {0, "ttl", "DURATION", "Let the token last this long. Default: 24hrs.", NULL, 0}
 
-#define CLI_CLUSTER_TOKEN \
-    {.name = "cluster token", \
-     .summary = "Make, list or withdraw the tokens with which machines join.", \
-     .help = "A token admits machines of one KIND until it expires, and is shown only once. " \
-             "Whoever has a master's token can take the cluster over.", \
-     .words = {{"KIND", CLI_CHOICE, true, false, "master agent"}}, \
-     .flags = {TOKEN_TTL, \
-               {0, "uses", "NUMBER", "Admit at most this many machines.", NULL, 0}, \
-               {0, "vouch", NULL, "Let the agents vouch for their users.", NULL, 0}, \
-               {0, "list", NULL, "List the tokens, also those of laptops.", NULL, 0}, \
-               {0, "withdraw", "ID", "End this token.", NULL, 0}}, \
-     .examples = {{"cluster token agent", "for any number of agents, for a day"}, \
-                  {"cluster token master --uses=1 --ttl=1hrs", "for one more master"}, \
-                  {"cluster token --list", "show their ids and states"}}, \
-     .has_output = true, \
-     .has_ids = true, \
+#define CLI_CLUSTER_TOKEN                                                                          \
+    {.name = "cluster token",                                                                      \
+     .summary = "Make, list or withdraw the tokens with which machines join.",                     \
+     .help = "A token admits machines of one KIND until it expires, and is shown only once. "      \
+             "Whoever has a master's token can take the cluster over.",                            \
+     .words = {{"KIND", CLI_CHOICE, true, false, "master agent"}},                                 \
+     .flags = {TOKEN_TTL,                                                                          \
+               {0, "uses", "NUMBER", "Admit at most this many machines.", NULL, 0},                \
+               {0, "vouch", NULL, "Let the agents vouch for their users.", NULL, 0},               \
+               {0, "list", NULL, "List the tokens, also those of laptops.", NULL, 0},              \
+               {0, "withdraw", "ID", "End this token.", NULL, 0}},                                 \
+     .examples = {{"cluster token agent", "for any number of agents, for a day"},                  \
+                  {"cluster token master --uses=1 --ttl=1hrs", "for one more master"},             \
+                  {"cluster token --list", "show their ids and states"}},                          \
+     .has_output = true,                                                                           \
+     .has_ids = true,                                                                              \
      .run = cli_cluster_token}
 
-#define CLI_CLUSTER_AUTHORITY \
-    {.name = "cluster authority", \
-     .summary = "Show or replace the authority that signs the cluster's certificates.", \
-     .help = "A new authority signs at once, and earlier tokens end. The old one stays trusted " \
-             "until the machines have renewed. Tasks keep running.", \
-     .words = {{"ACTION", CLI_CHOICE, true, false, "show replace"}}, \
+#define CLI_CLUSTER_AUTHORITY                                                                      \
+    {.name = "cluster authority",                                                                  \
+     .summary = "Show or replace the authority that signs the cluster's certificates.",            \
+     .help = "A new authority signs at once, and earlier tokens end. The old one stays trusted "   \
+             "until the machines have renewed. Tasks keep running.",                               \
+     .words = {{"ACTION", CLI_CHOICE, true, false, "show replace"}},                               \
      .flags = {{0, "now", NULL, "With replace: trust no earlier authority from now on.", NULL, 0}, \
-               {0, "certificate", "FILE", "With replace: the site's own authority.", NULL, CLI_FILE}, \
-               {0, "key", "FILE", "Its key, without a passphrase.", NULL, CLI_FILE}, \
-               {0, "own", NULL, "With replace: go from a site's authority to the cluster's own.", NULL, 0}, \
-               {0, "lifetime", "DURATION", "Let machines' certificates last this long from now on.", NULL, 0}}, \
-     .examples = {{"cluster authority", "show the trusted ones"}, \
-                  {"cluster authority replace", "make a new one"}, \
-                  {"cluster authority replace --now", "after its key has leaked"}}, \
-     .has_output = true, \
+               {0, "certificate", "FILE", "With replace: the site's own authority.", NULL,         \
+                CLI_FILE},                                                                         \
+               {0, "key", "FILE", "Its key, without a passphrase.", NULL, CLI_FILE},               \
+               {0, "own", NULL, "With replace: go from a site's authority to the cluster's own.",  \
+                NULL, 0},                                                                          \
+               {0, "lifetime", "DURATION",                                                         \
+                "Let machines' certificates last this long from now on.", NULL, 0}},               \
+     .examples = {{"cluster authority", "show the trusted ones"},                                  \
+                  {"cluster authority replace", "make a new one"},                                 \
+                  {"cluster authority replace --now", "after its key has leaked"}},                \
+     .has_output = true,                                                                           \
      .run = cli_cluster_authority}
