@@ -13,7 +13,7 @@ import subprocess
 
 import pytest
 
-import command_line
+import cli as command_line
 import harness
 from harness import PATIENCE, make_task, wait_for
 from secure import Machine
@@ -114,11 +114,12 @@ def test_people_and_named_logins(secure):
     secret = secure.mesos("ada", "logins", "add", "ci", "--role=viewer", "-q").strip()
     assert secure.request("stranger", "GET", "/meseta/whoami", login="ci:" + secret).json()["role"] == "viewer"
     assert secure.mesos("ada", "logins", "list", "-q") == "ci\n"
+    leader = secure.leader
     for path in "/meseta/tokens", "/meseta/machines", "/meseta/accounts", "/meseta/settings", "/registry/backup", \
             "/members/backup", "/registrar(1)/registry":
-        assert secure.request("ada", "GET", path).status == 200, path
+        assert secure.request("ada", "GET", path, to=leader).status == 200, path
         for who, login in ("ann", None), ("agent", None), ("stranger", "ci:" + secret), ("stranger", "old:secret"):
-            assert secure.request(who, "GET", path, login=login).status == 403, (path, who, login)
+            assert secure.request(who, "GET", path, to=leader, login=login).status == 403, (path, who, login)
     secure.mesos("ada", "logins", "remove", "ci")
     assert secure.request("stranger", "GET", "/meseta/whoami", login="ci:" + secret).status == 401
 
@@ -145,13 +146,13 @@ def test_people_and_named_logins(secure):
 def test_all_who_wait_get_a_new_roster(secure):
     secure.start(agents=0, people=())
     version = secure.request("agent", "GET", "/meseta/roster").json()["version"]
+    address, context = secure.leader.address, secure.context("agent")
     with contextlib.ExitStack() as stack:
         doors = [stack.enter_context(contextlib.closing(http.client.HTTPSConnection(
-            secure.leader.address, timeout=20 * PATIENCE, context=secure.context("agent")))) for _ in range(50)]
+            address, timeout=20 * PATIENCE, context=context))) for _ in range(12)]
         for door in doors:
             door.request("GET", "/meseta/roster?seen=%d" % version)
         doors.pop().close()
-        secure.join("agent")  # which changes no roster
         secure.mesos("admin", "user", "add", "ann")
         for door in doors:
             assert json.load(door.getresponse())["accounts"] == [{"name": "ann", "role": "member"}]

@@ -175,13 +175,17 @@ static void on_durable(void *ctx, int result, const struct error *err)
 {
     (void)err;
     struct commit *commit = ctx;
+    AUTO_BUF struct buf roster = commit->roster;
     struct error own;
-    if (result == 0 && commit->roster.size > 0 &&
-        membership_take_roster(commit->roster.data, commit->roster.size, &own) < 0)
-        log_error("Cannot use the new roster: %s", own.text);
+    commit->roster = BUF_INIT;
     if (result == 0 && commit->ends_founding)
         remove_founding(commit->shell);
+    // The answers come first, since the roster ends the open requests of an admin who has just
+    // removed herself. They leave only at the end of the turn.
     end_commit(commit, result == 0);
+    if (result == 0 && roster.size > 0 &&
+        membership_take_roster(roster.data, roster.size, &own) < 0)
+        log_error("Cannot use the new roster: %s", own.text);
 }
 
 struct batch {
