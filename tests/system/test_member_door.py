@@ -265,6 +265,17 @@ def test_the_door_follows_a_restore_and_a_new_address(secure):
     wait_for(lambda: "127.0.0.77" in openssl("x509", "-noout", "-text", "-in", machine.path("agent", "cert.pem")), 20, "the address")
 
 
+def test_a_machine_that_has_lost_its_address_takes_another(secure):
+    if not any(line.split()[1] == "00000000" for line in read("/proc/net/route").splitlines()):
+        pytest.skip("needs an address beside loopback")
+    machine, lost = secure.start(agents=0, people=()).join("agent"), "198.51.100.9"
+    change_json(machine.path("machine.json"), address=lost, address_is_given=False)
+    machine.start_door()
+    wait_for(lambda: lost not in read(machine.path("machine.json")), 20, "another address")
+    address = json.loads(read(machine.path("machine.json")))["address"]
+    assert "IP Address:" + address in openssl("x509", "-noout", "-text", "-in", machine.path("agent", "cert.pem"))
+
+
 class Standby(http.server.ThreadingHTTPServer):
     """A master that does not lead, and answers each request for the roster at once."""
 
