@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// In a secure cluster, the key of one machine cannot take another's agent.
+
+#include "world.h"
+
+#include <string.h>
+
+#define TO_AGENT(name) MESETA__LINK__TO_AGENT__TYPE__##name
+#define DESCRIPTION                                                                                \
+    "\"hostname\":\"h\",\"resources\":%s},\"version\":\"1.11.0\",\"pid\":\"slave(1)@10.0.0.1:"     \
+    "5051\""
+
+static struct end *connect_as(struct world *w, const char *machine)
+{
+    struct end *e = arena_zalloc(w->arena, sizeof(*e));
+    e->base.machine = machine;
+    return e;
+}
+
+// All agents of these tests claim the same address.
+static struct end *register_as(struct world *w, const char *machine)
+{
+    struct end *e = connect_as(w, machine);
+    end_send(w, e, "{\"type\":\"REGISTER\",\"register\":{\"agent\":{\"info\":{" DESCRIPTION "}}}",
+             amount(w, "cpus:1;mem:64"));
+    assert_non_null(end_next(e, TO_AGENT(REGISTERED)));
+    return e;
+}
+
+static bool may_return_as(struct world *w, const char *machine, const char *id)
+{
+    struct end *e = connect_as(w, machine);
+    end_send(w, e,
+             "{\"type\":\"REREGISTER\",\"reregister\":{\"agent\":{\"info\":{\"id\":{\"value\":"
+             "\"%s\"}," DESCRIPTION "}}}",
+             id, amount(w, "cpus:1;mem:64"));
+    return end_next(e, TO_AGENT(REREGISTERED)) != NULL;
+}
+
+static void test_an_id_stays_with_its_machine(void **state)
+{
+    (void)state;
+    struct world w;
+    world_begin(&w, NULL);
+    struct end *first = register_as(&w, "a1");
+    const char *id = first->agent_id;
+    assert_false(may_return_as(&w, "a2", id));
+    assert_false(first->closed);
+    world_fail_over(&w);
+    assert_false(may_return_as(&w, "a2", id));
+    world_pass(&w, 3600);
+    assert_true(map_has(&w.master->unreachable, id));
+    world_fail_over(&w);
+    assert_false(may_return_as(&w, "a2", id));
+    assert_true(may_return_as(&w, "a1", id));
+    world_end(&w);
+}
+
+static void test_an_id_from_before_the_lock_gets_an_owner(void **state)
+{
+    (void)state;
+    struct world w;
+    world_begin(&w, NULL);
+    const char *id = register_as(&w, NULL)->agent_id;
+    world_fail_over(&w);
+    assert_true(may_return_as(&w, "a1", id));
+    world_fail_over(&w);
+    assert_false(may_return_as(&w, "a2", id));
+    assert_true(may_return_as(&w, "a1", id));
+    world_end(&w);
+}
+
+static void test_only_its_own_machine_replaces_an_agent(void **state)
+{
+    (void)state;
+    struct world w;
+    world_begin(&w, NULL);
+    struct end *first = register_as(&w, "a1");
+    struct end *second = register_as(&w, "a1");
+    assert_false(map_has(&w.master->agents, first->agent_id));
+    register_as(&w, "a2");
+    assert_true(map_has(&w.master->agents, second->agent_id));
+    master_channel_revoke(w.master, &second->base, w.now);
+    world_settle(&w);
+    register_as(&w, "a2");
+    assert_true(map_has(&w.master->unreachable, second->agent_id));
+    world_end(&w);
+}
+
+static void test_no_update_for_the_task_of_another_machine(void **state)
+{
+    (void)state;
+    struct world w;
+    world_begin(&w, NULL);
+    struct stream *s = arena_zalloc(w.arena, sizeof(*s));
+    struct end *own = register_as(&w, "a1");
+    stream_subscribe(&w, s, "{\"framework_info\":{\"user\":\"u\",\"name\":\"f\"}}");
+    world_pass(&w, 1);
+    stream_call(&w, s,
+                "\"type\":\"ACCEPT\",\"accept\":{\"offer_ids\":[{\"value\":\"%s\"}],\"operations\":"
+                "[{\"type\":\"LAUNCH\",\"launch\":{\"task_infos\":[{\"name\":\"t\",\"task_id\":{"
+                "\"value\":\"t\"},\"agent_id\":{\"value\":\"%s\"},\"command\":{\"value\":\"x\"},"
+                "\"resources\":%s}]}}]}",
+                stream_offer(s)->id->value, own->agent_id, amount(&w, "cpus:0.5;mem:32"));
+    end_update(&w, register_as(&w, "a2"), s->framework_id, "t", "TASK_FAILED", 'a');
+    assert_null(stream_next(s, MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE));
+    end_update(&w, own, s->framework_id, "t", "TASK_RUNNING", 'b');
+    assert_non_null(stream_next(s, MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE));
+    world_end(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_an_id_stays_with_its_machine),
+        cmocka_unit_test(test_an_id_from_before_the_lock_gets_an_owner),
+        cmocka_unit_test(test_only_its_own_machine_replaces_an_agent),
+        cmocka_unit_test(test_no_update_for_the_task_of_another_machine),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
