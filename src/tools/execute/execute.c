@@ -26,7 +26,6 @@
 #include "model/resources.h"
 #include "model/task_state.h"
 #include "net/membership_client.h"
-#include <unistd.h>
 
 #define EXIT_TIMEOUT_NS (5 * NS_PER_S) // for the response to the last call
 #define ASK_MIN_NS (5 * NS_PER_S)      // first delay before reconciling; most agents return sooner
