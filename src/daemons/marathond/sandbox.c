@@ -3,7 +3,8 @@
 // GET /agent/AGENT_ID/files/browse, /read and /download show sandboxes to the page. A browser on
 // this service's page may not call the agents or the master, and has no password for them. So the
 // service asks the master with its own principal, but only for sandboxes of its own tasks. Anybody
-// who may change apps could read those through an app anyway; users.c limits the others.
+// who may change apps could read those through an app anyway; users.c limits the others. In a
+// secure cluster the service names its client, and the agent checks whose sandbox it is.
 //
 // GET /agent?task=ID returns what the master knows about a task, above all its agent.
 

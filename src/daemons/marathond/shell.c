@@ -8,7 +8,8 @@
 //
 // The service asks the master for the task's agent and container, and then asks that agent for a
 // session (LAUNCH_NESTED_CONTAINER_SESSION). It sends no credentials to the agent, which could be
-// anybody's. So an agent that requires a login refuses the shell.
+// anybody's. So an agent that requires a login refuses the shell. In a secure cluster the service
+// names its client instead, and the agent checks whose task it is.
 
 #include <string.h>
 
@@ -224,7 +225,8 @@ static void on_session_end(void *ctx, struct http_call *call, const struct error
             : mem_printf("The agent refuses a shell (%d): %.*s", s->status,
                          (int)(s->body.size < 1000 ? s->body.size : 1000),
                          s->body.size > 0 ? s->body.data : "");
-    fail(s, s->status == 401 ? 403 : 502, text);
+    bool is_forbidden = s->status == 401 || (s->status == 403 && s->client_name != NULL);
+    fail(s, is_forbidden ? 403 : 502, text);
 }
 
 // ---- finding the task's agent ----
@@ -410,7 +412,8 @@ void shell_serve(void *ctx, struct http_request *r)
         return;
     }
     LIST_FOREACH (&server->shells, struct shell, link, s) {
-        if (s->stream != NULL && strcmp(s->id, id + strlen("/shell/")) == 0) {
+        bool is_own = s->client_name == NULL || text_is_equal(s->client_name, api_speak_for(r));
+        if (s->stream != NULL && is_own && strcmp(s->id, id + strlen("/shell/")) == 0) {
             type(s, r);
             return;
         }

@@ -41,6 +41,9 @@ int cli_app_service(struct cli *cli, const struct address **ret_service, struct 
 // HOST[:PORT], perhaps after http:// or https://.
 int cli_app_parse_service(const char *text, struct address *ret_service, struct error *err);
 #define CLI_SERVICE_VARIABLE "MARATHON_HTTP_CREDENTIALS"
+// Returns whether NAME=VALUE is the service's password, and the cluster is a secure one. A job does
+// not inherit it then, since its machine's door speaks for its user.
+bool cli_app_withholds(struct cli *cli, const char *pair);
 void cli_app_log_in(struct cli *cli, struct cli_request *request); // sets its principal and secret
 const char *cli_app_state(const struct json_tree *app);            // "running"
 // Sends one request to mesos-marathon. `ret_json` may be NULL. An error carries the service's text;

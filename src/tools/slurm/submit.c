@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_membership.h"
+#include "cli/cli_parts.h"
 #include "slurm/slurm.h"
 
 #define NO_SUCH_NODES "Requested node configuration is not available"
@@ -325,7 +326,7 @@ static int put_dependency(struct job *job, struct error *err)
 // ---- what it finds ----
 
 // A job that submits a job must not pass on the description of itself.
-static struct words export_variables(const struct slurm *s)
+static struct words export_variables(struct slurm *s)
 {
     static const char *const kept[] = {"SLURM_CONF=", "SLURM_TIME_FORMAT=", "SLURM_MPI_TYPE="};
     struct words own = {.arena = s->arena};
@@ -336,7 +337,7 @@ static struct words export_variables(const struct slurm *s)
                           text_starts_with(pair, "CUDA_VISIBLE_DEVICES=");
         for (size_t i = 0; i < ARRAY_COUNT(kept); i++)
             is_dropped = is_dropped && !text_starts_with(pair, kept[i]);
-        if (!is_dropped)
+        if (!is_dropped && !cli_app_withholds(&s->cli, pair))
             words_add(&own, pair);
     }
     return slurm_export(slurm_option(&s->options, "export"), &own);

@@ -159,6 +159,18 @@ void cli_app_log_in(struct cli *cli, struct cli_request *request)
     request->secret = colon != NULL ? colon + 1 : cli->config.service_secret;
 }
 
+bool cli_app_withholds(struct cli *cli, const char *pair)
+{
+    const struct address *address;
+    struct error ignored; // the submission reports it
+    if (!text_starts_with(pair, CLI_SERVICE_VARIABLE "="))
+        return false;
+    if (text_starts_with(pair, CLI_SERVICE_VARIABLE "=file://"))
+        return false;
+    (void)cli_app_service(cli, &address, &ignored); // which finds the membership
+    return membership_is_used();
+}
+
 int cli_app_ask(struct cli *cli, const char *method, const char *target, const char *body,
                 struct json_tree **ret_json, struct error *err)
 {

@@ -209,7 +209,8 @@ static int take_surroundings(const struct order *o, struct error *err)
     if (user != NULL)
         json_tree_set(o->run, "user", text_of(o, arena_strdup(o->cli->arena, user->pw_name)));
     for (char **one = environ; *one != NULL; one++)
-        add_variable(o, *one, NULL);
+        if (!cli_app_withholds(o->cli, *one))
+            add_variable(o, *one, NULL);
     return 0;
 }
 
