@@ -19,6 +19,7 @@
 #include <linux/mount.h>
 
 #include "contain.h"
+#include "container/sandbox_open.h"
 #include "container/user_namespace.h"
 
 // The namespace that this process was in before it got its own.
@@ -102,7 +103,7 @@ static int open_entry(int parent, const char *name, bool is_directory)
 
 int contain_place_beneath(const char *base, const char *path, bool is_directory)
 {
-    int fd = open(base, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    int fd = sandbox_open(base, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     for (const char *at = path; fd >= 0 && *at != '\0'; at += *at == '/') {
         char name[NAME_MAX + 2]; // the kernel refuses one that was cut to this
         size_t size = strcspn(at, "/");
@@ -136,7 +137,7 @@ int contain_make_secret(const struct contain_mount *mount, uid_t uid, gid_t gid,
                         size_t size)
 {
     int context = (int)syscall(SYS_fsopen, "ramfs", FSOPEN_CLOEXEC);
-    int place = open(mount->sandbox, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int place = sandbox_open(mount->sandbox, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (context < 0 || place < 0 ||
         syscall(SYS_fsconfig, context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
         contain_fail("Failed to make a file system for secrets", NULL);

@@ -21,6 +21,7 @@
 
 #include "contain.h"
 #include "container/order.h"
+#include "container/sandbox_open.h"
 #include "supervise.h"
 
 static _Noreturn void end_with(const struct order_reply *reply)
@@ -426,8 +427,11 @@ static void enter_directory(const struct plan *plan)
             contain_fail("Failed to change to the directory", plan->directory);
         close(fd);
         close(root);
-    } else if (chdir(plan->directory) < 0) {
-        contain_fail("Failed to change to the directory", plan->directory);
+    } else {
+        int fd = sandbox_open(plan->directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+        if (fd < 0 || fchdir(fd) < 0)
+            contain_fail("Failed to change to the directory", plan->directory);
+        close(fd);
     }
 }
 
@@ -491,10 +495,10 @@ static void set_rlimits(struct order_reader reader)
 
 // Without root the score cannot go below the one that systemd gave to the user's session. The
 // process then keeps the agent's.
-static void set_oom_score(const char *score)
+static void set_oom_score(int proc, const char *score)
 {
     static const char file[] = "/proc/self/oom_score_adj";
-    int fd = open(file, O_WRONLY | O_CLOEXEC);
+    int fd = openat(proc, file + strlen("/proc/"), O_WRONLY | O_CLOEXEC);
     if (fd < 0)
         contain_fail("Failed to open", file);
     if (write(fd, score, strlen(score)) < 0 && (errno != EACCES || geteuid() == 0))
@@ -520,6 +524,7 @@ int main(void)
         .shm = -1,
         .shm_size = -1,
     };
+    int proc = open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC); // before a volume can replace it
     make_room(&plan, reader);
     struct order_reader start = reader;
     struct order_record record;
@@ -536,7 +541,7 @@ int main(void)
     if (plan.is_supervised && plan.supervision.processes == NULL)
         begin_supervision(&plan);
     if (plan.oom_score != NULL)
-        set_oom_score(plan.oom_score);
+        set_oom_score(proc, plan.oom_score);
     if (plan.has_terminal && ioctl(STDIN_FILENO, TIOCSCTTY, 0) < 0)
         contain_fail("Failed to take the terminal", NULL);
     // The filter comes before the change of user, whose system calls any usual profile allows.

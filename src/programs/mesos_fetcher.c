@@ -27,6 +27,7 @@
 #include "container/fetch_steps.h"
 #include "container/fetch_talk.h"
 #include "container/order.h"
+#include "container/sandbox_open.h"
 #include "container/uri.h"
 
 struct item {
@@ -342,7 +343,7 @@ static int become_user(const struct job *job, struct error *err)
 
 static int prepare(struct job *job, struct error *err)
 {
-    job->sandbox_fd = open(job->sandbox, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    job->sandbox_fd = sandbox_open(job->sandbox, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (job->sandbox_fd < 0 || fchdir(job->sandbox_fd) < 0)
         return error_errno(err, -errno, "Failed to change to the sandbox '%s'", job->sandbox);
     for (size_t i = 0; i < job->item_count; i++) {

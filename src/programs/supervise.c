@@ -32,6 +32,10 @@ static bool kill_children(void)
     bool has_found = false;
     int pid;
     while (fscanf(list, "%d", &pid) == 1) {
+        // A volume may have replaced /proc, so only the kernel's word counts.
+        siginfo_t info;
+        if (waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT | __WALL) < 0)
+            continue;
         has_found = true;
         kill(pid, SIGKILL);
     }

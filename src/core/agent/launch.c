@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "model/framework.h"
 #include "model/resources.h"
 #include "wire/wire.h"
@@ -87,6 +88,7 @@ struct container_spec *agent_executor_describe(const struct agent_executor *exec
     spec->limits = agent_executor_limits(executor);
     spec->outlives_agent = agent_framework_is_durable(executor->framework);
     spec->is_command_task = executor->is_generated;
+    spec->is_among_strangers = acls_has_roster(executor->framework->agent->options.acls);
     spec->is_docker = agent_executor_is_docker(executor);
     return spec;
 }
@@ -185,6 +187,16 @@ static const char *find_loose_limit(const struct run *run)
 // The master asks for a new executor, so it does not know the running one. That one is shut down.
 static const char one_too_many[] = "Master wants to launch executor, but one already exists";
 
+// Whether a person's task would run as the agent's user, who has the agent's key.
+static bool lends_own_user(const struct agent_options *options, const char *principal,
+                           const char *user)
+{
+    if (options->switch_user || text_is_equal(user, options->own_user))
+        return false;
+    return acls_find_standing(options->acls, principal).rank == RANK_MEMBER ||
+           acls_find_standing(options->acls, user).rank != RANK_UNLISTED;
+}
+
 // Returns an error text if the agent's ACLs forbid the framework to run a task as its user.
 static const char *find_stranger(const struct run *run, const struct agent_framework *framework,
                                  Mesos__V1__TaskStatus__Reason *ret_reason)
@@ -204,13 +216,14 @@ static const char *find_stranger(const struct run *run, const struct agent_frame
                                          user, &decision.reason);
         if (run->agent->options.is_audited)
             run->agent->ops.decided(run->agent->ctx, &decision);
-        if (decision.is_allowed)
+        if (decision.is_allowed && !lends_own_user(&run->agent->options, info->principal, user))
             continue;
         *ret_reason = run->is_group ? MESOS__V1__TASK_STATUS__REASON__REASON_TASK_GROUP_UNAUTHORIZED
                                     : MESOS__V1__TASK_STATUS__REASON__REASON_TASK_UNAUTHORIZED;
         return arena_printf(run->arena,
-                            "Not authorized to launch task %s of framework %s under user '%s'",
-                            run->tasks[i]->task_id->value, framework->id, user);
+                            "Not authorized to launch task %s of framework %s under user '%s'%s",
+                            run->tasks[i]->task_id->value, framework->id, user,
+                            decision.is_allowed ? ": this agent has --no-switch_user" : "");
     }
     return NULL;
 }

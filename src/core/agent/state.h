@@ -287,3 +287,9 @@ struct resources *agent_used_resources(const struct agent *agent);
 // The capabilities that the agent announces to the master.
 size_t agent_capabilities(const Mesos__V1__AgentInfo__Capability__Type **ret_types);
 const char *agent_executor_state_name(enum agent_executor_state state); // "REGISTERING"
+
+// What a nested container asks for that the executor may not have in a secure cluster, or NULL.
+// The executor runs as `user`. `command` and `container` may be NULL.
+const char *agent_executor_find_privilege(const struct agent_executor *executor, const char *user,
+                                          const Mesos__V1__CommandInfo *command,
+                                          const Mesos__V1__ContainerInfo *container);

@@ -314,8 +314,8 @@ static bool is_about(const struct acls *acls, const struct rule *rule, const cha
     return matches(&rule->principals, name, false);
 }
 
-static bool rules_allow(const struct acls *acls, const char *principal, enum action action,
-                        const char *object, struct acls_reason *ret_reason)
+bool acls_rules_allow(const struct acls *acls, const char *principal, enum action action,
+                      const char *object, struct acls_reason *ret_reason)
 {
     const struct kind *kind = &kinds[action];
     struct acls_reason reason = {.kind = acls != NULL ? kind->name : NULL};
@@ -336,7 +336,7 @@ static bool rules_allow(const struct acls *acls, const char *principal, enum act
     return is_allowed;
 }
 
-static bool rules_allow_all(const struct acls *acls, const char *principal, enum action action)
+bool acls_rules_allow_all(const struct acls *acls, const char *principal, enum action action)
 {
     for (size_t i = 0; acls != NULL && i < acls->lists[action].count; i++) {
         const struct rule *rule = &acls->lists[action].rules[i];
@@ -352,7 +352,7 @@ static bool rules_allow_all(const struct acls *acls, const char *principal, enum
 
 static bool rules_allow_any(const struct acls *acls, const char *principal, enum action action)
 {
-    bool is_allowed = rules_allow(acls, principal, action, NULL, NULL);
+    bool is_allowed = acls_rules_allow(acls, principal, action, NULL, NULL);
     for (size_t i = 0; !is_allowed && i < acls->lists[action].count; i++) {
         const struct rule *rule = &acls->lists[action].rules[i];
         is_allowed = is_about(acls, rule, principal) && rule->principals.type != ENTITY_NONE &&
@@ -371,7 +371,7 @@ bool acls_allow(const struct acls *acls, const char *principal, enum action acti
             ? rank_find_refusal(acls_find_standing(acls, principal), action, object)
             : NULL;
     if (refusal == NULL)
-        return rules_allow(acls, principal, action, object, ret_reason);
+        return acls_rules_allow(acls, principal, action, object, ret_reason);
     if (ret_reason != NULL)
         *ret_reason = (struct acls_reason){.rank = refusal};
     return false;
@@ -387,7 +387,7 @@ static enum reach find_reach(const struct acls *acls, const char *principal, enu
 bool acls_allow_all(const struct acls *acls, const char *principal, enum action action)
 {
     return find_reach(acls, principal, action) == REACH_ALL &&
-           rules_allow_all(acls, principal, action);
+           acls_rules_allow_all(acls, principal, action);
 }
 
 bool acls_allow_any(const struct acls *acls, const char *principal, enum action action)

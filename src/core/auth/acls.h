@@ -38,7 +38,7 @@ struct standing acls_find_standing(const struct acls *acls, const char *principa
 struct acls_reason {
     const char *kind; // such as "run_tasks"; NULL: no ACLs apply
     size_t rule;      // counted from 1; 0: `permissive` decided
-    const char *rank; // why the principal's rank refused, as a constant phrase; else NULL
+    const char *rank; // why the principal's rank refused, as a phrase; else NULL
 };
 
 // Whether `principal` (NULL: anonymous) may perform the action on `object`, which is a role, a
@@ -59,6 +59,10 @@ struct acls_decision {
 
 // Whether `principal` may perform the action on every possible object.
 bool acls_allow_all(const struct acls *acls, const char *principal, enum action action);
+// As acls_allow and acls_allow_all, but by the rules alone. The caller accounts for the rank.
+bool acls_rules_allow(const struct acls *acls, const char *principal, enum action action,
+                      const char *object, struct acls_reason *ret_reason);
+bool acls_rules_allow_all(const struct acls *acls, const char *principal, enum action action);
 // Whether it may on some object. False is certain; an earlier rule may still overrule a true.
 bool acls_allow_any(const struct acls *acls, const char *principal, enum action action);
 // Whether the action's rules can name objects. If so, the caller must check each object.

@@ -16,7 +16,7 @@ enum action {
     ACTION_AS_EXECUTOR,   // an executor's call on its own behalf
     ACTION_ANY_RANK,      // needs a login only, and an agent's key will do
     ACTION_ADMINISTER,    // in a secure cluster, only for its admins
-    ACTION_VIEW_SECRETS,  // the commands, labels and messages in a user's tasks and frameworks
+    ACTION_VIEW_SECRETS,  // commands, containers and messages of a user's tasks, and more
     ACTION_ACCESS_MESOS_LOG,
     ACTION_ACCESS_SANDBOX,
     ACTION_ATTACH_CONTAINER_INPUT,

@@ -2,10 +2,18 @@
 //
 // Checks frameworks, agents, tasks and operations against --acls. Other operator calls are
 // authorized before they reach the core (src/daemons/api/gate.h).
+//
+// In a secure cluster, an id names its owner behind its first dot: a member's Unix account in a
+// framework's id, and the machine in an agent's. So a new leader knows whose an id is, although it
+// has no record, and need not believe what agents report.
 
 #include <string.h>
 
+#include "auth/privileges.h"
+#include "base/text.h"
 #include "master/internal.h"
+
+enum { MEMBER_FRAMEWORKS_MAX = 100 };
 
 // Whether checks can be skipped: there are no ACLs and no audit log.
 static bool is_open(const struct master *m)
@@ -25,13 +33,74 @@ static bool allows(const struct master *m, const char *principal, enum action ac
     return decision.is_allowed;
 }
 
+// The reason why the principal's rank refuses, as the end of a sentence; or "".
+static const char *explain_rank(const struct master *m, const char *principal, enum action action,
+                                const char *object)
+{
+    struct acls_reason reason;
+    (void)acls_allow(m->options.acls, principal, action, object, &reason);
+    return reason.rank != NULL ? arena_printf(m->scratch, ": %s", reason.rank) : "";
+}
+
+// Audits a refusal that the table of ranks cannot express.
+static void audit_refusal(const struct master *m, const char *principal, enum action action,
+                          const char *about, const char *why)
+{
+    const struct acls_decision decision = {
+        .principal = principal, .action = action, .about = about, .reason.rank = why};
+    if (m->options.is_audited)
+        m->ops->decided(m->ctx, &decision);
+}
+
+// NULL if the id names none.
+static const char *find_owner(const char *id)
+{
+    const char *dot = strchr(id, '.');
+    return dot != NULL ? dot + 1 : NULL;
+}
+
 // ---- frameworks ----
+
+const char *master_member_user(const struct master *m, const Mesos__V1__FrameworkInfo *info)
+{
+    struct standing standing = acls_find_standing(m->options.acls, info->principal);
+    return standing.rank == RANK_MEMBER ? standing.user : NULL;
+}
+
+static int check_member(const struct master *m, const Mesos__V1__FrameworkInfo *info,
+                        const char *user, struct error *err)
+{
+    bool has_id = info->id != NULL && info->id->value[0] != '\0';
+    if (strcmp(info->user, user) != 0)
+        return error_set(err, -EACCES,
+                         "A member's framework runs as her own account: set its user to '%s', not "
+                         "'%s'",
+                         user, info->user);
+    if (has_id && !text_is_equal(find_owner(info->id->value), user))
+        return error_set(
+            err, -EACCES,
+            "Framework %s is not of the member '%s', whose ids end in '.%s'. Subscribe "
+            "without an id",
+            info->id->value, info->principal, user);
+    bool is_new = !has_id || !map_has(&m->frameworks, info->id->value);
+    if (is_new && master_principal_count_frameworks(m, info->principal) >= MEMBER_FRAMEWORKS_MAX)
+        return error_set(
+            err, -EACCES,
+            "A member may have %d frameworks at a time. End one, or submit jobs instead",
+            MEMBER_FRAMEWORKS_MAX);
+    return 0;
+}
 
 int master_authorize_framework(const struct master *m, const Mesos__V1__FrameworkInfo *info,
                                struct error *err)
 {
     if (is_open(m))
         return 0;
+    const char *user = master_member_user(m, info);
+    if (user != NULL && check_member(m, info, user, err) < 0) {
+        audit_refusal(m, info->principal, ACTION_REGISTER_FRAMEWORK, info->name, err->text);
+        return -EACCES;
+    }
     const char **roles;
     size_t count = framework_roles(info, m->scratch, &roles), refused_count = 0;
     const char **refused = arena_calloc(m->scratch, count + 1, sizeof(*refused));
@@ -43,11 +112,26 @@ int master_authorize_framework(const struct master *m, const Mesos__V1__Framewor
     // Our text then names the refused roles; Mesos' does not.
     bool is_partly = refused_count < count;
     return error_set(
-        err, -EACCES, "Not authorized to register framework %s with roles { %s }%s%s%s",
+        err, -EACCES, "Not authorized to register framework %s with roles { %s }%s%s%s%s",
         info->id != NULL ? info->id->value : "", master_join_texts(m->scratch, roles, count),
         is_partly ? ", of which it may not have { " : "",
         is_partly ? master_join_texts(m->scratch, refused, refused_count) : "",
-        is_partly ? " }" : "");
+        is_partly ? " }" : "",
+        explain_rank(m, info->principal, ACTION_REGISTER_FRAMEWORK, refused[0]));
+}
+
+// What a member's task asks for beyond her rights, or NULL.
+static const char *find_privilege(const struct framework *f, const Mesos__V1__TaskInfo *task,
+                                  const Mesos__V1__ExecutorInfo *executor)
+{
+    const char *user = master_member_user(f->master, f->info);
+    if (user == NULL)
+        return NULL;
+    // She may have subscribed as an admin. Executors that name no user run as the framework's.
+    if (strcmp(f->info->user, user) != 0)
+        return "another user's account";
+    const char *found = privileges_find_in_task(task, user);
+    return found != NULL ? found : privileges_find_in_executor(executor, user);
 }
 
 const char *master_authorize_task(const struct framework *f, const Mesos__V1__TaskInfo *task,
@@ -61,11 +145,19 @@ const char *master_authorize_task(const struct framework *f, const Mesos__V1__Ta
         user = executor->command->user;
     if (user == NULL)
         user = f->info->user;
-    if (allows(m, f->info->principal, ACTION_RUN_TASK, user, task->task_id->value))
+    const char *principal = f->info->principal, *id = task->task_id->value;
+    const char *privilege = find_privilege(f, task, executor);
+    if (privilege != NULL) {
+        const char *why = arena_printf(m->scratch, "only an admin may ask for %s", privilege);
+        audit_refusal(m, principal, ACTION_RUN_TASK, id, why);
+        return arena_printf(m->scratch, "Not authorized to launch task %s of framework %s: %s", id,
+                            f->id, why);
+    }
+    if (allows(m, principal, ACTION_RUN_TASK, user, id))
         return NULL;
     return arena_printf(m->scratch,
-                        "Not authorized to launch task %s of framework %s under user '%s'",
-                        task->task_id->value, f->id, user);
+                        "Not authorized to launch task %s of framework %s under user '%s'%s", id,
+                        f->id, user, explain_rank(m, principal, ACTION_RUN_TASK, user));
 }
 
 // ---- operations ----
@@ -82,9 +174,9 @@ static void check(struct authorizing *a, enum action action, const char *object)
     if (a->refused != NULL || allows(a->m, a->principal, action, object, a->about))
         return;
     const char *quote = object != NULL ? "'" : "";
-    a->refused =
-        arena_printf(a->m->scratch, "Not authorized to perform action %s on %s%s%s",
-                     action_name(action), quote, object != NULL ? object : "ANY object", quote);
+    a->refused = arena_printf(a->m->scratch, "Not authorized to perform action %s on %s%s%s%s",
+                              action_name(action), quote, object != NULL ? object : "ANY object",
+                              quote, explain_rank(a->m, a->principal, action, object));
 }
 
 static const char *innermost_role(const Mesos__V1__Resource *r)
@@ -170,6 +262,55 @@ const char *master_authorize_operation(const struct master *m, const char *princ
 
 // ---- agents ----
 
+const char *master_agent_machine_name(const struct master *m, const char *principal)
+{
+    if (acls_find_standing(m->options.acls, principal).rank != RANK_AGENT)
+        return NULL;
+    return principal + strlen(PRINCIPAL_AGENT_PREFIX);
+}
+
+// An agent that registered before its cluster was locked has no owner in its id.
+static bool is_of_another_machine(const struct master *m, const char *id, const char *principal)
+{
+    const char *owner = find_owner(id);
+    if (owner != NULL)
+        return !text_is_equal(owner, master_agent_machine_name(m, principal));
+    const struct agent *a = map_get(&m->agents, id);
+    if (a == NULL || a->channel == NULL)
+        return false;
+    return master_agent_machine_name(m, a->channel->principal) != NULL &&
+           !text_is_equal(a->channel->principal, principal);
+}
+
+int master_authorize_agent_id(const struct master *m, const char *principal,
+                              const Meseta__Link__AgentDescription *description, const char *id,
+                              struct error *err)
+{
+    if (!acls_has_roster(m->options.acls))
+        return 0;
+    if (id != NULL && is_of_another_machine(m, id, principal))
+        return error_set(err, -EACCES,
+                         "agent %s is of another machine. If this machine has a new name, run "
+                         "`mesos agent gone %s`, and it registers anew",
+                         id, id);
+    const struct agent *old = map_get(&m->agents_by_pid, description->pid);
+    if (old != NULL && is_of_another_machine(m, old->id, principal))
+        return error_set(err, -EACCES,
+                         "agent %s of another machine has the same address. Wait until that is "
+                         "unreachable, or run `mesos agent gone %s`",
+                         old->id, old->id);
+    return 0;
+}
+
+// An agent's key may register any reservations that the rules allow.
+static bool may_provide(const struct master *m, const char *principal, const char *role,
+                        const char *hostname)
+{
+    if (master_agent_machine_name(m, principal) != NULL)
+        return acls_rules_allow(m->options.acls, principal, ACTION_RESERVE_RESOURCES, role, NULL);
+    return allows(m, principal, ACTION_RESERVE_RESOURCES, role, hostname);
+}
+
 int master_authorize_agent(const struct master *m, const char *principal,
                            const Mesos__V1__AgentInfo *info, struct error *err)
 {
@@ -178,8 +319,7 @@ int master_authorize_agent(const struct master *m, const char *principal,
         const char *role = r->n_reservations > 0 ? innermost_role(r)
                            : r->role != NULL     ? r->role
                                                  : "*";
-        if (strcmp(role, "*") != 0 &&
-            !allows(m, principal, ACTION_RESERVE_RESOURCES, role, info->hostname))
+        if (strcmp(role, "*") != 0 && !may_provide(m, principal, role, info->hostname))
             return error_set(err, -EACCES,
                              "Not authorized to register agent providing resources reserved for "
                              "role '%s' %s%s",

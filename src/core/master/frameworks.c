@@ -209,10 +209,12 @@ static void set_info(struct framework *f, const Mesos__V1__FrameworkInfo *info,
 }
 
 // Returns an unused id. A scheduler may have chosen one that looks like ours.
-static char *make_id(struct master *m)
+static char *make_id(struct master *m, const Mesos__V1__FrameworkInfo *info)
 {
+    const char *owner = master_member_user(m, info);
     for (;;) {
-        char *id = mem_printf("%s-%04" PRIu64, m->id, m->next_framework++);
+        char *id = mem_printf("%s-%04" PRIu64 "%s%s", m->id, m->next_framework++,
+                              owner != NULL ? "." : "", owner != NULL ? owner : "");
         if (!map_has(&m->frameworks, id) && !map_has(&m->completed_ids, id))
             return id;
         mem_free(id);
@@ -227,7 +229,7 @@ struct framework *master_framework_add(struct master *m, const Mesos__V1__Framew
     f->magic = FRAMEWORK_MAGIC;
     f->master = m;
     bool has_id = info->id != NULL && info->id->value[0] != '\0';
-    f->id = has_id ? mem_strdup(info->id->value) : make_id(m);
+    f->id = has_id ? mem_strdup(info->id->value) : make_id(m, info);
     f->may_be_elsewhere = has_id; // an earlier master may have launched its tasks
     CHECK(!map_has(&m->frameworks, f->id));
     f->heartbeat.run = send_heartbeat;
@@ -402,6 +404,14 @@ static void subscribe_known(struct framework *f, Mesos__V1__Scheduler__Call__Sub
 {
     struct master *m = f->master;
     Mesos__V1__FrameworkInfo *info = call->framework_info;
+    // In a secure cluster the scheduler has proven its right to the id. An agent's word counts
+    // less.
+    if (f->recovered && acls_has_roster(m->options.acls)) {
+        master_before_framework(f);
+        master_principal_remove(f);
+        set_info(f, info, NULL, 0);
+        master_principal_add(f);
+    }
     // The user and the checkpoint flag cannot change. New values are ignored, as in Mesos.
     info->user = f->info->user;
     info->has_checkpoint = f->info->has_checkpoint;

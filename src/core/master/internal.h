@@ -98,6 +98,7 @@ enum limit_result master_limit_call(struct framework *f, Mesos__V1__Scheduler__C
                                     const char *stream_id, void *waiter, struct error *err);
 // Call counters per principal. They exist while the principal has a framework.
 void master_principal_add(struct framework *f);
+size_t master_principal_count_frameworks(const struct master *m, const char *name);
 void master_principal_remove(struct framework *f);
 void master_principal_count(struct framework *f, bool is_processed);
 void master_principals_put(const struct master *m,
@@ -107,6 +108,14 @@ void master_principals_put(const struct master *m,
 // These two return -EACCES with Mesos' text.
 int master_authorize_framework(const struct master *m, const Mesos__V1__FrameworkInfo *info,
                                struct error *err);
+// The Unix account of the member whose framework this is. NULL: it is no member's.
+const char *master_member_user(const struct master *m, const Mesos__V1__FrameworkInfo *info);
+// The machine's name in the principal of an agent's key, else NULL.
+const char *master_agent_machine_name(const struct master *m, const char *principal);
+// Refuses an agent that claims another machine's id or address. `id` is NULL for a new agent.
+int master_authorize_agent_id(const struct master *m, const char *principal,
+                              const Meseta__Link__AgentDescription *description, const char *id,
+                              struct error *err);
 int master_authorize_agent(const struct master *m, const char *principal,
                            const Mesos__V1__AgentInfo *info, struct error *err);
 // Returns the reason for a refusal, or NULL. `executor` runs the task and may be NULL.
@@ -446,6 +455,8 @@ void master_task_make_unreachable(struct task *t); // moves it to the unreachabl
 void master_task_free(struct task *t);
 void master_task_report_end(const struct task *t, const char *hostname); // see ops->task_ended
 bool master_task_state_counts(Mesos__V1__TaskState state); // whether it holds resources
+// In a secure cluster: whether the task is another agent's, so that `a` has no say about it.
+bool master_task_is_foreign(const struct agent *a, const struct framework *f, const char *task_id);
 void master_agent_status_update(struct agent *a, Meseta__Link__ToMaster__StatusUpdate *message);
 void master_call_acknowledge(struct framework *f, Mesos__V1__Scheduler__Call__Acknowledge *call);
 // Copies health, check status and container status from the task's latest status.

@@ -215,6 +215,12 @@ void master_principal_add(struct framework *f)
     p->framework_count++;
 }
 
+size_t master_principal_count_frameworks(const struct master *m, const char *name)
+{
+    const struct principal *p = map_get(&m->principals, name);
+    return p != NULL ? p->framework_count : 0;
+}
+
 void master_principal_remove(struct framework *f)
 {
     const char *name = f->info->principal;

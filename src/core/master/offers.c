@@ -24,10 +24,26 @@ int64_t master_filters_refuse_ns(const Mesos__V1__Filters *filters)
     return (int64_t)(seconds * (double)NS_PER_S);
 }
 
+// How long a member's framework may hold an offer, and how long it then does without.
+#define MEMBER_OFFER_NS (30 * NS_PER_S)
+
+static void rescind(struct offer *o, int64_t refuse_ns);
+
+// Without the filter, a member's framework would get the same offer again: its share is the lowest.
 static void expire(struct timer *timer, struct instant now)
 {
     (void)now;
-    master_offer_rescind(CONTAINER_OF(timer, struct offer, timeout));
+    struct offer *o = CONTAINER_OF(timer, struct offer, timeout);
+    rescind(o, master_member_user(o->master, o->framework->info) != NULL ? MEMBER_OFFER_NS : -1);
+}
+
+// 0: the framework may hold its offers for ever.
+static int64_t find_timeout_ns(const struct framework *f)
+{
+    int64_t timeout_ns = f->master->options.offer_timeout_ns;
+    if (master_member_user(f->master, f->info) == NULL)
+        return timeout_ns;
+    return timeout_ns > 0 && timeout_ns < MEMBER_OFFER_NS ? timeout_ns : MEMBER_OFFER_NS;
 }
 
 void master_offer_arrived(void *ctx, const char *framework_id, const char *role,
@@ -60,8 +76,9 @@ void master_offer_arrived(void *ctx, const char *framework_id, const char *role,
     allocator_note_open_offer(m->allocator, o->resources, 1);
     f->offered_others += resources_add_scalars(f->offered, o->resources);
     map_add_borrowed(&m->offers, o->id, o);
-    if (m->options.offer_timeout_ns > 0)
-        timer_set_timeout(&m->timers, &o->timeout, m->now, m->options.offer_timeout_ns);
+    int64_t timeout_ns = find_timeout_ns(f);
+    if (timeout_ns > 0)
+        timer_set_timeout(&m->timers, &o->timeout, m->now, timeout_ns);
 }
 
 void master_offer_remove(struct offer *o)
@@ -91,7 +108,7 @@ void master_offer_discard(struct offer *o, int64_t refuse_ns)
     master_offer_remove(o);
 }
 
-void master_offer_rescind(struct offer *o)
+static void rescind(struct offer *o, int64_t refuse_ns)
 {
     struct framework *f = o->framework;
     struct arena *arena = o->master->scratch;
@@ -101,7 +118,12 @@ void master_offer_rescind(struct offer *o)
     event->rescind->offer_id = master_make_offer_id(arena, o->id);
     f->offers_rescinded++;
     master_framework_send(f, event);
-    master_offer_discard(o, -1);
+    master_offer_discard(o, refuse_ns);
+}
+
+void master_offer_rescind(struct offer *o)
+{
+    rescind(o, -1);
 }
 
 // Turns the agent's pid, "slave(1)@ip:port", into a URL. Returns NULL if it has another form.

@@ -76,6 +76,13 @@ static void add_tasks(struct agent *a, struct framework *f,
             }
             continue;
         }
+        if (master_task_is_foreign(a, f, task->task_id->value)) {
+            log_warning("Agent %s runs task %s of framework %s, which an unreachable agent has; "
+                        "killing it",
+                        a->id, task->task_id->value, f->id);
+            master_agent_send_kill(a, f->id, task->task_id->value, NULL);
+            continue;
+        }
         bool was_lost = forget_record(f, task->task_id->value);
         ProtobufCBinaryData details =
             i < on_agent->n_task_details && on_agent->task_details[i].len > 0

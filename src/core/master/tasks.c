@@ -401,6 +401,30 @@ static bool is_refusal(const struct task *t, const Mesos__V1__TaskStatus *status
            (status->state == STATE(LOST) || status->state == STATE(DROPPED));
 }
 
+static void send_acknowledgement(struct agent *a, const struct framework *f,
+                                 Mesos__V1__TaskID *task_id, ProtobufCBinaryData uuid)
+{
+    struct master *m = a->master;
+    Meseta__Link__ToAgent *message = master_make_to_agent(m->scratch, TO_AGENT(ACKNOWLEDGE));
+    Meseta__Link__ToAgent__Acknowledge *acknowledge = WIRE_NEW(
+        m->scratch, Meseta__Link__ToAgent__Acknowledge, meseta__link__to_agent__acknowledge);
+    acknowledge->framework_id = f->info->id;
+    acknowledge->task_id = task_id;
+    acknowledge->uuid = uuid;
+    message->acknowledge = acknowledge;
+    master_agent_send(a, message);
+}
+
+bool master_task_is_foreign(const struct agent *a, const struct framework *f, const char *task_id)
+{
+    if (!acls_has_roster(a->master->options.acls))
+        return false;
+    const struct task *t = map_get(&f->tasks, task_id);
+    if (t == NULL)
+        t = map_get(&f->unreachable, task_id);
+    return t != NULL && strcmp(t->agent_id, a->id) != 0;
+}
+
 void master_agent_status_update(struct agent *a, Meseta__Link__ToMaster__StatusUpdate *message)
 {
     struct master *m = a->master;
@@ -424,6 +448,15 @@ void master_agent_status_update(struct agent *a, Meseta__Link__ToMaster__StatusU
         master_count(m, COUNT_INVALID_STATUS_UPDATES);
         if (master_framework_is_removed(m, framework_id))
             master_agent_send_shutdown_framework(a, framework_id);
+        return;
+    }
+    if (master_task_is_foreign(a, f, status->task_id->value)) {
+        log_warning("Ignoring a status update from agent %s: task %s of framework %s is on another "
+                    "agent",
+                    a->id, status->task_id->value, f->id);
+        master_count(m, COUNT_INVALID_STATUS_UPDATES);
+        if (status->has_uuid)
+            send_acknowledgement(a, f, status->task_id, status->uuid); // or it would be sent again
         return;
     }
     struct task *t = map_get(&f->tasks, status->task_id->value);
@@ -496,13 +529,6 @@ void master_call_acknowledge(struct framework *f, Mesos__V1__Scheduler__Call__Ac
             memcmp(t->update_uuid, call->uuid.data, UUID_SIZE) == 0)
             master_task_finish(t);
     }
-    Meseta__Link__ToAgent *message = master_make_to_agent(m->scratch, TO_AGENT(ACKNOWLEDGE));
-    Meseta__Link__ToAgent__Acknowledge *acknowledge = WIRE_NEW(
-        m->scratch, Meseta__Link__ToAgent__Acknowledge, meseta__link__to_agent__acknowledge);
-    acknowledge->framework_id = f->info->id;
-    acknowledge->task_id = call->task_id;
-    acknowledge->uuid = call->uuid;
-    message->acknowledge = acknowledge;
-    master_agent_send(a, message);
+    send_acknowledgement(a, f, call->task_id, call->uuid);
     master_count(m, COUNT_VALID_STATUS_UPDATE_ACKS);
 }

@@ -75,6 +75,8 @@ struct container_spec {
     // An interactive nested container. It has its parent's environment and working directory, and
     // ends with the agent.
     bool is_session;
+    // The agent is of a secure cluster, so the user gets no more than she has by ssh.
+    bool is_among_strangers;
     bool is_held; // the launch waits for containerizer_begin()
 };
 struct container_spec *container_spec_new(const char *id);

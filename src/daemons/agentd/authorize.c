@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agentd/v1/v1.h"
+#include "auth/privileges.h"
 
 static const char *user_of(const struct agent_executor *e)
 {
@@ -65,11 +66,40 @@ bool agent_v1_pass(struct api_v1_request *q, const Mesos__V1__ContainerID *id, e
                : api_pass(q->http, standalone);
 }
 
+// What the caller may not ask for in a nested container, or NULL. In a secure cluster, a member
+// gets no more than she has by ssh, and neither does an executor that is not root's.
+static const char *find_privilege(const struct api_v1_request *q, const struct agent_executor *e,
+                                  const Mesos__V1__CommandInfo *command,
+                                  const Mesos__V1__ContainerInfo *container)
+{
+    const struct agent_daemon *d = q->ctx;
+    const struct acls *acls = d->agent->options.acls;
+    const struct principal *who = api_principal(q->http);
+    if (e == NULL || !acls_has_roster(acls))
+        return NULL;
+    if (who->executor != NULL)
+        return agent_executor_find_privilege(e, user_of(e), command, container);
+    struct standing standing = acls_find_standing(acls, who->name);
+    if (standing.rank != RANK_MEMBER)
+        return NULL;
+    const char *found = privileges_find_in_command(command, standing.user);
+    return found != NULL ? found : privileges_find_in_container(container);
+}
+
 bool agent_v1_pass_launch(struct api_v1_request *q, const Mesos__V1__ContainerID *id,
-                          const Mesos__V1__CommandInfo *command, bool is_session)
+                          const Mesos__V1__CommandInfo *command,
+                          const Mesos__V1__ContainerInfo *container, bool is_session)
 {
     if (!agent_admits_caller(q->ctx, q->http, executor_of(q->ctx, id)))
         return false;
+    const char *privilege = find_privilege(q, executor_of(q->ctx, id), command, container);
+    if (privilege != NULL) {
+        const char *why =
+            arena_printf(http_arena(q->http), "Only an admin may ask for %s", privilege);
+        api_audit(q->http, id->value, why);
+        http_respond_text(q->http, 403, "%s", why);
+        return false;
+    }
     if (id->parent == NULL)
         return api_pass(q->http, ACTION_LAUNCH_STANDALONE_CONTAINER);
     enum action as_user =
@@ -97,13 +127,27 @@ bool agent_sees_executor(const struct principal *who, const struct agent_executo
            principal_sees(who, ACTION_VIEW_EXECUTOR, user_of(e));
 }
 
-bool agent_sees_task(const struct principal *who, const struct agent_task *t)
+static const char *user_of_task(const struct agent_task *t)
 {
     const Mesos__V1__CommandInfo *command = t->info->command;
+    return command != NULL && command->user != NULL ? command->user : user_of(t->executor);
+}
+
+bool agent_sees_task(const struct principal *who, const struct agent_task *t)
+{
     return agent_sees_framework(who, t->executor->framework) &&
-           principal_sees(who, ACTION_VIEW_TASK,
-                          command != NULL && command->user != NULL ? command->user
-                                                                   : user_of(t->executor));
+           principal_sees(who, ACTION_VIEW_TASK, user_of_task(t));
+}
+
+bool agent_sees_secrets(const struct principal *who, const struct agent_task *t)
+{
+    return principal_sees(who, ACTION_VIEW_SECRETS, user_of_task(t));
+}
+
+const char *agent_executor_name_seen(const struct principal *who, const struct agent_executor *e)
+{
+    bool is_seen = principal_sees(who, ACTION_VIEW_SECRETS, user_of(e));
+    return is_seen && e->info->name != NULL ? e->info->name : "";
 }
 
 bool agent_sees_container(const struct principal *who, const struct agent_executor *e)
@@ -138,5 +182,8 @@ const char *agent_sandbox_user(void *ctx, struct arena *arena, const char *path)
                   link, ended)
         if (e == NULL && strcmp(ended->id, executor_id) == 0)
             e = ended;
-    return e != NULL ? user_of(e) : f->info->user;
+    if (e != NULL)
+        return user_of(e);
+    // One framework runs the tasks of many people there, so the sandbox's owner has to tell.
+    return acls_has_roster(d->agent->options.acls) ? NULL : f->info->user;
 }

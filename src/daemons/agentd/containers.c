@@ -59,12 +59,13 @@ static void put_message(struct json_writer *w, const char *key, const ProtobufCM
     wire_json_put(w, message);
 }
 
-static void put_head(struct json_writer *w, const struct agent_executor *executor)
+static void put_head(struct json_writer *w, const struct principal *who,
+                     const struct agent_executor *executor)
 {
     const Mesos__V1__ExecutorInfo *info = executor->info;
     json_key_string(w, "framework_id", executor->framework->id);
     json_key_string(w, "executor_id", executor->id);
-    json_key_string(w, "executor_name", info->name != NULL ? info->name : "");
+    json_key_string(w, "executor_name", agent_executor_name_seen(who, executor));
     json_key_string(w, "source", info->source != NULL ? info->source : "");
 }
 
@@ -94,7 +95,7 @@ static void answer_statistics(void *ctx, struct http_request *r)
         if (statistics == NULL)
             continue;
         json_object_open(&w);
-        put_head(&w, executor);
+        put_head(&w, api_principal(r), executor);
         put_message(&w, "statistics", &statistics->base);
         json_object_close(&w);
     }
@@ -156,7 +157,7 @@ static void answer_containers(void *ctx, struct http_request *r)
         struct arena *arena AUTO_ARENA = arena_new(2048, 0);
         Mesos__V1__ResourceStatistics *statistics = usage_of(d, executor, arena);
         json_object_open(&w);
-        put_head(&w, executor);
+        put_head(&w, api_principal(r), executor);
         json_key_string(&w, "container_id", executor->container_id);
         put_message(&w, "status",
                     &agent_container_status(d, executor->container_id, executor->pid, arena)->base);
@@ -240,6 +241,11 @@ static void handle_task_command(void *ctx, struct http_request *r)
     if (task == NULL || !agent_sees_task(api_principal(r), task)) {
         http_respond_text(r, 404, "This agent does not know task '%s' of framework %s (any more)",
                           id, framework_id);
+        return;
+    }
+    if (!agent_sees_secrets(api_principal(r), task)) {
+        api_audit(r, id, "a viewer reads no commands");
+        api_forbid(r, ACTION_VIEW_SECRETS);
         return;
     }
     struct buf text AUTO_BUF = BUF_INIT;

@@ -6,6 +6,7 @@
 #include "agentd/daemon.h"
 
 #include <errno.h>
+#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -501,6 +502,11 @@ static int start_core(struct agent_daemon *d, struct error *err)
     options.work_dir = d->work_dir;
     options.launcher_dir = d->launcher_dir;
     options.switch_user = f->container.switch_user;
+    // The lookup may wait for a directory server, so only an agent that needs the name makes it.
+    const struct passwd *own = !options.switch_user && acls_has_roster(api_router_acls(d->router))
+                                   ? getpwuid(geteuid())
+                                   : NULL;
+    options.own_user = own != NULL ? arena_strdup(d->arena, own->pw_name) : NULL;
     options.enables_cfs = containerizer_caps_cpus(d->containerizer);
     options.limits_cpus = containerizer_isolates(d->containerizer, "cgroups/cpu");
     options.limits_mem = containerizer_isolates(d->containerizer, "cgroups/mem");

@@ -285,6 +285,11 @@ const char *agent_sandbox_user(void *ctx, struct arena *arena, const char *path)
 bool agent_sees_framework(const struct principal *who, const struct agent_framework *framework);
 bool agent_sees_executor(const struct principal *who, const struct agent_executor *executor);
 bool agent_sees_task(const struct principal *who, const struct agent_task *task);
+// Whether it may also see the task's command, container and messages.
+bool agent_sees_secrets(const struct principal *who, const struct agent_task *task);
+// The executor's name, or "" if that would show a command to `who`.
+const char *agent_executor_name_seen(const struct principal *who,
+                                     const struct agent_executor *executor);
 // `executor` is NULL for a standalone container.
 bool agent_sees_container(const struct principal *who, const struct agent_executor *executor);
 

@@ -75,6 +75,7 @@ struct api_file_look {
     int64_t file_size;
     // files.c's own.
     const char *path, *rest;
+    const char *owner;               // the sandbox must belong to this user; NULL: to anybody
     const struct attached *attached; // a copy; NULL: there is none
     int fd;
     int (*look)(struct api_file_look *l);

@@ -211,6 +211,17 @@ static void find_root(const struct attached *a, const char *rest, char ret_root[
         snprintf(ret_root, PATH_MAX, "%s", a->real_path);
 }
 
+// Whether the folder is a sandbox of that user. The folders above sandboxes are the daemon's own.
+static bool belongs_to(const char *folder, const char *user)
+{
+    char space[4096];
+    struct passwd entry, *found = NULL;
+    struct stat st;
+    if (getpwnam_r(user, &entry, space, sizeof(space), &found) != 0 || found == NULL)
+        return false;
+    return stat(folder, &st) == 0 && st.st_uid == entry.pw_uid && st.st_uid != geteuid();
+}
+
 // Finds the look's canonical path and the root that it must stay beneath, each of PATH_MAX bytes.
 // Returns 0, or an HTTP status for the look's error.
 static int resolve(struct api_file_look *l, char *ret_path, char *ret_root)
@@ -220,6 +231,12 @@ static int resolve(struct api_file_look *l, char *ret_path, char *ret_root)
     struct error *err = &l->err;
     if (a == NULL || (!a->is_directory && *rest != '\0'))
         return refuse(err, 404, "There is no '%s'", virtual_path);
+    if (l->owner != NULL) {
+        find_root(a, rest, ret_root); // first, or the errors would tell which files another has
+        if (!belongs_to(ret_root, l->owner))
+            return refuse(err, 403, "'%s' is in no sandbox of the user '%s'", virtual_path,
+                          l->owner);
+    }
     AUTO_FREE char *path =
         *rest == '\0' ? mem_strdup(a->real_path) : mem_printf("%s/%s", a->real_path, rest);
     if (realpath(path, ret_path) == NULL) {
@@ -229,7 +246,8 @@ static int resolve(struct api_file_look *l, char *ret_path, char *ret_root)
         return refuse(err, 400, "Failed to determine canonical path of '%s': %s", path,
                       strerror(code));
     }
-    find_root(a, rest, ret_root);
+    if (l->owner == NULL)
+        find_root(a, rest, ret_root);
     if (!is_beneath(ret_path, ret_root))
         return refuse(err, 400, "'%s' is inaccessible", path);
     return 0;
@@ -354,6 +372,10 @@ bool api_files_owner(struct arena *arena, const char *path, const char **ret_fra
                      const char **ret_executor_id)
 {
     const char *part;
+    // ".." could lead from one executor's folder to another's.
+    for (const char *at = path; (part = next_part(arena, &at)) != NULL;)
+        if (strcmp(part, "..") == 0)
+            return false;
     while ((part = next_part(arena, &path)) != NULL) {
         if (strcmp(part, "frameworks") != 0)
             continue;
@@ -376,6 +398,11 @@ static void look_begin(struct api_common *common, struct api_file_look *l, enum 
     } else {
         const char *user =
             o->sandbox_user != NULL ? o->sandbox_user(o->ctx, http_arena(l->http), l->path) : NULL;
+        // The agent forgets old executors, but a member may still read her sandboxes.
+        const struct principal *who = api_principal(l->http);
+        struct standing standing = acls_find_standing(who->acls, who->name);
+        if (user == NULL && standing.rank == RANK_MEMBER)
+            user = l->owner = arena_strdup(http_arena(l->http), standing.user);
         may_pass = api_pass_on(l->http, ACTION_ACCESS_SANDBOX, &user, 1);
     }
     if (may_pass)

@@ -142,12 +142,13 @@ static void put_frameworks(struct json_writer *w, const struct master *m,
     json_object_close(w);
 }
 
-// Checks the ACLs once, with the framework's user, since tasks are only counted here.
+// Checks the ACLs once, with the framework's user, since tasks are only counted here. Every rank
+// sees totals.
 static void add_tasks(const struct principal *who, const struct framework *f, uint64_t now[],
                       uint64_t ended[], size_t kept[3])
 {
     if (!master_sees(who, RECORD_FRAMEWORK, f) ||
-        !principal_sees(who, ACTION_VIEW_TASK, f->info->user))
+        !acls_rules_allow(who->acls, who->name, ACTION_VIEW_TASK, f->info->user, NULL))
         return;
     for (size_t i = 0; i < TASK_STATE_COUNT; i++) {
         now[i] += f->states[i];

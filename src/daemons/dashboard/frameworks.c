@@ -234,7 +234,8 @@ static void put_shares(struct json_writer *w, const struct framework *f)
     json_array_close(w);
 }
 
-static void put_details(struct json_writer *w, const struct framework *f)
+static void put_details(struct json_writer *w, const struct principal *who,
+                        const struct framework *f)
 {
     json_key(w, "capabilities");
     v0_put_framework_capabilities(w, f->info);
@@ -242,7 +243,8 @@ static void put_details(struct json_writer *w, const struct framework *f)
     json_key_double(w, "failover_timeout",
                     f->info->has_failover_timeout ? f->info->failover_timeout : 0);
     json_key(w, "labels");
-    v0_put_labels(w, f->info->labels);
+    v0_put_labels(w,
+                  principal_sees(who, ACTION_VIEW_SECRETS, f->info->user) ? f->info->labels : NULL);
     json_key_u64(w, "agents", count_list(&f->uses));
     json_key_u64(w, "executors", count_list(&f->executors));
     json_key(w, "offers");
@@ -278,7 +280,7 @@ void dashboard_framework(void *ctx, struct http_request *r)
     json_begin(&w, &out);
     json_object_open(&w);
     put_members(&w, f);
-    put_details(&w, f);
+    put_details(&w, api_principal(r), f);
     json_key_i64(&w, "took_us", (dashboard_cpu_ns() - began) / 1000);
     json_object_close(&w);
     api_respond_json(r, &out);

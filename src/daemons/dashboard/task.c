@@ -14,7 +14,7 @@ static void append(struct http_request *r, const struct task *t, Mesos__V1__Task
                    size_t *count)
 {
     if (t != NULL && master_sees(api_principal(r), RECORD_TASK, t))
-        list[(*count)++] = master_v0_task(http_arena(r), t);
+        list[(*count)++] = master_task_seen(api_principal(r), http_arena(r), t);
 }
 
 void dashboard_task(void *ctx, struct http_request *r)

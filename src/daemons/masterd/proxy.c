@@ -86,6 +86,26 @@ static bool locate(struct master_server *server, struct http_request *r, const c
 
 // ---- who may ask ----
 
+// An agent of a secure cluster applies the client's rank itself. So the master may leave a question
+// to it, unless the master's own rules hide something.
+static bool leaves_to_agent(struct http_request *r, enum action action)
+{
+    static const enum action views[] = {ACTION_VIEW_FRAMEWORK, ACTION_VIEW_TASK,
+                                        ACTION_VIEW_EXECUTOR, ACTION_VIEW_ROLE};
+    const struct principal *who = api_principal(r);
+    enum rank rank = acls_find_standing(who->acls, who->name).rank;
+    if (rank != RANK_MEMBER && rank != RANK_VIEWER)
+        return false;
+    for (size_t i = 0; i < ARRAY_COUNT(views); i++)
+        if (!acls_rules_allow_all(who->acls, who->name, views[i]))
+            return false;
+    if (!acls_allow_any(who->acls, who->name, action) ||
+        !acls_rules_allow_all(who->acls, who->name, action))
+        return false;
+    api_let(r, action, NULL);
+    return true;
+}
+
 // A sandbox whose user the master does not know is open only to those who may read every user's.
 static bool may_read_sandbox(const struct master_server *server, struct http_request *r,
                              const char *agent_id)
@@ -99,6 +119,8 @@ static bool may_read_sandbox(const struct master_server *server, struct http_req
     const struct owner *owner = owners_find(&owners, framework_id, executor_id);
     if (owner != NULL)
         return api_pass_on(r, ACTION_ACCESS_SANDBOX, owner->users, owner->user_count);
+    if (leaves_to_agent(r, ACTION_ACCESS_SANDBOX))
+        return true;
     if (acls_allow_all(api_router_acls(server->router), who->name, ACTION_ACCESS_SANDBOX))
         return api_pass_on(r, ACTION_ACCESS_SANDBOX, (const char *[]){NULL}, 1);
     api_audit(r, path, "the master does not know the user of that sandbox");
@@ -134,7 +156,7 @@ static bool may_look(const struct master_server *server, struct http_request *r,
     else if (target->action == ACTION_VIEW_TASK)
         object = task_user(server, r);
     else
-        return api_pass(r, target->action);
+        return leaves_to_agent(r, target->action) || api_pass(r, target->action);
     return api_pass_on(r, target->action, &object, 1);
 }
 
@@ -151,6 +173,8 @@ static bool may_kill(struct http_request *r)
     if (call->type == MESOS__V1__AGENT__CALL__TYPE__KILL_CONTAINER) {
         // Only the agent knows the container's user; it checks its own ACLs.
         bool is_nested = kill != NULL && kill->container_id->parent != NULL;
+        if (leaves_to_agent(r, ACTION_KILL_NESTED_CONTAINER))
+            return true;
         return is_nested ? api_pass_on(r, ACTION_KILL_NESTED_CONTAINER, (const char *[]){NULL}, 1)
                          : api_pass(r, ACTION_KILL_STANDALONE_CONTAINER);
     }

@@ -117,8 +117,23 @@ static void subscribe(struct master_server *server, struct http_request *r,
     master_server_touch(server);
 }
 
+// An admin may act for any framework. If she names no principal, a framework keeps the one it has.
+static void keep_principal(struct http_request *r, const struct framework *f,
+                           Mesos__V1__FrameworkInfo *info)
+{
+    if (info != NULL && info->principal == NULL && f != NULL && !f->recovered)
+        info->principal = arena_strdup(http_arena(r), f->info->principal);
+}
+
+// Whether `principal` is "ann:member", and `named` is "ann".
+static bool is_capped_form(const char *principal, const char *named)
+{
+    return named != NULL && text_starts_with(principal, named) &&
+           strcmp(principal + strlen(named), PRINCIPAL_MEMBER_SUFFIX) == 0;
+}
+
 // A framework that has logged in must use that principal in every call. Returns 0 or -EINVAL.
-static int check_principal(const struct master_server *server, const struct http_request *r,
+static int check_principal(const struct master_server *server, struct http_request *r,
                            const Mesos__V1__Scheduler__Call *call, struct error *err)
 {
     const char *principal = api_principal(r)->name;
@@ -128,12 +143,24 @@ static int check_principal(const struct master_server *server, const struct http
                                      : call->update_framework != NULL
                                          ? call->update_framework->framework_info
                                          : NULL;
-    const struct framework *f = call->type != MESOS__V1__SCHEDULER__CALL__TYPE__SUBSCRIBE
-                                    ? map_get(&server->core->frameworks, call->framework_id->value)
-                                    : NULL;
-    const char *other = f != NULL                                 ? f->info->principal
-                        : info != NULL && info->principal != NULL ? info->principal
-                                                                  : principal;
+    bool subscribes = call->type == MESOS__V1__SCHEDULER__CALL__TYPE__SUBSCRIBE;
+    const Mesos__V1__FrameworkID *id = subscribes && info != NULL ? info->id : call->framework_id;
+    const struct framework *f = id != NULL ? map_get(&server->core->frameworks, id->value) : NULL;
+    const struct acls *acls = api_router_acls(server->router);
+    enum rank rank = acls_find_standing(acls, principal).rank;
+    if (rank == RANK_ADMIN) {
+        keep_principal(r, f, info);
+        return 0;
+    }
+    if (rank == RANK_MEMBER && info != NULL && is_capped_form(principal, info->principal))
+        info->principal = NULL;
+    const char *other = info != NULL && info->principal != NULL ? info->principal : principal;
+    if (f != NULL && !subscribes)
+        other = f->info->principal;
+    // The core of a secure cluster lets a subscriber replace what an agent has reported.
+    if (f != NULL && f->recovered && rank == RANK_UNLISTED && acls_has_roster(acls) &&
+        text_is_equal(principal, other))
+        other = f->info->principal;
     if (!text_is_equal(principal, other))
         return error_set(err, -EINVAL,
                          "Authenticated principal '%s' does not match principal '%s' set in "

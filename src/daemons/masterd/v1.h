@@ -17,7 +17,7 @@ void master_v1_finish(struct master_server *server, struct http_request *r, int 
 Mesos__V1__Master__Response__GetAgents__Agent *master_v1_agent(struct arena *arena,
                                                                const struct agent *a);
 Mesos__V1__Master__Response__GetFrameworks__Framework *master_v1_framework(
-    struct arena *arena, const struct framework *f);
+    const struct principal *who, struct arena *arena, const struct framework *f);
 // Builds a Response of that type, whose member `field` has the encoded fields in `body`. Empties
 // `body`.
 struct rope;

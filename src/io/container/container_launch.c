@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -71,7 +72,9 @@ static int make_sandbox(struct container *container, struct error *err)
     int code = open_sandbox(container, &fd, err);
     if (code < 0)
         return error_wrap(err, code, "Failed to create the sandbox");
-    if (fchmod(fd, 0750) < 0)
+    // People often share their primary group.
+    bool is_private = container->spec->is_among_strangers && container->parent == NULL;
+    if (fchmod(fd, is_private ? 0700 : 0750) < 0)
         return error_errno(err, -errno, "Failed to prepare the sandbox '%s'",
                            container->spec->sandbox);
     if ((code = ISOLATE(container, prepare, fd, err)) < 0)
@@ -184,6 +187,22 @@ static void put_cgroups(const struct container *container, bool is_placed, struc
         order_put_text(order, ORDER_CGROUP, paths[i]);
 }
 
+// Whether an ordinary user has shaped what the container sees. She could then mislead a setuid
+// program, as with an /etc/sudoers of her own.
+static bool could_mislead(const struct container *container)
+{
+    const Mesos__V1__ContainerInfo *info = container->spec->info;
+    const struct user *user = process_user(container);
+    if (!container->spec->is_among_strangers || user == NULL || user->uid == 0)
+        return false;
+    if (container->has_root || container_joins_mounts(container))
+        return true;
+    if (info == NULL)
+        return false;
+    return info->n_volumes > 0 || info->hostname != NULL ||
+           (info->linux_info != NULL && info->linux_info->bounding_capabilities != NULL);
+}
+
 static int write_order(struct container *container, bool is_placed, int *ret_fd, struct error *err)
 {
     AUTO_BUF struct buf order = BUF_INIT;
@@ -193,6 +212,8 @@ static int write_order(struct container *container, bool is_placed, int *ret_fd,
     int code = ISOLATE(container, enter, &order, err);
     if (code < 0)
         return code;
+    if (could_mislead(container))
+        order_put_numbers(&order, ORDER_PRCTL, (const int64_t[]){PR_SET_NO_NEW_PRIVS, 1}, 2);
     order_put_text(&order, ORDER_DIRECTORY, container->directory);
     order_put_user(&order, process_user(container));
     if (container->has_tty && !container->spec->is_command_task)

@@ -23,7 +23,8 @@ bool agent_v1_pass(struct api_v1_request *q, const Mesos__V1__ContainerID *id, e
                    enum action standalone);
 // The same for the launch of a container. `command` may be NULL.
 bool agent_v1_pass_launch(struct api_v1_request *q, const Mesos__V1__ContainerID *id,
-                          const Mesos__V1__CommandInfo *command, bool is_session);
+                          const Mesos__V1__CommandInfo *command,
+                          const Mesos__V1__ContainerInfo *container, bool is_session);
 
 // ---- v1_containers.c: LAUNCH, WAIT, KILL, REMOVE ----
 extern const struct api_v1_row agent_v1_container_rows[];

@@ -196,6 +196,11 @@ static const Mesos__V1__CommandInfo *command_of(const struct api_v1_request *q)
     return *(Mesos__V1__CommandInfo **)api_v1_member(q->body, "command");
 }
 
+static const Mesos__V1__ContainerInfo *container_of(const struct api_v1_request *q)
+{
+    return *(Mesos__V1__ContainerInfo **)api_v1_member(q->body, "container");
+}
+
 static int check_id(const struct api_v1_request *q, struct error *err)
 {
     const char *name = member_name(q);
@@ -212,8 +217,7 @@ static int check_launch_parts(const struct api_v1_request *q, struct error *err)
 {
     const char *name = member_name(q);
     const Mesos__V1__CommandInfo *command = command_of(q);
-    const Mesos__V1__ContainerInfo *container =
-        *(Mesos__V1__ContainerInfo **)api_v1_member(q->body, "container");
+    const Mesos__V1__ContainerInfo *container = container_of(q);
     struct error why;
     if (command != NULL && validate_command(command, &why) < 0)
         return error_set(err, -EINVAL, "'%s.command' is invalid: %s", name, why.text);
@@ -340,8 +344,7 @@ static int describe(const struct api_v1_request *q, struct container_spec *spec,
 {
     const struct agent_daemon *d = q->ctx;
     const Mesos__V1__CommandInfo *command = command_of(q);
-    const Mesos__V1__ContainerInfo *info =
-        *(Mesos__V1__ContainerInfo **)api_v1_member(q->body, "container");
+    const Mesos__V1__ContainerInfo *info = container_of(q);
     if ((command == NULL || command->value == NULL) && container_image_of(info) == NULL) {
         return error_set(err, -EINVAL,
                          "A container needs a command, or an image that says what to execute");
@@ -385,7 +388,7 @@ static void warn_of_limits(const struct agent_daemon *d, const struct container_
 static void launch(struct api_v1_request *q)
 {
     bool is_session = strcmp(q->name, "LAUNCH_NESTED_CONTAINER_SESSION") == 0;
-    if (!agent_v1_pass_launch(q, id_of(q), command_of(q), is_session))
+    if (!agent_v1_pass_launch(q, id_of(q), command_of(q), container_of(q), is_session))
         return;
     struct agent_daemon *d = q->ctx;
     const char *container_id = agent_container_id_text(id_of(q), http_arena(q->http));
@@ -401,6 +404,7 @@ static void launch(struct api_v1_request *q)
         return;
     struct container_spec *spec = container_spec_new(container_id);
     spec->is_session = is_session;
+    spec->is_among_strangers = acls_has_roster(d->agent->options.acls);
     r = describe(q, spec, &err);
     if (r == 0) {
         warn_of_limits(d, spec);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agentd/v1/v1.h"
+#include "api/sight.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -117,7 +118,10 @@ static void add_tasks(struct api_v1_request *q, const struct list *tasks, Mesos_
     LIST_FOREACH (tasks, struct agent_task, link, task) {
         if (agent_sees_task(api_principal(q->http), task)) {
             *items = grow(arena, *items, *count);
-            (*items)[(*count)++] = agent_task_message(task, arena);
+            Mesos__V1__Task *message = agent_task_message(task, arena);
+            if (!agent_sees_secrets(api_principal(q->http), task))
+                message = api_task_without_secrets(message, arena);
+            (*items)[(*count)++] = message;
         }
     }
 }
@@ -160,7 +164,8 @@ static void add_framework(struct api_v1_request *q, Mesos__V1__Agent__Response__
     Mesos__V1__Agent__Response__GetFrameworks__Framework *one =
         WIRE_NEW(http_arena(q->http), Mesos__V1__Agent__Response__GetFrameworks__Framework,
                  mesos__v1__agent__response__get_frameworks__framework);
-    one->framework_info = framework->info;
+    one->framework_info =
+        api_framework_seen(api_principal(q->http), framework->info, http_arena(q->http));
     if (is_completed)
         APPEND(q, state->get_frameworks, completed_frameworks, one);
     else
@@ -228,7 +233,7 @@ static void add_container(struct api_v1_request *q, Mesos__V1__Agent__Response__
         one->framework_id = executor->framework->info->id;
         one->executor_id = executor->info->executor_id;
         one->executor_name =
-            executor->info->name != NULL ? executor->info->name : arena_strdup(arena, "");
+            arena_strdup(arena, agent_executor_name_seen(api_principal(q->http), executor));
     }
     one->container_id = agent_v1_id_message(id, arena);
     one->container_status =

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "api/v0_json.h"
 #include "base/mem.h"
 #include "masterd/views/v0.h"
 #include "wire/raw.h"
@@ -59,6 +60,33 @@ bool master_sees(const struct principal *who, enum master_record kind, const voi
         return sees_framework(who, ((const struct offer *)record)->framework);
     }
     return false;
+}
+
+bool master_sees_secrets(const struct principal *who, const struct task *t)
+{
+    if (!acls_has_roster(who->acls))
+        return true;
+    AUTO_FREE char *user = master_task_user(t);
+    return principal_sees(who, ACTION_VIEW_SECRETS, user);
+}
+
+Mesos__V1__Task *master_task_seen(const struct principal *who, struct arena *arena,
+                                  const struct task *t)
+{
+    Mesos__V1__Task *task = master_v0_task(arena, t);
+    return master_sees_secrets(who, t) ? task : api_task_without_secrets(task, arena);
+}
+
+void master_put_task_seen(const struct principal *who, struct json_writer *w,
+                          struct v0_texts *texts, struct arena *arena, const struct task *t)
+{
+    if (master_sees_secrets(who, t)) {
+        master_v0_put_task(w, texts, arena, t);
+        return;
+    }
+    arena_reset(arena);
+    const struct v0_task shown = v0_task_of(master_task_seen(who, arena, t), arena);
+    v0_put_task(w, &shown);
 }
 
 bool master_sees_framework_id(const struct master *m, const struct principal *who, const char *id)

@@ -5,6 +5,8 @@
 
 #pragma once
 
+#include "api/sight.h"
+#include "api/v0_texts.h"
 #include "masterd/internal.h"
 
 // The user as whom the task runs. The caller frees it.
@@ -13,7 +15,15 @@ char *master_task_user(const struct task *t);
 // Whether the principal may see the record. Everybody may see agents.
 bool master_sees(const struct principal *who, enum master_record kind, const void *record);
 
-// The same for a framework's id. Under ACLs, a framework that is no longer registered is hidden.
+// Whether it may also see the task's container, health check and messages (api/sight.h).
+bool master_sees_secrets(const struct principal *who, const struct task *t);
+// master_v0_task and master_v0_put_task, without what `who` may not see.
+Mesos__V1__Task *master_task_seen(const struct principal *who, struct arena *arena,
+                                  const struct task *t);
+void master_put_task_seen(const struct principal *who, struct json_writer *w,
+                          struct v0_texts *texts, struct arena *arena, const struct task *t);
+
+// master_sees for a framework's id. Under ACLs, a framework that is no longer registered is hidden.
 bool master_sees_framework_id(const struct master *m, const struct principal *who, const char *id);
 
 // master_agent_sight returns `a` itself if the principal may see all roles. Otherwise it returns a

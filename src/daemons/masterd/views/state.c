@@ -29,6 +29,7 @@ struct framework_part {
 
 struct shown {
     struct master_server *server;
+    const struct principal *who;
     struct arena *arena;
     struct v0_texts *texts;
     char *framework_id;          // show only this framework; NULL: all
@@ -44,14 +45,20 @@ struct shown {
     bool is_behind;  // the list has an entry already
 };
 
-static void *begin_shown(struct master_server *server, const char *parameter)
+static struct shown *shown_new(struct master_server *server, const struct principal *who)
 {
-    (void)parameter;
     struct shown *shown = mem_zalloc(sizeof(*shown));
     shown->server = server;
+    shown->who = who;
     shown->arena = arena_new(0, 0);
     shown->texts = v0_texts_new();
     return shown;
+}
+
+static void *begin_shown(struct master_server *server, const char *parameter)
+{
+    (void)parameter;
+    return shown_new(server, master_answers_reader(server));
 }
 
 static void part_free(struct framework_part *part)
@@ -119,14 +126,16 @@ static void visit_agent(struct shown *shown, const struct agent *a)
     rope_put_end(&shown->agents);
 }
 
-static void visit_framework(struct framework_part *part, const struct framework *f)
+static void visit_framework(struct shown *shown, const struct framework *f)
 {
+    struct framework_part *part = part_of(shown, f);
     part->is_completed = f->completed;
     struct json_writer w = rope_put_begin(&part->members);
     json_object_open(&w);
     master_v0_put_framework_members(&w, f);
     w = rope_put_begin(&part->last);
-    master_v0_put_framework_last_members(&w, f);
+    master_v0_put_framework_last_members(
+        &w, f, principal_sees(shown->who, ACTION_VIEW_SECRETS, f->info->user));
 }
 
 static void visit_recovered(struct shown *shown, const struct recovered_agent *r)
@@ -148,7 +157,7 @@ static void visit_listed(struct shown *shown, enum master_record kind, const voi
                : t->place == TASK_UNREACHABLE ? &part->unreachable
                                               : &part->completed;
         w = rope_put_begin(rope);
-        master_v0_put_task(&w, shown->texts, shown->arena, t);
+        master_put_task_seen(shown->who, &w, shown->texts, shown->arena, t);
     } else if (kind == RECORD_EXECUTOR) {
         rope = &part_of(shown, ((const struct executor *)record)->framework)->executors;
         w = rope_put_begin(rope);
@@ -172,7 +181,7 @@ static void visit_record(void *made, enum master_record kind, void *record)
         visit_recovered(shown, record);
         return;
     case RECORD_FRAMEWORK:
-        visit_framework(part_of(shown, record), record);
+        visit_framework(shown, record);
         return;
     case RECORD_TASK:
     case RECORD_EXECUTOR:
@@ -371,7 +380,7 @@ static const struct answer_kind slaves_kind = {
 // A single agent needs no walk, and is sent in this turn.
 static void respond_slave(struct master_server *server, struct http_request *r, const char *id)
 {
-    struct shown *shown = begin_shown(server, "");
+    struct shown *shown = shown_new(server, api_principal(r));
     const struct agent *a = map_get(&server->core->agents, id);
     const struct recovered_agent *recovered = map_get(&server->core->recovered, id);
     struct agent_sight sight = {0};

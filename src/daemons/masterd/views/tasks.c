@@ -16,6 +16,7 @@ enum { WITH_VOLUME_IDS = 1 }; // a `filter` of the page
 
 struct task_page {
     struct page page;
+    const struct principal *who;
     struct arena *arena; // of one task
     struct v0_texts *texts;
     struct buf text; // of one task
@@ -41,14 +42,19 @@ static void free_texts(struct page *page)
     buf_free(&tasks->text);
 }
 
-static void *begin_tasks(struct master_server *server, const char *parameter)
+static struct task_page *task_page_new(const struct principal *who, const char *parameter)
 {
-    (void)server;
     static const struct page_kind kind = {sizeof(struct task_page), put_head, put_row, free_texts};
     struct task_page *tasks = page_new(&kind, parameter);
+    tasks->who = who;
     tasks->arena = arena_new(0, 0);
     tasks->texts = v0_texts_new();
     return tasks;
+}
+
+static void *begin_tasks(struct master_server *server, const char *parameter)
+{
+    return task_page_new(master_answers_reader(server), parameter);
 }
 
 // Adds a member to the task's object. A framework that has lost its records learns by it which of
@@ -85,7 +91,7 @@ static void visit_task(void *made, enum master_record kind, void *record)
     struct json_writer w;
     buf_clear(&tasks->text);
     json_begin(&w, &tasks->text);
-    master_v0_put_task(&w, tasks->texts, tasks->arena, t);
+    master_put_task_seen(tasks->who, &w, tasks->texts, tasks->arena, t);
     if (tasks->page.query.filter == WITH_VOLUME_IDS)
         add_volume_ids(tasks, t);
     memcpy(page_add(&tasks->page, key, tasks->text.size), tasks->text.data, tasks->text.size);
@@ -129,7 +135,7 @@ static void respond_with_id(struct master_server *server, struct http_request *r
                             const char *parameter, const char *id)
 {
     const struct master *m = server->core;
-    struct task_page *tasks = begin_tasks(server, parameter);
+    struct task_page *tasks = task_page_new(api_principal(r), parameter);
     const char *framework_id = page_framework(tasks);
     if (framework_id != NULL) {
         add_with_id(tasks, api_principal(r), master_any_framework(m, framework_id), id);

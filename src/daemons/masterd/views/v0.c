@@ -390,9 +390,10 @@ void master_v0_put_framework_members(struct json_writer *w, const struct framewo
     put_roles(w, f);
 }
 
-void master_v0_put_framework_last_members(struct json_writer *w, const struct framework *f)
+void master_v0_put_framework_last_members(struct json_writer *w, const struct framework *f,
+                                          bool with_labels)
 {
-    v0_put_labels_member(w, f->info->labels);
+    v0_put_labels_member(w, with_labels ? f->info->labels : NULL);
     JSON_KEY(w, "offer_constraints");
     if (f->offer_constraints != NULL) {
         wire_json_put(w, &f->offer_constraints->base);

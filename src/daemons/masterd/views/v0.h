@@ -24,7 +24,8 @@ void master_v0_put_recovered_agent(struct json_writer *w, const struct recovered
 void master_v0_put_framework_summary_members(struct json_writer *w, const struct framework *f);
 // /state has the lists of tasks, offers and executors between these two groups of members.
 void master_v0_put_framework_members(struct json_writer *w, const struct framework *f);
-void master_v0_put_framework_last_members(struct json_writer *w, const struct framework *f);
+void master_v0_put_framework_last_members(struct json_writer *w, const struct framework *f,
+                                          bool with_labels);
 // Write one entry of those lists. Both reset the arena first.
 void master_v0_put_offer(struct json_writer *w, struct arena *arena, const struct offer *o);
 void master_v0_put_executor(struct json_writer *w, struct arena *arena, const struct executor *e);

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "masterd/v1.h"
 #include "masterd/views/answers.h"
 #include "masterd/views/sight.h"
@@ -162,14 +163,30 @@ static void state_is_ready(struct answer_reader *reader, struct http_blob *blob)
     http_stream_send_blob(w->http, size, (size_t)n, blob, on_state_sent, w);
 }
 
+// The oldest watcher that `who` may displace, or NULL. Members and viewers displace only their own.
+static struct watcher *find_oldest(struct master_server *server, const struct principal *who)
+{
+    enum rank rank = acls_find_standing(who->acls, who->name).rank;
+    bool is_limited = rank == RANK_MEMBER || rank == RANK_VIEWER;
+    LIST_FOREACH (&server->watchers, struct watcher, link, w)
+        if (!is_limited || text_is_equal(w->who->name, who->name))
+            return w;
+    return NULL;
+}
+
 static void call_subscribe(struct api_v1_request *q)
 {
     struct master_server *server = q->ctx;
     if (server->watcher_count >= server->watcher_count_max) {
+        struct watcher *oldest = find_oldest(server, api_principal(q->http));
+        if (oldest == NULL) {
+            http_respond_text(q->http, 503, "The master has too many subscribers; try again later");
+            return;
+        }
         log_info("Reached the maximum number of operator event stream subscribers (%zu) so the "
                  "oldest connection will be closed",
                  server->watcher_count_max);
-        watcher_close(LIST_ENTRY(server->watchers.next, struct watcher, link));
+        watcher_close(oldest);
     }
     struct watcher *w = mem_zalloc(sizeof(*w));
     w->server = server;
@@ -195,18 +212,21 @@ static void call_subscribe(struct api_v1_request *q)
     (event->type = EVENT(NAME), event->member = WIRE_NEW(arena, Mesos__V1__Master__Event__##Type,  \
                                                          mesos__v1__master__event__##member))
 
-static event_t *make_notice_event(struct arena *arena, const struct master_notice *notice)
+static event_t *make_notice_event(const struct principal *who, struct arena *arena,
+                                  const struct master_notice *notice)
 {
     event_t *event = WIRE_NEW(arena, event_t, mesos__v1__master__event);
     const struct framework *f = notice->framework;
     event->has_type = true;
     switch (notice->kind) {
     case NOTICE_TASK_ADDED:
-        BODY(TASK_ADDED, task_added, TaskAdded)->task = master_v0_task(arena, notice->task);
+        BODY(TASK_ADDED, task_added, TaskAdded)->task = master_task_seen(who, arena, notice->task);
         break;
     case NOTICE_TASK_UPDATED:
         BODY(TASK_UPDATED, task_updated, TaskUpdated)->framework_id = f->info->id;
         event->task_updated->status = (Mesos__V1__TaskStatus *)(uintptr_t)notice->status;
+        if (!master_sees_secrets(who, notice->task))
+            event->task_updated->status = api_status_without_secrets(notice->status, arena);
         event->task_updated->state = notice->task->state;
         break;
     case NOTICE_AGENT_ADDED:
@@ -217,14 +237,15 @@ static event_t *make_notice_event(struct arena *arena, const struct master_notic
         break;
     case NOTICE_FRAMEWORK_ADDED:
         BODY(FRAMEWORK_ADDED, framework_added, FrameworkAdded)->framework =
-            master_v1_framework(arena, f);
+            master_v1_framework(who, arena, f);
         break;
     case NOTICE_FRAMEWORK_UPDATED:
         BODY(FRAMEWORK_UPDATED, framework_updated, FrameworkUpdated)->framework =
-            master_v1_framework(arena, f);
+            master_v1_framework(who, arena, f);
         break;
     case NOTICE_FRAMEWORK_REMOVED:
-        BODY(FRAMEWORK_REMOVED, framework_removed, FrameworkRemoved)->framework_info = f->info;
+        BODY(FRAMEWORK_REMOVED, framework_removed, FrameworkRemoved)->framework_info =
+            api_framework_seen(who, f->info, arena);
         break;
     }
     return event;
@@ -254,7 +275,7 @@ static void send_seen(struct watcher *w, struct arena *arena, const struct maste
     if (notice->kind == NOTICE_AGENT_ADDED)
         seen.agent = master_agent_sight(&sight, w->who, notice->agent);
     AUTO_BUF struct buf record = BUF_INIT;
-    put_record(&record, w->type, make_notice_event(arena, &seen));
+    put_record(&record, w->type, make_notice_event(w->who, arena, &seen));
     send_record(w, &record);
     master_agent_sight_end(&sight);
 }
@@ -265,7 +286,8 @@ void master_v1_notice(void *ctx, const struct master_notice *notice)
     if (list_is_empty(&server->watchers))
         return;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const event_t *event = make_notice_event(arena, notice);
+    static const struct principal sees_all = {0};
+    const event_t *event = make_notice_event(&sees_all, arena, notice);
     struct buf records[2] = {BUF_INIT, BUF_INIT}; // by content type
     LIST_FOREACH (&server->watchers, struct watcher, link, w) {
         if (w->who->is_gone)

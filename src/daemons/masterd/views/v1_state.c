@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "masterd/v1.h"
 #include "masterd/views/answers.h"
+#include "masterd/views/sight.h"
 #include "masterd/views/v0.h"
 #include "wire/wire.h"
 
@@ -83,12 +84,12 @@ static void put_offers(struct arena *arena, const struct framework *f,
 }
 
 Mesos__V1__Master__Response__GetFrameworks__Framework *master_v1_framework(
-    struct arena *arena, const struct framework *f)
+    const struct principal *who, struct arena *arena, const struct framework *f)
 {
     Mesos__V1__Master__Response__GetFrameworks__Framework *framework =
         WIRE_NEW(arena, Mesos__V1__Master__Response__GetFrameworks__Framework,
                  mesos__v1__master__response__get_frameworks__framework);
-    framework->framework_info = f->info;
+    framework->framework_info = api_framework_seen(who, f->info, arena);
     framework->active = f->active;
     framework->connected = f->subscriber != NULL;
     framework->recovered = f->recovered;
@@ -159,6 +160,7 @@ static unsigned field_number(const ProtobufCMessageDescriptor *type, const char 
 }
 
 struct lists {
+    const struct principal *who;
     enum content_type type;
     struct arena *arena;
     struct rope ropes[LIST_COUNT];
@@ -167,8 +169,8 @@ struct lists {
 
 static void *begin_lists(struct master_server *server, const char *parameter)
 {
-    (void)server;
     struct lists *lists = mem_zalloc(sizeof(*lists));
+    lists->who = master_answers_reader(server);
     lists->type =
         strcmp(parameter, content_type_name(CONTENT_JSON)) == 0 ? CONTENT_JSON : CONTENT_PROTOBUF;
     lists->arena = arena_new(0, 0);
@@ -232,12 +234,12 @@ static void visit(void *made, enum master_record kind, void *record)
     case RECORD_FRAMEWORK: {
         const struct framework *f = record;
         add(lists, f->completed ? LIST_COMPLETED_FRAMEWORKS : LIST_FRAMEWORKS,
-            &master_v1_framework(lists->arena, f)->base);
+            &master_v1_framework(lists->who, lists->arena, f)->base);
         return;
     }
     case RECORD_TASK:
         add(lists, task_lists[((const struct task *)record)->place],
-            &master_v0_task(lists->arena, record)->base);
+            &master_task_seen(lists->who, lists->arena, record)->base);
         return;
     case RECORD_EXECUTOR:
         visit_executor(lists, record);

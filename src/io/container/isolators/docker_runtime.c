@@ -46,14 +46,16 @@ static bool is_given(const Mesos__V1__CommandInfo *command, const char *variable
     return false;
 }
 
-// The image's variables override the agent's, and the command's own override both.
+// The image's variables override the agent's, and the command's own override both. But an image may
+// not name the files that show_authorities mounts.
 static void complete_environment(struct container *container, const char *sandbox)
 {
     struct container_spec *spec = container->spec;
     const Meseta__ImageRuntime *runtime = container->image->runtime;
     char **of_image = arena_calloc(spec->arena, runtime->n_env + 1, sizeof(*of_image));
     for (size_t i = 0, count = 0; i < runtime->n_env; i++)
-        if (strchr(runtime->env[i], '=') != NULL && !is_given(spec->command, runtime->env[i]))
+        if (strchr(runtime->env[i], '=') != NULL && !is_given(spec->command, runtime->env[i]) &&
+            !text_starts_with(runtime->env[i], TLS_EXECUTOR_PREFIX "SSL_CA_"))
             of_image[count++] = arena_strdup(spec->arena, runtime->env[i]);
     spec->environment = variables_merge(spec->arena, spec->environment, of_image);
     if (variables_get(spec->environment, "PATH") == NULL)

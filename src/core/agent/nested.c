@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What an executor of a secure cluster may ask for in a nested container. Its user can read its
+// token, so it gets only what she has by ssh, and what the master has allowed for its tasks.
+
+#include <string.h>
+
+#include "agent/internal.h"
+#include "auth/privileges.h"
+#include "wire/wire.h"
+
+// Whether `asked` is `given`, but for harmless variables at its end.
+static bool extends_command(const Mesos__V1__CommandInfo *asked,
+                            const Mesos__V1__CommandInfo *given, struct arena *arena)
+{
+    if (given == NULL)
+        return false;
+    Mesos__V1__CommandInfo *head = WIRE_COPY(arena, Mesos__V1__CommandInfo, asked);
+    size_t count = given->environment != NULL ? given->environment->n_variables : 0;
+    if (head->environment != NULL && head->environment->n_variables > count) {
+        Mesos__V1__Environment added = MESOS__V1__ENVIRONMENT__INIT;
+        added.variables = head->environment->variables + count;
+        added.n_variables = head->environment->n_variables - count;
+        Mesos__V1__CommandInfo tail = MESOS__V1__COMMAND_INFO__INIT;
+        tail.environment = &added;
+        if (privileges_find_in_command(&tail, NULL) != NULL)
+            return false;
+        head->environment->n_variables = count;
+        if (given->environment == NULL)
+            head->environment = NULL;
+    }
+    return wire_is_equal(&head->base, &given->base);
+}
+
+// Whether `asked` is `given`, but for harmless volumes at its end.
+static bool extends_container(const Mesos__V1__ContainerInfo *asked,
+                              const Mesos__V1__ContainerInfo *given, struct arena *arena)
+{
+    if (given == NULL || asked->n_volumes < given->n_volumes)
+        return false;
+    Mesos__V1__ContainerInfo *head = WIRE_COPY(arena, Mesos__V1__ContainerInfo, asked);
+    head->n_volumes = given->n_volumes;
+    Mesos__V1__ContainerInfo tail = MESOS__V1__CONTAINER_INFO__INIT;
+    tail.type = MESOS__V1__CONTAINER_INFO__TYPE__MESOS;
+    tail.n_volumes = asked->n_volumes - given->n_volumes;
+    tail.volumes = tail.n_volumes > 0 ? asked->volumes + given->n_volumes : NULL;
+    return privileges_find_in_container(&tail) == NULL && wire_is_equal(&head->base, &given->base);
+}
+
+static bool has_command(const Mesos__V1__TaskInfo *task, const Mesos__V1__CommandInfo *command,
+                        struct arena *arena)
+{
+    if (extends_command(command, task->command, arena))
+        return true;
+    if (task->health_check != NULL && extends_command(command, task->health_check->command, arena))
+        return true;
+    return task->check != NULL && task->check->command != NULL &&
+           extends_command(command, task->check->command->command, arena);
+}
+
+const char *agent_executor_find_privilege(const struct agent_executor *executor, const char *user,
+                                          const Mesos__V1__CommandInfo *command,
+                                          const Mesos__V1__ContainerInfo *container)
+{
+    if (strcmp(user, "root") == 0)
+        return NULL;
+    const char *in_command = privileges_find_in_command(command, user);
+    const char *in_container = privileges_find_in_container(container);
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    LIST_FOREACH (&executor->launched, struct agent_task, link, task) {
+        if (in_command != NULL && has_command(task->info, command, arena))
+            in_command = NULL;
+        if (in_container != NULL && extends_container(container, task->info->container, arena))
+            in_container = NULL;
+    }
+    return in_command != NULL ? in_command : in_container;
+}
