@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 master_world = static_library('test-master-world', 'world.c', dependencies: [master_dep, cmocka_dep])
 master_invariants = static_library('test-master-invariants', 'invariants.c', dependencies: [master_dep, cmocka_dep])
-foreach name : ['accept', 'ended', 'life', 'large', 'launch', 'limits', 'group', 'maintenance', 'metrics', 'operator', 'quota', 'races', 'random', 'removal', 'operations',
+foreach name : ['accept', 'ended', 'life', 'large', 'launch', 'limits', 'group', 'maintenance', 'metrics', 'operator', 'quota', 'races', 'random', 'ranks', 'removal', 'operations',
                 'obstacle', 'operations_random', 'orders', 'overload', 'owners', 'shares']
   test('master-' + name,
     executable('test_master_' + name,

@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The master of a secure cluster: members' frameworks, and how far it believes an agent.
+
+#include <string.h>
+
+#include "auth/acls.h"
+#include "world.h"
+
+#define EVENT(NAME) MESOS__V1__SCHEDULER__EVENT__TYPE__##NAME
+#define TO_AGENT(NAME) MESETA__LINK__TO_AGENT__TYPE__##NAME
+
+struct scene {
+    struct world w;
+    struct roster *roster;
+    struct acls *acls;
+    struct stream s[2];
+    struct end e[3];
+};
+
+static int begin(void **state)
+{
+    static const char text[] =
+        "{\"version\":1,\"authorities\":[\"PEM\"],"
+        "\"masters\":[{\"name\":\"m1\",\"key\":\"aa\",\"address\":\"m1:5050\"}],"
+        "\"accounts\":[{\"name\":\"ann\",\"role\":\"member\"},"
+        "{\"name\":\"bob\",\"role\":\"member\"}]}";
+    struct scene *c = *state = mem_zalloc(sizeof(*c));
+    struct error err;
+    assert_int_equal(roster_parse(text, strlen(text), &c->roster, &err), 0);
+    c->acls = acls_new();
+    acls_set_roster(c->acls, c->roster);
+    struct master_options options;
+    master_options_init(&options);
+    options.acls = c->acls;
+    world_begin(&c->w, &options);
+    return 0;
+}
+
+static int end(void **state)
+{
+    struct scene *c = *state;
+    world_end(&c->w);
+    acls_free(c->acls);
+    roster_free(c->roster);
+    mem_free(c);
+    return 0;
+}
+
+// Returns the master's error, or "".
+static const char *subscribe(struct scene *c, struct stream *s, const char *principal,
+                             const char *user, const char *more)
+{
+    stream_subscribe(&c->w, s,
+                     arena_printf(c->w.arena,
+                                  "{\"framework_info\":{\"name\":\"f\",\"failover_timeout\":1000,"
+                                  "\"principal\":\"%s\",\"user\":\"%s\"%s}}",
+                                  principal, user, more));
+    return s->events[0]->type == EVENT(ERROR) ? s->events[0]->error->message : "";
+}
+
+static void expect_part(const char *text, const char *part)
+{
+    if (strstr(text, part) == NULL)
+        fail_msg("'%s' lacks '%s'", text, part);
+}
+
+// `id` is "" for a new agent.
+static void join(struct scene *c, struct end *e, const char *principal, int port, const char *id,
+                 const char *frameworks)
+{
+    *e = (struct end){.base.principal = principal};
+    const char *agent = arena_printf(
+        c->w.arena,
+        "\"agent\":{\"info\":{\"id\":{\"value\":\"%s\"},\"hostname\":\"h%d\",\"resources\":%s},"
+        "\"version\":\"1.11.0\",\"pid\":\"slave(1)@10.0.0.1:%d\"}",
+        id, port, amount(&c->w, "cpus:2;mem:1024"), port);
+    if (id[0] == '\0')
+        end_send(&c->w, e, "{\"type\":\"REGISTER\",\"register\":{%s}}", agent);
+    else
+        end_send(&c->w, e, "{\"type\":\"REREGISTER\",\"reregister\":{%s,\"frameworks\":[%s]}}",
+                 agent, frameworks);
+    world_settle(&c->w);
+}
+
+static void launch(struct scene *c, struct stream *s, const char *id, const char *more)
+{
+    world_pass(&c->w, 2);
+    const Mesos__V1__Offer *offer = stream_offer(s);
+    stream_call(&c->w, s,
+                "\"type\":\"ACCEPT\",\"accept\":{\"offer_ids\":[{\"value\":\"%s\"}],"
+                "\"filters\":{\"refuse_seconds\":0},\"operations\":[{\"type\":\"LAUNCH\","
+                "\"launch\":{\"task_infos\":[{\"name\":\"n\",\"task_id\":{\"value\":\"%s\"},"
+                "\"agent_id\":{\"value\":\"%s\"},\"resources\":%s,%s}]}}]}",
+                offer->id->value, id, offer->agent_id->value, amount(&c->w, "cpus:1;mem:32"), more);
+}
+
+static void test_subscribing(void **state)
+{
+    struct scene *c = *state;
+    struct stream *s = &c->s[0];
+    expect_part(subscribe(c, s, "ann", "root", ""), "set its user to 'ann', not 'root'");
+    expect_part(subscribe(c, s, "ann", "", ""), "set its user to 'ann', not ''");
+    expect_part(subscribe(c, s, "ann", "ann", ",\"role\":\"web\""), "only the role '*'");
+    assert_string_equal(subscribe(c, s, "ann", "ann", ",\"role\":\"ann\""), "");
+    assert_string_equal(s->framework_id, "M-0000.ann");
+    for (size_t i = 1; i < 100; i++) {
+        stream_break(&c->w, s);
+        assert_string_equal(subscribe(c, s, "ann", "ann", ""), "");
+    }
+    stream_break(&c->w, s);
+    expect_part(subscribe(c, s, "ann", "ann", ""), "100 frameworks");
+    assert_string_equal(subscribe(c, s, "ann", "ann", ",\"id\":{\"value\":\"M-0000.ann\"}"), "");
+}
+
+static void test_ids_after_a_failover(void **state)
+{
+    struct scene *c = *state;
+    struct stream *s = &c->s[0];
+    world_fail_over(&c->w);
+    expect_part(subscribe(c, s, "ann", "ann", ",\"id\":{\"value\":\"M-0000.bob\"}"), "is not of");
+    expect_part(subscribe(c, s, "ann", "ann", ",\"id\":{\"value\":\"M-0001\"}"), "is not of");
+    expect_part(subscribe(c, s, "ann", "ann", ",\"id\":{\"value\":\"M-0002.x.ann\"}"), "is not of");
+    assert_string_equal(subscribe(c, s, "bob", "bob", ",\"id\":{\"value\":\"M-0000.bob\"}"), "");
+}
+
+static void test_launching(void **state)
+{
+    static const char *const refused[] = {
+        "\"command\":{\"value\":\"id\",\"user\":\"root\"}",
+        "\"command\":{\"value\":\"id\"},\"container\":{\"type\":\"DOCKER\"}",
+        "\"executor\":{\"executor_id\":{\"value\":\"e\"},\"command\":{\"user\":\"bob\"}}",
+    };
+    struct scene *c = *state;
+    struct stream *s = &c->s[0];
+    join(c, &c->e[0], "agent:a1", 1, "", "");
+    subscribe(c, s, "ann", "ann", "");
+    for (size_t i = 0; i < ARRAY_COUNT(refused); i++) {
+        launch(c, s, "t", refused[i]);
+        expect_update(s, "t", "TASK_ERROR", "REASON_TASK_UNAUTHORIZED", NULL);
+    }
+    assert_null(end_next(&c->e[0], TO_AGENT(RUN_TASK)));
+    launch(c, s, "t", "\"command\":{\"value\":\"id\"}");
+    assert_non_null(end_next(&c->e[0], TO_AGENT(RUN_TASK)));
+}
+
+static void test_hoarded_offers_go_to_others(void **state)
+{
+    struct scene *c = *state;
+    join(c, &c->e[0], "agent:a1", 1, "", "");
+    subscribe(c, &c->s[0], "ann", "ann", "");
+    world_pass(&c->w, 2);
+    stream_offer(&c->s[0]);
+    world_pass(&c->w, 35);
+    assert_non_null(stream_next(&c->s[0], EVENT(RESCIND)));
+    assert_null(stream_next(&c->s[0], EVENT(OFFERS)));
+    subscribe(c, &c->s[1], "master:m1", "root", "");
+    world_pass(&c->w, 100);
+    stream_offer(&c->s[1]);
+    assert_null(stream_next(&c->s[1], EVENT(RESCIND)));
+}
+
+static void test_agent_cannot_pose_as_another(void **state)
+{
+    struct scene *c = *state;
+    struct end *own = &c->e[0], *thief = &c->e[1];
+    join(c, own, "agent:a1", 1, "", "");
+    assert_string_equal(own->agent_id, "M-S0.a1");
+    join(c, thief, "agent:a2", 1, "", "");
+    expect_part(end_next(thief, TO_AGENT(REFUSED))->refused->message, "same address");
+    assert_false(own->closed);
+    world_fail_over(&c->w);
+    join(c, thief, "agent:a2", 1, "M-S0.a1", "");
+    expect_part(end_next(thief, TO_AGENT(REFUSED))->refused->message, "of another machine");
+    join(c, own, "agent:a1", 1, "M-S0.a1", "");
+    assert_non_null(end_next(own, TO_AGENT(REREGISTERED)));
+}
+
+static void test_agent_cannot_end_anothers_task(void **state)
+{
+    struct scene *c = *state;
+    struct stream *s = &c->s[0];
+    join(c, &c->e[0], "agent:a1", 1, "", "");
+    subscribe(c, s, "ann", "ann", "");
+    launch(c, s, "t", "\"command\":{\"value\":\"id\"}");
+    join(c, &c->e[1], "agent:a2", 2, "", "");
+    end_update(&c->w, &c->e[1], s->framework_id, "t", "TASK_FINISHED", 'a');
+    assert_null(stream_next(s, EVENT(UPDATE)));
+    assert_non_null(end_next(&c->e[1], TO_AGENT(ACKNOWLEDGE)));
+}
+
+static void test_agent_cannot_give_a_framework_away(void **state)
+{
+    struct scene *c = *state;
+    join(c, &c->e[0], "agent:a1", 1, "", "");
+    world_fail_over(&c->w);
+    join(c, &c->e[0], "agent:a1", 1, "M-S0.a1",
+         "{\"info\":{\"id\":{\"value\":\"M-0007\"},\"name\":\"f\",\"user\":\"ann\","
+         "\"principal\":\"ann\"}}");
+    const char *id = ",\"id\":{\"value\":\"M-0007\"}";
+    expect_part(subscribe(c, &c->s[0], "ann", "ann", id), "is not of");
+    assert_string_equal(subscribe(c, &c->s[0], "service", "web", id), "");
+    const struct framework *f = map_get(&c->w.master->frameworks, "M-0007");
+    assert_string_equal(f->info->user, "web");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_subscribing),
+        TEST(test_ids_after_a_failover),
+        TEST(test_launching),
+        TEST(test_hoarded_offers_go_to_others),
+        TEST(test_agent_cannot_pose_as_another),
+        TEST(test_agent_cannot_end_anothers_task),
+        TEST(test_agent_cannot_give_a_framework_away),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
