@@ -170,13 +170,11 @@ static void replace_at(struct master *m, const char *pid, const char *id)
 }
 
 // Returns an unused id. Agents may bring ids from an earlier master with the same master id.
-static const char *make_id(struct master *m, const struct master_channel *channel)
+static const char *make_id(struct master *m)
 {
-    const char *owner = master_agent_machine_name(m, channel->principal);
     const char *id;
     do
-        id = arena_printf(m->scratch, "%s-S%" PRIu64 "%s%s", m->id, m->next_agent++,
-                          owner != NULL ? "." : "", owner != NULL ? owner : "");
+        id = arena_printf(m->scratch, "%s-S%" PRIu64, m->id, m->next_agent++);
     while (map_has(&m->agents, id) || map_has(&m->recovered, id) || map_has(&m->unreachable, id) ||
            map_has(&m->gone, id) || map_has(&m->writing, id));
     return id;
@@ -198,8 +196,7 @@ void master_agent_register(struct master *m, struct master_channel *channel,
     AUTO_RESOURCES struct resources *total = NULL;
     if (master_check_description(m, channel->principal, description,
                                  message->checkpointed_resources, message->n_checkpointed_resources,
-                                 &total, &err) < 0 ||
-        master_authorize_agent_id(m, channel->principal, description, NULL, &err) < 0) {
+                                 &total, &err) < 0) {
         refuse(m, channel, description, err.text);
         return;
     }
@@ -207,7 +204,7 @@ void master_agent_register(struct master *m, struct master_channel *channel,
         refuse(m, channel, description, "its machine is DOWN for maintenance");
         return;
     }
-    const char *id = make_id(m, channel);
+    const char *id = make_id(m);
     struct master_item items[AGENT_ITEMS];
     if (make_agent_items(m, id, description->info, items, &err) < 0) {
         refuse(m, channel, description, err.text);
@@ -367,9 +364,6 @@ void master_agent_reregister(struct master *m, struct master_channel *channel,
                                      message->reregister->checkpointed_resources,
                                      message->reregister->n_checkpointed_resources, &total, &err);
     }
-    if (r == 0 && !map_has(&m->gone, description->info->id->value))
-        r = master_authorize_agent_id(m, channel->principal, description,
-                                      description->info->id->value, &err);
     if (r == 0)
         master_agent_add_revocable(m, message->reregister, total);
     const char *id = r == 0 ? description->info->id->value : "";

@@ -3,9 +3,8 @@
 // Checks frameworks, agents, tasks and operations against --acls. Other operator calls are
 // authorized before they reach the core (src/daemons/api/gate.h).
 //
-// In a secure cluster, an id names its owner behind its first dot: a member's Unix account in a
-// framework's id, and the machine in an agent's. So a new leader knows whose an id is, although it
-// has no record, and need not believe what agents report.
+// In a secure cluster, the id of a member's framework names her Unix account behind its first dot.
+// So a new leader knows whose an id is without a record, and need not believe what agents report.
 
 #include <string.h>
 
@@ -262,51 +261,11 @@ const char *master_authorize_operation(const struct master *m, const char *princ
 
 // ---- agents ----
 
-const char *master_agent_machine_name(const struct master *m, const char *principal)
-{
-    if (acls_find_standing(m->options.acls, principal).rank != RANK_AGENT)
-        return NULL;
-    return principal + strlen(PRINCIPAL_AGENT_PREFIX);
-}
-
-// An agent that registered before its cluster was locked has no owner in its id.
-static bool is_of_another_machine(const struct master *m, const char *id, const char *principal)
-{
-    const char *owner = find_owner(id);
-    if (owner != NULL)
-        return !text_is_equal(owner, master_agent_machine_name(m, principal));
-    const struct agent *a = map_get(&m->agents, id);
-    if (a == NULL || a->channel == NULL)
-        return false;
-    return master_agent_machine_name(m, a->channel->principal) != NULL &&
-           !text_is_equal(a->channel->principal, principal);
-}
-
-int master_authorize_agent_id(const struct master *m, const char *principal,
-                              const Meseta__Link__AgentDescription *description, const char *id,
-                              struct error *err)
-{
-    if (!acls_has_roster(m->options.acls))
-        return 0;
-    if (id != NULL && is_of_another_machine(m, id, principal))
-        return error_set(err, -EACCES,
-                         "agent %s is of another machine. If this machine has a new name, run "
-                         "`mesos agent gone %s`, and it registers anew",
-                         id, id);
-    const struct agent *old = map_get(&m->agents_by_pid, description->pid);
-    if (old != NULL && is_of_another_machine(m, old->id, principal))
-        return error_set(err, -EACCES,
-                         "agent %s of another machine has the same address. Wait until that is "
-                         "unreachable, or run `mesos agent gone %s`",
-                         old->id, old->id);
-    return 0;
-}
-
 // An agent's key may register any reservations that the rules allow.
 static bool may_provide(const struct master *m, const char *principal, const char *role,
                         const char *hostname)
 {
-    if (master_agent_machine_name(m, principal) != NULL)
+    if (acls_find_standing(m->options.acls, principal).rank == RANK_AGENT)
         return acls_rules_allow(m->options.acls, principal, ACTION_RESERVE_RESOURCES, role, NULL);
     return allows(m, principal, ACTION_RESERVE_RESOURCES, role, hostname);
 }

@@ -110,12 +110,6 @@ int master_authorize_framework(const struct master *m, const Mesos__V1__Framewor
                                struct error *err);
 // The Unix account of the member whose framework this is. NULL: it is no member's.
 const char *master_member_user(const struct master *m, const Mesos__V1__FrameworkInfo *info);
-// The machine's name in the principal of an agent's key, else NULL.
-const char *master_agent_machine_name(const struct master *m, const char *principal);
-// Refuses an agent that claims another machine's id or address. `id` is NULL for a new agent.
-int master_authorize_agent_id(const struct master *m, const char *principal,
-                              const Meseta__Link__AgentDescription *description, const char *id,
-                              struct error *err);
 int master_authorize_agent(const struct master *m, const char *principal,
                            const Mesos__V1__AgentInfo *info, struct error *err);
 // Returns the reason for a refusal, or NULL. `executor` runs the task and may be NULL.

@@ -15,7 +15,7 @@ struct scene {
     struct roster *roster;
     struct acls *acls;
     struct stream s[2];
-    struct end e[3];
+    struct end e[2];
 };
 
 static int begin(void **state)
@@ -160,22 +160,6 @@ static void test_hoarded_offers_go_to_others(void **state)
     assert_null(stream_next(&c->s[1], EVENT(RESCIND)));
 }
 
-static void test_agent_cannot_pose_as_another(void **state)
-{
-    struct scene *c = *state;
-    struct end *own = &c->e[0], *thief = &c->e[1];
-    join(c, own, "agent:a1", 1, "", "");
-    assert_string_equal(own->agent_id, "M-S0.a1");
-    join(c, thief, "agent:a2", 1, "", "");
-    expect_part(end_next(thief, TO_AGENT(REFUSED))->refused->message, "same address");
-    assert_false(own->closed);
-    world_fail_over(&c->w);
-    join(c, thief, "agent:a2", 1, "M-S0.a1", "");
-    expect_part(end_next(thief, TO_AGENT(REFUSED))->refused->message, "of another machine");
-    join(c, own, "agent:a1", 1, "M-S0.a1", "");
-    assert_non_null(end_next(own, TO_AGENT(REREGISTERED)));
-}
-
 static void test_agent_cannot_end_anothers_task(void **state)
 {
     struct scene *c = *state;
@@ -194,7 +178,7 @@ static void test_agent_cannot_give_a_framework_away(void **state)
     struct scene *c = *state;
     join(c, &c->e[0], "agent:a1", 1, "", "");
     world_fail_over(&c->w);
-    join(c, &c->e[0], "agent:a1", 1, "M-S0.a1",
+    join(c, &c->e[0], "agent:a1", 1, "M-S0",
          "{\"info\":{\"id\":{\"value\":\"M-0007\"},\"name\":\"f\",\"user\":\"ann\","
          "\"principal\":\"ann\"}}");
     const char *id = ",\"id\":{\"value\":\"M-0007\"}";
@@ -213,7 +197,6 @@ int main(void)
         TEST(test_ids_after_a_failover),
         TEST(test_launching),
         TEST(test_hoarded_offers_go_to_others),
-        TEST(test_agent_cannot_pose_as_another),
         TEST(test_agent_cannot_end_anothers_task),
         TEST(test_agent_cannot_give_a_framework_away),
     };
