@@ -11,6 +11,7 @@
 #include "api/identity.h"
 #include "api/router.h"
 #include "auth/credentials.h"
+#include "auth/ranks.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -203,9 +204,25 @@ static void note_decision(struct http_request *r, enum action action, const char
         note(entry->router, r, &e);
 }
 
+// Why the client's rank refuses the action on some object, or NULL.
+static const char *explain_rank(const struct http_request *r, enum action action)
+{
+    const struct api_router *router = entry_of(r)->router;
+    struct standing standing = acls_find_standing(router->acls, api_principal(r)->name);
+    // As a route's action, this one asks for the sight of everything, which only admins have.
+    if (action == ACTION_VIEW_ROLE && standing.rank != RANK_UNLISTED)
+        action = ACTION_ADMINISTER;
+    if (router->judge != NULL || !acls_has_roster(router->acls))
+        return NULL;
+    return rank_find_refusal(standing, action, NULL);
+}
+
 void api_forbid(struct http_request *r, enum action action)
 {
-    if (action == ACTION_ACCESS_SANDBOX || action == ACTION_ACCESS_MESOS_LOG)
+    const char *why = explain_rank(r, action);
+    if (why != NULL)
+        http_respond_text(r, 403, "403 Forbidden: %s.", why);
+    else if (action == ACTION_ACCESS_SANDBOX || action == ACTION_ACCESS_MESOS_LOG)
         http_respond_status(r, 403);
     else
         http_respond_text(r, 403, "403 Forbidden.");
@@ -228,14 +245,16 @@ bool api_pass(struct http_request *r, enum action action)
                       (action != ACTION_MISSING && may(r, action, object, true, &reason));
     // The handler checks the objects next, so the request stays guarded.
     bool is_later = is_about_objects(action);
-    if (is_later && entry_of(r)->router->judge == NULL) {
+    enum rank rank = acls_find_standing(entry_of(r)->router->acls, api_principal(r)->name).rank;
+    if (is_later && entry_of(r)->router->judge == NULL &&
+        rank_find_reach(rank, action) != REACH_NONE) {
         http_guard(r, true);
         return true;
     }
     note_decision(r, action, object, is_allowed, &reason);
     if (is_allowed)
         http_guard(r, is_later);
-    else if (action == ACTION_VIEW_ROLE && reason.kind != NULL)
+    else if (action == ACTION_VIEW_ROLE && reason.kind != NULL && explain_rank(r, action) == NULL)
         http_respond_text(r, 403, "403 Forbidden. The ACLs must give you ANY object in %s.",
                           reason.kind);
     else

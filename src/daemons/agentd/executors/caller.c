@@ -225,7 +225,7 @@ bool executor_caller_check(struct agent_daemon *d, struct http_request *r,
     const struct daemon_flags *f = &d->flags->daemon;
     bool needs_token = d->flags->authenticate_http_executors || api_principal(r)->executor != NULL;
     bool is_locked = (f->authenticate_http_readonly || f->authenticate_http_readwrite ||
-                      d->flags->serve_only_executors) &&
+                      d->flags->serve_only_executors || api_router_roster(d->router) != NULL) &&
                      call->type != MESOS__V1__EXECUTOR__CALL__TYPE__HEARTBEAT; // it has no effect
     bool subscribes = call->type == MESOS__V1__EXECUTOR__CALL__TYPE__SUBSCRIBE;
     if (!needs_token && !is_locked && !subscribes)
