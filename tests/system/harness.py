@@ -131,7 +131,9 @@ class Response:
 
 
 def login_headers(login):
-    """HTTP Basic for "principal:secret"; nothing for None."""
+    """HTTP Basic for "principal:secret"; nothing for None. "Bearer TOKEN" stays as it is."""
+    if login and login.startswith("Bearer "):
+        return {"Authorization": login}
     return {"Authorization": "Basic " + base64.b64encode(login.encode()).decode()} if login else {}
 
 

@@ -1,0 +1,156 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What members and viewers see and get at the master and agent of a secure cluster."""
+
+import json
+import os
+import pathlib
+import re
+
+import pytest
+
+from harness import Stream, find_token, make_task, run_cluster, scalar, wait_for
+from secure import run_secure
+
+cluster = pytest.fixture(run_cluster, scope="module", name="cluster")
+secure = pytest.fixture(run_secure, scope="module", name="secure")
+
+SECRET, LABEL = "b0bs-s3cret", "b0bs-label"
+
+
+class World:
+    """"shown" is ann's framework. "hidden" is an admin's, and runs bob's tasks and one of ann's."""
+
+    def __init__(self, secure):
+        secure.start(agent_flags={"executor_registration_timeout": "1hrs", "max_completed_executors_per_framework": 1,
+                                  "resources": "cpus:8;mem:4096;disk:4096"}, master_flags={"audit_log": secure.cluster.path("audit")})
+        self.secure, self.master, self.agent = secure, secure.leader, secure.agent
+        self.agent_id = self.master.state()["slaves"][0]["id"]
+        wait_for(lambda: secure.request("vic", "GET", "/state", to=self.agent).status == 200, what="the agent to know the people")
+        self.frameworks = {"hidden": secure.cluster.scheduler(self.master, labels={"labels": [{"key": SECRET}]})}
+        self.start_tasks("hidden", "bob", SECRET, LABEL, make_task({"value": "echo out; sleep 1000", "user": "ann"}, task_id="served"))
+        with secure.acting_as("ann"):
+            self.frameworks["shown"] = secure.cluster.scheduler(self.master, user="ann")
+            self.start_tasks("shown", "ann", "anns", "anns")
+        self.containers = {whose: self.find_container(whose + "-task") for whose in self.frameworks}
+        self.token = wait_for(lambda: self.find_container("shown-exec") and find_token("shown-task"))
+
+    def start_tasks(self, whose, user, secret, label, *more):
+        command = {"value": "echo %s; exec sleep 1000" % secret, "user": user,
+                   "environment": {"variables": [{"name": "X", "value": secret}]}}
+        executor = {"type": "CUSTOM", "executor_id": {"value": whose + "-exec"}, "command": command, "name": secret,
+                    "resources": [scalar("cpus", 0.1), scalar("mem", 32)]}
+        check = {"type": "COMMAND", "command": {"value": "true " + secret}, "delay_seconds": 1000}
+        self.launch(whose, make_task(command, task_id=whose + "-task", health_check=check, labels={"labels": [{"key": label}]}),
+                    make_task(task_id=whose + "-other", executor=executor),
+                    make_task({"value": "/" + secret, "shell": False, "user": user}, task_id=whose + "-failed"), *more)
+        self.frameworks[whose].wait_end(whose + "-failed")
+        for task in [whose + "-task"] + [one["name"] for one in more]:
+            self.frameworks[whose].wait_update(task, "TASK_RUNNING")
+
+    def accept(self, whose, make_operation):
+        """Afterwards the framework holds no offer."""
+        scheduler = self.frameworks[whose]
+        scheduler.call("REVIVE")
+        offer = scheduler.take_offer(lambda o: any(r["name"] == "cpus" and r["scalar"]["value"] >= 1 for r in o["resources"]))
+        scheduler.call("SUPPRESS")
+        scheduler.accept([offer], [make_operation(offer["agent_id"])], 0)
+
+    def launch(self, whose, *tasks):
+        self.accept(whose, lambda agent: {"type": "LAUNCH", "launch": {"task_infos": [{**task, "agent_id": agent} for task in tasks]}})
+
+    def find_container(self, executor_id):
+        def find():
+            listed = self.agent.post("/api/v1", {"type": "GET_CONTAINERS"}).json()["get_containers"]["containers"]
+            return next((one["container_id"] for one in listed if one["executor_id"]["value"] == executor_id), None)
+        return wait_for(find, what="the container of " + executor_id)
+
+    def sandbox(self, whose, task=None):
+        return "/frameworks/%s/executors/%s/runs/latest" % (self.frameworks[whose].framework_id, task or whose + "-task")
+
+
+@pytest.fixture(scope="module", name="world")
+def make_world(secure):
+    return World(secure)
+
+
+def test_who_sees_which_task(world):
+    def read(who, daemon):
+        return world.secure.request(who, "POST", "/api/v1", {"type": "GET_STATE"}, to=daemon).text
+
+    for daemon in world.master, world.agent:
+        assert SECRET in read("ada", daemon)
+        assert LABEL in read("vic", daemon)
+        assert [name in read("ann", daemon) for name in ('"served"', '"shown-task"', '"hidden-task"')] == [True, True, False]
+        assert "true " + SECRET in read("bob", daemon)
+    assert '"served"' in world.secure.request("ann", "GET", "/agent/%s/state" % world.agent_id).text
+    assert "a member may not" in world.secure.request("ann", "GET", "/flags").text
+    wait_for(lambda: "a member may not" in pathlib.Path(world.secure.cluster.path("audit")).read_text(encoding="utf-8"))
+
+
+def test_events_of_a_viewer_have_no_messages(world):
+    with world.secure.acting_as("vic"):
+        stream = Stream(world.master.address, "/api/v1", json.dumps({"type": "SUBSCRIBE"}), {"Content-Type": "application/json"})
+    seen = stream.next(10).decode()
+    world.launch("hidden", make_task({"value": "/" + SECRET, "shell": False, "user": "bob"}, task_id="late"))
+    assert SECRET in world.frameworks["hidden"].wait_end("late")["message"]
+    while '"TASK_FAILED"' not in seen.partition('"late"')[2]:
+        seen += stream.next(10).decode()
+    stream.close()
+    assert SECRET not in seen
+
+
+# ---- ways around ----
+
+def test_sandboxes(world):
+    def read(path, prefix=""):
+        return world.secure.request("ann", "GET", prefix + "/files/download?path=" + path, to=world.master if prefix else world.agent)
+
+    for name, user in ("old-of-ann", "ann"), ("old-of-bob", "bob"), ("newer", "bob"):
+        world.launch("hidden", make_task({"value": "echo old", "user": user}, task_id=name))
+        world.frameworks["hidden"].wait_end(name)
+        wait_for(lambda name=name: '"executor_id":"%s"' % name not in world.agent.get("/containers").text, what="the executor's end")
+    wait_for(lambda: "old-of-" not in world.agent.get("/state").text, what="the agent to forget old executors")
+    for prefix in "", "/agent/" + world.agent_id:
+        assert "out" in read(world.sandbox("hidden", "served") + "/stdout", prefix).text
+        assert "old" in read(world.sandbox("hidden", "old-of-ann") + "/stdout", prefix).text
+        assert read(world.sandbox("hidden", "old-of-bob") + "/stdout", prefix).status == 403
+        assert read(world.sandbox("hidden", "served/../hidden-task") + "/stdout", prefix).status == 403
+    on_disk = world.secure.cluster.sandbox(world.agent, world.frameworks["hidden"].framework_id, "hidden-task")
+    assert os.stat(on_disk).st_mode & 0o777 == 0o700
+    found = world.secure.run("ann", "grep", "-rlsD", "skip", SECRET, world.secure.cluster.path(world.agent.name))
+    assert found.stdout == ""
+
+
+def test_nested_containers_give_no_more(world):
+    host = {"type": "MESOS", "volumes": [{"container_path": "x", "host_path": "/root", "mode": "RO"}]}
+    for who, login in ("ann", None), ("stranger", "Bearer " + world.token):
+        def launch(who=who, login=login, **more):
+            body = {"container_id": {"value": who, "parent": world.containers["shown"]}, "command": {"value": "true"}, **more}
+            call = {"type": "LAUNCH_CONTAINER", "launch_container": body}
+            return world.secure.request(who, "POST", "/api/v1", call, to=world.agent, login=login)
+        assert launch(command={"value": "true", "user": "root"}).text == "Only an admin may ask for another user's account"
+        assert launch(container=host).text == "Only an admin may ask for a volume of a host's path"
+        assert launch().status == 200
+
+
+def test_an_admins_pod_keeps_its_privileges(world):
+    """Its executor is not root's, and so may launch only what the master has allowed."""
+    world.frameworks["pod"] = scheduler = world.secure.cluster.scheduler(world.master, user="bob")
+    task = make_task({"value": 'test "$(id -un) $(ulimit -r)" = "root 0"', "user": "root"}, task_id="pod", container={
+        "type": "MESOS", "rlimit_info": {"rlimits": [{"type": "RLMT_RTPRIO", "soft": 0, "hard": 0}]}})
+    executor = {"type": "DEFAULT", "executor_id": {"value": "pod"}, "framework_id": {"value": scheduler.framework_id},
+                "resources": [scalar("cpus", 0.1), scalar("mem", 32), scalar("disk", 32)]}
+    world.accept("pod", lambda agent: {"type": "LAUNCH_GROUP", "launch_group": {
+        "executor": executor, "task_group": {"tasks": [{**task, "agent_id": agent}]}}})
+    status = scheduler.wait_end("pod")
+    assert status["state"] == "TASK_FINISHED", status
+
+
+def test_setuid_programs_work_only_on_the_plain_machine(world):
+    scheduler = world.frameworks["shown"]
+    check = "grep -q 'NoNewPrivs:.%s' /proc/self/status"
+    with open("/proc/self/status", encoding="ascii") as file:
+        own = re.search(r"NoNewPrivs:\s(\d)", file.read()).group(1)
+    world.launch("shown", make_task(check % own, task_id="plain"),
+                 make_task(check % 1, task_id="named", container={"type": "MESOS", "hostname": "other"}))
+    assert [scheduler.wait_end(name)["state"] for name in ("plain", "named")] == ["TASK_FINISHED"] * 2
