@@ -21,8 +21,11 @@ class World:
     """"shown" is ann's framework. "hidden" is an admin's, and runs bob's tasks and one of ann's."""
 
     def __init__(self, secure):
-        secure.start(agent_flags={"executor_registration_timeout": "1hrs", "max_completed_executors_per_framework": 1,
-                                  "resources": "cpus:8;mem:4096;disk:4096"}, master_flags={"audit_log": secure.cluster.path("audit")})
+        log = secure.cluster.path("some.log")
+        pathlib.Path(log).write_text("a line\n", encoding="ascii")
+        secure.start(master_flags={"audit_log": secure.cluster.path("audit"), "external_log_file": log}, agent_flags={
+            "executor_registration_timeout": "1hrs", "max_completed_executors_per_framework": 1, "external_log_file": log,
+            "resources": "cpus:8;mem:4096;disk:4096"})
         self.secure, self.master, self.agent = secure, secure.leader, secure.agent
         self.agent_id = self.master.state()["slaves"][0]["id"]
         wait_for(lambda: secure.request("vic", "GET", "/state", to=self.agent).status == 200, what="the agent to know the people")

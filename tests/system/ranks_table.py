@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Who may use each route, call and command of master and agent in a secure cluster. test_ranks_table.py tries it.
+
+A row lists those who get through. All others must be refused.
+
+    admin      a person who is an admin
+    member     ann, about bob's work or about the cluster
+    owner      ann, about her own work
+    viewer
+    agent      an agent's key
+    task       the token of ann's executor, about bob's work or about the cluster
+    stranger
+
+rights_master.py and rights_agent.py say how to ask. The routes that only a secure cluster has are asked by a GET, or as POSTED says.
+"""
+
+from rights_master import LOGIN_OF_DRIVERS, OF_DRIVERS, OF_OLD_AGENTS, OPEN_AT_MASTER
+from rights_world import FREE_CALLS, OPEN_EVERYWHERE
+
+ADMIN = {"admin"}
+OWNER = ADMIN | {"owner"}
+MEMBERS = OWNER | {"member"}
+PEOPLE = MEMBERS | {"viewer"}
+KEYS = PEOPLE | {"agent"}
+ALL = KEYS | {"task", "stranger"}
+WATCHERS = OWNER | {"viewer"}
+
+
+def rows(who, names, prefix=""):
+    return {prefix + name: who for name in (names.split() if isinstance(names, str) else names)}
+
+
+def calls(who, names):
+    return rows(who, names, "/api/v1 ")
+
+
+# A key (name, kind of rules) is for one of a name's several rows in rights_*.py.
+BOTH = {
+    **rows(ALL, OPEN_EVERYWHERE),
+    **rows(PEOPLE, "/state /metrics /metrics/snapshot"),
+    **calls(PEOPLE, "GET_STATE GET_FRAMEWORKS GET_EXECUTORS GET_TASKS GET_OPERATIONS"),
+    **rows(ADMIN, "/flags /logging/toggle /files/debug /files/browse /files/read /files/download"),
+    **calls(ADMIN, "GET_FLAGS SET_LOGGING_LEVEL LIST_FILES READ_FILE READ_LOG"),
+}
+
+MASTER = {
+    **BOTH,
+    **rows(ALL, OPEN_AT_MASTER + ["/dashboard/sign-out", "/meseta/authority", "/meseta/join", "/meseta/renew"]),
+    # These take nothing from a client that has not logged in or registered on the same connection.
+    **rows(KEYS, LOGIN_OF_DRIVERS + [name + "Message" for name in OF_OLD_AGENTS], "/mesos.internal."),
+    **rows(KEYS, "/meseta/roster /meseta/whoami"),
+    "/meseta/link": {"agent"},
+    **rows(set(), "RegisterSlaveMessage ReregisterSlaveMessage", "/mesos.internal."),  # agents of Apache Mesos have no key
+    **rows(set(), "/members/link /meseta/pass"),  # for a master's key, and for an agent's that may vouch
+    **rows(PEOPLE, "/frameworks /slaves /state-summary /tasks /usage /roles /allocator /members /move /maintenance/status"),
+    **rows(PEOPLE, "overview stream history agents agent heat frameworks framework roles tasks usage offers", "/dashboard/"),
+    **calls(PEOPLE, FREE_CALLS),
+    **calls(PEOPLE, "GET_MASTER GET_AGENTS GET_ROLES GET_WEIGHTS GET_QUOTA GET_MAINTENANCE_STATUS GET_MAINTENANCE_SCHEDULE SUBSCRIBE "
+                    "MESETA_EXPLAIN_OFFERS"),
+    **rows(ADMIN, "/weights /quota /maintenance/schedule"),
+    ("/weights", "view_roles"): PEOPLE,
+    ("/quota", "get_quotas"): PEOPLE,
+    ("/maintenance/schedule", "get_maintenance_schedules"): PEOPLE,
+    "/dashboard/task": WATCHERS,
+    "/agent": OWNER,
+    **rows(MEMBERS, OF_DRIVERS, "/mesos."),
+    "/api/v1/scheduler SUBSCRIBE": MEMBERS,
+    **rows(OWNER, "ACCEPT DECLINE ACCEPT_INVERSE_OFFERS DECLINE_INVERSE_OFFERS REVIVE KILL SHUTDOWN ACKNOWLEDGE RECONCILE MESSAGE REQUEST "
+                  "ACKNOWLEDGE_OPERATION_STATUS RECONCILE_OPERATIONS SUPPRESS TEARDOWN UPDATE_FRAMEWORK", "/api/v1/scheduler "),
+    **rows(ADMIN, "/registry/backup /registrar(1)/registry /teardown /machine/down /machine/up /reserve /unreserve /create-volumes "
+                  "/destroy-volumes /members/backup /members/add /members/remove /members/replace /members/recover"),
+    **rows(ADMIN, "tokens machines accounts settings authority/replace", "/meseta/"),
+    **calls(ADMIN, "TEARDOWN UPDATE_WEIGHTS UPDATE_QUOTA SET_QUOTA REMOVE_QUOTA UPDATE_MAINTENANCE_SCHEDULE START_MAINTENANCE "
+                   "STOP_MAINTENANCE DEACTIVATE_AGENT REACTIVATE_AGENT DRAIN_AGENT MARK_AGENT_GONE RESERVE_RESOURCES "
+                   "UNRESERVE_RESOURCES CREATE_VOLUMES DESTROY_VOLUMES GROW_VOLUME SHRINK_VOLUME"),
+}
+
+AGENT = {
+    **BOTH,
+    **calls(PEOPLE | {"task"}, FREE_CALLS + ["GET_AGENT"]),
+    **calls(PEOPLE, "GET_CONTAINERS GET_RESOURCE_PROVIDERS"),
+    **rows(PEOPLE, "/containers /monitor/statistics"),
+    "/images": ADMIN | {"viewer"},
+    "/task-command": OWNER,
+    **{(name, "access_sandboxes"): OWNER for name in (
+        "/files/browse", "/files/read", "/files/download", "/api/v1 LIST_FILES", "/api/v1 READ_FILE", "/api/v1 READ_LOG")},
+    **calls(OWNER, [verb + what for verb in ("LAUNCH", "KILL", "WAIT", "REMOVE") for what in ("_CONTAINER", "_NESTED_CONTAINER")]),
+    **calls(OWNER, "LAUNCH_NESTED_CONTAINER_SESSION ATTACH_CONTAINER_INPUT ATTACH_CONTAINER_OUTPUT"),
+    **{("/api/v1 %s_CONTAINER" % verb, "%s_standalone_containers" % verb.lower()): ADMIN for verb in ("LAUNCH", "KILL", "WAIT", "REMOVE")},
+    "/images/pull": ADMIN,
+    **calls(ADMIN, "PRUNE_IMAGES UPDATE_CONTAINER_MEMORY_LIMIT ADD_RESOURCE_PROVIDER_CONFIG UPDATE_RESOURCE_PROVIDER_CONFIG "
+                   "REMOVE_RESOURCE_PROVIDER_CONFIG MARK_RESOURCE_PROVIDER_GONE"),
+    # Only bob's executor may make the calls in its name. A heartbeat has no effect.
+    **rows(set(), "SUBSCRIBE UPDATE MESSAGE", "/api/v1/executor "),
+    "/api/v1/executor HEARTBEAT": None,
+    # Not asked here: they pass the same check of the caller (executor_caller_check).
+    **rows(None, "RegisterExecutorMessage ReregisterExecutorMessage StatusUpdateMessage ExecutorToFrameworkMessage", "/mesos.internal."),
+}
+
+POSTED = {"/meseta/join": {}, "/meseta/renew": {}, "/meseta/authority/replace": {"certificate": "none"},
+          "/meseta/pass": {"user": "bob", "request": "none"}}
+
+# The commands that ask a master or an agent, with words that let them succeed or at least get past the gate. TASK and FRAMEWORK are
+# bob's or the owner's. None: it is not run. A group of commands that is here must be here whole.
+COMMANDS = {
+    "agent list": (PEOPLE, ""), "agent info": (PEOPLE, "AGENT"), "agent deactivate": (ADMIN, "AGENT"), "agent drain": (ADMIN, None),
+    "agent reactivate": (ADMIN, "AGENT"), "agent gone": (ADMIN, None), "agent rests": None, "agent wake": None,  # the service's
+    "framework list": (PEOPLE, ""), "framework info": (PEOPLE, "FRAMEWORK"), "framework why": (PEOPLE, "FRAMEWORK"),
+    "framework teardown": (ADMIN, None),
+    "task list": (PEOPLE, ""), "task info": (WATCHERS, "TASK"), "task logs": (OWNER, "TASK"), "task files": (OWNER, "TASK"),
+    "task exec": (OWNER, "TASK true"), "task attach": (OWNER, None), "task kill": (OWNER, "TASK --yes"),
+    "role list": (PEOPLE, ""), "quota list": (PEOPLE, ""), "quota set": (ADMIN, "web --limit=cpus:1"), "quota remove": (ADMIN, "web"),
+    "weight list": (PEOPLE, ""), "weight set": (ADMIN, "web 2"), "offer list": (PEOPLE, ""),
+    "state": (PEOPLE, ""), "usage": (PEOPLE, ""), "flags": (ADMIN, ""),
+}

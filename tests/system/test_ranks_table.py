@@ -1,0 +1,167 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A secure cluster's master and agent against admin, member, viewer, agent, task and stranger. ranks_table.py has the table."""
+
+import concurrent.futures
+import contextlib
+import json
+import os
+import re
+
+import pytest
+
+import ranks_table
+import rights
+import rights_agent
+import rights_master
+from harness import ROOT, Response, Stream, login_headers, open_connection, run_cluster
+from rights_world import call, get
+from secure import UIDS, run_secure
+from test_ranks import LABEL, SECRET, World
+
+cluster = pytest.fixture(run_cluster, scope="module", name="cluster")
+secure = pytest.fixture(run_secure, scope="module", name="secure")
+
+# The refused come first, since the others change things.
+ASKERS = {"stranger": "stranger", "task": "stranger", "agent": "agent", "viewer": "vic", "member": "ann", "owner": "ann", "admin": "ada"}
+
+
+class TableWorld(World):
+    def daemon(self, process):
+        return self.master if process == "master" else self.agent
+
+
+@pytest.fixture(scope="module", name="world")
+def make_world(secure):
+    return TableWorld(secure)
+
+
+# ---- asking where rights_*.py would need its own cluster, or would destroy this one ----
+
+def open_stream(daemon, path, body, login):
+    stream = Stream(daemon.address, path, json.dumps(body), {
+        "Content-Type": "application/json", "Accept": "application/json", **login_headers(login)})
+    text = stream.error_text.encode() if stream.status != 200 else stream.next(10)
+    stream.close()
+    return Response(stream.status, stream.headers, text)
+
+
+def subscribe(world, login, _):
+    body = {"type": "SUBSCRIBE", "subscribe": {"framework_info": {"user": "ann", "name": "visitor"}}}
+    return open_stream(world.master, "/api/v1/scheduler", body, login)
+
+
+def call_as_framework(kind):
+    """With the right stream id. TEARDOWN has a wrong one, which is looked at after the caller."""
+    def ask(world, login, whose):
+        scheduler = world.frameworks[whose]
+        content = {**rights_master.FrameworkCall.CONTENT, "UPDATE_FRAMEWORK": {"framework_info": scheduler.framework}}
+        body = {"type": kind, "framework_id": {"value": scheduler.framework_id}}
+        if kind in content:
+            body[kind.lower()] = content[kind]
+        answer = world.master.post("/api/v1/scheduler", body, login=login, headers={
+            "Mesos-Stream-Id": "none" if kind == "TEARDOWN" else scheduler.stream_id})
+        if kind == "REVIVE" and answer.status == 202:
+            scheduler.call("SUPPRESS")
+        return answer
+    return ask
+
+
+def call_as_executor(kind):
+    """From a socket of ann's, since the agent believes a local process of root."""
+    def ask(world, login, _):
+        body = {"type": kind, "executor_id": {"value": "hidden-exec"}, "framework_id": {"value": world.frameworks["hidden"].framework_id},
+                kind.lower(): rights_agent.ExecutorCall.CONTENT[kind]}
+        return world.secure.request_plainly(UIDS["ann"], world.agent.address, "POST", "/api/v1/executor", body, login=login)
+    return ask
+
+
+def read_status(world, login, _):
+    with contextlib.closing(open_connection(world.master.address, 15)) as connection:
+        connection.request("GET", "/dashboard/stream", headers=login_headers(login))
+        answer = connection.getresponse()
+        return Response(answer.status, answer.headers, b"")
+
+
+def launch_nested(kind):
+    def make(world, whose, _):
+        return {"container_id": {"value": kind.lower(), "parent": world.containers[whose]}, "command": {"value": "true"}}
+    return call("agent", kind, make)
+
+
+def find_ask(row):
+    path, _, kind = row.name.partition(" ")
+    if path == "/api/v1/scheduler":
+        return subscribe if kind == "SUBSCRIBE" else call_as_framework(kind)
+    if path == "/api/v1/executor":
+        return call_as_executor(kind)
+    if kind.startswith("LAUNCH_") and "launch_standalone_containers" not in row.rules:
+        return launch_nested(kind)
+    if row.name == "/dashboard/stream":
+        return read_status
+    if row.process == "agent":
+        return row.ask
+    if kind.endswith(("_AGENT", "_GONE")):
+        return call("master", kind, lambda *_: {"agent_id": {"value": "none"}})
+    return {"/api/v1 TEARDOWN": call("master", kind, lambda *_: {"framework_id": {"value": "none"}}),
+            "/teardown": lambda world, login, _: world.master.post("/teardown", "frameworkId=none", login=login),
+            "/api/v1 GET_OPERATIONS": call("master", kind)}.get(row.name, row.ask)
+
+
+def list_asks(process, table):
+    """(name, who may, ask) for all rows of the table."""
+    old = [row for row in rights.make_rows() if row.process == process]
+    for row in old:
+        yield row.name, next((table[row.name, rule] for rule in row.rules if (row.name, rule) in table), table[row.name]), find_ask(row)
+    for name in sorted({key for key in table if isinstance(key, str)} - {row.name for row in old}):
+        yield name, table[name], get(process, name) if name not in ranks_table.POSTED else (
+            lambda world, login, _, name=name: world.daemon(process).post(name, ranks_table.POSTED[name], login=login))
+
+
+def is_refusal(answer, name):
+    if name in ("/dashboard/task", "/task-command") and answer.status == 404:
+        return True
+    return answer.status in (401, 403) or "does not match principal" in answer.text
+
+
+# ---- the table ----
+
+@pytest.mark.parametrize("process", ["master", "agent"])
+def test_every_route_and_call(world, process):
+    table = ranks_table.MASTER if process == "master" else ranks_table.AGENT
+    differing = rights.list_names(world, process) ^ {key for key in table if isinstance(key, str)}
+    assert not differing, "only the %s or only ranks_table.py has %s" % (process, differing)
+    asks = [row for row in list_asks(process, table) if row[1] is not None]
+    wrong = []
+
+    def check(asker, name, allowed, ask):
+        answer = ask(world, "Bearer " + world.token if asker == "task" else None, "shown" if asker == "owner" else "hidden")
+        shows_secret = asker != "admin" and SECRET in answer.text or ASKERS[asker] == "ann" and LABEL in answer.text
+        if is_refusal(answer, name) == (asker in allowed) or shows_secret:
+            wrong.append("%s, %s: %s%d %.200s" % (name, asker, "shows a secret: " * shows_secret, answer.status, answer.text))
+
+    for asker, who in ASKERS.items():
+        # A wrong token is answered after a second.
+        with world.secure.acting_as(who), concurrent.futures.ThreadPoolExecutor(30 if asker == "task" else 1) as pool:
+            list(pool.map(lambda row, asker=asker: check(asker, *row), asks))
+    assert not wrong, "\n".join(wrong)
+
+
+# ---- commands; the last one ends tasks ----
+
+def test_every_command(world):
+    with open(os.path.join(ROOT, "docs", "cli.md"), encoding="utf-8") as file:
+        known = set(re.findall(r"^### mesos (.*)", file.read(), re.M))
+    groups = {name.split()[0] for name in ranks_table.COMMANDS}
+    assert {name for name in known if name.split()[0] in groups} == set(ranks_table.COMMANDS)
+    wrong = []
+    for name, row in sorted(ranks_table.COMMANDS.items(), key=lambda item: item[0] == "task kill"):
+        allowed, words = row or ((), None)
+        for asker, who in ("viewer", "vic"), ("member", "ann"), ("owner", "ann"), ("admin", "ada"):
+            whose = "shown" if asker == "owner" else "hidden"
+            if words is None or asker == "owner" and "TASK" not in words:
+                continue
+            names = {"TASK": whose + "-task", "FRAMEWORK": world.frameworks[whose].framework_id, "AGENT": world.agent_id}
+            done = world.secure.run(who, "mesos", *name.split(), *(names.get(word, word) for word in words.split()))
+            if (done.returncode == 0) != (asker in allowed) or asker != "admin" and SECRET in done.stdout:
+                wrong.append("%s, %s: %d %.300s" % (name, asker, done.returncode, done.stderr or done.stdout))
+    assert not wrong, "\n".join(wrong)
