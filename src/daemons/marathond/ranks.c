@@ -26,6 +26,9 @@ static const struct rule {
     {"/v2/info", RANK_VIEWER, RANK_ADMIN},
     {"/v2/plugins", RANK_VIEWER, RANK_ADMIN},
     {"/v2/events", RANK_VIEWER, RANK_ADMIN}, // events.c sends outlines
+    // The service asks in the client's name there, so master and agent check whose task it is.
+    {"/agent", RANK_VIEWER, RANK_ADMIN},
+    {"/shell", RANK_ADMIN, RANK_MEMBER},
 };
 
 struct standing ranks_find(const struct marathon_server *server, const char *principal)

@@ -1,0 +1,278 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Who may use which route and command of mesos-marathon in a secure cluster (docs/people.md).
+
+A row names those who are let in. `ada` is an admin, `bob` the member whose work it is, `ann` another member, and `vic` a viewer.
+Bob's secrets contain HUSH. tests/unit/marathon/test_members.c has the core's rules in detail.
+"""
+
+import contextlib
+import http.client
+import json
+import os
+import re
+import urllib.parse
+
+import pytest
+
+import harness
+from harness import BIN, PATIENCE, find_port, wait_for
+from secure import run_secure
+from slurm_cluster import PRELUDE
+
+ADMIN, OWNER, MEMBERS, PEOPLE = "ada", "ada bob", "ada bob ann", "ada bob ann vic"
+ANYBODY = PEOPLE + " agent task stranger"
+NOBODY = ""  # the route wants a key of its own
+
+WORK = {"cmd": "echo HUSH; exec sleep 1000", "env": {"A": "HUSH"}, "cpus": 0.01, "mem": 16}
+
+cluster = pytest.fixture(scope="module")(harness.run_cluster)
+
+
+@pytest.fixture(scope="module")
+def secure(cluster):
+    """The agents' machines a1 and a2 share one folder of homes. Only a1 vouches."""
+    for one in run_secure(cluster):
+        one.start(agents=0, services=True, master_flags={"allocation_interval": "50ms"})
+        for name in ("a1", "a2"):
+            machine = one.join("agent")
+            machine.start_door()
+            ports = ",".join("%d-%d" % (port, port) for port in {find_port() for _ in range(3)})
+            machine.start_agent(hostname=name, resources="cpus:4;mem:8192;disk:1024;ports:[%s]" % ports)
+        one.mesos("admin", "machine", "vouch", "a1")
+        one.wait_for_roster()
+        framework = wait_for(lambda: one.service.get("/v2/info")["frameworkId"], what="the subscription")
+        yield one
+        one.service.kill()
+        one.masters.ask("POST", "/teardown", "frameworkId=" + framework)
+        wait_for(lambda: not any(one[name].agent.get("/state").json()["frameworks"] for name in ("a1", "a2")), 30, "the end of all tasks")
+
+
+def ask(secure, who, method, path, body=None, **options):
+    return secure.request(who, method, path, body, to=secure.service, **options)
+
+
+def add_app(secure, who, app_id, **more):
+    """Returns its task."""
+    answer = ask(secure, who, "POST", "/v2/apps", {"id": app_id, "portDefinitions": [], **WORK, **more})
+    assert answer.status == 201, answer.text
+    return wait_for(lambda: next((task for task in secure.service.get("/v2/apps" + app_id)["app"]["tasks"]
+                                  if task["state"] == "TASK_RUNNING"), None), 30, "a task of " + app_id)
+
+
+def stdout_target(secure, task):
+    path = "/frameworks/%s/executors/%s/runs/latest/stdout" % (secure.service.get("/v2/info")["frameworkId"], task["id"])
+    return "/agent/%s/files/read?%s" % (task["slaveId"], urllib.parse.urlencode({"path": path, "offset": 0}))
+
+
+@contextlib.contextmanager
+def open_stream(secure, who, method, path, body=None, headers=None):
+    connection = http.client.HTTPSConnection(secure.service.address, timeout=15 * PATIENCE, context=secure.context(who))
+    with contextlib.closing(connection):
+        connection.request(method, path, body and json.dumps(body), headers or {})
+        yield connection.getresponse()
+
+
+# ---- routes ----
+
+def make_routes(task, output):
+    """The changes are harmless: they are previews, or wrong in a way that is found after the rank."""
+    reads = ["/", "/assets/app.js", "/ui", "/help", "/ping", "/metrics", "/metrics/prometheus", "/mesos_dns/v1/hosts/x", "/members",
+             "/leader", "/page/status", "/page/master", "/page/usage", "/page/largest?resource=cpus", "/v2/info", "/v2/leader",
+             "/v2/plugins", "/v2/events", "/v2/apps/bobs/web", "/v2/pods", "/v2/pods::status", "/v2/groups", "/v2/tasks", "/v2/queue",
+             "/v2/rests", "/v2/deployments", "/v2/drains/x", "/v1/jobs", "/v1/runs?embed=definition", "/v0/scheduled-jobs",
+             "/v1/scheduled-jobs", "/v1/queue", "/v1/scheduler/jobs", "/scheduler/jobs"]
+    return [("GET", path, None, PEOPLE) for path in reads] + [
+        ("GET", "/config", None, ADMIN),
+        ("GET", "/logging", None, ADMIN),
+        ("POST", "/logging", {}, ADMIN),
+        ("DELETE", "/v2/leader?wrong", None, ADMIN),
+        ("GET", "/members/backup", None, ADMIN),
+        *[("POST", "/members/" + verb, None, ADMIN) for verb in ("add", "remove", "replace", "recover?wrong")],
+        ("GET", "/v2/eventSubscriptions", None, ADMIN),
+        ("POST", "/v2/eventSubscriptions", None, ADMIN),
+        ("PUT", "/v2/drains/x", {"wrong": 1}, ADMIN),
+        ("DELETE", "/v2/rests/x", None, ADMIN),
+        ("POST", "/v2/pods?dryRun=true", {"id": "/pod", "containers": [{"name": "c", "exec": {"command": {"shell": "x"}}}]}, ADMIN),
+        ("POST", "/v2/apps?dryRun=true", {"id": "/new", "cmd": "x"}, MEMBERS),
+        ("POST", "/v2/apps?dryRun=true", {"id": "/new", "cmd": "x", "user": "root"}, ADMIN),
+        ("PUT", "/v2/apps/bobs/web?dryRun=true", {"instances": 2}, OWNER),
+        ("PUT", "/v2/groups/bobs?dryRun=true", {"scaleBy": 2}, OWNER),
+        ("POST", "/v2/tasks/delete", {"ids": [task["id"], 0]}, OWNER),
+        ("DELETE", "/v2/queue/none/delay", None, MEMBERS),
+        ("DELETE", "/v2/deployments/none", None, MEMBERS),
+        *[("PUT", path + "/bobs", {}, OWNER) for path in ("/v1/jobs", "/v0/scheduled-jobs", "/v1/scheduled-jobs")],
+        *[("DELETE", path + "/task/kill/bobs", None, OWNER) for path in ("/v1/scheduler", "/scheduler")],
+        ("POST", "/v1/runs", {}, MEMBERS),
+        ("POST", "/v1/runs/1/actions/hold", None, OWNER),
+        ("GET", "/agent?task=" + task["id"], None, PEOPLE),
+        ("GET", output, None, OWNER),
+        ("POST", "/shell?task=" + task["id"], None, OWNER),
+        ("GET", "/package/v2/tasks", None, "task"),
+        ("POST", "/dns-query", None, ANYBODY),  # with --dns_port it wants the key of a standby
+        ("GET", "/page/sign-out", None, NOBODY),
+        ("GET", "/members/link", None, NOBODY),
+    ]
+
+
+def test_routes(secure):
+    task = add_app(secure, "bob", "/bobs/web")
+    assert ask(secure, "bob", "POST", "/v1/jobs", {"id": "bobs", "run": WORK}).status == 201
+    assert ask(secure, "bob", "POST", "/v1/runs", {"hold": True, "run": WORK}).json()["number"] == 1
+    # The most that a task has is the token of a package.
+    packaged = add_app(secure, "ada", "/package/a", cmd="echo $MARATHON_PACKAGE_TOKEN; exec sleep 1000", labels={"MESOS_PACKAGE_GROUP": "/package"})
+    token = wait_for(lambda: re.search(r"/package:\w+", secure.service.get(stdout_target(secure, packaged))["data"]), what="the token")[0]
+    rows = make_routes(task, stdout_target(secure, task))
+    wrong = []
+    for who in ANYBODY.split():
+        headers = {"Authorization": "Bearer " + token} if who == "task" else {}
+        context = secure.context("stranger" if who == "task" else who)
+        connection = http.client.HTTPSConnection(secure.service.address, timeout=15 * PATIENCE, context=context)
+        for method, path, body, allowed in rows:
+            connection.request(method, path, None if body is None else json.dumps(body), headers)
+            answer = connection.getresponse()
+            text = answer.read() if answer.getheader("Shell-Id") is None else b""
+            if answer.getheader("Shell-Id") is not None or path == rows[-1][1]:
+                answer.close()
+                connection.close()  # the next request opens it again
+            # The master does not tell others where a task's container is.
+            is_refused = answer.status in (401, 403) or (answer.status == 404 and path.startswith("/shell"))
+            if is_refused == (who in allowed.split()) or answer.status >= 500:
+                wrong.append((who, method, path, answer.status, text[:200]))
+            if b"HUSH" in text and who not in OWNER.split():
+                wrong.append((who, method, path, "HUSH"))
+    assert not wrong, "\n".join(map(str, wrong))
+    routes = [line.split()[0] for line in secure.service.ask("GET", "/help").text.splitlines()]
+    tried = {max((route for route in routes if re.match(re.escape(route) + r"($|[/?])", path)), key=len) for _, path, _, _ in rows}
+    assert tried == set(routes)
+
+
+def test_events_and_shells(secure):
+    with contextlib.ExitStack() as stack:
+        streams = {who: stack.enter_context(open_stream(secure, who, "GET", "/v2/events?event_type=api_post_event", None,
+                                                        {"Accept": "text/event-stream"})) for who in ("ada", "ann", "vic")}
+        task = add_app(secure, "bob", "/shell")
+        for who, stream in streams.items():
+            app = json.loads(next(line for line in stream if line.startswith(b"data: "))[6:])["appDefinition"]
+            assert (app["id"], app["user"], "HUSH" in json.dumps(app)) == ("/shell", "bob", who == "ada")
+    with open_stream(secure, "bob", "POST", "/shell?task=" + task["id"]) as shell:
+        path = "/shell/" + shell.getheader("Shell-Id")
+        assert ask(secure, "ann", "POST", path, "exit\n").status == 404
+        assert ask(secure, "bob", "POST", path, "echo is-$(id -un)\n").status == 204
+        assert any(b"is-bob" in line for line in shell)
+
+
+# ---- commands ----
+
+# Bob has all of this twice. The admin gets number 2, so that she has something left to change.
+COMMANDS = [
+    *[(words, PEOPLE) for words in ("mesos app list", "mesos app info /c{n}", "mesos job list", "mesos job info c{n}", "mesos job runs c{n}",
+                                    "mesos job wait {done}", "squeue", "sacct -a", "sinfo", "scontrol show job {run}")],
+    *[(words, ANYBODY) for words in ("mesos package describe tiny --catalogue={folder}", "sacctmgr list account", "sshare")],  # they ask nobody
+    ("mesos app deploy {folder}/app{n}.json --force", OWNER),
+    ("mesos app rollback /c{n} --force", OWNER),
+    ("mesos app scale /c{n} 1 --force", OWNER),
+    ("mesos app restart /c{n} --force", OWNER),
+    ("mesos app delete /c{n} --yes", OWNER),
+    ("mesos app continue /steps{n}", OWNER),
+    ("mesos job add {folder}/job{n}.json", OWNER),
+    ("mesos job run c{n}", OWNER),
+    ("mesos job stop c{n}", OWNER),
+    ("mesos job remove c{n} --yes", OWNER),
+    ("mesos job logs {done}", OWNER),
+    *[("mesos job %s {run}" % verb, OWNER) for verb in ("signal CONT", "hold", "release", "requeue", "cancel")],
+    ("scontrol requeuehold {done}", OWNER),
+    ("scancel {done}", OWNER),
+    ("mesos job submit --cpus=0.01 -- true", MEMBERS),
+    ("sbatch -H --wrap=true", MEMBERS),
+    ("srun true", MEMBERS),
+    ("mesos package install tiny --catalogue={folder} --no-wait", ADMIN),
+    ("mesos package list --catalogue={folder}", PEOPLE),
+    ("mesos package update tiny --catalogue={folder} --set=word=b --force --no-wait", ADMIN),
+    ("mesos package scale tiny 1 --catalogue={folder} --force --no-wait", ADMIN),
+    ("mesos package uninstall tiny --yes --force", ADMIN),
+]
+
+# The Unix user and the machine. Root on an agent's machine has its key; a task is on a machine that does not vouch.
+CALLERS = {"agent": ("admin", "a2"), "task": ("bob", "a2"), "stranger": ("eve", "m1"), **{who: (who, "m1") for who in ("vic", "ann", "bob", "ada")}}
+
+
+def write_json(path, content):
+    os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
+    with open(path, "w", encoding="utf-8") as file:
+        json.dump(content, file)
+
+
+def prepare_commands(secure, n):
+    """Returns the values for the rows."""
+    def bob(method, path, body):
+        answer = ask(secure, "bob", method, path, body)
+        assert answer.status < 300, answer.text
+        return answer.json()
+
+    folder = secure.cluster.path("files")
+    write_json("%s/app%d.json" % (folder, n), {"id": "/c%d" % n, "user": "bob", **WORK, "instances": 0, "mem": 20, "portDefinitions": []})
+    write_json("%s/job%d.json" % (folder, n), {"id": "c%d" % n, "run": {**WORK, "user": "bob"}})
+    write_json(folder + "/tiny/package.json", {"name": "tiny", "title": "Tiny", "description": "Tiny", "notes": "",
+                                               "scale": {"app": "a", "option": "count"},
+                                               "options": {"word": {"default": "a", "help": "A word."}, "count": {"default": 0, "help": "Tasks."}}})
+    write_json(folder + "/tiny/group.json", {"apps": [{"id": "a", **WORK, "env": {"A": "${word}"}, "instances": "${count}", "portDefinitions": []}]})
+    bob("POST", "/v2/apps", {"id": "/c%d" % n, **WORK, "instances": 0, "portDefinitions": []})
+    bob("POST", "/v1/jobs", {"id": "c%d" % n, "run": WORK})
+    add_app(secure, "bob", "/steps%d" % n, instances=2, upgradeStrategy={"steps": [{"instances": 1}], "minReadySeconds": 0})
+    bob("PUT", "/v2/apps/steps%d?force=true" % n, {"mem": 20})
+    run = bob("POST", "/v1/runs", {"array": "0-1", "maxRunning": 1, "run": WORK})["number"]
+    done = bob("POST", "/v1/runs", {"run": {**WORK, "cmd": "echo HUSH"}})["number"]
+    wait_for(lambda: [secure.service.get("/v1/runs/%d" % one)["state"] for one in (run, done)] == ["RUNNING", "COMPLETED"], 30, "the runs")
+    wait_for(lambda: any("/steps%d" % n in one["affectedApps"] and "pause" in one["currentActions"][0]
+                         for one in secure.service.get("/v2/deployments")), 30, "the pause")
+    return {"n": n, "folder": folder, "run": run, "done": done}
+
+
+def test_commands(secure):
+    first, second = prepare_commands(secure, 1), prepare_commands(secure, 2)
+    wrong = []
+    for words, allowed in COMMANDS:
+        for who, (user, machine) in CALLERS.items():
+            done = secure.run(user, *words.format(**(second if who == "ada" else first)).split(), machine=secure[machine])
+            if (done.returncode == 0) != (who in allowed.split()) or ("HUSH" in done.stdout + done.stderr and who not in OWNER.split()):
+                wrong.append((who, words, done.returncode, done.stdout[-200:], done.stderr))
+            elif done.returncode != 0 and not re.search("may not|belongs to|denied|vouch|no user|no pass|refuse", done.stderr):
+                wrong.append((who, words, "fails for another reason", done.stderr))
+    assert not wrong, "\n".join(map(str, wrong))
+    known = {"mesos " + name for area in ("app", "job", "package") for name in re.findall(r"^  (\w+ \w+)", secure.mesos("admin", "help", area), re.M)}
+    tried = {" ".join(words.split()[:3 if words.startswith("mesos ") else 1]) for words, _ in COMMANDS}
+    assert tried == known | set(os.listdir(os.path.join(BIN, "slurm")))
+
+
+# ---- jobs ----
+
+def shell(secure, who, script, **environment):
+    done = secure.run(who, "bash", "-c", PRELUDE + script, environment=environment)
+    return done.stdout
+
+
+def test_a_job_holds_no_password_and_submits_jobs(secure):
+    """On a real machine the door is the local one. Here a variable names it."""
+    for machine in ("a1", "a2"):
+        script = "export MESOS_MEMBERSHIP=%s; srun id -un; sbatch -H --parsable --wrap=true" % secure[machine].folder
+        printed = shell(secure, "ann", "ended $(submit -w %s -o out --wrap='%s'); cat out" % (machine, script))
+        assert re.fullmatch(r"ann\n\d+\n" if machine == "a1" else r"ann\nsbatch: error: .*vouch.*\n", printed)
+    script = "export MESOS_MEMBERSHIP=%s; srun id -un" % secure["a2"].folder
+    assert shell(secure, "ann", "ended $(submit -N2 -o out --wrap='%s'); cat out" % script) == "ann\nann\n"
+    secret = secure.mesos("admin", "logins", "add", "ci", "--user=ann", "-q").strip()
+    wait_for(lambda: ask(secure, "stranger", "GET", "/ping", login="ci:" + secret).status == 200, what="the login")
+    printed = shell(secure, "ann", "ended $(submit -o out --wrap=env); cat out; mesos job submit --cpus=0.01 --wait -- sh -c 'env >out'; cat out",
+                    MARATHON_HTTP_CREDENTIALS="ci:" + secret)
+    assert printed.count("USER=ann\n") >= 2 and secret not in printed
+
+
+def test_nothing_starts_for_a_removed_member(secure):
+    task = add_app(secure, "ann", "/anns")
+    number = ask(secure, "ann", "POST", "/v1/runs", {"hold": True, "run": WORK}).json()["number"]
+    secure.mesos("admin", "user", "remove", "ann", "--yes")
+    wait_for(lambda: "no member any more" in secure.service.ask("GET", "/v2/apps/anns").text, what="the warning")
+    assert secure.service.ask("POST", "/v1/runs/%d/actions/release" % number).status == 200
+    assert secure.run("admin", "squeue", "-h", "-j", str(number), "-o", "%r").stdout == "InvalidAccount\n"
+    assert [one["id"] for one in secure.service.get("/v2/apps/anns/tasks")["tasks"]] == [task["id"]]
+    secure.mesos("admin", "user", "add", "ann")
+    wait_for(lambda: secure.service.get("/v1/runs/%d" % number)["state"] == "RUNNING", 30, "her run")
