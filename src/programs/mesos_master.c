@@ -289,6 +289,7 @@ static int enter_account(struct daemon_flags *daemon, struct error *err)
         .input_dir = flags->work_dir,
         .input_names = (const char *[]){"replicated_log", "replicated_log/CURRENT", NULL},
         .has_low_port = account_is_low_port(daemon->port),
+        .takes_founding = true,
     };
     return account_enter(&needs, daemon, err);
 }

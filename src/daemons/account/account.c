@@ -19,6 +19,7 @@
 #include "base/text.h"
 #include "clerk.h"
 #include "env/env.h"
+#include "net/membership.h"
 
 #define USER_VARIABLE "MESETA_USER"
 // These two are for a daemon that executes itself anew.
@@ -49,6 +50,17 @@ static void add_value(const char *word)
     const char *equals = strchr(word, '=');
     const char *value = equals != NULL ? equals + 1 : word;
     add_input(text_starts_with(value, "file://") ? value + strlen("file://") : value);
+}
+
+// The folder is root's unless somebody has given it away. The agent's key is not for this daemon.
+static void add_membership(const char *folder)
+{
+    static const char *const names[] = {MEMBERSHIP_ROSTER, TLS_KIND_MASTER "/" MEMBERSHIP_KEY,
+                                        TLS_KIND_MASTER "/" MEMBERSHIP_CERTIFICATE};
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        AUTO_FREE char *path = mem_printf("%s/%s", folder, names[i]);
+        add_input(path);
+    }
 }
 
 static bool sets_flag(const char *variable, const char *name)
@@ -155,10 +167,18 @@ static int leave_root(const struct account_needs *needs, const struct daemon_fla
         AUTO_FREE char *path = mem_printf("%s/%s", needs->input_dir, needs->input_names[i]);
         add_input(path);
     }
+    if (flags->membership != NULL)
+        add_membership(flags->membership);
+    AUTO_FREE char *founding = NULL;
+    if (flags->membership != NULL && needs->takes_founding) {
+        founding = mem_printf("%s/" MEMBERSHIP_FOUNDING, flags->membership);
+        add_input(founding);
+    }
     AUTO_FREE gid_t *groups = mem_calloc(NGROUPS_MAX, sizeof(gid_t));
     struct clerk_rules rules = {.needs = *needs,
                                 .log_dir = flags->log_dir,
                                 .audit_log = flags->audit_log,
+                                .founding = founding,
                                 .inputs = self.inputs,
                                 .input_count = self.input_count,
                                 .uid = uid,

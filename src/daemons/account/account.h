@@ -16,6 +16,7 @@ struct account_needs {
     const char *input_dir;          // a folder with further files to read; NULL: none
     const char *const *input_names; // those files; ends with NULL
     bool has_low_port;
+    bool takes_founding; // with --membership, it reads the founding file and then removes it
 };
 
 // Call it first in main(). A daemon that has executed itself anew needs the clerk for its flags.

@@ -41,6 +41,7 @@ struct clerk_answer {
 struct clerk_rules {
     struct account_needs needs;
     const char *log_dir, *audit_log; // NULL: none
+    const char *founding;            // the one input that it may also remove; NULL: none
     char **inputs;                   // the files that it may read
     size_t input_count;
     uid_t uid;

@@ -124,6 +124,11 @@ static bool is_audit_log(const struct clerk_rules *rules, const char *path)
     return rules->audit_log != NULL && strcmp(path, rules->audit_log) == 0;
 }
 
+static bool is_founding(const struct clerk_rules *rules, const char *path)
+{
+    return rules->founding != NULL && strcmp(path, rules->founding) == 0;
+}
+
 bool clerk_is_named(const struct clerk_rules *rules, const char *path)
 {
     for (size_t i = 0; i < rules->input_count; i++)
@@ -165,7 +170,7 @@ static bool is_call_allowed(const struct clerk_rules *rules, const struct clerk_
     case CLERK_MKDIR:
         return leads_to_folder(rules, path);
     case CLERK_UNLINK:
-        return is_state(rules, path) || is_log(rules, path);
+        return is_state(rules, path) || is_log(rules, path) || is_founding(rules, path);
     case CLERK_RENAME:
         return is_state(rules, path) && is_state(rules, request->other);
     case CLERK_SYMLINK:

@@ -92,7 +92,8 @@ int membership_read_trust(const char *folder, const struct roster *roster, const
 
 static uint64_t add_stamp(uint64_t stamp, const char *folder, const char *kind, const char *name)
 {
-    AUTO_FREE char *path = mem_printf("%s/%s/%s", folder, kind, name);
+    AUTO_FREE char *path = kind != NULL ? mem_printf("%s/%s/%s", folder, kind, name)
+                                        : mem_printf("%s/%s", folder, name);
     struct stat status = {0};
     (void)stat(path, &status);
     const uint64_t parts[] = {status.st_ino, (uint64_t)status.st_size,
@@ -104,7 +105,7 @@ static uint64_t add_stamp(uint64_t stamp, const char *folder, const char *kind, 
 
 uint64_t membership_stamp(const char *folder, const char *kind)
 {
-    uint64_t stamp = add_stamp(1, folder, ".", MEMBERSHIP_ROSTER);
+    uint64_t stamp = add_stamp(1, folder, NULL, MEMBERSHIP_ROSTER);
     if (kind == NULL)
         return stamp;
     stamp = add_stamp(stamp, folder, kind, MEMBERSHIP_KEY);

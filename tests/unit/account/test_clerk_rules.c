@@ -105,6 +105,16 @@ static void test_settings_are_only_read(void **state)
         assert_false(allows((enum clerk_call)call, logins, 0, "lib/work/registry.db"));
 }
 
+static void test_the_founding_file_may_be_removed(void **state)
+{
+    (void)state;
+    rules.founding = "etc/founding.json";
+    assert_true(allows(CLERK_UNLINK, rules.founding, 0, ""));
+    assert_false(allows(CLERK_OPEN, rules.founding, O_WRONLY, ""));
+    assert_false(allows(CLERK_UNLINK, logins, 0, ""));
+    rules.founding = NULL;
+}
+
 static void test_no_link_leads_out(void **state)
 {
     (void)state;
@@ -133,6 +143,7 @@ int main(void)
         cmocka_unit_test(test_its_own_files),
         cmocka_unit_test(test_no_call_reaches_other_files),
         cmocka_unit_test(test_settings_are_only_read),
+        cmocka_unit_test(test_the_founding_file_may_be_removed),
         cmocka_unit_test(test_no_link_leads_out),
         cmocka_unit_test(test_a_folder_that_the_user_can_change),
     };
