@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/membership.h"
 #include "replica/backup.h"
 #include "replica/member/member_internal.h"
 #include "replica/transfer.h"
@@ -321,6 +322,8 @@ bool member_is_stranger(const struct member *m, const struct group_member *one)
 {
     if (m->options.credential == NULL)
         return false;
+    if (membership_roster() != NULL)
+        return false; // TLS lets a password go only to a master's key
     if (one->is_self || one->role == GROUP_VOTER || one->silent_ns >= 0)
         return false;
     for (size_t i = 0; i < m->list.count; i++)
