@@ -21,7 +21,7 @@ struct event_listener {
     struct http_stream *stream;
     struct map types; // the event types to send; empty: all
     bool is_bare;     // it gets only the types, because events hold definitions
-    bool is_reader;   // of a user who may not see the subscribers
+    bool is_reader;   // --http_writers lacks its user
     char *principal;  // NULL: none
     char peer[TRANSPORT_NAME_SIZE];
 };
@@ -34,6 +34,13 @@ static void free_listener(struct event_listener *l)
     mem_free(l);
 }
 
+// A rank goes before --http_writers, and may change while the stream is open.
+static bool may_see_subscribers(const struct event_listener *l)
+{
+    enum rank rank = ranks_find(l->server, l->principal).rank;
+    return rank == RANK_UNLISTED ? !l->is_reader : rank == RANK_ADMIN;
+}
+
 void events_publish(struct marathon_server *server, const char *type, const char *json, size_t size)
 {
     AUTO_BUF struct buf frame = BUF_INIT, outline = BUF_INIT;
@@ -44,7 +51,7 @@ void events_publish(struct marathon_server *server, const char *type, const char
     // A URL may have a secret in its path or query too, so nothing of it is shown.
     bool has_url = strcmp(type, "subscribe_event") == 0 || strcmp(type, "unsubscribe_event") == 0;
     LIST_FOREACH (&server->streams, struct event_listener, link, l) {
-        if (has_url && l->is_reader)
+        if (has_url && !may_see_subscribers(l))
             continue;
         if (l->types.count > 0 && !map_has(&l->types, type))
             continue;
