@@ -30,7 +30,8 @@ bool cli_membership_choose_master(struct cli *cli)
 
 void cli_membership_note_login(const struct cli *cli)
 {
-    has_login = cli->config.principal != NULL || getenv("MARATHON_HTTP_CREDENTIALS") != NULL;
+    has_login = cli->config.principal != NULL || cli->config.service_principal != NULL ||
+                getenv("MARATHON_HTTP_CREDENTIALS") != NULL;
 }
 
 int cli_membership_start(const struct address *addresses, size_t count, struct error *err)

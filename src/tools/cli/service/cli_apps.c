@@ -205,6 +205,9 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
         put_trouble(cli, &answer, &text);
         if (answer.status == 401 && request.principal != NULL)
             buf_printf(&text, ". It does not take the login of '%s'", request.principal);
+        if (answer.status == 401 && request.principal != NULL && membership_is_used())
+            buf_puts(&text, ". To use your pass, unset marathon.principal with `mesos config`, "
+                            "and " CLI_SERVICE_VARIABLE);
         if (answer.status == 401 && !membership_is_used())
             buf_puts(&text, ". To log in, " CLI_SERVICE_LOGIN);
         return error_set(err,
