@@ -137,6 +137,7 @@ static const char *const shared_names[] = {
     "mesos",
     "mesos_executors.slice",
     "mesos-tasks-*",
+    "mesos-agent-*.scope",                                 // an agent without root, and its tasks
     "[0-9a-f]???????[-]????[-]????[-]????[-]????????????", // a container of ours, whatever
                                                            // --cgroups_root is
     "mesos-slave.service",

@@ -46,6 +46,7 @@ static void test_containers_and_daemons_are_known_by_their_cgroups(void **state)
     assert_true(caller_path_is_shared("/system.slice/mesos-slave.service", door));
     assert_true(caller_path_is_shared("/system.slice/mesos-tasks-1a2b3c4d.scope/inner", door));
     assert_true(caller_path_is_shared("/own/0f8fad5b-d9cb-469f-a165-70867728950e/leaf", door));
+    assert_true(caller_path_is_shared("/user.slice/mesos-agent-1a2b.scope/mesos-agent", door));
     assert_true(caller_path_is_shared("/system.slice/docker-0123.scope", door));
     // The whole machine is a container.
     assert_false(caller_path_is_shared("/docker/0123/user.slice", "/docker/0123/door"));
