@@ -152,12 +152,12 @@ class Machine:
             self.secure.wait_registered(self.agent)
         return self.agent
 
-    def launch_service(self, **flags):
+    def launch_service(self, environment=None, **flags):
         self.service = Marathon(self.secure.cluster, None, self.name + "-service", master_flag="none", prefix=self.secure.prefix, **{
             "membership": self.folder, "http_port": self.service_port, **flags})
         del self.service.flags["master"]
         self.service.port, self.service.address = self.service_port, "127.0.0.1:%d" % self.service_port
-        return self.service.launch()
+        return self.service.launch(environment)
 
 
 class Masters(Group):

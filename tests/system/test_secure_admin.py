@@ -258,6 +258,24 @@ def test_the_registry_stays_closed(secure):
     assert secure.join("agent").roster()["authorities"] == secure["m1"].roster()["authorities"]
 
 
+def test_daemons_that_give_up_root(secure):
+    login = secure.cluster.path("group-login")
+    with open(os.open(login, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="ascii") as file:
+        file.write("group secret\n")
+    # The search for leaks must trace the process, and these daemons forbid that.
+    variables = {"MESETA_USER": "nobody", "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":detect_leaks=0"}
+    secure.start(masters=2, agents=0, services=True, people=("ann",), master_flags={"environment": variables, "group_credential": login},
+                 service_flags={"environment": variables})
+    wait_for(lambda: not os.path.exists(secure["m1"].path("master", "founding.json")), what="the founding file to go")
+    wait_for(lambda: secure.run("ann", "mesos", "app", "list").returncode == 0, 20, "a member's answer from the service")
+    for machine in secure.machines:
+        assert os.stat(machine.path("master", "key.pem")).st_uid == 0
+        for log in machine.master.read_log(), machine.service.read_log():
+            assert "may not use" not in log
+        with open("/proc/%d/status" % machine.master.pid, encoding="ascii") as file:
+            assert "\nUid:\t0\t" not in file.read()
+
+
 def test_an_open_cluster_has_no_members(cluster, master):
     for words in "machine list", "user add ann", "user remove ann", "whoami", "cluster token agent":
         command_line.Cli(cluster, master).fails(words, 1, "This is no secure cluster")
