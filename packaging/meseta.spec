@@ -13,6 +13,7 @@ Summary: Cluster manager, compatible with Apache Mesos
 License: Apache-2.0, with libraries under the LGPL and other licences
 AutoReqProv: no
 Requires: /bin/bash
+Recommends: /usr/sbin/useradd
 Provides: mesos = 1.11.0
 Conflicts: mesos
 

@@ -145,6 +145,8 @@ for name in "${settings[@]}"; do
         trap - ERR
         note_lost_variables "$text"
     fi
+    # Scripts that set the address of master and agent expect the service at localhost too.
+    [[ $role != marathon || $name != mesos ]] || unset IP
     # The packages of Mesos and Meseta have this line for the agent's tasks. A master needs a file for each agent.
     if [ "$role" != slave ] && [ "$name" = mesos ] && [ "${ULIMIT:-}" = "-n 8192" ]; then
         unset ULIMIT

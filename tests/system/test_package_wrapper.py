@@ -646,7 +646,7 @@ def test_only_a_new_service_reads_the_shared_defaults(etc):
     install_anew(etc)
     etc.write("etc/default/mesos", SHARED_TLS + "MARATHON_HTTP_USERS=/etc/users\n")
     told = etc.run("marathon")
-    assert list_tls(told) == {"ENABLED": "true", "SUPPORT_DOWNGRADE": "true"} and "--http_address=10.0.0.1" in told["arguments"]
+    assert list_tls(told) == {"ENABLED": "true", "SUPPORT_DOWNGRADE": "true"} and "--http_address=10.0.0.1" not in told["arguments"]
     assert told["environment"]["MARATHON_HTTP_USERS"] == "/etc/users"
     assert told["files_hard"] == etc.run("master")["files_hard"]
 
@@ -674,3 +674,11 @@ def test_the_user_of_master_and_service(etc):
     etc.write("etc/mesos/user", "")
     process = etc.start("marathon")
     assert "To run as root, remove the file" in process.communicate(timeout=20)[1] and process.returncode == 1
+
+
+@pytest.mark.parametrize("uid, shell, is_taken", [(110, "/bin/false", True), (999, "/sbin/nologin", True), (110, "/bin/bash", False),
+                                                  (110, "", False), (1000, "/sbin/nologin", False), (0, "/sbin/nologin", False)])
+def test_only_a_system_account_without_a_shell_is_taken(etc, uid, shell, is_taken):
+    etc.write("etc/passwd", "mesos:x:%d:110::/nonexistent:%s\n" % (uid, shell))
+    install_anew(etc)
+    assert os.path.exists(etc.root + "/etc/mesos/user") == is_taken
