@@ -3,10 +3,12 @@
 // mesos-door runs on each member machine of a secure cluster. SIGTERM and SIGINT end it.
 
 #include <errno.h>
+#include <grp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "api/api.h"
@@ -24,7 +26,8 @@ struct flags {
 static const struct flag rows[] = {
     FLAG_ROW(struct flags, door.membership, "membership", NULL, FLAG_TEXT, MEMBERSHIP_OF_PACKAGE,
              FLAG_NOT_EMPTY | FLAG_OWN_FILE,
-             "The folder that `mesos cluster init` or `join` has made. Run the door as its owner."),
+             "The folder that `mesos cluster init` or `join` has made. Run the door as its owner, "
+             "or as root, who then becomes the owner."),
     FLAG_ROW(
         struct flags, door.master_port, "master_port", NULL, FLAG_INT, "5049", 0,
         "The loopback port at which clients without TLS reach the leading master. 0 closes it."),
@@ -47,6 +50,16 @@ static int check_ports(const struct door_options *o, struct error *err)
         return error_set(err, -EINVAL, "Flag 'service_port' must be from 0 to 65535");
     if (o->master_port != 0 && o->master_port == o->service_port)
         return error_set(err, -EINVAL, "Flags 'master_port' and 'service_port' must differ");
+    return 0;
+}
+
+static int become_owner(const char *folder, struct error *err)
+{
+    struct stat status;
+    if (geteuid() != 0 || stat(folder, &status) < 0 || status.st_uid == 0)
+        return 0;
+    if (setgroups(0, NULL) < 0 || setgid(status.st_gid) < 0 || setuid(status.st_uid) < 0)
+        return error_errno(err, -errno, "Cannot become the owner of %s", folder);
     return 0;
 }
 
@@ -77,6 +90,8 @@ static int run(const struct flags *flags, struct error *err)
 {
     struct env *env = NULL;
     int r = check_ports(&flags->door, err);
+    if (r == 0)
+        r = become_owner(flags->door.membership, err);
     if (r == 0)
         r = env_new(&env, err);
     if (r < 0)

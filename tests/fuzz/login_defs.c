@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "door/users.h"
+#include "env/users.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -23,7 +23,7 @@ fuzz_targets = {
   'libmesos_path': [libmesos_dep, wire_dep],
   'libprocess': [libprocess_dep],
   'link_frame': [net_dep],
-  'login_defs': [door_dep],
+  'login_defs': [env_dep],
   'marathon': [marathon_dep],
   'marathon_adopt': [marathon_dep],
   'marathon_pod': [marathon_dep],

@@ -2,6 +2,7 @@
 """`mesos cluster init` and `join`, as far as they make a member's folder."""
 
 import contextlib
+import fcntl
 import glob
 import http.server
 import json
@@ -47,6 +48,7 @@ def refusal(secure, machine, *words):
 def test_root_gives_the_files_to_the_folders_owner(secure):
     machine = Machine(secure, "owned")
     os.mkdir(machine.folder)
+    os.chmod(machine.folder, 0o755)
     os.chown(machine.folder, UIDS["eve"], UIDS["eve"])
     done = secure.run("admin", "sh", "-c", 'umask 077 && exec mesos cluster init "$@"', "sh", *machine.flags())
     assert done.returncode == 0, done.stderr
@@ -54,7 +56,23 @@ def test_root_gives_the_files_to_the_folders_owner(secure):
     assert {status.st_uid for status in found.values()} == {UIDS["eve"]}
     assert {name: stat.S_IMODE(status.st_mode) for name, status in found.items()} == {
         "roster.json": 0o644, "ca.pem": 0o644, "machine.json": 0o644, "master": 0o700, "agent": 0o700, "master/founding.json": 0o600,
+        "lock": 0o600,
         **{"%s/%s.pem" % (kind, name): 0o600 for kind in ("master", "agent") for name in ("key", "cert")}}
+
+    # Any user can lock the folder itself. Root's door becomes the owner.
+    folder = os.open(machine.folder, os.O_RDONLY)
+    try:
+        fcntl.flock(folder, fcntl.LOCK_EX)
+        machine.start_door()
+    finally:
+        os.close(folder)
+    assert os.stat(machine.path("door.sock")).st_uid == UIDS["eve"] and machine.door.stop() == 0
+
+
+def test_a_folder_that_users_cannot_enter_is_refused(secure):
+    machine = Machine(secure, "closed")
+    os.mkdir(machine.folder, 0o700)
+    assert "chmod 755" in refusal(secure, machine, "init")
 
 
 def test_the_address_is_not_debians_loopback_name(secure):
@@ -104,6 +122,7 @@ def test_bad_tokens_change_nothing(secure):
 def test_an_interrupted_join_can_be_typed_again(secure):
     machine, token = Machine(secure, "again"), secure.token("agent", "--uses=1")
     os.makedirs(machine.path("ca.pem"))  # so it fails after the master has admitted the machine
+    os.chmod(machine.folder, 0o755)
     done = secure.run("admin", "mesos", "cluster", "join", "-", *machine.flags(False), stdin=token + "\n")
     assert done.returncode == 1 and "type the command again" in done.stderr
     os.rmdir(machine.path("ca.pem"))

@@ -21,7 +21,8 @@ enum {
     TEXT_SIZE_MAX = 4096,
 };
 
-static const char *const kind_names[MEMBER_KIND_COUNT] = {"master", "agent", "person"};
+static const char *const kind_names[MEMBER_KIND_COUNT] = {TLS_KIND_MASTER, TLS_KIND_AGENT,
+                                                          TLS_KIND_PERSON};
 
 const char *member_kind_name(enum member_kind kind)
 {

@@ -17,7 +17,12 @@
 enum member_kind { MEMBER_KIND_MASTER = 0, MEMBER_KIND_AGENT = 1, MEMBER_KIND_PERSON = 2 };
 enum { MEMBER_KIND_COUNT = 3 };
 
-const char *member_kind_name(enum member_kind kind); // "master", "agent", "person"
+// Their names, as the OU of a certificate has them. Each is also a folder of a membership.
+#define TLS_KIND_MASTER "master"
+#define TLS_KIND_AGENT "agent"
+#define TLS_KIND_PERSON "person"
+
+const char *member_kind_name(enum member_kind kind);
 bool member_kind_parse(const char *name, enum member_kind *ret_kind);
 
 enum { JOIN_SECRET_SIZE = 33, JOIN_MASTERS_SIZE = 2560 };

@@ -3,10 +3,8 @@
 // The door's life, and what its parts share: the roster, the machine's certificates, and who leads.
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -177,16 +175,13 @@ static int lock_folder(struct door *door, struct error *err)
 {
     const char *folder = door->options->membership;
     struct stat status;
-    door->lock_fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (door->lock_fd < 0 || fstat(door->lock_fd, &status) < 0)
+    if (stat(folder, &status) < 0)
         return error_errno(err, -errno, "Failed to open '%s'", folder);
     // Files that another user writes would be closed to the daemons.
     if (status.st_uid != geteuid())
         return error_set(err, -EPERM, "Run the door as the owner of %s, the user %u", folder,
                          (unsigned)status.st_uid);
-    if (flock(door->lock_fd, LOCK_EX | LOCK_NB) < 0)
-        return error_set(err, -EBUSY, "Another door, or `mesos cluster`, is using %s", folder);
-    return 0;
+    return membership_lock(folder, &door->lock_fd, err);
 }
 
 static int read_kind(struct door *door, enum member_kind kind, struct error *err)
@@ -206,7 +201,7 @@ static int read_kind(struct door *door, enum member_kind kind, struct error *err
 static int read_folder(struct door *door, struct error *err)
 {
     const char *folder = door->options->membership;
-    int r = member_folder_read_roster(folder, &door->roster, err);
+    int r = membership_read_roster(folder, &door->roster, err);
     if (r == -ENOENT)
         return error_set(err, r,
                          "%s is no member's folder. Run `mesos cluster init` or `mesos cluster "
@@ -215,12 +210,12 @@ static int read_folder(struct door *door, struct error *err)
     if (r == 0)
         r = lock_folder(door, err);
     if (r == 0)
-        r = member_folder_read_machine(folder, &door->machine, err);
+        r = membership_read_machine(folder, &door->machine, err);
     if (r == 0)
         r = read_kind(door, MEMBER_KIND_AGENT, err);
     if (r == 0 && door->machine.kind == MEMBER_KIND_MASTER)
         r = read_kind(door, MEMBER_KIND_MASTER, err);
-    if (r == 0 && fchdir(door->lock_fd) < 0)
+    if (r == 0 && chdir(folder) < 0)
         r = error_errno(err, -errno, "Failed to enter '%s'", folder);
     return r < 0 ? r : make_trusts(door, door->roster, err);
 }

@@ -9,7 +9,7 @@
 #include "base/map.h"
 #include "door/door.h"
 #include "net/address.h"
-#include "net/member_folder.h"
+#include "net/membership.h"
 #include "net/tls_trust.h"
 
 // The folder is the working directory. So a door never writes into another one of the same name.

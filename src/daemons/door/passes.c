@@ -11,7 +11,7 @@
 #include "base/arena.h"
 #include "base/text.h"
 #include "door/internal.h"
-#include "door/users.h"
+#include "env/users.h"
 #include "wire/json_tree.h"
 
 #define LOOKUP_NS (10 * NS_PER_S)

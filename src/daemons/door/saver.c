@@ -34,7 +34,7 @@ static int save_roster(const char *text, struct error *err)
     int r = roster_parse(text, strlen(text), &roster, err);
     if (r < 0)
         return r;
-    r = member_folder_write_roster(DOOR_FOLDER, roster, err);
+    r = membership_write_roster(DOOR_FOLDER, roster, err);
     roster_free(roster);
     return r;
 }
@@ -44,8 +44,8 @@ static int save_certificates(const struct saving *s, struct error *err)
     int r = 0;
     for (enum member_kind kind = 0; r == 0 && kind < MEMBER_KIND_PERSON; kind++)
         if (s->certificates[kind] != NULL)
-            r = member_folder_write_pem(DOOR_FOLDER, kind, "cert.pem", s->certificates[kind], err);
-    return r < 0 ? r : member_folder_write_machine(DOOR_FOLDER, &s->machine, err);
+            r = membership_write_pem(DOOR_FOLDER, kind, "cert.pem", s->certificates[kind], err);
+    return r < 0 ? r : membership_write_machine(DOOR_FOLDER, &s->machine, err);
 }
 
 static void save(struct env_work *work)

@@ -9,5 +9,5 @@ masterd_sources = files(
   'views/sight.c', 'views/state.c', 'views/summary.c', 'views/tasks.c', 'views/v0.c', 'views/v1_events.c', 'views/v1_state.c',
   'views/walk.c')
 crypto_dep = dependency('libcrypto')
-masterd_lib = static_library('meseta-masterd', masterd_sources, include_directories: inc, dependencies: [api_dep, libprocess_dep, crypto_dep, master_dep, members_dep])
-masterd_dep = declare_dependency(link_with: masterd_lib, include_directories: inc, dependencies: [api_dep, libprocess_dep, crypto_dep, master_dep, members_dep])
+masterd_lib = static_library('meseta-masterd', masterd_sources, include_directories: inc, dependencies: [access_dep, api_dep, libprocess_dep, crypto_dep, master_dep, members_dep])
+masterd_dep = declare_dependency(link_with: masterd_lib, include_directories: inc, dependencies: [access_dep, api_dep, libprocess_dep, crypto_dep, master_dep, members_dep])

@@ -17,6 +17,7 @@ env_lib = static_library('meseta-env', files(
     'service.c',
     'signals.c',
     'task_process.c',
+    'users.c',
     'work.c',
   ), include_directories: inc, dependencies: [base_dep, uv_dep])
 env_dep = declare_dependency(link_with: env_lib, include_directories: inc, dependencies: [base_dep, uv_dep])

@@ -47,7 +47,7 @@ int membership_read_roster(const char *folder, struct roster **ret_roster, struc
     if (r < 0)
         return r;
     r = roster_parse(text, size, ret_roster, err);
-    return r < 0 ? error_wrap(err, r, "%s", path) : 0;
+    return r < 0 ? error_wrap(err, r, "%s is damaged", path) : 0;
 }
 
 bool membership_has_key(const char *folder, const char *kind)
@@ -62,6 +62,12 @@ static int read_pem(const char *folder, const char *kind, const char *name, char
     AUTO_FREE char *path = mem_printf("%s/%s/%s", folder, kind, name);
     size_t size;
     return file_read(path, PEM_SIZE_MAX, ret_text, &size, err);
+}
+
+int membership_read_pem(const char *folder, enum member_kind kind, const char *name, char **ret_pem,
+                        struct error *err)
+{
+    return read_pem(folder, member_kind_name(kind), name, ret_pem, err);
 }
 
 int membership_read_key(const char *folder, const char *kind, char **ret_certificate,

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The folder that makes a machine or a laptop a member of a secure cluster, and the daemon that
-// runs with it (--membership). mesos-door writes the folder; the functions here only read it.
+// runs with it (--membership). `mesos cluster` makes the folder, and mesos-door renews it.
 //
-//   roster.json, ca.pem, door.sock
+//   roster.json, ca.pem, machine.json, door.sock, lock
 //   KIND/key.pem, KIND/cert.pem      for each kind that this member has (TLS_KIND_...)
 
 #pragma once
@@ -14,6 +14,7 @@
 #include "auth/roster.h"
 #include "base/error.h"
 #include "base/list.h"
+#include "net/pki.h"
 #include "net/tls_trust.h"
 
 struct env;
@@ -24,6 +25,8 @@ struct env;
 
 #define MEMBERSHIP_ROSTER "roster.json"
 #define MEMBERSHIP_AUTHORITIES "ca.pem"
+#define MEMBERSHIP_MACHINE "machine.json"
+#define MEMBERSHIP_LOCK "lock"
 #define MEMBERSHIP_DOOR "door.sock"
 #define MEMBERSHIP_KEY "key.pem"          // in the folder of a kind
 #define MEMBERSHIP_CERTIFICATE "cert.pem" // likewise
@@ -35,9 +38,13 @@ struct env;
 // last two count only if they have a roster. NULL: there is none, or the variable is empty. The
 // caller frees it.
 char *membership_find(char *const environment[]);
+// -ENOENT: the folder is no member's.
 int membership_read_roster(const char *folder, struct roster **ret_roster, struct error *err);
 // Whether this process can read the key of that kind.
 bool membership_has_key(const char *folder, const char *kind);
+// `name` is MEMBERSHIP_KEY or MEMBERSHIP_CERTIFICATE. The caller frees the text.
+int membership_read_pem(const char *folder, enum member_kind kind, const char *name, char **ret_pem,
+                        struct error *err);
 // Reads the certificate and the key of that kind, as PEM. The caller frees both.
 int membership_read_key(const char *folder, const char *kind, char **ret_certificate,
                         char **ret_key, struct error *err);
@@ -49,6 +56,29 @@ uint64_t membership_stamp(const char *folder, const char *kind);
 // Returns "m1:5050,m2:5050", or the same for the services, which may be "". The caller frees it.
 char *membership_list_masters(const struct roster *roster);
 char *membership_list_services(const struct roster *roster);
+
+// ---- for those who write the folder (membership_files.c); these functions block ----
+
+// How this machine was set up.
+struct member_machine {
+    char name[PKI_NAME_SIZE];
+    enum member_kind kind;       // a master machine is an agent too
+    char address[PKI_HOST_SIZE]; // by which the others reach it
+    bool address_is_given;       // by an operator, so it never changes by itself
+    uint16_t port, service_port; // of its master and service; 0 on an agent machine
+};
+
+// Makes this process the folder's only writer, until it closes the descriptor. -EBUSY: another is.
+int membership_lock(const char *folder, int *ret_fd, struct error *err);
+int membership_read_machine(const char *folder, struct member_machine *ret_machine,
+                            struct error *err);
+// Each file is replaced in one step.
+int membership_write_machine(const char *folder, const struct member_machine *machine,
+                             struct error *err);
+int membership_write_pem(const char *folder, enum member_kind kind, const char *name,
+                         const char *pem, struct error *err);
+// Writes the authorities, and then the roster.
+int membership_write_roster(const char *folder, const struct roster *roster, struct error *err);
 
 // ---- the membership of a daemon (membership_daemon.c); only for its loop ----
 

@@ -17,14 +17,13 @@ if not llhttp_dep.found()
     compile_args: ['-DLLHTTP_STRICT_MODE=1', '-isystem', llhttp_headers])
 endif
 
-net_deps = [env_dep, access_dep, llhttp_dep, dependency('zlib'), dependency('openssl')]
+net_deps = [env_dep, auth_dep, llhttp_dep, dependency('zlib'), dependency('openssl')]
 net_lib = static_library('meseta-net', files(
     'address.c',
     'answer.c',
     'blob.c',
     'conn.c',
     'file_sender.c',
-    'founding.c',
     'frame.c',
     'gzip.c',
     'http_ask.c',
@@ -32,8 +31,7 @@ net_lib = static_library('meseta-net', files(
     'http_origin.c',
     'http_text.c',
     'link.c',
-    'member_folder.c',
-    'door_pass.c', 'membership.c', 'membership_client.c', 'membership_daemon.c',
+    'door_pass.c', 'membership.c', 'membership_client.c', 'membership_daemon.c', 'membership_files.c',
     'pki.c',
     'request.c',
     'known_head.c', 'request_read.c',

@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 
+#include "auth/join_token.h"
 #include "base/error.h"
 
 struct roster;
@@ -15,11 +16,6 @@ struct ssl_ctx_st; // OpenSSL's
 struct tls_session;
 struct tls_settings;
 struct tls_trust;
-
-// The kinds of certificates, as their OU says it. Each is also a folder of a membership.
-#define TLS_KIND_MASTER "master"
-#define TLS_KIND_AGENT "agent"
-#define TLS_KIND_PERSON "person"
 
 // Set exactly one of the first three. Nothing has to outlive tls_trust_new.
 struct tls_trust_options {

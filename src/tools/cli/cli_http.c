@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "auth/roster.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -20,6 +21,7 @@
 
 // Larger responses are refused. The tasks of a very big cluster take a tenth of this.
 #define ANSWER_SIZE_MAX (4ull * 1024 * 1024 * 1024)
+#define STRANGER_SIZE_MAX (2ull * ROSTER_SIZE_MAX) // of a server that a newcomer asks
 #define SILENCE_S 60 // idle timeout; event streams have a heartbeat every 15 seconds
 #define CONNECT_MS 5000
 
@@ -140,6 +142,7 @@ static void set_trust(CURL *curl, const struct address *address)
     curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L);
     if (address->trust == NULL)
         return;
+    curl_easy_setopt(curl, CURLOPT_PROXY, ""); // a newcomer's daemons will use none either
     // libcurl would reuse a connection that another trust has checked.
     curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, 1L);
     curl_easy_setopt(curl, CURLOPT_FORBID_REUSE, 1L);
@@ -216,7 +219,8 @@ static size_t take_data(char *data, size_t size, size_t count, void *ctx)
         taking->result = taking->request->on_data(taking->request->ctx, data, size);
         return taking->result < 0 ? 0 : size;
     }
-    if (taking->body.size + size > ANSWER_SIZE_MAX) {
+    bool is_stranger = taking->request->address->trust != NULL;
+    if (taking->body.size + size > (is_stranger ? STRANGER_SIZE_MAX : ANSWER_SIZE_MAX)) {
         taking->result = -EFBIG;
         return 0;
     }

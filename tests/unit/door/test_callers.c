@@ -15,7 +15,7 @@
 
 #include "base/fd.h"
 #include "door/caller.h"
-#include "door/users.h"
+#include "env/users.h"
 
 static void test_login_defs_names_the_first_person(void **state)
 {

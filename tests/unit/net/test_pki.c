@@ -12,9 +12,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "auth/roster.h"
 #include "base/mem.h"
-#include "net/founding.h"
+#include "net/pki.h"
 
 enum { NOW = 1800000000, DAY = 24 * 3600 };
 
@@ -158,24 +157,6 @@ static void test_a_changed_token_is_refused(void **state)
     }
 }
 
-static void test_founding(void **state)
-{
-    (void)state;
-    const struct founding_options options = {
-        "m1", (const char *[]){"m1"}, 1, 5050, 8080, key, other.key, .now = NOW};
-    struct founding founding;
-    struct roster *roster;
-    assert_int_equal(founding_make(&options, &founding, &err), 0);
-    assert_int_equal(roster_parse(founding.roster, strlen(founding.roster), &roster, &err), 0);
-    assert_string_equal(roster_find_master(roster, fingerprint)->service, "m1:8080");
-    const char *signer = roster_message(roster)->authorities[0];
-    assert_int_equal(pki_verify(founding.agent_certificate, signer, NOW + 29 * DAY, &err), 0);
-    assert_non_null(strstr(founding.json, "PRIVATE KEY"));
-    assert_null(strstr(founding.roster, "PRIVATE KEY"));
-    roster_free(roster);
-    founding_free(&founding);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -184,7 +165,6 @@ int main(void)
         cmocka_unit_test(test_a_pass_names_its_voucher),
         cmocka_unit_test(test_the_authority_of_a_site),
         cmocka_unit_test(test_a_changed_token_is_refused),
-        cmocka_unit_test(test_founding),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

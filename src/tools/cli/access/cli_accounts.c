@@ -7,11 +7,10 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text_file.h"
 #include "cli/access/cli_access.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
-#include "door/users.h"
+#include "env/users.h"
 #include "proto/access.pb-c.h"
 
 static const char path[] = "/meseta/accounts";
@@ -104,15 +103,6 @@ static void warn_if_unknown(const char *user)
             user);
 }
 
-// Such an account would get no pass from this machine's door.
-static bool is_of_system(uid_t uid)
-{
-    AUTO_FREE char *login_defs = NULL;
-    (void)text_file_read("/etc/login.defs", (size_t)1 << 20, &login_defs, NULL);
-    uid_t first = users_parse_first_uid(login_defs != NULL ? login_defs : "");
-    return users_check_uid(uid, first, NULL) < 0;
-}
-
 static int run_user_add(struct cli *cli, struct error *err)
 {
     Meseta__Access__NewAccount wish = MESETA__ACCESS__NEW_ACCOUNT__INIT;
@@ -123,7 +113,7 @@ static int run_user_add(struct cli *cli, struct error *err)
     if (local != NULL && local->pw_uid == 0)
         return error_set(err, CLI_ERROR_FAILED,
                          "'%s' cannot be a user: on a master, root is an admin anyway", wish.name);
-    if (local != NULL && is_of_system(local->pw_uid))
+    if (local != NULL && users_check_person(local->pw_uid, NULL) < 0)
         return error_set(err, CLI_ERROR_FAILED,
                          "'%s' is a system account of this machine, and no person: give it a "
                          "named login with `mesos logins add %s`",

@@ -17,8 +17,8 @@
 #include "base/text_file.h"
 #include "cli/cli_parts.h"
 #include "cli/join/cli_join_rows.h"
+#include "cli/join/founding.h"
 #include "env/own_address.h"
-#include "net/founding.h"
 #include "net/membership.h"
 
 enum { SERVICE_PORT = 8080, FURTHER_ADDRESSES_MAX = 8, TOKEN_SIZE_MAX = 8192 };
@@ -142,6 +142,8 @@ static int make_plan(struct cli *cli, const struct join_token *token, struct pla
         r = error_set(err, CLI_ERROR_USAGE, "--port and --service-port must differ");
     if (r == 0)
         r = join_folder_check(plan->folder, token != NULL ? token->authority : NULL, err);
+    if (r == 0)
+        r = join_folder_check_mode(plan->folder, err);
     return r < 0 ? r : find_names(cli, token != NULL ? token->masters : NULL, plan, err);
 }
 

@@ -7,14 +7,15 @@
 #include <sys/types.h>
 
 #include "cli/cli.h"
-#include "net/member_folder.h"
+#include "net/membership.h"
 #include "wire/json_tree.h"
 
 // ---- the folder (cli_join_folder.c) ----
 
 struct join_folder {
     const char *path;
-    int fd;                        // holds the lock; -1: the folder is not open
+    int fd, lock_fd; // -1: not open
+    bool is_lock_new;
     bool is_new;                   // this attempt has made it
     bool acts_as_owner;            // root has taken the ids of the folder's owner
     char *keys[MEMBER_KIND_COUNT]; // those of the machine's kinds
@@ -23,10 +24,12 @@ struct join_folder {
 
 // Refuses if the folder is a member's. `authority` is the fingerprint in a token, or NULL.
 int join_folder_check(const char *path, const char *authority, struct error *err);
+// Refuses a folder that exists, and whose mode does not suit a machine.
+int join_folder_check_mode(const char *path, struct error *err);
 // Makes and locks the folder, and makes the keys that it lacks. Close it also after an error.
 int join_folder_open(struct join_folder *folder, const char *path, enum member_kind kind,
                      struct error *err);
-// Makes the machine a member. `founding` is the text of FOUNDING_FILE, or NULL.
+// Makes the machine a member. `founding` is the text of MEMBERSHIP_FOUNDING, or NULL.
 int join_folder_fill(const struct join_folder *folder, const struct member_machine *machine,
                      const char *const certificates[MEMBER_KIND_COUNT], const char *founding,
                      const char *roster_json, struct error *err);

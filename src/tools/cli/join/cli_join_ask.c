@@ -1,26 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A newcomer's requests. It knows the cluster only by the fingerprint in its token. So it first
-// asks a server for the authorities, and checks the certificate that this server shows. The request
-// with the secret is then pinned to that certificate's key.
+// asks a server for the authorities, without any check. From then on it talks only to a master of
+// the authority that has the fingerprint.
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/base64.h"
-#include "base/check.h"
-#include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli_curl.h"
 #include "cli/join/cli_join.h"
 #include "replica/follow/master_list.h"
 
 enum {
     CLOCKS_APART_MAX_S = 60,
-    CONNECT_S = 5,
-    ANSWER_S = 20,
+    ANSWER_MS = 20 * 1000,
     ELECTION_S = 30, // how long it waits for a leader
     PAUSE_US = 250 * 1000,
 };
@@ -28,74 +22,27 @@ enum {
 // What may come of asking one master, beside success and a final refusal.
 enum { TRY_ANOTHER = 1, TRY_LATER = 2 };
 
-struct reply {
-    int status;
-    bool was_sent;
-    const char *body, *location;
-    const char *certificate; // the server's, as PEM; or NULL
-};
-
-static size_t take_data(char *data, size_t size, size_t count, void *ctx)
+// Without `body` it asks for the authorities.
+static int exchange(struct cli *cli, const struct address *master,
+                    const struct tls_trust_options *whom, const char *body,
+                    struct cli_answer *ret_answer, struct error *err)
 {
-    struct buf *body = ctx;
-    buf_append(body, data, size * count);
-    return body->overflow ? 0 : size * count;
-}
-
-static const char *find_certificate(struct arena *arena, CURL *curl)
-{
-    struct curl_certinfo *chain = NULL;
-    if (curl_easy_getinfo(curl, CURLINFO_CERTINFO, &chain) != CURLE_OK || chain->num_of_certs < 1)
-        return NULL;
-    for (const struct curl_slist *line = chain->certinfo[0]; line != NULL; line = line->next)
-        if (text_starts_with(line->data, "Cert:"))
-            return arena_strdup(arena, line->data + strlen("Cert:"));
-    return NULL;
-}
-
-// Without `pin` it asks for the authorities. With it, it posts `body`.
-static int exchange(struct cli *cli, const struct address *master, const char *pin,
-                    const char *body, struct reply *reply, struct error *err)
-{
-    char name[ADDRESS_TEXT_SIZE], text[CURL_ERROR_SIZE] = "";
-    AUTO_BUF struct buf got = {.limit = 2 * (size_t)ROSTER_SIZE_MAX};
-    CURL *curl = curl_easy_init();
-    CHECK(curl != NULL);
-    struct curl_slist *headers = cli_curl_header(NULL, "Content-Type", "application/json");
-    curl_easy_setopt(curl, CURLOPT_URL,
-                     arena_printf(cli->arena, "https://%s/meseta/%s", address_text(master, name),
-                                  pin != NULL ? "join" : "authority"));
-    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(curl, CURLOPT_PROXY, ""); // the daemons will use none either
-    curl_easy_setopt(curl, CURLOPT_USERAGENT, "mesos-cli");
-    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
-    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
-    curl_easy_setopt(curl, CURLOPT_CERTINFO, 1L);
-    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)ANSWER_S);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_data);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, &got);
-    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, text);
-    if (pin != NULL) {
-        CHECK(curl_easy_setopt(curl, CURLOPT_PINNEDPUBLICKEY, pin) == CURLE_OK);
-        curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body);
-    }
-    CURLcode code = curl_easy_perform(curl);
-    char *location = NULL;
-    long sent = 0;
-    curl_easy_getinfo(curl, CURLINFO_REDIRECT_URL, &location);
-    curl_easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &sent);
-    *reply = (struct reply){
-        .status = cli_curl_status(curl),
-        .was_sent = sent > 0,
-        .body = text_trim(arena_strdup(cli->arena, got.size > 0 ? got.data : "")),
-        .location = arena_strdup(cli->arena, location),
-        .certificate = code == CURLE_OK ? find_certificate(cli->arena, curl) : NULL,
+    struct address server = *master;
+    int r = tls_trust_new(whom, &server.trust, err);
+    if (r < 0)
+        return r;
+    const struct cli_request request = {
+        .method = body != NULL ? "POST" : "GET",
+        .address = &server,
+        .target = body != NULL ? "/meseta/join" : "/meseta/authority",
+        .content_type = body != NULL ? "application/json" : NULL,
+        .body = body,
+        .body_size = body != NULL ? strlen(body) : 0,
+        .timeout_ms = ANSWER_MS,
     };
-    curl_easy_cleanup(curl);
-    curl_slist_free_all(headers);
-    return code == CURLE_OK ? 0 : cli_curl_error(code, text, master, err);
+    r = cli_http_ask(cli, &request, ret_answer, err);
+    tls_trust_release(server.trust);
+    return r;
 }
 
 // ---- recognizing a master ----
@@ -130,32 +77,21 @@ static int check_times(struct cli *cli, const struct join_token *token, const ch
     return 0;
 }
 
-static const char *make_pin(struct cli *cli, const char *fingerprint)
-{
-    unsigned char hash[(PKI_FINGERPRINT_SIZE - 1) / 2];
-    for (size_t i = 0; i < sizeof(hash); i++)
-        hash[i] = (unsigned char)(text_hex_digit(fingerprint[2 * i]) * 16 +
-                                  text_hex_digit(fingerprint[2 * i + 1]));
-    AUTO_BUF struct buf pin = BUF_INIT;
-    buf_puts(&pin, "sha256//");
-    base64_encode(hash, sizeof(hash), &pin);
-    return arena_strdup(cli->arena, pin.data);
-}
-
 // Returns TRY_ANOTHER with an error text if this is no master of the token's cluster.
 static int recognize(struct cli *cli, const struct join_token *token, const struct address *master,
-                     const char **ret_pin, struct error *err)
+                     struct tls_trust_options *ret_master, struct error *err)
 {
     char name[ADDRESS_TEXT_SIZE];
-    struct reply reply;
+    struct cli_answer reply;
     struct json_tree *answer;
     double asked_at = cli_now();
     address_text(master, name);
-    if (exchange(cli, master, NULL, NULL, &reply, err) < 0) {
+    if (exchange(cli, master, &(struct tls_trust_options){.checks_nothing = true}, NULL, &reply,
+                 err) < 0) {
         cli_wrap(err, CLI_ERROR_UNREACHABLE, "No master of the token can be reached");
         return TRY_ANOTHER;
     }
-    if (reply.status != 200 || reply.certificate == NULL ||
+    if (reply.status != 200 ||
         json_tree_read(cli->arena, reply.body, strlen(reply.body), &answer, NULL) < 0) {
         error_set(err, CLI_ERROR_FAILED,
                   "%s does not answer like a master of a secure cluster (status %d)", name,
@@ -175,20 +111,14 @@ static int recognize(struct cli *cli, const struct join_token *token, const stru
     int r = check_times(cli, token, name, time, asked_at, err);
     if (r < 0)
         return r;
-    struct pki_facts facts = {0};
-    r = pki_verify(reply.certificate, authority, time, err);
-    if (r == 0)
-        r = pki_read_certificate(reply.certificate, &facts, err);
-    if (r == 0 && facts.kind != MEMBER_KIND_MASTER)
-        r = error_set(err, -EINVAL, "its certificate is of another kind");
-    if (r < 0) {
+    *ret_master = (struct tls_trust_options){.authority = authority};
+    if (exchange(cli, master, ret_master, NULL, &reply, err) < 0) {
         cli_wrap(err, CLI_ERROR_DENIED,
                  "%s cannot prove that it is a master of the token's cluster. If it is one, see "
                  "whether its mesos-door runs",
                  name);
         return TRY_ANOTHER;
     }
-    *ret_pin = make_pin(cli, facts.key);
     return 0;
 }
 
@@ -204,18 +134,18 @@ struct asking {
 static int ask_one(struct cli *cli, const struct join_token *token, const struct address *master,
                    struct asking *a, struct error *err)
 {
-    const char *pin = NULL;
-    int r = recognize(cli, token, master, &pin, err);
+    struct tls_trust_options whom;
+    int r = recognize(cli, token, master, &whom, err);
     if (r != 0 || a->body == NULL)
         return r;
-    struct reply reply;
+    struct cli_answer reply;
     struct address leader;
-    if (exchange(cli, master, pin, a->body, &reply, err) < 0) {
-        a->may_be_admitted |= reply.was_sent;
+    if (exchange(cli, master, &whom, a->body, &reply, err) < 0) {
+        a->may_be_admitted = true;
         cli_wrap(err, CLI_ERROR_UNREACHABLE, "The master did not answer; type the command again");
         return TRY_LATER;
     }
-    const char *text = cli_clean(cli->arena, reply.body);
+    const char *text = cli_clean(cli->arena, text_trim(arena_strdup(cli->arena, reply.body)));
     if (reply.status == 307 && reply.location != NULL &&
         address_parse_location(reply.location, &leader, NULL) == 0) {
         master_list_add(&a->masters, &leader);

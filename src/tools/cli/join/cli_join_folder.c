@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -15,7 +14,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/join/cli_join.h"
-#include "net/founding.h"
 
 static bool has_authority(const struct roster *roster, const char *authority)
 {
@@ -33,7 +31,7 @@ int join_folder_check(const char *path, const char *authority, struct error *err
 {
     struct roster *roster;
     struct error why;
-    int r = member_folder_read_roster(path, &roster, &why);
+    int r = membership_read_roster(path, &roster, &why);
     if (r == -ENOENT)
         return 0;
     if (r < 0)
@@ -47,6 +45,17 @@ int join_folder_check(const char *path, const char *authority, struct error *err
                   which, roster_message(roster)->masters[0]->address);
     roster_free(roster);
     return r;
+}
+
+int join_folder_check_mode(const char *path, struct error *err)
+{
+    struct stat status;
+    if (stat(path, &status) < 0 || !S_ISDIR(status.st_mode) || (status.st_mode & 0777) == 0755)
+        return 0;
+    return error_set(err, CLI_ERROR_FAILED,
+                     "%s has the mode %o. Every user must reach the roster and the door there, and "
+                     "only its owner may write. Run: chmod 755 %s",
+                     path, (unsigned)(status.st_mode & 0777), path);
 }
 
 static int refuse_path(const char *path, struct error *err)
@@ -66,10 +75,6 @@ static int lock(struct join_folder *folder, struct error *err)
     struct stat status;
     if (fd < 0 || fstat(fd, &status) < 0 || access(folder->path, W_OK) < 0)
         return refuse_path(folder->path, err);
-    if (flock(fd, LOCK_EX | LOCK_NB) < 0)
-        return error_set(err, CLI_ERROR_FAILED,
-                         "Another command, or a door, is using %s. Wait for its end, or stop it",
-                         folder->path);
     folder->fd = TAKE_FD(fd);
     // Every user reads the roster, whatever the umask is.
     if (folder->is_new && fchmod(folder->fd, 0755) < 0)
@@ -77,24 +82,26 @@ static int lock(struct join_folder *folder, struct error *err)
     folder->acts_as_owner = geteuid() == 0 && status.st_uid != 0;
     if (folder->acts_as_owner && (setegid(status.st_gid) < 0 || seteuid(status.st_uid) < 0))
         return refuse_path(folder->path, err);
+    folder->is_lock_new = faccessat(folder->fd, MEMBERSHIP_LOCK, F_OK, 0) < 0;
+    if (membership_lock(folder->path, &folder->lock_fd, err) < 0)
+        return err->code = CLI_ERROR_FAILED;
     return 0;
 }
 
 static int find_key(struct join_folder *folder, enum member_kind kind, struct error *err)
 {
-    int r = member_folder_read_pem(folder->path, kind, "key.pem", &folder->keys[kind], err);
+    int r = membership_read_pem(folder->path, kind, "key.pem", &folder->keys[kind], err);
     if (r != -ENOENT)
         return r;
     r = pki_make_key(&folder->keys[kind], err);
     folder->is_key_new[kind] = r == 0;
-    return r < 0 ? r
-                 : member_folder_write_pem(folder->path, kind, "key.pem", folder->keys[kind], err);
+    return r < 0 ? r : membership_write_pem(folder->path, kind, "key.pem", folder->keys[kind], err);
 }
 
 int join_folder_open(struct join_folder *folder, const char *path, enum member_kind kind,
                      struct error *err)
 {
-    *folder = (struct join_folder){.path = path, .fd = -1};
+    *folder = (struct join_folder){.path = path, .fd = -1, .lock_fd = -1};
     int r = lock(folder, err);
     if (r == 0)
         r = join_folder_check(path, NULL, err); // another command may just have ended
@@ -115,7 +122,7 @@ static int write_files(const struct join_folder *folder, const struct member_mac
                        struct error *err)
 {
     // An interrupted command of another kind may have left these.
-    remove_file(folder, FOUNDING_FILE);
+    remove_file(folder, MEMBERSHIP_FOUNDING);
     remove_file(folder, "master/cert.pem");
     if (machine->kind != MEMBER_KIND_MASTER) {
         remove_file(folder, "master/key.pem");
@@ -124,11 +131,11 @@ static int write_files(const struct join_folder *folder, const struct member_mac
     int r = 0;
     for (enum member_kind kind = 0; r == 0 && kind < MEMBER_KIND_PERSON; kind++)
         if (folder->keys[kind] != NULL)
-            r = member_folder_write_pem(folder->path, kind, "cert.pem", certificates[kind], err);
-    AUTO_FREE char *path = mem_printf("%s/" FOUNDING_FILE, folder->path);
+            r = membership_write_pem(folder->path, kind, "cert.pem", certificates[kind], err);
+    AUTO_FREE char *path = mem_printf("%s/" MEMBERSHIP_FOUNDING, folder->path);
     if (r == 0 && founding != NULL)
         r = file_replace(path, founding, strlen(founding), 0600, err);
-    return r < 0 ? r : member_folder_write_machine(folder->path, machine, err);
+    return r < 0 ? r : membership_write_machine(folder->path, machine, err);
 }
 
 int join_folder_fill(const struct join_folder *folder, const struct member_machine *machine,
@@ -141,7 +148,7 @@ int join_folder_fill(const struct join_folder *folder, const struct member_machi
         return cli_wrap(err, CLI_ERROR_FAILED, "The cluster's roster cannot be read");
     r = write_files(folder, machine, certificates, founding, err);
     if (r == 0)
-        r = member_folder_write_roster(folder->path, roster, err);
+        r = membership_write_roster(folder->path, roster, err);
     roster_free(roster);
     return r < 0 ? cli_wrap(err, CLI_ERROR_FAILED, "Mend this, and type the command again") : 0;
 }
@@ -156,9 +163,12 @@ void join_folder_close(struct join_folder *folder, bool undo)
         }
         mem_free(folder->keys[kind]);
     }
+    if (undo && folder->is_lock_new && folder->lock_fd >= 0)
+        remove_file(folder, MEMBERSHIP_LOCK);
     if (folder->acts_as_owner)
         CHECK(seteuid(0) == 0 && setegid(getgid()) == 0);
     if (undo && folder->is_new && folder->fd >= 0)
         (void)rmdir(folder->path);
+    fd_close_at(&folder->lock_fd);
     fd_close_at(&folder->fd);
 }

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Writes the folder of a member.
 
-#include "net/member_folder.h"
+#include "net/membership.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
 
 #include "base/fd.h"
 #include "base/mem.h"
@@ -12,6 +17,24 @@
 #include "wire/wire.h"
 
 enum { MACHINE_SIZE_MAX = 4096 };
+
+// Whoever can open a file can hold its lock, so the folder itself will not do.
+int membership_lock(const char *folder, int *ret_fd, struct error *err)
+{
+    AUTO_FREE char *path = mem_printf("%s/" MEMBERSHIP_LOCK, folder);
+    AUTO_CLOSE int fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    struct stat status;
+    if (fd < 0)
+        return error_errno(err, -errno, "Cannot open %s", path);
+    // A refused command removes the file.
+    if (flock(fd, LOCK_EX | LOCK_NB) < 0 || fstat(fd, &status) < 0 || status.st_nlink == 0)
+        return error_set(err, -EBUSY,
+                         "Another door, or `mesos cluster`, is using %s. Wait for its end, or "
+                         "stop it",
+                         folder);
+    *ret_fd = TAKE_FD(fd);
+    return 0;
+}
 
 static bool take_text(const struct json_tree *json, const char *key, char *to, size_t size)
 {
@@ -31,10 +54,10 @@ static bool take_machine(const struct json_tree *json, struct member_machine *m)
            m->kind != MEMBER_KIND_PERSON;
 }
 
-int member_folder_read_machine(const char *folder, struct member_machine *ret_machine,
-                               struct error *err)
+int membership_read_machine(const char *folder, struct member_machine *ret_machine,
+                            struct error *err)
 {
-    AUTO_FREE char *path = mem_printf("%s/machine.json", folder);
+    AUTO_FREE char *path = mem_printf("%s/" MEMBERSHIP_MACHINE, folder);
     AUTO_FREE char *text = NULL;
     size_t size;
     int r = file_read(path, MACHINE_SIZE_MAX, &text, &size, err);
@@ -60,8 +83,8 @@ static int write_public(const char *folder, const char *file, const struct buf *
     return file_replace(path, text->data, text->size, 0644, err);
 }
 
-int member_folder_write_machine(const char *folder, const struct member_machine *machine,
-                                struct error *err)
+int membership_write_machine(const char *folder, const struct member_machine *machine,
+                             struct error *err)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
@@ -75,39 +98,19 @@ int member_folder_write_machine(const char *folder, const struct member_machine 
     json_key_u64(&w, "service_port", machine->service_port);
     json_object_close(&w);
     buf_putc(&text, '\n');
-    return write_public(folder, "machine.json", &text, err);
+    return write_public(folder, MEMBERSHIP_MACHINE, &text, err);
 }
 
-int member_folder_read_pem(const char *folder, enum member_kind kind, const char *file,
-                           char **ret_pem, struct error *err)
-{
-    AUTO_FREE char *path = mem_printf("%s/%s/%s", folder, member_kind_name(kind), file);
-    size_t size;
-    return file_read(path, PKI_TEXT_SIZE_MAX, ret_pem, &size, err);
-}
-
-int member_folder_write_pem(const char *folder, enum member_kind kind, const char *file,
-                            const char *pem, struct error *err)
+int membership_write_pem(const char *folder, enum member_kind kind, const char *name,
+                         const char *pem, struct error *err)
 {
     AUTO_FREE char *inner = mem_printf("%s/%s", folder, member_kind_name(kind));
-    AUTO_FREE char *path = mem_printf("%s/%s", inner, file);
+    AUTO_FREE char *path = mem_printf("%s/%s", inner, name);
     int r = path_make_private_directory(inner, err);
     return r < 0 ? r : file_replace(path, pem, strlen(pem), 0600, err);
 }
 
-int member_folder_read_roster(const char *folder, struct roster **ret_roster, struct error *err)
-{
-    AUTO_FREE char *path = mem_printf("%s/roster.json", folder);
-    AUTO_FREE char *text = NULL;
-    size_t size;
-    int r = file_read(path, ROSTER_SIZE_MAX, &text, &size, err);
-    if (r < 0)
-        return r;
-    r = roster_parse(text, size, ret_roster, err);
-    return r < 0 ? error_wrap(err, r, "%s is damaged", path) : 0;
-}
-
-int member_folder_write_roster(const char *folder, const struct roster *roster, struct error *err)
+int membership_write_roster(const char *folder, const struct roster *roster, struct error *err)
 {
     const Meseta__Roster__Roster *message = roster_message(roster);
     AUTO_BUF struct buf text = BUF_INIT;
@@ -115,11 +118,11 @@ int member_folder_write_roster(const char *folder, const struct roster *roster, 
         const char *pem = message->authorities[i];
         buf_printf(&text, "%s%s", pem, text_ends_with(pem, "\n") ? "" : "\n");
     }
-    int r = write_public(folder, "ca.pem", &text, err);
+    int r = write_public(folder, MEMBERSHIP_AUTHORITIES, &text, err);
     if (r < 0)
         return r;
     buf_clear(&text);
     wire_json_encode(&message->base, &text);
     buf_putc(&text, '\n');
-    return write_public(folder, "roster.json", &text, err);
+    return write_public(folder, MEMBERSHIP_ROSTER, &text, err);
 }

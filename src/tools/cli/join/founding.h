@@ -6,8 +6,6 @@
 
 #include "net/pki.h"
 
-#define FOUNDING_FILE "master/founding.json" // in the member's folder
-
 struct founding_options {
     const char *name;         // of this machine
     const char *const *hosts; // its names and addresses; the others reach it by the first one
@@ -21,7 +19,7 @@ struct founding_options {
 };
 
 struct founding {
-    char *json;   // for FOUNDING_FILE; it holds the authority's key
+    char *json;   // for MEMBERSHIP_FOUNDING; it holds the authority's key
     char *roster; // JSON
     char *authority_certificate, *master_certificate, *agent_certificate;
 };

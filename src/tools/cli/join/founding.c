@@ -2,7 +2,7 @@
 //
 // Makes the first authority, certificates and roster of a secure cluster.
 
-#include "net/founding.h"
+#include "cli/join/founding.h"
 
 #include <errno.h>
 

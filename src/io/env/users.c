@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "door/users.h"
+#include "env/users.h"
 
 #include <errno.h>
 #include <pwd.h>
@@ -57,12 +57,17 @@ int users_check_uid(uid_t uid, uid_t first_uid, struct error *err)
     return 0;
 }
 
-int users_find_person(uid_t uid, char **ret_name, struct error *err)
+int users_check_person(uid_t uid, struct error *err)
 {
     AUTO_FREE char *login_defs = NULL;
     size_t size;
     (void)file_read("/etc/login.defs", LOGIN_DEFS_SIZE_MAX, &login_defs, &size, NULL);
-    int r = users_check_uid(uid, users_parse_first_uid(login_defs != NULL ? login_defs : ""), err);
+    return users_check_uid(uid, users_parse_first_uid(login_defs != NULL ? login_defs : ""), err);
+}
+
+int users_find_person(uid_t uid, char **ret_name, struct error *err)
+{
+    int r = users_check_person(uid, err);
     if (r < 0)
         return r;
     char text[PASSWD_TEXT_SIZE];

@@ -12,5 +12,7 @@
 uid_t users_parse_first_uid(const char *login_defs);
 // Returns -EPERM for root, nobody and the system's accounts. The text is for that user.
 int users_check_uid(uid_t uid, uid_t first_uid, struct error *err);
+// The same, by this machine's /etc/login.defs. It blocks.
+int users_check_person(uid_t uid, struct error *err);
 // The same, and finds the name; the caller frees it. -EAGAIN: the name service fails. It blocks.
 int users_find_person(uid_t uid, char **ret_name, struct error *err);
