@@ -49,6 +49,7 @@ MASTER = {
     # These take nothing from a client that has not logged in or registered on the same connection.
     **rows(KEYS, LOGIN_OF_DRIVERS + [name + "Message" for name in OF_OLD_AGENTS], "/mesos.internal."),
     **rows(KEYS, "/meseta/roster /meseta/whoami"),
+    "/meseta/logout": KEYS,  # it removes only the laptop whose key the client shows
     "/meseta/link": {"agent"},
     **rows(set(), "RegisterSlaveMessage ReregisterSlaveMessage", "/mesos.internal."),  # agents of Apache Mesos have no key
     **rows(set(), "/members/link /meseta/pass"),  # for a master's key, and for an agent's that may vouch
@@ -97,7 +98,7 @@ AGENT = {
     **rows(None, "RegisterExecutorMessage ReregisterExecutorMessage StatusUpdateMessage ExecutorToFrameworkMessage", "/mesos.internal."),
 }
 
-POSTED = {"/meseta/join": {}, "/meseta/renew": {}, "/meseta/authority/replace": {"certificate": "none"},
+POSTED = {"/meseta/join": {}, "/meseta/logout": {}, "/meseta/renew": {}, "/meseta/authority/replace": {"certificate": "none"},
           "/meseta/pass": {"user": "bob", "request": "none"}}
 
 # The commands that ask a master or an agent, with words that let them succeed or at least get past the gate. TASK and FRAMEWORK are

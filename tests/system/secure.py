@@ -160,6 +160,39 @@ class Machine:
         return self.service.launch(environment)
 
 
+class Laptop:
+    """A person's commands without a door. Without `name`, the folder is the usual one in her home."""
+
+    def __init__(self, secure, who, name=None):
+        self.secure, self.who = secure, who
+        self.folder = os.path.join(secure.home(who), name or ".mesos/membership")
+        self.is_named = name is not None
+
+    def path(self, *parts):
+        return os.path.join(self.folder, *parts)
+
+    def make_token(self, *flags):
+        return next(word for word in self.secure.mesos("admin", "user", "token", self.who, *flags).split() if word.startswith("meseta1-"))
+
+    def login(self):
+        self.mesos("login", self.make_token())
+        return self
+
+    def _prefix(self):
+        return ["env", "MESOS_MEMBERSHIP=" + self.folder] if self.is_named else ["env", "-u", "MESOS_MEMBERSHIP"]
+
+    def run(self, *words, **options):
+        return self.secure.run(self.who, *self._prefix(), *words, **options)
+
+    def popen(self, *words, **options):
+        return self.secure.popen(self.who, *self._prefix(), *words, **options)
+
+    def mesos(self, *words, **options):
+        done = self.run("mesos", *words, **options)
+        assert done.returncode == 0, "mesos %s: %s" % (" ".join(words), done.stderr)
+        return done.stdout
+
+
 class Masters(Group):
     def is_ready(self, member):
         answer = self.try_one(member, "GET", "/maintenance/schedule")

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The trust is kept until the folder's files change, or half of the pass's time is over. A loop
-// never waits here: the transport asks for the trust on the thread of a handshake.
+// The trust is kept until the folder's files change, or half of the pass's time is over. Nobody
+// tells a laptop of changes, so it keeps its trust only for seconds. A loop never waits here: the
+// transport asks for the trust on the thread of a handshake.
 
 #include "net/membership_client.h"
 
@@ -14,8 +15,11 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "net/door_pass.h"
+#include "net/laptop.h"
 #include "net/membership.h"
 #include "net/tls_context.h"
+
+enum { LAPTOP_KEPT_S = 5, ELECTION_S = 15, ELECTION_PAUSE_US = 250 * 1000 };
 
 // Set once, under start_lock.
 static pthread_mutex_t start_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -28,6 +32,12 @@ static struct {
     uint64_t stamp;
     int64_t renew_at, expires; // seconds since 1970
 } kept;
+static struct {
+    bool is_one;
+    struct tls_trust *trust; // NULL: see `err`
+    struct error err;
+    int64_t until; // by read_boot_clock
+} of_laptop;
 
 // ---- whose addresses they are ----
 
@@ -134,13 +144,6 @@ bool membership_is_used(void)
 
 // ---- who this is ----
 
-static const char *find_kind(const char *folder)
-{
-    if (membership_has_key(folder, TLS_KIND_MASTER))
-        return TLS_KIND_MASTER;
-    return membership_has_key(folder, TLS_KIND_PERSON) ? TLS_KIND_PERSON : NULL;
-}
-
 static int trust_with_pass(const char *folder, const struct roster *roster,
                            struct tls_trust **ret_trust, int64_t *ret_expires, struct error *err)
 {
@@ -176,16 +179,12 @@ static int renew(const char *folder, const char *kind, int64_t now, struct error
     return 0;
 }
 
-int membership_get_trust(struct tls_trust **ret_trust, struct error *err)
+static int get_machines_trust(const char *folder, struct tls_trust **ret_trust, struct error *err)
 {
-    pthread_mutex_lock(&start_lock);
-    const char *folder = used_folder;
-    pthread_mutex_unlock(&start_lock);
-    const char *kind = find_kind(folder);
+    const char *kind = membership_has_key(folder, TLS_KIND_MASTER) ? TLS_KIND_MASTER : NULL;
     uint64_t stamp = membership_stamp(folder, kind);
     int64_t now = time(NULL);
     int r = 0;
-    pthread_mutex_lock(&trust_lock);
     if (kept.trust == NULL || kept.stamp != stamp || now > kept.renew_at)
         r = renew(folder, kind, now, err);
     if (r == 0)
@@ -194,14 +193,84 @@ int membership_get_trust(struct tls_trust **ret_trust, struct error *err)
         r = 0; // the former pass is still good
     if (r == 0)
         *ret_trust = tls_trust_hold(kept.trust);
+    return r;
+}
+
+// It goes on while the laptop sleeps, and nobody sets it.
+static int64_t read_boot_clock(void)
+{
+    struct timespec now = {0};
+    (void)clock_gettime(CLOCK_BOOTTIME, &now);
+    return time_from_s(now.tv_sec) + now.tv_nsec;
+}
+
+// A failure is kept for a moment too. Otherwise each waiting handshake would wait for the masters.
+static int get_laptops_trust(const char *folder, struct tls_trust **ret_trust, struct error *err)
+{
+    if (read_boot_clock() >= of_laptop.until) {
+        of_laptop.trust = tls_trust_release(of_laptop.trust);
+        int r = laptop_get_trust(folder, &of_laptop.trust, &of_laptop.err);
+        of_laptop.until =
+            read_boot_clock() + (r == 0 ? time_from_s(LAPTOP_KEPT_S) : ELECTION_PAUSE_US * 1000LL);
+    }
+    if (of_laptop.trust == NULL)
+        return error_set(err, of_laptop.err.code, "%s", of_laptop.err.text);
+    *ret_trust = tls_trust_hold(of_laptop.trust);
+    return 0;
+}
+
+// -EINPROGRESS: see laptop_get_trust.
+static int get_trust(bool anew, struct tls_trust **ret_trust, struct error *err)
+{
+    pthread_mutex_lock(&start_lock);
+    const char *folder = used_folder;
+    pthread_mutex_unlock(&start_lock);
+    pthread_mutex_lock(&trust_lock);
+    if (anew)
+        kept.renew_at = of_laptop.until = 0;
+    // After a logout the folder is gone, and the program must not take it for a machine's.
+    of_laptop.is_one = of_laptop.is_one || membership_has_key(folder, TLS_KIND_PERSON);
+    int r = of_laptop.is_one ? get_laptops_trust(folder, ret_trust, err)
+                             : get_machines_trust(folder, ret_trust, err);
     pthread_mutex_unlock(&trust_lock);
     return r;
 }
 
-int membership_check_client(struct error *err)
+static int tell_result(int r, struct error *err)
+{
+    if (r != -EINPROGRESS)
+        return r;
+    if (err != NULL)
+        err->code = -EAGAIN;
+    return -EAGAIN;
+}
+
+int membership_get_trust(struct tls_trust **ret_trust, struct error *err)
+{
+    return tell_result(get_trust(false, ret_trust, err), err);
+}
+
+static int check(bool anew, struct error *err)
 {
     struct tls_trust *trust = NULL;
-    int r = membership_is_used() ? membership_get_trust(&trust, err) : 0;
+    int r = membership_is_used() ? get_trust(anew, &trust, err) : 0;
     tls_trust_release(trust);
     return r;
+}
+
+// A door waits for an election by itself. A laptop does it here.
+int membership_check_client(struct error *err)
+{
+    int64_t deadline = read_boot_clock() + time_from_s(ELECTION_S);
+    int r = check(false, err);
+    while (r == -EINPROGRESS && read_boot_clock() < deadline) {
+        usleep(ELECTION_PAUSE_US);
+        r = check(true, err);
+    }
+    return tell_result(r, err);
+}
+
+int membership_check_anew(struct error *err)
+{
+    return tell_result(check(true, err), err);
 }

@@ -31,8 +31,10 @@ int membership_start_client(char *const environment[], const struct address *add
                             size_t count, bool has_login, struct error *err);
 bool membership_is_used(void);
 
-// The trust for a new connection; release it. This may wait for the door for some seconds.
-// -EACCES: the door refuses this user. -EAGAIN: it does not answer, or cannot get a pass now.
+// The trust for a new connection; release it. This may wait for a pass for some seconds.
+// -EACCES: this user or laptop is refused. -EAGAIN: nobody answers, or nobody can give a pass now.
 int membership_get_trust(struct tls_trust **ret_trust, struct error *err);
 // The same for a program that wants to fail before its loop runs. Returns 0 without a membership.
 int membership_check_client(struct error *err);
+// The same after a server has refused the pass. It asks for another, and waits for no election.
+int membership_check_anew(struct error *err);

@@ -34,6 +34,12 @@ void cli_membership_note_login(const struct cli *cli)
                 getenv("MARATHON_HTTP_CREDENTIALS") != NULL;
 }
 
+void cli_membership_drop_login(struct cli *cli)
+{
+    cli->config.principal = cli->config.secret = NULL;
+    has_login = false;
+}
+
 int cli_membership_start(const struct address *addresses, size_t count, struct error *err)
 {
     int r = membership_start_client(environ, addresses, count, has_login, err);
@@ -50,6 +56,12 @@ int cli_membership_check(struct error *err)
     if (r < 0 && r != CLI_ERROR_DENIED)
         return err->code = CLI_ERROR_FAILED;
     return r;
+}
+
+bool cli_membership_is_refused(void)
+{
+    struct error err;
+    return membership_check_anew(&err) == -EACCES;
 }
 
 // Any answer will do. A standby that names no leader forwards requests, or says what is wrong.
@@ -83,12 +95,12 @@ int cli_membership_find_service(struct cli *cli, struct address *ret_service, st
     int r = cli_membership_start(list.items, list.count, err);
     if (r <= 0)
         return r;
+    r = cli_membership_check(err); // a laptop may get a newer roster
+    if (r < 0)
+        return r;
     if (membership_find_services(environ, &services, NULL) < 0 || services == NULL ||
         master_list_parse(services, &list, NULL) < 0)
         return 0;
-    r = cli_membership_check(err);
-    if (r < 0)
-        return r;
     bool has_answered = false;
     for (size_t i = 0; i < list.count && r != 1; i++) {
         r = ask_for_leader(cli, &list.items[i], ret_service, err);

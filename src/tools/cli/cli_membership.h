@@ -13,9 +13,13 @@
 bool cli_membership_choose_master(struct cli *cli);
 // A user who has set a login needs no pass.
 void cli_membership_note_login(const struct cli *cli);
+// For a command that must act by the user's pass, whatever login she has set.
+void cli_membership_drop_login(struct cli *cli);
 // Call it before tls_start_client. Returns 1 if these addresses are the cluster's, 0 if not.
 int cli_membership_start(const struct address *addresses, size_t count, struct error *err);
 // Fails with the door's sentence if the membership is used, and there is no pass.
 int cli_membership_check(struct error *err);
+// Asks anew for a pass. Returns true if the door or the cluster refuses it.
+bool cli_membership_is_refused(void);
 // Returns 1 with the leading service, or one that answers. 0: the roster has none for this master.
 int cli_membership_find_service(struct cli *cli, struct address *ret_service, struct error *err);

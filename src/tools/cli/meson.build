@@ -16,6 +16,7 @@ command_lib = static_library('meseta-command', files(
   'cli_task_files.c', 'cli_task_io.c', 'cli_tasks.c', 'cli_text.c', 'cli_usage.c', 'cli_walk.c',
   'access/cli_access.c', 'access/cli_accounts.c', 'access/cli_authority.c', 'access/cli_machines.c', 'access/cli_tokens.c',
   'join/cli_join.c', 'join/cli_join_ask.c', 'join/cli_join_folder.c', 'join/founding.c',
+  'join/cli_login.c',
   'move/cli_move.c', 'move/cli_move_flags.c', 'move/cli_move_look.c', 'move/cli_move_plan.c', 'move/cli_move_rights.c',
   'move/cli_move_settings.c', 'move/cli_move_tasks.c',
   'packages/cli_package_changes.c', 'packages/cli_package_needs.c', 'packages/cli_package_remove.c',

@@ -5,6 +5,7 @@
 
 #include "api/understood.h"
 #include "masterd/access/shell.h"
+#include "net/http_origin.h"
 
 static bool is_method(const struct http_request *r, const char *method)
 {
@@ -343,6 +344,22 @@ static void serve_accounts(void *ctx, struct http_request *r)
     }
 }
 
+// Anybody may remove the laptop whose key she shows.
+static void serve_logout(void *ctx, struct http_request *r)
+{
+    struct master_access *s = ctx;
+    const struct tls_peer *peer = tls_session_peer(http_origin_tls(r));
+    const char *name = api_principal(r)->name;
+    struct error err;
+    if (!access_require_leader(s, r) || !api_require_understood(r, ""))
+        return;
+    if (peer == NULL || access_remove_laptop(s->core, name, peer->key, access_now(s), &err) < 0)
+        http_respond_text(r, 400, "Only a laptop can log out, with its own key");
+    else
+        finish_change(s, r, 0, &err,
+                      arena_printf(http_arena(r), "remove her laptop %.*s", ACCESS_ID_SIZE, peer->key));
+}
+
 // ---- settings ----
 
 void access_respond_settings(struct master_access *s, struct http_request *r)
@@ -396,6 +413,8 @@ const struct api_route access_admin_routes[] = {
      "Lists and removes the machines of a secure cluster, and lets them vouch."},
     {"/meseta/accounts", ACTION_ADMINISTER, "GET,POST,DELETE", serve_accounts,
      "Lists, adds and removes the people and named logins of a secure cluster."},
+    {"/meseta/logout", ACTION_ANY_RANK, "POST", serve_logout,
+     "Removes the client's own laptop from a secure cluster."},
     {"/meseta/settings", ACTION_ADMINISTER, "GET,POST", serve_settings,
      "Shows the authorities of a secure cluster, and sets how long certificates last."},
     {"/meseta/authority/replace", ACTION_ADMINISTER, "POST", access_replace,

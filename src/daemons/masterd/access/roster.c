@@ -110,8 +110,24 @@ static void serve_roster(void *ctx, struct http_request *r)
         master_require_recovery(s->server, r);
 }
 
+static void put_masters(struct json_writer *w, const Meseta__Roster__Roster *roster)
+{
+    json_key(w, "masters");
+    json_array_open(w);
+    for (size_t i = 0; i < roster->n_masters; i++) {
+        json_object_open(w);
+        json_key_string(w, "name", roster->masters[i]->name);
+        json_key_string(w, "key", roster->masters[i]->key);
+        json_key_string(w, "address", roster->masters[i]->address);
+        json_object_close(w);
+    }
+    json_array_close(w);
+}
+
+// A laptop reads this as a roster without accounts (net/laptop.c).
 static void serve_authorities(void *ctx, struct http_request *r)
 {
+    const struct master_access *s = ctx;
     AUTO_BUF struct buf out = BUF_INIT;
     struct json_writer w;
     const Meseta__Roster__Roster *roster = roster_message(membership_roster());
@@ -122,7 +138,10 @@ static void serve_authorities(void *ctx, struct http_request *r)
     for (size_t i = 0; i < roster->n_authorities; i++)
         json_string(&w, roster->authorities[i]);
     json_array_close(&w);
-    json_key_i64(&w, "time", access_now(ctx));
+    json_key_i64(&w, "time", access_now(s));
+    json_key_u64(&w, "version", roster->version);
+    json_key_bool(&w, "leads", s->server->recovered);
+    put_masters(&w, roster);
     json_object_close(&w);
     api_respond_json(r, &out);
 }
@@ -150,7 +169,7 @@ static void serve_whoami(void *ctx, struct http_request *r)
 
 const struct api_route access_roster_routes[] = {
     {"/meseta/authority", ACTION_ANYBODY, "GET", serve_authorities,
-     "The authorities of a secure cluster, and this master's clock."},
+     "The authorities and masters of a secure cluster, and this master's clock."},
     {"/meseta/roster", ACTION_ANY_RANK, "GET", serve_roster,
      "The masters and accounts of a secure cluster; with seen=VERSION, waits for a change."},
     {"/meseta/whoami", ACTION_ANY_RANK, "GET", serve_whoami, "The client's principal and role."},

@@ -257,14 +257,16 @@ int cli_cluster_init(struct cli *cli, struct error *err)
 
 // ---- join ----
 
-static int read_token(const struct cli *cli, struct join_token *ret_token, struct error *err)
+int join_read_token(const struct cli *cli, bool is_for_person, struct join_token *ret_token,
+                    struct error *err)
 {
     const char *word = cli->word_count > 0 ? cli->words[0] : NULL;
     const char *path = cli_flag_value(cli, "token-file");
     if ((word == NULL) == (path == NULL))
         return error_set(err, CLI_ERROR_USAGE,
                          "Give one token: as a word, as '-' for standard input, or by "
-                         "--token-file. `mesos cluster token` on a master prints one");
+                         "--token-file. %s prints one",
+                         join_name_token_maker(is_for_person));
     char line[TOKEN_SIZE_MAX] = "";
     AUTO_FREE char *text = NULL;
     if (path != NULL && text_file_read(path, TOKEN_SIZE_MAX, &text, err) < 0)
@@ -272,7 +274,11 @@ static int read_token(const struct cli *cli, struct join_token *ret_token, struc
     if (text_is_equal(word, "-"))
         word = fgets(line, sizeof(line), stdin) != NULL ? text_trim(line) : "";
     int r = join_token_parse(text != NULL ? text : word, ret_token, err);
-    if (r == 0 && ret_token->kind == MEMBER_KIND_PERSON)
+    if (r == 0 && is_for_person && ret_token->kind != MEMBER_KIND_PERSON)
+        return error_set(err, CLI_ERROR_USAGE,
+                         "This token admits a machine, not a person. Use `mesos cluster join` with "
+                         "it, or ask an admin for `mesos user token`");
+    if (r == 0 && !is_for_person && ret_token->kind == MEMBER_KIND_PERSON)
         return error_set(err, CLI_ERROR_USAGE,
                          "This token admits a person, not a machine. Use `mesos login` with it");
     return r;
@@ -352,7 +358,7 @@ int cli_cluster_join(struct cli *cli, struct error *err)
 {
     struct join_token token;
     struct plan plan = {0};
-    int r = read_token(cli, &token, err);
+    int r = join_read_token(cli, false, &token, err);
     if (r == 0)
         r = require_no_start(cli, err);
     if (r == 0)

@@ -36,6 +36,17 @@ int join_folder_fill(const struct join_folder *folder, const struct member_machi
 // With `undo`, it removes what join_folder_open has made.
 void join_folder_close(struct join_folder *folder, bool undo);
 
+// ---- the token (cli_join.c) ----
+
+// Takes it from the command's word, from standard input or from --token-file.
+int join_read_token(const struct cli *cli, bool is_for_person, struct join_token *ret_token,
+                    struct error *err);
+
+static inline const char *join_name_token_maker(bool is_for_person)
+{
+    return is_for_person ? "`mesos user token` of an admin" : "`mesos cluster token` on a master";
+}
+
 // ---- the masters (cli_join_ask.c) ----
 
 // Finds a master that fits the token, and checks the clock and the token's end. It sends nothing.

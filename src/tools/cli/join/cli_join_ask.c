@@ -71,9 +71,9 @@ static int check_times(struct cli *cli, const struct join_token *token, const ch
                          ahead > 0 ? "ahead of" : "behind", master);
     if (token->expires < time)
         return error_set(err, CLI_ERROR_DENIED,
-                         "The token expired %s ago. Make a new one with `mesos cluster token` on a "
-                         "master",
-                         cli_text_age(cli->arena, (double)(time - token->expires)));
+                         "The token expired %s ago. Make a new one with %s",
+                         cli_text_age(cli->arena, (double)(time - token->expires)),
+                         join_name_token_maker(token->kind == MEMBER_KIND_PERSON));
     return 0;
 }
 
@@ -102,9 +102,8 @@ static int recognize(struct cli *cli, const struct join_token *token, const stru
     if (authority == NULL) {
         error_set(err, CLI_ERROR_DENIED,
                   "The master at %s does not have the token's authority. The token is for another "
-                  "cluster, or the authority was replaced. Make a new one with `mesos cluster "
-                  "token` on a master",
-                  name);
+                  "cluster, or the authority was replaced. Make a new one with %s",
+                  name, join_name_token_maker(token->kind == MEMBER_KIND_PERSON));
         return TRY_ANOTHER;
     }
     int64_t time = json_tree_integer(answer, "time");
