@@ -20,11 +20,6 @@
 // A relayed connection needs two descriptors. So one user can take a quarter of them at most.
 enum { CONNECTIONS_PER_USER_MAX = 1024, DESCRIPTORS_PER_CONNECTION = 8 };
 
-int64_t door_jitter(int64_t ns)
-{
-    return ns / 2 + (int64_t)(env_random_u64() % (uint64_t)(ns / 2 + 1));
-}
-
 // ---- the masters ----
 
 struct address door_pick_master(const struct door *door, unsigned attempt)

@@ -58,7 +58,10 @@ struct address door_pick_master(const struct door *door, unsigned attempt);
 bool door_count_connection(struct door *door, uid_t uid);
 void door_uncount_connection(struct door *door, uid_t uid);
 // Between half of `ns` and all of it.
-int64_t door_jitter(int64_t ns);
+static inline int64_t door_jitter(int64_t ns)
+{
+    return ns / 2 + (int64_t)(env_random_u64() % (uint64_t)(ns / 2 + 1));
+}
 
 // ---- errand.c: one POST to the leading master, which waits through an election ----
 

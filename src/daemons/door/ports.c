@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "door/caller.h"
 #include "door/guard.h"
+#include "door/internal.h"
 #include "door/relay.h"
 #include "net/http_origin.h"
 #include "replica/follow/master_list.h"
@@ -35,7 +36,7 @@ struct port {
 struct relay_ports {
     struct door *door;
     struct port ports[RELAY_TARGET_COUNT];
-    unsigned service_turn;
+    struct relay_map map;
     struct list guests;
     struct map good_cgroups; // by id, which the kernel never uses twice
     struct timer listen;
@@ -218,7 +219,7 @@ static void *on_open(void *ctx, int fd)
     guest->port = port;
     guest->caller = caller;
     guest->why_unknown = r < 0 ? mem_strdup(err.text) : NULL;
-    guest->relay = door_relay_new(ports->door, port->target, &ports->service_turn);
+    guest->relay = door_relay_new(&ports->map, port->target);
     guest->waiter.on_pass = on_pass;
     list_init(&guest->waiter.link);
     list_append(&ports->guests, &guest->link);
@@ -238,6 +239,8 @@ static void on_closed(void *ctx, void *tag)
 
 void relay_ports_on_leader(struct relay_ports *ports)
 {
+    ports->map.has_leader = ports->door->has_leader;
+    ports->map.leader = ports->door->leader;
     LIST_FOREACH (&ports->guests, struct guest, link, guest)
         door_relay_on_leader(guest->relay);
 }
@@ -292,6 +295,7 @@ struct relay_ports *relay_ports_new(struct door *door)
         .is_plain = true, .on_open = on_open, .on_closed = on_closed};
     struct relay_ports *ports = mem_zalloc(sizeof(*ports));
     ports->door = door;
+    ports->map = (struct relay_map){.env = door->env, .name = "The door", .roster = door->roster};
     ports->listen.run = on_listen_due;
     list_init(&ports->guests);
     ports->ports[RELAY_MASTER].number = (uint16_t)door->options->master_port;

@@ -12,6 +12,7 @@
 #include <strings.h>
 
 #include "base/text.h"
+#include "door/internal.h"
 #include "net/http_origin.h"
 
 #define ELECTION_NS (15 * NS_PER_S)
@@ -22,9 +23,8 @@
 enum { QUEUE_SIZE = 256 * 1024, HELD_SIZE_MAX = 16 * 1024 * 1024, HEADERS_MAX = 32 };
 
 struct relay {
-    struct door *door;
+    struct relay_map *map;
     enum relay_target target;
-    unsigned *service_turn;
     struct http_client *client;
     struct address address;  // of the client
     struct tls_trust *trust; // held
@@ -55,7 +55,7 @@ static void disconnect(struct relay *p)
 
 static void forget_request(struct relay *p)
 {
-    env_timer_cancel(p->door->env, &p->retry);
+    env_timer_cancel(p->map->env, &p->retry);
     p->request = NULL;
     p->stream = NULL;
     buf_free(&p->held);
@@ -78,7 +78,7 @@ static void on_stream_closed(void *ctx, struct http_stream *s)
 static void hang_up(struct relay *p)
 {
     disconnect(p);
-    env_timer_cancel(p->door->env, &p->retry);
+    env_timer_cancel(p->map->env, &p->retry);
     if (p->stream != NULL) {
         http_stream_break(p->stream);
         forget_request(p);
@@ -91,7 +91,7 @@ static void respond_unavailable(struct relay *p, const char *why)
 {
     struct http_request *r = p->request;
     forget_request(p);
-    http_respond_text(r, 503, "The door reaches no %s: %s\n",
+    http_respond_text(r, 503, "%s reaches no %s: %s\n", p->map->name,
                       p->target == RELAY_MASTER ? "leading master" : "mesos-marathon", why);
 }
 
@@ -99,18 +99,18 @@ static void respond_unavailable(struct relay *p, const char *why)
 static void try_again(struct relay *p, const char *why)
 {
     disconnect(p);
-    if (p->target == RELAY_SERVICE && *p->service_turn == p->turn)
-        ++*p->service_turn;
+    if (p->target == RELAY_SERVICE && p->map->service_turn == p->turn)
+        p->map->service_turn++;
     // Such a call belongs to a stream, which has ended with its master.
     if (http_get_header(p->request, "Mesos-Stream-Id") != NULL) {
         hang_up(p);
         return;
     }
-    if (env_now(p->door->env).mono > p->give_up_at) {
+    if (env_now(p->map->env).mono > p->give_up_at) {
         respond_unavailable(p, why);
         return;
     }
-    env_timer_set(p->door->env, &p->retry, door_jitter(p->pause_ns));
+    env_timer_set(p->map->env, &p->retry, door_jitter(p->pause_ns));
     p->pause_ns = 2 * p->pause_ns < PAUSE_MAX_NS ? 2 * p->pause_ns : PAUSE_MAX_NS;
 }
 
@@ -147,6 +147,8 @@ static void copy_head(struct relay *p, const struct http_call *call)
     for (size_t i = 0; p->header_count < HEADERS_MAX && http_call_header_at(call, i, &header);
          i++) {
         if (!is_passed_back(header.name))
+            continue;
+        if (p->map->asks_no_password && strcasecmp(header.name, "WWW-Authenticate") == 0)
             continue;
         bool is_location = strcasecmp(header.name, "Location") == 0;
         p->headers[p->header_count++] = (struct http_header){
@@ -231,9 +233,9 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
 // Any service will do, since a standby passes requests on to its leader.
 static bool find_service(struct relay *p, struct address *ret_address)
 {
-    const Meseta__Roster__Roster *roster = roster_message(p->door->roster);
-    for (size_t i = 0; i < roster->n_masters; i++, ++*p->service_turn) {
-        p->turn = *p->service_turn;
+    const Meseta__Roster__Roster *roster = roster_message(p->map->roster);
+    for (size_t i = 0; i < roster->n_masters; i++, p->map->service_turn++) {
+        p->turn = p->map->service_turn;
         const char *text = roster->masters[p->turn % roster->n_masters]->service;
         if (text != NULL && address_parse(text, 0, ret_address, NULL) == 0)
             return true;
@@ -262,8 +264,8 @@ static size_t copy_request_headers(const struct http_request *r, struct http_hea
 static void send_request(struct relay *p)
 {
     static const struct http_call_callbacks callbacks = {on_head, on_data, on_end};
-    struct address address = p->door->leader;
-    if (p->target == RELAY_MASTER && !p->door->has_leader) {
+    struct address address = p->map->leader;
+    if (p->target == RELAY_MASTER && !p->map->has_leader) {
         try_again(p, "no master says that it leads");
         return;
     }
@@ -275,7 +277,7 @@ static void send_request(struct relay *p)
         disconnect(p);
     if (p->client == NULL) {
         p->address = address;
-        p->client = http_client_new(p->door->env, address.host, address.port);
+        p->client = http_client_new(p->map->env, address.host, address.port);
         http_client_use_trust(p->client, p->trust);
     }
     struct http_header headers[HEADERS_MAX];
@@ -304,7 +306,7 @@ void door_relay_send(struct relay *p, struct http_request *r, struct tls_trust *
         p->trust = tls_trust_hold(trust);
     }
     p->request = r;
-    p->give_up_at = env_now(p->door->env).mono + ELECTION_NS;
+    p->give_up_at = env_now(p->map->env).mono + ELECTION_NS;
     p->pause_ns = PAUSE_MIN_NS;
     http_on_abort(r, on_abort, p);
     send_request(p);
@@ -315,7 +317,7 @@ void door_relay_on_leader(struct relay *p)
 {
     if (p->target != RELAY_MASTER || p->call == NULL)
         return;
-    if (address_is_equal(&p->address, &p->door->leader))
+    if (address_is_equal(&p->address, &p->map->leader))
         return;
     if (http_call_was_sent(p->call))
         hang_up(p);
@@ -323,12 +325,11 @@ void door_relay_on_leader(struct relay *p)
         try_again(p, "the leader has changed");
 }
 
-struct relay *door_relay_new(struct door *door, enum relay_target target, unsigned *service_turn)
+struct relay *door_relay_new(struct relay_map *map, enum relay_target target)
 {
     struct relay *p = mem_zalloc(sizeof(*p));
-    p->door = door;
+    p->map = map;
     p->target = target;
-    p->service_turn = service_turn;
     p->retry.run = on_retry;
     return p;
 }

@@ -1,19 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Passes the requests of one local connection on to the leading master or to a service, over TLS.
+// The door's ports use it, and so does `mesos dashboard`.
 
 #pragma once
 
-#include "door/internal.h"
+#include "auth/roster.h"
+#include "net/address.h"
 
 enum relay_target { RELAY_MASTER, RELAY_SERVICE, RELAY_TARGET_COUNT };
 
 struct relay;
 
-// `service_turn` says which service is tried first. All relays share it.
-struct relay *door_relay_new(struct door *door, enum relay_target target, unsigned *service_turn);
+// Where the servers are. All relays of a program share one, and its owner keeps it up to date.
+struct relay_map {
+    struct env *env;
+    const char *name; // begins an error text: "The door"
+    const struct roster *roster;
+    bool has_leader;
+    struct address leader;
+    bool asks_no_password; // a 401 loses its challenge, so a browser shows no prompt
+    unsigned service_turn; // which service is tried first; only the relays change it
+};
+
+struct relay *door_relay_new(struct relay_map *map, enum relay_target target);
 void door_relay_free(struct relay *relay);
-// Takes the request over. The connection to the server shows the certificate of `trust`.
+// Takes the request over. The connection to the server shows the certificate of `trust`, or
+// the program's own for NULL.
 void door_relay_send(struct relay *relay, struct http_request *r, struct tls_trust *trust);
 // Ends what is under way with a master that no longer leads.
 void door_relay_on_leader(struct relay *relay);

@@ -20,7 +20,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "net/masters_ask.h"
-#include "net/member_folder.h"
 #include "net/membership.h"
 #include "wire/json_tree.h"
 
@@ -60,9 +59,9 @@ static int read_papers(const char *folder, struct papers *p, struct error *err)
         return error_set(err, -EACCES, "This laptop has logged out. See `mesos help login`");
     int r = membership_read_roster(folder, &p->roster, err);
     if (r == 0)
-        r = member_folder_read_pem(folder, MEMBER_KIND_PERSON, MEMBERSHIP_KEY, &p->key, err);
-    (void)member_folder_read_pem(folder, MEMBER_KIND_PERSON, MEMBERSHIP_CERTIFICATE,
-                                 &p->certificate, NULL);
+        r = membership_read_pem(folder, MEMBER_KIND_PERSON, MEMBERSHIP_KEY, &p->key, err);
+    (void)membership_read_pem(folder, MEMBER_KIND_PERSON, MEMBERSHIP_CERTIFICATE, &p->certificate,
+                              NULL);
     return r;
 }
 
@@ -84,9 +83,9 @@ int laptop_lock(const char *folder)
 int laptop_save(const char *folder, const char *certificate, const struct roster *roster,
                 struct error *err)
 {
-    int r = member_folder_write_pem(folder, MEMBER_KIND_PERSON, MEMBERSHIP_CERTIFICATE, certificate,
-                                    err);
-    return r < 0 ? r : member_folder_write_roster(folder, roster, err);
+    int r =
+        membership_write_pem(folder, MEMBER_KIND_PERSON, MEMBERSHIP_CERTIFICATE, certificate, err);
+    return r < 0 ? r : membership_write_roster(folder, roster, err);
 }
 
 // ---- the outline ----
@@ -119,7 +118,8 @@ static int find_outline(const struct roster *known, struct outline *outline, str
     // The leader may be a master that has joined since.
     if (r < 0 && outline->roster != NULL && version_of(outline->roster) > version_of(known)) {
         struct outline further = {0};
-        if (masters_ask(outline->roster, "/meseta/authority", NULL, on_outline, &further, NULL) == 0) {
+        if (masters_ask(outline->roster, "/meseta/authority", NULL, on_outline, &further, NULL) ==
+            0) {
             roster_free(outline->roster);
             *outline = further;
         } else {
@@ -186,7 +186,7 @@ static int take_renewal(const char *text, struct papers *p, struct error *err)
     struct json_tree *json;
     struct json_writer w;
     struct pki_facts facts;
-    struct roster *roster;
+    struct roster *roster = NULL;
     int r = json_tree_read(arena, text, strlen(text), &json, err);
     if (r == 0)
         r = pki_read_certificate(json_tree_text(json, "certificate"), &facts, err);
@@ -233,9 +233,10 @@ static int ask_for_pass(struct papers *p, const struct outline *outline, struct 
     if (renewal.status == 200)
         return take_renewal(text, p, err);
     if (renewal.status == 403)
-        return error_set(err, -EACCES,
-                         "The cluster has removed this laptop, or your account. Run `mesos logout`, "
-                         "and `mesos login` with a new token from an admin");
+        return error_set(
+            err, -EACCES,
+            "The cluster has removed this laptop, or your account. Run `mesos logout`, "
+            "and `mesos login` with a new token from an admin");
     return error_set(err, -EINPROGRESS, "No master can renew your pass now: %s",
                      text != NULL ? text_trim(text) : why.text);
 }

@@ -186,7 +186,8 @@ static bool run(struct talk *talks, size_t count, masters_answer_fn *on_answer, 
     for (;;) {
         bool is_busy = false;
         for (size_t i = 0; i < count; i++) {
-            polls[i] = (struct pollfd){talks[i].fd, waits_to_write(&talks[i]) ? POLLOUT : POLLIN, 0};
+            polls[i] =
+                (struct pollfd){talks[i].fd, waits_to_write(&talks[i]) ? POLLOUT : POLLIN, 0};
             is_busy = is_busy || talks[i].fd >= 0;
         }
         int64_t left_ms = (deadline - (int64_t)uv_hrtime()) / NS_PER_MS;

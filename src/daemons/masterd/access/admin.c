@@ -356,8 +356,9 @@ static void serve_logout(void *ctx, struct http_request *r)
     if (peer == NULL || access_remove_laptop(s->core, name, peer->key, access_now(s), &err) < 0)
         http_respond_text(r, 400, "Only a laptop can log out, with its own key");
     else
-        finish_change(s, r, 0, &err,
-                      arena_printf(http_arena(r), "remove her laptop %.*s", ACCESS_ID_SIZE, peer->key));
+        finish_change(
+            s, r, 0, &err,
+            arena_printf(http_arena(r), "remove her laptop %.*s", ACCESS_ID_SIZE, peer->key));
 }
 
 // ---- settings ----

@@ -70,8 +70,7 @@ static int check_times(struct cli *cli, const struct join_token *token, const ch
                          cli_text_age(cli->arena, ahead > 0 ? ahead : behind),
                          ahead > 0 ? "ahead of" : "behind", master);
     if (token->expires < time)
-        return error_set(err, CLI_ERROR_DENIED,
-                         "The token expired %s ago. Make a new one with %s",
+        return error_set(err, CLI_ERROR_DENIED, "The token expired %s ago. Make a new one with %s",
                          cli_text_age(cli->arena, (double)(time - token->expires)),
                          join_name_token_maker(token->kind == MEMBER_KIND_PERSON));
     return 0;

@@ -40,7 +40,8 @@ static int find_folder(struct cli *cli, const char **ret_folder, struct error *e
         return error_set(err, CLI_ERROR_USAGE,
                          "An empty " MEMBERSHIP_VARIABLE " turns logins off. Unset it");
     if (named == NULL && (home == NULL || home[0] == '\0'))
-        return error_set(err, CLI_ERROR_USAGE, "Set HOME, or name a folder in " MEMBERSHIP_VARIABLE);
+        return error_set(err, CLI_ERROR_USAGE,
+                         "Set HOME, or name a folder in " MEMBERSHIP_VARIABLE);
     const char *folder = named != NULL ? named : path_in(cli, home, MEMBERSHIP_IN_HOME);
     if (has_file(cli, folder, TLS_KIND_AGENT))
         return error_set(err, CLI_ERROR_USAGE,
@@ -96,15 +97,15 @@ static const char *find_name(struct cli *cli)
 // The key is on disk before a master hears of it, so an interrupted login can be typed again.
 static int find_key(struct login *login, struct error *err)
 {
-    int r = member_folder_read_pem(login->folder, MEMBER_KIND_PERSON, MEMBERSHIP_KEY, &login->key,
-                                   err);
+    int r =
+        membership_read_pem(login->folder, MEMBER_KIND_PERSON, MEMBERSHIP_KEY, &login->key, err);
     if (r != -ENOENT)
         return r;
     login->is_key_new = true;
     r = pki_make_key(&login->key, err);
     return r < 0 ? r
-                 : member_folder_write_pem(login->folder, MEMBER_KIND_PERSON, MEMBERSHIP_KEY,
-                                           login->key, err);
+                 : membership_write_pem(login->folder, MEMBER_KIND_PERSON, MEMBERSHIP_KEY,
+                                        login->key, err);
 }
 
 static int put_request(const struct login *login, struct buf *out, struct error *err)
@@ -226,11 +227,13 @@ int cli_logout(struct cli *cli, struct error *err)
     AUTO_FREE char *key = NULL;
     char id[PKI_FINGERPRINT_SIZE] = "ID";
     struct error why = {0};
-    if (member_folder_read_pem(folder, MEMBER_KIND_PERSON, MEMBERSHIP_KEY, &key, &why) == 0)
+    if (membership_read_pem(folder, MEMBER_KIND_PERSON, MEMBERSHIP_KEY, &key, &why) == 0)
         (void)pki_fingerprint(key, id, NULL);
     bool is_unlisted = key != NULL && tell_cluster(cli, folder, &why) == 0;
-    AUTO_CLOSE int lock = laptop_lock(folder);
-    if (remove_folder(cli, folder, err) < 0)
+    int lock = laptop_lock(folder);
+    r = remove_folder(cli, folder, err);
+    fd_close_at(&lock);
+    if (r < 0)
         return err->code = CLI_ERROR_FAILED;
     cli_say(cli, "You are logged out, and this laptop's key is deleted");
     if (!is_unlisted)
