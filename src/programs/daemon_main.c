@@ -12,12 +12,55 @@
 #include <unistd.h>
 
 #include "api/api.h"
+#include "base/fd.h"
 #include "base/log.h"
+#include "env/machine.h"
 #include "env/program.h"
 #include "env/service.h"
 #include "first_process.h"
 #include "net/membership.h"
 #include "replica/replica.h"
+
+// Kept bytes pass the exec in a memory file. This variable has its descriptor.
+#define KEPT_VARIABLE "MESETA_KEPT_FD"
+enum { KEPT_SIZE_MAX = 256 << 20 };
+static struct buf kept;
+static int kept_fd = -1; // for the next start; a daemon without root shares it with its parent
+
+struct buf *daemon_kept_bytes(void)
+{
+    return &kept;
+}
+
+static void put_kept_bytes(void)
+{
+    if (kept.size == 0 || pwrite(kept_fd, kept.data, kept.size, 0) == (ssize_t)kept.size)
+        return;
+    if (ftruncate(kept_fd, 0) < 0)
+        fd_close_at(&kept_fd);
+}
+
+static void pass_kept_bytes(void)
+{
+    char number[16];
+    snprintf(number, sizeof(number), "%d", kept_fd);
+    if (fcntl(kept_fd, F_SETFD, 0) == 0)
+        setenv(KEPT_VARIABLE, number, 1);
+}
+
+static void take_kept_bytes(void)
+{
+    const char *number = getenv(KEPT_VARIABLE);
+    long fd = number != NULL ? strtol(number, NULL, 10) : 0;
+    unsetenv(KEPT_VARIABLE);
+    if (fd <= STDERR_FILENO || fd > INT_MAX || fcntl((int)fd, F_GET_SEALS) < 0)
+        return;
+    char piece[16384];
+    ssize_t size;
+    while (kept.size < KEPT_SIZE_MAX && (size = read((int)fd, piece, sizeof(piece))) > 0)
+        buf_append(&kept, piece, (size_t)size);
+    close((int)fd);
+}
 
 // On SIGHUP, reopen the log files and reload the files that were read at start.
 static void on_hangup(void *ctx, int number)
@@ -31,16 +74,15 @@ static void on_hangup(void *ctx, int number)
     service_reload_end_part();
 }
 
-static int run(const struct daemon_program *program, struct daemon_flags *flags, struct error *err)
+static int run(const struct daemon_program *program, struct daemon_flags *flags, char *argv[], struct error *err)
 {
     struct env *env = NULL;
     int r = first_process_leave(err);
     if (r == 0 && program->enter_account != NULL)
-        r = program->enter_account(flags, err);
-    bool has_ip = r > 0;
-    if (r >= 0)
+        r = program->enter_account(program, flags, argv, err);
+    if (r == 0)
         r = env_new(&env, err);
-    if (r < 0)
+    if (r != 0)
         return r;
     env_log_use_threads();
     env_log_flush_at_crash();
@@ -48,7 +90,7 @@ static int run(const struct daemon_program *program, struct daemon_flags *flags,
     if (r == 0)
         r = env_log_open(program->log_name, flags->log_dir, flags->quiet, flags->logging_level,
                          err);
-    if (r == 0 && !has_ip)
+    if (r == 0 && !machine_has_left_root())
         r = env_discover_ip(flags->ip_discovery_command, &flags->ip, err);
     if (r == 0 && flags->membership != NULL)
         r = membership_start(env, flags->membership, program->kind, &flags->tls, err);
@@ -58,8 +100,10 @@ static int run(const struct daemon_program *program, struct daemon_flags *flags,
         env_on_signal(env, SIGHUP, on_hangup, env);
         r = program->run(env, flags, err);
     }
-    if (r == REPLICA_RESTART)
+    if (r == REPLICA_RESTART) {
         log_info("Starting again, as a standby");
+        put_kept_bytes();
+    }
     membership_stop();
     env_free(env);
     env_log_close();
@@ -81,46 +125,15 @@ void daemon_keep_command(int argc, char *const argv[])
         command.arguments[i] = mem_strdup(argv[i]);
 }
 
-// They pass the exec in a memory file. This variable has its descriptor.
-#define KEPT_VARIABLE "MESETA_KEPT_FD"
-static struct buf kept;
-
-struct buf *daemon_kept_bytes(void)
-{
-    return &kept;
-}
-
-static void pass_kept_bytes(void)
-{
-    char number[16];
-    int fd;
-    if (kept.size == 0 || program_open_memory(kept.data, kept.size, &fd, NULL) < 0)
-        return;
-    snprintf(number, sizeof(number), "%d", fd);
-    if (fcntl(fd, F_SETFD, 0) == 0)
-        setenv(KEPT_VARIABLE, number, 1);
-}
-
-static void take_kept_bytes(void)
-{
-    const char *number = getenv(KEPT_VARIABLE);
-    long fd = number != NULL ? strtol(number, NULL, 10) : 0;
-    unsetenv(KEPT_VARIABLE);
-    if (fd <= STDERR_FILENO || fd > INT_MAX || fcntl((int)fd, F_GET_SEALS) < 0)
-        return;
-    char piece[16384];
-    for (ssize_t size; (size = read((int)fd, piece, sizeof(piece))) > 0;)
-        buf_append(&kept, piece, (size_t)size);
-    close((int)fd);
-}
-
-// Returns only if it fails, or if a signal has asked for the end meanwhile. The signals that the
+// Executes the program anew, unless a signal has asked for the end meanwhile. The signals that the
 // daemon handles stay blocked or ignored, so they do no harm while it starts.
 static int restart(struct error *err)
 {
     env_log_flush();
     if (env_is_ending())
         return 0;
+    if (machine_has_left_root())
+        return REPLICA_RESTART; // as the exit status, for the parent
     service_restore_variables();
     pass_kept_bytes();
     execvp(command.path, command.arguments);
@@ -159,12 +172,17 @@ int daemon_main(const struct daemon_program *program, int parsed, struct error *
     }
     flags_hide_secrets(program->tables, program->table_count, argc, argv);
     take_kept_bytes();
-    int r = run(program, flags, err);
+    fd_fill_standard(O_RDWR);
+    if (command.arguments != NULL)
+        (void)program_open_memory(NULL, 0, &kept_fd, NULL);
+    int r = run(program, flags, argv, err);
     if (r == REPLICA_RESTART)
         r = restart(err);
     buf_free(&kept);
     if (r < 0 && env_log_flush())
         fprintf(stderr, "%s%s: %s\n", error_priority(), program->name, err->text);
     flags_free(program->tables, program->table_count, flags);
+    if (r == REPLICA_RESTART)
+        return r;
     return r == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

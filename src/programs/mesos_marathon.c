@@ -56,22 +56,24 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
     return r;
 }
 
-static int enter_account(struct daemon_flags *daemon, struct error *err)
+static int enter_account(const struct daemon_program *program, struct daemon_flags *daemon, char *argv[], struct error *err)
 {
     struct marathon_flags *flags = CONTAINER_OF(daemon, struct marathon_flags, daemon);
+    static const char *const state_names[] = {"marathon.", "marathon-group.db", NULL};
     const struct account_needs needs = {
         .program = "mesos-marathon",
+        .tables = program->tables,
+        .table_count = program->table_count,
+        .argv = argv,
         .work_dir = flags->work_dir,
-        .state_names = (const char *[]){"marathon.", "marathon-group.db", NULL},
+        .state_names = state_names,
         .input_dir = flags->from_marathon,
         .input_names = (const char *[]){"groups.json", "state.json", NULL},
         .has_low_port = account_is_low_port(flags->http_port) ||
                         account_is_low_port(flags->https_port) ||
                         account_is_low_port(flags->dns_port),
     };
-    int r = account_enter(&needs, daemon, err);
-    flags->was_root = r > 0;
-    return r;
+    return account_enter(&needs, daemon, err);
 }
 
 static int check_flags(int argc, char *const argv[], char *const environment[], struct error *err)
@@ -119,7 +121,6 @@ int main(int argc, char *argv[])
     struct daemon_program program = {"mesos-marathon", "mesos-marathon", .kind = TLS_KIND_MASTER,
                                      .run = run, .enter_account = enter_account};
     program.table_count = marathon_flags_tables(&program.tables);
-    account_begin(argc, argv, "MARATHON_", program.tables, program.table_count);
     daemon_keep_command(argc, argv);
     int r = parse(&flags, argc, argv, &err);
     return daemon_main(&program, r, &err, &flags.daemon, argc, argv);

@@ -278,14 +278,17 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
     return r;
 }
 
-static int enter_account(struct daemon_flags *daemon, struct error *err)
+static int enter_account(const struct daemon_program *program, struct daemon_flags *daemon, char *argv[], struct error *err)
 {
     const struct master_flags *flags = CONTAINER_OF(daemon, struct master_flags, daemon);
+    static const char *const state_names[] = {"registry.", "group.db", "usage.db", "mesos_registry", NULL};
     const struct account_needs needs = {
         .program = "mesos-master",
+        .tables = program->tables,
+        .table_count = program->table_count,
+        .argv = argv,
         .work_dir = flags->work_dir,
-        .state_names =
-            (const char *[]){"registry.", "group.db", "usage.db", "mesos_registry", NULL},
+        .state_names = state_names,
         .input_dir = flags->work_dir,
         .input_names = (const char *[]){"replicated_log", "replicated_log/CURRENT", NULL},
         .has_low_port = account_is_low_port(daemon->port),
@@ -313,7 +316,6 @@ int main(int argc, char *argv[])
     struct daemon_program program = {"mesos-master", "mesos-master", .kind = TLS_KIND_MASTER,
                                      .run = run, .enter_account = enter_account};
     program.table_count = master_flags_tables(&program.tables);
-    account_begin(argc, argv, "MESOS_", program.tables, program.table_count);
     daemon_keep_command(argc, argv);
     int r = master_flags_parse(&flags, argc, argv, environ, &err);
     if (r < 0)

@@ -14,7 +14,7 @@ APP = """curl -sf localhost:8080/v2/apps -H 'Content-Type: application/json' \
 
 
 def list_users(machine):
-    return [machine.check(f"ps -o user= -p $(systemctl show -p MainPID --value {unit})").strip() for unit in UNITS.split()]
+    return [machine.check(f"ps -o user= -p $(pidof {unit})").strip() for unit in UNITS.split()]
 
 
 def find_command(row):

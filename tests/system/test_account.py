@@ -24,7 +24,7 @@ speak_tls = pytest.fixture(tls.speak_tls)
 
 # The search for leaks must trace the process, and these daemons forbid that.
 AS_NOBODY = {"MESETA_USER": "nobody", "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":detect_leaks=0"}
-NET_BIND_SERVICE = 1 << 10
+NET_BIND_SERVICE, SYS_RESOURCE = 1 << 10, 1 << 24
 
 
 @pytest.fixture
@@ -42,17 +42,20 @@ def write(folder, name, text):
     return path
 
 
-def check_is_nobody(pid, capabilities=0):
-    user = pwd.getpwnam("nobody")
+def find_daemon(parent):
+    return int(subprocess.check_output(["pgrep", "-P", str(parent)]))
+
+
+def read_status(pid):
     with open("/proc/%d/status" % pid, encoding="ascii") as file:
-        status = {name: value.split() for name, value in (line.split(":", 1) for line in file)}
+        return {name: value.split() for name, value in (line.split(":", 1) for line in file)}
+
+
+def check_is_nobody(parent, capabilities=0):
+    user, status = pwd.getpwnam("nobody"), read_status(find_daemon(parent))
     assert status["Uid"] == [str(user.pw_uid)] * 4 and status["Gid"] == [str(user.pw_gid)] * 4
     assert "0" not in status["Groups"]
-    assert int(status["CapPrm"][0], 16) == capabilities
-
-
-def find_clerk(pid):
-    return int(subprocess.check_output(["pgrep", "-P", str(pid), "-x", "mesos-files"]))
+    assert int(status["CapPrm"][0], 16) & ~SYS_RESOURCE == capabilities
 
 
 def test_a_master_works_with_roots_files(cluster, private, certificates, speak_tls):
@@ -84,9 +87,8 @@ def test_a_master_works_with_roots_files(cluster, private, certificates, speak_t
     wait_for(lambda: os.path.exists(log) and os.path.exists(audit), what="new logs")
     assert "may not use" not in master.read_log()
 
-    clerk = find_clerk(master.pid)
-    master.stop()
-    wait_for(lambda: not is_running(clerk), what="the clerk to end")
+    daemon = find_daemon(master.pid)
+    assert master.stop() == 0 and not is_running(daemon)
     assert subprocess.check_output(["find", private, "!", "-user", "root"]) == b""
 
     # So the way back to root needs no step.
@@ -118,13 +120,13 @@ def test_tasks_are_recorded_and_apps_run_as_root(cluster, private):
 
 
 def test_a_member_starts_again_without_root(cluster, master, private):
-    """A leader that gives up the lead executes itself anew, and reads its flags again. The group begins with the file of a lone service."""
-    shutil.copy(os.path.join(BIN, "mesos-marathon"), cluster.directory)  # the build may be out of that user's reach
+    """Root starts a leader anew that gives up the lead, also from a closed folder. The group begins with the file of a lone service."""
+    shutil.copy(os.path.join(BIN, "mesos-marathon"), private)
     folders = [private + "/0", private + "/1"]
     alone = Marathon(cluster, master, work_dir=folders[0]).start(AS_NOBODY)
     alone.change("POST", "/v2/apps", {"id": "/a", "cmd": "true", "instances": 0}, 201)
     alone.kill()
-    group = Services(cluster, master, 2, lambda: {"work_dir": folders.pop(0)}, AS_NOBODY, cluster.directory, election_timeout=CALM,
+    group = Services(cluster, master, 2, lambda: {"work_dir": folders.pop(0)}, AS_NOBODY, private, election_timeout=CALM,
                      env_vars_prefix="file://" + write(private, "prefix", "OURS_"))
     leader = group.wait_whole()
     assert leader.ask("DELETE", "/v2/leader").status == 200
@@ -148,23 +150,54 @@ def test_a_low_port(cluster, master):
     socket.create_connection((address, 53), 10).close()
 
 
-def test_a_daemon_ends_with_its_clerk(cluster, private):
-    master = cluster.start_master(environment=AS_NOBODY, credentials=write(private, "logins", "ops one\n"))
-    clerk = find_clerk(master.pid)
-    os.kill(clerk, signal.SIGKILL)
-    wait_for(lambda: not is_running(clerk), what="the clerk to end")
-    master.send_signal(signal.SIGHUP)
-    master.process.wait(30)
-    assert "mesos-files, which opens this daemon's files, has ended" in master.read_log()
+def test_daemon_and_parent_end_together(cluster):
+    master = cluster.start_master(environment=AS_NOBODY)
+    daemon = find_daemon(master.pid)
+    master.kill()
+    wait_for(lambda: not is_running(daemon), what="the daemon to end")
+    os.kill(find_daemon(master.restart().pid), signal.SIGKILL)
+    assert master.process.wait(30) == -signal.SIGKILL
 
 
-def test_refusals_name_the_way_out(cluster, private):
+def test_a_state_file_that_was_copied_in_is_closed(cluster, private):
+    os.symlink("disk", private + "/work")
+    os.mkdir(private + "/disk")
+    master = cluster.start_master(environment=AS_NOBODY, work_dir=private + "/work", registry="replicated_log")
+    master.stop()
+    registry = private + "/disk/registry.db"
+    os.chmod(registry, 0o644)
+    master.restart()
+    assert [stat.S_IMODE(os.stat(registry + end).st_mode) for end in ("", "-wal")] == [0o600] * 2
+
+
+def test_a_full_disk_leaves_the_master_roots_blocks(cluster, private):
+    if not int(read_status(os.getpid())["CapPrm"][0], 16) & SYS_RESOURCE:
+        pytest.skip("root lacks CAP_SYS_RESOURCE here")
+    image, disk = cluster.path("image"), private + "/disk"
+    os.mkdir(disk)
+    if subprocess.run(["sh", "-c", 'mkfs.ext4 -q -m 40 "$0" 16M && unshare --mount mount -o loop "$0" "$1"', image, disk], check=False).returncode:
+        pytest.skip("needs ext4 on a loop device")
+    fill = """mount -o loop "$0" "$1"; setpriv --reuid=1 --regid=1 --clear-groups cat /dev/zero >"$1/full" || shift; exec "$@" """
+    master = cluster.start_master(environment=AS_NOBODY, work_dir=disk + "/work", registry="replicated_log",
+                                  prefix=["unshare", "--mount", "sh", "-ec", fill, image, disk])
+    assert "No space left" in master.read_log()
+    assert master.request("PUT", "/weights", json.dumps([{"role": "web", "weight": 3}])).status == 200
+
+
+def test_refusals_name_the_way_out(cluster, private, certificates):
     def refusal(user, **flags):
         master = cluster.start_master(wait=False, environment={**AS_NOBODY, "MESETA_USER": user}, **flags)
         assert master.process.wait(30) == 1
         return master.read_log()
     assert "Make it: useradd --system no-such-user. To run as root, remove /etc/mesos/user" in refusal("no-such-user")
-    logins = write(private, "logins", "ops one\n")
-    shutil.chown(private, "nobody")
-    text = refusal("nobody", credentials=logins)
-    assert "may not use '%s'" % logins in text and "remove /etc/mesos/user" in text
+    text = refusal("nobody", ssl_enabled=True, ssl_cert_file=certificates.path("good.crt"), ssl_key_file=certificates.path("good.key"),
+                   ssl_ca_dir=private)
+    assert "may not use '%s'" % private in text and "(ssl_ca_dir)" in text
+
+    # Neither end of this chain of links lies in the user's folder.
+    os.mkdir(private + "/theirs")
+    shutil.chown(private + "/theirs", "nobody")
+    os.symlink(write(private, "other", "ops one\n"), private + "/theirs/logins")
+    os.symlink("theirs/logins", private + "/logins")
+    text = refusal("nobody", credentials=private + "/logins")
+    assert "may not use '%s/logins'" % private in text and "remove /etc/mesos/user" in text

@@ -272,8 +272,7 @@ def test_daemons_that_give_up_root(secure):
         assert os.stat(machine.path("master", "key.pem")).st_uid == 0
         for log in machine.master.read_log(), machine.service.read_log():
             assert "may not use" not in log
-        with open("/proc/%d/status" % machine.master.pid, encoding="ascii") as file:
-            assert "\nUid:\t0\t" not in file.read()
+        assert subprocess.check_output(["ps", "-o", "user=", "--ppid", str(machine.master.pid)]) == b"nobody\n"
 
 
 def test_an_open_cluster_has_no_members(cluster, master):

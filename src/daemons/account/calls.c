@@ -9,7 +9,6 @@
 #include <fcntl.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
-#include <signal.h>
 #include <sqlite3.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -29,6 +28,7 @@
 enum { TLS_FILE_SIZE_MAX = 64 * 1024 * 1024 };
 
 static int clerk = -1;
+static const struct clerk_rules *rules;
 
 // ---- asking ----
 
@@ -55,63 +55,97 @@ static void tell_refusal(const char *path)
             path);
 }
 
-static int exchange(const struct clerk_request *request, struct clerk_answer *ret_answer,
-                    int *ret_fd)
+struct question {
+    enum clerk_call call;
+    const char *path, *other; // `other` is a plain name
+    int flags;
+    mode_t mode;
+    struct stat *ret_status;
+    bool is_quiet; // a refusal is no trouble
+};
+
+// Returns what follows the place's path in `path`: "" for the place itself. NULL: it is elsewhere.
+static const char *find_name(const char *place, const char *path)
 {
+    size_t size = strlen(place);
+    while (size > 0 && place[size - 1] == '/')
+        size--;
+    if (strncmp(path, place, size) != 0 || (path[size] != '/' && path[size] != '\0'))
+        return NULL;
+    return path + size + strspn(path + size, "/");
+}
+
+// Puts the path as a place and a name. The clerk judges again, so a mistake here opens nothing.
+static bool make_request(const struct question *q, struct clerk_request *ret_request)
+{
+    struct clerk_request request = {.call = q->call, .flags = q->flags, .mode = q->mode};
+    if (q->other != NULL && strlen(q->other) > NAME_MAX)
+        return false;
+    snprintf(request.other, sizeof(request.other), "%s", q->other != NULL ? q->other : "");
+    for (request.place = 0; request.place < rules->place_count; request.place++) {
+        const char *name = find_name(rules->places[request.place].path, q->path);
+        if (name == NULL || strlen(name) > NAME_MAX)
+            continue;
+        snprintf(request.name, sizeof(request.name), "%s", name);
+        if (clerk_allows(rules, &request)) {
+            *ret_request = request;
+            return true;
+        }
+    }
+    return false;
+}
+
+static int exchange(const struct question *q, struct clerk_answer *ret_answer, int *ret_fd)
+{
+    struct clerk_request request;
     int ends[2];
+    if (!make_request(q, &request))
+        return -CLERK_REFUSED;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
         return -errno;
     AUTO_CLOSE int own = ends[0];
-    int r = clerk_send(clerk, request, sizeof(*request), ends[1]);
+    int r = clerk_send(clerk, &request, sizeof(request), ends[1]);
     close(ends[1]);
-    if (r == -EPIPE || r == -ECONNRESET) {
-        log_error("The process mesos-files, which opens this daemon's files, has ended. So the "
-                  "daemon ends too");
-        (void)kill(getpid(), SIGTERM);
-    }
-    return r < 0 ? r : clerk_receive(own, ret_answer, sizeof(*ret_answer), ret_fd);
+    if (r == 0)
+        r = clerk_receive(own, ret_answer, sizeof(*ret_answer), ret_fd);
+    return r < 0 ? r : -ret_answer->error;
 }
-
-struct question {
-    enum clerk_call call;
-    const char *path, *other;
-    int flags;
-    unsigned number;
-    void *ret_status;
-    bool is_quiet; // a refusal is no trouble
-};
 
 // Returns what the call returns, with errno. A refusal is EACCES.
 static int ask(struct question q)
 {
-    struct clerk_request request = {.call = q.call, .flags = q.flags, .number = q.number};
     struct clerk_answer answer = {0};
     int fd = -1;
-    snprintf(request.path, sizeof(request.path), "%s", q.path);
-    snprintf(request.other, sizeof(request.other), "%s", q.other != NULL ? q.other : "");
-    int r = exchange(&request, &answer, &fd);
-    if (r == 0 && answer.is_refused && !q.is_quiet)
+    int r = exchange(&q, &answer, &fd);
+    if (r == -CLERK_REFUSED && !q.is_quiet)
         tell_refusal(q.path);
-    if (r == 0)
-        r = answer.is_refused ? -EACCES : -answer.error;
     if (r < 0) {
-        errno = -r;
+        errno = r == -CLERK_REFUSED ? EACCES : -r;
         return -1;
     }
     if (q.ret_status != NULL)
-        memcpy(q.ret_status, &answer.status, sizeof(answer.status));
+        *q.ret_status = answer.status;
     return q.call == CLERK_OPEN ? fd : 0;
 }
 
 static int ask_open(const char *path, int flags, mode_t mode)
 {
-    return ask((struct question){.call = CLERK_OPEN, .path = path, .flags = flags, .number = mode});
+    return ask((struct question){.call = CLERK_OPEN, .path = path, .flags = flags, .mode = mode});
 }
 
-static int ask_status(enum clerk_call call, const char *path, void *ret_status)
+static int ask_status(const char *path, struct stat *ret_status)
 {
-    return ask(
-        (struct question){.call = call, .path = path, .ret_status = ret_status, .is_quiet = true});
+    return ask((struct question){
+        .call = CLERK_STAT, .path = path, .ret_status = ret_status, .is_quiet = true});
+}
+
+static int ask_rename(const char *from, const char *to, unsigned flags)
+{
+    size_t size = (size_t)(basename(from) - from);
+    if (strncmp(from, to, size) != 0)
+        return -1; // they are in different folders, and the denial stands
+    return ask((struct question){
+        .call = CLERK_RENAME, .path = from, .other = to + size, .flags = (int)flags});
 }
 
 // ---- the C library ----
@@ -166,13 +200,13 @@ WRAP(int, mkostemp64, (char *pattern, int flags))
 WRAP(int, stat64, (const char *path, void *ret_status))
 {
     int r = __real_stat64(path, ret_status);
-    return is_denied(r < 0) ? ask_status(CLERK_STAT, path, ret_status) : r;
+    return is_denied(r < 0) ? ask_status(path, ret_status) : r;
 }
 
 WRAP(int, lstat64, (const char *path, void *ret_status))
 {
     int r = __real_lstat64(path, ret_status);
-    return is_denied(r < 0) ? ask_status(CLERK_LSTAT, path, ret_status) : r;
+    return is_denied(r < 0) ? ask_status(path, ret_status) : r;
 }
 
 WRAP(int, statvfs64, (const char *path, struct statvfs *ret_status))
@@ -189,10 +223,20 @@ WRAP(int, access, (const char *path, int mode))
     int r = __real_access(path, mode);
     if (!is_denied(r < 0) || (mode & X_OK) != 0)
         return r;
-    if (mode == F_OK)
-        return ask_status(CLERK_STAT, path, NULL);
     // Nothing is opened here, because closing a file drops SQLite's locks on it.
-    return ask((struct question){.call = CLERK_STAT, .path = path});
+    struct stat status = {0};
+    if (ask((struct question){
+            .call = CLERK_STAT, .path = path, .ret_status = &status, .is_quiet = mode == F_OK}) < 0)
+        return -1;
+    if (mode == F_OK)
+        return 0;
+    const struct question opening = {
+        .call = CLERK_OPEN, .path = path, .flags = (mode & W_OK) != 0 ? O_RDWR : O_RDONLY};
+    if (!S_ISDIR(status.st_mode) && make_request(&opening, &(struct clerk_request){0}))
+        return 0;
+    tell_refusal(path);
+    errno = EACCES;
+    return -1;
 }
 
 // The clerk comes first. An agent may share a folder below /tmp, so that must be root's too.
@@ -200,8 +244,7 @@ WRAP(int, mkdir, (const char *path, mode_t mode))
 {
     if (clerk < 0)
         return __real_mkdir(path, mode);
-    int r =
-        ask((struct question){.call = CLERK_MKDIR, .path = path, .number = mode, .is_quiet = true});
+    int r = ask((struct question){.call = CLERK_MKDIR, .path = path, .is_quiet = true});
     return is_denied(r < 0) ? __real_mkdir(path, mode) : r;
 }
 
@@ -214,9 +257,7 @@ WRAP(int, unlink, (const char *path))
 WRAP(int, rename, (const char *from, const char *to))
 {
     int r = __real_rename(from, to);
-    if (!is_denied(r < 0))
-        return r;
-    return ask((struct question){.call = CLERK_RENAME, .path = from, .other = to});
+    return is_denied(r < 0) ? ask_rename(from, to, 0) : r;
 }
 
 WRAP(int, renameat2, (int from_fd, const char *from, int to_fd, const char *to, unsigned flags))
@@ -224,8 +265,7 @@ WRAP(int, renameat2, (int from_fd, const char *from, int to_fd, const char *to, 
     int r = __real_renameat2(from_fd, from, to_fd, to, flags);
     if (!is_denied(r < 0) || from_fd != AT_FDCWD || to_fd != AT_FDCWD)
         return r;
-    return ask(
-        (struct question){.call = CLERK_RENAME, .path = from, .other = to, .flags = (int)flags});
+    return ask_rename(from, to, flags);
 }
 
 WRAP(int, symlink, (const char *target, const char *path))
@@ -241,7 +281,26 @@ WRAP(int, chmod, (const char *path, mode_t mode))
     int r = __real_chmod(path, mode);
     if (!is_denied(r < 0))
         return r;
-    return ask((struct question){.call = CLERK_CHMOD, .path = path, .number = mode});
+    return ask((struct question){.call = CLERK_CHMOD, .path = path, .mode = mode});
+}
+
+// Returns the path in work_dir by which the daemon has opened this file, or NULL.
+static char *find_state_file(int fd)
+{
+    char link[32], real[PATH_MAX] = "";
+    struct stat opened, found = {0};
+    snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+    if (readlink(link, real, sizeof(real) - 1) < 0 || fstat(fd, &opened) < 0)
+        return NULL;
+    for (size_t i = 0; i < rules->place_count; i++) {
+        if (rules->places[i].kind != CLERK_WORK_DIR)
+            continue;
+        AUTO_FREE char *path = mem_printf("%s/%s", rules->places[i].path, basename(real));
+        if (__wrap_stat64(path, &found) == 0 && found.st_dev == opened.st_dev &&
+            found.st_ino == opened.st_ino)
+            return TAKE_PTR(path);
+    }
+    return NULL;
 }
 
 WRAP(int, fchmod, (int fd, mode_t mode))
@@ -249,19 +308,18 @@ WRAP(int, fchmod, (int fd, mode_t mode))
     int r = __real_fchmod(fd, mode);
     if (!is_denied(r < 0))
         return r;
-    char link[32], path[PATH_MAX] = "";
-    snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
-    if (readlink(link, path, sizeof(path) - 1) < 0)
-        return -1;
-    return ask((struct question){.call = CLERK_CHMOD, .path = path, .number = mode});
+    AUTO_FREE char *path = find_state_file(fd);
+    errno = EPERM;
+    return path == NULL ? -1 : __wrap_chmod(path, mode);
 }
 
+// The daemon only gives SQLite's -wal and -shm the group of their database.
 WRAP(int, lchown, (const char *path, uid_t uid, gid_t gid))
 {
     int r = __real_lchown(path, uid, gid);
-    if (!is_denied(r < 0) || uid != (uid_t)-1)
+    if (!is_denied(r < 0) || !clerk_follows_database(path))
         return r;
-    return ask((struct question){.call = CLERK_CHGRP, .path = path, .number = gid});
+    return ask((struct question){.call = CLERK_CHMOD, .path = path});
 }
 
 // ---- OpenSSL, which opens files by itself ----
@@ -324,16 +382,24 @@ static int open_for_sqlite(const char *path, int flags, int mode)
     return __wrap_open64(path, flags, mode);
 }
 
-void calls_use_clerk(int socket)
+// SQLite would resolve the links in a path, but the clerk's places go by root's spelling.
+static int keep_path(sqlite3_vfs *files, const char *path, int size, char *ret_path)
+{
+    (void)files;
+    return snprintf(ret_path, (size_t)size, "%s", path) < size ? SQLITE_OK : SQLITE_CANTOPEN;
+}
+
+void calls_use_clerk(const struct clerk_rules *roots_rules, int socket)
 {
     sqlite3_vfs *files = sqlite3_vfs_find(NULL);
+    files->xFullPathname = keep_path;
     files->xSetSystemCall(files, "open", (sqlite3_syscall_ptr)open_for_sqlite);
     files->xSetSystemCall(files, "access", (sqlite3_syscall_ptr)__wrap_access);
     files->xSetSystemCall(files, "stat", (sqlite3_syscall_ptr)__wrap_stat64);
-    files->xSetSystemCall(files, "lstat", (sqlite3_syscall_ptr)__wrap_lstat64);
     files->xSetSystemCall(files, "unlink", (sqlite3_syscall_ptr)__wrap_unlink);
     files->xSetSystemCall(files, "fchmod", (sqlite3_syscall_ptr)__wrap_fchmod);
     line_queue_keep_fd(socket);
+    rules = roots_rules;
     clerk = socket;
 }
 // NOLINTEND(bugprone-reserved-identifier)

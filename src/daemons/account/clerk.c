@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The clerk: a process of root that works on its daemon's files. Each request brings a socket for
-// its answer and gets a process, so that a disk that hangs holds up no other.
+// The clerk works on its daemon's files, in the parent that stays root. Each request brings a
+// socket for its answer and gets a thread, so that a disk that hangs holds up no other.
 
 #include "clerk.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/fd.h"
+#include "base/mem.h"
+#include "env/thread.h"
 
-enum { FILE_MODES = 0666, FOLDER_MODES = 0755 }; // no program, and no folder that others may fill
+enum { FILE_MODES = 0644 }; // no program, and nothing that others may write
 
 // ---- messages ----
 
@@ -63,84 +64,139 @@ int clerk_receive(int socket, void *data, size_t size, int *ret_fd)
 }
 
 // ---- calls ----
+// These return -1 with errno, as the calls do.
 
-static int open_file(const struct clerk_rules *rules, const struct clerk_request *request)
+static int open_file(int folder, const char *name, const struct clerk_request *request)
 {
-    int flags = request->flags & (O_ACCMODE | O_CREAT | O_EXCL | O_TRUNC | O_APPEND | O_NONBLOCK |
-                                  O_DIRECTORY | O_NOFOLLOW);
-    struct stat status;
-    bool is_folder = stat(request->path, &status) == 0 && S_ISDIR(status.st_mode);
-    if (!is_folder && !clerk_is_named(rules, request->path))
+    int flags = request->flags &
+                (O_ACCMODE | O_CREAT | O_EXCL | O_TRUNC | O_APPEND | O_NONBLOCK | O_DIRECTORY);
+    if (!clerk_is_in_proc(folder))
         flags |= O_NOFOLLOW;
-    return open(request->path, flags | O_NOCTTY, request->number & FILE_MODES);
+    return openat(folder, name, flags | O_NOCTTY | O_CLOEXEC, request->mode & FILE_MODES);
 }
 
-static int change_mode(const struct clerk_request *request)
+static int change_mode(int folder, const char *name, mode_t mode)
 {
-    AUTO_CLOSE int fd = open(request->path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
-    return fd < 0 ? -1 : fchmod(fd, request->number & FILE_MODES);
+    AUTO_CLOSE int fd = openat(folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return -1;
+    if (!clerk_follows_database(name))
+        return fchmod(fd, mode & FILE_MODES);
+    AUTO_FREE char *database = mem_strndup(name, strlen(name) - strlen("-wal"));
+    struct stat wanted;
+    if (fstatat(folder, database, &wanted, 0) < 0 || fchown(fd, (uid_t)-1, wanted.st_gid) < 0)
+        return -1;
+    return fchmod(fd, wanted.st_mode & (FILE_MODES | S_IWGRP));
 }
 
-// Returns -1 with errno, as the calls do.
-static int carry_out(const struct clerk_rules *rules, const struct clerk_request *request,
+static int make_call(int folder, const char *name, const struct clerk_request *request,
                      struct stat *ret_status, int *ret_fd)
 {
-    const char *path = request->path;
     switch (request->call) {
     case CLERK_STAT:
-        return stat(path, ret_status);
-    case CLERK_LSTAT:
-        return lstat(path, ret_status);
+        return fstatat(folder, name, ret_status, AT_SYMLINK_NOFOLLOW);
     case CLERK_OPEN:
-        return *ret_fd = open_file(rules, request);
+        *ret_fd = open_file(folder, name, request);
+        return *ret_fd < 0 ? -1 : fstat(*ret_fd, ret_status);
     case CLERK_MKDIR:
-        return mkdir(path, request->number & FOLDER_MODES);
+        return 0; // the walk has made it
     case CLERK_UNLINK:
-        return unlink(path);
+        return unlinkat(folder, name, 0);
     case CLERK_RENAME:
-        return renameat2(AT_FDCWD, path, AT_FDCWD, request->other,
+        return renameat2(folder, name, folder, request->other,
                          (unsigned)request->flags & RENAME_NOREPLACE);
     case CLERK_SYMLINK:
-        return symlink(request->other, path);
+        return symlinkat(request->other, folder, name);
     case CLERK_CHMOD:
-        return change_mode(request);
-    case CLERK_CHGRP:
-        return lchown(path, (uid_t)-1, request->number);
+        return change_mode(folder, name, request->mode);
     }
     errno = EINVAL;
     return -1;
 }
 
-static void answer(const struct clerk_rules *rules, struct clerk_request *request, int socket)
+static int carry_out(const struct clerk_rules *rules, const struct clerk_request *request,
+                     struct stat *ret_status, int *ret_fd)
 {
-    struct clerk_answer result;
-    AUTO_CLOSE int fd = -1;
-    memset(&result, 0, sizeof(result));
-    request->path[PATH_MAX - 1] = request->other[PATH_MAX - 1] = '\0';
-    result.is_refused = !clerk_allows(rules, request);
-    if (!result.is_refused && carry_out(rules, request, &result.status, &fd) < 0)
-        result.error = errno;
-    (void)clerk_send(socket, &result, sizeof(result), fd);
+    if (!clerk_allows(rules, request))
+        return -CLERK_REFUSED;
+    const struct clerk_place *place = &rules->places[request->place];
+    bool is_folder = place->kind == CLERK_WORK_DIR || place->kind == CLERK_LOG_DIR;
+    AUTO_FREE char *path = mem_printf("%s%s", place->path, is_folder ? "/" : "");
+    char last[NAME_MAX + 1];
+    AUTO_CLOSE int folder = clerk_walk(rules, path, request->call == CLERK_MKDIR, last);
+    if (folder < 0)
+        return folder;
+    const char *name = request->name[0] != '\0' ? request->name : last;
+    if (make_call(folder, name, request, ret_status, ret_fd) < 0)
+        return errno == ELOOP ? -CLERK_REFUSED : -errno;
+    // A folder's descriptor leads to the files in it, whoever may enter its parents.
+    bool gives_folder = *ret_fd >= 0 && S_ISDIR(ret_status->st_mode);
+    return gives_folder && !(is_folder && name == last) ? -CLERK_REFUSED : 0;
 }
 
-_Noreturn void clerk_serve(const struct clerk_rules *rules, int socket)
+int clerk_carry_out(const struct clerk_rules *rules, const struct clerk_request *request,
+                    struct clerk_answer *ret_answer)
 {
-    // systemd signals all processes of a unit, and the daemon needs its files until it has ended.
-    sigset_t all;
-    sigfillset(&all);
-    (void)sigprocmask(SIG_BLOCK, &all, NULL);
-    signal(SIGCHLD, SIG_IGN);
+    AUTO_CLOSE int fd = -1;
+    memset(ret_answer, 0, sizeof(*ret_answer));
+    ret_answer->error = -carry_out(rules, request, &ret_answer->status, &fd);
+    return ret_answer->error == 0 ? TAKE_FD(fd) : -1;
+}
+
+// ---- threads ----
+
+static struct {
+    const struct clerk_rules *rules;
+    int socket;
+} clerk;
+
+struct errand {
+    struct clerk_request request;
+    int reply;
+};
+
+static void *answer(void *ctx)
+{
+    AUTO_FREE struct errand *errand = ctx;
+    AUTO_CLOSE int reply = errand->reply;
+    struct clerk_answer result;
+    errand->request.name[NAME_MAX] = errand->request.other[NAME_MAX] = '\0';
+    AUTO_CLOSE int fd = clerk_carry_out(clerk.rules, &errand->request, &result);
+    (void)clerk_send(reply, &result, sizeof(result), fd);
+    return NULL;
+}
+
+static void *serve(void *ctx)
+{
+    (void)ctx;
     for (;;) {
-        struct clerk_request request;
-        AUTO_CLOSE int reply = -1;
-        if (clerk_receive(socket, &request, sizeof(request), &reply) < 0)
-            _exit(0);
-        pid_t child = fork();
-        if (child == 0)
-            close(socket);
-        if (child <= 0) // also if no process is to be had
-            answer(rules, &request, reply);
-        if (child == 0)
-            _exit(0);
+        struct errand errand;
+        int r = clerk_receive(clerk.socket, &errand.request, sizeof(errand.request), &errand.reply);
+        if (r == -EMFILE) { // the daemon finds its socket closed
+            fd_close_at(&errand.reply);
+            continue;
+        }
+        if (r < 0)
+            break;
+        struct errand *own = mem_alloc(sizeof(*own));
+        *own = errand;
+        pthread_t thread;
+        if (env_thread_new(&thread, answer, own) == 0)
+            pthread_detach(thread);
+        else
+            answer(own);
     }
+    close(clerk.socket);
+    return NULL;
+}
+
+int clerk_start(const struct clerk_rules *rules, int socket)
+{
+    pthread_t thread;
+    clerk.rules = rules;
+    clerk.socket = socket;
+    int r = env_thread_new(&thread, serve, NULL);
+    if (r == 0)
+        pthread_detach(thread);
+    return -r;
 }

@@ -3,89 +3,12 @@
 // Decides what the clerk does for its daemon. A request may come from an intruder in the daemon.
 
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "clerk.h"
 
-// ---- whose path it is ----
-
-static bool may_user_change(const struct clerk_rules *rules, const struct stat *folder)
-{
-    if (folder->st_uid == rules->uid)
-        return true;
-    if (!S_ISDIR(folder->st_mode) || (folder->st_mode & S_ISVTX) != 0)
-        return false;
-    for (int i = 0; i < rules->group_count; i++)
-        if (folder->st_gid == rules->groups[i] && (folder->st_mode & S_IWGRP) != 0)
-            return true;
-    return (folder->st_mode & S_IWOTH) != 0;
-}
-
-static bool has_part_of_user(const struct clerk_rules *rules, const char *path)
-{
-    AUTO_FREE char *part = mem_strdup(path);
-    for (char *slash = part + strlen(part); slash != NULL; slash = strrchr(part, '/')) {
-        struct stat status;
-        *slash = '\0';
-        if (lstat(part, &status) == 0 && may_user_change(rules, &status))
-            return true;
-    }
-    return false;
-}
-
-static char *folder_of(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    return slash == NULL ? mem_strdup(".") : mem_strndup(path, (size_t)(slash - path) + 1);
-}
-
-// The user could put a link into such a path, and so lead root to any file.
-static bool may_user_redirect(const struct clerk_rules *rules, const char *path)
-{
-    AUTO_FREE char *folder = folder_of(path);
-    char real[PATH_MAX];
-    if (has_part_of_user(rules, path))
-        return true;
-    if (realpath(folder, real) != NULL && has_part_of_user(rules, real))
-        return true;
-    return realpath(path, real) != NULL && has_part_of_user(rules, real);
-}
-
-// ---- which file it is ----
-
-static size_t size_without_slashes(const char *path)
-{
-    size_t size = strlen(path);
-    while (size > 0 && path[size - 1] == '/')
-        size--;
-    return size;
-}
-
-static bool is_same(const char *path, const char *folder)
-{
-    size_t size = size_without_slashes(path);
-    return size == size_without_slashes(folder) && strncmp(path, folder, size) == 0;
-}
-
-static bool is_same_or_above(const char *path, const char *folder)
-{
-    size_t size = size_without_slashes(path);
-    return strncmp(path, folder, size) == 0 && (folder[size] == '\0' || folder[size] == '/');
-}
-
-// SQLite resolves links, so a folder counts by its real name too.
-static bool matches(bool (*compare)(const char *, const char *), const char *path,
-                    const char *folder)
-{
-    char real[PATH_MAX];
-    if (folder == NULL)
-        return false;
-    return compare(path, folder) || (realpath(folder, real) != NULL && compare(path, real));
-}
-
+// logrotate hands the names of logs to a shell.
 static bool is_plain_name(const char *name)
 {
     for (; *name != '\0'; name++)
@@ -94,97 +17,70 @@ static bool is_plain_name(const char *name)
     return true;
 }
 
-static bool lies_in(const char *path, const char *folder)
+static bool is_state(const struct clerk_rules *rules, const char *name)
 {
-    AUTO_FREE char *parent = folder_of(path);
-    return is_plain_name(basename(path)) && matches(is_same, parent, folder);
-}
-
-static bool is_state(const struct clerk_rules *rules, const char *path)
-{
-    for (const char *const *start = rules->needs.state_names; *start != NULL; start++)
-        if (text_starts_with(basename(path), *start))
-            return lies_in(path, rules->needs.work_dir);
+    for (const char *const *start = rules->state_names; *start != NULL; start++)
+        if (text_starts_with(name, *start))
+            return is_plain_name(name);
     return false;
 }
 
-static bool is_log_name(const struct clerk_rules *rules, const char *name)
+static bool is_log(const struct clerk_rules *rules, const char *name)
 {
-    const char *program = rules->needs.program;
-    return text_starts_with(name, program) && name[strlen(program)] == '.' && is_plain_name(name);
+    return text_starts_with(name, rules->program) && name[strlen(rules->program)] == '.' &&
+           is_plain_name(name);
 }
 
-static bool is_log(const struct clerk_rules *rules, const char *path)
+bool clerk_follows_database(const char *name)
 {
-    return is_log_name(rules, basename(path)) && lies_in(path, rules->log_dir);
+    return text_ends_with(name, "-wal") || text_ends_with(name, "-shm");
 }
 
-static bool is_audit_log(const struct clerk_rules *rules, const char *path)
+static bool only_reads(const struct clerk_request *request)
 {
-    return rules->audit_log != NULL && strcmp(path, rules->audit_log) == 0;
+    if (request->call == CLERK_OPEN)
+        return (request->flags & (O_ACCMODE | O_CREAT | O_TRUNC)) == O_RDONLY;
+    return request->call == CLERK_STAT;
 }
 
-static bool is_founding(const struct clerk_rules *rules, const char *path)
+static bool allows_on_place(enum clerk_kind kind, const struct clerk_request *request)
 {
-    return rules->founding != NULL && strcmp(path, rules->founding) == 0;
-}
-
-bool clerk_is_named(const struct clerk_rules *rules, const char *path)
-{
-    for (size_t i = 0; i < rules->input_count; i++)
-        if (strcmp(path, rules->inputs[i]) == 0)
-            return true;
-    return is_audit_log(rules, path);
-}
-
-static bool leads_to_folder(const struct clerk_rules *rules, const char *path)
-{
-    return matches(is_same_or_above, path, rules->needs.work_dir) ||
-           matches(is_same_or_above, path, rules->log_dir);
-}
-
-// ---- what may be done with it ----
-
-static bool may_open(const struct clerk_rules *rules, const char *path, int flags)
-{
-    if (is_state(rules, path) || is_log(rules, path))
-        return true;
-    if (is_audit_log(rules, path))
-        return (flags & O_TRUNC) == 0;
-    if ((flags & (O_ACCMODE | O_CREAT | O_TRUNC)) != O_RDONLY)
-        return false;
-    // A folder is opened to sync or list it. That gives no access to the files in it.
-    return clerk_is_named(rules, path) || matches(is_same, path, rules->needs.work_dir) ||
-           matches(is_same, path, rules->log_dir);
-}
-
-static bool is_call_allowed(const struct clerk_rules *rules, const struct clerk_request *request)
-{
-    const char *path = request->path;
-    switch (request->call) {
-    case CLERK_STAT:
-    case CLERK_LSTAT:
-        return may_open(rules, path, O_RDONLY) || leads_to_folder(rules, path);
-    case CLERK_OPEN:
-        return may_open(rules, path, request->flags);
-    case CLERK_MKDIR:
-        return leads_to_folder(rules, path);
-    case CLERK_UNLINK:
-        return is_state(rules, path) || is_log(rules, path) || is_founding(rules, path);
-    case CLERK_RENAME:
-        return is_state(rules, path) && is_state(rules, request->other);
-    case CLERK_SYMLINK:
-        return is_log(rules, path) && is_log_name(rules, request->other);
-    case CLERK_CHMOD:
-    case CLERK_CHGRP:
-        return is_state(rules, path);
+    switch (kind) {
+    case CLERK_INPUT:
+        return only_reads(request);
+    case CLERK_FOUNDING:
+        return only_reads(request) || request->call == CLERK_UNLINK;
+    case CLERK_AUDIT_LOG:
+        return request->call == CLERK_OPEN;
+    case CLERK_WORK_DIR:
+    case CLERK_LOG_DIR:
+        return only_reads(request) || request->call == CLERK_MKDIR;
     }
     return false;
 }
 
 bool clerk_allows(const struct clerk_rules *rules, const struct clerk_request *request)
 {
-    if (request->path[0] == '\0' || !is_call_allowed(rules, request))
+    if (request->place >= rules->place_count)
         return false;
-    return !may_user_redirect(rules, request->path);
+    enum clerk_kind kind = rules->places[request->place].kind;
+    if (request->name[0] == '\0')
+        return allows_on_place(kind, request);
+    bool has_state = kind == CLERK_WORK_DIR && is_state(rules, request->name);
+    bool has_log = kind == CLERK_LOG_DIR && is_log(rules, request->name);
+    switch (request->call) {
+    case CLERK_STAT:
+    case CLERK_OPEN:
+    case CLERK_UNLINK:
+        return has_state || has_log;
+    case CLERK_CHMOD:
+        return has_state;
+    case CLERK_RENAME:
+        return has_state && is_state(rules, request->other);
+    case CLERK_SYMLINK:
+        return has_log && is_log(rules, request->other);
+    case CLERK_MKDIR:
+        return false;
+    }
+    return false;
 }

@@ -8,6 +8,6 @@ foreach function : ['open64', 'fopen64', 'opendir', 'mkostemp64', 'stat64', 'lst
 endforeach
 account_deps = [api_dep, sqlite_dep, dependency('openssl')]
 # Without link-time optimization, which may drop a function that only --wrap leads to.
-account_lib = static_library('meseta-account', files('account.c', 'calls.c', 'clerk.c', 'clerk_rules.c'),
+account_lib = static_library('meseta-account', files('account.c', 'calls.c', 'clerk.c', 'clerk_rules.c', 'clerk_walk.c', 'parent.c'),
   include_directories: inc, dependencies: account_deps, override_options: ['b_lto=false'])
 account_dep = declare_dependency(link_with: account_lib, link_args: account_args, dependencies: account_deps)

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/variables.h"
+#include "env/machine.h"
 #include "net/membership.h"
 
 #define ROW(member, type, text, options, help)                                                     \
@@ -275,5 +276,5 @@ void api_warn_open(const char *ip, uint16_t port)
                 "in this cluster%s. Demand one, or let only its machines and operators get there, "
                 "by --ip or a firewall (docs/security.md)",
                 (unsigned)port, is_any ? "any address of this machine" : "", is_any ? "" : ip,
-                geteuid() == 0 || getenv("MESETA_CLERK_FD") != NULL ? ", as root too" : "");
+                geteuid() == 0 || machine_has_left_root() ? ", as root too" : "");
 }

@@ -49,7 +49,6 @@ struct marathon_flags {
     char *from_marathon;       // NULL: there is none to take over
     char *mesos_role;
     char *mesos_user; // NULL: the user that has started the service
-    bool was_root;    // no flag: the service has given up root
     char *principal;
     char *secret;
     char *secret_file;

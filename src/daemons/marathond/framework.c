@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "env/machine.h"
 #include "marathon/adopt.h"
 #include "marathond/internal.h"
 #include "model/contact.h"
@@ -238,7 +239,7 @@ static void add_label(Mesos__V1__Labels *labels, const char *key, char *value, s
 
 const char *framework_user(const struct marathon_flags *flags)
 {
-    uid_t starter = flags->was_root ? 0 : geteuid();
+    uid_t starter = machine_has_left_root() ? 0 : geteuid();
     const struct passwd *user = flags->mesos_user == NULL ? getpwuid(starter) : NULL;
     return flags->mesos_user != NULL ? flags->mesos_user : user != NULL ? user->pw_name : "root";
 }

@@ -50,3 +50,15 @@ char *machine_user_name(void)
     const char *name = uid == 0 ? "root" : getenv("USER");
     return name != NULL && name[0] != '\0' ? mem_strdup(name) : mem_printf("%u", (unsigned)uid);
 }
+
+static bool has_left_root;
+
+bool machine_has_left_root(void)
+{
+    return has_left_root;
+}
+
+void machine_note_left_root(void)
+{
+    has_left_root = true;
+}

@@ -76,8 +76,11 @@ static int restrict_mode(int fd, const char *path, struct error *err)
     struct stat info;
     if (fstat(fd, &info) < 0)
         return error_errno(err, -errno, "Failed to look at '%s'", path);
-    // Leave a file of another user as it is.
-    if ((info.st_mode & 077) != 0 && info.st_uid == geteuid() && fchmod(fd, OWNER_ONLY) < 0)
+    // Leave a file of another user as it is. Those of a daemon that has given up root are root's.
+    bool is_own = info.st_uid == geteuid();
+    if ((info.st_mode & 077) == 0 || !(is_own || info.st_uid == 0))
+        return 0;
+    if (fchmod(fd, OWNER_ONLY) < 0 && is_own)
         return error_errno(err, -errno, "Failed to keep '%s' from others", path);
     return 0;
 }

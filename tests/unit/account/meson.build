@@ -1,3 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
-test('clerk-rules', executable('test_clerk_rules', 'test_clerk_rules.c', link_with: account_lib, dependencies: [api_dep, cmocka_dep]),
+test('clerk', executable('test_clerk', 'test_clerk.c', dependencies: [account_dep, cmocka_dep]),
   suite: 'unit')
