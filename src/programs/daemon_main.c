@@ -74,7 +74,8 @@ static void on_hangup(void *ctx, int number)
     service_reload_end_part();
 }
 
-static int run(const struct daemon_program *program, struct daemon_flags *flags, char *argv[], struct error *err)
+static int run(const struct daemon_program *program, struct daemon_flags *flags, char *argv[],
+               struct error *err)
 {
     struct env *env = NULL;
     int r = first_process_leave(err);

@@ -18,7 +18,8 @@ struct daemon_program {
     // REPLICA_RESTART makes the process start again, with the same pid and arguments.
     int (*run)(struct env *env, struct daemon_flags *flags, struct error *err);
     // Calls account_enter, and returns its result. NULL: the daemon keeps its user.
-    int (*enter_account)(const struct daemon_program *program, struct daemon_flags *flags, char *argv[], struct error *err);
+    int (*enter_account)(const struct daemon_program *program, struct daemon_flags *flags,
+                         char *argv[], struct error *err);
 };
 
 // For a daemon that may start again. Call it first, since parsing flags overwrites their secrets.

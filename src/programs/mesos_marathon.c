@@ -56,7 +56,8 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
     return r;
 }
 
-static int enter_account(const struct daemon_program *program, struct daemon_flags *daemon, char *argv[], struct error *err)
+static int enter_account(const struct daemon_program *program, struct daemon_flags *daemon,
+                         char *argv[], struct error *err)
 {
     struct marathon_flags *flags = CONTAINER_OF(daemon, struct marathon_flags, daemon);
     static const char *const state_names[] = {"marathon.", "marathon-group.db", NULL};

@@ -29,6 +29,7 @@ BUILD = os.environ.get("MESETA_BUILD", os.path.join(ROOT, "build"))
 BIN = os.path.join(BUILD, "bin")
 # Sanitizer builds and busy machines are slow: every patience is multiplied by this. Soak tests make any machine busy.
 PATIENCE = float(os.environ.get("MESETA_PATIENCE", "4" if "asan" in os.path.basename(BUILD) or os.environ.get("MESETA_SOAK") else "1"))
+GIVES_UP_ROOT = "MESETA_USER" in os.environ  # all masters and services inherit it
 
 TERMINAL = {"TASK_FINISHED", "TASK_FAILED", "TASK_KILLED", "TASK_ERROR", "TASK_LOST", "TASK_DROPPED",
             "TASK_GONE", "TASK_GONE_BY_OPERATOR"}
@@ -541,6 +542,9 @@ class Daemon:
 
     def send_signal(self, number):
         self.process.send_signal(number)
+        if GIVES_UP_ROOT and self.program == "mesos-master" and number in (signal.SIGSTOP, signal.SIGCONT):
+            for pid in leftovers.find_descendants(self.pid):
+                os.kill(pid, number)
 
     def stop(self, number=signal.SIGTERM, timeout=10.0):
         """Signals it, waits, and returns its exit status. What does not end in time is killed, and that is
@@ -729,6 +733,9 @@ class Cluster:
         Cluster.open_ones.discard(self)
         if not Cluster.open_ones:
             release_ports()
+        if GIVES_UP_ROOT:
+            refusals = subprocess.run(["grep", "-rhs", "--include=*.log", "may not use '", self.directory], capture_output=True, text=True, check=False)
+            self.complaints += refusals.stdout.splitlines()
         crashes.search_folder(self.directory)  # now that no mount there can hang
         if not crashes.is_watched():  # a script, without pytest
             self.complaints += crashes.take()

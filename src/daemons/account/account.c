@@ -53,7 +53,8 @@ static void add_flags(const struct flag_table *table, const struct daemon_flags 
         const char *value = *(char *const *)((const char *)flags + table->rows[i].offset);
         if (value == NULL || value == flags->ip_discovery_command) // root has run that
             continue;
-        add_place(CLERK_INPUT, value + (text_starts_with(value, "file://") ? strlen("file://") : 0));
+        add_place(CLERK_INPUT,
+                  value + (text_starts_with(value, "file://") ? strlen("file://") : 0));
     }
 }
 

@@ -27,8 +27,9 @@ enum { WORK, LOGS, AUDIT, LOGINS, FOUNDING, PLACE_COUNT };
 
 static char top[32], paths[PLACE_COUNT][64];
 static struct clerk_place places[] = {
-    {CLERK_WORK_DIR, paths[WORK]}, {CLERK_LOG_DIR, paths[LOGS]},      {CLERK_AUDIT_LOG, paths[AUDIT]},
-    {CLERK_INPUT, paths[LOGINS]},  {CLERK_FOUNDING, paths[FOUNDING]},
+    {CLERK_WORK_DIR, paths[WORK]},     {CLERK_LOG_DIR, paths[LOGS]},
+    {CLERK_AUDIT_LOG, paths[AUDIT]},   {CLERK_INPUT, paths[LOGINS]},
+    {CLERK_FOUNDING, paths[FOUNDING]},
 };
 static const char *const state_names[] = {"registry.", "group.db", NULL};
 static gid_t group;
@@ -112,9 +113,16 @@ static void test_its_own_files(void **state)
 static void test_no_call_reaches_other_files(void **state)
 {
     (void)state;
-    static const char *const names[] = {"meta", "meta/registry.db", "registry.x/../meta", ".", "..",
-                                        "/registry.db", "registry.db x", "mesos-agent.INFO",
-                                        "mesos-masters", "mesos-master.x/../../etc/logins"};
+    static const char *const names[] = {"meta",
+                                        "meta/registry.db",
+                                        "registry.x/../meta",
+                                        ".",
+                                        "..",
+                                        "/registry.db",
+                                        "registry.db x",
+                                        "mesos-agent.INFO",
+                                        "mesos-masters",
+                                        "mesos-master.x/../../etc/logins"};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         for (unsigned place = 0; place <= PLACE_COUNT; place++)
             for (unsigned call = CLERK_STAT; call <= CLERK_CHMOD + 1; call++)
@@ -175,7 +183,8 @@ static void test_roots_links_are_followed(void **state)
 static void test_a_link_of_the_user_on_the_way(void **state)
 {
     (void)state;
-    assert_int_equal(symlink("../theirs/key", "etc/key") | symlink("../etc/logins", "theirs/key"), 0);
+    assert_int_equal(symlink("../theirs/key", "etc/key") | symlink("../etc/logins", "theirs/key"),
+                     0);
     assert_int_equal(read_input("etc/key"), CLERK_REFUSED);
     assert_int_equal(symlink("theirs/work", "work") | symlink("../etc", "theirs/work"), 0);
     name_place(WORK, "work");
