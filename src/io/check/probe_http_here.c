@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "check/internal.h"
+#include "net/errand_name.h"
 
 enum { STATUS_LINE_SIZE = 13 }; // "HTTP/1.1 200" and a NUL
 
@@ -167,7 +168,8 @@ int probe_http_here_start(struct checker *checker, struct error *err)
     size_t host_size = strcspn(host, "/");
     struct http_probe *probe = mem_zalloc(sizeof(*probe));
     probe->request =
-        mem_printf("GET %s%s HTTP/1.1\r\nHost: %.*s\r\nConnection: close\r\nAccept: */*\r\n\r\n",
+        mem_printf("GET %s%s HTTP/1.1\r\nHost: %.*s\r\nConnection: close\r\nAccept: */*\r\n"
+                   "User-Agent: " ERRAND_USER_AGENT "\r\n\r\n",
                    host[host_size] == '/' ? "" : "/", host + host_size, (int)host_size, host);
     if (strncmp(checker->url, "https:", 6) == 0)
         start_tls(probe);

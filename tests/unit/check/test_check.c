@@ -12,11 +12,13 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <pthread.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "check/check.h"
@@ -317,11 +319,32 @@ static void test_child(void **state)
     assert_string_equal(trace(w), "12 ");
 }
 
-// There is no mesos-http-check in that directory: a failure, not an end.
+struct hearing {
+    int listener;
+    char request[1024];
+};
+
+static void *hear_request(void *ctx)
+{
+    struct hearing *h = ctx;
+    AUTO_CLOSE int fd = accept(h->listener, NULL, NULL);
+    if (fd < 0 || read(fd, h->request, sizeof(h->request) - 1) < 0)
+        h->request[0] = '\0';
+    return NULL;
+}
+
+// There is no mesos-http-check in that directory, so the checker asks by itself. Nobody answers.
 static void test_http_without_helper(void **state)
 {
     struct world *w = *state;
-    const char *json = "\"type\":\"HTTP\",\"http\":{\"port\":80}";
+    AUTO_CLOSE int listener = socket(AF_INET, SOCK_STREAM, 0);
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof(address);
+    assert_int_equal(bind(listener, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &size), 0);
+    assert_int_equal(listen(listener, 1), 0);
+    const char *json =
+        arena_printf(w->arena, "\"type\":\"HTTP\",\"http\":{\"port\":%d}", ntohs(address.sin_port));
     ProtobufCMessage *message;
     const char *text = arena_printf(w->arena,
                                     "{\"delay_seconds\":0,\"consecutive_failures\":1,"
@@ -332,8 +355,13 @@ static void test_http_without_helper(void **state)
                      0);
     struct check_place place = place_of(w);
     w->checker = checker_new_health(&place, (void *)message, on_health, w);
+    pthread_t server;
+    struct hearing hearing = {.listener = listener};
+    assert_int_equal(pthread_create(&server, NULL, hear_request, &hearing), 0);
     env_run(w->env);
+    pthread_join(server, NULL);
     assert_string_equal(trace(w), "kill ");
+    assert_non_null(strstr(hearing.request, "\r\nUser-Agent: meseta\r\n")); // for the door
 }
 
 static void test_find_program(void **state)
