@@ -81,8 +81,8 @@ def exchange(connection, method, path, body=None, headers=None, login=None):
 class Machine:
     """A member's folder, and its daemons. Those that it lacks are None."""
 
-    def __init__(self, secure, name):
-        self.secure, self.name = secure, name
+    def __init__(self, secure, name, address="127.0.0.1"):
+        self.secure, self.name, self.address = secure, name, address
         self.folder = secure.cluster.path(name + "-member")
         self.port, self.service_port = find_port(), find_port()
         self.door = self.master = self.service = self.agent = None
@@ -97,7 +97,7 @@ class Machine:
     def flags(self, is_master=True):
         """For `mesos cluster init` and `join`."""
         ports = ["--port=%d" % self.port, "--service-port=%d" % self.service_port] if is_master else []
-        return ["--no-start", "--membership=" + self.folder, "--name=" + self.name, "--address=127.0.0.1", *ports]
+        return ["--no-start", "--membership=" + self.folder, "--name=" + self.name, "--address=" + self.address, *ports]
 
     def connect_to_door(self, uid):
         connection = socket.socket(socket.AF_UNIX)
@@ -253,9 +253,9 @@ class Secure:
                 wait_for(service.serves, 30, lambda service=service: "a service; its log:\n" + service.read_log())
         return self
 
-    def init(self, *flags):
+    def init(self, *flags, address="127.0.0.1"):
         """Makes the folder of m1, and starts nothing."""
-        machine = Machine(self, "m1")
+        machine = Machine(self, "m1", address)
         self.machines.append(machine)
         self.mesos("admin", "cluster", "init", *machine.flags(), *flags)
         harness.tls_context = self.context("admin")

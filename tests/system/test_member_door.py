@@ -15,9 +15,10 @@ import threading
 import pytest
 
 import harness
+import netns
 from group import CALM
 from harness import PATIENCE, wait_for
-from secure import UIDS, call_as, run_secure
+from secure import UIDS, Machine, call_as, run_secure
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ANN, BOB = UIDS["ann"], UIDS["bob"]
@@ -265,15 +266,44 @@ def test_the_door_follows_a_restore_and_a_new_address(secure):
     wait_for(lambda: "127.0.0.77" in openssl("x509", "-noout", "-text", "-in", machine.path("agent", "cert.pem")), 20, "the address")
 
 
-def test_a_machine_that_has_lost_its_address_takes_another(secure):
-    if not any(line.split()[1] == "00000000" for line in read("/proc/net/route").splitlines()):
-        pytest.skip("needs an address beside loopback")
-    machine, lost = secure.start(agents=0, people=()).join("agent"), "198.51.100.9"
-    change_json(machine.path("machine.json"), address=lost, address_is_given=False)
-    machine.start_door()
-    wait_for(lambda: lost not in read(machine.path("machine.json")), 20, "another address")
-    address = json.loads(read(machine.path("machine.json")))["address"]
-    assert "IP Address:" + address in openssl("x509", "-noout", "-text", "-in", machine.path("agent", "cert.pem"))
+def names(machine, address):
+    text = openssl("x509", "-noout", "-ext", "subjectAltName", "-in", machine.path("agent", "cert.pem"))
+    return "Address:" + address in text.replace(",", " ").split()
+
+
+def test_a_machine_that_has_lost_its_address_takes_the_one_that_leads_to_the_masters(secure):
+    if not netns.is_possible():
+        pytest.skip("needs network namespaces")
+    with netns.Network() as network:
+        far = network.add()
+        far.run("address flush dev eth0", "link add own0 type veth peer name own1", "link set own0 up", "link set own1 up",
+                "address add 172.17.0.1/16 dev own0")
+        m1 = secure.init(address=netns.SUBNET + "1")
+        m1.start_master(ip=netns.SUBNET + "1", election_timeout=CALM)
+        secure.masters.wait_leader()
+        machine = secure.join("agent")
+        change_json(machine.path("machine.json"), address=netns.SUBNET + "99", address_is_given=False)
+        secure.prefix, prefix = [*far.prefix, *secure.prefix], secure.prefix
+        door = machine.start_door()
+        secure.prefix = prefix
+        wait_for(lambda: "no route leads to a master" in door.read_log(), 20, door.read_log)
+        far.run("address add %s/24 dev eth0" % far.ip)
+        wait_for(lambda: json.loads(read(machine.path("machine.json")))["address"] == far.ip, 20, "the new address")
+        assert names(machine, far.ip)
+        # The lost one comes back, and the agent may never have left it.
+        far.run("address add %s99/24 dev eth0" % netns.SUBNET)
+        wait_for(lambda: names(machine, netns.SUBNET + "99"), 20, "the former address")
+
+
+def test_a_door_asks_again_for_an_address_that_another_machine_holds(secure):
+    secure.start(agents=0, people=())
+    machine, wanted = secure.join("agent"), "198.51.100.9"
+    secure.mesos("admin", "cluster", "join", secure.token("agent"), *Machine(secure, "holder", wanted).flags(False))
+    change_json(machine.path("machine.json"), address=wanted)
+    door = machine.start_door()
+    wait_for(lambda: "another machine holds" in door.read_log(), 20, door.read_log)
+    secure.mesos("admin", "machine", "remove", "holder", "--yes")
+    wait_for(lambda: names(machine, wanted), 40, "the address")
 
 
 class Standby(http.server.ThreadingHTTPServer):
@@ -296,8 +326,12 @@ class Standby(http.server.ThreadingHTTPServer):
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             is_roster = self.path.startswith("/meseta/roster")
-            body = json.dumps(self.server.roster if is_roster else {"self": "s", "leader": "", "masters": [], "tag": "t"}).encode()
+            message = self.server.roster if is_roster else {"self": "s", "leader": "", "masters": [], "tag": "t"}
             self.server.asked += is_roster
+            self.answer(message)
+
+        def answer(self, message):
+            body = json.dumps(message).encode()
             self.send_response(200)
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
@@ -326,3 +360,34 @@ def test_only_a_listed_master_brings_a_roster_and_a_standby_no_older_one(secure)
             wait_for(lambda: m1.roster()["version"] == own["version"] + 2, what="the newer roster")
         finally:
             standby.shutdown()
+
+
+class SlowLeader(Standby.Handler):
+    """It answers a renewal after its next roster, and with the certificate that the machine has."""
+
+    def do_POST(self):
+        server = self.server
+        request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["request"]
+        certificate = server.certificates[openssl("req", "-pubkey", "-noout", stdin=request)]
+        server.roster = server.next_roster
+        wait_for(lambda: server.machine.roster() == server.roster)
+        server.renewed.append(certificate)
+        self.answer({"certificate": certificate})
+
+
+def test_a_new_authority_during_a_renewal_causes_another(secure):
+    m1 = secure.init()
+    own = m1.roster()
+    second, third = ({**own, "version": own["version"] + number, "authorities": [
+        openssl("req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=Next", "-keyout", secure.cluster.path("next.key"))]}
+        for number in (1, 2))
+    with Standby(m1.port, m1.path("master"), second) as leader:
+        leader.RequestHandlerClass, leader.machine, leader.next_roster, leader.renewed = SlowLeader, m1, third, []
+        leader.certificates = {openssl("x509", "-pubkey", "-noout", "-in", path): read(path)
+                               for path in (m1.path(kind, "cert.pem") for kind in ("master", "agent"))}
+        threading.Thread(target=leader.serve_forever, args=(0.02,), daemon=True).start()
+        try:
+            m1.start_door()
+            wait_for(lambda: len(leader.renewed) > len(set(leader.renewed)), 20, "a second renewal of one key")
+        finally:
+            leader.shutdown()

@@ -2,6 +2,7 @@
 """The gate and the links of daemons with --membership. The folders are made by openssl, so that a test can write any roster and
 show any certificate. No master runs."""
 
+import contextlib
 import hashlib
 import http.client
 import json
@@ -46,10 +47,13 @@ class Folders:
         key = self.file(name, ".key")
         if not os.path.exists(key):
             openssl("genpkey", "-algorithm", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", key)
+        fingerprint = hashlib.sha256(openssl("pkey", "-in", key, "-pubout", "-outform", "der")).hexdigest()
+        if subject.startswith("/OU=person/") and "serialNumber" not in subject:
+            subject += "/serialNumber=" + fingerprint  # a laptop vouches for itself
         openssl("req", "-new", "-key", key, "-subj", subject, "-addext", "subjectAltName=IP:127.0.0.1", "-out", self.file(name, ".csr"))
         openssl("x509", "-req", "-in", self.file(name, ".csr"), "-CA", self.file(authority, ".crt"), "-CAkey", self.file(authority, ".key"),
                 "-copy_extensions", "copy", "-days", str(days), "-out", self.file(name, ".crt"))
-        return hashlib.sha256(openssl("pkey", "-in", key, "-pubout", "-outform", "der")).hexdigest()
+        return fingerprint
 
     def install(self, name, kind):
         folder = self.cluster.path(name + "-member")
@@ -78,10 +82,10 @@ class Folders:
         for folder in self.folders:
             replace(os.path.join(folder, "roster.json"), json.dumps(self.roster))
 
-    def start_service(self, name):
+    def start_service(self, name, **flags):
         folder = self.add_master(name)
         address = self.roster["masters"][-1]["service"]
-        service = Marathon(self.cluster, None, name, master_flag="none", membership=folder, http_port=address.split(":")[1])
+        service = Marathon(self.cluster, None, name, master_flag="none", membership=folder, http_port=address.split(":")[1], **flags)
         del service.flags["master"]
         service.address = address
         harness.tls_context = self.context(self.roster["masters"][0]["name"])
@@ -133,13 +137,14 @@ def test_the_gate_says_why_a_certificate_does_not_count(folders):
     folders.sign("eve", "/OU=person/CN=eve")
     folders.sign("old", "/OU=person/CN=old")
     folders.sign("ann", "/OU=person/CN=ann")
+    folders.sign("unvouched", "/CN=ada/OU=person")
     folders.roster["revoked"] = [{"key": "a" * 64, "until": 1}]
     folders.sign("revoked", "/OU=person/CN=ann/serialNumber=" + "a" * 64)
     service = folders.start_service("m1")
     wait_for(lambda: time.time() > expired_by)
     for name, words in ((None, "neither a certificate nor a login"), ("expired", "has expired"), ("foreign", "another cluster"),
                         ("impostor", "no master that the roster lists"), ("disguised", "not a user"), ("revoked", "revoked"),
-                        ("eve", "`mesos user add eve`"), ("old", "not a user")):
+                        ("eve", "`mesos user add eve`"), ("old", "not a user"), ("unvouched", "names no master, agent or person")):
         status, text = folders.ask(name, service, "/v2/apps")
         assert status == 401 and words in text, name
     assert folders.ask("ann", service, "/v2/apps")[0] == 200
@@ -147,7 +152,7 @@ def test_the_gate_says_why_a_certificate_does_not_count(folders):
     assert folders.ask(None, service, "/v2/apps", "script:wrong")[0] == 401
     # Only a master speaks for others, and an account that this roster lacks is not taken for a login of a file.
     for name, client, status in (("m1", "ann", 200), ("ann", "ada", 401), (None, "ada", 401), ("m1", "eve", 401), ("m1", "old;file", 401),
-                                 ("m1", "eve;file", 200), ("m1", ";file", 401)):
+                                 ("m1", "eve;file", 200), ("m1", "ada;file", 401), ("m1", ";file", 401)):
         assert folders.ask(name, service, "/v2/apps", **{"Meseta-For": client})[0] == status, (name, client)
     for name in ("ann", "impostor"):
         assert folders.ask(name, service, "/members/link")[0] == 401
@@ -185,8 +190,23 @@ def test_a_removal_ends_open_connections(folders):
     folders.publish()
     wait_end(streams["desk"])
     wait_end(streams["script"])
-    assert ask_on(kept, "/v2/apps")[0] == 401
+    assert kept.sock.recv(1) == b""
     kept.close()
+
+
+def test_a_login_of_a_file_never_takes_an_accounts_rank(cluster, folders):
+    credentials = cluster.path("credentials")
+    with open(os.open(credentials, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="ascii") as file:
+        file.write("ada secret\nzoe secret\n")
+    service = folders.start_service("m1", http_users=credentials)
+    status, text = folders.ask(None, service, "/v2/apps", "ada:secret")
+    assert status == 401 and "is an account of this cluster" in text
+    with contextlib.closing(folders.connect(None, service)) as kept:
+        login = harness.login_headers("zoe:secret")
+        assert [ask_on(kept, "/v2/apps", login)[0] for _ in range(3)] == [200] * 3  # so its head is cached
+        folders.roster["accounts"].append({"name": "zoe", "role": "admin"})
+        folders.publish()
+        wait_for(lambda: ask_on(kept, "/v2/apps", login)[0] == 401)
 
 
 def test_an_agent_follows_its_files(cluster, folders):

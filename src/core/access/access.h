@@ -63,7 +63,8 @@ void access_put_roster(const struct access *a, struct buf *out); // as JSON
 
 int access_found(struct access *a, const Meseta__Access__Founding *founding, struct error *err);
 const Meseta__Access__Authority *access_signer(const struct access *a);
-// With `is_at_once`, no earlier authority stays trusted.
+// With `is_at_once`, or after an exposed one, no earlier authority stays trusted, and the roster's
+// era changes.
 int access_replace_authority(struct access *a, const Meseta__Access__Authority *next,
                              bool is_at_once, int64_t now, struct error *err);
 // Whether the cluster's own authority is so old that the shell should replace it.
@@ -126,7 +127,13 @@ int access_find_removable(const struct access *a, const char *name,
 // site's is marked as exposed. For an agent, `next` may be NULL.
 int access_remove_machine(struct access *a, const char *name, const Meseta__Access__Authority *next,
                           int64_t now, struct error *err);
-int access_set_vouching(struct access *a, const char *name, bool may_vouch, struct error *err);
+// Taking it away ends the machine's passes at once.
+int access_set_vouching(struct access *a, const char *name, bool may_vouch, int64_t now,
+                        struct error *err);
+// Finds the machine that has this principal and this key. A certificate is not enough: it may be
+// from before a restore, or forged with an authority's key.
+int access_find_holder(const struct access *a, const char *principal, const char *key,
+                       const Meseta__Access__Machine **ret_machine, struct error *err);
 void access_note_in_group(struct access *a, const char *name);
 
 // ---- people (accounts.c) ----
@@ -138,6 +145,11 @@ int access_remove_account(struct access *a, const char *name, bool is_login, int
                           struct error *err);
 int access_remove_laptop(struct access *a, const char *user, const char *id, int64_t now,
                          struct error *err);
-// The machine with this principal asks for a pass of its local user.
-int access_grant_pass(struct access *a, const char *principal, const char *user,
+// A machine asks for a pass of its local user.
+struct access_pass_wish {
+    const char *principal, *key; // of the machine
+    const char *user;
+    const char *pass_key; // NULL: it is not known yet
+};
+int access_grant_pass(struct access *a, const struct access_pass_wish *wish,
                       struct access_grant *ret_grant, struct error *err);

@@ -190,31 +190,34 @@ int access_remove_laptop(struct access *a, const char *user, const char *id, int
 
 // ---- passes ----
 
-int access_grant_pass(struct access *a, const char *principal, const char *user,
+int access_grant_pass(struct access *a, const struct access_pass_wish *wish,
                       struct access_grant *ret_grant, struct error *err)
 {
-    bool is_master = text_starts_with(principal, PRINCIPAL_MASTER_PREFIX);
-    if (!is_master && !text_starts_with(principal, PRINCIPAL_AGENT_PREFIX))
+    bool is_master = text_starts_with(wish->principal, PRINCIPAL_MASTER_PREFIX);
+    if (!is_master && !text_starts_with(wish->principal, PRINCIPAL_AGENT_PREFIX))
         return error_set(err, -EACCES, "Only a machine of the cluster can ask for a pass");
-    const char *name = strchr(principal, ':') + 1;
-    const Meseta__Access__Machine *machine = access_get(a, ACCESS_MACHINES, name);
-    if (machine == NULL || (is_master && machine->master == NULL))
-        return error_set(err, -EACCES, "The machine '%s' is no member of the cluster", name);
+    const Meseta__Access__Machine *machine;
+    int r = access_find_holder(a, wish->principal, wish->key, &machine, err);
+    if (r < 0)
+        return r;
     if (!is_master && !machine->may_vouch)
         return error_set(err, -EACCES,
                          "The machine '%s' may not vouch for its users: work on a master, or ask "
                          "an admin to run 'mesos machine vouch %s'",
-                         name, name);
+                         machine->name, machine->name);
+    // A pass for the voucher's own key would count as a laptop's, which may be an admin's.
+    if (wish->pass_key != NULL && access_check_new_key(a, wish->pass_key, NULL) < 0)
+        return error_set(err, -EEXIST, "This key is a machine's or a laptop's: ask with a new key");
     const Meseta__Roster__Roster__Account *account;
-    int r = access_find_person(a, user, &account, err);
+    r = access_find_person(a, wish->user, &account, err);
     if (r < 0)
         return r;
     bool is_capped = !is_master && rank_from_role(account->role) == RANK_ADMIN;
     *ret_grant = (struct access_grant){
         .kind = MEMBER_KIND_PERSON,
-        .name = is_capped ? arena_printf(a->scratch, "%s%s", user, PRINCIPAL_MEMBER_SUFFIX)
+        .name = is_capped ? arena_printf(a->scratch, "%s%s", account->name, PRINCIPAL_MEMBER_SUFFIX)
                           : account->name,
-        .voucher = (is_master ? machine->master : machine->agent)->fingerprint,
+        .voucher = wish->key,
         .lifetime_s = access_pass_lifetime(a),
     };
     return 0;

@@ -81,6 +81,13 @@ static int check_same_key(const struct access *a, bool is_at_once, struct error 
     return 0;
 }
 
+// The era follows the clock, so that a restored registry does not repeat one.
+static void begin_era(Meseta__Access__Cluster *cluster, int64_t now)
+{
+    cluster->has_era = true;
+    cluster->era = cluster->era < now ? now : cluster->era + 1;
+}
+
 int access_replace_authority(struct access *a, const Meseta__Access__Authority *next,
                              bool is_at_once, int64_t now, struct error *err)
 {
@@ -108,6 +115,8 @@ int access_replace_authority(struct access *a, const Meseta__Access__Authority *
         }
         list[count++] = former;
     }
+    if (is_at_once || access_signer(a)->is_exposed)
+        begin_era(cluster, now);
     cluster->authorities = list;
     cluster->n_authorities = count;
     access_put(a, ACCESS_CLUSTER, "", &cluster->base);

@@ -36,6 +36,7 @@ const void *access_put(struct access *a, enum access_table table, const char *ke
                        const ProtobufCMessage *message);
 void access_delete(struct access *a, enum access_table table, const char *key);
 void access_revoke(struct access *a, const char *key, int64_t expires);
+void access_revoke_voucher(struct access *a, const char *key, int64_t expires); // only its passes
 
 static inline const void *access_get(const struct access *a, enum access_table table,
                                      const char *key)
@@ -47,7 +48,6 @@ static inline const void *access_get(const struct access *a, enum access_table t
 int access_check_name(const char *name, const char *what, size_t size_max, struct error *err);
 // Returns the host's one spelling, or NULL if it is neither a name nor an IP address.
 char *access_spell_host(struct arena *arena, const char *host);
-bool access_is_loopback(const char *host);
 
 // authority.c
 int64_t access_pass_lifetime(const struct access *a);

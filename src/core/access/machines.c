@@ -202,6 +202,23 @@ static const Meseta__Access__Machine *find_repeated(const struct access *a,
     return text_is_equal(master, newcomer->keys[MEMBER_KIND_MASTER]) ? known : NULL;
 }
 
+// The group may know a master by its address already. An agent's door reports another by itself.
+static int check_repeated(struct access *a, const Meseta__Access__Machine *known,
+                          const struct access_newcomer *newcomer, int64_t now, struct error *err)
+{
+    Meseta__Access__Machine *draft;
+    int r = access_draft_machine(a->scratch, newcomer, access_cluster(a), now, &draft, err);
+    if (r < 0)
+        return r;
+    if (text_is_equal(draft->address, known->address) &&
+        text_is_equal(draft->service, known->service))
+        return 0;
+    return error_set(err, -EEXIST,
+                     "'%s' has joined already, with its master at %s and its service at %s: give "
+                     "that address and those ports again",
+                     known->name, known->address, known->service != NULL ? known->service : "none");
+}
+
 static int admit_machine(struct access *a, const Meseta__Access__Token *token,
                          const struct access_newcomer *newcomer, int64_t now,
                          Meseta__Access__Machine **ret_machine, struct error *err)
@@ -252,9 +269,13 @@ int access_join(struct access *a, const struct access_newcomer *newcomer, int64_
         return access_join_laptop(a, token, newcomer, now, &ret_grants[MEMBER_KIND_PERSON], err);
     const Meseta__Access__Machine *known = find_repeated(a, newcomer);
     Meseta__Access__Machine *machine = NULL;
-    if (known != NULL)
+    if (known != NULL) {
+        r = check_repeated(a, known, newcomer, now, err);
         machine = copy_machine(a, known);
-    else if ((r = admit_machine(a, token, newcomer, now, &machine, err)) < 0)
+    } else {
+        r = admit_machine(a, token, newcomer, now, &machine, err);
+    }
+    if (r < 0)
         return r;
     note_certificate(machine->agent, access_cluster(a), now);
     ret_grants[MEMBER_KIND_AGENT] = make_grant(a, machine, MEMBER_KIND_AGENT);
@@ -263,6 +284,31 @@ int access_join(struct access *a, const struct access_newcomer *newcomer, int64_
         ret_grants[MEMBER_KIND_MASTER] = make_grant(a, machine, MEMBER_KIND_MASTER);
     }
     access_put(a, ACCESS_MACHINES, machine->name, &machine->base);
+    return 0;
+}
+
+// ---- who holds a key ----
+
+static int refuse_unlisted(struct error *err)
+{
+    return error_set(err, -EACCES,
+                     "The cluster does not list this key, or it was removed: join again, with a "
+                     "new token from an admin");
+}
+
+int access_find_holder(const struct access *a, const char *principal, const char *key,
+                       const Meseta__Access__Machine **ret_machine, struct error *err)
+{
+    const Meseta__Access__Machine *machine = map_get(&a->by_key, key);
+    if (machine == NULL)
+        return refuse_unlisted(err);
+    bool is_agent = strcmp(machine->agent->fingerprint, key) == 0;
+    const char *prefix = is_agent ? PRINCIPAL_AGENT_PREFIX : PRINCIPAL_MASTER_PREFIX;
+    if (!text_starts_with(principal, prefix) ||
+        strcmp(principal + strlen(prefix), machine->name) != 0)
+        return error_set(err, -EACCES, "This key is that of %s%s, and not of %.80s", prefix,
+                         machine->name, principal);
+    *ret_machine = machine;
     return 0;
 }
 
@@ -294,9 +340,7 @@ int access_renew(struct access *a, const char *key, const char *const *hosts, si
     }
     const Meseta__Access__Machine *known = map_get(&a->by_key, key);
     if (known == NULL)
-        return error_set(err, -EACCES,
-                         "The cluster does not list this key, or it was removed: join again, with "
-                         "a new token from an admin");
+        return refuse_unlisted(err);
     Meseta__Access__Machine *machine = copy_machine(a, known);
     bool is_agent = strcmp(machine->agent->fingerprint, key) == 0;
     // The hosts of a master are in the roster, so its agent's key must not change them.
@@ -359,7 +403,8 @@ int access_remove_machine(struct access *a, const char *name, const Meseta__Acce
     return 0;
 }
 
-int access_set_vouching(struct access *a, const char *name, bool may_vouch, struct error *err)
+int access_set_vouching(struct access *a, const char *name, bool may_vouch, int64_t now,
+                        struct error *err)
 {
     const Meseta__Access__Machine *known;
     int r = find_machine(a, name, &known, err);
@@ -367,6 +412,11 @@ int access_set_vouching(struct access *a, const char *name, bool may_vouch, stru
         return r;
     if (known->master != NULL && !may_vouch)
         return error_set(err, -EPERM, "'%s' is a master, and a master always vouches", name);
+    const char *key = known->agent->fingerprint;
+    if (known->may_vouch && !may_vouch)
+        access_revoke_voucher(a, key, now + ACCESS_PASS_LIFETIME_S);
+    if (may_vouch && access_get(a, ACCESS_REVOKED, key) != NULL)
+        access_delete(a, ACCESS_REVOKED, key);
     Meseta__Access__Machine machine = *known;
     machine.has_may_vouch = machine.may_vouch = may_vouch;
     access_put(a, ACCESS_MACHINES, name, &machine.base);

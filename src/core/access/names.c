@@ -37,11 +37,3 @@ char *access_spell_host(struct arena *arena, const char *host)
         return NULL;
     return text_lower(arena_strdup(arena, host));
 }
-
-bool access_is_loopback(const char *host)
-{
-    uint8_t ip[4];
-    if (inet_pton(AF_INET, host, ip) == 1)
-        return ip[0] == 127;
-    return strcmp(host, "localhost") == 0 || strcmp(host, "::1") == 0;
-}

@@ -3,6 +3,7 @@
 // Keeps the records and their indexes, tells the shell what to store, and makes the roster.
 
 #include "access/internal.h"
+#include "base/host.h"
 
 static const struct {
     const char *prefix;
@@ -80,7 +81,7 @@ static void index_machine(struct access *a, const Meseta__Access__Machine *machi
     if (machine->master != NULL)
         set_or_remove(&a->by_key, machine->master->fingerprint, value);
     for (size_t i = 0; i < machine->n_hosts; i++)
-        if (!access_is_loopback(machine->hosts[i]))
+        if (!host_is_loopback(machine->hosts[i]))
             set_or_remove(&a->by_host, machine->hosts[i], value);
 }
 
@@ -146,12 +147,23 @@ void access_delete(struct access *a, enum access_table table, const char *key)
     change(a, table, key, NULL, NULL);
 }
 
-void access_revoke(struct access *a, const char *key, int64_t expires)
+static void put_revoked(struct access *a, const char *key, int64_t expires, bool only_as_voucher)
 {
     Meseta__Roster__Roster__Revoked revoked = MESETA__ROSTER__ROSTER__REVOKED__INIT;
     revoked.key = (char *)key;
     revoked.until = expires + ACCESS_SLACK_S;
+    revoked.has_only_as_voucher = revoked.only_as_voucher = only_as_voucher;
     access_put(a, ACCESS_REVOKED, key, &revoked.base);
+}
+
+void access_revoke(struct access *a, const char *key, int64_t expires)
+{
+    put_revoked(a, key, expires, false);
+}
+
+void access_revoke_voucher(struct access *a, const char *key, int64_t expires)
+{
+    put_revoked(a, key, expires, true);
 }
 
 // ---- the registry ----
@@ -245,6 +257,8 @@ void access_put_roster(const struct access *a, struct buf *out)
     Meseta__Roster__Roster roster = MESETA__ROSTER__ROSTER__INIT;
     roster.version = cluster->version;
     roster.has_is_locking = roster.is_locking = cluster->is_locking;
+    roster.has_era = cluster->has_era;
+    roster.era = cluster->era;
     roster.authorities = arena_calloc(arena, cluster->n_authorities, sizeof(char *));
     for (size_t i = 0; i < cluster->n_authorities; i++)
         roster.authorities[roster.n_authorities++] = cluster->authorities[i]->certificate;

@@ -6,6 +6,11 @@
 
 enum { TOKENS_MAX = 20000, TOKENS_OF_PERSON_MAX = 100, TTL_MAX_S = 366 * ACCESS_DAY_S };
 
+// A newcomer knows a master only by the authority, and would give its secret to a false one.
+static const char exposed[] =
+    "A removed master knows the authority's key, and could pose as a master to whoever joins: "
+    "first run 'mesos cluster authority replace' with a new key, or with --own";
+
 static int check_person_wish(const struct access *a, const Meseta__Access__NewToken *wish,
                              struct error *err)
 {
@@ -35,6 +40,8 @@ static int check_wish(const struct access *a, const Meseta__Access__NewToken *wi
         return error_set(err, -EINVAL, "A token must last between a second and 366 days");
     if (wish->has_uses && wish->uses == 0)
         return error_set(err, -EINVAL, "A token must admit at least one");
+    if (access_signer(a)->is_exposed)
+        return error_set(err, -EPERM, "%s", exposed);
     if (a->tables[ACCESS_TOKENS].count >= TOKENS_MAX)
         return error_set(err, -EPERM,
                          "The cluster has %d tokens: use one token for many machines, since each "
@@ -95,6 +102,8 @@ static struct flaw find_flaw(const struct access *a, const Meseta__Access__Token
         return (struct flaw){"expired", "The token has expired"};
     if (strcmp(token->authority, access_signer(a)->fingerprint) != 0)
         return (struct flaw){"outdated", "The token is older than the cluster's authority"};
+    if (access_signer(a)->is_exposed)
+        return (struct flaw){"outdated", "The token is older than the removal of a master"};
     return (struct flaw){"valid", NULL};
 }
 

@@ -97,6 +97,12 @@ const Meseta__Roster__Roster__Account *roster_find_account(const struct roster *
 
 bool roster_is_revoked(const struct roster *roster, const char *key)
 {
+    const Meseta__Roster__Roster__Revoked *revoked = map_get(&roster->revoked, key);
+    return revoked != NULL && !revoked->only_as_voucher;
+}
+
+bool roster_refuses_voucher(const struct roster *roster, const char *key)
+{
     return map_has(&roster->revoked, key);
 }
 

@@ -36,6 +36,8 @@ const Meseta__Roster__Roster__Master *roster_find_master(const struct roster *ro
 const Meseta__Roster__Roster__Account *roster_find_account(const struct roster *roster,
                                                            const char *name);
 bool roster_is_revoked(const struct roster *roster, const char *key);
+// Whether the passes for which this key has vouched have ended. That holds for a revoked key too.
+bool roster_refuses_voucher(const struct roster *roster, const char *key);
 
 // "Role" alone means a role of resources, so the code calls these ranks.
 enum rank {

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "agentd/daemon.h"
+#include "base/host.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -69,7 +70,7 @@ static const char *find_former_ip(struct agent_daemon *d, const char *link_ip)
 
 static void keep_for_executors(struct agent_daemon *d, const char *ip)
 {
-    if (own_address_is_loopback(ip) || !own_address_is_here(ip)) {
+    if (host_is_loopback(ip) || !own_address_is_here(ip)) {
         log_warning("This agent stays at %s for the sake of its running tasks, though other "
                     "machines may not reach it there. It chooses anew when it starts without "
                     "tasks: drain it and restart it",
@@ -124,9 +125,9 @@ void agent_address_link_opened(struct agent_daemon *d, const char *link_ip, uint
         take_ip(d, inherited);
     } else if (former != NULL && d->has_survivors) {
         keep_for_executors(d, former);
-    } else if (former != NULL && !own_address_is_loopback(former) && own_address_is_here(former)) {
+    } else if (former != NULL && !host_is_loopback(former) && own_address_is_here(former)) {
         take_ip(d, former);
-    } else if (!own_address_is_loopback(link_ip)) {
+    } else if (!host_is_loopback(link_ip)) {
         take_ip(d, link_ip);
     } else {
         d->local_ip = arena_strdup(d->arena, link_ip);

@@ -418,7 +418,7 @@ const char *api_speak_for(struct http_request *r)
     if (name != NULL)
         text_percent_encode(&value, name);
     // A principal that is gone may be an account that the roster has just lost.
-    if (name == NULL ||
+    if (!api_principal(r)->is_of_roster ||
         (!api_principal(r)->is_gone && roster_find_standing(roster, name).rank == RANK_UNLISTED))
         buf_puts(&value, IDENTITY_OF_FILE);
     return arena_strdup(http_arena(r), value.data);

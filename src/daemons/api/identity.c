@@ -96,21 +96,59 @@ void identities_refresh(struct identities *all)
 
 // ---- who it is ----
 
-static const struct principal *refuse_account(const char *name, struct error *err)
+static int refuse_account(const char *name, struct error *err)
 {
     int size = (int)strcspn(name, ":");
-    error_set(err, -EACCES,
-              "%.*s is not a user of this cluster: ask an admin for `mesos user add %.*s`", size,
-              name, size, name);
-    return NULL;
+    return error_set(err, -EACCES,
+                     "%.*s is not a user of this cluster: ask an admin for `mesos user add %.*s`",
+                     size, name, size, name);
 }
 
-static const struct principal *find_person(struct identities *all, const struct tls_peer *peer,
-                                           struct error *err)
+int identity_check_file_login(const struct roster *roster, const char *name, struct error *err)
 {
-    struct standing standing = roster_find_standing(all->roster, peer->name);
+    if (roster_find_standing(roster, name).rank == RANK_UNLISTED)
+        return 0;
+    return error_set(err, -EACCES,
+                     "'%s' is an account of this cluster, so a password from a file does not count "
+                     "for it: leave the login out, or ask an admin for a named login",
+                     name);
+}
+
+static int check_person(const struct roster *roster, const struct tls_peer *peer, struct error *err)
+{
+    struct standing standing = roster_find_standing(roster, peer->name);
     if (standing.user == NULL || standing.rank == RANK_NONE)
         return refuse_account(peer->name, err);
+    AUTO_FREE char *name = mem_strndup(peer->name, strcspn(peer->name, ":"));
+    const Meseta__Roster__Roster__Account *account = roster_find_account(roster, name);
+    if (account == NULL || account->secret_hash != NULL)
+        return error_set(err, -EACCES, "'%s' is a named login, so no pass counts for it", name);
+    if (roster_refuses_voucher(roster, peer->voucher))
+        return error_set(err, -EACCES,
+                         "Your machine no longer vouches for its users: work on a master, or ask "
+                         "an admin for `mesos machine vouch`");
+    return 0;
+}
+
+int identity_check_standing(const struct roster *roster, const struct tls_peer *peer,
+                            struct error *err)
+{
+    if (roster_find_master(roster, peer->key) != NULL)
+        return 0;
+    if (roster_is_revoked(roster, peer->key) || roster_is_revoked(roster, peer->voucher))
+        return error_set(err, -EACCES,
+                         "Your certificate is revoked, since its machine or laptop was removed "
+                         "from the cluster: ask an admin for a token");
+    if (peer->problem != NULL)
+        return 0; // it has never counted, and the client may have a login
+    if (peer->era != roster_message(roster)->era)
+        return error_set(err, -EACCES, "The cluster's authority was just replaced: connect again");
+    return strcmp(peer->kind, TLS_KIND_PERSON) == 0 ? check_person(roster, peer, err) : 0;
+}
+
+static const struct principal *find_person(struct identities *all, const struct tls_peer *peer)
+{
+    struct standing standing = roster_find_standing(all->roster, peer->name);
     if (roster_find_master(all->roster, peer->voucher) != NULL)
         return get(all, PROOF_MASTER, peer->voucher, peer->name);
     // She may have become an admin after an agent got this pass.
@@ -127,20 +165,15 @@ const struct principal *identities_by_certificate(struct identities *all,
         AUTO_FREE char *name = mem_printf(PRINCIPAL_MASTER_PREFIX "%s", master->name);
         return get(all, PROOF_MASTER, peer->key, name);
     }
-    if (roster_is_revoked(all->roster, peer->key) ||
-        roster_is_revoked(all->roster, peer->voucher)) {
-        error_set(err, -EACCES,
-                  "Your certificate is revoked, since its machine or laptop was removed from the "
-                  "cluster: ask an admin for a token");
+    if (identity_check_standing(all->roster, peer, err) < 0)
         return NULL;
-    }
     if (peer->problem != NULL) {
         error_set(err, -EACCES, "Your certificate %s", peer->problem);
         return NULL;
     }
     if (strcmp(peer->kind, TLS_KIND_PERSON) == 0)
-        return find_person(all, peer, err);
-    if (strcmp(peer->kind, TLS_KIND_AGENT) == 0 && peer->name[0] != '\0') {
+        return find_person(all, peer);
+    if (strcmp(peer->kind, TLS_KIND_AGENT) == 0) {
         AUTO_FREE char *name = mem_printf(PRINCIPAL_AGENT_PREFIX "%s", peer->name);
         return get(all, PROOF_KEY, peer->key, name);
     }
@@ -164,9 +197,12 @@ const struct principal *identities_by_master(struct identities *all, const struc
         return NULL;
     }
     enum rank rank = roster_find_standing(all->roster, name).rank;
+    int r = 0;
     if (rank == RANK_NONE || (rank == RANK_UNLISTED && !is_of_file))
-        return refuse_account(name, err);
-    return get(all, PROOF_MASTER, peer->key, name);
+        r = refuse_account(name, err);
+    else if (is_of_file)
+        r = identity_check_file_login(all->roster, name, err);
+    return r < 0 ? NULL : get(all, PROOF_MASTER, peer->key, name);
 }
 
 const struct principal *identities_by_login(struct identities *all, const struct credential *given)

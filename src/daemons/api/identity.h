@@ -22,6 +22,12 @@ struct identities *identities_free(struct identities *all); // NULL is fine; ret
 // its rank, its Unix account or its secret is another.
 void identities_refresh(struct identities *all);
 
+// Refuses a certificate that this roster has ended, whatever the handshake has found.
+int identity_check_standing(const struct roster *roster, const struct tls_peer *peer,
+                            struct error *err);
+// Refuses a login of a file whose name the roster lists. It would get that account's rank.
+int identity_check_file_login(const struct roster *roster, const char *name, struct error *err);
+
 // These return NULL and a sentence for the client if it does not count.
 const struct principal *identities_by_certificate(struct identities *all,
                                                   const struct tls_peer *peer, struct error *err);

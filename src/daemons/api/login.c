@@ -38,8 +38,9 @@ struct user {
     char *name;
     char *secret;
     bool is_hashed;
-    bool is_listed; // in the file that is being loaded
-    char *known;    // for a hashed secret: the plain one, once verified
+    bool is_listed;    // in the file that is being loaded
+    bool was_admitted; // in a secure cluster
+    char *known;       // for a hashed secret: the plain one, once verified
 };
 
 struct login {
@@ -149,8 +150,24 @@ void login_take_file(struct login *login, const struct login_file *file, const s
     }
 }
 
+// A login whose name has become an account's must be checked anew. So a copy takes its place.
+static void retire_accounts_names(struct login *login, const struct acls *acls)
+{
+    LIST_FOREACH (&login->users, struct user, link, user) {
+        bool is_accounts = identity_check_file_login(membership_roster(), user->name, NULL) < 0;
+        if (user->base.is_gone || !user->was_admitted || !is_accounts)
+            continue;
+        user->base.is_gone = true;
+        add_user(login,
+                 &(struct credential){
+                     .principal = user->name, .secret = user->secret, .is_hashed = user->is_hashed},
+                 acls);
+    }
+}
+
 void login_set_views(struct login *login, const struct acls *acls)
 {
+    retire_accounts_names(login, acls);
     LIST_FOREACH (&login->users, struct user, link, user)
         api_set_view(&user->base, acls, user->number);
     if (login->identities != NULL)
@@ -486,12 +503,24 @@ static bool enter_as_executor(const struct login *login, struct http_request *r)
                          "An executor must show its MESOS_EXECUTOR_AUTHENTICATION_TOKEN");
 }
 
+static bool check_file_login(struct login *login, struct http_request *r, enum api_realm realm,
+                             const struct credential *given, const struct principal **ret_principal)
+{
+    struct error err;
+    if (!check_user(login, r, realm, given, ret_principal))
+        return false;
+    if (identity_check_file_login(membership_roster(), given->principal, &err) < 0)
+        return refuse_member(login, r, realm, err.text);
+    ((struct user *)map_get(&login->by_name, given->principal))->was_admitted = true;
+    return true;
+}
+
 static bool check_password(struct login *login, struct http_request *r, enum api_realm realm,
                            const struct credential *given, const struct principal **ret_principal)
 {
     const struct principal *named = identities_by_login(login->identities, given);
     if (named == NULL)
-        return check_user(login, r, realm, given, ret_principal);
+        return check_file_login(login, r, realm, given, ret_principal);
     if (login->takes_only_viewers &&
         roster_find_standing(membership_roster(), named->name).rank != RANK_VIEWER)
         return refuse_member(login, r, realm,

@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "api/identity.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -349,12 +350,12 @@ static bool is_revoked(struct http_request *r)
     return realm == API_REALM_READONLY || realm == API_REALM_READWRITE;
 }
 
-// A connection keeps what its handshake has found, so it could outlast the key's entry in the list.
+// A connection keeps what its handshake has found. So it could outlast its key's entry in the list,
+// or wait until its name is somebody else's.
 static bool has_revoked_key(void *ctx, const struct tls_peer *peer)
 {
     const struct api_router *router = ctx;
-    return roster_is_revoked(router->roster, peer->key) ||
-           roster_is_revoked(router->roster, peer->voucher);
+    return identity_check_standing(router->roster, peer, NULL) < 0;
 }
 
 void api_router_close_revoked(struct api_router *router)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// sock_diag(7) finds the caller's socket by the connection's addresses. It names the user who has
-// made that socket, and its cgroup.
+// The caller's socket names the user who has made it, and its cgroup. That cgroup's path tells
+// whether the uid is a user's of this machine.
 
 #include "door/caller.h"
 
@@ -9,12 +9,7 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <limits.h>
-#include <linux/inet_diag.h>
 #include <linux/magic.h>
-#include <linux/rtnetlink.h>
-#include <linux/sock_diag.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -24,77 +19,9 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/socket_owner.h"
 
 // ---- the socket ----
-
-union end {
-    struct sockaddr any;
-    struct sockaddr_in v4;
-    struct sockaddr_in6 v6;
-};
-
-static void put_end(const union end *end, __be32 address[4], __be16 *port)
-{
-    if (end->any.sa_family == AF_INET)
-        memcpy(address, &end->v4.sin_addr, sizeof(end->v4.sin_addr));
-    else
-        memcpy(address, &end->v6.sin6_addr, sizeof(end->v6.sin6_addr));
-    *port = end->any.sa_family == AF_INET ? end->v4.sin_port : end->v6.sin6_port;
-}
-
-enum { ANSWER_SIZE = 8192 };
-
-// Returns the answer's size. The kernel has answered when send() returns.
-static ssize_t ask_kernel(const union end *peer, const union end *own, void *answer)
-{
-    struct {
-        struct nlmsghdr head;
-        struct inet_diag_req_v2 body;
-    } request = {
-        .head = {.nlmsg_len = sizeof(request),
-                 .nlmsg_type = SOCK_DIAG_BY_FAMILY,
-                 .nlmsg_flags = NLM_F_REQUEST},
-        .body = {.sdiag_family = (__u8)peer->any.sa_family,
-                 .sdiag_protocol = IPPROTO_TCP,
-                 .idiag_states = ~0U,
-                 .id.idiag_cookie = {INET_DIAG_NOCOOKIE, INET_DIAG_NOCOOKIE}},
-    };
-    put_end(peer, request.body.id.idiag_src, &request.body.id.idiag_sport);
-    put_end(own, request.body.id.idiag_dst, &request.body.id.idiag_dport);
-    AUTO_CLOSE int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    if (fd < 0 || send(fd, &request, sizeof(request), 0) < 0)
-        return -errno;
-    struct sockaddr_nl sender = {0};
-    socklen_t sender_size = sizeof(sender);
-    ssize_t size =
-        recvfrom(fd, answer, ANSWER_SIZE, MSG_DONTWAIT, (struct sockaddr *)&sender, &sender_size);
-    if (size < 0)
-        return -errno;
-    return sender.nl_pid == 0 ? size : -EPROTO;
-}
-
-static uint64_t find_cgroup(const char *attributes, size_t size)
-{
-    struct rtattr head;
-    uint64_t cgroup = 0;
-    for (size_t at = 0; at + sizeof(head) <= size; at += RTA_ALIGN(head.rta_len)) {
-        memcpy(&head, attributes + at, sizeof(head));
-        if (head.rta_len < sizeof(head) || head.rta_len > size - at)
-            break;
-        if (head.rta_type == INET_DIAG_CGROUP_ID && head.rta_len == RTA_LENGTH(sizeof(cgroup)))
-            memcpy(&cgroup, attributes + at + RTA_LENGTH(0), sizeof(cgroup));
-    }
-    return cgroup;
-}
-
-// A socket that its process has closed has no inode, and the kernel may report it as root's. If the
-// connection is gone, the kernel reports a listener on the same port, or a new attempt to connect.
-static bool is_open_connection(const struct inet_diag_msg *found)
-{
-    bool is_connected = found->idiag_state == TCP_ESTABLISHED ||
-                        found->idiag_state == TCP_FIN_WAIT1 || found->idiag_state == TCP_FIN_WAIT2;
-    return is_connected && found->idiag_inode != 0;
-}
 
 static int refuse_closed(struct error *err)
 {
@@ -103,30 +30,21 @@ static int refuse_closed(struct error *err)
 
 int caller_find(int fd, struct caller *ret_caller, struct error *err)
 {
-    union end peer = {0}, own = {0};
+    union socket_end peer = {0}, own = {0};
     socklen_t peer_size = sizeof(peer), own_size = sizeof(own);
     if (getpeername(fd, &peer.any, &peer_size) < 0 || getsockname(fd, &own.any, &own_size) < 0)
         return refuse_closed(err);
-    char answer[ANSWER_SIZE];
-    ssize_t size = ask_kernel(&peer, &own, answer);
-    if (size < 0)
-        return error_errno(err, (int)size,
-                           "The kernel does not tell the door who calls (sock_diag)");
-    struct nlmsghdr head;
-    struct inet_diag_msg found;
-    const size_t start = NLMSG_SPACE(sizeof(found));
-    if ((size_t)size < start)
+    struct socket_owner owner;
+    int r = socket_owner_find(&peer, &own, &owner);
+    if (r == -ENOTCONN)
         return refuse_closed(err);
-    memcpy(&head, answer, sizeof(head));
-    memcpy(&found, answer + NLMSG_HDRLEN, sizeof(found));
-    if (head.nlmsg_type != SOCK_DIAG_BY_FAMILY || !is_open_connection(&found))
-        return refuse_closed(err);
+    if (r < 0)
+        return error_errno(err, r, "The kernel does not tell the door who calls (sock_diag)");
     // Another user's connection can have these addresses only after ours has been reset. So if ours
     // still stands, the socket that was found is its other end.
     if (getpeername(fd, &peer.any, &peer_size) < 0)
         return refuse_closed(err);
-    *ret_caller = (struct caller){.uid = found.idiag_uid,
-                                  .cgroup = find_cgroup(answer + start, (size_t)size - start)};
+    *ret_caller = (struct caller){.uid = owner.uid, .cgroup = owner.cgroup};
     return 0;
 }
 
@@ -213,15 +131,34 @@ static const char *find_mount(void)
 }
 
 // The caller frees it.
-static char *find_own_path(void)
+static char *find_own_path(const char *own_cgroups)
 {
-    AUTO_FREE char *text = NULL;
-    size_t size;
-    if (file_read("/proc/self/cgroup", OWN_FILE_SIZE_MAX, &text, &size, NULL) < 0)
-        return mem_strdup("");
-    const char *line = text_starts_with(text, "0::") ? text : strstr(text, "\n0::");
+    const char *line =
+        text_starts_with(own_cgroups, "0::") ? own_cgroups : strstr(own_cgroups, "\n0::");
     const char *path = line != NULL ? strchr(line, '/') : NULL;
     return path != NULL ? mem_strndup(path, strcspn(path, "\n")) : mem_strdup("");
+}
+
+// Before Linux 5.15, all sockets report the root cgroup once net_cls or net_prio of version 1 is in
+// use. Where the door has a cgroup of its own, so have the users.
+static bool may_be_hidden(const char *path, const char *own_path, const char *own_cgroups)
+{
+    if (path[strspn(path, "/")] != '\0' || own_path[strspn(own_path, "/")] == '\0')
+        return false;
+    return strstr(own_cgroups, "net_cls") != NULL || strstr(own_cgroups, "net_prio") != NULL;
+}
+
+int caller_check_path(const char *path, const char *own_cgroups, struct error *err)
+{
+    AUTO_FREE char *own_path = find_own_path(own_cgroups);
+    if (may_be_hidden(path, own_path, own_cgroups))
+        return error_set(err, -EPERM,
+                         "The caller shows the root cgroup, as all do if an old kernel uses "
+                         "net_cls or net_prio, so it may be a container");
+    if (caller_path_is_shared(path, own_path))
+        return error_set(err, -EPERM, "The caller runs in a task, a container or a daemon (%s)",
+                         path);
+    return 0;
 }
 
 int caller_check_cgroup(uint64_t cgroup, struct error *err)
@@ -233,9 +170,9 @@ int caller_check_cgroup(uint64_t cgroup, struct error *err)
     buf_puts(&path, mount);
     if (!search(&path, cgroup, 0))
         return error_set(err, -EPERM, "The door cannot find the caller's cgroup");
-    AUTO_FREE char *own_path = find_own_path();
-    if (caller_path_is_shared(path.data + strlen(mount), own_path))
-        return error_set(err, -EPERM, "The caller runs in a task, a container or a daemon (%s)",
-                         path.data + strlen(mount));
-    return 0;
+    AUTO_FREE char *own_cgroups = NULL;
+    size_t size;
+    (void)file_read("/proc/self/cgroup", OWN_FILE_SIZE_MAX, &own_cgroups, &size, NULL);
+    return caller_check_path(path.data + strlen(mount), own_cgroups != NULL ? own_cgroups : "",
+                             err);
 }

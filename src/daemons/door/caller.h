@@ -21,5 +21,8 @@ int caller_find(int fd, struct caller *ret_caller, struct error *err);
 // Whether a process in the cgroup `path` is a container's, a task's, or a daemon's that fetches for
 // others. What `path` shares with `own_path` does not count, since the door may run in a container.
 bool caller_path_is_shared(const char *path, const char *own_path);
-// Returns -EPERM if a caller in this cgroup must not count as her uid. It may block.
+// Returns -EPERM if a caller in the cgroup `path` must not count as her uid. `own_cgroups` is the
+// text of the door's /proc/self/cgroup.
+int caller_check_path(const char *path, const char *own_cgroups, struct error *err);
+// The same for a cgroup's id. It may block.
 int caller_check_cgroup(uint64_t cgroup, struct error *err);

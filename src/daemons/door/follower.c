@@ -56,7 +56,6 @@ static void take_success(struct follower *f, int64_t pause_ns)
     f->trouble.code = 0;
     f->failures = 0;
     f->pause_ns = PAUSE_MIN_NS;
-    door_set_removed(f->door, false);
     env_timer_set(f->door->env, &f->timer, pause_ns);
 }
 

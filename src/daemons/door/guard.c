@@ -2,8 +2,7 @@
 
 #include "door/guard.h"
 
-#include <arpa/inet.h>
-
+#include "base/host.h"
 #include "base/text.h"
 #include "net/address.h"
 #include "net/errand_name.h"
@@ -12,15 +11,8 @@
 static bool is_loopback(const char *host)
 {
     struct address address;
-    struct in_addr v4;
-    struct in6_addr v6;
-    if (address_parse(host, ADDRESS_PORT_MASTER, &address, NULL) < 0)
-        return false;
-    if (inet_pton(AF_INET, address.host, &v4) == 1)
-        return ntohl(v4.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
-    if (inet_pton(AF_INET6, address.host, &v6) == 1)
-        return IN6_IS_ADDR_LOOPBACK(&v6);
-    return text_is_equal_nocase(address.host, "localhost");
+    return address_parse(host, ADDRESS_PORT_MASTER, &address, NULL) == 0 &&
+           host_is_loopback(address.host);
 }
 
 const char *guard_find_page(const struct http_request *r)

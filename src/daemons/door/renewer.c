@@ -5,6 +5,7 @@
 //
 //   due -> find the address, if the old one is gone -> sign the request -> ask the leader
 
+#include <arpa/inet.h>
 #include <string.h>
 
 #include "base/arena.h"
@@ -21,7 +22,7 @@
 #define PAUSE_MAX_NS (60 * NS_PER_S)
 #define NEW_AUTHORITY_NS (3 * NS_PER_S) // the machines spread their requests over this time
 
-enum { CLOCKS_APART_MAX_S = 60 };
+enum { CLOCKS_APART_MAX_S = 60, ADDRESSES_MAX = 8 };
 
 struct plan {
     int64_t at;         // when it is due, in seconds since 1970
@@ -29,10 +30,16 @@ struct plan {
     int64_t forced_at;  // monotonic; when it is due whatever its dates are. 0: never
 };
 
+struct addresses {
+    struct sockaddr_in items[ADDRESSES_MAX];
+    size_t count;
+};
+
 struct signing {
     struct env_work work;
     struct renewer *renewer;
     char *key, *request;
+    char *bare_request; // names no hosts
     struct pki_hosts hosts;
     struct error err;
 };
@@ -45,12 +52,17 @@ struct renewer {
     int64_t renewed_at; // monotonic
     bool is_refused;    // a master has refused own_trust since the last renewal
     struct error trouble;
+    struct error lack;     // a new certificate lacks the machine's address
+    int64_t lack_pause_ns; // until it asks for that again
+    struct addresses seen; // at the last look
+    bool omits_seen;       // a site's authority may forbid one of them
     // The attempt.
     enum member_kind kind;
+    bool has_new_roster;
     char address[PKI_HOST_SIZE];
     struct own_address_search *search;
     struct signing *signing;
-    char *body;
+    char *body, *bare_body;
     struct errand *errand;
 };
 
@@ -65,8 +77,31 @@ static struct pki_facts read_facts(const struct door *door, enum member_kind kin
 
 static void force(struct renewer *n, enum member_kind kind, int64_t delay_ns)
 {
-    if (n->door->keys[kind] != NULL && n->plans[kind].forced_at == 0)
-        n->plans[kind].forced_at = env_now(n->door->env).mono + delay_ns;
+    struct plan *plan = &n->plans[kind];
+    int64_t at = env_now(n->door->env).mono + delay_ns;
+    if (n->door->keys[kind] != NULL && (plan->forced_at == 0 || at < plan->forced_at))
+        plan->forced_at = at;
+}
+
+static void force_both(struct renewer *n)
+{
+    force(n, MEMBER_KIND_MASTER, 0);
+    force(n, MEMBER_KIND_AGENT, 0);
+}
+
+// Whether the certificate of that kind is for this name or address.
+static bool names_host(const struct door *door, enum member_kind kind, const char *host)
+{
+    AUTO_FREE struct pki_hosts *hosts = mem_zalloc(sizeof(*hosts));
+    struct in6_addr ip;
+    char spelled[INET6_ADDRSTRLEN];
+    if (inet_pton(AF_INET6, host, &ip) == 1)
+        host = inet_ntop(AF_INET6, &ip, spelled, sizeof(spelled));
+    (void)pki_read_hosts(door->certificates[kind], hosts, NULL);
+    for (size_t i = 0; i < hosts->count; i++)
+        if (text_is_equal_nocase(hosts->names[i], host))
+            return true;
+    return false;
 }
 
 // It is due after a quarter to a third of its life.
@@ -86,6 +121,7 @@ void renewer_on_roster(struct renewer *n)
 {
     struct door *door = n->door;
     const char *signer = roster_message(door->roster)->authorities[0];
+    n->has_new_roster = true;
     for (enum member_kind kind = 0; kind < MEMBER_KIND_PERSON; kind++) {
         if (door->keys[kind] == NULL)
             continue;
@@ -111,6 +147,38 @@ static bool has_moved(const struct door *door)
     if (door->machine.address_is_given)
         return false;
     return !own_address_is_here(door->machine.address) && own_address_guess(other);
+}
+
+// An address that the operator has given stands alone.
+static struct addresses list_addresses(const struct door *door)
+{
+    struct addresses all = {0};
+    if (!door->machine.address_is_given)
+        all.count = own_address_list(all.items, ADDRESSES_MAX);
+    return all;
+}
+
+static bool has_address(const struct addresses *all, struct in_addr ip)
+{
+    for (size_t i = 0; i < all->count; i++)
+        if (all->items[i].sin_addr.s_addr == ip.s_addr)
+            return true;
+    return false;
+}
+
+// A lost address may come back after the door has dropped it, and the agent may still announce it.
+static void notice_new_addresses(struct renewer *n)
+{
+    const struct addresses present = list_addresses(n->door);
+    for (size_t i = 0; i < present.count; i++) {
+        char text[INET_ADDRSTRLEN];
+        const struct in_addr *ip = &present.items[i].sin_addr;
+        if (has_address(&n->seen, *ip))
+            continue;
+        if (!names_host(n->door, MEMBER_KIND_AGENT, inet_ntop(AF_INET, ip, text, sizeof(text))))
+            force_both(n);
+    }
+    n->seen = present;
 }
 
 static bool is_due(const struct renewer *n, enum member_kind kind, struct instant now)
@@ -162,6 +230,27 @@ static int take_certificate(struct renewer *n, const char *certificate, struct e
     return 0;
 }
 
+// The leader leaves out an address that it lists for another machine, which may have yet to move.
+static void check_address(struct renewer *n)
+{
+    const struct door *door = n->door;
+    if (names_host(door, n->kind, door->machine.address)) {
+        n->lack.code = 0;
+        n->lack_pause_ns = PAUSE_MIN_NS;
+        return;
+    }
+    bool is_new = n->lack.code == 0;
+    error_set(&n->lack, -1,
+              "The certificate lacks this machine's address %s, which another machine holds: see "
+              "`mesos machine list`",
+              door->machine.address);
+    if (is_new)
+        log_warning("%s", n->lack.text);
+    force(n, n->kind, n->lack_pause_ns);
+    if (2 * n->lack_pause_ns <= PAUSE_MAX_NS)
+        n->lack_pause_ns *= 2;
+}
+
 static void succeed(struct renewer *n)
 {
     struct door *door = n->door;
@@ -170,10 +259,12 @@ static void succeed(struct renewer *n)
         log_warning("This machine's address has changed from %s to %s", door->machine.address,
                     n->address);
         text_format(door->machine.address, sizeof(door->machine.address), "%s", n->address);
-        force(n, MEMBER_KIND_MASTER, 0);
-        force(n, MEMBER_KIND_AGENT, 0);
+        force_both(n);
     }
     plan_next(n, n->kind, true);
+    if (n->has_new_roster)
+        renewer_on_roster(n); // the leader may have signed before it
+    check_address(n);
     n->trouble.code = 0;
     n->is_refused = false;
     n->pause_ns = PAUSE_MIN_NS;
@@ -196,11 +287,12 @@ static char *find_certificate(const char *text)
 
 // ---- asking ----
 
-static void ask(struct renewer *n, struct tls_trust *trust, const struct address *only,
+static void ask(struct renewer *n, const char *body, struct tls_trust *trust,
+                const struct address *only,
                 void (*on_result)(void *ctx, const struct errand_result *result))
 {
     const struct errand_order order = {.target = "/meseta/renew",
-                                       .body = n->body,
+                                       .body = body,
                                        .trust = trust,
                                        .only = only,
                                        .patience_ns = PATIENCE_NS,
@@ -221,8 +313,9 @@ static void on_strangers_result(void *ctx, const struct errand_result *result)
 }
 
 // A machine that was off for long may know only standbys. They give the roster only for a good
-// certificate, and only the unknown leader gives that. So the door asks it without checks, which is
-// safe since the request holds no secret. The certificate serves only to get the roster.
+// certificate, and only the unknown leader gives that. So the door asks it without checks. That
+// request names no hosts, so whoever sends it again changes none. The certificate serves only to
+// get the roster.
 static bool ask_stranger(struct renewer *n, const char *location)
 {
     struct address leader;
@@ -233,7 +326,7 @@ static bool ask_stranger(struct renewer *n, const char *location)
         return false;
     if (tls_trust_new(&(struct tls_trust_options){.checks_nothing = true}, &trust, NULL) < 0)
         return false;
-    ask(n, trust, &leader, on_strangers_result);
+    ask(n, n->bare_body, trust, &leader, on_strangers_result);
     tls_trust_release(trust);
     return true;
 }
@@ -245,6 +338,7 @@ static void on_result(void *ctx, const struct errand_result *result)
     n->errand = NULL;
     if (result->status == 0 && ask_stranger(n, result->location))
         return;
+    n->omits_seen = result->status == 400;
     if (result->status == 403)
         door_set_removed(n->door, true);
     if (result->status != 200) {
@@ -264,7 +358,8 @@ static void sign(struct env_work *work)
     const char *hosts[PKI_HOSTS_MAX];
     for (size_t i = 0; i < s->hosts.count; i++)
         hosts[i] = s->hosts.names[i];
-    (void)pki_make_request(s->key, hosts, s->hosts.count, &s->request, &s->err);
+    if (pki_make_request(s->key, NULL, 0, &s->bare_request, &s->err) == 0)
+        (void)pki_make_request(s->key, hosts, s->hosts.count, &s->request, &s->err);
 }
 
 static void drop_signing(struct env_work *work)
@@ -272,7 +367,20 @@ static void drop_signing(struct env_work *work)
     struct signing *s = CONTAINER_OF(work, struct signing, work);
     mem_free(s->key);
     mem_free(s->request);
+    mem_free(s->bare_request);
     mem_free(s);
+}
+
+static void set_body(char **body, const char *request)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    json_begin(&w, &text);
+    json_object_open(&w);
+    json_key_string(&w, "request", request);
+    json_object_close(&w);
+    mem_free(*body);
+    *body = buf_take(&text);
 }
 
 static void on_signed(struct env_work *work)
@@ -281,19 +389,22 @@ static void on_signed(struct env_work *work)
     struct renewer *n = s->renewer;
     n->signing = NULL;
     if (s->request != NULL) {
-        AUTO_BUF struct buf body = BUF_INIT;
-        struct json_writer w;
-        json_begin(&w, &body);
-        json_object_open(&w);
-        json_key_string(&w, "request", s->request);
-        json_object_close(&w);
-        mem_free(n->body);
-        n->body = buf_take(&body);
-        ask(n, n->door->bare_trust, NULL, on_result);
+        set_body(&n->body, s->request);
+        set_body(&n->bare_body, s->bare_request);
+        ask(n, n->body, n->door->bare_trust, NULL, on_result);
     } else {
         fail(n, s->err.text);
     }
     drop_signing(work);
+}
+
+static void add_host(struct pki_hosts *hosts, const char *host)
+{
+    for (size_t i = 0; i < hosts->count; i++)
+        if (text_is_equal_nocase(hosts->names[i], host))
+            return;
+    if (hosts->count < PKI_HOSTS_MAX)
+        text_format(hosts->names[hosts->count++], PKI_HOST_SIZE, "%s", host);
 }
 
 // The address comes first. The other hosts stay, but for addresses that the machine has lost.
@@ -302,20 +413,23 @@ static void list_hosts(const struct renewer *n, struct pki_hosts *hosts)
     const struct door *door = n->door;
     AUTO_FREE struct pki_hosts *former = mem_zalloc(sizeof(*former));
     (void)pki_read_hosts(door->certificates[n->kind], former, NULL);
-    text_format(hosts->names[hosts->count++], PKI_HOST_SIZE, "%s", n->address);
-    for (size_t i = 0; i < former->count && hosts->count < PKI_HOSTS_MAX; i++) {
+    add_host(hosts, n->address);
+    for (size_t i = 0; i < former->count; i++) {
         const char *host = former->names[i];
         bool is_ip = host[strspn(host, "0123456789.")] == '\0';
-        if (!text_is_equal_nocase(host, n->address) && (!is_ip || own_address_is_here(host)))
-            text_format(hosts->names[hosts->count++], PKI_HOST_SIZE, "%s", host);
+        if (!is_ip || own_address_is_here(host))
+            add_host(hosts, host);
+    }
+    for (size_t i = 0; i < n->seen.count && !n->omits_seen; i++) {
+        char text[INET_ADDRSTRLEN];
+        add_host(hosts, inet_ntop(AF_INET, &n->seen.items[i].sin_addr, text, sizeof(text)));
     }
 }
 
-static void on_address(void *ctx, const char *ip)
+static void begin_signing(struct renewer *n, const char *address)
 {
-    struct renewer *n = ctx;
-    n->search = NULL;
-    text_format(n->address, sizeof(n->address), "%s", ip != NULL ? ip : n->door->machine.address);
+    text_format(n->address, sizeof(n->address), "%s", address);
+    n->has_new_roster = false;
     struct signing *s = mem_zalloc(sizeof(*s));
     s->work = (struct env_work){.run = sign, .done = on_signed, .drop = drop_signing};
     s->renewer = n;
@@ -325,20 +439,32 @@ static void on_address(void *ctx, const char *ip)
     env_work_start(n->door->env, ENV_POOL_SECRETS, &s->work);
 }
 
+// A guess could take the address of a bridge, while the network is gone for a moment.
+static void on_route(void *ctx, const char *source)
+{
+    struct renewer *n = ctx;
+    n->search = NULL;
+    if (source != NULL)
+        begin_signing(n, source);
+    else
+        fail(n, "this machine has lost its address, and no route leads to a master");
+}
+
 static void on_timer(struct timer *timer, struct instant now)
 {
     struct renewer *n = CONTAINER_OF(timer, struct renewer, timer);
     struct door *door = n->door;
     n->kind = door->machine.kind;
+    notice_new_addresses(n);
     if (has_moved(door)) {
         AUTO_FREE char *masters = membership_list_masters(door->roster);
-        n->search = own_address_search(door->env, masters, on_address, n);
+        n->search = own_address_search_route(door->env, masters, on_route, n);
         return;
     }
     if (!is_due(n, n->kind, now))
         n->kind = MEMBER_KIND_AGENT;
     if (is_due(n, n->kind, now)) {
-        on_address(n, NULL);
+        begin_signing(n, door->machine.address);
         return;
     }
     n->trouble.code = 0;
@@ -349,28 +475,24 @@ static void on_timer(struct timer *timer, struct instant now)
 
 const char *renewer_trouble(const struct renewer *n)
 {
-    return n->trouble.code != 0 ? n->trouble.text : NULL;
-}
-
-// An operator may have written another address into machine.json.
-static bool names_address(const struct door *door, enum member_kind kind)
-{
-    AUTO_FREE struct pki_hosts *hosts = mem_zalloc(sizeof(*hosts));
-    (void)pki_read_hosts(door->certificates[kind], hosts, NULL);
-    return hosts->count > 0 && text_is_equal_nocase(hosts->names[0], door->machine.address);
+    if (n->trouble.code != 0)
+        return n->trouble.text;
+    return n->lack.code != 0 ? n->lack.text : NULL;
 }
 
 struct renewer *renewer_new(struct door *door)
 {
     struct renewer *n = mem_zalloc(sizeof(*n));
     n->door = door;
-    n->pause_ns = PAUSE_MIN_NS;
+    n->pause_ns = n->lack_pause_ns = PAUSE_MIN_NS;
+    n->seen = list_addresses(door);
     n->timer.run = on_timer;
     for (enum member_kind kind = 0; kind < MEMBER_KIND_PERSON; kind++) {
         if (door->keys[kind] == NULL)
             continue;
         plan_next(n, kind, false);
-        if (!names_address(door, kind))
+        // An operator may have written another address into machine.json.
+        if (!names_host(door, kind, door->machine.address))
             force(n, kind, 0);
     }
     renewer_on_roster(n);
@@ -385,5 +507,6 @@ void renewer_free(struct renewer *n)
     env_work_forget(n->signing != NULL ? &n->signing->work : NULL);
     errand_cancel(n->errand);
     mem_free(n->body);
+    mem_free(n->bare_body);
     mem_free(n);
 }

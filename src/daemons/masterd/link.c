@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "masterd/access/secure.h"
 #include "masterd/move/old_agents.h"
 #include "net/http_origin.h"
 #include "net/link.h"
@@ -358,7 +359,7 @@ static void accept_link(void *ctx, struct http_request *r)
                           "cluster join` on its machine");
         return;
     }
-    if (!master_require_recovery(server, r))
+    if (!master_require_recovery(server, r) || !master_require_listed_agent(server, r))
         return;
     static const struct link_callbacks callbacks = {.on_frame = on_frame, .on_close = on_close};
     struct agent_link *l = mem_zalloc(sizeof(*l));

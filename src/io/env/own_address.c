@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/fd.h"
+#include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -20,16 +21,10 @@
 
 // ---- the kernel ----
 
-bool own_address_is_loopback(const char *ip)
-{
-    return text_starts_with(ip, "127.") || text_starts_with(ip, "::ffff:127.") ||
-           strcmp(ip, "::1") == 0;
-}
-
 bool own_address_is_here(const char *ip)
 {
     struct ifaddrs *all;
-    bool is_found = own_address_is_loopback(ip);
+    bool is_found = host_is_loopback(ip);
     if (is_found || getifaddrs(&all) != 0)
         return is_found;
     for (const struct ifaddrs *a = all; a != NULL && !is_found; a = a->ifa_next) {
@@ -50,7 +45,7 @@ size_t own_address_list(struct sockaddr_in ret_addresses[], size_t count_max)
     for (const struct ifaddrs *a = all; a != NULL && count < count_max; a = a->ifa_next) {
         char ip[INET_ADDRSTRLEN];
         if (a->ifa_addr != NULL && a->ifa_addr->sa_family == AF_INET &&
-            uv_ip_name(a->ifa_addr, ip, sizeof(ip)) == 0 && !own_address_is_loopback(ip))
+            uv_ip_name(a->ifa_addr, ip, sizeof(ip)) == 0 && !host_is_loopback(ip))
             memcpy(&ret_addresses[count++], a->ifa_addr, sizeof(ret_addresses[0]));
     }
     freeifaddrs(all);
@@ -104,7 +99,7 @@ static bool find_on_interface(const struct ifaddrs *all, const char *name,
             continue;
         if ((a->ifa_flags & IFF_RUNNING) == 0 || (name != NULL && strcmp(a->ifa_name, name) != 0))
             continue;
-        if (uv_ip_name(a->ifa_addr, ip, sizeof(ip)) != 0 || own_address_is_loopback(ip) ||
+        if (uv_ip_name(a->ifa_addr, ip, sizeof(ip)) != 0 || host_is_loopback(ip) ||
             text_starts_with(ip, "169.254."))
             continue;
         memcpy(ret_ip, ip, sizeof(ip));
@@ -131,6 +126,7 @@ struct own_address_search {
     struct env_work work;
     char *name; // of own_address_wait, or NULL
     char *peers;
+    bool is_only_by_route;
     struct own_address found; // `ip` is "" if the names gave none
     struct timer patience;
     own_address_fn *on_found;
@@ -145,20 +141,19 @@ static bool resolve(const char *name, char ret_ip[INET_ADDRSTRLEN])
     if (getaddrinfo(name, NULL, &hints, &all) != 0)
         return false;
     for (const struct addrinfo *a = all; a != NULL; a = a->ai_next)
-        if (uv_ip_name(a->ai_addr, ret_ip, INET_ADDRSTRLEN) == 0 &&
-            !own_address_is_loopback(ret_ip))
+        if (uv_ip_name(a->ai_addr, ret_ip, INET_ADDRSTRLEN) == 0 && !host_is_loopback(ret_ip))
             break;
     freeaddrinfo(all);
     return true;
 }
 
-static bool find_towards(char *peers, char ret_ip[INET_ADDRSTRLEN])
+static bool find_towards(char *peers, bool takes_loopback, char ret_ip[INET_ADDRSTRLEN])
 {
     for (char *host; (host = strsep(&peers, ",")) != NULL;) {
         char peer[INET_ADDRSTRLEN], source[INET_ADDRSTRLEN];
         host[strcspn(host, ":")] = '\0';
         if (host[0] != '\0' && resolve(host, peer) && find_source(peer, source) &&
-            !own_address_is_loopback(source)) {
+            (takes_loopback || !host_is_loopback(source))) {
             memcpy(ret_ip, source, sizeof(source));
             return true;
         }
@@ -170,14 +165,14 @@ static void ask_names(struct env_work *work)
 {
     struct own_address_search *s = CONTAINER_OF(work, struct own_address_search, work);
     char *named = s->found.named_ip, name[NI_MAXHOST] = "", ip[INET_ADDRSTRLEN];
-    if (s->name != NULL && resolve(s->name, named) && !own_address_is_loopback(named)) {
+    if (s->name != NULL && resolve(s->name, named) && !host_is_loopback(named)) {
         memcpy(s->found.ip, named, INET_ADDRSTRLEN);
         return;
     }
-    if (find_towards(s->peers, s->found.ip))
+    if (find_towards(s->peers, s->is_only_by_route, s->found.ip) || s->is_only_by_route)
         return;
     if (gethostname(name, sizeof(name) - 1) == 0 && !text_is_equal(name, s->name) &&
-        resolve(name, ip) && !own_address_is_loopback(ip) && own_address_is_here(ip))
+        resolve(name, ip) && !host_is_loopback(ip) && own_address_is_here(ip))
         memcpy(s->found.ip, ip, sizeof(ip));
 }
 
@@ -206,7 +201,8 @@ static void on_asked(struct env_work *work)
     struct own_address_search *s = CONTAINER_OF(work, struct own_address_search, work);
     char *ip = s->found.ip;
     env_timer_cancel(work->env, &s->patience);
-    s->on_found(s->ctx, ip[0] != '\0' || own_address_guess(ip) ? ip : NULL);
+    bool is_found = ip[0] != '\0' || (!s->is_only_by_route && own_address_guess(ip));
+    s->on_found(s->ctx, is_found ? ip : NULL);
     drop(work);
 }
 
@@ -217,14 +213,17 @@ static void on_patience_over(struct timer *timer, struct instant now)
     own_address_fn *tell = s->on_found;
     void *ctx = s->ctx;
     char ip[INET_ADDRSTRLEN];
+    bool is_found = !s->is_only_by_route && own_address_guess(ip);
     env_work_forget(&s->work);
-    tell(ctx, own_address_guess(ip) ? ip : NULL);
+    tell(ctx, is_found ? ip : NULL);
 }
 
-struct own_address_search *own_address_search(struct env *env, const char *peers,
-                                              own_address_fn *on_found, void *ctx)
+static struct own_address_search *start_search(struct env *env, const char *peers,
+                                               bool is_only_by_route, own_address_fn *on_found,
+                                               void *ctx)
 {
     struct own_address_search *s = search_new(NULL, peers);
+    s->is_only_by_route = is_only_by_route;
     s->work.done = on_asked;
     s->patience.run = on_patience_over;
     s->on_found = on_found;
@@ -232,6 +231,18 @@ struct own_address_search *own_address_search(struct env *env, const char *peers
     env_work_start(env, ENV_POOL_NAMES, &s->work);
     env_timer_set(env, &s->patience, PATIENCE_NS);
     return s;
+}
+
+struct own_address_search *own_address_search(struct env *env, const char *peers,
+                                              own_address_fn *on_found, void *ctx)
+{
+    return start_search(env, peers, false, on_found, ctx);
+}
+
+struct own_address_search *own_address_search_route(struct env *env, const char *peers,
+                                                    own_address_fn *on_found, void *ctx)
+{
+    return start_search(env, peers, true, on_found, ctx);
 }
 
 void own_address_forget(struct own_address_search *s)

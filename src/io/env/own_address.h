@@ -15,7 +15,6 @@
 
 #include "env/env.h"
 
-bool own_address_is_loopback(const char *ip);
 bool own_address_is_here(const char *ip); // whether an interface has it; true for loopback
 // Finds up to `count_max` IPv4 addresses of the machine, without loopback. Returns their number.
 size_t own_address_list(struct sockaddr_in ret_addresses[], size_t count_max);
@@ -29,6 +28,9 @@ struct own_address_search;
 typedef void own_address_fn(void *ctx, const char *ip); // NULL: the machine has only loopback
 struct own_address_search *own_address_search(struct env *env, const char *peers,
                                               own_address_fn *on_found, void *ctx);
+// Tries only 1, and takes loopback too. The callback gets NULL if no route leads to a peer.
+struct own_address_search *own_address_search_route(struct env *env, const char *peers,
+                                                    own_address_fn *on_found, void *ctx);
 // Cancels a search whose callback has not run yet. Accepts NULL.
 void own_address_forget(struct own_address_search *search);
 

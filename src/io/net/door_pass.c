@@ -16,7 +16,8 @@
 #include "net/membership.h"
 #include "wire/json_tree.h"
 
-enum { PATIENCE_S = 15, BODY_SIZE_MAX = 64 * 1024 };
+// The door may wait 10 s for its name service, and then 20 s for an election.
+enum { PATIENCE_S = 35, BODY_SIZE_MAX = 64 * 1024 };
 
 static int connect_to_door(const char *folder, int fd)
 {

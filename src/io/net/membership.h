@@ -94,6 +94,8 @@ const struct roster *membership_roster(void);
 const char *membership_folder(void); // NULL likewise
 // The roster's entry of this machine. NULL: it is no master, or no longer one.
 const Meseta__Roster__Roster__Master *membership_own_master(void);
+// Whether the roster in the folder lists this master's key, so that a restart would know it.
+bool membership_folder_lists_master(const char *key);
 // For the leading master: its newest roster, as JSON, counts at once for its gate, its links and
 // its TLS. The file is ignored from then on, since it can only lag behind.
 int membership_take_roster(const char *text, size_t size, struct error *err);

@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "net/door_pass.h"
@@ -72,12 +73,6 @@ char *const *membership_make_defaults(struct arena *arena, char *const environme
     return defaults;
 }
 
-static bool is_loopback(const char *host)
-{
-    return text_is_equal_nocase(host, "localhost") || text_starts_with(host, "127.") ||
-           strcmp(host, "::1") == 0;
-}
-
 // `listed` is the master's address or its service's, and may be NULL.
 static bool means(const struct address *given, const Meseta__Roster__Roster__Master *master,
                   const char *listed, bool is_on_master)
@@ -88,7 +83,7 @@ static bool means(const struct address *given, const Meseta__Roster__Roster__Mas
         return false;
     if (text_is_equal_nocase(given->host, own.host))
         return true;
-    if (is_loopback(given->host))
+    if (host_is_loopback(given->host))
         return is_on_master; // elsewhere it is another program, such as mesos-local
     for (size_t i = 0; i < master->n_hosts; i++)
         if (text_is_equal_nocase(given->host, master->hosts[i]))

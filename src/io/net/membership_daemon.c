@@ -35,7 +35,8 @@ static struct {
     struct roster *roster;
     char *certificate, *key;
     struct buf fingerprint;
-    bool ignores_file; // membership_take_roster was called
+    bool ignores_file;          // membership_take_roster was called
+    struct buf masters_in_file; // their keys, each followed by a space
     uint64_t stamp;
     struct timer timer;
     struct look *look; // under way, or NULL
@@ -100,6 +101,10 @@ static int take_files(struct look *look)
     mem_free(own.key);
     own.certificate = TAKE_PTR(look->certificate);
     own.key = TAKE_PTR(look->key);
+    const Meseta__Roster__Roster *message = roster_message(look->roster);
+    buf_clear(&own.masters_in_file);
+    for (size_t i = 0; i < message->n_masters; i++)
+        buf_printf(&own.masters_in_file, "%s ", message->masters[i]->key);
     if (own.roster == NULL)
         own.roster = TAKE_PTR(look->roster);
     else if (!own.ignores_file)
@@ -184,6 +189,7 @@ void membership_stop(void)
     mem_free(own.certificate);
     mem_free(own.key);
     buf_free(&own.fingerprint);
+    buf_free(&own.masters_in_file);
     memset(&own, 0, sizeof(own));
 }
 
@@ -200,6 +206,11 @@ const char *membership_folder(void)
 const Meseta__Roster__Roster__Master *membership_own_master(void)
 {
     return own.roster != NULL ? roster_find_master(own.roster, own.fingerprint.data) : NULL;
+}
+
+bool membership_folder_lists_master(const char *key)
+{
+    return own.folder != NULL && strstr(own.masters_in_file.data, key) != NULL;
 }
 
 int membership_take_roster(const char *text, size_t size, struct error *err)

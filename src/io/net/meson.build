@@ -39,6 +39,7 @@ net_lib = static_library('meseta-net', files(
     'known_head.c', 'request_read.c',
     'response.c',
     'server.c',
+    'socket_owner.c',
     'tls.c', 'tls_identity.c', 'tls_keystore.c', 'tls_session.c', 'tls_settings.c', 'tls_trust.c',
     'transport.c',
     'transport_connect.c',

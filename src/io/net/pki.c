@@ -16,7 +16,12 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-enum { DAY_S = 24 * 3600, AUTHORITY_LIFETIME_S = 3650 * DAY_S, SECURITY_BITS_MIN = 112 };
+enum {
+    DAY_S = 24 * 3600,
+    AUTHORITY_LIFETIME_S = 3650 * DAY_S,
+    SECURITY_BITS_MIN = 112,
+    TRIAL_HOSTS_MAX = 256
+};
 
 #define DEFINE_CLEANUP(type)                                                                       \
     static void free_##type(type **object) /* NOLINT(bugprone-macro-parentheses) */                \
@@ -147,11 +152,17 @@ int pki_make_key(char **ret_key, struct error *err)
     return 0;
 }
 
+int pki_fingerprint_x509(const X509 *certificate, char ret_fingerprint[PKI_FINGERPRINT_SIZE],
+                         struct error *err)
+{
+    return hash_public_key(X509_get_X509_PUBKEY(certificate), ret_fingerprint, err);
+}
+
 int pki_fingerprint(const char *pem, char ret_fingerprint[PKI_FINGERPRINT_SIZE], struct error *err)
 {
     OWNED(X509) *certificate = parse_certificate(pem);
     if (certificate != NULL)
-        return hash_public_key(X509_get_X509_PUBKEY(certificate), ret_fingerprint, err);
+        return pki_fingerprint_x509(certificate, ret_fingerprint, err);
     OWNED(X509_REQ) *request = parse_request(pem);
     OWNED(EVP_PKEY) *key = request != NULL ? X509_REQ_get_pubkey(request) : parse_key(pem);
     ERR_clear_error();
@@ -337,6 +348,63 @@ static bool describe_member(X509 *certificate, X509 *issuer, const struct pki_or
            add_extension(certificate, issuer, NID_authority_key_identifier, "keyid,issuer");
 }
 
+static int verify(X509 *certificate, X509 *authority, int purpose, int64_t now, struct error *err)
+{
+    OWNED(X509_STORE) *store = X509_STORE_new();
+    OWNED(X509_STORE_CTX) *context = X509_STORE_CTX_new();
+    if (X509_STORE_add_cert(store, authority) != 1 ||
+        X509_STORE_CTX_init(context, store, certificate, NULL) != 1 ||
+        X509_STORE_CTX_set_purpose(context, purpose) != 1)
+        return fail(err, "check a certificate");
+    X509_STORE_CTX_set_flags(context, X509_V_FLAG_PARTIAL_CHAIN);
+    X509_STORE_CTX_set_time(context, 0, (time_t)now);
+    if (X509_verify_cert(context) != 1)
+        return refuse(err, X509_verify_cert_error_string(X509_STORE_CTX_get_error(context)));
+    return 0;
+}
+
+// An authority may be limited in ways that only a check of its certificates shows.
+static int try_authority(X509 *authority, EVP_PKEY *key, const char *const *hosts, size_t count,
+                         int64_t now, struct error *err)
+{
+    OWNED(EVP_PKEY) *trial_key = EVP_EC_gen("P-256");
+    OWNED(X509) *trial = X509_new();
+    const struct pki_order order = {
+        .kind = MEMBER_KIND_AGENT, .name = "trial", .hosts = hosts, .host_count = count};
+    if (trial_key == NULL || !begin_certificate(trial, trial_key, now - 1, now + 1) ||
+        !describe_member(trial, authority, &order) || !sign(trial, authority, key))
+        return fail(err, "sign with this authority");
+    int r = verify(trial, authority, X509_PURPOSE_SSL_CLIENT, now, err);
+    if (r == 0)
+        r = verify(trial, authority, X509_PURPOSE_SSL_SERVER, now, err);
+    return r < 0 ? error_wrap(err, r, "what the authority signs would be refused") : 0;
+}
+
+static bool limits_names(const X509 *authority)
+{
+    return X509_get_ext_by_NID(authority, NID_name_constraints, -1) >= 0;
+}
+
+// One trial covers many hosts. After a failure it covers half as many, to name the culprit.
+static int try_hosts(X509 *authority, EVP_PKEY *key, const char *const *hosts, size_t count,
+                     int64_t now, struct error *err)
+{
+    size_t step = TRIAL_HOSTS_MAX;
+    for (size_t at = 0; at < count;) {
+        size_t size = count - at < step ? count - at : step;
+        if (try_authority(authority, key, hosts + at, size, now, NULL) == 0)
+            at += size;
+        else if (size > 1)
+            step = size / 2;
+        else
+            return error_set(err, -EINVAL,
+                             "The site's authority may not sign for the host '%.80s': its name "
+                             "constraints must allow all names and addresses of the machines",
+                             hosts[at]);
+    }
+    return 0;
+}
+
 int pki_issue(const char *authority_certificate, const char *authority_key,
               const struct pki_order *order, char **ret_certificate, struct error *err)
 {
@@ -357,6 +425,15 @@ int pki_issue(const char *authority_certificate, const char *authority_key,
                            order->now - PKI_CLOCK_SLACK_S, until) ||
         !describe_member(certificate, issuer, order) || !sign(certificate, issuer, key))
         return fail(err, "issue a certificate");
+    if (limits_names(issuer) &&
+        verify(certificate, issuer, X509_PURPOSE_SSL_CLIENT, order->now, NULL) < 0) {
+        int r = try_hosts(issuer, key, order->hosts, order->host_count, order->now, err);
+        return r < 0
+                   ? r
+                   : error_set(err, -EINVAL,
+                               "The name constraints of the site's authority forbid the name '%s'",
+                               order->name);
+    }
     *ret_certificate = print_certificate(certificate);
     return 0;
 }
@@ -397,7 +474,7 @@ int pki_read_x509(const X509 *certificate, struct pki_facts *ret_facts, struct e
     if (facts.kind == MEMBER_KIND_PERSON &&
         !read_attribute(certificate, NID_serialNumber, facts.voucher, sizeof(facts.voucher)))
         return refuse(err, "the certificate does not say who has vouched for the person");
-    int r = hash_public_key(X509_get_X509_PUBKEY(certificate), facts.key, err);
+    int r = pki_fingerprint_x509(certificate, facts.key, err);
     if (r == 0)
         *ret_facts = facts;
     return r;
@@ -419,21 +496,6 @@ int pki_read_hosts(const char *certificate, struct pki_hosts *ret_hosts, struct 
     return read_hosts(X509_get0_extensions(parsed), ret_hosts, err);
 }
 
-static int verify(X509 *certificate, X509 *authority, int purpose, int64_t now, struct error *err)
-{
-    OWNED(X509_STORE) *store = X509_STORE_new();
-    OWNED(X509_STORE_CTX) *context = X509_STORE_CTX_new();
-    if (X509_STORE_add_cert(store, authority) != 1 ||
-        X509_STORE_CTX_init(context, store, certificate, NULL) != 1 ||
-        X509_STORE_CTX_set_purpose(context, purpose) != 1)
-        return fail(err, "check a certificate");
-    X509_STORE_CTX_set_flags(context, X509_V_FLAG_PARTIAL_CHAIN);
-    X509_STORE_CTX_set_time(context, 0, (time_t)now);
-    if (X509_verify_cert(context) != 1)
-        return refuse(err, X509_verify_cert_error_string(X509_STORE_CTX_get_error(context)));
-    return 0;
-}
-
 int pki_verify(const char *certificate, const char *authority_certificate, int64_t now,
                struct error *err)
 {
@@ -449,7 +511,7 @@ int pki_verify(const char *certificate, const char *authority_certificate, int64
 static int describe_authority(const X509 *certificate, const EVP_PKEY *key,
                               struct pki_authority *ret_authority, struct error *err)
 {
-    int r = hash_public_key(X509_get_X509_PUBKEY(certificate), ret_authority->fingerprint, err);
+    int r = pki_fingerprint_x509(certificate, ret_authority->fingerprint, err);
     if (r < 0)
         return r;
     ret_authority->certificate = print_certificate(certificate);
@@ -476,19 +538,15 @@ int pki_make_authority(int64_t now, struct pki_authority *ret_authority, struct 
     return describe_authority(own, key, ret_authority, err);
 }
 
-// An authority may be limited in ways that only a check of its certificates shows.
-static int try_authority(X509 *authority, EVP_PKEY *key, int64_t now, struct error *err)
+int pki_try_hosts(const struct pki_authority *authority, const char *const *hosts, size_t count,
+                  int64_t now, struct error *err)
 {
-    OWNED(EVP_PKEY) *trial_key = EVP_EC_gen("P-256");
-    OWNED(X509) *trial = X509_new();
-    const struct pki_order order = {.kind = MEMBER_KIND_AGENT, .name = "trial"};
-    if (trial_key == NULL || !begin_certificate(trial, trial_key, now - 1, now + 1) ||
-        !describe_member(trial, authority, &order) || !sign(trial, authority, key))
-        return fail(err, "sign with this authority");
-    int r = verify(trial, authority, X509_PURPOSE_SSL_CLIENT, now, err);
-    if (r == 0)
-        r = verify(trial, authority, X509_PURPOSE_SSL_SERVER, now, err);
-    return r < 0 ? error_wrap(err, r, "what the authority signs would be refused") : 0;
+    OWNED(X509) *issuer = parse_certificate(authority->certificate);
+    if (issuer == NULL || !limits_names(issuer))
+        return 0;
+    OWNED(EVP_PKEY) *key = parse_key(authority->key);
+    return key != NULL ? try_hosts(issuer, key, hosts, count, now, err)
+                       : refuse(err, "the authority's key is damaged");
 }
 
 int pki_check_authority(const char *certificate, const char *key, int64_t now,
@@ -508,7 +566,7 @@ int pki_check_authority(const char *certificate, const char *key, int64_t now,
         return refuse(err, "the authority's key is too weak: take RSA with 2048 bits, or P-256");
     if (read_time(X509_get0_notAfter(authority)) < now + DAY_S)
         return refuse(err, "the authority has expired, or expires within a day");
-    int r = try_authority(authority, own, now, err);
+    int r = try_authority(authority, own, NULL, 0, now, err);
     return r < 0 ? r : describe_authority(authority, own, ret_authority, err);
 }
 

@@ -30,6 +30,9 @@ enum {
 int pki_make_key(char **ret_key, struct error *err); // ECDSA P-256
 // The SHA-256 of the public key of a private key, a certificate or a request.
 int pki_fingerprint(const char *pem, char ret_fingerprint[PKI_FINGERPRINT_SIZE], struct error *err);
+struct x509_st; // OpenSSL's
+int pki_fingerprint_x509(const struct x509_st *certificate,
+                         char ret_fingerprint[PKI_FINGERPRINT_SIZE], struct error *err);
 // 128 random bits as hexadecimal digits, for a token or a named login.
 void pki_make_secret(char ret_secret[JOIN_SECRET_SIZE]);
 // The SHA-256 of that text. It is fast enough for a loop.
@@ -49,6 +52,9 @@ int pki_make_authority(int64_t now, struct pki_authority *ret_authority, struct 
 // first certificate.
 int pki_check_authority(const char *certificate, const char *key, int64_t now,
                         struct pki_authority *ret_authority, struct error *err);
+// Returns -EINVAL, and names the host, if the authority's name constraints forbid one of these.
+int pki_try_hosts(const struct pki_authority *authority, const char *const *hosts, size_t count,
+                  int64_t now, struct error *err);
 void pki_authority_free(struct pki_authority *authority);
 
 // ---- requests ----
@@ -79,6 +85,7 @@ struct pki_order {
     int64_t now, lifetime_s; // it never outlasts the authority
 };
 
+// Returns -EINVAL if the authority's name constraints forbid that certificate.
 int pki_issue(const char *authority_certificate, const char *authority_key,
               const struct pki_order *order, char **ret_certificate, struct error *err);
 
@@ -93,7 +100,6 @@ struct pki_facts {
 
 // These do not check who has signed. They return -EINVAL for a certificate that is not a member's.
 int pki_read_certificate(const char *certificate, struct pki_facts *ret_facts, struct error *err);
-struct x509_st;
 int pki_read_x509(const struct x509_st *certificate, struct pki_facts *ret_facts,
                   struct error *err);
 // The names and addresses in a certificate.

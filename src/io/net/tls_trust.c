@@ -17,7 +17,10 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/pki.h"
 #include "net/tls_context.h"
+
+_Static_assert((int)TLS_FINGERPRINT_SIZE == (int)PKI_FINGERPRINT_SIZE, "they are the same text");
 
 struct trust {
     struct tls_trust base;
@@ -26,6 +29,7 @@ struct trust {
     // Fingerprints, each followed by a space. A map would not outlast the next env_new().
     struct buf masters; // empty: a master counts by its chain
     struct buf revoked;
+    int64_t era;
 };
 
 static const struct trust *trust_of(const struct tls_trust *base)
@@ -42,40 +46,8 @@ static bool is_listed(const struct buf *list, const char *key)
 
 void tls_find_fingerprint(const X509 *certificate, char ret_key[TLS_FINGERPRINT_SIZE])
 {
-    unsigned char *der = NULL, hash[SHA256_DIGEST_LENGTH];
-    int size = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &der);
-    ret_key[0] = '\0';
-    if (size > 0 && SHA256(der, (size_t)size, hash) != NULL)
-        for (size_t i = 0; i < sizeof(hash); i++)
-            text_format(ret_key + 2 * i, 3, "%02x", hash[i]);
-    OPENSSL_free(der);
-}
-
-// Gives "" unless the subject has this field once, as a text that fits.
-static void find_field(const X509 *certificate, int nid, char *ret_text, size_t room)
-{
-    const X509_NAME *subject = X509_get_subject_name(certificate);
-    int at = X509_NAME_get_index_by_NID(subject, nid, -1);
-    ret_text[0] = '\0';
-    if (at < 0 || X509_NAME_get_index_by_NID(subject, nid, at) >= 0)
-        return;
-    unsigned char *text = NULL;
-    int size =
-        ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
-    if (size > 0 && (size_t)size < room && memchr(text, '\0', (size_t)size) == NULL)
-        text_format(ret_text, room, "%s", (const char *)text);
-    OPENSSL_free(text);
-}
-
-static const char *find_kind(const X509 *certificate)
-{
-    static const char *const kinds[] = {TLS_KIND_MASTER, TLS_KIND_AGENT, TLS_KIND_PERSON};
-    char unit[16];
-    find_field(certificate, NID_organizationalUnitName, unit, sizeof(unit));
-    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
-        if (strcmp(unit, kinds[i]) == 0)
-            return kinds[i];
-    return "";
+    if (pki_fingerprint_x509(certificate, ret_key, NULL) < 0)
+        ret_key[0] = '\0';
 }
 
 // Returns words that follow "the certificate", or NULL if chain and dates are good.
@@ -110,11 +82,9 @@ static bool names_host(X509 *certificate, const char *host)
            X509_check_host(certificate, host, 0, flags, NULL) == 1;
 }
 
-static int check_agent(X509 *certificate, const struct tls_goal *goal, const char *host,
-                       struct error *err)
+static int check_agent(X509 *certificate, const char *name, const struct tls_goal *goal,
+                       const char *host, struct error *err)
 {
-    char name[TLS_NAME_SIZE];
-    find_field(certificate, NID_commonName, name, sizeof(name));
     if (goal->machine != NULL && strcmp(name, goal->machine) != 0)
         return error_set(err, -EPROTO, "another machine than %s answers there", goal->machine);
     if (goal->machine == NULL && !names_host(certificate, host))
@@ -139,28 +109,30 @@ static int check_server(const struct tls_trust *base, X509 *certificate, STACK_O
     const char *problem = find_problem(trust, certificate, chain, X509_PURPOSE_SSL_SERVER);
     if (problem != NULL)
         return error_set(err, -EPROTO, "its certificate %s", problem);
-    const char *kind = goal->is_agent ? TLS_KIND_AGENT : TLS_KIND_MASTER;
-    if (strcmp(find_kind(certificate), kind) != 0)
-        return error_set(err, -EPROTO, "its certificate is no %s's", kind);
+    enum member_kind kind = goal->is_agent ? MEMBER_KIND_AGENT : MEMBER_KIND_MASTER;
+    struct pki_facts facts;
+    if (pki_read_x509(certificate, &facts, NULL) < 0 || facts.kind != kind)
+        return error_set(err, -EPROTO, "its certificate is no %s's", member_kind_name(kind));
     if (is_listed(&trust->revoked, key))
         return error_set(err, -EPROTO, "its machine was removed from the cluster");
-    return goal->is_agent ? check_agent(certificate, goal, host, err) : 0;
+    return goal->is_agent ? check_agent(certificate, facts.name, goal, host, err) : 0;
 }
 
 static struct tls_peer *identify_client(const struct tls_trust *base, X509 *certificate,
                                         STACK_OF(X509) * chain)
 {
-    char name[TLS_NAME_SIZE];
-    find_field(certificate, NID_commonName, name, sizeof(name));
-    struct tls_peer *peer = mem_zalloc(sizeof(*peer) + strlen(name) + 1);
-    memcpy(peer->name, name, strlen(name) + 1);
-    peer->kind = find_kind(certificate);
+    struct pki_facts facts = {0};
+    bool is_members = pki_read_x509(certificate, &facts, NULL) == 0;
+    struct tls_peer *peer = mem_zalloc(sizeof(*peer) + strlen(facts.name) + 1);
+    memcpy(peer->name, facts.name, strlen(facts.name) + 1);
+    peer->kind = is_members ? member_kind_name(facts.kind) : "";
     tls_find_fingerprint(certificate, peer->key);
-    if (strcmp(peer->kind, TLS_KIND_PERSON) == 0)
-        find_field(certificate, NID_serialNumber, peer->voucher, sizeof(peer->voucher));
-    if (peer->voucher[0] == '\0')
-        memcpy(peer->voucher, peer->key, sizeof(peer->key));
+    memcpy(peer->voucher, facts.voucher[0] != '\0' ? facts.voucher : peer->key,
+           sizeof(peer->voucher));
     peer->problem = find_problem(trust_of(base), certificate, chain, X509_PURPOSE_SSL_CLIENT);
+    if (peer->problem == NULL && !is_members)
+        peer->problem = "names no master, agent or person as this cluster does";
+    peer->era = trust_of(base)->era;
     return peer;
 }
 
@@ -197,7 +169,9 @@ static int add_roster(struct trust *trust, const struct roster *roster, struct e
     for (size_t i = 0; i < message->n_masters; i++)
         buf_printf(&trust->masters, "%s ", message->masters[i]->key);
     for (size_t i = 0; i < message->n_revoked; i++)
-        buf_printf(&trust->revoked, "%s ", message->revoked[i]->key);
+        if (roster_is_revoked(roster, message->revoked[i]->key))
+            buf_printf(&trust->revoked, "%s ", message->revoked[i]->key);
+    trust->era = message->era;
     int r = 0;
     for (size_t i = 0; r == 0 && i < message->n_authorities; i++)
         r = add_authority(trust, message->authorities[i], err);

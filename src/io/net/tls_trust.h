@@ -7,6 +7,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "auth/join_token.h"
 #include "base/error.h"
@@ -51,14 +52,15 @@ const char *tls_trust_take_refusal(void);
 
 // ---- the clients of a server ----
 
-enum { TLS_FINGERPRINT_SIZE = 65, TLS_NAME_SIZE = 260 };
+enum { TLS_FINGERPRINT_SIZE = 65 };
 
 // What a client's certificate says. The handshake has proved only that the client has its key.
 struct tls_peer {
     char key[TLS_FINGERPRINT_SIZE];
     char voucher[TLS_FINGERPRINT_SIZE]; // the key that vouched for a person; else the same as `key`
     const char *kind;                   // TLS_KIND_...; "" for any other
-    const char *problem; // why chain or dates did not count at the handshake; NULL: they did
+    const char *problem;                // why it did not count at the handshake; NULL: it did
+    int64_t era;                        // of the roster by which it was checked
     char name[];
 };
 

@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/fd.h"
+#include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/own_address.h"
@@ -416,5 +417,5 @@ bool transport_is_local(const struct transport *t)
     char peer[TRANSPORT_NAME_SIZE], own[TRANSPORT_NAME_SIZE];
     transport_peer_ip(t, peer);
     transport_local_ip(t, own);
-    return text_starts_with(peer, "127.") || (peer[0] != '\0' && strcmp(peer, own) == 0);
+    return host_is_loopback(peer) || (peer[0] != '\0' && strcmp(peer, own) == 0);
 }

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/fd.h"
+#include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_parts.h"
@@ -383,7 +384,7 @@ static int listen_for_job(struct slurm *s, const char **ret_address, struct erro
     freeaddrinfo(found);
     // Beside the service, its name may lead to loopback. The job may run on another machine.
     char real[INET_ADDRSTRLEN];
-    if (own_address_is_loopback(ip) && own_address_guess(real) &&
+    if (host_is_loopback(ip) && own_address_guess(real) &&
         own_address_is_served(real, service->port))
         text_format(ip, sizeof(ip), "%s", real);
     int fd = slurm_listen(arena_printf(s->arena, "%s 0", ip), err);

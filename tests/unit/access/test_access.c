@@ -141,10 +141,16 @@ static int renew(const char *key, const char *host)
     return note(access_renew(a, key, &host, host != NULL, now, &grant, &err), &grant);
 }
 
-static int pass(const char *principal, const char *user)
+static int pass_for(struct access_pass_wish wish)
 {
     struct access_grant grant;
-    return note(access_grant_pass(a, principal, user, &grant, &err), &grant);
+    return note(access_grant_pass(a, &wish, &grant, &err), &grant);
+}
+
+static int pass(const char *principal, const char *user)
+{
+    const char *key = strcmp(principal, "master:m1") == 0 ? "master-1" : "agent-a1";
+    return pass_for((struct access_pass_wish){principal, key, user, "fresh"});
 }
 
 static int put_account(const char *wish)
@@ -237,6 +243,8 @@ static void test_names_hosts_and_keys_belong_to_one_machine(void **state)
     OK(join("masters", "m2", "m2", "127.0.0.1", 1));
     REFUSED(join("masters", "m3", "m3", "127.0.0.1", 1), "mesos machine remove m2");
     OK(join("masters", "m3", "m3", "127.0.0.1", 2));
+    OK(join("masters", "m3", "m3", "127.0.0.1", 2));
+    REFUSED(join("masters", "m3", "m3", "127.0.0.1", 3), "with its master at 127.0.0.1:2");
     assert_string_equal(roster_find_master(roster, "master-m3")->address, "127.0.0.1:2");
 }
 
@@ -287,7 +295,9 @@ static void test_an_old_authority_stays_while_it_is_needed(void **state)
     OK(access_replace_authority(a, authority("third", false), false, now, &err));
     assert_int_equal(tidy_at(START + DAY + 999), 2);
     assert_int_equal(tidy_at(START + DAY + 1001), 1);
+    assert_int_equal(roster_message(roster)->era, 0);
     OK(access_replace_authority(a, authority("fourth", false), true, now, &err));
+    assert_int_equal(roster_message(roster)->era, now);
     assert_int_equal(roster_message(roster)->n_authorities, 1);
     assert_false(access_wants_authority(a, now + 2000LL * DAY));
     assert_true(access_wants_authority(a, now + 3000LL * DAY));
@@ -310,8 +320,12 @@ static void test_a_removed_master_takes_the_authority_with_it(void **state)
     OK(join("later", "m3", "3", "m3", 5050));
     OK(access_remove_machine(a, "m2", authority("unused", false), now, &err));
     assert_true(access_signer(a)->is_of_site && access_signer(a)->is_exposed);
+    REFUSED(add_token("x", "{'kind':'agent'}"), "could pose as a master");
+    REFUSED(join("later", "m4", "4", "m4", 5050), "older than the removal");
+    assert_int_equal(roster_message(roster)->era, now);
     REFUSED(access_replace_authority(a, authority("site", true), false, now, &err), "a new key");
     OK(access_replace_authority(a, authority("new site", true), false, now, &err));
+    assert_int_equal(roster_message(roster)->era, now + 1);
     assert_int_equal(roster_message(roster)->n_authorities, 1);
 }
 
@@ -323,9 +337,20 @@ static void test_who_vouches_for_whom(void **state)
     OK(pass("master:m1", "ann"));
     assert_string_equal(granted, "person ann by master-1");
     REFUSED(pass("agent:a1", "ann"), "mesos machine vouch a1");
-    REFUSED(pass("master:a1", "ann"), "no member");
+    REFUSED(pass("master:a1", "ann"), "that of agent:a1");
+    REFUSED(pass("agent:m1", "ann"), "that of agent:a1");
     REFUSED(pass("ann", "ann"), "Only a machine");
-    OK(access_set_vouching(a, "a1", true, &err));
+    OK(access_set_vouching(a, "a1", true, now, &err));
+    REFUSED(pass_for((struct access_pass_wish){"agent:a1", "forged", "ann", NULL}),
+            "does not list");
+    REFUSED(pass_for((struct access_pass_wish){"agent:a1", "agent-a1", "ann", "agent-a1"}),
+            "a new key");
+    OK(access_set_vouching(a, "a1", false, now, &err));
+    assert_true(roster_refuses_voucher(roster, "agent-a1"));
+    assert_false(roster_is_revoked(roster, "agent-a1"));
+    OK(renew("agent-a1", NULL));
+    OK(access_set_vouching(a, "a1", true, now, &err));
+    assert_false(roster_refuses_voucher(roster, "agent-a1"));
     OK(put_account("{'name':'ann','role':'admin'}"));
     OK(put_account("{'name':'ann'}"));
     OK(pass("agent:a1", "ann"));

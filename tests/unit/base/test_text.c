@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// text and base64.
+// text, hosts and base64.
 
 #include "unit.h"
 
@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/base64.h"
+#include "base/host.h"
 #include "base/mem.h"
 #include "base/prng.h"
 #include "base/text.h"
@@ -431,6 +432,18 @@ static void printing_is_that_of_the_c_library(void **state)
     }
 }
 
+static void loopback_is_known_in_any_spelling(void **state)
+{
+    (void)state;
+    const char *const yes[] = {"127.0.1.1", "::1", "0:0:0:0:0:0:0:1", "::ffff:127.0.0.1",
+                               "LocalHost"};
+    const char *const no[] = {"127.example.com", "128.0.0.1", "::ffff:10.0.0.1", "::", ""};
+    for (size_t i = 0; i < sizeof(yes) / sizeof(yes[0]); i++) {
+        assert_true(host_is_loopback(yes[i]));
+        assert_false(host_is_loopback(no[i]));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -446,6 +459,7 @@ int main(void)
         cmocka_unit_test(doubles_round_trip),
         cmocka_unit_test(fractions_are_the_shortest),
         cmocka_unit_test(percent_coding),
+        cmocka_unit_test(loopback_is_known_in_any_spelling),
         cmocka_unit_test(printing_is_that_of_the_c_library),
         cmocka_unit_test(base64_round_trips),
         cmocka_unit_test(base64_takes_what_tools_write),

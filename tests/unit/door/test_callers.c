@@ -53,6 +53,17 @@ static void test_containers_and_daemons_are_known_by_their_cgroups(void **state)
     assert_true(caller_path_is_shared("/docker/0123/docker/4567", "/docker/0123/door"));
 }
 
+static void test_the_root_cgroup_counts_only_where_it_can_be_true(void **state)
+{
+    (void)state;
+    const char *hybrid = "4:net_cls,net_prio:/\n0::/system.slice/mesos-door.service\n";
+    assert_true(caller_check_path("", hybrid, NULL) < 0);
+    assert_int_equal(caller_check_path("/user.slice", hybrid, NULL), 0);
+    assert_true(caller_check_path("/docker/0123", hybrid, NULL) < 0);
+    assert_int_equal(caller_check_path("", "0::/system.slice/mesos-door.service\n", NULL), 0);
+    assert_int_equal(caller_check_path("", "4:net_cls,net_prio:/\n0::/\n", NULL), 0);
+}
+
 // Returns the accepted end.
 static int connect_pair(int *ret_caller)
 {
@@ -89,6 +100,7 @@ int main(void)
         cmocka_unit_test(test_login_defs_names_the_first_person),
         cmocka_unit_test(test_only_people_count),
         cmocka_unit_test(test_containers_and_daemons_are_known_by_their_cgroups),
+        cmocka_unit_test(test_the_root_cgroup_counts_only_where_it_can_be_true),
         cmocka_unit_test(test_a_caller_counts_only_while_she_has_her_socket),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,15 +9,10 @@
 //     executors of earlier releases may send none. It judges such a call by its socket. Such a
 //     call never replaces a connected executor, and never speaks for one that uses its token.
 
-#include <arpa/inet.h>
-#include <linux/inet_diag.h>
-#include <linux/netlink.h>
-#include <linux/sock_diag.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "agentd/executors/stream.h"
@@ -26,6 +21,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "net/http_origin.h"
+#include "net/socket_owner.h"
 
 enum {
     PROCESSES_MAX = 64, // of an executor that are searched for a user
@@ -51,39 +47,22 @@ static struct endpoint endpoint_parse(const char *name)
     return end;
 }
 
-// Asks the kernel who owns the TCP socket from `from` to `to`. That is one hash lookup, which never
-// waits. False: no process in this network namespace has that socket open.
+static bool make_end(const struct endpoint *end, bool is_v6, union socket_end *ret_end)
+{
+    return (is_v6 ? uv_ip6_addr(end->ip, end->port, &ret_end->v6)
+                  : uv_ip4_addr(end->ip, end->port, &ret_end->v4)) == 0;
+}
+
+// False: no process in this network namespace has the TCP socket from `from` to `to` open.
 static bool find_owner(const struct endpoint *from, const struct endpoint *to, uid_t *ret_uid)
 {
-    uint8_t family = strchr(from->ip, ':') != NULL ? AF_INET6 : AF_INET;
-    struct {
-        struct nlmsghdr head;
-        struct inet_diag_req_v2 body;
-    } request = {
-        {.nlmsg_len = sizeof(request),
-         .nlmsg_type = SOCK_DIAG_BY_FAMILY,
-         .nlmsg_flags = NLM_F_REQUEST},
-        {.sdiag_family = family,
-         .sdiag_protocol = IPPROTO_TCP,
-         .id = {.idiag_sport = htons(from->port),
-                .idiag_dport = htons(to->port),
-                .idiag_cookie = {INET_DIAG_NOCOOKIE, INET_DIAG_NOCOOKIE}}},
-    };
-    struct {
-        struct nlmsghdr head;
-        struct inet_diag_msg body;
-    } reply;
-    AUTO_CLOSE int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    if (fd < 0 || inet_pton(family, from->ip, request.body.id.idiag_src) != 1 ||
-        inet_pton(family, to->ip, request.body.id.idiag_dst) != 1 ||
-        send(fd, &request, sizeof(request), 0) < 0 ||
-        recv(fd, &reply, sizeof(reply), MSG_DONTWAIT) != (ssize_t)sizeof(reply) ||
-        reply.head.nlmsg_type != SOCK_DIAG_BY_FAMILY)
+    bool is_v6 = strchr(from->ip, ':') != NULL;
+    union socket_end near, far;
+    struct socket_owner owner;
+    if (!make_end(from, is_v6, &near) || !make_end(to, is_v6, &far) ||
+        socket_owner_find(&near, &far, &owner) < 0)
         return false;
-    // The kernel falls back on a socket that listens on that port, and calls a closed one root's.
-    if (reply.body.id.idiag_dport == 0 || reply.body.idiag_inode == 0)
-        return false;
-    *ret_uid = reply.body.idiag_uid;
+    *ret_uid = owner.uid;
     return true;
 }
 

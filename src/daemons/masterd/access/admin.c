@@ -230,9 +230,10 @@ static void change_machine(struct master_access *s, struct http_request *r)
     struct error err;
     if (!access_read_body(r, http_arena(r), &meseta__access__vouch__descriptor, true, &wish))
         return;
-    finish_change(s, r, access_set_vouching(s->core, wish->name, wish->may_vouch, &err), &err,
-                  arena_printf(http_arena(r), "let %.80s vouch%s", wish->name,
-                               wish->may_vouch ? "" : " no more"));
+    finish_change(
+        s, r, access_set_vouching(s->core, wish->name, wish->may_vouch, access_now(s), &err), &err,
+        arena_printf(http_arena(r), "let %.80s vouch%s", wish->name,
+                     wish->may_vouch ? "" : " no more"));
 }
 
 static void serve_machines(void *ctx, struct http_request *r)

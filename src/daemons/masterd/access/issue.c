@@ -17,6 +17,7 @@ struct issue {
     struct pki_hosts *hosts; // that the request claims; only for a renewal
     struct pki_order orders[MEMBER_KIND_COUNT];
     const char *certificates[MEMBER_KIND_COUNT];
+    int64_t began;
     bool is_join, shows_roster;
 };
 
@@ -59,7 +60,7 @@ static void respond(struct access_job *job)
 {
     struct master_access *s = job->shell;
     const struct issue *issue = job->state;
-    AUTO_BUF struct buf out = BUF_INIT, roster = BUF_INIT;
+    AUTO_BUF struct buf out = BUF_INIT;
     struct json_writer w;
     if (job->result < 0) {
         access_job_refuse(job, issue->object);
@@ -74,9 +75,9 @@ static void respond(struct access_job *job)
         json_key_string(&w, "certificate", issue->certificates[0]);
     }
     if (issue->shows_roster) {
-        access_put_roster(s->core, &roster);
+        const struct buf *roster = access_newest_roster(s);
         json_key(&w, "roster");
-        json_raw(&w, roster.data, roster.size);
+        json_raw(&w, roster->data, roster->size);
     }
     json_object_close(&w);
     access_respond(s, access_job_end(job), &out);
@@ -98,6 +99,14 @@ static struct pki_order make_order(struct access_job *job, const struct access_g
                               .lifetime_s = grant->lifetime_s};
 }
 
+static void copy_signer(struct access_job *job)
+{
+    const Meseta__Access__Authority *signer = access_signer(job->shell->core);
+    pki_authority_free(&job->authority);
+    job->authority.certificate = mem_strdup(signer->certificate);
+    job->authority.key = mem_strdup(signer->key);
+}
+
 static void decide(struct access_job *job)
 {
     struct master_access *s = job->shell;
@@ -115,8 +124,7 @@ static void decide(struct access_job *job)
     for (size_t i = 0; i < MEMBER_KIND_COUNT; i++)
         if (issue->requests[i] != NULL)
             issue->orders[i] = make_order(job, &grants[i], issue->requests[i]);
-    job->authority.certificate = mem_strdup(signer->certificate);
-    job->authority.key = mem_strdup(signer->key);
+    copy_signer(job);
     access_commit(s);
     access_job_run(job, sign, respond);
 }
@@ -130,6 +138,7 @@ static struct issue *begin_issue(struct master_access *s, struct http_request *r
     struct issue *issue = job->state = arena_zalloc(job->arena, sizeof(*issue));
     issue->body = wire_copy(job->arena, body);
     issue->job = job;
+    issue->began = access_now(s);
     access_job_follow_client(job);
     return issue;
 }
@@ -168,6 +177,18 @@ static int decide_join(struct access_job *job, struct access_grant *ret_grants)
     return 0;
 }
 
+// A host that a site's authority forbids must show before the machine is stored.
+static void verify_newcomer(struct access_job *job)
+{
+    const struct issue *issue = job->state;
+    const Meseta__Access__Join *join = issue->body;
+    size_t count = join->n_hosts < PKI_HOSTS_MAX ? join->n_hosts : PKI_HOSTS_MAX;
+    verify_requests(job);
+    if (job->result == 0 && job->authority.key != NULL)
+        job->result = pki_try_hosts(&job->authority, (const char *const *)join->hosts, count,
+                                    issue->began, &job->err);
+}
+
 // A wrong secret costs one hash.
 static void serve_join(void *ctx, struct http_request *r)
 {
@@ -195,7 +216,9 @@ static void serve_join(void *ctx, struct http_request *r)
     issue->requests[MEMBER_KIND_AGENT] = join->requests->agent;
     issue->requests[MEMBER_KIND_PERSON] = join->requests->person;
     issue->is_join = issue->shows_roster = true;
-    access_job_run(issue->job, verify_requests, decide);
+    if (is_valid && join->requests->agent != NULL)
+        copy_signer(issue->job);
+    access_job_run(issue->job, verify_newcomer, decide);
 }
 
 // ---- renewing ----
@@ -208,6 +231,8 @@ static int decide_renewal(struct access_job *job, struct access_grant *ret_grant
     for (size_t i = 0; i < issue->hosts->count; i++)
         hosts[i] = issue->hosts->names[i];
     issue->object = issue->keys[0];
+    // A laptop has no door that follows the roster.
+    issue->shows_roster = map_has(access_table(s->core, ACCESS_LAPTOPS), issue->keys[0]);
     return access_renew(s->core, issue->keys[0], hosts, issue->hosts->count, access_now(s),
                         ret_grants, &job->err);
 }
@@ -225,23 +250,27 @@ static void serve_renewal(void *ctx, struct http_request *r)
     issue->decide = decide_renewal;
     issue->requests[0] = renew->request;
     issue->hosts = arena_alloc(issue->job->arena, sizeof(*issue->hosts));
-    issue->shows_roster = true;
     access_job_run(issue->job, verify_requests, decide);
 }
 
 // ---- passes ----
 
 static int grant_pass(struct master_access *s, struct http_request *r, const char *user,
-                      struct access_grant *ret_grant, struct error *err)
+                      const char *pass_key, struct access_grant *ret_grant, struct error *err)
 {
     const char *principal = api_principal(r)->name;
-    return access_grant_pass(s->core, principal != NULL ? principal : "", user, ret_grant, err);
+    const struct access_pass_wish wish = {.principal = principal != NULL ? principal : "",
+                                          .key = access_client_key(r),
+                                          .user = user,
+                                          .pass_key = pass_key};
+    return access_grant_pass(s->core, &wish, ret_grant, err);
 }
 
 static int decide_pass(struct access_job *job, struct access_grant *ret_grants)
 {
     const struct issue *issue = job->state;
-    return grant_pass(job->shell, job->request, issue->object, ret_grants, &job->err);
+    return grant_pass(job->shell, job->request, issue->object, issue->keys[0], ret_grants,
+                      &job->err);
 }
 
 static void serve_pass(void *ctx, struct http_request *r)
@@ -252,7 +281,7 @@ static void serve_pass(void *ctx, struct http_request *r)
     if (!access_require_leader(ctx, r) ||
         !access_read_body(r, http_arena(r), &meseta__access__pass__descriptor, false, &pass))
         return;
-    if (grant_pass(ctx, r, pass->user, &grant, &err) < 0) {
+    if (grant_pass(ctx, r, pass->user, NULL, &grant, &err) < 0) {
         access_refuse(r, pass->user, &err);
         return;
     }

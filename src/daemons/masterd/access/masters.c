@@ -12,12 +12,16 @@
 
 _Static_assert(ACCESS_MASTERS_MAX == GROUP_MEMBERS_MAX, "each master is a member of the group");
 
+enum { FOLDER_PATIENCE_S = 5 };
+
 // ---- the authority ----
 
 struct change {
     const Meseta__Access__Replace *wish; // NULL: the cluster makes an authority, and it is no wish
     const char *removed;                 // the master's name
     int64_t now;
+    const char **hosts; // of all machines, for a site's authority
+    size_t host_count;
 };
 
 static struct change *begin_change(struct access_job *job)
@@ -40,6 +44,9 @@ static void make_authority(struct access_job *job)
                                           &job->authority, &job->err);
     else
         job->result = pki_make_authority(change->now, &job->authority, &job->err);
+    if (job->result == 0)
+        job->result = pki_try_hosts(&job->authority, change->hosts, change->host_count, change->now,
+                                    &job->err);
     if (job->result < 0)
         error_wrap(&job->err, job->result, "The authority stays as it is");
 }
@@ -94,6 +101,20 @@ static int check_wish(const struct master_access *s, const Meseta__Access__Repla
     return 0;
 }
 
+static void list_hosts(struct access_job *job, struct change *change)
+{
+    const struct map *machines = access_table(job->shell->core, ACCESS_MACHINES);
+    size_t count = 0;
+    MAP_FOREACH (machines, entry)
+        count += ((const Meseta__Access__Machine *)entry->value)->n_hosts;
+    change->hosts = arena_calloc(job->arena, count + 1, sizeof(*change->hosts));
+    MAP_FOREACH (machines, entry) {
+        const Meseta__Access__Machine *machine = entry->value;
+        for (size_t i = 0; i < machine->n_hosts; i++)
+            change->hosts[change->host_count++] = arena_strdup(job->arena, machine->hosts[i]);
+    }
+}
+
 void access_replace(void *ctx, struct http_request *r)
 {
     struct master_access *s = ctx;
@@ -110,7 +131,10 @@ void access_replace(void *ctx, struct http_request *r)
     struct access_job *job = access_job_new(s, r, false);
     if (job == NULL)
         return;
-    begin_change(job)->wish = WIRE_COPY(job->arena, Meseta__Access__Replace, wish);
+    struct change *change = begin_change(job);
+    change->wish = WIRE_COPY(job->arena, Meseta__Access__Replace, wish);
+    if (is_of_site(change))
+        list_hosts(job, change);
     access_job_run(job, make_authority, on_wished_authority);
 }
 
@@ -151,6 +175,21 @@ static void on_added(void *ctx, int result, const struct error *err)
     s->last_group_error = result;
 }
 
+// After a restart, this master knows only the keys in its folder. If it refused a voter's, the
+// group might never have a leader again, and only a leader brings a newer roster.
+static bool waits_for_folder(struct master_access *s, const Meseta__Access__Machine *machine)
+{
+    if (membership_folder_lists_master(machine->master->fingerprint)) {
+        s->folder_lag_s = 0;
+        return false;
+    }
+    if (++s->folder_lag_s == FOLDER_PATIENCE_S)
+        log_warning("The master '%s' gets no seat in the group until %s/" MEMBERSHIP_ROSTER
+                    " lists it: see whether mesos-door runs on this machine",
+                    machine->name, membership_folder());
+    return true;
+}
+
 static void add_to_group(struct master_access *s)
 {
     struct member *member = replica_member(s->server->replica);
@@ -162,7 +201,7 @@ static void add_to_group(struct master_access *s)
             continue;
         if (member == NULL || is_in_group(member, machine->address)) {
             access_note_in_group(s->core, machine->name);
-        } else {
+        } else if (!waits_for_folder(s, machine)) {
             s->is_changing_group = true;
             member_change(member, machine->address, NULL, on_added, s);
         }

@@ -99,6 +99,8 @@ static void serve_roster(void *ctx, struct http_request *r)
         http_respond_text(r, 400, "Parameter 'seen' must be the version of a roster");
         return;
     }
+    if (server->recovered && !master_require_listed_agent(s->server, r))
+        return;
     uint64_t version = roster_message(membership_roster())->version;
     if (version > seen || (server->recovered && version != seen))
         send_roster(s, r);

@@ -19,3 +19,6 @@ void master_access_begin(struct master_server *server); // when the leader begin
 
 // In a secure cluster, responds with 403 and returns false unless the client is an admin.
 bool master_require_admin(struct http_request *r);
+// For the leader: responds with 403 and returns false if the client is an agent whose key the
+// registry does not list under that name.
+bool master_require_listed_agent(struct master_server *server, struct http_request *r);

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/text_file.h"
+#include "net/http_origin.h"
 #include "wire/json_tree.h"
 
 enum { BODY_SIZE_MAX = 64 * 1024, WARNING_S = 30 * ACCESS_DAY_S };
@@ -40,6 +41,28 @@ bool master_require_admin(struct http_request *r)
         return true;
     api_audit(r, NULL, "it is for admins");
     http_respond_text(r, 403, "Only an admin may do this: run it as root on a master");
+    return false;
+}
+
+const char *access_client_key(const struct http_request *r)
+{
+    const struct tls_peer *peer = tls_session_peer(http_origin_tls(r));
+    return peer != NULL ? peer->key : "";
+}
+
+bool master_require_listed_agent(struct master_server *server, struct http_request *r)
+{
+    const struct access *core = server->access->core;
+    const char *principal = api_principal(r)->name;
+    const Meseta__Access__Machine *machine;
+    struct error err;
+    if (access_cluster(core) == NULL)
+        return true; // the registry lists nobody
+    if (roster_find_standing(membership_roster(), principal).rank != RANK_AGENT)
+        return true;
+    if (access_find_holder(core, principal, access_client_key(r), &machine, &err) == 0)
+        return true;
+    access_refuse(r, NULL, &err);
     return false;
 }
 
@@ -215,12 +238,22 @@ void access_commit(struct master_access *s)
     commit->shell = s;
     list_init(&commit->replies);
     list_append(&s->commits, &commit->link);
-    if (has_new_roster)
+    if (has_new_roster) {
         access_put_roster(s->core, &commit->roster);
+        buf_clear(&s->newest_roster);
+    }
     master_server_apply(s->server, (const void *)batch.items.data,
                         batch.items.size / sizeof(struct master_item), 0);
     store_apply(s->server->store, NULL, 0, on_durable, commit);
     buf_free(&batch.items);
+}
+
+const struct buf *access_newest_roster(struct master_access *s)
+{
+    access_commit(s);
+    if (s->newest_roster.size == 0)
+        access_put_roster(s->core, &s->newest_roster);
+    return &s->newest_roster;
 }
 
 static struct commit *find_last_commit(struct master_access *s)
@@ -378,6 +411,7 @@ void master_access_free(struct master_server *server)
     access_roster_free(s);
     LIST_FOREACH (&s->commits, struct commit, link, commit)
         end_commit(commit, false);
+    buf_free(&s->newest_roster);
     arena_free(s->founding_arena);
     access_free(s->core);
     mem_free(s);

@@ -23,6 +23,7 @@ struct master_access {
     // shell.c
     struct arena *founding_arena;
     const Meseta__Access__Founding *founding; // NULL: there is no such file
+    struct buf newest_roster;                 // as JSON; it may not be durable yet
     struct list commits;                      // not durable yet, the oldest first
     struct timer chores;
     int64_t next_warning;
@@ -44,11 +45,13 @@ struct master_access {
     bool is_changing_group;
     bool is_making_authority;
     int last_group_error;
+    unsigned folder_lag_s; // for so long, the folder's roster has lacked a new master
 };
 
 // ---- shell.c ----
 
-int64_t access_now(const struct master_access *s); // seconds since 1970
+int64_t access_now(const struct master_access *s);           // seconds since 1970
+const char *access_client_key(const struct http_request *r); // "" without a certificate
 // These respond when they return false.
 bool access_require_leader(struct master_access *s, struct http_request *r);
 // With `is_strict`, a key that the message lacks is refused.
@@ -57,6 +60,8 @@ bool access_read_body(struct http_request *r, struct arena *arena,
                       void *ret_message);
 // Stores what the core has changed.
 void access_commit(struct master_access *s);
+// Commits, and returns the roster as JSON, for an answer by access_respond.
+const struct buf *access_newest_roster(struct master_access *s);
 // Commits, and responds once all changes so far are durable. It takes the bytes of `json`.
 void access_respond(struct master_access *s, struct http_request *r, struct buf *json);
 // Responds with an error of the core, and audits it.

@@ -108,6 +108,8 @@ static bool is_left_of_two(const struct roster_group *g, const struct group_stat
 {
     if (member_leader(g->member) != NULL || status->voter_count != 2 || count_staying(status) != 1)
         return false;
+    if (status->member_count != 2)
+        return false; // the third may have got its vote, and later changes, while this one was off
     for (size_t i = 0; i < status->member_count; i++) {
         const struct group_member *one = &status->members[i];
         if (one->is_self)

@@ -99,7 +99,8 @@ static int run_remove(struct cli *cli, struct error *err)
     if (strcmp(authority, "exposed") == 0)
         fprintf(stderr,
                 "mesos: %s knows the key of your authority, and can still pose as any person or "
-                "agent. Make an authority with a new key, and run: mesos cluster authority replace "
+                "agent. Nobody can join until you make an authority with a new key, and run: mesos "
+                "cluster authority replace "
                 "--certificate=FILE --key=FILE\n",
                 name);
     return 0;
@@ -118,8 +119,7 @@ static int run_vouch(struct cli *cli, struct error *err)
         cli_done(cli, "name", wish.name, "vouches", "%s vouches for its users.", wish.name);
     else
         cli_done(cli, "name", wish.name, "does not vouch",
-                 "%s gets no more passes. Those that it has last for up to five minutes.",
-                 wish.name);
+                 "%s vouches no more. Its users' passes and connections have ended.", wish.name);
     return 0;
 }
 

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
@@ -162,7 +163,7 @@ static void tell_folder(const struct cli *cli, const struct plan *plan, const ch
     cli_say(cli, "%s, at %s, %s. Start mesos-door%s and mesos-agent with --membership=%s", m->name,
             m->address, what, m->kind == MEMBER_KIND_MASTER ? ", mesos-master, mesos-marathon" : "",
             plan->folder);
-    if (!m->address_is_given && own_address_is_loopback(m->address))
+    if (!m->address_is_given && host_is_loopback(m->address))
         fputs("mesos: This machine has no network address, so no other machine can reach it\n",
               stderr);
 }

@@ -1,0 +1,167 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a secure cluster stops trusting, and when: dropped authorities, ended vouching, and keys that it does not list."""
+
+import contextlib
+import http.client
+import json
+import ssl
+
+import pytest
+
+import harness
+from group import CALM
+from harness import PATIENCE, make_task, wait_for
+from test_secure_admin import ask_to_join, listed, make_request, openssl, refusal, wait_renewed
+
+pytestmark = pytest.mark.rest
+
+UPGRADE = {"Connection": "Upgrade", "Upgrade": "meseta-link/1"}
+
+
+@pytest.fixture(name="connect")
+def make_connect(secure):
+    """connect(context) gives a function that asks the leader on one connection. Its answer is None once that has ended."""
+    with contextlib.ExitStack() as stack:
+        def connect(context):
+            connection = http.client.HTTPSConnection(secure.leader.address, timeout=15 * PATIENCE, context=context)
+            stack.callback(connection.close)
+            connection.connect()
+            connection.auto_open = False
+
+            def ask(path="/meseta/whoami", body=None, headers=None):
+                try:
+                    connection.request("GET" if body is None else "POST", path, body and json.dumps(body), headers or {})
+                    answer = connection.getresponse()
+                    return harness.Response(answer.status, answer.headers, answer.read())
+                except (ConnectionError, ssl.SSLError, http.client.NotConnected):
+                    return None
+            return ask
+        yield connect
+
+
+def show(secure, key, certificate):
+    """A context for the key in that file, and the text of its certificate."""
+    path = secure.cluster.path("shown.pem")
+    with open(path, "w", encoding="ascii") as file:
+        file.write(certificate)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    context.load_cert_chain(path, secure.cluster.path(key))
+    return context
+
+
+def make_authority(secure, name, *words):
+    """Returns the flags for `mesos cluster authority replace`."""
+    openssl(secure, "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "900", "-subj",
+            "/CN=" + name, "-keyout", name + ".key", "-out", name + ".pem", *words)
+    return ["--certificate=" + secure.cluster.path(name + ".pem"), "--key=" + secure.cluster.path(name + ".key")]
+
+
+def replace(secure, *flags):
+    return listed(secure, "cluster", "authority", "replace", *flags)
+
+
+def test_an_authority_that_goes_at_once_takes_its_connections_along(secure, connect):
+    secure.start(people=("ada",))
+    scheduler = secure.cluster.scheduler(secure.leader)  # it does not checkpoint, so its task would end with the agent's link
+    task = make_task("sleep 1000")
+    scheduler.launch(scheduler.wait_offer(), [task])
+    scheduler.wait_update(task["task_id"]["value"], "TASK_RUNNING")
+    ada, root = connect(secure.context("ada")), connect(secure.context("admin"))
+    assert [ada().status for _ in range(3)] == [200] * 3
+    replace(secure)
+    assert ada().status == 200
+    replace(secure, "--now")
+    assert ada() is None
+    assert root().status == 200
+    wait_renewed(secure)
+    secure.wait_for_roster()
+    secure.contexts.clear()
+    assert connect(secure.context("ada"))().status == 200
+    assert [t["state"] for f in secure.leader.state()["frameworks"] for t in f["tasks"]] == ["TASK_RUNNING"]
+
+
+def test_an_agents_passes(secure, connect):
+    secure.start(agents=0, people=("ann",))
+    joined = ask_to_join(secure, secure.token("agent", "--vouch"), "n1").json()
+    agent = connect(show(secure, "n1.key", joined["certificates"]["agent"]))
+    # A pass that vouches for itself would count as a laptop's.
+    answer = agent("/meseta/pass", {"user": "ann", "request": make_request(secure, "n1.key")})
+    assert answer.status == 409 and "new key" in answer.text
+
+    def get_pass():
+        answer = agent("/meseta/pass", {"user": "ann", "request": make_request(secure, "pass.key")})
+        return show(secure, "pass.key", answer.json()["certificate"])
+    context = get_pass()
+    there, at_home = connect(context), connect(secure.context("ann"))
+    assert there().status == 200
+    secure.mesos("admin", "machine", "vouch", "n1", "--off")
+    assert there() is None
+    assert "no longer vouches" in connect(context)().text
+    assert agent().status == at_home().status == 200
+    secure.mesos("admin", "machine", "vouch", "n1")
+    assert connect(get_pass())().status == 200
+
+    # A pass is no use for a named login that has got her name.
+    context = secure.context("ann")
+    secure.mesos("admin", "user", "remove", "ann")
+    assert at_home() is None
+    secure.mesos("admin", "logins", "add", "ann", "--role=admin")
+    assert connect(context)().status == 401
+
+    # The door gets the roster in another way, and anybody who has seen a request can send it again.
+    renewed = secure.request("stranger", "POST", "/meseta/renew", {"request": make_request(secure, "n1.key")})
+    assert list(renewed.json()) == ["certificate"]
+
+
+def test_a_machine_that_a_restore_has_forgotten(secure, connect):
+    secure.start(agents=0, people=("ann",))
+    master, backup = secure.leader, secure.cluster.path("backup.db")
+    secure.mesos("admin", "group", "backup", backup)
+    old = secure.join("agent")
+    master.stop()
+    secure.mesos("admin", "group", "restore", "--yes", "--work-dir=" + master.flags["work_dir"], backup)
+    master.start()
+    secure.masters.wait_leader()
+    assert ask_to_join(secure, secure.token("agent", "--vouch"), old.name, key="new.key").status == 200
+    context = secure.context("agent", old)
+    for answer in (connect(context)("/meseta/link", headers=UPGRADE), connect(context)("/meseta/roster"),
+                   connect(context)("/meseta/pass", {"user": "ann", "request": make_request(secure, "pass.key")})):
+        assert answer.status == 403 and "does not list this key" in answer.text
+    old.start_door()
+    wait_for(lambda: "This machine was removed" in old.door.read_log(), 30, "the door to notice")
+
+
+def test_a_sites_authority_must_allow_the_machines_hosts(secure):
+    secure.start(agents=0, people=())
+    narrow = make_authority(secure, "narrow", "-addext", "nameConstraints=permitted;DNS:.corp.example,permitted;DNS:m1")
+    assert "may not sign for the host 'localhost'" in refusal(secure, "cluster", "authority", "replace", *narrow)
+    replace(secure, *make_authority(secure, "wide", "-addext", "nameConstraints=excluded;DNS:.other.example"))
+    wait_renewed(secure)
+    token = secure.token("agent")
+    answer = ask_to_join(secure, token, "n1", host="n1.other.example")
+    assert answer.status == 400 and "'n1.other.example'" in answer.text
+    assert secure.mesos("admin", "machine", "list", "-q") == "m1\n"
+    assert ask_to_join(secure, token, "n1", host="n1.corp.example").status == 200
+    request = openssl(secure, "req", "-new", "-key", "n1.key", "-subj", "/CN=n1", "-addext", "subjectAltName=DNS:n1.other.example")
+    answer = secure.request("stranger", "POST", "/meseta/renew", {"request": request})
+    assert answer.status == 400 and "'n1.other.example'" in answer.text
+
+
+def test_a_master_gets_no_seat_before_the_leaders_folder_lists_it(secure):
+    """Otherwise the leader would refuse its key after a restart, and no door could bring the roster."""
+    secure.start(agents=0, people=())
+    m1 = secure["m1"]
+    token = secure.token("master")
+    m1.door.stop()
+    m2 = secure.join("master", token)
+    m2.start_master(election_timeout=CALM)
+
+    def seats():
+        return [seat["role"] for seat in secure.masters.ask("GET", "/members").json()["members"]]
+    wait_for(lambda: "voter" in seats() or "see whether mesos-door runs" in m1.master.read_log(), 30, "the leader's decision")
+    assert seats() == ["leader"]
+    m1.master.kill()
+    m1.master.restart()
+    m1.start_door()
+    secure.masters.wait_whole()
