@@ -87,9 +87,10 @@ def check_gate():
     """Requests reach their handlers through the gate (src/daemons/api/gate.h) only, and each daemon's server hands all to its router."""
     doors = {r"->handler?\(": ("src/io/net/conn.c", "src/daemons/api/router.c", "src/daemons/api/v1_common.c"),
              r"http_guard\(": ("src/io/net/request.c", "src/daemons/api/router.c", "src/daemons/api/gate.c"),
-             # The domain socket hands on two paths, and refuses the others. What mesos-mpirun and the door serve is no API.
+             # The domain socket hands on two paths, and refuses the others. What mesos-mpirun, the door and `mesos dashboard` serve is no API.
              r"http_server_new\((?![^;]*api_router_dispatch)": ("src/io/net/server.c", "src/daemons/agentd/executors/domain_socket.c", "src/tools/mpirun/serve.c",
-                                                                 "src/daemons/door/socket.c", "src/daemons/door/ports.c")}
+                                                                 "src/daemons/door/socket.c", "src/daemons/door/ports.c",
+                                                                 "src/tools/cli/browser/browser_ports.c")}
     return ["%s: %s leads past the gate" % (path, match.group(0)) for path in find_sources(("src",), (".c",))
             for door, files in doors.items() if path not in files for match in re.finditer(door, read(path))]
 

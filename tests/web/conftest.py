@@ -28,6 +28,7 @@ agent = _system.agent
 scheduler = _system.scheduler
 certificates = _system.certificates
 speak_tls = _system.speak_tls
+secure = _system.secure
 
 
 @pytest.fixture(scope="session")

@@ -18,6 +18,6 @@ function Unguarded() {
 
 start();
 openSite({
-  routes, title: 'Meseta', Notes: Unguarded,
+  routes, title: 'Meseta', other: 'Services', Notes: Unguarded,
   search: { path: '/tasks', text: 'Search tasks', label: 'Search all tasks', help: 'Search on this page, or all tasks' },
 });

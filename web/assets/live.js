@@ -12,12 +12,21 @@ const WAIT_MAX_MS = 10000;
 
 /** The newest overview, or null. */
 export const overview = createStore(null);
-/** How it is with the stream: {kind: 'connecting' | 'live' | 'lost' | 'moving' | 'out', text}. */
+/** How it is with the stream: {kind: 'connecting' | 'live' | 'lost' | 'moving' | 'out', text, hint}. */
 export const link = createStore({ kind: 'connecting', text: 'Connecting' });
 /** What is wrong although the stream works: {short, text}, or null. */
 export const warning = createStore(null);
 /** Who reads: {principal, forbidden, exits}; null until that is known. `forbidden` lists actions, or '*' for all changes. */
 export const reader = createStore(null);
+
+/** Where `mesos dashboard` serves the other site: the services' for the master's, and the reverse. null: it does not serve this page. */
+export const otherSite = createStore(null);
+
+/** Reads from an answer whether `mesos dashboard` has passed it on. */
+export function noteRelay(answer) {
+  const port = answer.headers.get('Meseta-Other-Port');
+  if (port && !otherSite.get()) otherSite.set(`//${location.hostname}:${Number(port)}/`);
+}
 
 let source = null; // the stream's AbortController
 let wait = WAIT_MIN_MS;
@@ -38,7 +47,8 @@ const EXITS = ['readonly', 'readwrite'].map((realm) => `/dashboard/sign-out?real
 /** Reads the stream by fetch, because an EventSource hides the status: it could not tell a refused login from a lost master. */
 async function listen(signal) {
   const answer = await fetch('/dashboard/stream', { signal, cache: 'no-store' });
-  if (answer.status === 401) leave(t('Sign in to see this page'));
+  noteRelay(answer);
+  if (answer.status === 401) askToSignIn(await answer.text());
   if (!answer.ok) return;
   const stream = answer.body.pipeThrough(new TextDecoderStream()).getReader();
   let text = '';
@@ -67,8 +77,19 @@ async function ask(origin) {
   return answer.json();
 }
 
+/** `mesos dashboard` finds the leader by itself, and holds a request until there is one. */
+export async function findRelay() {
+  try {
+    await fetch('/meseta/enter', { cache: 'no-store' }); // the command answers this one itself
+    return { here: true };
+  } catch {
+    return { text: t('`mesos dashboard` has ended. Run it again, and open its link') };
+  }
+}
+
 /** What to do next, by what the masters say. */
 async function findLeader() {
+  if (otherSite.get()) return findRelay();
   const others = masters.map((name) => `${location.protocol}//${name}`).filter((origin) => origin !== location.origin);
   let text = `No master is reached at ${location.host}`;
   for (const origin of ['', ...others]) {
@@ -142,17 +163,22 @@ function forget(address) {
 }
 
 /** Ends the stream. The page shows and asks nothing more until the reader has signed in. */
-export function leave(text) {
+function leave(text, hint = '') {
   clearTimeout(watchdog);
   source?.abort();
   source = null;
-  link.set({ kind: 'out', text });
+  link.set({ kind: 'out', text, hint });
   reader.set(null);
+}
+
+/** `refusal` is the text of a 401. That of a secure cluster says how to get in. */
+export function askToSignIn(refusal) {
+  leave(t('Sign in to see this page'), refusal.startsWith('401') ? '' : refusal);
 }
 
 export async function signOut() {
   for (const address of reader.get().exits) await forget(address);
-  leave(t('You are signed out'));
+  leave(t('You are signed out'), otherSite.get() ? t('`mesos dashboard` has printed a new link') : '');
 }
 
 /** The versions of some tables as one text: when it changes, so did one of them. */

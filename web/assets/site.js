@@ -57,8 +57,8 @@ function Site({ site }) {
 }
 
 /**
- * Draws a site: {routes, title, search: {path, text, label}, Notes}. What is typed into the frame's search is looked for on
- * the page `path`; the component Notes stands beside the state of the link.
+ * Draws a site: {routes, title, other, search: {path, text, label}, Notes}. What is typed into the frame's search is looked for on
+ * the page `path`; the component Notes stands beside the state of the link. `other` names the other site in the navigation.
  */
 export function openSite(site) {
   openRoutes(site.routes);

@@ -270,6 +270,11 @@ static void note_refusal(const struct login *login, const struct http_request *r
     audit_note(login->audit, &e);
 }
 
+static bool is_browser(const struct http_request *r)
+{
+    return http_get_header(r, "Sec-Fetch-Dest") != NULL;
+}
+
 static void refuse_with(const struct login *login, struct http_request *r, enum api_realm realm,
                         const char *text)
 {
@@ -281,7 +286,9 @@ static void refuse_with(const struct login *login, struct http_request *r, enum 
     struct http_header header = {
         "WWW-Authenticate",
         arena_printf(http_arena(r), "Basic realm=\"%s%s\"", login->realms, names[realm])};
-    http_respond(r, 401, "text/plain; charset=utf-8", text, strlen(text), &header, 1);
+    // People of a secure cluster have no passwords. So a browser shows the text, and not a prompt.
+    bool has_no_prompt = login->identities != NULL && login->by_name.count == 0 && is_browser(r);
+    http_respond(r, 401, "text/plain; charset=utf-8", text, strlen(text), &header, !has_no_prompt);
 }
 
 static void refuse(const struct login *login, struct http_request *r, enum api_realm realm)
@@ -545,6 +552,10 @@ static bool check_member(struct login *login, struct http_request *r, enum api_r
         return check_password(login, r, realm, &given, ret_principal);
     else if (peer != NULL)
         *ret_principal = identities_by_certificate(login->identities, peer, &err);
+    else if (is_browser(r))
+        error_set(&err, -EACCES,
+                  "To get in, run `mesos dashboard` on a machine of the cluster, or on a laptop "
+                  "after `mesos login`, and open its link");
     else
         error_set(&err, -EACCES,
                   "You have shown neither a certificate nor a login: use `mesos` on a machine of "

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "net/http_server.h"
 #include "net/known_head.h"
+#include "net/tls_context.h"
 
 #define UNREAD_NS (10 * NS_PER_S)
 
@@ -512,7 +513,11 @@ static void on_refused_plain(void *ctx)
     conn->request->conn = conn;
     conn->request->env = conn->server->env;
     http_add_answer_header(conn->request, "Upgrade", "TLS/1.2");
-    refuse(conn, 426, "This port speaks TLS only: ask it by https://");
+    refuse(conn, 426,
+           tls_active_trust() == NULL
+               ? "This port speaks TLS only: ask it by https://"
+               : "This port speaks TLS only: ask it by https://. In a browser, open the link that "
+                 "`mesos dashboard` prints");
 }
 
 static const struct transport_callbacks conn_callbacks = {

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/access/cli_access.h"
+#include "cli/browser/cli_dashboard.h"
 #include "cli/join/cli_login.h"
 
 const struct cli_flag cli_global_flags[] = {
@@ -92,6 +93,7 @@ static const struct cli_command single_commands[] = {
      .run = cli_whoami},
     CLI_LOGIN,
     CLI_LOGOUT,
+    CLI_DASHBOARD,
     {.name = "log-level",
      .summary = "Show or raise the log verbosity of the master or an agent.",
      .help = "LEVEL is a number, 0 or higher. The previous level returns after --duration.",

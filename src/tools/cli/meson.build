@@ -7,7 +7,7 @@ config_dep = declare_dependency(link_with: config_lib, include_directories: inc,
 # So is what reads the catalogue.
 package_lib = static_library('meseta-package', files('packages/package.c'), include_directories: inc, dependencies: [wire_dep])
 package_dep = declare_dependency(link_with: package_lib, include_directories: inc, dependencies: [wire_dep])
-command_deps = [backup_dep, access_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
+command_deps = [backup_dep, door_dep, access_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
 command_lib = static_library('meseta-command', files(
   'cli_agents.c', 'cli_auth.c', 'cli_cluster.c', 'cli_commands.c', 'cli_completion.c', 'cli_config_command.c', 'cli_events.c',
   'cli_find.c', 'cli_frameworks.c', 'cli_group.c', 'cli_help.c', 'cli_http.c', 'cli_images.c', 'cli_installed.c', 'cli_io.c',
@@ -17,6 +17,7 @@ command_lib = static_library('meseta-command', files(
   'access/cli_access.c', 'access/cli_accounts.c', 'access/cli_authority.c', 'access/cli_machines.c', 'access/cli_tokens.c',
   'join/cli_join.c', 'join/cli_join_ask.c', 'join/cli_join_folder.c', 'join/founding.c',
   'join/cli_login.c',
+  'browser/browser_ports.c', 'browser/browser_watch.c', 'browser/cli_dashboard.c',
   'move/cli_move.c', 'move/cli_move_flags.c', 'move/cli_move_look.c', 'move/cli_move_plan.c', 'move/cli_move_rights.c',
   'move/cli_move_settings.c', 'move/cli_move_tasks.c',
   'packages/cli_package_changes.c', 'packages/cli_package_needs.c', 'packages/cli_package_remove.c',

@@ -3,7 +3,7 @@
 // The frame around every page: navigation, search, how it is with the link, language, theme, help.
 import { html, useEffect, useRef, useState, useStore } from '../lib.js';
 import { go, href, place, routes } from '../router.js';
-import { link, overview, reader, signOut, warning } from '../live.js';
+import { link, otherSite, overview, reader, signOut, warning } from '../live.js';
 import { helpIsOpen } from '../keys.js';
 import { chooseLanguage, language, languages, t } from '../words.js';
 
@@ -71,8 +71,9 @@ function Reader() {
 }
 
 function SignedOut() {
-  const { text } = useStore(link);
+  const { text, hint } = useStore(link);
   return html`<div class="empty" id="signed-out"><h1 class="empty-title">${text}</h1>
+    ${hint && html`<p>${hint}</p>`}
     <button type="button" class="primary" onClick=${() => location.reload()}>${t('Sign in')}</button></div>`;
 }
 
@@ -111,6 +112,7 @@ export function Layout({ site, children }) {
   const { path } = useStore(place);
   const cluster = useStore(overview, (state) => state?.cluster);
   const isOut = useStore(link, (state) => state.kind === 'out');
+  const other = useStore(otherSite);
   const isAt = (route) => path === route.path || [route.path, ...route.under ?? []].some((part) => part !== '/' && `${path}/`.startsWith(`${part}/`));
   const main = useRef(null);
   const skip = (event) => {
@@ -125,6 +127,7 @@ export function Layout({ site, children }) {
       <nav aria-label=${t('Pages')} class="pages">
         ${routes.filter((route) => route.nav).map((route) => html`<a key=${route.path} href=${href(route.path)}
           aria-current=${isAt(route) ? 'page' : undefined}>${route.nav}</a>`)}
+        ${other && html`<a href=${other} id="other-site">${site.other}</a>`}
       </nav>
       <${Search} ...${site.search} />
       ${site.Notes && html`<${site.Notes} />`}

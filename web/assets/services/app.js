@@ -8,6 +8,6 @@ import { routes } from './routes.js';
 
 start();
 openSite({
-  routes, title: t('Services'),
+  routes, title: t('Services'), other: t('Cluster'),
   search: { path: '/', text: t('Search apps'), label: t('Search all apps'), help: t('Search on this page, or all apps') },
 });

@@ -4,7 +4,7 @@
 // depend on (useLive, ../data.js) are an app's id, "apps", "deployments" and "queue".
 import { createStore } from '../lib.js';
 import { ApiError, getJson, request } from '../data.js';
-import { leave, link, overview, reader, warning } from '../live.js';
+import { askToSignIn, findRelay, link, noteRelay, otherSite, overview, reader, warning } from '../live.js';
 import { t } from '../words.js';
 
 const GAP_MS = 400; // between events and the question that they cause
@@ -189,7 +189,9 @@ async function readStatus() {
   clearTimeout(statusTimer);
   try {
     if (['live', 'connecting'].includes(link.get().kind) && (!document.hidden || !reader.get())) {
-      const { principal, mayChange, member, hasMaster: isConnected } = await getJson('/page/status');
+      const answer = await request('/page/status');
+      noteRelay(answer);
+      const { principal, mayChange, member, hasMaster: isConnected } = await answer.json();
       if (link.get().kind === 'out') return;
       reader.set({ principal, member, forbidden: mayChange ? [] : ['*'], exits: ['/page/sign-out'] });
       hasMaster.set(isConnected);
@@ -198,7 +200,7 @@ async function readStatus() {
       warning.set(trouble && { short: t('No master'), text: `${trouble} ${t('Nothing starts or stops until it is back, and the instances may have changed.')}` });
     }
   } catch (error) {
-    if (error.status === 401) leave(t('Sign in to see this page'));
+    if (error.status === 401) askToSignIn(error.message);
   }
   clearTimeout(statusTimer);
   statusTimer = setTimeout(readStatus, STATUS_MS);
@@ -209,8 +211,8 @@ async function goToLeader() {
   const controller = new AbortController();
   try {
     const answer = await fetch('/v2/events', { headers: { Accept: 'text/event-stream' }, redirect: 'manual', signal: controller.signal });
+    if (answer.status === 401) askToSignIn(await answer.text());
     controller.abort();
-    if (answer.status === 401) leave(t('Sign in to see this page'));
     if (answer.type !== 'opaqueredirect') return answer.status === 401;
     const { leader } = await getJson('/v2/leader');
     link.set({ kind: 'moving', text: t('Another service leads now: going to {0}', leader) });
@@ -235,7 +237,10 @@ function open() {
   };
   source.onerror = async () => {
     if (store.get().apps === null) reload(); // it tells what is wrong
+    if (link.get().kind === 'out') return;
     link.set({ kind: 'lost', text: t('Reconnecting: the connection to the service broke') });
+    const ended = otherSite.get() && (await findRelay()).text;
+    if (ended && link.get().kind === 'lost') link.set({ kind: 'lost', text: ended });
     if (source.readyState === EventSource.CLOSED && !await goToLeader()) setTimeout(open, 3000);
   };
   for (const name of EVENTS) source.addEventListener(name, hear);

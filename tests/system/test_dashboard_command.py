@@ -1,0 +1,107 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`mesos dashboard`: which requests it passes on. tests/web/test_secure_pages.py uses it with a browser."""
+
+import contextlib
+import functools
+import http.client
+import os
+import re
+import signal
+import socket
+import subprocess
+
+import pytest
+
+import harness
+from dashboard_command import Dashboard
+from harness import BIN, PATIENCE
+from secure import UIDS, exchange
+
+OWN = {"Sec-Fetch-Site": "same-origin"}
+
+
+def connect(port):
+    return http.client.HTTPConnection("127.0.0.1", port, timeout=30 * PATIENCE)
+
+
+def ask(port, path, headers, method="GET"):
+    return exchange(connect(port), method, path, headers=headers)
+
+
+def enter(dashboard, link):
+    """The headers of an own page's requests."""
+    cookie = ask(dashboard.port, link[link.index("/meseta/"):], {}).headers["Set-Cookie"]
+    assert cookie.endswith("; Path=/; HttpOnly; SameSite=Strict")
+    return {**OWN, "Cookie": "before=1; %s; after=2" % cookie.split(";")[0]}
+
+
+@contextlib.contextmanager
+def open_stream(dashboard, headers):
+    """Its end is awaited after the block."""
+    with contextlib.closing(connect(dashboard.port)) as connection:
+        connection.request("GET", "/dashboard/stream", headers=headers)
+        stream = connection.getresponse()
+        assert stream.status == 200
+        yield
+        with pytest.raises((http.client.IncompleteRead, ConnectionError)):
+            for _ in range(50):
+                stream.read1()
+
+
+def test_only_the_browser_with_the_link_gets_in(cluster, secure):
+    secure.start(agents=0, people=("ann",))
+    start = functools.partial(Dashboard, cluster, functools.partial(secure.popen, "ann"))
+    dashboard, second = start(environment={"SSH_CONNECTION": "192.0.2.1 40000 192.0.2.7 22"}), start()
+    port, entry = dashboard.port, dashboard.link[dashboard.link.index("/meseta/"):]
+    assert re.fullmatch(r"[0-9a-f]{16}\.localhost", dashboard.name) and second.name != dashboard.name
+    assert "acts as ann" in dashboard.read() and "ssh" not in second.read()
+    for cookie in ("", "meseta-%d=" % port, "meseta-%d=%s" % (port, entry[-32:])):
+        answer = ask(port, "/meseta/whoami", {**OWN, "Cookie": cookie})
+        assert answer.status == 401 and "mesos dashboard" in answer.text
+    assert [ask(port, path, {}).status for path in ("/meseta/enter", entry[:-1], second.link[second.link.index("/meseta/"):])] == [401] * 3
+
+    own = enter(dashboard, dashboard.link)
+    assert [ask(port, path, {}).status for path in (entry, entry[:-32])] == [401] * 2
+    answer = ask(port, "/meseta/whoami", {**own, "Meseta-For": "master:m1"})
+    assert answer.json()["principal"] == "ann" and ask(port, "/flags", own).status == 403
+    other = int(answer.headers["Meseta-Other-Port"])
+    assert "ssh -N -L {0}:127.0.0.1:{0} -L {1}:127.0.0.1:{1} ann@192.0.2.7\n".format(port, other) in dashboard.read()
+    assert ask(second.port, "/meseta/whoami", own).status == 401
+
+    for site in "same-site", "cross-site":
+        foreign = {**own, "Sec-Fetch-Site": site, "Sec-Fetch-Dest": "document"}
+        for at, method, path in ((port, "GET", "/state"), (port, "POST", "/"), (port, "GET", "/?jsonp=f"), (other, "GET", "/v2/apps"),
+                                 (port, "GET", "/dashboard/sign-out")):
+            assert ask(at, path, foreign, method).status == 403
+        assert [ask(port, "/", {**foreign, "Sec-Fetch-Dest": kind}).status for kind in ("document", "iframe")] == [200, 403]
+    assert ask(port, "/state", {"Cookie": own["Cookie"]}).status == 403
+
+    with open_stream(dashboard, own):
+        assert ask(port, "/dashboard/sign-out", OWN).status == 200 and ask(port, "/state", own).status == 200
+        assert ask(port, "/dashboard/sign-out", own).status == 200
+    assert ask(port, "/state", own).status == 401
+    own = enter(dashboard, dashboard.wait_link(2))
+
+    for flag, text in ("--port=%d" % port, "Choose another --port"), ("--port=65535", "from 1 to 65534"):
+        done = secure.run("ann", "mesos", "dashboard", flag)
+        assert done.returncode != 0 and text in done.stderr and done.stdout == ""
+    with contextlib.suppress(OSError), socket.create_server(("::1", 0), family=socket.AF_INET6) as taken:
+        assert secure.run("ann", "mesos", "dashboard", "--port=%d" % taken.getsockname()[1]).stdout == ""
+    second.process.send_signal(signal.SIGINT)
+    assert second.wait_end() == 0
+
+    with open_stream(dashboard, own):
+        secure.mesos("admin", "user", "remove", "ann")
+    assert dashboard.wait_end() == 6 and "mesos user add ann" in dashboard.read()
+
+    # The master's own port says how to get in, and a browser gets no prompt for a password.
+    assert "mesos dashboard" in secure.request_plainly(UIDS["ann"], secure.leader.address, "GET", "/").text
+    for headers in {"Sec-Fetch-Dest": "empty"}, {}:
+        answer = secure.request("stranger", "GET", "/dashboard/stream", headers=headers)
+        assert ("mesos dashboard" in answer.text, "WWW-Authenticate" in answer.headers) == (bool(headers), not headers)
+
+
+def test_an_open_cluster_needs_only_its_address(master):
+    done = subprocess.run([os.path.join(BIN, "mesos"), "dashboard", "--master=" + master.address], capture_output=True, text=True,
+                          timeout=30 * PATIENCE, check=True)
+    assert done.stdout == "http://%s/\n" % master.address and harness.get(master.address, "/").status == 200

@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A browser in a secure cluster, by the link of `mesos dashboard`."""
+
+import http.server
+import threading
+
+from dashboard_command import Dashboard
+from group import CALM
+from harness import wait_for
+from secure import Laptop
+from test_services import fill
+
+GONE = ["Failed to load resource", "ERR_"]
+
+
+def wait_live(page, principal):
+    page.wait_text("Live", "document.querySelector('#live')", 60)
+    page.wait_text(principal, "document.querySelector('#reader')", 30)
+
+
+def visit_other_port(page, dashboard):
+    """A page at another port of the same machine, as a task could serve one. Returns the cookies that it gets."""
+    cookies = []
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            cookies.append(self.headers.get("Cookie"))
+            self.send_response(200)
+            self.send_header("Content-Type", "text/html")
+            self.end_headers()
+            self.wfile.write(b"<link rel=icon href=data:,>a task")
+
+        def log_message(self, *_):
+            pass
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        try:
+            page.masters.append("localhost:%d" % server.server_port)
+            page.open("http://%s/" % page.masters[-1])
+            page.wait_text("a task")
+            page.run("fetch('http://%s/v2/apps/mine/restart', {method: 'POST', mode: 'no-cors', credentials: 'include'}).catch(() => 0)"
+                     % page.masters[1])
+            page.run("location = 'http://%s/meseta/whoami'" % dashboard.address)
+            page.wait_text("another site")
+        finally:
+            server.shutdown()
+    return cookies
+
+
+def test_a_member_uses_both_sites(cluster, secure, pages):
+    secure.start(masters=3, services=True, people=("ann",), service_flags={"election_timeout": CALM})
+    laptop = Laptop(secure, "ann").login()
+    app = {"id": "/mine", "cmd": "echo I am $(id -un); sleep 1000", "cpus": 0.1, "mem": 32, "portDefinitions": [], "user": "ann"}
+    wait_for(lambda: secure.request("ann", "POST", "/v2/apps", app, to=secure.service).status in (201, 409), 60, "the app")
+    task, = wait_for(lambda: [one for one in secure.request("ann", "GET", "/v2/apps/mine/tasks", to=secure.service).json().get("tasks", [])
+                              if one["state"] == "TASK_RUNNING"], 60, "its task")
+    dashboard = Dashboard(cluster, laptop.popen)
+
+    page = pages(dashboard, "/")
+    page.expected += GONE
+    page.wait_text("open the link")
+    page.open(dashboard.link)
+    wait_live(page, "ann")
+    assert page.run("location.href") == "http://%s/" % dashboard.address
+    page.masters.append(page.run("document.querySelector('#other-site').host"))
+    assert set(visit_other_port(page, dashboard)) == {None}
+    assert len(secure.request("ann", "GET", "/v2/apps/mine/versions", to=secure.service).json()["versions"]) == 1
+
+    page.open("http://%s/" % dashboard.address)
+    page.click("#other-site")
+    page.wait_text("mine", "document.querySelector('main')", 30)
+    wait_live(page, "ann")
+    page.run("location.hash = '#/instances/%s'" % task["id"])
+    page.click(".links a")
+    page.wait_text("I am ann", "document.querySelector('.reader')", 30)
+
+    # Both leaders die, and the browser's address stays.
+    wait_for(lambda: sorted(seat["role"] for seat in secure.service.get("/members")["members"]) == ["leader", "voter", "voter"], 60,
+             "three services that vote")
+    name = secure.request("ann", "GET", "/v2/leader", to=secure.service).json()["leader"]
+    next(one.service for one in secure.machines[:3] if name.endswith(":%d" % one.service_port)).kill()
+    page.wait("document.querySelector('#live').innerText != 'Live'", "the loss", 30)
+    wait_live(page, "ann")
+    page.run("location.hash = '#/instances/%s'" % task["id"])
+    page.click("#open-shell")
+    page.wait("document.querySelector('.terminal input')?.disabled === false", timeout=30)
+    fill(page, ".terminal input", "echo $(id -un)-is-in")
+    page.run("document.querySelector('.terminal form').requestSubmit()")
+    page.wait_text("ann-is-in", "document.querySelector('.terminal .reader')")
+    page.click("#other-site")
+    page.wait("location.host == '%s'" % dashboard.address)
+    wait_live(page, "ann")
+    secure.leader.kill()
+    page.wait("document.querySelector('#live').innerText != 'Live'", "the loss", 30)
+    wait_live(page, "ann")
+
+    page.masters.append("signed-out:signed-out@" + dashboard.address)
+    page.click("#sign-out")
+    page.wait_text("has printed a new link")
+    page.open(dashboard.wait_link(2))
+    wait_live(page, "ann")
+    laptop_id = secure.masters.ask("GET", "/meseta/accounts").json()["laptops"][0]["id"]
+    secure.masters.ask("DELETE", "/meseta/accounts?name=ann&laptop=" + laptop_id)
+    assert dashboard.wait_end() == 6 and "has removed this laptop" in dashboard.read()
+    page.wait("/has ended|revoked/.test(document.body.innerText)", "the end")
+
+    # Without the link, the pages say how to get in.
+    page.call("Security.setIgnoreCertificateErrors", ignore=True)
+    for daemon in secure.leader, next(one.service for one in secure.machines[:3] if not name.endswith(":%d" % one.service_port)):
+        page.masters.append(daemon.address)
+        page.open("https://%s/" % daemon.address)
+        page.wait("location.host == '%s' && document.body.innerText.includes('run `mesos dashboard`')" % daemon.address)
