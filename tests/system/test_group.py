@@ -4,6 +4,7 @@
 import contextlib
 import os
 import pathlib
+import select
 import shutil
 import signal
 import socket
@@ -189,6 +190,36 @@ def test_no_recovery_at_the_moment_when_the_others_fall_silent(cluster):
         assert answer is None or answer.status == 409
         return answer is not None and "second leader" in answer.text
     wait_for(is_shut_out, 30, "the refusal")
+
+
+def test_the_password_goes_only_to_newcomers_that_have_it(cluster):
+    password = write(cluster, "group", "members s3cret")
+    masters = Masters(cluster, [{}, {}], group_credential=password, election_timeout=CALM)
+    leader = masters.wait_whole()
+    standby, = masters.others(leader)
+
+    def add(address):
+        assert masters.ask("POST", "/members/add", "member=" + address).status in (200, 202)
+
+    def wait_problem(text):
+        wait_for(lambda: text in str(masters.status(leader)), 30, lambda: "'%s' in %s" % (text, masters.status(leader)))
+
+    # The list of this newcomer lacks the leader.
+    port = find_port()
+    add("127.0.0.1:%d" % port)
+    with socket.create_server(("127.0.0.1", port)) as typo:
+        wait_problem("has not called with the group's password yet")
+        masters.set_weight("kept", 3)
+        assert not select.select([typo], [], [], 0.5)[0]
+    masters.members.append(masters.start_newcomer(port=port, masters="%s,127.0.0.1:%d" % (standby.address, port)))
+    masters.wait_whole()
+
+    service = Marathon(cluster, leader, group_credential=password)
+    add(service.address)
+    service.flags["peers"] = masters.list + "," + service.address
+    service.launch()
+    wait_problem("it is mesos-marathon, and this is a group of masters")
+    wait_logged(service, "it is a master, and this is a group of mesos-marathon")
 
 
 def test_other_programs_at_the_addresses_of_lost_members(cluster):

@@ -193,6 +193,17 @@ void group_set_time(struct group *g, int64_t now)
         g->peers[i]->promised_at = g->peers[i]->reply.asked_at = NEVER;
 }
 
+bool group_is_from_newcomer(const struct group *g, const void *data, size_t size)
+{
+    struct message message;
+    if (group_get_message(data, size, &message, NULL) < 0 || message.type != MESSAGE_HELLO)
+        return false;
+    if (message.group_id != 0 || (message.hello.flags & HELLO_IS_REPLY) != 0)
+        return false;
+    const struct seat *seat = group_seat_at(&g->roster, message.from);
+    return seat != NULL && seat->role != GROUP_VOTER;
+}
+
 int group_receive(struct group *g, const void *data, size_t size, int64_t now, struct error *err)
 {
     struct message message;

@@ -104,6 +104,8 @@ struct group *group_free(struct group *group);
 // Takes a message, which names its sender. -EBADMSG: it is malformed, and was ignored.
 int group_receive(struct group *group, const void *data, size_t size, int64_t now,
                   struct error *err);
+// Whether the message is the greeting of a member that has no vote and no state yet.
+bool group_is_from_newcomer(const struct group *group, const void *data, size_t size);
 // The oldest unfinished write is durable.
 void group_written(struct group *group, int64_t now);
 // Says whether a restart would miss what is written. Only the members' status depends on it.

@@ -332,13 +332,19 @@ bool member_is_stranger(const struct member *m, const struct group_member *one)
     return true;
 }
 
+// One of the other kind has called with the password too, and must learn why it is refused.
+static bool has_not_called(const struct member *m, const struct group_member *one)
+{
+    return member_is_stranger(m, one) && one->trouble != GROUP_OTHER_KIND;
+}
+
 static bool is_stranger_at(const struct member *m, const char *address)
 {
     struct group_status status;
     member_status(m, &status);
     for (size_t i = 0; i < status.member_count; i++)
         if (strcmp(status.members[i].address, address) == 0)
-            return member_is_stranger(m, &status.members[i]);
+            return has_not_called(m, &status.members[i]);
     return false;
 }
 
@@ -350,12 +356,22 @@ static void send_message(void *ctx, const char *address, const void *data, size_
     member_links_send(m->links, address, data, size);
 }
 
+// The leader calls a newcomer only when it has heard it, and the newcomer's list may lack the leader.
+static void pass_on_greeting(struct member *m, const void *data, size_t size)
+{
+    if (m->options.credential == NULL || m->reign != STANDBY || m->leader_name == NULL)
+        return;
+    if (group_is_from_newcomer(m->group, data, size))
+        member_links_send(m->links, m->leader_name, data, size);
+}
+
 static int on_message(void *ctx, const void *data, size_t size, struct error *err)
 {
     struct member *m = ctx;
     if (m->group == NULL || (m->reign == STANDBY && m->unwritten_size > UNWRITTEN_SIZE_MAX))
         return 0;
     touch(m);
+    pass_on_greeting(m, data, size);
     int r = group_receive(m->group, data, size, clock_now(), err);
     if (m->group != NULL)
         judge_file(m);
@@ -452,7 +468,7 @@ void member_status(const struct member *m, struct group_status *ret_status)
 
 const char *member_problem(const struct member *m, const struct group_member *one)
 {
-    if (member_is_stranger(m, one))
+    if (has_not_called(m, one))
         return "it has not called with the group's password yet. Start it with the same "
                "--group_credential and TLS settings, and with a list of all members";
     return member_links_problem(m->links, one->address)
