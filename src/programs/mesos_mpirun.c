@@ -5,6 +5,5 @@
 
 int main(int argc, char **argv)
 {
-    cli_config_lend_tls();
-    return mpirun_main(argc, argv);
+    return cli_config_lend_tls() ? mpirun_main(argc, argv) : 1;
 }

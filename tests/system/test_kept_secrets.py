@@ -129,3 +129,9 @@ def test_the_authority_in_the_configuration(cluster, certificates, speak_tls):
     mesos("config --unset agent.ssl")
     mesos("agent list --master=https://" + address)
     assert "TASK_FINISHED" in execute("https://" + address).stdout
+
+    # A mistake in the file must not turn TLS off.
+    with open(cluster.path(".mesos", "config.toml"), "a", encoding="utf-8") as file:
+        file.write("unknown = 1\n")
+    done = execute(address)
+    assert done.returncode == 1 and "Bad configuration in" in done.stderr

@@ -5,6 +5,7 @@
 #include "cli/cli_config.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -222,17 +223,35 @@ void cli_config_apply_tls(const struct cli_config *config)
         setenv(ON_VARIABLE, "false", false); // the authority is for addresses with https://
 }
 
-void cli_config_lend_tls(void)
+// A mistake elsewhere in the file does not concern these programs, unless it names an authority.
+static bool may_name_authority(struct arena *arena, const char *path)
+{
+    const char *text;
+    bool exists;
+    struct error ignored;
+    (void)cli_config_read_file(arena, path, &text, &exists, &ignored);
+    return strstr(text, getenv(AUTHORITY_VARIABLE) != NULL ? "ssl" : "ssl_ca") != NULL;
+}
+
+bool cli_config_lend_tls(void)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct cli_config config;
-    struct error ignored;
-    if (is_tls_decided() || cli_config_read(arena, &config, &ignored) != 0)
-        return;
+    struct error err;
+    if (is_tls_decided())
+        return true;
+    if (cli_config_read(arena, &config, &err) != 0) {
+        if (!may_name_authority(arena, config.path))
+            return true;
+        fprintf(stderr, "%s: %s. Mend that file, since it says whether to use TLS\n",
+                program_invocation_short_name, err.text);
+        return false;
+    }
     if (config.ssl_ca_file != NULL) {
         cli_config_apply_tls(&config);
     } else if (getenv(AUTHORITY_VARIABLE) != NULL && config.ssl != NULL) {
         setenv(ON_VARIABLE, config.ssl, false);
-        setenv(VERIFY_VARIABLE, "true", false);
+        setenv(VERIFY_VARIABLE, config.ssl_verify != NULL ? config.ssl_verify : "true", false);
     }
+    return true;
 }
