@@ -558,6 +558,8 @@ class Daemon:
                     self.name, timeout * PATIENCE, number))
                 self.process.kill()
                 self.process.wait()
+            if GIVES_UP_ROOT and self.program == "mesos-master":
+                wait_for(self.is_port_free, what="the child of " + self.name)
         return self.process.returncode
 
     def kill(self):

@@ -15,8 +15,9 @@ import pytest
 
 import tls
 from group import CALM, Services
-from harness import BIN, is_running, wait_for, wait_for_text
+from harness import BIN, BUILD, is_running, wait_for, wait_for_text
 from marathon_service import Marathon
+from test_isolation import run_in_uml
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 certificates = pytest.fixture(scope="module")(tls.make_certificates)
@@ -46,13 +47,10 @@ def find_daemon(parent):
     return int(subprocess.check_output(["pgrep", "-P", str(parent)]))
 
 
-def read_status(pid):
-    with open("/proc/%d/status" % pid, encoding="ascii") as file:
-        return {name: value.split() for name, value in (line.split(":", 1) for line in file)}
-
-
 def check_is_nobody(parent, capabilities=0):
-    user, status = pwd.getpwnam("nobody"), read_status(find_daemon(parent))
+    user = pwd.getpwnam("nobody")
+    with open("/proc/%d/status" % find_daemon(parent), encoding="ascii") as file:
+        status = {name: value.split() for name, value in (line.split(":", 1) for line in file)}
     assert status["Uid"] == [str(user.pw_uid)] * 4 and status["Gid"] == [str(user.pw_gid)] * 4
     assert "0" not in status["Groups"]
     assert int(status["CapPrm"][0], 16) & ~SYS_RESOURCE == capabilities
@@ -170,18 +168,19 @@ def test_a_state_file_that_was_copied_in_is_closed(cluster, private):
     assert [stat.S_IMODE(os.stat(registry + end).st_mode) for end in ("", "-wal")] == [0o600] * 2
 
 
-def test_a_full_disk_leaves_the_master_roots_blocks(cluster, private):
-    if not int(read_status(os.getpid())["CapPrm"][0], 16) & SYS_RESOURCE:
-        pytest.skip("root lacks CAP_SYS_RESOURCE here")
-    image, disk = cluster.path("image"), private + "/disk"
-    os.mkdir(disk)
-    if subprocess.run(["sh", "-c", 'mkfs.ext4 -q -m 40 "$0" 16M && unshare --mount mount -o loop "$0" "$1"', image, disk], check=False).returncode:
-        pytest.skip("needs ext4 on a loop device")
-    fill = """mount -o loop "$0" "$1"; setpriv --reuid=1 --regid=1 --clear-groups cat /dev/zero >"$1/full" || shift; exec "$@" """
-    master = cluster.start_master(environment=AS_NOBODY, work_dir=disk + "/work", registry="replicated_log",
-                                  prefix=["unshare", "--mount", "sh", "-ec", fill, image, disk])
-    assert "No space left" in master.read_log()
-    assert master.request("PUT", "/weights", json.dumps([{"role": "web", "weight": 3}])).status == 200
+FULL_DISK = """mount /dev/ubdb /mnt; cd /dev/shm
+setpriv --reuid=1 --regid=1 --clear-groups cat /dev/zero >/mnt/full
+MESETA_USER=nobody "$MESETA_BIN_DIR"/mesos-master --ip=127.0.0.1 --hostname=localhost --work_dir=/mnt/work &
+until curl -sf -X PUT -d '[{"role": "web", "weight": 3}]' 127.0.0.1:5050/weights; do kill -0 $! || exit 1; sleep 0.5; done"""
+
+
+def test_a_full_disk_leaves_the_master_roots_blocks(cluster):
+    """In user-mode Linux, since root may lack CAP_SYS_RESOURCE here."""
+    if "asan" in os.path.basename(BUILD):
+        pytest.skip("user-mode Linux gives a process less address space than the address sanitizer needs")
+    subprocess.run(["mkfs.ext4", "-q", "-m", "40", cluster.path("disk"), "16M"], check=True)
+    done = run_in_uml("sh", "-c", FULL_DISK, disk=cluster.path("disk"))
+    assert done.returncode == 0 and "cat: write error: No space left" in done.stderr, done.stderr
 
 
 def test_refusals_name_the_way_out(cluster, private, certificates):
