@@ -60,6 +60,18 @@ def test_cgroups_of_a_container_in_uml():
 
 
 @pytest.mark.root
+def test_a_container_without_limits_of_memory_in_uml():
+    """For the controller `cpu` alone, the kernel does not ask the processes to make room."""
+    if "asan" in os.path.basename(harness.BUILD):
+        pytest.skip("user-mode Linux gives a process less address space than the address sanitizer needs")
+    script = """%s; cd /dev/shm; %s/mesos-agent --master=127.0.0.1:1 --ip=127.0.0.1 --hostname=localhost --work_dir=w --runtime_dir=r \
+        --isolation=cgroups/cpu & until curl -sf 127.0.0.1:5051/health; do kill -0 $! || exit 1; sleep 0.5; done
+        cat /sys/fs/cgroup/mesos/cgroup.type""" % (OWN_MOUNT, harness.BIN)
+    done = run_in_uml("sh", "-c", IN_A_CONTAINER % script)
+    assert done.stdout == "domain\n", done.stdout + done.stderr
+
+
+@pytest.mark.root
 @pytest.mark.parametrize("before, text", [
     ("", "--cgroupns=host"),
     (OWN_MOUNT + "; mount -o remount,bind,ro /sys/fs/cgroup", "--privileged"),

@@ -5,6 +5,7 @@ import base64
 import os
 import shutil
 import signal
+import struct
 import subprocess
 import tarfile
 
@@ -43,7 +44,7 @@ def start_own(cluster, master, prefix=(), **flags):
     """An agent of nobody, with the default store."""
     home = cluster.path("agent-%d" % len(cluster.agents))
     os.mkdir(home)
-    os.chown(home, NOBODY, NOBODY)
+    os.chown(home, NOBODY, -1)
     return start_agent(cluster, master, save_image(cluster), prefix=[*prefix, *AS_NOBODY],
                        **{"launcher": None, "docker_store_dir": None, **flags})
 
@@ -71,13 +72,25 @@ def test_an_image(cluster, master, backend):
     assert text.split("\n") == ["65534", "CapEff:\t0000000000000000", "hidden", "/emptied:", "new", "", "/kept:", "old",
                                 "/sudo 65534 755", "/same 65534 755", "/shared 65534 %d" % shared, ""]
     wait_gone(agent)
-    store = "/proc/%d/root%s" % (agent.pid, agent.flags["docker_store_dir"] or agent.flags["work_dir"] + "/images")
+    store = "/proc/%d/root%s" % (agent.pid, agent.get("/flags").json()["flags"]["docker_store_dir"])
+    assert store.endswith(agent.flags["docker_store_dir"] or agent.flags["work_dir"] + "/images")
     assert len(os.listdir(store + "/layers")) >= 3
 
     def is_pruned():  # the agent drops its note of the container a moment later
         assert pods.call(agent, "PRUNE_IMAGES").status == 200
         return os.listdir(store + "/layers") + os.listdir(store + "/staging") == []
     wait_for(is_pruned)
+
+
+@pytest.mark.parametrize("backend", ["overlay", "copy"])
+def test_an_image_in_the_folder_of_a_project(cluster, master, backend):
+    """Such a folder passes its group on, and the user namespace does not know that group."""
+    skip_on_overlayfs(cluster.directory)
+    os.chown(cluster.directory, 0, 100)
+    os.chmod(cluster.directory, 0o2755)
+    agent = start_own(cluster, master, image_provisioner_backend=backend)
+    end, text = run(cluster, agent, cluster.scheduler(master, user="nobody"), "echo y >>/emptied/new && cat /emptied/new", image("odd"))
+    assert (end["state"], text) == ("TASK_FINISHED", "xy\n"), end
 
 
 def test_volumes(cluster, master):
@@ -177,12 +190,18 @@ def test_local_has_images_and_says_why_it_has_no_limits(cluster):
     assert os.listdir(cluster.path("home")) == []
 
 
-@pytest.mark.parametrize("group, status", [("daemon", 0), ("users", 1)])
-def test_a_store_in_a_folder_that_a_group_may_change(cluster, group, status):
+@pytest.mark.parametrize("group, has_acl, status", [("daemon", False, 0), ("users", False, 1), ("daemon", True, 1)])
+def test_a_store_in_a_folder_that_a_group_may_change(cluster, group, has_acl, status):
     """With a umask of 002 all folders of a user are writable for her own group."""
     os.mkdir(cluster.path("home"))
     shutil.chown(cluster.path("home"), "daemon", group)
     os.chmod(cluster.path("home"), 0o775)
+    if has_acl:  # as after setfacl -m u:nobody:rwx
+        entries = b"".join(struct.pack("<HHI", tag, 5 if tag == 32 else 7, NOBODY) for tag in (1, 2, 4, 16, 32))
+        try:
+            os.setxattr(cluster.path("home"), "system.posix_acl_access", struct.pack("<I", 2) + entries)
+        except OSError:
+            pytest.skip("temporary files cannot have ACLs")
     done = subprocess.run([os.path.join(BIN, "mesos-image"), "list", "--docker_store_dir=" + cluster.path("home", "store")],
                           user="daemon", group="daemon", extra_groups=[], cwd="/", capture_output=True, text=True, check=False)
     assert (done.returncode, "is not safe" in done.stderr) == (status, status == 1), done

@@ -89,6 +89,8 @@ end_of task
 
 # Refusals name the way out.
 timeout 100 $nobody env -u XDG_RUNTIME_DIR $agent --port=5052 --work_dir=$HOME/other 2>&1 | grep -o 'no delegated cgroup.*' | head -n 1
+timeout 100 $nobody systemd-run -q --user --scope --unit=held -p MemoryMax=300M $agent --port=5052 --work_dir=$HOME/other 2>&1 |
+    grep -o 'held.scope, which is not delegated' | head -n 1
 for isolator in blkio devices; do
     timeout 100 $nobody $agent,cgroups/$isolator --port=5052 --work_dir=$HOME/other 2>&1 |
         grep -o "The controller 'io' is not delegated\|The 'cgroups.*" | head -n 1
@@ -117,5 +119,6 @@ def test_the_limit_kills_a_task_in_an_image(cluster):
         "task: " + killed,
         "no delegated cgroup from the user's systemd (XDG_RUNTIME_DIR is not set). Start it in a login session, with the package "
         "dbus-user-session installed; or in a unit with Delegate=yes",
+        "held.scope, which is not delegated",
         "The controller 'io' is not delegated",
         "The 'cgroups/devices' isolator requires root permissions"]), done.stdout + done.stderr

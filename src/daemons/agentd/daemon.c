@@ -378,9 +378,6 @@ static int set_paths(struct agent_daemon *d, struct error *err)
     else
         d->runtime_dir = arena_printf(d->arena, "%s/run", d->work_dir);
     d->store_dir = make_absolute(d, f->container.docker_store_dir);
-    if (geteuid() != 0 && strcmp(d->store_dir, IMAGE_STORE_DEFAULT) == 0 &&
-        access(d->store_dir, W_OK) < 0)
-        d->store_dir = arena_printf(d->arena, "%s/images", d->work_dir);
     return 0;
 }
 

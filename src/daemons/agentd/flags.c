@@ -607,6 +607,11 @@ int agent_flags_parse(struct agent_flags *flags, int argc, char *const argv[],
     flags->daemon.tls.is_plain_locally = flags->daemon.membership != NULL;
     if (flags->container.fetcher_cache_dir == NULL)
         flags->container.fetcher_cache_dir = mem_printf("%s/fetch", flags->container.work_dir);
+    if (geteuid() != 0 && !daemon_flags_is_given(tables, given, "docker_store_dir") &&
+        access(IMAGE_STORE_DEFAULT, W_OK) < 0) {
+        mem_free((char *)(uintptr_t)flags->container.docker_store_dir);
+        flags->container.docker_store_dir = mem_printf("%s/images", flags->container.work_dir);
+    }
     r = check_values(flags, err);
     if (r == 0)
         r = cluster_id_check_flag(flags->core.cluster_id, err);

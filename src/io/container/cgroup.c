@@ -158,7 +158,9 @@ static int delegate(const char *directory, const char *controllers, struct error
     if (geteuid() != 0 && has_enabled(path, controllers))
         return 0; // so it writes to no cgroup above the one that is delegated to it
     // For cpu and pids the kernel does not refuse. It makes the cgroup threaded, and so useless.
-    if (geteuid() != 0)
+    // The machine's top cgroup has no type, and may keep its processes.
+    AUTO_FREE char *type = mem_printf("%s/cgroup.type", directory);
+    if (access(type, F_OK) == 0)
         (void)cgroup_make_way(directory);
     int code = file_write(path, controllers, strlen(controllers), err);
     for (int i = 0; i < ROOT_TRIES_MAX && code == -EBUSY && cgroup_make_way(directory); i++)

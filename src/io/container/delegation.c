@@ -22,6 +22,7 @@
 
 // The scope of the last agent may just be ending. Then it can be neither made nor joined.
 enum { SCOPE_TRIES_MAX = 5, SCOPE_PAUSE_MS = 100 };
+enum { LIMIT_SIZE_MAX = 64 };
 
 // Returns this process's cgroup, or the one that an agent has cleared by moving it. NULL: none.
 static char *find_own_cgroup(void)
@@ -38,7 +39,7 @@ static int ask_systemd(const char *const *arguments, char **ret_output, struct e
     const char *folder = getenv("XDG_RUNTIME_DIR");
     if (folder == NULL)
         return error_set(err, -ENOENT, "XDG_RUNTIME_DIR is not set");
-    AUTO_FREE char *file = mem_printf("/usr/bin/%s", arguments[0]);
+    AUTO_FREE char *file = mem_printf("%s/bin/%s", access("/usr/bin/systemctl", X_OK) == 0 ? "/usr" : "", arguments[0]);
     AUTO_FREE char *variable = mem_printf("XDG_RUNTIME_DIR=%s", folder);
     const struct program_order order = {
         .file = file,
@@ -91,6 +92,35 @@ static bool is_delegated(const char *tree, const char *path)
     return ask_systemd(show, &answer, NULL) == 0 && text_is_equal(answer, "Delegate=yes\n");
 }
 
+static bool has_limit(const char *tree, const char *path, const char *name)
+{
+    AUTO_FREE char *file = mem_printf("%s%s/%s", tree, path, name), *text = NULL;
+    return file_read(file, LIMIT_SIZE_MAX, &text, NULL, NULL) == 0 && !text_starts_with(text, "max");
+}
+
+// Whether the scope would lie in this cgroup too.
+static bool is_above_scope(const char *path)
+{
+    const char *name = strrchr(path, '/');
+    return name == NULL || text_starts_with(name, "/user.slice") || text_starts_with(name, "/user-") ||
+           text_starts_with(name, "/user@") || strcmp(name, "/app.slice") == 0;
+}
+
+// Whoever has limited the agent, as a unit or a batch job does, means its tasks too.
+static int check_no_limit_is_left(const char *tree, const char *own, struct error *err)
+{
+    AUTO_FREE char *path = mem_strdup(own);
+    for (; !is_above_scope(path); *strrchr(path, '/') = '\0') {
+        if (has_limit(tree, path, "memory.max") || has_limit(tree, path, "cpu.max")) {
+            return error_set(err, -EPERM,
+                             "It has no root, and stays under the limits of the cgroup %s, which "
+                             "is not delegated to it. Start it in a unit with Delegate=yes",
+                             path);
+        }
+    }
+    return 0;
+}
+
 // ---- a scope ----
 
 static int make_scope(const char *name, const char *pid, struct error *err)
@@ -111,13 +141,13 @@ static int make_scope(const char *name, const char *pid, struct error *err)
 }
 
 // The scope's own cgroup takes no process while it passes controllers on.
-static bool join_scope(const char *name, const char *pid)
+static bool join_scope(const char *name, const char *pid, struct error *err)
 {
     static const char *const places[] = {"/" CGROUP_AGENT_LEAF, "/"};
     for (size_t i = 0; i < ARRAY_COUNT(places); i++) {
         const char *const join[] = {
             CALL_MANAGER, "AttachProcessesToUnit", "ssau", name, places[i], "1", pid, NULL};
-        if (ask_systemd(join, NULL, NULL) == 0)
+        if (ask_systemd(join, NULL, err) == 0)
             return true;
     }
     return false;
@@ -146,11 +176,11 @@ static int enter_scope(const char *work_dir, char **ret_path, struct error *err)
     int code = make_scope(name, pid, err);
     for (int i = 0; i < SCOPE_TRIES_MAX && code == -EIO; i++) {
         bool is_there = has_scope(name);
-        if (is_there && join_scope(name, pid)) {
+        if (is_there && join_scope(name, pid, err)) {
             code = 0;
         } else if (is_there || i == 0) {
             usleep(SCOPE_PAUSE_MS * 1000);
-            code = make_scope(name, pid, err);
+            code = make_scope(name, pid, is_there ? NULL : err); // it would only say that it exists
         } else {
             break;
         }
@@ -180,6 +210,9 @@ static int find_in_tree(const struct containerizer_options *options, const char 
                          "It has no root, and no cgroup is delegated to it. Start it as root, or "
                          "in a cgroup that belongs to its user");
     }
+    int code = own != NULL ? check_no_limit_is_left(tree, own, err) : 0;
+    if (code < 0)
+        return code;
     struct error why = {.text = "--no-systemd_enable_support forbids asking it"};
     if (options->systemd_enable_support && enter_scope(options->work_dir, ret_path, &why) == 0)
         return 0;

@@ -50,6 +50,10 @@ int image_use_note(const char *place, size_t index, const char *id, const char *
     AUTO_FREE char *target = mem_printf("%s/%s", id, name);
     if (mkdir(place, 0755) < 0 && errno != EEXIST)
         return error_errno(err, -errno, "Failed to create '%s'", place);
+    // What is made here must get the agent's own group: a user namespace knows no other.
+    struct stat there;
+    if (stat(place, &there) == 0 && (there.st_mode & S_ISGID) != 0)
+        (void)chmod(place, there.st_mode & 0777);
     return put_link(target, link, err);
 }
 

@@ -14,6 +14,7 @@
 #include <sys/file.h>
 #include <sys/random.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -55,6 +56,17 @@ static bool is_private_group(gid_t gid)
     return group != NULL && strcmp(group->gr_name, user->pw_name) == 0 && group->gr_mem[0] == NULL;
 }
 
+static bool may_others_write(const char *folder, const struct stat *status)
+{
+    if ((status->st_mode & S_IWOTH) != 0)
+        return true;
+    if ((status->st_mode & S_IWGRP) == 0)
+        return false;
+    // With an ACL, the group's bits stand for the users and groups that it names too.
+    return !is_private_group(status->st_gid) ||
+           getxattr(folder, "system.posix_acl_access", NULL, 0) >= 0;
+}
+
 // Refuses a store that another user could replace: that user's files would run as root. A sticky
 // directory like /tmp is safe, because only an entry's owner can move it.
 static int check_place(const char *path, struct error *err)
@@ -67,9 +79,7 @@ static int check_place(const char *path, struct error *err)
         if (lstat(folder, &there) < 0)
             return error_errno(err, -errno, "Failed to look at '%s'", folder);
         bool is_ours = there.st_uid == 0 || there.st_uid == geteuid();
-        bool is_shared = (there.st_mode & S_IWOTH) != 0 ||
-                         ((there.st_mode & S_IWGRP) != 0 && !is_private_group(there.st_gid));
-        bool is_open = is_shared && (there.st_mode & S_ISVTX) == 0;
+        bool is_open = may_others_write(folder, &there) && (there.st_mode & S_ISVTX) == 0;
         if (!is_ours || is_open) {
             return error_set(err, -EPERM,
                              "The image store '%s' is not safe: other users may change '%s'", path,
@@ -111,19 +121,21 @@ static bool lock(int fd, const char *path)
 
 int image_store_open(struct image_store *store, const char *path, struct error *err)
 {
-    for (size_t i = 0; i < ARRAY_COUNT(folders); i++) {
-        AUTO_FREE char *folder = mem_printf("%s/%s", path, folders[i]);
-        int code = path_make_directories(folder, 0755, err);
-        if (code < 0)
-            return code;
-    }
-    int r = check_place(path, err);
+    int r = path_make_directories(path, 0755, err);
+    if (r == 0)
+        r = check_place(path, err);
     if (r < 0)
         return r;
-    // Images may hold data that other users of the machine must not read.
+    // Images may hold data that other users of the machine must not read. This also ends a setgid
+    // bit: a user namespace knows only the agent's own group.
     AUTO_CLOSE int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || fchmod(fd, 0700) < 0)
         return error_errno(err, -errno, "Failed to open the image store '%s'", path);
+    for (size_t i = 0; i < ARRAY_COUNT(folders); i++) {
+        AUTO_FREE char *folder = mem_printf("%s/%s", path, folders[i]);
+        if ((r = path_make_directories(folder, 0755, err)) < 0)
+            return r;
+    }
     if (!lock(fd, path)) {
         return errno != EWOULDBLOCK
                    ? error_errno(err, -errno, "Failed to lock the image store '%s'", path)
