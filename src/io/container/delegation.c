@@ -39,7 +39,8 @@ static int ask_systemd(const char *const *arguments, char **ret_output, struct e
     const char *folder = getenv("XDG_RUNTIME_DIR");
     if (folder == NULL)
         return error_set(err, -ENOENT, "XDG_RUNTIME_DIR is not set");
-    AUTO_FREE char *file = mem_printf("%s/bin/%s", access("/usr/bin/systemctl", X_OK) == 0 ? "/usr" : "", arguments[0]);
+    AUTO_FREE char *file = mem_printf(
+        "%s/bin/%s", access("/usr/bin/systemctl", X_OK) == 0 ? "/usr" : "", arguments[0]);
     AUTO_FREE char *variable = mem_printf("XDG_RUNTIME_DIR=%s", folder);
     const struct program_order order = {
         .file = file,
@@ -95,15 +96,17 @@ static bool is_delegated(const char *tree, const char *path)
 static bool has_limit(const char *tree, const char *path, const char *name)
 {
     AUTO_FREE char *file = mem_printf("%s%s/%s", tree, path, name), *text = NULL;
-    return file_read(file, LIMIT_SIZE_MAX, &text, NULL, NULL) == 0 && !text_starts_with(text, "max");
+    return file_read(file, LIMIT_SIZE_MAX, &text, NULL, NULL) == 0 &&
+           !text_starts_with(text, "max");
 }
 
 // Whether the scope would lie in this cgroup too.
 static bool is_above_scope(const char *path)
 {
     const char *name = strrchr(path, '/');
-    return name == NULL || text_starts_with(name, "/user.slice") || text_starts_with(name, "/user-") ||
-           text_starts_with(name, "/user@") || strcmp(name, "/app.slice") == 0;
+    return name == NULL || text_starts_with(name, "/user.slice") ||
+           text_starts_with(name, "/user-") || text_starts_with(name, "/user@") ||
+           strcmp(name, "/app.slice") == 0;
 }
 
 // Whoever has limited the agent, as a unit or a batch job does, means its tasks too.

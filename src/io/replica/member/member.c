@@ -356,7 +356,8 @@ static void send_message(void *ctx, const char *address, const void *data, size_
     member_links_send(m->links, address, data, size);
 }
 
-// The leader calls a newcomer only when it has heard it, and the newcomer's list may lack the leader.
+// The leader calls a newcomer only when it has heard it, and the newcomer's list may lack the
+// leader.
 static void pass_on_greeting(struct member *m, const void *data, size_t size)
 {
     if (m->options.credential == NULL || m->reign != STANDBY || m->leader_name == NULL)
