@@ -7,7 +7,9 @@ import glob
 import http.client
 import json
 import os
+import pwd
 import re
+import shutil
 import stat
 import subprocess
 
@@ -258,7 +260,11 @@ def test_the_registry_stays_closed(secure):
     assert secure.join("agent").roster()["authorities"] == secure["m1"].roster()["authorities"]
 
 
-def test_daemons_that_give_up_root(secure):
+@pytest.mark.parametrize("owner", ["root", "nobody"])
+def test_daemons_that_give_up_root(secure, owner):
+    for name in "m1", "m2":
+        os.mkdir(Machine(secure, name).folder)
+        shutil.chown(Machine(secure, name).folder, owner)
     login = secure.cluster.path("group-login")
     with open(os.open(login, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="ascii") as file:
         file.write("group secret\n")
@@ -269,7 +275,7 @@ def test_daemons_that_give_up_root(secure):
     wait_for(lambda: not os.path.exists(secure["m1"].path("master", "founding.json")), what="the founding file to go")
     wait_for(lambda: secure.run("ann", "mesos", "app", "list").returncode == 0, 20, "a member's answer from the service")
     for machine in secure.machines:
-        assert os.stat(machine.path("master", "key.pem")).st_uid == 0
+        assert os.stat(machine.path("master", "key.pem")).st_uid == pwd.getpwnam(owner).pw_uid
         for log in machine.master.read_log(), machine.service.read_log():
             assert "may not use" not in log
         assert subprocess.check_output(["ps", "-o", "user=", "--ppid", str(machine.master.pid)]) == b"nobody\n"
