@@ -5,7 +5,9 @@
 # shellcheck shell=bash disable=SC2154 # the parts share their variables
 
 has_any_login() {
-    if [ "$role" = master ]; then
+    if has_membership; then
+        return 0
+    elif [ "$role" = master ]; then
         is_set credentials
     else
         is_set credential
@@ -32,6 +34,12 @@ find_mention() { # pattern of the flag, pattern of the values for off, services
 
 refuse_forgotten_daemon() {
     local lock
+    # A purge removes the settings, and leaves the state.
+    if [ "$role" != door ] && [ -e "$root/var/lib/mesos-member/has-services" ] && ! has_membership; then
+        say "this machine is a member of a secure cluster, but mesos-$role has no --membership, and would let anybody in." \
+            "Run 'mesos cluster start', or 'mesos cluster leave'."
+        exit 78
+    fi
     [ -e "$mark" ] || return 0
     ! has_any_login || return 0
     if [ "$role" = master ]; then

@@ -10,11 +10,16 @@ is_set() { # flag
     [ -n "${flags[$1]:-}${switches[$1]:-}${switches[no-$1]:-}${!variable:-}${!library:-}" ]
 }
 
+has_membership() {
+    is_set membership || [ -n "${MESOS_MEMBERSHIP:-}" ]
+}
+
 is_lock() { # flag
     case $role in
     master) [[ $1 == @(membership|acls|credentials|group_credential|authenticate_*|firewall_rules|whitelist|ip|ssl_enabled) ]] ;;
     slave) [[ $1 == @(membership|acls|http_credentials|authenticate_*|firewall_rules|container_limits|ip|ssl_enabled) ]] ;;
     marathon) [[ $1 == @(membership|http_@(credentials|users|writers|submitters|tls|address)|https_address|group_credential|ssl_@(enabled|keystore_path)) ]] ;;
+    door) [[ $1 == @(admit_root|no_admit_root|master_port|service_port) ]] ;;
     esac
 }
 
@@ -81,7 +86,7 @@ refuse_mistakes() {
         ${flags[zk]:-} == "${flags[master]%/*}/mesos-marathon" ]]; then
         say "its state is in the node mesos-marathon of ZooKeeper. If another cluster uses that too, name another in /etc/mesos-marathon/zk."
     fi
-    if [ "$role" != slave ] && [ -z "${ZK+set}" ] && ! is_set zk && grep -qs '^zk://' "$root/etc/mesos/zk"; then
+    if [[ $role == @(master|marathon) ]] && [ -z "${ZK+set}" ] && ! is_set zk && grep -qs '^zk://' "$root/etc/mesos/zk"; then
         say "nothing sets ZK, so this daemon keeps no state in the ZooKeeper of $root/etc/mesos/zk. See /etc/default/${settings[-1]}."
     fi
 }

@@ -219,7 +219,23 @@ read_folder() {
     done
 }
 
-set_flag log_dir "${LOGS:-}"
+# Prints "flag=value" for each setting. A flag's line comes after that of its variable, and wins.
+show_settings() {
+    local name value
+    for name in "${!SSL_@}" "${!LIBPROCESS_@}" "${!MESOS_@}" "${!MARATHON_@}" "${!MESETA_@}"; do
+        [[ $role != marathon || $name != MESOS_* ]] && [[ $role == marathon || $name != MARATHON_* ]] || continue
+        value=${!name} name=${name#@(LIBPROCESS|MESOS|MARATHON)_}
+        echo "${name,,}=${value//$'\n'/ }"
+    done
+    for name in "${!flags[@]}"; do
+        echo "$name=${flags[$name]//$'\n'/ }"
+    done
+    for name in "${!switches[@]}"; do
+        if [[ $name == no-* ]]; then echo "${name#no-}=false"; else echo "$name=true"; fi
+    done
+}
+
+[ "$role" = door ] || set_flag log_dir "${LOGS:-}"
 if [ "$role" = marathon ]; then
     set_flag http_address "${IP:-}"
     set_flag master "${MASTER:-}"
@@ -229,14 +245,15 @@ elif [ "$role" = master ]; then
     set_flag zk "${ZK:-}"
     set_flag port "${PORT:-}"
     set_flag cluster "${CLUSTER:-}"
-else
+elif [ "$role" = slave ]; then
     set_flag ip "${IP:-}"
     set_flag master "${MASTER:-}"
     set_flag isolation "${ISOLATION:-}"
 fi
 
 # The list of masters wins over the variables, which name /etc/mesos/zk. A file of a flag wins over both.
-if [ -r "$root/etc/mesos/masters" ]; then
+has_default_master=
+if [ "$role" != door ] && [ -r "$root/etc/mesos/masters" ]; then
     masters=$(read_text "$root/etc/mesos/masters" | sed 's/#.*//' | tr -s ',[:space:]' ,)
     masters=${masters#,}
     masters=${masters%,}
@@ -246,6 +263,7 @@ if [ -r "$root/etc/mesos/masters" ]; then
         set_flag master "$masters"
     elif [ -n "$masters" ] || [ -z "${MASTER:-}${MESOS_MASTER:-}${MARATHON_MASTER:-}" ]; then
         set_flag master "${masters:-localhost}:5050"
+        [ -n "$masters" ] || has_default_master=yes
     fi
 fi
 # A unit with a User= of its own keeps that. This is a variable and no flag, so that earlier releases start too.
@@ -257,3 +275,7 @@ fi
 for folder in "${folders[@]}"; do
     read_folder "$folder"
 done
+# The roster names the masters of a secure cluster.
+if [ -n "$has_default_master" ] && [ -z "${sources[master]:-}" ] && has_membership; then
+    unset 'flags[master]'
+fi

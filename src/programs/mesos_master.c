@@ -268,6 +268,7 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
     AUTO_FREE char *role_text = mem_strdup(flags->roles != NULL ? flags->roles : "");
     struct name_list roles = split(role_text);
     struct replica *replica = NULL;
+    master_place_take_roster(flags);
     int r = check_roles(&roles, err);
     if (r == 0)
         r = master_place_open(env, flags, &replica, err);

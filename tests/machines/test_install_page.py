@@ -69,6 +69,25 @@ def test_the_archive(static, lab, release):
     follow_the_first_steps(follow_the_variant(lab, "archive"), machine, "/home/ann/meseta")
 
 
+def test_a_secure_cluster_from_the_archive(static, lab):
+    machine = lab.boot("m1")
+    machine.check("apt-get -q update; apt-get -q install -y xz-utils")
+    hand_to_ann(machine, static, "meseta-*-linux-*.tar.xz")
+    status, output = machine.run("tar -xJf meseta-*.tar.xz; sudo meseta/bin/mesos cluster init", "ann")
+    assert status == 1 and "into /opt" in output, output
+    machine.check("test ! -e /etc/mesos; test ! -e /var/lib/mesos-member")
+
+    pages.Reader(lab, PAGE, user="ann", variants=["services"]).follow("Services from the archive")
+    machine.check("/opt/meseta/bin/mesos user add ann; pgrep -u mesos -x mesos-master")
+    machine.reboot()
+    machine.wait("/opt/meseta/libexec/mesos/slurm/sinfo | grep idle", "ann")
+    machine.check("/opt/meseta/libexec/mesos/slurm/sbatch --wrap='sleep 3600'", "ann")
+    machine.wait("pgrep -u ann -xf 'sleep 3600'")
+    machine.check("/opt/meseta/bin/mesos cluster leave --yes")
+    machine.wait("! pgrep mesos && ! pgrep -xf 'sleep 3600'")
+    assert machine.check("find /etc/systemd -name '*mesos*'") == ""
+
+
 @on_each_debian
 def test_the_rpm(static, lab, release):
     machine = lab.boot("m1", release)

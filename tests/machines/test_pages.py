@@ -10,7 +10,8 @@ import disks
 import pages
 
 # The variants that this file does not run. .ci/run has the README's commands as its own, and test_install_page.py runs the others.
-ELSEWHERE = {"README.md": {"clone"}, "docs/install.md": {"clone", "archive", "rpm"}, "docs/groups.md": set(), "docs/security.md": set()}
+ELSEWHERE = {"README.md": {"clone"}, "docs/install.md": {"clone", "archive", "services", "rpm"},
+             "docs/groups.md": set(), "docs/security.md": set()}
 on_each_debian = pytest.mark.parametrize("release", disks.RELEASES)
 
 
@@ -50,8 +51,8 @@ def follow_the_readme(lab, machines):
     assert "\nHello, World\n" in output and re.search(r"^/clock +running +2 +2 ", output, re.M), output
     reader.find_shell(m1, "bob").paste("kill $!; wait $!")
 
-    reader.follow("Three masters")
-    reader.check_all_ran()
+    reader.follow("Three masters by hand")
+    assert {step.section for step in reader.steps} == {"Three machines"}  # test_secure_cluster.py runs these
     running = "mesos task list -m m1,m2,m3 | grep -E '^long .* running '"
     m1.wait(running, "bob")
     before = [machine.run("pgrep -xf 'sleep 3600'")[1] for machine in machines.values()]

@@ -9,6 +9,18 @@ import disks
 import pages
 
 PAGE = "docs/tutorial.md"
+PROGRAM = "The program of a framework"
+
+
+def list_sections(reader, is_by_hand):
+    """Only those of the way by hand have numbers."""
+    return {step.section for step in reader.steps if step.section[0].isdigit() == is_by_hand}
+
+
+def test_the_secure_cluster(lab):
+    lab.boot("debian")
+    reader = pages.Reader(lab, PAGE, user="ann", variants=["secure"])
+    reader.follow(*list_sections(reader, False))
 
 
 @pytest.mark.parametrize("variant", ["group", "zookeeper"])
@@ -16,7 +28,7 @@ PAGE = "docs/tutorial.md"
 def test_the_tutorial(lab, release, variant):
     machine = lab.boot("debian", release)
     reader = pages.Reader(lab, PAGE, variants=[variant])
-    reader.follow(*{step.section for step in reader.steps if not step.section.startswith(("9.", "10."))})
+    reader.follow(PROGRAM, *{section for section in list_sections(reader, True) if not section.startswith(("9.", "10."))})
     if variant == "zookeeper":
         machine.reboot()
         machine.wait("mesos app list | grep -E '^/web +running +2 +2 '", timeout=300)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`mesos cluster init` and `join`, as far as they make a member's folder."""
+"""`mesos cluster init`, `join` and `leave`, as far as they handle a member's folder. tests/machines has the services."""
 
 import contextlib
 import fcntl
@@ -133,6 +133,23 @@ def test_an_interrupted_join_can_be_typed_again(secure):
     assert secure.request("agent", "GET", "/meseta/whoami", machine=machine).json()["principal"] == "agent:again"
 
 
+def leave(secure, machine, *flags):
+    return secure.run("admin", "mesos", "cluster", "leave", "--membership=" + machine.folder, *flags)
+
+
+def test_an_agent_leaves_and_keeps_its_keys(secure):
+    machine = secure.join("agent")
+    machine.start_door()
+    assert "Another door" in leave(secure, machine, "--yes").stderr
+    machine.door.stop()
+    before = read_all(machine.folder)
+    assert "--yes" in leave(secure, machine).stderr
+    assert "mesos machine remove " + machine.name in leave(secure, machine, "--yes").stdout
+    (aside,) = glob.glob(machine.folder + "*")
+    assert aside != machine.folder and read_all(aside) == before
+    assert "no member's folder" in leave(secure, machine, "--yes").stderr
+
+
 @contextlib.contextmanager
 def stand_in(port, folder, authority, ahead):
     """A server with the certificate in `folder`. It yields the list of the POSTs that it gets."""
@@ -181,3 +198,23 @@ def test_the_newcomer_checks_whom_it_joins_and_the_clock(secure):
     finally:
         m1.master.restart()
         secure.masters.wait_leader()
+
+
+def test_a_master_removes_itself_or_stays(secure):
+    removed, forced, orderly = (secure.join("master") for _ in range(3))
+    secure["m1"].master.stop()
+    try:
+        for flags, status in ((), 3), (("--force",), 0):
+            done = leave(secure, forced, "--yes", *flags)
+            assert done.returncode == status and os.path.exists(forced.folder) == bool(status), done.stderr
+        assert "mesos machine remove " + forced.name in done.stdout
+    finally:
+        secure["m1"].master.restart()
+        secure.masters.wait_leader()
+    assert "Removed the machine" in leave(secure, orderly, "--yes").stdout
+    for machine in removed, forced:
+        secure.mesos("admin", "machine", "remove", machine.name, "--yes")
+    done = leave(secure, removed, "--yes")
+    assert done.returncode == 0 and "remove" not in done.stdout.replace(removed.folder, ""), done.stderr
+    secure.wait_for_roster()
+    assert [master["name"] for master in secure["m1"].roster()["masters"]] == ["m1"]

@@ -61,7 +61,8 @@ static const struct flag rows[] = {
     PLACE(
         "masters", members, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Mesos. All masters of a group, this one too: m1,m2,m3, or with ports m1:5051. They "
-        "elect their leader and keep the registry among themselves, without ZooKeeper."),
+        "elect their leader and keep the registry among themselves, without ZooKeeper. With "
+        "--membership and without --zk, the default is the roster's masters."),
     PLACE("group_credential", credential, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
           "Not in Mesos. With --masters: a file with a principal and its secret, the same for all "
           "members. "

@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "net/membership.h"
 #include "replica/registry_id.h"
 
 static int check_durable(const struct master_flags *f, const struct replica_options *o,
@@ -113,6 +114,15 @@ struct cluster_claim master_place_find_former(const struct master_flags *flags)
         return (struct cluster_claim){0};
     AUTO_FREE char *path = mem_printf("%s/%s", o.work_dir, o.file_name);
     return registry_read_cluster(path);
+}
+
+void master_place_take_roster(struct master_flags *flags)
+{
+    struct replica_options *place = &flags->place;
+    if (membership_roster() == NULL || describe(flags).is_in_memory)
+        return;
+    if (place->members == NULL && place->zk == NULL && !place->leaves_group)
+        place->members = membership_list_masters(membership_roster());
 }
 
 int master_place_open(struct env *env, const struct master_flags *flags,

@@ -11,6 +11,8 @@
 
 // Checks that the flags name a place, and give it what it needs.
 int master_place_check(const struct master_flags *flags, struct error *err);
+// After membership_start: the roster's masters are the group, unless a flag names another place.
+void master_place_take_roster(struct master_flags *flags);
 // Opens the place that the checked flags name, and logs which it is.
 int master_place_open(struct env *env, const struct master_flags *flags,
                       struct replica **ret_replica, struct error *err);

@@ -22,6 +22,11 @@ const char *cli_access_time(struct cli *cli, const struct json_tree *json, const
 int cli_access_read_seconds(struct cli *cli, const char *flag, protobuf_c_boolean *ret_is_given,
                             int64_t *ret_seconds, struct error *err);
 
+// ---- cli_machines.c ----
+
+// Removes a machine without a question, and says what has come of it.
+int cli_machine_remove(struct cli *cli, const char *name, struct error *err);
+
 // ---- commands whose rows are elsewhere ----
 
 int cli_whoami(struct cli *cli, struct error *err);

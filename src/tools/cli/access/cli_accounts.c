@@ -5,6 +5,7 @@
 #include <pwd.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "cli/access/cli_access.h"
@@ -103,6 +104,16 @@ static void warn_if_unknown(const char *user)
             user);
 }
 
+// Agents and services hear of the account within a second, and the next command may need it there.
+static int add_account(struct cli *cli, const Meseta__Access__NewAccount *wish,
+                       struct json_tree **ret_account, struct error *err)
+{
+    int r = cli_access_ask(cli, "POST", path, &wish->base, ret_account, err);
+    if (r == 0)
+        sleep(1);
+    return r;
+}
+
 static int run_user_add(struct cli *cli, struct error *err)
 {
     Meseta__Access__NewAccount wish = MESETA__ACCESS__NEW_ACCOUNT__INIT;
@@ -118,7 +129,7 @@ static int run_user_add(struct cli *cli, struct error *err)
                          "'%s' is a system account of this machine, and no person: give it a "
                          "named login with `mesos logins add %s`",
                          wish.name, wish.name);
-    int r = cli_access_ask(cli, "POST", path, &wish.base, &account, err);
+    int r = add_account(cli, &wish, &account, err);
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON)
@@ -138,7 +149,7 @@ static int run_logins_add(struct cli *cli, struct error *err)
     wish.role = (char *)cli_flag_value(cli, "role");
     wish.user = (char *)cli_flag_value(cli, "user");
     wish.has_is_login = wish.is_login = true;
-    int r = cli_access_ask(cli, "POST", path, &wish.base, &account, err);
+    int r = add_account(cli, &wish, &account, err);
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {

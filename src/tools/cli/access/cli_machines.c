@@ -81,13 +81,10 @@ static int ask_removal(struct cli *cli, const char *name, struct json_tree **ret
     }
 }
 
-static int run_remove(struct cli *cli, struct error *err)
+int cli_machine_remove(struct cli *cli, const char *name, struct error *err)
 {
-    const char *name = cli->words[0];
     struct json_tree *json;
-    int r = confirm_removal(cli, name, err);
-    if (r == 0)
-        r = ask_removal(cli, name, &json, err);
+    int r = ask_removal(cli, name, &json, err);
     if (r != 0)
         return r;
     const char *authority = json_tree_text(json, "authority");
@@ -104,6 +101,12 @@ static int run_remove(struct cli *cli, struct error *err)
                 "--certificate=FILE --key=FILE\n",
                 name);
     return 0;
+}
+
+static int run_remove(struct cli *cli, struct error *err)
+{
+    int r = confirm_removal(cli, cli->words[0], err);
+    return r != 0 ? r : cli_machine_remove(cli, cli->words[0], err);
 }
 
 static int run_vouch(struct cli *cli, struct error *err)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos cluster init` and `join`: the flags, and the steps that make a member's folder.
+// `mesos cluster init`, `join` and `start`: their flags, and the order of their steps.
 
 #include "cli/join/cli_join.h"
 
@@ -16,11 +16,13 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "cli/access/cli_access.h"
 #include "cli/cli_parts.h"
 #include "cli/join/cli_join_rows.h"
 #include "cli/join/founding.h"
 #include "env/own_address.h"
 #include "net/membership.h"
+#include "proto/access.pb-c.h"
 
 enum { SERVICE_PORT = 8080, FURTHER_ADDRESSES_MAX = 8, TOKEN_SIZE_MAX = 8192 };
 
@@ -97,10 +99,15 @@ static int find_names(struct cli *cli, const char *peers, struct plan *plan, str
     if (name != NULL && (name[0] == '\0' || strlen(name) >= sizeof(m->name)))
         return error_set(err, CLI_ERROR_USAGE, "--name must have from 1 to %zu letters",
                          sizeof(m->name) - 1);
+    if (address != NULL && strchr(address, ':') != NULL && m->kind == MEMBER_KIND_MASTER)
+        return error_set(err, CLI_ERROR_USAGE,
+                         "A master's --address must be an IPv4 address or a host name");
     m->address_is_given = address != NULL;
     if (address != NULL)
         add_host(cli, plan, address);
-    else if (find_addresses(cli, peers, plan, err) < 0)
+    // Clients reach an agent by its IP address, also if it was given a name.
+    bool is_name = address != NULL && address[strspn(address, "0123456789.")] != '\0';
+    if ((address == NULL || is_name) && find_addresses(cli, peers, plan, err) < 0)
         return err->code;
     char own[HOST_NAME_MAX + 1] = "";
     if (name == NULL) {
@@ -117,20 +124,12 @@ static int find_names(struct cli *cli, const char *peers, struct plan *plan, str
     return 0;
 }
 
-static const char *find_folder(const struct cli *cli)
-{
-    const char *folder = cli_flag_value(cli, "membership");
-    if (folder == NULL)
-        folder = getenv(MEMBERSHIP_VARIABLE);
-    return folder != NULL && folder[0] != '\0' ? folder : MEMBERSHIP_OF_PACKAGE;
-}
-
 // `token` is NULL for the first machine.
 static int make_plan(struct cli *cli, const struct join_token *token, struct plan *plan,
                      struct error *err)
 {
     struct member_machine *m = &plan->machine;
-    plan->folder = find_folder(cli);
+    plan->folder = join_folder_find(cli);
     m->kind = token != NULL ? token->kind : MEMBER_KIND_MASTER;
     if (m->kind == MEMBER_KIND_MASTER) {
         m->port = ADDRESS_PORT_MASTER;
@@ -148,24 +147,82 @@ static int make_plan(struct cli *cli, const struct join_token *token, struct pla
     return r < 0 ? r : find_names(cli, token != NULL ? token->masters : NULL, plan, err);
 }
 
-static int require_no_start(const struct cli *cli, struct error *err)
+// ---- the daemons ----
+
+static int require_usual_folder(const char *folder, struct error *err)
+{
+    if (strcmp(folder, MEMBERSHIP_OF_PACKAGE) == 0)
+        return 0;
+    return error_set(err, CLI_ERROR_USAGE,
+                     "The services use " MEMBERSHIP_OF_PACKAGE ", and not %s. Another folder needs "
+                     "--no-start, and units of your own",
+                     folder);
+}
+
+static int check_services(struct cli *cli, const struct plan *plan, struct error *err)
 {
     if (cli_has_flag(cli, "no-start"))
         return 0;
-    return error_set(err, CLI_ERROR_USAGE,
-                     "This command cannot start the daemons. Add --no-start, and start them "
-                     "yourself with --membership");
+    int r = require_usual_folder(plan->folder, err);
+    return r != 0 ? r : join_services_run(cli, "check", &plan->machine, err);
 }
 
-static void tell_folder(const struct cli *cli, const struct plan *plan, const char *what)
+static void tell_margin(const struct cli *cli, size_t voters)
+{
+    if (voters > 2)
+        cli_say(cli, "The cluster has %zu masters, and survives the loss of %zu.", voters,
+                (voters - 1) / 2);
+    else if (voters == 2)
+        cli_say(cli, "The cluster has 2 masters, and stops if one fails. Add a third.");
+}
+
+// `what` goes on from the machine's name.
+static int start_and_tell(struct cli *cli, const struct member_machine *m, const char *what,
+                          struct error *err)
+{
+    size_t voters;
+    int r = join_services_start(cli, m, &voters, err);
+    if (r != 0) {
+        if (r < 0)
+            fprintf(stderr, "mesos: %s\n", cli_clean(cli->arena, err->text));
+        return error_set(err, CLI_ERROR_FAILED,
+                         "This machine is a member, but does not work yet. Mend what is named "
+                         "above, and run `mesos cluster start`");
+    }
+    cli_say(cli, "%s, at %s, %s.", m->name, m->address, what);
+    tell_margin(cli, voters);
+    return 0;
+}
+
+static int finish(struct cli *cli, const struct plan *plan, const char *what, struct error *err)
 {
     const struct member_machine *m = &plan->machine;
-    cli_say(cli, "%s, at %s, %s. Start mesos-door%s and mesos-agent with --membership=%s", m->name,
-            m->address, what, m->kind == MEMBER_KIND_MASTER ? ", mesos-master, mesos-marathon" : "",
-            plan->folder);
     if (!m->address_is_given && host_is_loopback(m->address))
         fputs("mesos: This machine has no network address, so no other machine can reach it\n",
               stderr);
+    if (!cli_has_flag(cli, "no-start"))
+        return start_and_tell(cli, m, what, err);
+    cli_say(cli, "%s, at %s, %s. Start mesos-door%s and mesos-agent with --membership=%s", m->name,
+            m->address, what, m->kind == MEMBER_KIND_MASTER ? ", mesos-master, mesos-marathon" : "",
+            plan->folder);
+    return 0;
+}
+
+int cli_cluster_start(struct cli *cli, struct error *err)
+{
+    struct member_machine machine;
+    struct roster *roster = NULL;
+    int r = membership_read_roster(MEMBERSHIP_OF_PACKAGE, &roster, err);
+    roster_free(roster);
+    if (r == 0)
+        r = membership_read_machine(MEMBERSHIP_OF_PACKAGE, &machine, err);
+    if (r != 0)
+        return err->code = CLI_ERROR_FAILED;
+    r = join_services_run(cli, "check", &machine, err);
+    if (r != 0)
+        return r;
+    bool is_master = machine.kind == MEMBER_KIND_MASTER;
+    return start_and_tell(cli, &machine, is_master ? "runs as a master" : "runs as an agent", err);
 }
 
 // ---- init ----
@@ -243,17 +300,44 @@ static int make_first_folder(struct cli *cli, const struct plan *plan, struct er
     return r;
 }
 
+static int tell_token(struct cli *cli, enum member_kind kind, const char *purpose,
+                      struct error *err)
+{
+    Meseta__Access__NewToken wish = MESETA__ACCESS__NEW_TOKEN__INIT;
+    struct json_tree *made;
+    wish.kind = arena_strdup(cli->arena, member_kind_name(kind));
+    int r = cli_access_ask(cli, "POST", "/meseta/tokens", &wish.base, &made, err);
+    if (r != 0)
+        return cli_wrap(err, r,
+                        "Make the tokens with `mesos cluster token`, since this has failed");
+    cli_print("\n%s\n  sudo mesos cluster join %s\n", purpose,
+              cli_clean(cli->arena, json_tree_text(made, "token")));
+    return 0;
+}
+
+static int tell_next_steps(struct cli *cli, struct error *err)
+{
+    int r = tell_token(cli, MEMBER_KIND_MASTER,
+                       "To add a master, run this there. Three survive the loss of one:", err);
+    if (r == 0)
+        r = tell_token(cli, MEMBER_KIND_AGENT, "To add a machine that only runs tasks:", err);
+    if (r == 0)
+        cli_print("\nKeep these tokens secret. They last a day; `mesos cluster token` makes more.\n"
+                  "To let a person in:\n  sudo mesos user add NAME\n");
+    return r;
+}
+
 int cli_cluster_init(struct cli *cli, struct error *err)
 {
     struct plan plan = {0};
-    int r = require_no_start(cli, err);
+    int r = make_plan(cli, NULL, &plan, err);
     if (r == 0)
-        r = make_plan(cli, NULL, &plan, err);
+        r = check_services(cli, &plan, err);
     if (r == 0)
         r = make_first_folder(cli, &plan, err);
     if (r == 0)
-        tell_folder(cli, &plan, "is the first master of a new cluster");
-    return r;
+        r = finish(cli, &plan, "is the first master of a new cluster", err);
+    return r != 0 || cli_has_flag(cli, "no-start") ? r : tell_next_steps(cli, err);
 }
 
 // ---- join ----
@@ -361,14 +445,13 @@ int cli_cluster_join(struct cli *cli, struct error *err)
     struct plan plan = {0};
     int r = join_read_token(cli, false, &token, err);
     if (r == 0)
-        r = require_no_start(cli, err);
-    if (r == 0)
         r = make_plan(cli, &token, &plan, err);
     if (r == 0)
-        r = make_further_folder(cli, &plan, &token, err);
+        r = check_services(cli, &plan, err);
     if (r == 0)
-        tell_folder(cli, &plan,
-                    token.kind == MEMBER_KIND_MASTER ? "has joined as a master"
-                                                     : "has joined as an agent");
-    return r;
+        r = make_further_folder(cli, &plan, &token, err);
+    if (r != 0)
+        return r;
+    bool is_master = token.kind == MEMBER_KIND_MASTER;
+    return finish(cli, &plan, is_master ? "has joined as a master" : "has joined as an agent", err);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The steps of `mesos cluster init` and `join`.
+// The steps of `mesos cluster init`, `join`, `start` and `leave`.
 
 #pragma once
 
@@ -22,6 +22,7 @@ struct join_folder {
     bool is_key_new[MEMBER_KIND_COUNT];
 };
 
+const char *join_folder_find(const struct cli *cli); // by --membership, or else the usual one
 // Refuses if the folder is a member's. `authority` is the fingerprint in a token, or NULL.
 int join_folder_check(const char *path, const char *authority, struct error *err);
 // Refuses a folder that exists, and whose mode does not suit a machine.
@@ -46,6 +47,20 @@ static inline const char *join_name_token_maker(bool is_for_person)
 {
     return is_for_person ? "`mesos user token` of an admin" : "`mesos cluster token` on a master";
 }
+
+// ---- the daemons (cli_join_services.c) ----
+
+// Runs a step of packaging/cluster-services. `machine` is NULL for those of leaving. Returns the
+// exit status CLI_FAILED if the script has printed why it fails.
+int join_services_run(struct cli *cli, const char *step, const struct member_machine *machine,
+                      struct error *err);
+bool join_has_services(const char *folder); // whether that script has set its daemons up
+// Likewise, and waits until the agent is registered, and a master and its service have their votes.
+// `ret_voters` is of the smaller group, and 0 on an agent machine.
+int join_services_start(struct cli *cli, const struct member_machine *machine, size_t *ret_voters,
+                        struct error *err);
+// Further requests go to the folder's cluster, with its master's key, whatever else is configured.
+int join_act_as_machine(struct cli *cli, const char *folder, struct error *err);
 
 // ---- the masters (cli_join_ask.c) ----
 

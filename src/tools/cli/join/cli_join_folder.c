@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -14,6 +15,14 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/join/cli_join.h"
+
+const char *join_folder_find(const struct cli *cli)
+{
+    const char *folder = cli_flag_value(cli, "membership");
+    if (folder == NULL)
+        folder = getenv(MEMBERSHIP_VARIABLE);
+    return folder != NULL && folder[0] != '\0' ? folder : MEMBERSHIP_OF_PACKAGE;
+}
 
 static bool has_authority(const struct roster *roster, const char *authority)
 {
@@ -41,7 +50,8 @@ int join_folder_check(const char *path, const char *authority, struct error *err
                                                            : "another";
     r = error_set(err, CLI_ERROR_FAILED,
                   "This machine is already a member of %s cluster, which has a master at %s. "
-                  "Nothing was changed. To begin anew, run `mesos cluster leave` first",
+                  "Nothing was changed. `mesos cluster start` starts its daemons. To begin anew, "
+                  "run `mesos cluster leave` first",
                   which, roster_message(roster)->masters[0]->address);
     roster_free(roster);
     return r;

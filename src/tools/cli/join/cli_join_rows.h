@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The rows of `mesos cluster init` and `join`, for the table of their group.
+// The rows of `mesos cluster init`, `join`, `start` and `leave`, for the table of their group.
 
 #pragma once
 
@@ -8,6 +8,8 @@
 
 int cli_cluster_init(struct cli *cli, struct error *err);
 int cli_cluster_join(struct cli *cli, struct error *err);
+int cli_cluster_start(struct cli *cli, struct error *err);
+int cli_cluster_leave(struct cli *cli, struct error *err);
 
 // clang-format off
 #define CLI_MEMBER_FLAGS \
@@ -16,23 +18,24 @@ int cli_cluster_join(struct cli *cli, struct error *err);
                            "Default: its IP address, and the door follows a change of it.", NULL, 0}, \
     {0, "port", "PORT", "The port of this machine's master. Default: 5050.", NULL, 0}, \
     {0, "service-port", "PORT", "The port of this machine's mesos-marathon. Default: 8080.", NULL, 0}, \
-    {0, "membership", "DIR", "The folder for this machine's keys. Default: MESOS_MEMBERSHIP, or " \
-                             "/var/lib/mesos-member.", NULL, CLI_FILE}, \
+    {0, "membership", "DIR", "With --no-start: the folder for this machine's keys. Default: " \
+                             "MESOS_MEMBERSHIP, or /var/lib/mesos-member.", NULL, CLI_FILE}, \
     {0, "no-start", NULL, "Only make the folder, and start no daemon.", NULL, 0}
 
 #define CLI_CLUSTER_INIT \
     {.name = "cluster init", \
      .summary = "Make this machine the first master of a secure cluster.", \
-     .help = "It makes the cluster's authority, and this machine's keys and certificates. On a " \
-             "member of a cluster it refuses, and changes nothing.", \
+     .help = "It makes the cluster's authority and this machine's keys, starts the daemons under " \
+             "systemd, and prints the tokens for further machines. On a machine that is in a " \
+             "cluster, also an open one, it refuses and changes nothing.", \
      .flags = {CLI_MEMBER_FLAGS, \
                {0, "certificate-life", "DURATION", "How long the certificates of machines last. " \
                                                    "Default: 30days; at least 1mins.", NULL, 0}, \
                {0, "authority-cert", "FILE", "The certificate of your site's own authority, as PEM.", \
                 NULL, CLI_FILE}, \
                {0, "authority-key", "FILE", "The key of that authority, as PEM.", NULL, CLI_FILE}}, \
-     .examples = {{"cluster init --no-start", "make the folder of the first master"}, \
-                  {"cluster init --no-start --address=10.0.0.1", "on a machine with several networks"}}, \
+     .examples = {{"cluster init", "begin a cluster"}, \
+                  {"cluster init --address=10.0.0.1", "on a machine with several networks"}}, \
      .needs_no_master = true, \
      .run = cli_cluster_init}
 
@@ -41,11 +44,33 @@ int cli_cluster_join(struct cli *cli, struct error *err);
      .summary = "Make this machine a member of a secure cluster.", \
      .help = "The token says where the masters are, and whether this machine becomes a master or " \
              "an agent. '-' reads it from standard input, where other users cannot see it. A " \
-             "refusal changes nothing. If the command is interrupted, type it again.", \
+             "refusal changes nothing. The command ends when the machine's daemons take part.", \
      .words = {OPTIONAL("TOKEN", CLI_TEXT)}, \
      .flags = {{0, "token-file", "FILE", "Read the token from this file.", NULL, CLI_FILE}, \
                CLI_MEMBER_FLAGS}, \
-     .examples = {{"cluster join --no-start --token-file=token", "make this machine's folder"}}, \
+     .examples = {{"cluster join --token-file=token", "join with the token in that file"}}, \
      .needs_no_master = true, \
      .run = cli_cluster_join}
+
+#define CLI_CLUSTER_START \
+    {.name = "cluster start", \
+     .summary = "Set up and start the daemons of a member machine.", \
+     .help = "It is the second half of `init` and `join`. Use it if that half has failed, or after " \
+             "the package was purged and installed again. It restarts no daemon that runs.", \
+     .examples = {{"cluster start", "start what does not run, and wait until it takes part"}}, \
+     .needs_no_master = true, \
+     .run = cli_cluster_start}
+
+#define CLI_CLUSTER_LEAVE \
+    {.name = "cluster leave", \
+     .summary = "Take this machine out of its cluster.", \
+     .help = "It ends the machine's tasks, and switches its daemons off. It moves their state, the " \
+             "volumes and the keys aside, and deletes none of them. A master also removes itself " \
+             "from a secure cluster. After --no-start, it moves only the keys.", \
+     .flags = {YES, \
+               {0, "force", NULL, "Leave even if the cluster cannot remove this master now.", NULL, 0}, \
+               {0, "membership", "DIR", "The folder that was made with --no-start.", NULL, CLI_FILE}}, \
+     .examples = {{"cluster leave", "leave, and be free for `init` or `join`"}}, \
+     .needs_no_master = true, \
+     .run = cli_cluster_leave}
 // clang-format on

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Starts a member machine's daemons, and waits until they take part. The script
+// packaging/cluster-services knows the units and the settings.
+
+#include <errno.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/cli_membership.h"
+#include "cli/cli_race.h"
+#include "cli/join/cli_join.h"
+#include "env/machine.h"
+
+#define SCRIPT "cluster-services"
+
+enum { VOTE_S = 90, ANSWER_MS = 5000, PAUSE_US = 200 * 1000 };
+
+// ---- the script ----
+
+int join_services_run(struct cli *cli, const char *step, const struct member_machine *machine,
+                      struct error *err)
+{
+    AUTO_FREE char *folder = machine_find_folder("libexec/mesos", SCRIPT);
+    const char *words[8] = {arena_printf(cli->arena, "%s/" SCRIPT, folder), step};
+    if (machine != NULL) {
+        words[2] = member_kind_name(machine->kind);
+        words[3] = machine->address;
+        words[4] = machine->address_is_given ? "given" : "found";
+        words[5] = arena_printf(cli->arena, "%u", machine->port);
+        words[6] = arena_printf(cli->arena, "%u", machine->service_port);
+    }
+    if (access(words[0], F_OK) < 0)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "This `mesos` is not installed, so it has no services. Use a package, the "
+                         "archive or `make install`. Or give `init` and `join` --no-start");
+    pid_t child;
+    int status;
+    cli_flush();
+    int code = posix_spawn(&child, words[0], NULL, NULL, (char *const *)words, environ);
+    if (code != 0)
+        return error_set(err, CLI_ERROR_FAILED, "Cannot run %s, which needs /bin/bash: %s",
+                         words[0], strerror(code));
+    if (waitpid(child, &status, 0) < 0 || !WIFEXITED(status))
+        return error_set(err, CLI_ERROR_FAILED, "%s was interrupted", words[0]);
+    return WEXITSTATUS(status) == 0 ? 0 : CLI_FAILED;
+}
+
+bool join_has_services(const char *folder)
+{
+    AUTO_FREE char *path = mem_printf("%s/has-services", folder);
+    return access(path, F_OK) == 0;
+}
+
+// ---- the cluster ----
+
+int join_act_as_machine(struct cli *cli, const char *folder, struct error *err)
+{
+    struct master_list masters;
+    setenv(MEMBERSHIP_VARIABLE, folder, 1);
+    setenv("no_proxy", "*", 1); // the daemons use none either
+    cli->config.principal = cli->config.secret = NULL;
+    if (!cli_membership_choose_master(cli))
+        return error_set(err, CLI_ERROR_FAILED, "The roster in %s cannot be read", folder);
+    return cli_master_list(cli, &masters, err);
+}
+
+// Returns the number of the group's voters, or 0 with the reason if this member is none yet.
+static size_t count_voters(struct cli *cli, const struct address *member, struct error *why)
+{
+    const struct cli_request request = {
+        .method = "GET", .address = member, .target = "/members", .timeout_ms = ANSWER_MS};
+    struct cli_answer answer;
+    struct json_tree *view;
+    if (cli_http_ask(cli, &request, &answer, why) != 0 ||
+        cli_http_check(&answer, "It", CLI_MASTER_LOGIN, why) != 0 ||
+        json_tree_read(cli->arena, answer.body, answer.size, &view, why) != 0)
+        return 0;
+    size_t count = 0;
+    bool votes = false;
+    JSON_TREE_FOREACH (json_tree_get(view, "members"), one) {
+        if (text_is_equal(json_tree_text(one, "role"), "joining"))
+            continue;
+        count++;
+        votes = votes || text_is_equal(json_tree_text(one, "name"), json_tree_text(view, "name"));
+    }
+    const char *obstacle = json_tree_text(view, "obstacle");
+    error_set(why, CLI_ERROR_FAILED, "%s", obstacle[0] != '\0' ? obstacle : "it has not caught up");
+    return votes && json_tree_is_true(view, "has_quorum") ? count : 0;
+}
+
+static int await_vote(struct cli *cli, const char *program, const char *host, uint16_t port,
+                      size_t *ret_voters, struct error *err)
+{
+    struct address member;
+    struct error why;
+    if (address_parse(arena_printf(cli->arena, "%s:%u", host, port), port, &member, err) < 0)
+        return CLI_ERROR_USAGE;
+    for (double began = cli_now(); (*ret_voters = count_voters(cli, &member, &why)) == 0;) {
+        if (cli_now() - began > VOTE_S)
+            return error_set(err, CLI_ERROR_UNREACHABLE,
+                             "%s has no vote in its group: %s. The other masters must reach %s:%u",
+                             program, why.text, host, port);
+        usleep(PAUSE_US);
+    }
+    return 0;
+}
+
+int join_services_start(struct cli *cli, const struct member_machine *m, size_t *ret_voters,
+                        struct error *err)
+{
+    size_t services = 0;
+    *ret_voters = 0;
+    int r = join_services_run(cli, "start", m, err);
+    if (r != 0 || m->kind != MEMBER_KIND_MASTER)
+        return r;
+    r = join_act_as_machine(cli, MEMBERSHIP_OF_PACKAGE, err);
+    if (r == 0)
+        r = await_vote(cli, "mesos-master", m->address, m->port, ret_voters, err);
+    if (r == 0)
+        r = await_vote(cli, "mesos-marathon", m->address, m->service_port, &services, err);
+    if (services < *ret_voters)
+        *ret_voters = services;
+    return r;
+}

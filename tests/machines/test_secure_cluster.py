@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`mesos cluster init`, `join`, `start` and `leave` under systemd. The commands of the first test are the README's."""
+
+import re
+
+import pages
+
+SLURM = "/srv/meseta/meseta-slurm_*.deb"
+UNITS = "mesos-door mesos-master mesos-slave mesos-marathon"
+JOB = "pgrep -u ann -xf 'sleep 3600'"
+LOOK = f"""find /etc/mesos* /etc/systemd/system /var/lib/mesos-member* -type f -exec md5sum {{}} + 2>&1 || true
+    systemctl show -p MainPID,UnitFileState {UNITS}"""
+
+
+def refusal(machine, words, user="root"):
+    """What `mesos cluster ...` says. It must fail, and change nothing."""
+    before = machine.check(LOOK)
+    status, output = machine.run("mesos cluster " + words, user)
+    assert status != 0 and machine.check(LOOK) == before, output
+    return output
+
+
+def read_states(machine):
+    return machine.run("systemctl is-active " + UNITS)[1].split()
+
+
+def test_the_five_commands_and_the_death_of_a_machine(lab):
+    machines = [lab.boot(name) for name in ("m1", "m2", "m3")]
+    for machine in machines:
+        machine.install(SLURM)
+    reader = pages.Reader(lab, "README.md", user="ann")
+    submission = [step for step in reader.steps if step.section == "Three machines"][-1]
+    reader.steps.remove(submission)
+    assert "has 3 masters, and survives the loss of 1" in reader.follow("Three machines")
+    machines[0].wait("squeue", "ann")  # a loaded machine may take longer to hear of her than `user add` waits
+    reader.run(submission, machines[0])
+
+    machines[0].wait("squeue -h -t R | grep .", "ann")
+    node = machines[0].check("squeue -h -o %N", "ann").strip()
+    (host,) = [machine for machine in machines if machine.address == node]
+    pid = host.wait(JOB)
+    assert host.check("cat slurm-1.out", "ann") == "ann\n"
+    assert host.run("squeue", "bob")[0] != 0
+    for place in "5050/state", "5051/state", "8080/v2/apps":
+        assert " 401 " in host.check(f"curl -sSi --cacert /var/lib/mesos-member/ca.pem https://{node}:{place}").splitlines()[0]
+    host.check("for name in door master marathon; do pgrep -u mesos -x mesos-$name; done")
+
+    # The first machine leads, and is the only one that its agent was told of. So it goes if it can.
+    victim, other = [machine for machine in machines if machine is not host]
+    victim.cut_power()
+    other.wait("squeue -h -j 1 -t R | grep .", "ann")
+    other.wait(f"mesos group status --marathon | grep ' leader ' | grep -vF {victim.address}:")
+    other.wait(f"mesos agent list | grep -F {other.address} | grep -w active")
+    other.check(f"sbatch --wait --nodelist={other.address} --wrap='touch second'; test -O second", "ann")
+    assert host.check(JOB) == pid
+
+    victim.start()
+    for flag in "", "--marathon":
+        victim.wait(f"mesos group status {flag} | grep 'survives the loss of 1'")
+    victim.wait("squeue -h -j 1 -t R | grep .", "ann")
+
+    # It leaves, and comes back as an agent.
+    assert "--yes" in refusal(victim, "leave")
+    assert "Removed the machine" in victim.check("mesos cluster leave --yes")
+    assert read_states(victim) == ["inactive"] * 4
+    assert sorted(host.wait("mesos machine list -q").split()) == sorted([host.name, other.name])
+    host.wait("test $(mesos machine list | grep -cw valid) = 2")  # the authority is new
+    token = host.check("mesos cluster token agent -q").strip()
+    assert "has joined as an agent" in victim.check("mesos cluster join " + token)
+    assert read_states(victim) == ["active", "inactive", "active", "inactive"]
+    assert victim.run("systemctl is-enabled " + UNITS)[1].split() == ["enabled", "disabled", "enabled", "disabled"]
+    host.wait("sinfo && squeue", "ann")
+    host.check(f"sbatch --wait --nodelist={victim.address} --wrap='touch third'", "ann")
+    victim.check("test -O third", "ann")
+    assert host.check(JOB) == pid
+
+
+def test_refusals_a_purge_and_leaving(lab):
+    m1 = lab.boot("m1")
+    m1.install()
+    assert "sudo" in refusal(m1, "init", "ann")
+    assert "in no cluster" in refusal(m1, "leave --yes")
+    for path, text, words in (("/etc/mesos/zk", "zk://z1:2181/mesos", "the roster says"), ("/etc/mesos-slave/ip", "127.0.0.1", "--ip"),
+                              ("/etc/mesos-master/port", "5055", "--port")):
+        m1.write(path, text)
+        assert words in refusal(m1, "init")
+        m1.check("rm " + path)
+
+    # An open cluster, as after a boot.
+    m1.check("touch /etc/mesos/zk; systemctl start mesos-master mesos-slave")
+    m1.check("systemd-run --unit=framework mesos-execute --master=m1:5050 --checkpoint --name=t --command='exec sleep 1d'")
+    task = int(m1.wait("pgrep -xf 'sleep 1d'"))
+    assert "mesos-master runs already" in refusal(m1, "init")
+    m1.check("systemctl stop mesos-master mesos-slave")
+    assert "state of another cluster" in refusal(m1, "init")
+    m1.check(f"kill -0 {task}; mesos cluster leave --yes; test ! -e /proc/{task}; systemctl stop framework || true")
+    m1.check("ls /var/lib/mesos/left-*/{registry.db,meta/agent.db}")
+
+    m1.check("systemd-run --unit=web python3 -m http.server 8080")
+    m1.wait("curl -sf localhost:8080")
+    assert "--service-port" in refusal(m1, "init")
+    m1.check("echo 1 >/etc/mesos-door/no_such_flag")
+    status, output = m1.run("mesos cluster init --service-port=8081 --port=5055 --address=m1")
+    assert status == 1 and "no_such_flag" in output and "mesos cluster start" in output
+    m1.check("rm /etc/mesos-door/no_such_flag; mesos cluster start; mesos user add ann")
+    assert "already a member" in refusal(m1, "init")
+    m1.check("mesos-execute --name=hello --command='id -un'", "ann")
+    assert m1.check("mesos task logs hello", "ann").splitlines()[-1] == "ann"
+
+    # The keys and the state outlast a purge, and no daemon starts open on them.
+    assert "keys stay" in m1.check("apt-get -q purge -y meseta")
+    assert m1.check("! pgrep mesos; find /etc -name '*mesos*'") == ""
+    m1.install()
+    assert m1.run("systemctl start mesos-slave")[0] == 1
+    assert re.search(r"^ann +member", m1.check("mesos cluster start; mesos user list"), re.M)
+
+    assert "last master" in refusal(m1, "leave")
+    m1.check("mesos cluster leave --yes; ls /var/lib/mesos-member.left-*/master/key.pem; test ! -e /var/lib/mesos-member")
+    assert read_states(m1) == ["inactive"] * 4
+    assert m1.check("grep -rl 'mesos cluster' /etc/mesos* || true; ls /etc/systemd/system/*.wants | grep mesos || true") == ""
