@@ -141,6 +141,8 @@ ROWS = [
         ("the same by the master's CPU alone", "tls", figure("master_ratio"), 0.8, True),
         ("tasks per second, with passwords and 200 rules too, ratio", "tls", figure("guarded_rate_ratio"), 0.8, True),
         ("/state for who sees a tenth, CPU to that of all", "tls", figure("state_ratio"), 1, False)]),
+    ("a secure cluster", "", [
+        ("command tasks per second, to those of an open one, ratio", "secure", figure("rate_ratio"), 0.8, True)]),
     ("tasks in an image that is there", "", [
         ("more from ACCEPT to TASK_RUNNING, p50, ms", "tasks", figure("image_start_ms"), 3, False),
         ("per second", "tasks", figure("image_tasks_per_second"), 100, True)]),
