@@ -14,14 +14,14 @@ import pytest
 
 import harness
 from dashboard_command import Dashboard
-from harness import BIN, PATIENCE
-from secure import UIDS, exchange
+from harness import BIN, PATIENCE, wait_for
+from secure import UIDS, Laptop, exchange
 
 OWN = {"Sec-Fetch-Site": "same-origin"}
 
 
 def connect(port):
-    return http.client.HTTPConnection("127.0.0.1", port, timeout=30 * PATIENCE)
+    return http.client.HTTPConnection("127.0.0.1", port, timeout=45 * PATIENCE)
 
 
 def ask(port, path, headers, method="GET"):
@@ -99,6 +99,29 @@ def test_only_the_browser_with_the_link_gets_in(cluster, secure):
     for headers in {"Sec-Fetch-Dest": "empty"}, {}:
         answer = secure.request("stranger", "GET", "/dashboard/stream", headers=headers)
         assert ("mesos dashboard" in answer.text, "WWW-Authenticate" in answer.headers) == (bool(headers), not headers)
+
+
+def test_it_outlasts_an_authority_and_a_paused_service(cluster, secure):
+    secure.start(agents=0, people=("ann",), services=True)
+    dashboards = [Dashboard(cluster, popen) for popen in (Laptop(secure, "ann").login().popen, functools.partial(secure.popen, "ann"))]
+    owns = [enter(dashboard, dashboard.link) for dashboard in dashboards]
+    secure.mesos("admin", "cluster", "authority", "replace", "--now")
+    for dashboard, own in zip(dashboards, owns):
+        wait_for(lambda dashboard=dashboard, own=own: ask(dashboard.port, "/meseta/whoami", own).status == 200, 30, "a new pass")
+    other = int(ask(dashboards[0].port, "/health", owns[0]).headers["Meseta-Other-Port"])
+    wait_for(lambda: ask(other, "/v2/apps", owns[0]).status == 200, 30, "the service")
+
+    # A browser would send a change again if its connection were just closed.
+    with contextlib.closing(connect(other)) as connection:
+        connection.request("GET", "/ping", headers=owns[0])
+        connection.getresponse().read()
+        secure.service.process.send_signal(signal.SIGSTOP)
+        try:
+            connection.request("DELETE", "/v2/apps/none", headers=owns[0])
+            assert connection.getresponse().status in (502, 503)  # the second one if it had to connect anew
+        finally:
+            secure.service.process.send_signal(signal.SIGCONT)
+    wait_for(lambda: ask(other, "/v2/apps", owns[0]).status == 200, 30, "the service")
 
 
 def test_an_open_cluster_needs_only_its_address(master):

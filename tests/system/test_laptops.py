@@ -9,6 +9,7 @@ import stat
 import subprocess
 import time
 
+from group import CALM
 from harness import PATIENCE, wait_for
 from secure import Laptop
 from test_cluster_join import read_all, stand_in
@@ -87,7 +88,7 @@ def test_a_laptop_catches_up(secure):
     m1 = secure.init()
     with open(m1.path("master", "founding.json"), encoding="utf-8") as file:
         authority = json.load(file)["cluster"]["authorities"][0]
-    flags = {"election_timeout": "1secs"}
+    flags = {"election_timeout": CALM}
     m1.start_door()
     m1.start_master(**flags)
     assert secure.masters.ask("POST", "/meseta/accounts", {"name": "ada", "role": "admin"}).status == 200
@@ -134,7 +135,7 @@ def test_a_laptop_catches_up(secure):
     assert "No master of your cluster answers" in refusal(laptop, "whoami")
     m1.master.restart()
     secure.masters.wait_whole()
-    wait_for(lambda: laptop.run("mesos", "whoami").returncode == 0, 20, "a pass")  # a busy machine may have another election
+    assert secure.leader is not m1.master and "admin" in laptop.mesos("whoami")
     assert len(json.loads(read_all(laptop.folder)["roster.json"])["masters"]) == 3
 
     os.remove(certificate)

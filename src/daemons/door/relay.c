@@ -82,6 +82,10 @@ static void hang_up(struct relay *p)
     if (p->stream != NULL) {
         http_stream_break(p->stream);
         forget_request(p);
+    } else if (p->request != NULL && p->map->is_for_browsers) {
+        struct http_request *r = p->request;
+        forget_request(p);
+        http_respond_text(r, 502, "The server was lost. It may or may not have carried this out\n");
     } else if (p->request != NULL) {
         http_hang_up(p->request); // on_abort follows
     }
@@ -148,7 +152,7 @@ static void copy_head(struct relay *p, const struct http_call *call)
          i++) {
         if (!is_passed_back(header.name))
             continue;
-        if (p->map->asks_no_password && strcasecmp(header.name, "WWW-Authenticate") == 0)
+        if (p->map->is_for_browsers && strcasecmp(header.name, "WWW-Authenticate") == 0)
             continue;
         bool is_location = strcasecmp(header.name, "Location") == 0;
         p->headers[p->header_count++] = (struct http_header){
@@ -231,12 +235,11 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
 // ---- the request ----
 
 // Any service will do, since a standby passes requests on to its leader.
-static bool find_service(struct relay *p, struct address *ret_address)
+bool door_relay_find_service(struct relay_map *map, struct address *ret_address)
 {
-    const Meseta__Roster__Roster *roster = roster_message(p->map->roster);
-    for (size_t i = 0; i < roster->n_masters; i++, p->map->service_turn++) {
-        p->turn = p->map->service_turn;
-        const char *text = roster->masters[p->turn % roster->n_masters]->service;
+    const Meseta__Roster__Roster *roster = roster_message(map->roster);
+    for (size_t i = 0; i < roster->n_masters; i++, map->service_turn++) {
+        const char *text = roster->masters[map->service_turn % roster->n_masters]->service;
         if (text != NULL && address_parse(text, 0, ret_address, NULL) == 0)
             return true;
     }
@@ -269,10 +272,11 @@ static void send_request(struct relay *p)
         try_again(p, "no master says that it leads");
         return;
     }
-    if (p->target == RELAY_SERVICE && !find_service(p, &address)) {
+    if (p->target == RELAY_SERVICE && !door_relay_find_service(p->map, &address)) {
         respond_unavailable(p, "the roster lists none");
         return;
     }
+    p->turn = p->map->service_turn;
     if (!address_is_equal(&address, &p->address))
         disconnect(p);
     if (p->client == NULL) {
@@ -312,17 +316,27 @@ void door_relay_send(struct relay *p, struct http_request *r, struct tls_trust *
     send_request(p);
 }
 
+static void give_up_server(struct relay *p, const char *why)
+{
+    if (http_call_was_sent(p->call))
+        hang_up(p);
+    else
+        try_again(p, why);
+}
+
 // A paused or cut-off leader closes no connection by itself.
 void door_relay_on_leader(struct relay *p)
 {
     if (p->target != RELAY_MASTER || p->call == NULL)
         return;
-    if (address_is_equal(&p->address, &p->map->leader))
-        return;
-    if (http_call_was_sent(p->call))
-        hang_up(p);
-    else
-        try_again(p, "the leader has changed");
+    if (!address_is_equal(&p->address, &p->map->leader))
+        give_up_server(p, "the leader has changed");
+}
+
+void door_relay_on_lost_service(struct relay *p, const struct address *service)
+{
+    if (p->target == RELAY_SERVICE && p->call != NULL && address_is_equal(&p->address, service))
+        give_up_server(p, "it does not answer");
 }
 
 struct relay *door_relay_new(struct relay_map *map, enum relay_target target)

@@ -19,8 +19,10 @@ struct relay_map {
     const struct roster *roster;
     bool has_leader;
     struct address leader;
-    bool asks_no_password; // a 401 loses its challenge, so a browser shows no prompt
-    unsigned service_turn; // which service is tried first; only the relays change it
+    // A 401 loses its challenge, so a browser shows no prompt. A lost request gets a 502, since a
+    // browser would repeat it after a closed connection.
+    bool is_for_browsers;
+    unsigned service_turn; // which service is tried first; add 1 to go to the next
 };
 
 struct relay *door_relay_new(struct relay_map *map, enum relay_target target);
@@ -30,3 +32,7 @@ void door_relay_free(struct relay *relay);
 void door_relay_send(struct relay *relay, struct http_request *r, struct tls_trust *trust);
 // Ends what is under way with a master that no longer leads.
 void door_relay_on_leader(struct relay *relay);
+// The same with a service that no longer answers.
+void door_relay_on_lost_service(struct relay *relay, const struct address *service);
+// The service whose turn it is. False: the roster lists none.
+bool door_relay_find_service(struct relay_map *map, struct address *ret_address);

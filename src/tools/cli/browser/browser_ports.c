@@ -188,6 +188,12 @@ void browser_ports_on_leader(struct browser_ports *ports)
         door_relay_on_leader(guest->relay);
 }
 
+void browser_ports_on_lost_service(struct browser_ports *ports, const struct address *service)
+{
+    LIST_FOREACH (&ports->guests, struct guest, link, guest)
+        door_relay_on_lost_service(guest->relay, service);
+}
+
 // ---- listening ----
 
 // A browser tries both addresses, so another user must have neither.

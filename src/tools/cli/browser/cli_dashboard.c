@@ -72,6 +72,11 @@ static void on_leader(void *ctx)
     browser_ports_on_leader(((struct dashboard *)ctx)->ports);
 }
 
+static void on_lost_service(void *ctx, const struct address *service)
+{
+    browser_ports_on_lost_service(((struct dashboard *)ctx)->ports, service);
+}
+
 static void on_refused(void *ctx, const struct error *why)
 {
     struct dashboard *d = ctx;
@@ -88,7 +93,8 @@ static int run(struct cli *cli, struct dashboard *d, uint16_t port, const char *
                const struct cli_answer *roster_answer)
 {
     const struct browser_callbacks callbacks = {on_signed_in, on_signed_out, d};
-    const struct browser_watch_callbacks watch_callbacks = {on_leader, on_refused, d};
+    const struct browser_watch_callbacks watch_callbacks = {on_leader, on_lost_service, on_refused,
+                                                            d};
     struct roster *roster;
     if (roster_parse(roster_answer->body, roster_answer->size, &roster, d->err) < 0)
         return cli_wrap(d->err, CLI_ERROR_FAILED, "The cluster's roster cannot be read");
@@ -112,7 +118,7 @@ static int run(struct cli *cli, struct dashboard *d, uint16_t port, const char *
 
 static int serve(struct cli *cli, uint16_t port, struct error *err)
 {
-    struct dashboard d = {.map = {.name = "`mesos dashboard`", .asks_no_password = true},
+    struct dashboard d = {.map = {.name = "`mesos dashboard`", .is_for_browsers = true},
                           .err = err};
     struct json_tree *who;
     struct cli_answer roster;
