@@ -94,7 +94,7 @@ def main() -> None:
         for number in range(options.runs):
             for side in (plain, secure) if number % 2 == 0 else (secure, plain):
                 side.measure(options.tasks)
-    ratios = [ours / theirs for ours, theirs in zip(secure.rates, plain.rates)]
+    ratios = [ours / theirs for ours, theirs in zip(secure.rates, plain.rates, strict=True)]
     figures = {"rate_ratio": round(statistics.median(ratios), 3)}
     print(f"{'':10}{'tasks per second':>18}{'CPU of the master per task, µs':>34}")
     for name, side in ("open", plain), ("secure", secure):

@@ -106,7 +106,7 @@ def test_it_outlasts_an_authority_and_a_paused_service(cluster, secure):
     dashboards = [Dashboard(cluster, popen) for popen in (Laptop(secure, "ann").login().popen, functools.partial(secure.popen, "ann"))]
     owns = [enter(dashboard, dashboard.link) for dashboard in dashboards]
     secure.mesos("admin", "cluster", "authority", "replace", "--now")
-    for dashboard, own in zip(dashboards, owns):
+    for dashboard, own in zip(dashboards, owns, strict=True):
         wait_for(lambda dashboard=dashboard, own=own: ask(dashboard.port, "/meseta/whoami", own).status == 200, 30, "a new pass")
     other = int(ask(dashboards[0].port, "/health", owns[0]).headers["Meseta-Other-Port"])
     wait_for(lambda: ask(other, "/v2/apps", owns[0]).status == 200, 30, "the service")

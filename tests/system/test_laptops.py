@@ -5,6 +5,7 @@ import json
 import os
 import shutil
 import signal
+import ssl
 import stat
 import subprocess
 import time
@@ -115,6 +116,7 @@ def test_a_laptop_catches_up(secure):
     assert sorted(read_all(laptop.folder)) == ["ca.pem", "person/cert.pem", "person/key.pem", "roster.json"]
 
     # Her pass is young, but its authority is gone. A folder that she cannot write is no obstacle.
+    served = ssl.get_server_certificate(("127.0.0.1", m1.port))
     laptop.mesos("cluster", "authority", "replace", "--now")
     former = read_pass()
     os.chown(laptop.path("person"), 0, 0)
@@ -123,7 +125,7 @@ def test_a_laptop_catches_up(secure):
     shutil.chown(laptop.path("person"), os.stat(certificate).st_uid)
 
     # The only master that she knows no longer leads.
-    wait_for(lambda: "outdated" not in secure.mesos("admin", "machine", "list"), 20, "a certificate of the new authority")
+    wait_for(lambda: ssl.get_server_certificate(("127.0.0.1", m1.port)) != served, 20, "a certificate of the new authority")
     for _ in range(2):
         machine = secure.join("master")
         machine.start_door()
