@@ -387,7 +387,31 @@ static void test_what_an_admin_has_made(void **state)
        "");
     as(&w, "zoe", "PUT", "/v2/apps/c?force=true", "{'cmd':'y','user':'root'}", 409,
        "partialUpdate");
+    as(&w, "zoe", "PUT", "/v2/apps/c?force=true", "{'cmd':'y','env':{'A':'HUSH'}}", 409,
+       "partialUpdate");
+    as(&w, "zoe", "PUT", "/v2/apps?force=true", "[{'id':'/c','cmd':'HUSH'}]", 409, "partialUpdate");
+    as(&w, "zoe", "PUT", "/v2/apps/c?force=true", "{'instances':2}", 200, "");
+    as(&w, "zoe", "PUT", "/v2/apps/c?force=true", "{'user':'ann','labels':{'a':'b'}}", 200, "");
+    expect_at(&w, "/v2/apps/c", "{'app':{'labels':{'MESOS_MEMBER':'ann','a':'b'}}}");
     as(&w, "zoe", "PUT", "/v2/apps/c?force=true&partialUpdate=false", "{'cmd':'y'}", 200, "");
+    close_cluster(&w);
+}
+
+static void test_what_she_starts_again_is_hers(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "zoe", "POST", "/v1/runs", "{'run':{'user':'ann','docker':{'image':'i'}}}", 201, "");
+    as(&w, "ann", "POST", "/v1/runs/1/actions/cancel", "", 200, "");
+    as(&w, "ann", "POST", "/v1/runs/1/actions/requeue", "", 403, "Docker engine");
+    as(&w, "ann", "POST", "/v1/runs", "{'labels':{'MESOS_MEMBER':'bob'},'run':{'cmd':'x'}}", 403,
+       "MESOS_MEMBER");
+    as(&w, "zoe", "POST", "/v2/apps", "{'id':'/a','cmd':'x','user':'ann'}", 201, "");
+    const char *rollback = FORMAT(&w, "{'version':'%s'}", json_tree_text(w.json, "version"));
+    world_pass(&w, 5);
+    as(&w, "ann", "PUT", "/v2/apps/a?force=true", "{'cmd':'y'}", 200, "");
+    as(&w, "ann", "PUT", "/v2/apps/a?force=true", rollback, 200, "");
+    expect_at(&w, "/v2/apps/a", "{'app':{'cmd':'x','labels':{'MESOS_MEMBER':'ann'}}}");
     close_cluster(&w);
 }
 
@@ -483,6 +507,7 @@ int main(void)
         cmocka_unit_test(test_members_work_runs_as_her),
         cmocka_unit_test(test_nothing_gives_her_more),
         cmocka_unit_test(test_what_an_admin_has_made),
+        cmocka_unit_test(test_what_she_starts_again_is_hers),
         cmocka_unit_test(test_ids_and_names),
         cmocka_unit_test(test_a_login_travels_as_a_secret),
         TWICE(test_nothing_starts_for_a_removed_member),

@@ -170,7 +170,8 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
                   ret_change->id);
     if (is_scaling)
         *ret_change = scale_to(app, ret_change->definition, c->arena);
-    return is_scaling || rights_take_definition(c, ret_change->definition, order.former);
+    return is_scaling ||
+           rights_take_definition(c, ret_change->definition, update->given, order.former);
 }
 
 // A number whose name is misspelt falls back to its default. Returns false after it has set an

@@ -15,7 +15,7 @@ bool rights_check_app(struct rest_call *c, const struct app *app)
 }
 
 bool rights_take_definition(struct rest_call *c, Marathon__App *definition,
-                            const Marathon__App *former)
+                            const struct json_tree *given, const Marathon__App *former)
 {
     if (asker_is_member(c)) {
         member_sign(c, &definition->user, &definition->labels, &definition->n_labels);
@@ -23,13 +23,20 @@ bool rights_take_definition(struct rest_call *c, Marathon__App *definition,
     }
     if (c->marathon->options.roster == NULL || former == NULL || definition_maker(former) == NULL)
         return true;
-    if (text_is_equal(definition_user(former), definition_user(definition)))
+    if (definition_user(former) == NULL) // an admin has written that label
         return true;
-    // The admin may take the id for unused. The member's variables would then run as that user.
+    const char *user = definition_user(former);
+    if (text_is_equal(json_tree_text(given, "user"), user)) {
+        maker_set(c->arena, &definition->labels, &definition->n_labels, definition_maker(former));
+        return true;
+    }
+    // The admin may take the id for unused. The member would then read the admin's secrets, and
+    // her commands and variables would get the admin's privileges.
     marathon_answer_error(c->answer, 409,
-                          "The member '%s' has made '%s'. To run it as another user, send the "
-                          "whole definition with PUT and ?partialUpdate=false",
-                          definition_maker(former), definition->id);
+                          "The member '%s' has made '%s'. To change her app, add \"user\": "
+                          "\"%s\". To replace it, send the whole definition with PUT and "
+                          "?partialUpdate=false",
+                          definition_maker(former), definition->id, user);
     return false;
 }
 
@@ -111,7 +118,12 @@ static bool check_change(struct rest_call *c, struct taken *taken, const struct 
     const struct app *other = measured != NULL ? deployed_find(c->marathon, measured) : NULL;
     if (other != NULL && !asker_reads(c, app_user(other)))
         return asker_refuse(c, "scale by '%s', which is another user's", measured);
-    return member_check(c, change->definition);
+    if (!member_check(c, change->definition))
+        return false;
+    Marathon__App *next = change->definition;
+    if (!change->is_scaling) // she may go back to a version of an admin
+        member_sign(c, &next->user, &next->labels, &next->n_labels);
+    return true;
 }
 
 bool rights_check_changes(struct rest_call *c, const struct change *changes, size_t count)

@@ -12,7 +12,7 @@
 bool rights_check_app(struct rest_call *c, const struct app *app); // NULL is fine
 // Call for a definition that a request has. `former` has supplied omitted fields, or is NULL.
 bool rights_take_definition(struct rest_call *c, Marathon__App *definition,
-                            const Marathon__App *former);
+                            const struct json_tree *given, const Marathon__App *former);
 bool rights_check_changes(struct rest_call *c, const struct change *changes, size_t count);
 bool rights_check_group(struct rest_call *c, const char *id);
 // Returns the one user of all that the deployment changes, before and after; or NULL. Only

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "marathon/definition/maker.h"
 #include "marathon/instances/member.h"
 #include "marathon/runs/run.h"
 #include "marathon/state/asker.h"
@@ -105,6 +106,11 @@ static const char *choose_user(struct rest_call *c, Marathon__Submission *given)
         work->user = TEXT(c->request->user);
     if (asker_is_member(c) && !member_check(c, run_sample_app(c->marathon, given, c->arena)))
         return NULL;
+    if (asker_is_member(c) &&
+        definition_find_text(given->labels, given->n_labels, MAKER_LABEL) != NULL) {
+        asker_refuse(c, "give a run the label " MAKER_LABEL);
+        return NULL;
+    }
     const char *user = doc_filled(work->user) != NULL ? work->user : c->marathon->options.user;
     if (work->docker == NULL && work->ucr == NULL) // an image may have a user of its own
         work->user = TEXT(user);
@@ -497,6 +503,10 @@ static void act(struct rest_call *c, const struct span *span, enum verb verb)
                               (unsigned long long)run->number, run->user);
         return;
     }
+    // An admin may have given her run more than she could ask for.
+    if (verb == VERB_REQUEUE && asker_is_member(c) &&
+        !member_check(c, run_sample_app(c->marathon, run_load_given(run, c->arena), c->arena)))
+        return;
     if (verb == VERB_SIGNAL && !c->marathon->is_subscribed) {
         marathon_answer_error(c->answer, 503, "This service is not connected to a master");
         return;

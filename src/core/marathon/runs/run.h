@@ -211,6 +211,7 @@ struct run *run_new(struct marathon *m, uint64_t number, const char *stored, siz
 // Returns the definition that the app of a checked submission would have.
 Marathon__App *run_sample_app(const struct marathon *m, const Marathon__Submission *given,
                               struct arena *arena);
+Marathon__Submission *run_load_given(const struct run *run, struct arena *arena);
 struct app *run_app(struct run *run); // makes `app` and `given`, if need be
 void run_drop_app(struct run *run);
 

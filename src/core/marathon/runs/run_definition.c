@@ -298,6 +298,11 @@ struct run *run_new(struct marathon *m, uint64_t number, const char *stored, siz
     return run;
 }
 
+Marathon__Submission *run_load_given(const struct run *run, struct arena *arena)
+{
+    return load(arena, doc_parse(arena, run->stored));
+}
+
 struct app *run_app(struct run *run)
 {
     if (run->app != NULL)
@@ -306,7 +311,7 @@ struct app *run_app(struct run *run)
     struct problems ignored = {.arena = scratch};
     const char *id = arena_printf(scratch, "/Run/%llu", (unsigned long long)run->number);
     run->arena = arena_new(0, 0);
-    run->given = load(run->arena, doc_parse(run->arena, run->stored));
+    run->given = run_load_given(run, run->arena);
     run->app = app_new(run->marathon, id, &runs_owner, run);
     run->app->current.time = run->app->current.configured_at = run->submitted_at;
     app_define(run->app, make_app(run->marathon, &ignored, run->given, id, true));
