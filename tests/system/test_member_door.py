@@ -167,8 +167,8 @@ def test_old_frameworks_go_through_a_failover(secure):
     secure.start(masters=3, agents=0, people=["bob"])
     door, log = secure["m2"].door, secure.cluster.path("tutorial.log")
     with open(log, "w", encoding="utf-8") as output:
-        tutorial = secure.popen("admin", sys.executable, "-B", os.path.join(HERE, "tutorial_framework.py"), door.address,
-                                secure.home("admin"), stdout=output, stderr=output)
+        tutorial = secure.popen("bob", sys.executable, "-B", os.path.join(HERE, "tutorial_framework.py"), door.address,
+                                secure.home("bob"), stdout=output, stderr=output)
     wait_for(lambda: "Registered" in read(log), 20, lambda: read(log))
     secure.leader.kill()
     assert secure["m3"].ask_pass(BOB).status == 200  # it waits for the election
@@ -177,7 +177,7 @@ def test_old_frameworks_go_through_a_failover(secure):
     machine.start_door()
     machine.start_agent()
     assert tutorial.wait(60 * PATIENCE) == 0, read(log)
-    assert os.path.isdir(os.path.join(secure.home("admin"), "made")) and "redirect" not in read(log)
+    assert os.path.isdir(os.path.join(secure.home("bob"), "made")) and "redirect" not in read(log)
 
 
 def test_a_stream_ends_when_its_paused_master_is_replaced(secure):

@@ -273,9 +273,14 @@ bool acls_has_roster(const struct acls *acls)
     return acls != NULL && acls->roster != NULL;
 }
 
+const struct roster *acls_roster(const struct acls *acls)
+{
+    return acls != NULL ? acls->roster : NULL;
+}
+
 struct standing acls_find_standing(const struct acls *acls, const char *principal)
 {
-    return roster_find_standing(acls != NULL ? acls->roster : NULL, principal);
+    return roster_find_standing(acls_roster(acls), principal);
 }
 
 // ---- the rules ----

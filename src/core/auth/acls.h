@@ -31,6 +31,7 @@ const char *acls_unknown_key(const struct acls *acls);
 void acls_set_roster(struct acls *acls, const struct roster *roster);
 // Whether the cluster is a secure one. `acls` may be NULL, also in the next function.
 bool acls_has_roster(const struct acls *acls);
+const struct roster *acls_roster(const struct acls *acls); // or NULL
 // RANK_UNLISTED without a roster.
 struct standing acls_find_standing(const struct acls *acls, const char *principal);
 

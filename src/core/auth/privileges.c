@@ -7,6 +7,7 @@
 // - URIs are fetched as the user, and each user has her own cache.
 // - Executors, checks and variables run as the user. The helpers of root get no variables.
 // - Resources and persistent volumes come from offers for the framework's roles.
+// - Root joins no namespace that a task has made (contain_open_namespace).
 // - Ids are validated before they become paths.
 // - Images, the host's name and mounts cannot mislead a setuid program. The agent of a secure
 //   cluster sets no_new_privs for them, and takes users from the machine, never from an image.

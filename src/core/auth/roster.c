@@ -17,8 +17,21 @@ struct roster {
     struct arena *arena;
     const Meseta__Roster__Roster *message;
     struct map accounts; // by name
+    struct map by_user;  // the accounts that can act as members
     struct map revoked;  // by key
 };
+
+// An agent's pass makes a member of a person who is an admin. A login goes before a person.
+static void index_user(struct roster *roster, Meseta__Roster__Roster__Account *account)
+{
+    enum rank rank = rank_from_role(account->role);
+    bool is_login = account->secret_hash != NULL;
+    const char *user = account->user != NULL ? account->user : account->name;
+    if (rank != RANK_MEMBER && (rank != RANK_ADMIN || is_login))
+        return;
+    if (is_login || !map_has(&roster->by_user, user))
+        map_put(&roster->by_user, user, account);
+}
 
 static int index_message(struct roster *roster, struct error *err)
 {
@@ -29,6 +42,7 @@ static int index_message(struct roster *roster, struct error *err)
         const char *name = message->accounts[i]->name;
         if (map_put(&roster->accounts, name, message->accounts[i]) != NULL)
             return error_set(err, -EINVAL, "it lists the account '%s' twice", name);
+        index_user(roster, message->accounts[i]);
     }
     for (size_t i = 0; i < message->n_revoked; i++)
         map_put(&roster->revoked, message->revoked[i]->key, message->revoked[i]);
@@ -61,6 +75,7 @@ struct roster *roster_free(struct roster *roster)
     if (roster == NULL)
         return NULL;
     map_free(&roster->accounts);
+    map_free(&roster->by_user);
     map_free(&roster->revoked);
     arena_free(roster->arena);
     mem_free(roster);
@@ -93,6 +108,12 @@ const Meseta__Roster__Roster__Account *roster_find_account(const struct roster *
                                                            const char *name)
 {
     return map_get(&roster->accounts, name);
+}
+
+const Meseta__Roster__Roster__Account *roster_find_member_by_user(const struct roster *roster,
+                                                                  const char *user)
+{
+    return roster != NULL && user != NULL ? map_get(&roster->by_user, user) : NULL;
 }
 
 bool roster_is_revoked(const struct roster *roster, const char *key)

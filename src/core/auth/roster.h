@@ -35,6 +35,10 @@ const Meseta__Roster__Roster__Master *roster_find_master(const struct roster *ro
                                                          const char *key);
 const Meseta__Roster__Roster__Account *roster_find_account(const struct roster *roster,
                                                            const char *name);
+// An account that can act as a member with that Unix user; a named login if there is one. `roster`
+// and `user` may be NULL.
+const Meseta__Roster__Roster__Account *roster_find_member_by_user(const struct roster *roster,
+                                                                  const char *user);
 bool roster_is_revoked(const struct roster *roster, const char *key);
 // Whether the passes for which this key has vouched have ended. That holds for a revoked key too.
 bool roster_refuses_voucher(const struct roster *roster, const char *key);
@@ -58,3 +62,8 @@ struct standing {
 struct standing roster_find_standing(const struct roster *roster, const char *principal);
 // The rank that an account's role names: "admin", "member" or "viewer". Otherwise RANK_NONE.
 enum rank rank_from_role(const char *role);
+
+static inline bool rank_is_member_or_viewer(enum rank rank)
+{
+    return rank == RANK_MEMBER || rank == RANK_VIEWER;
+}

@@ -5,6 +5,7 @@
 //
 // In a secure cluster, the id of a member's framework names her Unix account behind its first dot.
 // So a new leader knows whose an id is without a record, and need not believe what agents report.
+// An id from before she was a member is hers only if no agent is awaited, and none contradicts.
 
 #include <string.h>
 
@@ -66,16 +67,104 @@ const char *master_member_user(const struct master *m, const Mesos__V1__Framewor
     return standing.rank == RANK_MEMBER ? standing.user : NULL;
 }
 
+// An admin's framework gets such an id too, since she may become a member.
+const char *master_id_owner(const struct master *m, const Mesos__V1__FrameworkInfo *info)
+{
+    struct standing standing = acls_find_standing(m->options.acls, info->principal);
+    return text_is_equal(standing.user, info->user) ? standing.user : NULL;
+}
+
+bool master_has_former_id(const struct master *m, const Mesos__V1__FrameworkInfo *info)
+{
+    const char *user = master_member_user(m, info);
+    if (user == NULL || info->id == NULL || info->id->value[0] == '\0')
+        return false;
+    return !text_is_equal(find_owner(info->id->value), user);
+}
+
+static size_t measure_account(const char *principal)
+{
+    bool is_capped = text_ends_with(principal, PRINCIPAL_MEMBER_SUFFIX);
+    return strlen(principal) - (is_capped ? strlen(PRINCIPAL_MEMBER_SUFFIX) : 0);
+}
+
+static bool is_same_name(const char *a, const char *b)
+{
+    if (a == NULL || b == NULL)
+        return false;
+    return measure_account(a) == measure_account(b) && strncmp(a, b, measure_account(a)) == 0;
+}
+
+bool master_is_same_account(const Mesos__V1__FrameworkInfo *a, const Mesos__V1__FrameworkInfo *b)
+{
+    return is_same_name(a->principal, b->principal) && strcmp(a->user, b->user) == 0;
+}
+
+// Masters count their frameworks at the end of the id, with at least four digits.
+static bool is_made_by_master(const char *id)
+{
+    const char *dash = strrchr(id, '-');
+    size_t digits = dash != NULL ? strspn(dash + 1, "0123456789") : 0;
+    return digits >= 4 && digits < 10 && dash[1 + digits] == '\0';
+}
+
+// Whether agents that have not returned yet decide if the id is that principal's.
+static bool awaits_reports(const struct master *m, const char *principal, const char *id)
+{
+    const struct framework *f = map_get(&m->frameworks, id);
+    if (m->recovered.count == 0)
+        return false;
+    if (f == NULL)
+        return is_made_by_master(id);
+    return f->recovered && is_same_name(f->info->principal, principal);
+}
+
+int master_complete_framework_id(const struct master *m, const char *principal, struct arena *arena,
+                                 Mesos__V1__FrameworkID *id, struct error *err)
+{
+    struct standing standing = acls_find_standing(m->options.acls, principal);
+    if (standing.rank != RANK_MEMBER || id == NULL || id->value[0] == '\0')
+        return 0;
+    if (text_is_equal(find_owner(id->value), standing.user))
+        return 0;
+    char *own = arena_printf(arena, "%s.%s", id->value, standing.user);
+    for (size_t i = 0; id->value[i] != '\0'; i++)
+        own[i] = own[i] == '.' ? '_' : own[i];
+    if (!map_has(&m->frameworks, own)) {
+        if (awaits_reports(m, principal, id->value))
+            return error_set(err, -EAGAIN,
+                             "The master waits for %zu agents, which may tell whose framework %s "
+                             "is. Its tasks keep running. Try again",
+                             m->recovered.count, id->value);
+        if (map_has(&m->frameworks, id->value) || master_framework_is_removed(m, id->value))
+            return 0;
+    }
+    id->value = own;
+    return 0;
+}
+
+static bool is_known_as_hers(const struct master *m, const Mesos__V1__FrameworkInfo *info)
+{
+    const struct framework *f = map_get(&m->frameworks, info->id->value);
+    if (f == NULL || f->is_disputed || !master_is_same_account(f->info, info))
+        return false;
+    return !awaits_reports(m, info->principal, f->id);
+}
+
 static int check_member(const struct master *m, const Mesos__V1__FrameworkInfo *info,
                         const char *user, struct error *err)
 {
     bool has_id = info->id != NULL && info->id->value[0] != '\0';
+    // Commands send people's jobs to the address of the framework with this name.
+    if (strcmp(info->name, "marathon") == 0)
+        return error_set(err, -EACCES,
+                         "Only an admin's framework may be called 'marathon'. Choose another name");
     if (strcmp(info->user, user) != 0)
         return error_set(err, -EACCES,
                          "A member's framework runs as her own account: set its user to '%s', not "
                          "'%s'",
                          user, info->user);
-    if (has_id && !text_is_equal(find_owner(info->id->value), user))
+    if (master_has_former_id(m, info) && !is_known_as_hers(m, info))
         return error_set(
             err, -EACCES,
             "Framework %s is not of the member '%s', whose ids end in '.%s'. Subscribe "
@@ -133,6 +222,30 @@ static const char *find_privilege(const struct framework *f, const Mesos__V1__Ta
     return found != NULL ? found : privileges_find_in_executor(executor, user);
 }
 
+static bool names_other(const Mesos__V1__CommandInfo *command, const char *user)
+{
+    return command != NULL && command->user != NULL && strcmp(command->user, user) != 0;
+}
+
+// The member whose executor would start a command of another user, or NULL. She commands that
+// executor and owns its sandbox, so she would get that user's rights.
+static const char *find_gaining_member(const struct framework *f, const Mesos__V1__TaskInfo *task,
+                                       const Mesos__V1__ExecutorInfo *executor)
+{
+    if (executor == NULL)
+        return NULL;
+    const char *named = executor->command != NULL ? executor->command->user : NULL;
+    const char *user = named != NULL ? named : f->info->user;
+    if (roster_find_member_by_user(acls_roster(f->master->options.acls), user) == NULL)
+        return NULL;
+    if (names_other(task->command, user))
+        return user;
+    if (task->health_check != NULL && names_other(task->health_check->command, user))
+        return user;
+    const Mesos__V1__CheckInfo__Command *check = task->check != NULL ? task->check->command : NULL;
+    return check != NULL && names_other(check->command, user) ? user : NULL;
+}
+
 const char *master_authorize_task(const struct framework *f, const Mesos__V1__TaskInfo *task,
                                   const Mesos__V1__ExecutorInfo *executor)
 {
@@ -146,8 +259,16 @@ const char *master_authorize_task(const struct framework *f, const Mesos__V1__Ta
         user = f->info->user;
     const char *principal = f->info->principal, *id = task->task_id->value;
     const char *privilege = find_privilege(f, task, executor);
-    if (privilege != NULL) {
-        const char *why = arena_printf(m->scratch, "only an admin may ask for %s", privilege);
+    const char *gainer = find_gaining_member(f, task, executor);
+    const char *why = NULL;
+    if (privilege != NULL)
+        why = arena_printf(m->scratch, "only an admin may ask for %s", privilege);
+    else if (gainer != NULL)
+        why = arena_printf(m->scratch,
+                           "its executor runs as '%s', who would get the rights of the task's "
+                           "user. Run the executor as root, or as the task's user",
+                           gainer);
+    if (why != NULL) {
         audit_refusal(m, principal, ACTION_RUN_TASK, id, why);
         return arena_printf(m->scratch, "Not authorized to launch task %s of framework %s: %s", id,
                             f->id, why);

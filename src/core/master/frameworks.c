@@ -8,6 +8,8 @@
 //
 // A recovered framework is known only from an agent that reported its tasks. It counts as
 // disconnected, but its scheduler gets at least RECOVERED_PATIENCE_NS to find the new master.
+// So does a scheduler whose login has changed. If it can no longer log in, its tasks stay until an
+// admin ends them.
 
 #include <inttypes.h>
 #include <string.h>
@@ -172,8 +174,15 @@ static void await_scheduler(struct framework *f, int64_t least_ns)
 
 static void on_failover_over(struct timer *timer, struct instant now)
 {
-    (void)now;
     struct framework *f = CONTAINER_OF(timer, struct framework, failover);
+    enum rank rank = acls_find_standing(f->master->options.acls, f->info->principal).rank;
+    if ((rank == RANK_NONE || rank == RANK_VIEWER) && f->tasks.count > 0) {
+        log_warning("Keeping framework %s (%s) for its tasks, since '%s' may not subscribe any "
+                    "more. `mesos framework teardown` ends it",
+                    f->id, f->info->name, f->info->principal);
+        timer_set_timeout(&f->master->timers, timer, now, RECOVERED_PATIENCE_NS);
+        return;
+    }
     log_info("Framework failover timeout, removing framework %s (%s)", f->id, f->info->name);
     master_framework_remove(f, NULL, 0);
 }
@@ -211,7 +220,7 @@ static void set_info(struct framework *f, const Mesos__V1__FrameworkInfo *info,
 // Returns an unused id. A scheduler may have chosen one that looks like ours.
 static char *make_id(struct master *m, const Mesos__V1__FrameworkInfo *info)
 {
-    const char *owner = master_member_user(m, info);
+    const char *owner = master_id_owner(m, info);
     for (;;) {
         char *id = mem_printf("%s-%04" PRIu64 "%s%s", m->id, m->next_framework++,
                               owner != NULL ? "." : "", owner != NULL ? owner : "");
@@ -259,7 +268,9 @@ struct framework *master_framework_add(struct master *m, const Mesos__V1__Framew
                             f->suppressed_count, f->capabilities, false);
     allocator_set_offer_filters(m->allocator, f->id, f->info);
     master_operations_adopt(f);
-    if (recovered)
+    if (recovered && master_has_former_id(m, info)) // its scheduler must wait for all agents
+        await_scheduler(f, RECOVERED_PATIENCE_NS + m->options.agent_reregister_timeout_ns);
+    else if (recovered)
         await_scheduler(f, RECOVERED_PATIENCE_NS);
     return f;
 }
@@ -397,6 +408,23 @@ void master_framework_close_stream(struct framework *f)
     f->master->ops->close_subscriber(f->master->ctx, subscriber);
 }
 
+// Whether a subscriber's principal and user replace those of the framework.
+static bool may_replace(const struct framework *f, const Mesos__V1__FrameworkInfo *info)
+{
+    const struct master *m = f->master;
+    if (!acls_has_roster(m->options.acls))
+        return false;
+    // The scheduler has proven its right to the id. An agent's word counts less.
+    if (f->recovered)
+        return true;
+    if (text_is_equal(f->info->principal, info->principal))
+        return false;
+    if (f->is_hearsay && master_member_user(m, info) == NULL)
+        return true;
+    // The same person is "ann" or "ann:member", by her rank and by who has vouched.
+    return master_member_user(m, info) != NULL && master_is_same_account(f->info, info);
+}
+
 // Takes ownership of `constraints`.
 static void subscribe_known(struct framework *f, Mesos__V1__Scheduler__Call__Subscribe *call,
                             struct constraints *constraints, struct master_subscriber *subscriber,
@@ -404,10 +432,9 @@ static void subscribe_known(struct framework *f, Mesos__V1__Scheduler__Call__Sub
 {
     struct master *m = f->master;
     Mesos__V1__FrameworkInfo *info = call->framework_info;
-    // In a secure cluster the scheduler has proven its right to the id. An agent's word counts
-    // less.
-    if (f->recovered && acls_has_roster(m->options.acls)) {
+    if (may_replace(f, info)) {
         master_before_framework(f);
+        f->is_hearsay = (f->recovered || f->is_hearsay) && master_has_former_id(m, info);
         master_principal_remove(f);
         set_info(f, info, NULL, 0);
         master_principal_add(f);
@@ -496,10 +523,8 @@ void master_framework_deactivate(struct framework *f)
     master_inverse_forget_framework(f, false);
 }
 
-void master_subscriber_closed(struct master *m, struct master_subscriber *subscriber,
-                              struct instant now)
+static void disconnect(struct master *m, struct master_subscriber *subscriber, int64_t least_ns)
 {
-    master_enter(m, now);
     struct framework *f = subscriber->framework;
     if (f == NULL)
         return;
@@ -510,7 +535,23 @@ void master_subscriber_closed(struct master *m, struct master_subscriber *subscr
     f->stream_id[0] = '\0';
     timer_cancel(&m->timers, &f->heartbeat);
     master_framework_deactivate(f);
+    double seconds = f->info->has_failover_timeout ? f->info->failover_timeout : 0;
+    double least = (double)least_ns / (double)NS_PER_S;
     log_info("Framework %s (%s) disconnected; it has %g seconds to fail over", f->id, f->info->name,
-             f->info->has_failover_timeout ? f->info->failover_timeout : 0);
-    await_scheduler(f, 0);
+             seconds < least ? least : seconds);
+    await_scheduler(f, least_ns);
+}
+
+void master_subscriber_closed(struct master *m, struct master_subscriber *subscriber,
+                              struct instant now)
+{
+    master_enter(m, now);
+    disconnect(m, subscriber, 0);
+}
+
+void master_subscriber_cut(struct master *m, struct master_subscriber *subscriber,
+                           struct instant now)
+{
+    master_enter(m, now);
+    disconnect(m, subscriber, RECOVERED_PATIENCE_NS);
 }

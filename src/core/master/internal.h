@@ -110,6 +110,12 @@ int master_authorize_framework(const struct master *m, const Mesos__V1__Framewor
                                struct error *err);
 // The Unix account of the member whose framework this is. NULL: it is no member's.
 const char *master_member_user(const struct master *m, const Mesos__V1__FrameworkInfo *info);
+// The Unix account that the id of a new framework gets at its end, or NULL.
+const char *master_id_owner(const struct master *m, const Mesos__V1__FrameworkInfo *info);
+// Whether it is a member's framework with an id from before she was one.
+bool master_has_former_id(const struct master *m, const Mesos__V1__FrameworkInfo *info);
+// Whether both name the same person or login, and the same user.
+bool master_is_same_account(const Mesos__V1__FrameworkInfo *a, const Mesos__V1__FrameworkInfo *b);
 int master_authorize_agent(const struct master *m, const char *principal,
                            const Mesos__V1__AgentInfo *info, struct error *err);
 // Returns the reason for a refusal, or NULL. `executor` runs the task and may be NULL.

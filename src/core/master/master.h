@@ -35,6 +35,7 @@ struct master_subscriber {
 };
 
 struct acls;
+struct arena;
 struct acls_decision;
 
 // The master's end of the link to one agent: one channel of a connection. Embedded in the same way.
@@ -217,6 +218,14 @@ void master_subscribe(struct master *m, Mesos__V1__Scheduler__Call__Subscribe *c
                       struct instant now);
 void master_subscriber_closed(struct master *m, struct master_subscriber *subscriber,
                               struct instant now);
+// The same, where the daemon has ended the stream because the scheduler's login has changed. The
+// scheduler gets time to return, whatever its failover timeout.
+void master_subscriber_cut(struct master *m, struct master_subscriber *subscriber,
+                           struct instant now);
+// Turns a framework id that a member has invented into one of hers, always the same. Other ids
+// stay. Returns -EAGAIN while agents may yet report whose the id is.
+int master_complete_framework_id(const struct master *m, const char *principal, struct arena *arena,
+                                 Mesos__V1__FrameworkID *id, struct error *err);
 // Handles any other validated call. `stream_id` is the request's header or NULL. Returns the HTTP
 // status: 200, 202, or an error with its text in `err`. Returns 0 if the call waits for a rate
 // limit or for the registry; ops->answer then gets `waiter` later, and `call` and `stream_id` must

@@ -107,6 +107,8 @@ static struct framework *find_or_recover(struct agent *a, const Mesos__V1__Frame
     struct master *m = a->master;
     const char *id = info->id->value;
     struct framework *f = master_framework(m, id);
+    if (f != NULL && (f->recovered || f->is_hearsay) && !master_is_same_account(f->info, info))
+        f->is_disputed = true;
     if (f != NULL)
         return f;
     if (master_framework_is_removed(m, id)) {

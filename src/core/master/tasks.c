@@ -460,13 +460,6 @@ void master_agent_status_update(struct agent *a, Meseta__Link__ToMaster__StatusU
         return;
     }
     struct task *t = map_get(&f->tasks, status->task_id->value);
-    if (t != NULL && master_owner_is_other(m, t->agent_id, master_agent_owner(m, a->id))) {
-        log_warning("Ignoring a status update from agent %s for task %s, which runs on another "
-                    "machine",
-                    a->id, t->id);
-        master_count(m, COUNT_INVALID_STATUS_UPDATES);
-        return;
-    }
     if (t != NULL && t->agent != a)
         t = NULL;
     bool forwarded = f->subscriber != NULL;

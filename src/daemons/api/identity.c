@@ -82,9 +82,21 @@ static bool still_counts(const struct roster *roster, const struct identity *one
     return account != NULL && text_is_equal(account->secret_hash, one->hash);
 }
 
+// Its streams stay when it becomes an admin. Not so if an agent may have vouched for it.
+static void take_promotion(struct identities *all, struct identity *one)
+{
+    if (one->base.is_gone || one->proof == PROOF_KEY || !rank_is_member_or_viewer(one->rank))
+        return;
+    if (roster_find_standing(all->roster, one->name).rank != RANK_ADMIN)
+        return;
+    one->rank = RANK_ADMIN;
+    one->view = VIEW_FIRST + all->count++;
+}
+
 void identities_refresh(struct identities *all)
 {
     LIST_FOREACH (&all->all, struct identity, link, one) {
+        take_promotion(all, one);
         api_set_view(&one->base, all->acls, one->view);
         if (one->base.is_gone || still_counts(all->roster, one))
             continue;

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "masterd/internal.h"
 #include "model/validate.h"
+#include "net/http_origin.h"
 
 struct scheduler_stream {
     struct master_listener base;
@@ -63,7 +64,10 @@ static void on_stream_closed(void *ctx, struct http_stream *http)
                   f != NULL ? f->id : "?", f != NULL ? f->info->name : "not subscribed",
                   server->event_stream_size_max);
     }
-    master_subscriber_closed(server->core, &stream->base.base, env_now(server->env));
+    if (http_stream_was_cut(http))
+        master_subscriber_cut(server->core, &stream->base.base, env_now(server->env));
+    else
+        master_subscriber_closed(server->core, &stream->base.base, env_now(server->env));
     stream_free(stream);
     master_server_touch(server);
 }
@@ -117,11 +121,18 @@ static void subscribe(struct master_server *server, struct http_request *r,
     master_server_touch(server);
 }
 
+static Mesos__V1__FrameworkInfo *find_info(const Mesos__V1__Scheduler__Call *call)
+{
+    if (call->subscribe != NULL)
+        return call->subscribe->framework_info;
+    return call->update_framework != NULL ? call->update_framework->framework_info : NULL;
+}
+
 // An admin may act for any framework. If she names no principal, a framework keeps the one it has.
 static void keep_principal(struct http_request *r, const struct framework *f,
                            Mesos__V1__FrameworkInfo *info)
 {
-    if (info != NULL && info->principal == NULL && f != NULL && !f->recovered)
+    if (info != NULL && info->principal == NULL && f != NULL && !f->recovered && !f->is_hearsay)
         info->principal = arena_strdup(http_arena(r), f->info->principal);
 }
 
@@ -139,10 +150,7 @@ static int check_principal(const struct master_server *server, struct http_reque
     const char *principal = api_principal(r)->name;
     if (principal == NULL)
         return 0;
-    Mesos__V1__FrameworkInfo *info = call->subscribe != NULL ? call->subscribe->framework_info
-                                     : call->update_framework != NULL
-                                         ? call->update_framework->framework_info
-                                         : NULL;
+    Mesos__V1__FrameworkInfo *info = find_info(call);
     bool subscribes = call->type == MESOS__V1__SCHEDULER__CALL__TYPE__SUBSCRIBE;
     const Mesos__V1__FrameworkID *id = subscribes && info != NULL ? info->id : call->framework_id;
     const struct framework *f = id != NULL ? map_get(&server->core->frameworks, id->value) : NULL;
@@ -157,9 +165,11 @@ static int check_principal(const struct master_server *server, struct http_reque
     const char *other = info != NULL && info->principal != NULL ? info->principal : principal;
     if (f != NULL && !subscribes)
         other = f->info->principal;
+    if (rank == RANK_MEMBER && other != NULL && is_capped_form(other, principal) && info == NULL)
+        other = principal; // she was an admin when she subscribed
     // The core of a secure cluster lets a subscriber replace what an agent has reported.
-    if (f != NULL && f->recovered && rank == RANK_UNLISTED && acls_has_roster(acls) &&
-        text_is_equal(principal, other))
+    if (f != NULL && (f->recovered || f->is_hearsay) && rank == RANK_UNLISTED &&
+        acls_has_roster(acls) && text_is_equal(principal, other))
         other = f->info->principal;
     if (!text_is_equal(principal, other))
         return error_set(err, -EINVAL,
@@ -218,6 +228,27 @@ int master_scheduler_call(struct master_server *server, struct http_request *r,
     return status;
 }
 
+// Drivers of libmesos do not come here, since they abort when they get another id. Returns false
+// after it has responded.
+static bool complete_ids(const struct master_server *server, struct http_request *r,
+                         Mesos__V1__Scheduler__Call *call)
+{
+    const struct principal *who = api_principal(r);
+    if (!acls_has_roster(who->acls))
+        return true;
+    const Mesos__V1__FrameworkInfo *info = find_info(call);
+    Mesos__V1__FrameworkID *ids[] = {call->framework_id, info != NULL ? info->id : NULL};
+    for (size_t i = 0; i < ARRAY_COUNT(ids); i++) {
+        struct error err;
+        if (master_complete_framework_id(server->core, who->name, http_arena(r), ids[i], &err) <
+            0) {
+            http_respond_text(r, 503, "%s", err.text);
+            return false;
+        }
+    }
+    return true;
+}
+
 static void scheduler(void *ctx, struct http_request *r)
 {
     struct master_server *server = ctx;
@@ -230,7 +261,7 @@ static void scheduler(void *ctx, struct http_request *r)
                                     MASTER_CALL_PINNED, &message))
         return;
     Mesos__V1__Scheduler__Call *call = (Mesos__V1__Scheduler__Call *)message;
-    if (!master_scheduler_check(server, r, call))
+    if (!complete_ids(server, r, call) || !master_scheduler_check(server, r, call))
         return;
     if (call->type == MESOS__V1__SCHEDULER__CALL__TYPE__SUBSCRIBE) {
         subscribe(server, r, call, type);

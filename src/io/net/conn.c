@@ -577,11 +577,18 @@ void http_server_close_unread(struct http_server *server)
         log_warning("Closed %zu connections whose clients do not read their answers", count);
 }
 
+void conn_cut(struct conn *conn)
+{
+    if (conn->request != NULL)
+        conn->request->stream.was_cut = true;
+    conn_break_later(conn);
+}
+
 void http_server_close_some(struct http_server *server, bool (*choose)(struct http_request *r))
 {
     LIST_FOREACH (&server->conns, struct conn, all, conn)
         if (conn->request != NULL && choose(conn->request))
-            conn_break_later(conn);
+            conn_cut(conn);
 }
 
 void conn_time_out(struct conn *conn)

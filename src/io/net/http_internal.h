@@ -32,6 +32,7 @@ struct http_stream {
     uint32_t magic;
     bool chunked; // false for HTTP/1.0, where closing ends the response
     bool overflowed;
+    bool was_cut;
     size_t queue_size_max; // 0: the server's default
     bool is_sized;
     uint64_t left; // bytes still to send, if is_sized
@@ -115,6 +116,7 @@ size_t conn_queue_size_max(const struct conn *conn);
 void conn_answered(struct conn *conn, bool keep_alive);
 // Closes the connection at the end of the turn, and then notifies its stream or request.
 void conn_break_later(struct conn *conn);
+void conn_cut(struct conn *conn); // the same, because its client has lost a right
 // Turns the idle timeout off.
 void conn_keep_open(struct conn *conn);
 // Resumes delivering parts of the body.

@@ -49,6 +49,11 @@ void http_server_close_peers(struct http_server *server,
                                           ? tls_session_peer(transport_tls_session(conn->transport))
                                           : NULL;
         if (peer != NULL && choose(ctx, peer))
-            conn_break_later(conn);
+            conn_cut(conn);
     }
+}
+
+bool http_stream_was_cut(const struct http_stream *s)
+{
+    return s->was_cut;
 }

@@ -21,3 +21,5 @@ bool http_origin_is_local(const struct http_request *r); // a Unix socket, or tr
 struct tls_peer;
 void http_server_close_peers(struct http_server *server,
                              bool (*choose)(void *ctx, const struct tls_peer *peer), void *ctx);
+// Whether that function or http_server_close_some has ended the stream.
+bool http_stream_was_cut(const struct http_stream *s);

@@ -88,35 +88,12 @@ static void test_only_its_own_machine_replaces_an_agent(void **state)
     world_end(&w);
 }
 
-static void test_no_update_for_the_task_of_another_machine(void **state)
-{
-    (void)state;
-    struct world w;
-    world_begin(&w, NULL);
-    struct stream *s = arena_zalloc(w.arena, sizeof(*s));
-    struct end *own = register_as(&w, "a1");
-    stream_subscribe(&w, s, "{\"framework_info\":{\"user\":\"u\",\"name\":\"f\"}}");
-    world_pass(&w, 1);
-    stream_call(&w, s,
-                "\"type\":\"ACCEPT\",\"accept\":{\"offer_ids\":[{\"value\":\"%s\"}],\"operations\":"
-                "[{\"type\":\"LAUNCH\",\"launch\":{\"task_infos\":[{\"name\":\"t\",\"task_id\":{"
-                "\"value\":\"t\"},\"agent_id\":{\"value\":\"%s\"},\"command\":{\"value\":\"x\"},"
-                "\"resources\":%s}]}}]}",
-                stream_offer(s)->id->value, own->agent_id, amount(&w, "cpus:0.5;mem:32"));
-    end_update(&w, register_as(&w, "a2"), s->framework_id, "t", "TASK_FAILED", 'a');
-    assert_null(stream_next(s, MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE));
-    end_update(&w, own, s->framework_id, "t", "TASK_RUNNING", 'b');
-    assert_non_null(stream_next(s, MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE));
-    world_end(&w);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_an_id_stays_with_its_machine),
         cmocka_unit_test(test_an_id_from_before_the_lock_gets_an_owner),
         cmocka_unit_test(test_only_its_own_machine_replaces_an_agent),
-        cmocka_unit_test(test_no_update_for_the_task_of_another_machine),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

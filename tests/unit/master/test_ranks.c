@@ -10,6 +10,12 @@
 #define EVENT(NAME) MESOS__V1__SCHEDULER__EVENT__TYPE__##NAME
 #define TO_AGENT(NAME) MESETA__LINK__TO_AGENT__TYPE__##NAME
 
+#define ROSTER(anns_role)                                                                          \
+    "{\"version\":1,\"authorities\":[\"PEM\"],"                                                    \
+    "\"masters\":[{\"name\":\"m1\",\"key\":\"aa\",\"address\":\"m1:5050\"}],"                      \
+    "\"accounts\":[{\"name\":\"ann\",\"role\":\"" anns_role "\"},"                                 \
+    "{\"name\":\"bob\",\"role\":\"member\"},{\"name\":\"ada\",\"role\":\"admin\"}]}"
+
 struct scene {
     struct world w;
     struct roster *roster;
@@ -20,11 +26,7 @@ struct scene {
 
 static int begin(void **state)
 {
-    static const char text[] =
-        "{\"version\":1,\"authorities\":[\"PEM\"],"
-        "\"masters\":[{\"name\":\"m1\",\"key\":\"aa\",\"address\":\"m1:5050\"}],"
-        "\"accounts\":[{\"name\":\"ann\",\"role\":\"member\"},"
-        "{\"name\":\"bob\",\"role\":\"member\"}]}";
+    static const char text[] = ROSTER("member");
     struct scene *c = *state = mem_zalloc(sizeof(*c));
     struct error err;
     assert_int_equal(roster_parse(text, strlen(text), &c->roster, &err), 0);
@@ -173,19 +175,144 @@ static void test_agent_cannot_end_anothers_task(void **state)
     assert_non_null(end_next(&c->e[1], TO_AGENT(ACKNOWLEDGE)));
 }
 
+// ---- frameworks from before she was a member ----
+
+static const char old_id[] = ",\"id\":{\"value\":\"M-0007\"}";
+
+static const char *report(struct scene *c, const char *principal)
+{
+    return arena_printf(c->w.arena,
+                        "{\"info\":{\"id\":{\"value\":\"M-0007\"},\"name\":\"f\",\"user\":\"%s\","
+                        "\"principal\":\"%s\"}}",
+                        principal, principal);
+}
+
+static void fail_over_with_two_agents(struct scene *c)
+{
+    join(c, &c->e[0], "agent:a1", 1, "", "");
+    join(c, &c->e[1], "agent:a2", 2, "", "");
+    world_fail_over(&c->w);
+}
+
+static void test_her_old_framework_stays_hers(void **state)
+{
+    struct scene *c = *state;
+    fail_over_with_two_agents(c);
+    join(c, &c->e[0], "agent:a1", 1, "M-S0", report(c, "ann"));
+    join(c, &c->e[1], "agent:a2", 2, "M-S1", report(c, "ann"));
+    expect_part(subscribe(c, &c->s[1], "bob", "bob", old_id), "is not of");
+    assert_string_equal(subscribe(c, &c->s[0], "ann", "ann", old_id), "");
+    stream_break(&c->w, &c->s[0]);
+    assert_string_equal(subscribe(c, &c->s[0], "ann", "ann", old_id), "");
+    assert_string_equal(c->s[0].framework_id, "M-0007");
+}
+
 static void test_agent_cannot_give_a_framework_away(void **state)
 {
     struct scene *c = *state;
-    join(c, &c->e[0], "agent:a1", 1, "", "");
-    world_fail_over(&c->w);
-    join(c, &c->e[0], "agent:a1", 1, "M-S0",
-         "{\"info\":{\"id\":{\"value\":\"M-0007\"},\"name\":\"f\",\"user\":\"ann\","
-         "\"principal\":\"ann\"}}");
-    const char *id = ",\"id\":{\"value\":\"M-0007\"}";
-    expect_part(subscribe(c, &c->s[0], "ann", "ann", id), "is not of");
-    assert_string_equal(subscribe(c, &c->s[0], "service", "web", id), "");
+    fail_over_with_two_agents(c);
+    join(c, &c->e[0], "agent:a1", 1, "M-S0", report(c, "ann"));
+    expect_part(subscribe(c, &c->s[0], "ann", "ann", old_id), "is not of");
+    join(c, &c->e[1], "agent:a2", 2, "M-S1", report(c, "web"));
+    expect_part(subscribe(c, &c->s[0], "ann", "ann", old_id), "is not of");
+    assert_string_equal(subscribe(c, &c->s[0], "service", "web", old_id), "");
     const struct framework *f = map_get(&c->w.master->frameworks, "M-0007");
     assert_string_equal(f->info->user, "web");
+}
+
+// No other agent has contradicted, because the framework had no task.
+static void test_an_admin_takes_back_what_an_agent_has_given(void **state)
+{
+    struct scene *c = *state;
+    fail_over_with_two_agents(c);
+    join(c, &c->e[0], "agent:a1", 1, "M-S0", report(c, "ann"));
+    join(c, &c->e[1], "agent:a2", 2, "M-S1", "");
+    assert_string_equal(subscribe(c, &c->s[0], "ann", "ann", old_id), "");
+    assert_string_equal(subscribe(c, &c->s[1], "ada", "root", old_id), "");
+    expect_part(subscribe(c, &c->s[0], "ann", "ann", old_id), "is not of");
+}
+
+// The id under which she goes on, or "wait".
+static const char *complete(struct scene *c, const char *principal, const char *text)
+{
+    Mesos__V1__FrameworkID id = MESOS__V1__FRAMEWORK_ID__INIT;
+    id.value = arena_strdup(c->w.arena, text);
+    int r = master_complete_framework_id(c->w.master, principal, c->w.arena, &id, NULL);
+    return r < 0 ? "wait" : id.value;
+}
+
+static void test_invented_ids_become_hers(void **state)
+{
+    struct scene *c = *state;
+    fail_over_with_two_agents(c);
+    assert_string_equal(complete(c, "ann", "own-id"), "own-id.ann");
+    assert_string_equal(complete(c, "ann", "own-id.ann"), "own-id.ann");
+    assert_string_equal(complete(c, "ann", "M-0000.bob"), "M-0000_bob.ann");
+    assert_string_equal(complete(c, "ada", "own-id"), "own-id");
+    assert_string_equal(complete(c, "ann", "M-0007"), "wait");
+    join(c, &c->e[0], "agent:a1", 1, "M-S0", report(c, "ann"));
+    assert_string_equal(complete(c, "ann", "M-0007"), "wait");
+    world_pass(&c->w, 700); // the other agent stays away
+    assert_string_equal(complete(c, "ann", "M-0007"), "M-0007");
+    assert_string_equal(complete(c, "bob", "M-0007"), "M-0007");
+    assert_string_equal(complete(c, "ann", "M-0008"), "M-0008.ann");
+}
+
+static void test_tasks_outlast_a_removed_account(void **state)
+{
+    struct scene *c = *state;
+    join(c, &c->e[0], "agent:a1", 1, "", "");
+    subscribe(c, &c->s[0], "ann", "ann", "");
+    launch(c, &c->s[0], "t", "\"command\":{\"value\":\"id\"}");
+    subscribe(c, &c->s[1], "ann", "ann", "");
+    struct roster *next;
+    static const char text[] = ROSTER("none");
+    assert_int_equal(roster_parse(text, strlen(text), &next, NULL), 0);
+    roster_replace(c->roster, next);
+    stream_break(&c->w, &c->s[0]);
+    stream_break(&c->w, &c->s[1]);
+    world_pass(&c->w, 3000);
+    assert_true(map_has(&c->w.master->frameworks, c->s[0].framework_id));
+    assert_false(map_has(&c->w.master->frameworks, c->s[1].framework_id)); // it has no task
+}
+
+static void test_an_admins_own_framework_has_her_id(void **state)
+{
+    struct scene *c = *state;
+    subscribe(c, &c->s[0], "ada", "ada", "");
+    assert_string_equal(c->s[0].framework_id, "M-0000.ada");
+    subscribe(c, &c->s[1], "ada", "root", "");
+    assert_string_equal(c->s[1].framework_id, "M-0001");
+}
+
+static void test_the_services_name_is_taken(void **state)
+{
+    struct scene *c = *state;
+    stream_subscribe(&c->w, &c->s[0],
+                     "{\"framework_info\":{\"name\":\"marathon\",\"principal\":\"ann\","
+                     "\"user\":\"ann\"}}");
+    assert_int_equal(c->s[0].events[0]->type, EVENT(ERROR));
+    expect_part(c->s[0].events[0]->error->message, "another name");
+}
+
+static void test_a_members_executor_runs_only_her_tasks(void **state)
+{
+    struct scene *c = *state;
+    struct stream *s = &c->s[0];
+    join(c, &c->e[0], "agent:a1", 1, "", "");
+    subscribe(c, s, "ada", "ann", "");
+    world_pass(&c->w, 2);
+    const Mesos__V1__Offer *offer = stream_offer(s);
+    stream_call(&c->w, s,
+                "\"type\":\"ACCEPT\",\"accept\":{\"offer_ids\":[{\"value\":\"%s\"}],"
+                "\"operations\":[{\"type\":\"LAUNCH_GROUP\",\"launch_group\":{\"executor\":{"
+                "\"type\":\"DEFAULT\",\"executor_id\":{\"value\":\"e\"},\"resources\":%s},"
+                "\"task_group\":{\"tasks\":[{\"name\":\"n\",\"task_id\":{\"value\":\"t\"},"
+                "\"agent_id\":{\"value\":\"%s\"},\"resources\":%s,"
+                "\"command\":{\"value\":\"id\",\"user\":\"root\"}}]}}}]}",
+                offer->id->value, amount(&c->w, "cpus:0.1;mem:32"), offer->agent_id->value,
+                amount(&c->w, "cpus:1;mem:32"));
+    expect_update(s, "t", "TASK_ERROR", "REASON_TASK_GROUP_UNAUTHORIZED", NULL);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -198,7 +325,14 @@ int main(void)
         TEST(test_launching),
         TEST(test_hoarded_offers_go_to_others),
         TEST(test_agent_cannot_end_anothers_task),
+        TEST(test_her_old_framework_stays_hers),
         TEST(test_agent_cannot_give_a_framework_away),
+        TEST(test_an_admin_takes_back_what_an_agent_has_given),
+        TEST(test_invented_ids_become_hers),
+        TEST(test_tasks_outlast_a_removed_account),
+        TEST(test_an_admins_own_framework_has_her_id),
+        TEST(test_the_services_name_is_taken),
+        TEST(test_a_members_executor_runs_only_her_tasks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

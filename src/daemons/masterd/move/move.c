@@ -8,12 +8,12 @@
 // election.
 
 #include "masterd/move/move.h"
-#include "access/access.h"
 
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 
+#include "access/access.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"

@@ -167,7 +167,7 @@ static void state_is_ready(struct answer_reader *reader, struct http_blob *blob)
 static struct watcher *find_oldest(struct master_server *server, const struct principal *who)
 {
     enum rank rank = acls_find_standing(who->acls, who->name).rank;
-    bool is_limited = rank == RANK_MEMBER || rank == RANK_VIEWER;
+    bool is_limited = rank_is_member_or_viewer(rank);
     LIST_FOREACH (&server->watchers, struct watcher, link, w)
         if (!is_limited || text_is_equal(w->who->name, who->name))
             return w;
