@@ -68,6 +68,8 @@ void contain_show_volumes(void);
 
 // ---- namespaces of other kinds ----
 
+// Opens a namespace of the parent container. Root refuses one that a task has made.
+int contain_open_namespace(const char *file);
 // Joins the namespace of `file` ("/proc/PID/ns/ipc"). A pid namespace applies only to later
 // children.
 void contain_join(const char *file);

@@ -39,9 +39,7 @@ static void join_owner(int fd, const char *file)
 
 void contain_join_mounts(const char *file)
 {
-    int fd = open(file, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        contain_fail("Failed to open", file);
+    int fd = contain_open_namespace(file);
     if (user_namespace_is_needed())
         join_owner(fd, file);
     if (setns(fd, CLONE_NEWNS) < 0)

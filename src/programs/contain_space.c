@@ -5,9 +5,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/nsfs.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -20,11 +22,33 @@
 
 static const char shm[] = "/dev/shm";
 
-void contain_join(const char *file)
+// The parent's process may have left its namespaces for some of its user's. She decides what is
+// mounted there, so root would open and write whatever she wants.
+int contain_open_namespace(const char *file)
 {
     int fd = open(file, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         contain_fail("Failed to open", file);
+    if (geteuid() != 0)
+        return fd;
+    int owner = ioctl(fd, NS_GET_USERNS);
+    if (owner < 0 && (errno == EPERM || errno == ENOTTY))
+        return fd; // its owner is above our user namespace, or the kernel has none
+    struct stat its, own;
+    if (owner < 0 || fstat(owner, &its) < 0 || stat("/proc/self/ns/user", &own) < 0)
+        contain_fail("Failed to find the owner of", file);
+    close(owner);
+    errno = 0;
+    if (its.st_dev != own.st_dev || its.st_ino != own.st_ino)
+        contain_refuse("Refusing to join", file,
+                       ": the parent container's first process has entered a user namespace of its "
+                       "own. Let a child of that process enter it");
+    return fd;
+}
+
+void contain_join(const char *file)
+{
+    int fd = contain_open_namespace(file);
     if (setns(fd, 0) < 0)
         contain_fail("Failed to join the namespace", file);
     close(fd);

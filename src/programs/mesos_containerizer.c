@@ -542,6 +542,7 @@ int main(void)
         begin_supervision(&plan);
     if (plan.oom_score != NULL)
         set_oom_score(proc, plan.oom_score);
+    close(proc); // or the command's path could lead through it
     if (plan.has_terminal && ioctl(STDIN_FILENO, TIOCSCTTY, 0) < 0)
         contain_fail("Failed to take the terminal", NULL);
     // The filter comes before the change of user, whose system calls any usual profile allows.

@@ -25,6 +25,9 @@ KEYS = PEOPLE | {"agent"}
 ALL = KEYS | {"task", "stranger"}
 WATCHERS = OWNER | {"viewer"}
 
+# What a command says when it fails for lack of rights.
+REFUSED = "may not|may only|viewer|belongs to|denied|vouch|no user|no pass|refuse"
+
 
 def rows(who, names, prefix=""):
     return {prefix + name: who for name in (names.split() if isinstance(names, str) else names)}

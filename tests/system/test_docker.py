@@ -192,6 +192,18 @@ def test_checks(scheduler, agent, engine):
     assert scheduler.wait_end(task_id)["state"] == "TASK_KILLED"
 
 
+def test_a_sessions_variables_do_not_reach_the_engines_program(agent, scheduler, engine):
+    status = scheduler.wait_update(start(scheduler, "sleep 1000"), "TASK_RUNNING")
+    stream = harness.Stream(agent.address, "/api/v1", json.dumps({
+        "type": "LAUNCH_NESTED_CONTAINER_SESSION", "launch_nested_container_session": {
+            "container_id": {"value": "s", "parent": status["container_status"]["container_id"]},
+            "command": {"value": "true", "environment": {"variables": [{"name": "HOME", "value": "/own"}]}}}}),
+        {"Content-Type": "application/json"})
+    [call] = wait_for(lambda: engine.calls("exec"), what="the session")
+    stream.close()
+    assert "HOME=/own" in call["words"] and call["home"] != "/own"
+
+
 def test_ended_containers_go_after_a_while(cluster, master, engine):
     cluster.start_agent(master, docker_remove_delay="100ms", **engine.flags)
     scheduler = cluster.scheduler(master)

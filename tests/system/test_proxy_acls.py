@@ -2,6 +2,7 @@
 """The master's ACLs apply to what it forwards from an agent, also if that agent has none."""
 
 import json
+import os
 
 import pytest
 
@@ -59,6 +60,25 @@ def test_lists_leave_out_hidden_tasks(world, path):
 def test_the_sandbox_of_a_custom_executor(world):
     wait_for(lambda: browse(world, "custom", OPS) == 200, what="the sandbox")
     assert browse(world, "custom") == 403
+
+
+def test_two_dots_lead_past_no_rule(cluster):
+    rules = json.dumps({"access_sandboxes": [{"principals": {"type": "NONE"}, "users": {"values": ["root"]}}]})
+    master = cluster.start_master(acls=rules)
+    agents = [cluster.start_agent(master, switch_user=False, **flags) for flags in ({"acls": rules}, {})]
+    scheduler = cluster.scheduler(master, user="nobody")
+    for agent, by_master in zip(agents, (False, True)):
+        agent_id = agent.state()["id"]
+        tasks = [make_task({"value": "mkdir x; exec sleep 1000", "user": user}, task_id=user + agent_id) for user in ("root", "nobody")]
+        scheduler.launch(scheduler.take_offer(lambda offer, agent_id=agent_id: offer["agent_id"]["value"] == agent_id), tasks)
+        for user in "root", "nobody":
+            wait_for(lambda user=user, agent=agent, agent_id=agent_id: os.path.isdir(
+                cluster.sandbox(agent, scheduler.framework_id, user + agent_id) + "/x"))
+        for path, status in (("nobody{0}/runs/latest/x/..", 200), ("root{0}/runs/latest/x/..", 403),
+                             ("nobody{0}/../root{0}/runs/latest", 403)):
+            target = "/files/browse?path=/frameworks/%s/executors/%s" % (scheduler.framework_id, path.format(agent_id))
+            answer = master.get("/agent/" + agent_id + target) if by_master else agent.get(target)
+            assert answer.status == status, (path, by_master)
 
 
 def test_sandboxes_of_ended_tasks(world):

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What members and viewers see and get at the master and agent of a secure cluster."""
 
+import functools
 import json
 import os
 import pathlib
@@ -8,8 +9,9 @@ import re
 
 import pytest
 
-from harness import Stream, find_token, make_task, run_cluster, scalar, wait_for
-from secure import run_secure
+import test_operations as operations
+from harness import Stream, find_token, login_headers, make_task, run_cluster, scalar, wait_for
+from secure import UIDS, run_secure
 
 cluster = pytest.fixture(run_cluster, scope="module", name="cluster")
 secure = pytest.fixture(run_secure, scope="module", name="secure")
@@ -82,7 +84,7 @@ def test_who_sees_which_task(world):
 
     for daemon in world.master, world.agent:
         assert SECRET in read("ada", daemon)
-        assert LABEL in read("vic", daemon)
+        assert '"hidden-task"' in read("vic", daemon) and LABEL not in read("vic", daemon)
         assert [name in read("ann", daemon) for name in ('"served"', '"shown-task"', '"hidden-task"')] == [True, True, False]
         assert "true " + SECRET in read("bob", daemon)
     assert '"served"' in world.secure.request("ann", "GET", "/agent/%s/state" % world.agent_id).text
@@ -124,13 +126,64 @@ def test_sandboxes(world):
     assert found.stdout == ""
 
 
+def test_a_sandbox_is_not_of_its_executors_newest_user(world):
+    world.launch("hidden", make_task({"value": "echo " + SECRET, "user": "bob"}, task_id="twice"))
+    world.frameworks["hidden"].wait_end("twice")
+    wait_for(lambda: '"executor_id":"twice"' not in world.agent.get("/containers").text, what="the executor's end")
+    latest = world.secure.cluster.sandbox(world.agent, world.frameworks["hidden"].framework_id, "twice")
+    first = os.path.realpath(latest)
+    world.launch("hidden", make_task({"value": "sleep 1000", "user": "ann"}, task_id="twice"))
+    wait_for(lambda: os.stat(latest).st_uid == UIDS["ann"], what="her sandbox")
+    for path, status in (world.sandbox("hidden", "twice"), 200), (first, 403):
+        assert world.secure.request("ann", "GET", "/files/download?path=%s/stdout" % path, to=world.agent).status == status
+
+
+def test_a_volume_is_closed_to_others(world):
+    scheduler = world.secure.cluster.scheduler(world.master, user="bob", **operations.FRAMEWORK)
+    data = operations.volume("v", 10)
+    before = [operations.reserve(operations.reserved(scalar("disk", 10))), operations.create(data)]
+    end = operations.run(scheduler, scheduler.take_offer(), "echo %s >data/file" % SECRET, scalar("cpus", 0.1), data, before=before)
+    scheduler.call("TEARDOWN")
+    assert end["state"] == "TASK_FINISHED", end
+    path = os.path.join(world.agent.flags["work_dir"], "volumes", "roles", operations.ROLE, "v", "file")
+    assert [SECRET in world.secure.run(who, "cat", path).stdout for who in ("bob", "ann")] == [True, False]
+
+
+def launch_nested(world, who, name, parent, login=None, **more):
+    body = {"container_id": {"value": name, "parent": parent}, "command": {"value": "true"}, **more}
+    return world.secure.request(who, "POST", "/api/v1", {"type": "LAUNCH_CONTAINER", "launch_container": body}, to=world.agent, login=login)
+
+
+def test_root_joins_no_namespace_that_a_member_has_made(world):
+    if world.secure.run("ann", "unshare", "-Urm", "true").returncode != 0:
+        pytest.skip("needs user namespaces without root")
+    outer = {"value": "own-mounts", "parent": world.containers["shown"]}
+    mark = os.path.join(world.secure.home("ann"), "unshared")
+    volume = {"container_path": "v", "mode": "RO", "source": {"type": "SANDBOX_PATH", "sandbox_path": {"type": "PARENT", "path": "v"}}}
+    answer = launch_nested(world, "ann", outer["value"], outer["parent"], container={"type": "MESOS", "volumes": [volume]},
+                           command={"value": "exec unshare -Urm sh -c 'touch %s; exec sleep 1000'" % mark})
+    assert answer.status == 200, answer.text
+    wait_for(lambda: os.path.exists(mark), what="her namespace")
+    assert "user namespace of its own" in launch_nested(world, "ann", "inner", outer).text
+
+
+def test_a_container_of_root_in_her_task_is_closed_to_her(world):
+    of_root = {"value": "of-root", "parent": world.containers["shown"]}
+    assert launch_nested(world, "ada", of_root["value"], of_root["parent"], command={"value": "sleep 1000", "user": "root"},
+                         container={"type": "MESOS", "tty_info": {}}).status == 200
+    for who, login in ("ann", None), ("stranger", "Bearer " + world.token):
+        assert "Only an admin" in launch_nested(world, who, who, of_root, login).text
+        with world.secure.acting_as(who):
+            call = {"type": "ATTACH_CONTAINER_OUTPUT", "attach_container_output": {"container_id": of_root}}
+            stream = Stream(world.agent.address, "/api/v1", json.dumps(call), {"Content-Type": "application/json", **login_headers(login)})
+        stream.close()
+        assert stream.status == 403
+
+
 def test_nested_containers_give_no_more(world):
     host = {"type": "MESOS", "volumes": [{"container_path": "x", "host_path": "/root", "mode": "RO"}]}
     for who, login in ("ann", None), ("stranger", "Bearer " + world.token):
-        def launch(who=who, login=login, **more):
-            body = {"container_id": {"value": who, "parent": world.containers["shown"]}, "command": {"value": "true"}, **more}
-            call = {"type": "LAUNCH_CONTAINER", "launch_container": body}
-            return world.secure.request(who, "POST", "/api/v1", call, to=world.agent, login=login)
+        launch = functools.partial(launch_nested, world, who, who, world.containers["shown"], login)
         assert launch(command={"value": "true", "user": "root"}).text == "Only an admin may ask for another user's account"
         assert launch(container=host).text == "Only an admin may ask for a volume of a host's path"
         assert launch().status == 200
@@ -138,9 +191,11 @@ def test_nested_containers_give_no_more(world):
 
 def test_an_admins_pod_keeps_its_privileges(world):
     """Its executor is not root's, and so may launch only what the master has allowed."""
-    world.frameworks["pod"] = scheduler = world.secure.cluster.scheduler(world.master, user="bob")
-    task = make_task({"value": 'test "$(id -un) $(ulimit -r)" = "root 0"', "user": "root"}, task_id="pod", container={
-        "type": "MESOS", "rlimit_info": {"rlimits": [{"type": "RLMT_RTPRIO", "soft": 0, "hard": 0}]}})
+    world.frameworks["pod"] = scheduler = world.secure.cluster.scheduler(world.master, user="eve")
+    script = 'until test -e checked; do sleep 0.1; done; test "$(id -un) $(ulimit -r)" = "root 0"'
+    task = make_task({"value": script, "user": "root"}, task_id="pod", container={
+        "type": "MESOS", "rlimit_info": {"rlimits": [{"type": "RLMT_RTPRIO", "soft": 0, "hard": 0}]}},
+                     health_check={"type": "COMMAND", "command": {"value": "touch checked"}, "delay_seconds": 0})
     executor = {"type": "DEFAULT", "executor_id": {"value": "pod"}, "framework_id": {"value": scheduler.framework_id},
                 "resources": [scalar("cpus", 0.1), scalar("mem", 32), scalar("disk", 32)]}
     world.accept("pod", lambda agent: {"type": "LAUNCH_GROUP", "launch_group": {
@@ -157,3 +212,38 @@ def test_setuid_programs_work_only_on_the_plain_machine(world):
     world.launch("shown", make_task(check % own, task_id="plain"),
                  make_task(check % 1, task_id="named", container={"type": "MESOS", "hostname": "other"}))
     assert [scheduler.wait_end(name)["state"] for name in ("plain", "named")] == ["TASK_FINISHED"] * 2
+
+
+# ---- accounts that change ----
+
+def test_no_member_runs_as_the_owner_of_the_keys(world):
+    """Here eve stands for the user `mesos`."""
+    secure = world.secure
+    assert "holds the cluster's keys" in secure.run("admin", "mesos", "logins", "add", "ci", "--user=mesos").stderr
+    secure.mesos("admin", "logins", "add", "ci", "--user=eve")
+    machine = secure.join("agent")
+    os.chown(machine.folder, UIDS["eve"], -1)
+    agent = machine.start_agent()
+    scheduler = secure.cluster.scheduler(world.master)
+    offer = scheduler.take_offer(lambda o: o["agent_id"]["value"] != world.agent_id)
+    scheduler.launch(offer, [make_task({"value": "true", "user": "eve"}, task_id="keys")])
+    assert "holds the cluster's keys" in scheduler.wait_end("keys").get("message", "")
+    scheduler.call("TEARDOWN")
+    agent.stop()
+
+
+def test_a_change_of_her_account_ends_no_task(world):
+    """Her framework has no failover timeout."""
+    secure, scheduler = world.secure, world.frameworks["shown"]
+
+    def find():
+        return next((one for one in world.master.state()["frameworks"] if one["id"] == scheduler.framework_id), {})
+
+    secure.mesos("admin", "user", "add", "ann", "--role=admin")
+    wait_for(lambda: secure.request("ann", "GET", "/flags").status == 200, what="her rights")
+    assert find().get("connected")
+    secure.mesos("admin", "user", "add", "ann", "--role=member")
+    wait_for(lambda: not find().get("connected"), what="the end of her stream")
+    secure.mesos("admin", "user", "remove", "ann")
+    assert any(task["state"] == "TASK_RUNNING" for task in find()["tasks"])
+    world.master.post("/teardown", "frameworkId=" + scheduler.framework_id)

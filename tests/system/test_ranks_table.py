@@ -135,7 +135,7 @@ def test_every_route_and_call(world, process):
 
     def check(asker, name, allowed, ask):
         answer = ask(world, "Bearer " + world.token if asker == "task" else None, "shown" if asker == "owner" else "hidden")
-        shows_secret = asker != "admin" and SECRET in answer.text or ASKERS[asker] == "ann" and LABEL in answer.text
+        shows_secret = asker != "admin" and (SECRET in answer.text or LABEL in answer.text)
         if is_refusal(answer, name) == (asker in allowed) or shows_secret:
             wrong.append("%s, %s: %s%d %.200s" % (name, asker, "shows a secret: " * shows_secret, answer.status, answer.text))
 

@@ -16,6 +16,7 @@ import pytest
 
 import harness
 from harness import BIN, PATIENCE, find_port, wait_for
+from ranks_table import REFUSED
 from secure import run_secure
 from slurm_cluster import PRELUDE
 
@@ -119,7 +120,8 @@ def test_routes(secure):
     assert ask(secure, "bob", "POST", "/v1/jobs", {"id": "bobs", "run": WORK}).status == 201
     assert ask(secure, "bob", "POST", "/v1/runs", {"hold": True, "run": WORK}).json()["number"] == 1
     # The most that a task has is the token of a package.
-    packaged = add_app(secure, "ada", "/package/a", cmd="echo $MARATHON_PACKAGE_TOKEN; exec sleep 1000", labels={"MESOS_PACKAGE_GROUP": "/package"})
+    packaged = add_app(secure, "ada", "/package/a", cmd="echo $MARATHON_PACKAGE_TOKEN; exec sleep 1000",
+                       labels={"MESOS_PACKAGE_GROUP": "/package"})
     token = wait_for(lambda: re.search(r"/package:\w+", secure.service.get(stdout_target(secure, packaged))["data"]), what="the token")[0]
     rows = make_routes(task, stdout_target(secure, task))
     wrong = []
@@ -165,9 +167,10 @@ def test_events_and_shells(secure):
 
 # Bob has all of this twice. The admin gets number 2, so that she has something left to change.
 COMMANDS = [
-    *[(words, PEOPLE) for words in ("mesos app list", "mesos app info /c{n}", "mesos job list", "mesos job info c{n}", "mesos job runs c{n}",
-                                    "mesos job wait {done}", "squeue", "sacct -a", "sinfo", "scontrol show job {run}")],
-    *[(words, ANYBODY) for words in ("mesos package describe tiny --catalogue={folder}", "sacctmgr list account", "sshare")],  # they ask nobody
+    *[(words, PEOPLE) for words in ("mesos app list", "mesos app info /c{n}", "mesos job list", "mesos job info c{n}",
+                                    "mesos job runs c{n}", "mesos job wait {done}", "squeue", "sacct -a", "sinfo", "scontrol show job {run}")],
+    # These ask nobody.
+    *[(words, ANYBODY) for words in ("mesos package describe tiny --catalogue={folder}", "sacctmgr list account", "sshare")],
     ("mesos app deploy {folder}/app{n}.json --force", OWNER),
     ("mesos app rollback /c{n} --force", OWNER),
     ("mesos app scale /c{n} 1 --force", OWNER),
@@ -186,14 +189,15 @@ COMMANDS = [
     ("sbatch -H --wrap=true", MEMBERS),
     ("srun true", MEMBERS),
     ("mesos package install tiny --catalogue={folder} --no-wait", ADMIN),
-    ("mesos package list --catalogue={folder}", PEOPLE),
+    ("mesos package list --catalogue={folder}", ANYBODY),  # the others get only the catalogue
     ("mesos package update tiny --catalogue={folder} --set=word=b --force --no-wait", ADMIN),
     ("mesos package scale tiny 1 --catalogue={folder} --force --no-wait", ADMIN),
     ("mesos package uninstall tiny --yes --force", ADMIN),
 ]
 
 # The Unix user and the machine. Root on an agent's machine has its key; a task is on a machine that does not vouch.
-CALLERS = {"agent": ("admin", "a2"), "task": ("bob", "a2"), "stranger": ("eve", "m1"), **{who: (who, "m1") for who in ("vic", "ann", "bob", "ada")}}
+CALLERS = {"agent": ("admin", "a2"), "task": ("bob", "a2"), "stranger": ("eve", "m1"),
+           **{who: (who, "m1") for who in ("vic", "ann", "bob", "ada")}}
 
 
 def write_json(path, content):
@@ -214,8 +218,10 @@ def prepare_commands(secure, n):
     write_json("%s/job%d.json" % (folder, n), {"id": "c%d" % n, "run": {**WORK, "user": "bob"}})
     write_json(folder + "/tiny/package.json", {"name": "tiny", "title": "Tiny", "description": "Tiny", "notes": "",
                                                "scale": {"app": "a", "option": "count"},
-                                               "options": {"word": {"default": "a", "help": "A word."}, "count": {"default": 0, "help": "Tasks."}}})
-    write_json(folder + "/tiny/group.json", {"apps": [{"id": "a", **WORK, "env": {"A": "${word}"}, "instances": "${count}", "portDefinitions": []}]})
+                                               "options": {"word": {"default": "a", "help": "A word."},
+                                                           "count": {"default": 0, "help": "Tasks."}}})
+    write_json(folder + "/tiny/group.json",
+               {"apps": [{"id": "a", **WORK, "env": {"A": "${word}"}, "instances": "${count}", "portDefinitions": []}]})
     bob("POST", "/v2/apps", {"id": "/c%d" % n, **WORK, "instances": 0, "portDefinitions": []})
     bob("POST", "/v1/jobs", {"id": "c%d" % n, "run": WORK})
     add_app(secure, "bob", "/steps%d" % n, instances=2, upgradeStrategy={"steps": [{"instances": 1}], "minReadySeconds": 0})
@@ -236,10 +242,11 @@ def test_commands(secure):
             done = secure.run(user, *words.format(**(second if who == "ada" else first)).split(), machine=secure[machine])
             if (done.returncode == 0) != (who in allowed.split()) or ("HUSH" in done.stdout + done.stderr and who not in OWNER.split()):
                 wrong.append((who, words, done.returncode, done.stdout[-200:], done.stderr))
-            elif done.returncode != 0 and not re.search("may not|belongs to|denied|vouch|no user|no pass|refuse", done.stderr):
+            elif done.returncode != 0 and not re.search(REFUSED, done.stderr):
                 wrong.append((who, words, "fails for another reason", done.stderr))
     assert not wrong, "\n".join(map(str, wrong))
-    known = {"mesos " + name for area in ("app", "job", "package") for name in re.findall(r"^  (\w+ \w+)", secure.mesos("admin", "help", area), re.M)}
+    known = {"mesos " + name for area in ("app", "job", "package")
+             for name in re.findall(r"^  (\w+ \w+)", secure.mesos("admin", "help", area), re.M)}
     tried = {" ".join(words.split()[:3 if words.startswith("mesos ") else 1]) for words, _ in COMMANDS}
     assert tried == known | set(os.listdir(os.path.join(BIN, "slurm")))
 
@@ -261,15 +268,15 @@ def test_a_job_holds_no_password_and_submits_jobs(secure):
     assert shell(secure, "ann", "ended $(submit -N2 -o out --wrap='%s'); cat out" % script) == "ann\nann\n"
     secret = secure.mesos("admin", "logins", "add", "ci", "--user=ann", "-q").strip()
     wait_for(lambda: ask(secure, "stranger", "GET", "/ping", login="ci:" + secret).status == 200, what="the login")
-    printed = shell(secure, "ann", "ended $(submit -o out --wrap=env); cat out; mesos job submit --cpus=0.01 --wait -- sh -c 'env >out'; cat out",
-                    MARATHON_HTTP_CREDENTIALS="ci:" + secret)
+    script = "ended $(submit -o out --wrap=env); cat out; mesos job submit --cpus=0.01 --wait -- sh -c 'env >out'; cat out"
+    printed = shell(secure, "ann", script, MARATHON_HTTP_CREDENTIALS="ci:" + secret)
     assert printed.count("USER=ann\n") >= 2 and secret not in printed
 
 
 def test_nothing_starts_for_a_removed_member(secure):
     task = add_app(secure, "ann", "/anns")
     number = ask(secure, "ann", "POST", "/v1/runs", {"hold": True, "run": WORK}).json()["number"]
-    secure.mesos("admin", "user", "remove", "ann", "--yes")
+    secure.mesos("admin", "user", "remove", "ann")
     wait_for(lambda: "no member any more" in secure.service.ask("GET", "/v2/apps/anns").text, what="the warning")
     assert secure.service.ask("POST", "/v1/runs/%d/actions/release" % number).status == 200
     assert secure.run("admin", "squeue", "-h", "-j", str(number), "-o", "%r").stdout == "InvalidAccount\n"

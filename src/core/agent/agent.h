@@ -90,7 +90,7 @@ struct agent_options {
     const char *work_dir;     // absolute
     const char *launcher_dir; // absolute; where mesos-executor is
     bool switch_user;
-    const char *own_user; // as whom tasks run without `switch_user`; NULL: unknown
+    const char *own_user; // the agent's; NULL: unknown
     // Whether containers can have cpu and memory limits (TaskInfo.limits), and whether the
     // requested cpus are a hard limit.
     bool limits_cpus, limits_mem, enables_cfs;

@@ -77,6 +77,15 @@ static struct agent_executor *start_executor(const struct run *run,
     return executor;
 }
 
+bool agent_is_members_user(const struct agent *agent, const char *user)
+{
+    const Meseta__Roster__Roster__Account *account =
+        roster_find_member_by_user(acls_roster(agent->options.acls), user);
+    if (account == NULL)
+        return false;
+    return account->secret_hash != NULL || !text_is_equal(user, agent->options.own_user);
+}
+
 struct container_spec *agent_executor_describe(const struct agent_executor *executor)
 {
     struct container_spec *spec = container_spec_new(executor->container_id);
@@ -89,6 +98,7 @@ struct container_spec *agent_executor_describe(const struct agent_executor *exec
     spec->outlives_agent = agent_framework_is_durable(executor->framework);
     spec->is_command_task = executor->is_generated;
     spec->is_among_strangers = acls_has_roster(executor->framework->agent->options.acls);
+    spec->is_of_member = agent_is_members_user(executor->framework->agent, executor->user);
     spec->is_docker = agent_executor_is_docker(executor);
     return spec;
 }
@@ -188,10 +198,14 @@ static const char *find_loose_limit(const struct run *run)
 static const char one_too_many[] = "Master wants to launch executor, but one already exists";
 
 // Whether a person's task would run as the agent's user, who has the agent's key.
-static bool lends_own_user(const struct agent_options *options, const char *principal,
-                           const char *user)
+static bool lends_own_user(const struct agent *agent, const char *principal, const char *user)
 {
-    if (options->switch_user || text_is_equal(user, options->own_user))
+    const struct agent_options *options = &agent->options;
+    if (options->switch_user)
+        return false;
+    if (agent_is_members_user(agent, user))
+        return true;
+    if (text_is_equal(user, options->own_user))
         return false;
     return acls_find_standing(options->acls, principal).rank == RANK_MEMBER ||
            acls_find_standing(options->acls, user).rank != RANK_UNLISTED;
@@ -216,7 +230,7 @@ static const char *find_stranger(const struct run *run, const struct agent_frame
                                          user, &decision.reason);
         if (run->agent->options.is_audited)
             run->agent->ops.decided(run->agent->ctx, &decision);
-        if (decision.is_allowed && !lends_own_user(&run->agent->options, info->principal, user))
+        if (decision.is_allowed && !lends_own_user(run->agent, info->principal, user))
             continue;
         *ret_reason = run->is_group ? MESOS__V1__TASK_STATUS__REASON__REASON_TASK_GROUP_UNAUTHORIZED
                                     : MESOS__V1__TASK_STATUS__REASON__REASON_TASK_UNAUTHORIZED;

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What an executor of a secure cluster may ask for in a nested container. Its user can read its
-// token, so it gets only what she has by ssh, and what the master has allowed for its tasks.
+// What members and executors of a secure cluster may ask for in a nested container. An executor's
+// user can read its token, so it gets only what she has by ssh, and what the master has allowed for
+// its tasks.
 
 #include <string.h>
 
 #include "agent/internal.h"
 #include "auth/privileges.h"
+#include "base/text.h"
 #include "wire/wire.h"
 
-// Whether `asked` is `given`, but for harmless variables at its end.
+// Whether `asked` is `given`, but for variables such as MESOS_CONTAINER_IP at its end.
 static bool extends_command(const Mesos__V1__CommandInfo *asked,
                             const Mesos__V1__CommandInfo *given, struct arena *arena)
 {
@@ -21,6 +23,9 @@ static bool extends_command(const Mesos__V1__CommandInfo *asked,
         Mesos__V1__Environment added = MESOS__V1__ENVIRONMENT__INIT;
         added.variables = head->environment->variables + count;
         added.n_variables = head->environment->n_variables - count;
+        for (size_t i = 0; i < added.n_variables; i++)
+            if (!text_starts_with(added.variables[i]->name, "MESOS_"))
+                return false;
         Mesos__V1__CommandInfo tail = MESOS__V1__COMMAND_INFO__INIT;
         tail.environment = &added;
         if (privileges_find_in_command(&tail, NULL) != NULL)
@@ -36,12 +41,17 @@ static bool extends_command(const Mesos__V1__CommandInfo *asked,
 static bool extends_container(const Mesos__V1__ContainerInfo *asked,
                               const Mesos__V1__ContainerInfo *given, struct arena *arena)
 {
-    if (given == NULL || asked->n_volumes < given->n_volumes)
+    Mesos__V1__ContainerInfo plain = MESOS__V1__CONTAINER_INFO__INIT;
+    plain.type = MESOS__V1__CONTAINER_INFO__TYPE__MESOS;
+    if (asked == NULL)
+        return true;
+    if (given == NULL)
+        given = &plain;
+    if (asked->n_volumes < given->n_volumes)
         return false;
     Mesos__V1__ContainerInfo *head = WIRE_COPY(arena, Mesos__V1__ContainerInfo, asked);
     head->n_volumes = given->n_volumes;
-    Mesos__V1__ContainerInfo tail = MESOS__V1__CONTAINER_INFO__INIT;
-    tail.type = MESOS__V1__CONTAINER_INFO__TYPE__MESOS;
+    Mesos__V1__ContainerInfo tail = plain;
     tail.n_volumes = asked->n_volumes - given->n_volumes;
     tail.volumes = tail.n_volumes > 0 ? asked->volumes + given->n_volumes : NULL;
     return privileges_find_in_container(&tail) == NULL && wire_is_equal(&head->base, &given->base);
@@ -58,20 +68,41 @@ static bool has_command(const Mesos__V1__TaskInfo *task, const Mesos__V1__Comman
            extends_command(command, task->check->command->command, arena);
 }
 
+// A container gets its parent's user if it names none, and a session also its variables and mounts.
+static const char *find_in_command(const Mesos__V1__CommandInfo *command, const char *user,
+                                   bool is_in_other)
+{
+    return is_in_other ? "a container inside one of another user"
+                       : privileges_find_in_command(command, user);
+}
+
+const char *agent_member_find_privilege(const struct agent_executor *executor, const char *user,
+                                        bool is_in_other, const Mesos__V1__CommandInfo *command,
+                                        const Mesos__V1__ContainerInfo *container)
+{
+    if (agent_executor_is_docker(executor))
+        return "a session in a container of the type DOCKER, whose engine runs as root";
+    const char *found = find_in_command(command, user, is_in_other);
+    return found != NULL ? found : privileges_find_in_container(container);
+}
+
 const char *agent_executor_find_privilege(const struct agent_executor *executor, const char *user,
-                                          const Mesos__V1__CommandInfo *command,
+                                          bool is_in_other, const Mesos__V1__CommandInfo *command,
                                           const Mesos__V1__ContainerInfo *container)
 {
     if (strcmp(user, "root") == 0)
         return NULL;
-    const char *in_command = privileges_find_in_command(command, user);
-    const char *in_container = privileges_find_in_container(container);
+    const char *found =
+        agent_member_find_privilege(executor, user, is_in_other, command, container);
+    if (found == NULL || agent_executor_is_docker(executor))
+        return found;
+    bool is_own_command = find_in_command(command, user, is_in_other) == NULL;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     LIST_FOREACH (&executor->launched, struct agent_task, link, task) {
-        if (in_command != NULL && has_command(task->info, command, arena))
-            in_command = NULL;
-        if (in_container != NULL && extends_container(container, task->info->container, arena))
-            in_container = NULL;
+        if (!is_own_command && (command == NULL || !has_command(task->info, command, arena)))
+            continue;
+        if (extends_container(container, task->info->container, arena))
+            return NULL;
     }
-    return in_command != NULL ? in_command : in_container;
+    return found;
 }

@@ -289,7 +289,15 @@ size_t agent_capabilities(const Mesos__V1__AgentInfo__Capability__Type **ret_typ
 const char *agent_executor_state_name(enum agent_executor_state state); // "REGISTERING"
 
 // What a nested container asks for that the executor may not have in a secure cluster, or NULL.
-// The executor runs as `user`. `command` and `container` may be NULL.
+// The executor runs as `user`. `is_in_other`: the new container's parent does not. `command` and
+// `container` may be NULL.
 const char *agent_executor_find_privilege(const struct agent_executor *executor, const char *user,
-                                          const Mesos__V1__CommandInfo *command,
+                                          bool is_in_other, const Mesos__V1__CommandInfo *command,
                                           const Mesos__V1__ContainerInfo *container);
+// The same for a member who has that user.
+const char *agent_member_find_privilege(const struct agent_executor *executor, const char *user,
+                                        bool is_in_other, const Mesos__V1__CommandInfo *command,
+                                        const Mesos__V1__ContainerInfo *container);
+// Whether a member commands that Unix user, who must then not have the cluster's keys. A person who
+// runs the agent herself does not count: she has its key anyway. `user` may be NULL.
+bool agent_is_members_user(const struct agent *agent, const char *user);

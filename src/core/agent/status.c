@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/internal.h"
+#include "auth/acls.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -375,6 +376,14 @@ void agent_status_from_executor(struct agent_executor *executor, const Mesos__V1
         log_warning("Ignoring status update for task '%s' from executor '%s': the task is of "
                     "executor '%s'",
                     task_id, executor->id, task->executor->id);
+        agent->metrics.invalid_status_updates++;
+        acknowledge(executor, from);
+        return;
+    }
+    if (task == NULL && acls_has_roster(agent->options.acls) && !is_completed(executor, task_id)) {
+        // It may be another user's, and a new master would take the executor's word.
+        log_warning("Ignoring status update for task '%s' from executor '%s': it has no such task",
+                    task_id, executor->id);
         agent->metrics.invalid_status_updates++;
         acknowledge(executor, from);
         return;

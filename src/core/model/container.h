@@ -77,7 +77,8 @@ struct container_spec {
     bool is_session;
     // The agent is of a secure cluster, so the user gets no more than she has by ssh.
     bool is_among_strangers;
-    bool is_held; // the launch waits for containerizer_begin()
+    bool is_of_member; // a member commands its user, who must then not have the cluster's keys
+    bool is_held;      // the launch waits for containerizer_begin()
 };
 struct container_spec *container_spec_new(const char *id);
 struct container_spec *container_spec_free(struct container_spec *spec); // NULL is fine

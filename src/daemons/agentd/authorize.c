@@ -6,10 +6,12 @@
 #include <string.h>
 
 #include "agentd/v1/v1.h"
-#include "auth/privileges.h"
+#include "base/text.h"
 
 static const char *user_of(const struct agent_executor *e)
 {
+    if (e->user != NULL) // the framework's may have changed since
+        return e->user;
     const Mesos__V1__CommandInfo *command = e->info->command;
     return command != NULL && command->user != NULL ? command->user : e->framework->info->user;
 }
@@ -66,24 +68,45 @@ bool agent_v1_pass(struct api_v1_request *q, const Mesos__V1__ContainerID *id, e
                : api_pass(q->http, standalone);
 }
 
+// Whether the container runs as another user than its executor.
+static bool is_of_other(const struct agent_daemon *d, struct http_request *r,
+                        const Mesos__V1__ContainerID *id)
+{
+    return id != NULL && containerizer_has_other_user(d->containerizer,
+                                                      agent_container_id_text(id, http_arena(r)));
+}
+
+bool agent_v1_hides_streams(const struct agent_daemon *d, struct http_request *r,
+                            const Mesos__V1__ContainerID *id)
+{
+    const struct acls *acls = d->agent->options.acls;
+    const struct principal *who = api_principal(r);
+    if (!acls_has_roster(acls) || !is_of_other(d, r, id))
+        return false;
+    if (who->executor != NULL)
+        return !text_is_equal(agent_v1_user(d, id), "root");
+    return acls_find_standing(acls, who->name).rank == RANK_MEMBER;
+}
+
 // What the caller may not ask for in a nested container, or NULL. In a secure cluster, a member
 // gets no more than she has by ssh, and neither does an executor that is not root's.
-static const char *find_privilege(const struct api_v1_request *q, const struct agent_executor *e,
+static const char *find_privilege(const struct api_v1_request *q, const Mesos__V1__ContainerID *id,
                                   const Mesos__V1__CommandInfo *command,
                                   const Mesos__V1__ContainerInfo *container)
 {
     const struct agent_daemon *d = q->ctx;
     const struct acls *acls = d->agent->options.acls;
     const struct principal *who = api_principal(q->http);
+    const struct agent_executor *e = executor_of(d, id);
     if (e == NULL || !acls_has_roster(acls))
         return NULL;
+    bool is_in_other = is_of_other(d, q->http, id->parent);
     if (who->executor != NULL)
-        return agent_executor_find_privilege(e, user_of(e), command, container);
+        return agent_executor_find_privilege(e, user_of(e), is_in_other, command, container);
     struct standing standing = acls_find_standing(acls, who->name);
     if (standing.rank != RANK_MEMBER)
         return NULL;
-    const char *found = privileges_find_in_command(command, standing.user);
-    return found != NULL ? found : privileges_find_in_container(container);
+    return agent_member_find_privilege(e, standing.user, is_in_other, command, container);
 }
 
 bool agent_v1_pass_launch(struct api_v1_request *q, const Mesos__V1__ContainerID *id,
@@ -92,7 +115,7 @@ bool agent_v1_pass_launch(struct api_v1_request *q, const Mesos__V1__ContainerID
 {
     if (!agent_admits_caller(q->ctx, q->http, executor_of(q->ctx, id)))
         return false;
-    const char *privilege = find_privilege(q, executor_of(q->ctx, id), command, container);
+    const char *privilege = find_privilege(q, id, command, container);
     if (privilege != NULL) {
         const char *why =
             arena_printf(http_arena(q->http), "Only an admin may ask for %s", privilege);

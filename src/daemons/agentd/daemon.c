@@ -9,6 +9,7 @@
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agentd/v1/v1.h"
@@ -411,6 +412,9 @@ static int start_containerizer(struct agent_daemon *d, struct error *err)
     options.docker_store_dir = d->store_dir;
     options.has_images = f->image_providers != NULL;
     options.recovers = true;
+    struct stat folder;
+    if (f->daemon.membership != NULL && stat(f->daemon.membership, &folder) == 0)
+        options.owner_of_keys = folder.st_uid;
     // It starts no task, and a shutdown allows no new scope. Without root it joins the old one.
     if (strcmp(f->recover, "end_tasks") == 0 && geteuid() == 0)
         options.systemd_enable_support = false;
@@ -500,9 +504,9 @@ static int start_core(struct agent_daemon *d, struct error *err)
     options.launcher_dir = d->launcher_dir;
     options.switch_user = f->container.switch_user;
     // The lookup may wait for a directory server, so only an agent that needs the name makes it.
-    const struct passwd *own = !options.switch_user && acls_has_roster(api_router_acls(d->router))
-                                   ? getpwuid(geteuid())
-                                   : NULL;
+    bool lends_user = !options.switch_user || geteuid() != 0;
+    const struct passwd *own =
+        lends_user && acls_has_roster(api_router_acls(d->router)) ? getpwuid(geteuid()) : NULL;
     options.own_user = own != NULL ? arena_strdup(d->arena, own->pw_name) : NULL;
     options.enables_cfs = containerizer_caps_cpus(d->containerizer);
     options.limits_cpus = containerizer_isolates(d->containerizer, "cgroups/cpu");

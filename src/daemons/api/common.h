@@ -76,6 +76,7 @@ struct api_file_look {
     // files.c's own.
     const char *path, *rest;
     const char *owner;               // the sandbox must belong to this user; NULL: to anybody
+    bool is_of_owner;                // its executor does; the sandbox may not be made yet
     const struct attached *attached; // a copy; NULL: there is none
     int fd;
     int (*look)(struct api_file_look *l);

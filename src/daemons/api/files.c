@@ -192,8 +192,8 @@ static const struct attached *find_attached(const struct api_common *common, con
 }
 
 // Finds the canonical directory that `rest` must stay in: the unit that it names, or else all of
-// `a`.
-static void find_root(const struct attached *a, const char *rest, char ret_root[PATH_MAX])
+// `a`. Returns whether it is a unit.
+static bool find_root(const struct attached *a, const char *rest, char ret_root[PATH_MAX])
 {
     size_t size = 0;
     unsigned depth = 0;
@@ -207,11 +207,14 @@ static void find_root(const struct attached *a, const char *rest, char ret_root[
     }
     AUTO_FREE char *unit = mem_printf("%s/%.*s", a->real_path, (int)size, rest);
     if (a->unit_depth == 0 || depth < a->unit_depth || realpath(unit, ret_root) == NULL ||
-        !is_beneath(ret_root, a->real_path))
+        !is_beneath(ret_root, a->real_path)) {
         snprintf(ret_root, PATH_MAX, "%s", a->real_path);
+        return false;
+    }
+    return true;
 }
 
-// Whether the folder is a sandbox of that user. The folders above sandboxes are the daemon's own.
+// Whether the sandbox is that user's. Another name of root does not count.
 static bool belongs_to(const char *folder, const char *user)
 {
     char space[4096];
@@ -219,7 +222,7 @@ static bool belongs_to(const char *folder, const char *user)
     struct stat st;
     if (getpwnam_r(user, &entry, space, sizeof(space), &found) != 0 || found == NULL)
         return false;
-    return stat(folder, &st) == 0 && st.st_uid == entry.pw_uid && st.st_uid != geteuid();
+    return stat(folder, &st) == 0 && st.st_uid == entry.pw_uid && st.st_uid != 0;
 }
 
 // Finds the look's canonical path and the root that it must stay beneath, each of PATH_MAX bytes.
@@ -231,12 +234,12 @@ static int resolve(struct api_file_look *l, char *ret_path, char *ret_root)
     struct error *err = &l->err;
     if (a == NULL || (!a->is_directory && *rest != '\0'))
         return refuse(err, 404, "There is no '%s'", virtual_path);
-    if (l->owner != NULL) {
-        find_root(a, rest, ret_root); // first, or the errors would tell which files another has
-        if (!belongs_to(ret_root, l->owner))
-            return refuse(err, 403, "'%s' is in no sandbox of the user '%s'", virtual_path,
-                          l->owner);
-    }
+    // This comes first, or the errors would tell which files another has.
+    bool is_unit = find_root(a, rest, ret_root);
+    if (l->owner != NULL && !is_unit && l->is_of_owner)
+        return refuse(err, 404, "There is no '%s'", virtual_path);
+    if (l->owner != NULL && (!is_unit || !belongs_to(ret_root, l->owner)))
+        return refuse(err, 403, "'%s' is in no sandbox of the user '%s'", virtual_path, l->owner);
     AUTO_FREE char *path =
         *rest == '\0' ? mem_strdup(a->real_path) : mem_printf("%s/%s", a->real_path, rest);
     if (realpath(path, ret_path) == NULL) {
@@ -246,7 +249,7 @@ static int resolve(struct api_file_look *l, char *ret_path, char *ret_root)
         return refuse(err, 400, "Failed to determine canonical path of '%s': %s", path,
                       strerror(code));
     }
-    if (l->owner == NULL)
+    if (!is_unit) // it may have been made meanwhile
         find_root(a, rest, ret_root);
     if (!is_beneath(ret_path, ret_root))
         return refuse(err, 400, "'%s' is inaccessible", path);
@@ -372,41 +375,50 @@ bool api_files_owner(struct arena *arena, const char *path, const char **ret_fra
                      const char **ret_executor_id)
 {
     const char *part;
-    // ".." could lead from one executor's folder to another's.
-    for (const char *at = path; (part = next_part(arena, &at)) != NULL;)
+    while ((part = next_part(arena, &path)) != NULL && strcmp(part, "frameworks") != 0)
         if (strcmp(part, "..") == 0)
             return false;
-    while ((part = next_part(arena, &path)) != NULL) {
-        if (strcmp(part, "frameworks") != 0)
-            continue;
-        *ret_framework_id = next_part(arena, &path);
-        part = next_part(arena, &path);
-        *ret_executor_id = next_part(arena, &path);
-        return part != NULL && strcmp(part, "executors") == 0 && *ret_executor_id != NULL;
+    // F/executors/E/runs/RUN. A ".." behind these cannot leave the sandbox.
+    const char *parts[5];
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++)
+        if (text_is_equal(parts[i] = next_part(arena, &path), ".."))
+            return false;
+    if (parts[2] == NULL || strcmp(parts[1], "executors") != 0)
+        return false;
+    *ret_framework_id = parts[0];
+    *ret_executor_id = parts[2];
+    return true;
+}
+
+static bool pass_to_sandbox(const struct api_common *common, struct api_file_look *l)
+{
+    const struct api_common_options *o = &common->options;
+    struct arena *arena = http_arena(l->http);
+    const char *user = o->sandbox_user != NULL ? o->sandbox_user(o->ctx, arena, l->path) : NULL;
+    const struct principal *who = api_principal(l->http);
+    struct standing standing = acls_find_standing(who->acls, who->name);
+    if (standing.rank == RANK_MEMBER) {
+        // The folder's owner decides. The agent forgets old executors, and their ids are reused.
+        l->owner = arena_strdup(arena, standing.user);
+        l->is_of_owner = user != NULL;
+        user = user != NULL ? user : l->owner;
+    } else if (user == NULL && strstr(l->path, "..") != NULL &&
+               !acls_allow_all(api_router_acls(common->router), who->name, ACTION_ACCESS_SANDBOX)) {
+        api_audit(l->http, l->path, "that path may lead to anybody's sandbox");
+        api_forbid(l->http, ACTION_ACCESS_SANDBOX);
+        return false;
     }
-    return false;
+    return api_pass_on(l->http, ACTION_ACCESS_SANDBOX, &user, 1);
 }
 
 // Passes the gate and starts the look. A single attached file is always a daemon's log.
 static void look_begin(struct api_common *common, struct api_file_look *l, enum env_pool pool)
 {
     const struct attached *a = l->attached;
-    const struct api_common_options *o = &common->options;
-    bool may_pass;
-    if (a != NULL && !a->is_directory) {
-        may_pass = api_pass(l->http, ACTION_ACCESS_MESOS_LOG);
-    } else {
-        const char *user =
-            o->sandbox_user != NULL ? o->sandbox_user(o->ctx, http_arena(l->http), l->path) : NULL;
-        // The agent forgets old executors, but a member may still read her sandboxes.
-        const struct principal *who = api_principal(l->http);
-        struct standing standing = acls_find_standing(who->acls, who->name);
-        if (user == NULL && standing.rank == RANK_MEMBER)
-            user = l->owner = arena_strdup(http_arena(l->http), standing.user);
-        may_pass = api_pass_on(l->http, ACTION_ACCESS_SANDBOX, &user, 1);
-    }
+    bool may_pass = a != NULL && !a->is_directory ? api_pass(l->http, ACTION_ACCESS_MESOS_LOG)
+                                                  : pass_to_sandbox(common, l);
     if (may_pass)
-        env_work_start(o->env, pool, &l->work);
+        env_work_start(common->options.env, pool, &l->work);
 }
 
 // ---- browse ----

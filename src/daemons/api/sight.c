@@ -31,7 +31,7 @@ Mesos__V1__TaskStatus *api_status_without_secrets(const Mesos__V1__TaskStatus *f
     return to;
 }
 
-// Labels and ports stay: load balancers and DNS servers read them as viewers.
+// `discovery` stays, for DNS servers. Labels hold packages' options and load balancers' passwords.
 Mesos__V1__Task *api_task_without_secrets(const Mesos__V1__Task *from, struct arena *arena)
 {
     Mesos__V1__Task *to = WIRE_NEW(arena, Mesos__V1__Task, mesos__v1__task);
@@ -44,7 +44,6 @@ Mesos__V1__Task *api_task_without_secrets(const Mesos__V1__Task *from, struct ar
     KEEP_LIST(resources);
     KEEP_OPTIONAL(status_update_state);
     KEEP_OPTIONAL(status_update_uuid);
-    KEEP(labels);
     KEEP(discovery);
     KEEP(kill_policy);
     KEEP(user);

@@ -94,7 +94,7 @@ static bool leaves_to_agent(struct http_request *r, enum action action)
                                         ACTION_VIEW_EXECUTOR, ACTION_VIEW_ROLE};
     const struct principal *who = api_principal(r);
     enum rank rank = acls_find_standing(who->acls, who->name).rank;
-    if (rank != RANK_MEMBER && rank != RANK_VIEWER)
+    if (!rank_is_member_or_viewer(rank))
         return false;
     for (size_t i = 0; i < ARRAY_COUNT(views); i++)
         if (!acls_rules_allow_all(who->acls, who->name, views[i]))
@@ -112,11 +112,13 @@ static bool may_read_sandbox(const struct master_server *server, struct http_req
 {
     const struct principal *who = api_principal(r);
     const char *path = http_query(r, "path"), *framework_id, *executor_id;
-    if (path == NULL || !api_files_owner(http_arena(r), path, &framework_id, &executor_id))
+    bool is_sandbox =
+        path != NULL && api_files_owner(http_arena(r), path, &framework_id, &executor_id);
+    if (!is_sandbox && (path == NULL || strstr(path, "..") == NULL))
         return api_pass_on(r, ACTION_ACCESS_SANDBOX, (const char *[]){NULL}, 1);
     AUTO_OWNERS struct owners owners = {
         .master = server->core, .who = who, .agent_id = agent_id, .arena = http_arena(r)};
-    const struct owner *owner = owners_find(&owners, framework_id, executor_id);
+    const struct owner *owner = is_sandbox ? owners_find(&owners, framework_id, executor_id) : NULL;
     if (owner != NULL)
         return api_pass_on(r, ACTION_ACCESS_SANDBOX, owner->users, owner->user_count);
     if (leaves_to_agent(r, ACTION_ACCESS_SANDBOX))

@@ -21,6 +21,7 @@
 #include "container/cgroup_driver.h"
 #include "container/container_io.h"
 #include "container/isolators/isolator.h"
+#include "container/network/networks.h"
 #include "container/order_write.h"
 #include "container/places.h"
 #include "container/secrets.h"
@@ -93,6 +94,14 @@ static int make_sandbox(struct container *container, struct error *err)
 
 static int check_user(struct container *container, struct error *err)
 {
+    uid_t uid = container->user->uid;
+    if (container->spec->is_of_member &&
+        (uid == 0 || uid == geteuid() || uid == container->owner->options.owner_of_keys)) {
+        return error_set(err, -EPERM,
+                         "The user '%s' holds the cluster's keys on this machine, and a member has "
+                         "that user. Give the member another one",
+                         container->spec->user);
+    }
     if (container->user->uid == geteuid()) {
         // The user is the agent's own. Without root, even setting its groups would fail.
         if (geteuid() != 0)
@@ -196,6 +205,8 @@ static bool could_mislead(const struct container *container)
     if (!container->spec->is_among_strangers || user == NULL || user->uid == 0)
         return false;
     if (container->has_root || container_joins_mounts(container))
+        return true;
+    if (container_find_network(container) != NULL) // with a host name, which may be a parent's
         return true;
     if (info == NULL)
         return false;

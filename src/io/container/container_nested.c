@@ -445,6 +445,13 @@ bool containerizer_owns_limits(const struct containerizer *c, const char *contai
     return container != NULL && !container->shares_limits;
 }
 
+bool containerizer_has_other_user(const struct containerizer *c, const char *container_id)
+{
+    const struct container *container = map_get(&c->containers, container_id);
+    return container != NULL &&
+           !text_is_equal(container->spec->user, container_root(container)->spec->user);
+}
+
 bool containerizer_is_standalone(const struct containerizer *c, const char *container_id)
 {
     const struct container *container = map_get(&c->containers, container_id);

@@ -26,7 +26,7 @@
 
 // ---- changing the owner, on a thread ----
 
-enum { DETAIL_WORK_DIR, DETAIL_IS_MOUNT };
+enum { DETAIL_WORK_DIR, DETAIL_IS_MOUNT, DETAIL_IS_CLOSED };
 
 static int check_disk(const char *path, struct error *err)
 {
@@ -52,6 +52,9 @@ static int give(const char *path, uint64_t how, bool is_shared, struct error *er
         return error_errno(err, -errno,
                            "Failed to change the ownership of the persistent volume at '%s'", path);
     }
+    bool closes = !is_owned && *lookup_detail(path, DETAIL_IS_CLOSED) != '\0';
+    if (closes && fchmod(fd, 0700) < 0)
+        return error_errno(err, -errno, "Failed to close the persistent volume at '%s'", path);
     return is_shared ? volume_gids_give(fd, path, gid, err) : 0;
 }
 
@@ -103,8 +106,13 @@ static int begin_giving(struct container *container, const struct container_volu
     // The agent's own user needs no chown: it is root, or owns all volumes already.
     if (volume->keeps_owner || uid == geteuid())
         uid = gid = (uid_t)-1;
+    // A volume that gets a new owner is closed to others, as a sandbox is. The Docker engine may
+    // take another user from the image.
+    bool is_closed =
+        container->spec->is_among_strangers && !is_shared && !container->spec->is_docker;
     const char *const details[] = {container->owner->options.work_dir,
-                                   is_mount_disk(volume->resource) ? "yes" : "", NULL};
+                                   is_mount_disk(volume->resource) ? "yes" : "",
+                                   is_closed ? "yes" : "", NULL};
     lookup_begin_with(container->owner->lookups, group != 0 ? &giving_shared : &giving_alone,
                       volume->source, details, (uint64_t)uid << 32 | (group != 0 ? group : gid),
                       lookup);

@@ -43,6 +43,7 @@ struct containerizer_options {
     // too.
     const char *own_id, *former_id;
     bool switch_user;
+    uid_t owner_of_keys; // no flag: who owns the folder of --membership
     const char *fetcher_cache_dir;
     const char *fetcher_former_cache_dir; // emptied at the start; or NULL
     uint64_t fetcher_cache_size;
@@ -205,6 +206,8 @@ int containerizer_resize(struct containerizer *c, const char *container_id, uint
 size_t containerizer_list(const struct containerizer *c, struct arena *arena,
                           const char *const **ret_ids);
 bool containerizer_owns_limits(const struct containerizer *c, const char *container_id);
+// Whether a container runs as another user than the outermost one around it.
+bool containerizer_has_other_user(const struct containerizer *c, const char *container_id);
 bool containerizer_is_standalone(const struct containerizer *c, const char *container_id);
 // Returns the sandbox path of a standalone container; the caller frees it.
 char *containerizer_standalone_sandbox(const struct containerizer *c, const char *container_id);

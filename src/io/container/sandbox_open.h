@@ -14,30 +14,42 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-static inline int sandbox_open_at(int start, const char *path, int flags, uint64_t resolve)
+// Follows no link of /proc, since those lead out of an image. That needs openat2. Old kernels lack
+// it, and old seccomp profiles answer EPERM, also to a call that is invalid.
+static inline int sandbox_open_outer(const char *path, int flags)
 {
-    const uint64_t how[] = {(uint64_t)flags, 0, resolve}; // struct open_how
-    int fd = (int)syscall(SYS_openat2, start, path, how, sizeof(how));
-    return fd < 0 && errno == ENOSYS ? openat(start, path, flags) : fd;
+    enum { NO_MAGICLINKS = 0x02 };                              // of linux/openat2.h
+    const uint64_t how[] = {(uint64_t)flags, 0, NO_MAGICLINKS}; // struct open_how
+    int fd = (int)syscall(SYS_openat2, AT_FDCWD, path, how, sizeof(how));
+    if (fd >= 0 || (errno != ENOSYS && errno != EPERM))
+        return fd;
+    if (syscall(SYS_openat2, AT_FDCWD, path, how, 0) < 0 && errno != EINVAL)
+        return open(path, flags);
+    errno = EPERM;
+    return -1;
 }
 
-// As open(2). A nested sandbox lies in its parent's, where the user can put links. Those are not
-// followed. Neither are the links of /proc, which lead out of an image.
+// As open(2), for a directory. A nested sandbox lies in its parent's, where the user can put links.
+// Those are not followed.
 static inline int sandbox_open(const char *path, int flags)
 {
-    enum { NO_MAGICLINKS = 0x02, NO_SYMLINKS = 0x04 }; // of linux/openat2.h
     const char *run = strstr(path, "/runs/");
-    const char *nested = run != NULL ? strstr(run, "/containers/") : NULL;
-    if (nested == NULL)
-        return sandbox_open_at(AT_FDCWD, path, flags, NO_MAGICLINKS);
-    char outer[PATH_MAX];
-    snprintf(outer, sizeof(outer), "%.*s", (int)(nested - path), path);
-    int start = sandbox_open_at(AT_FDCWD, outer, O_PATH | O_DIRECTORY | O_CLOEXEC, NO_MAGICLINKS);
-    if (start < 0)
-        return -1;
-    int fd = sandbox_open_at(start, nested + 1, flags, NO_SYMLINKS);
-    int code = errno;
-    close(start);
-    errno = code;
+    const char *at = run != NULL ? strstr(run, "/containers/") : NULL;
+    if (at == NULL)
+        return sandbox_open_outer(path, flags);
+    char part[PATH_MAX];
+    snprintf(part, sizeof(part), "%.*s", (int)(at - path), path);
+    int fd = sandbox_open_outer(part, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    for (at++; fd >= 0 && *at != '\0';) {
+        size_t size = strcspn(at, "/");
+        snprintf(part, sizeof(part), "%.*s", (int)size, at);
+        at += size + strspn(at + size, "/");
+        int how = *at == '\0' ? flags : O_PATH | O_CLOEXEC;
+        int inner = openat(fd, part, how | O_DIRECTORY | O_NOFOLLOW);
+        int code = errno;
+        close(fd);
+        errno = code;
+        fd = inner;
+    }
     return fd;
 }

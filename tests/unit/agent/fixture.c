@@ -210,7 +210,9 @@ static void make_agent(struct fixture *f)
     struct agent_options options = {
         .work_dir = "/agent",
         .launcher_dir = "/libexec",
-        .switch_user = true,
+        .switch_user = f->own_user == NULL,
+        .own_user = f->own_user,
+        .acls = f->acls,
         .limits_cpus = true,
         .limits_mem = true,
         .executor_registration_timeout_ns = 60 * NS_PER_S,

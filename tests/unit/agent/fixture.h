@@ -61,6 +61,8 @@ struct fixture {
     const char *boot_id, *resources, *attributes; // of the next agent that is made
     const char *cluster_id, *masters;             // the same; may be NULL
     bool is_rebooted;                             // f_restart found so
+    const struct acls *acls;                      // of the next agent; may be NULL
+    const char *own_user;                         // the same; NULL: it switches users
     struct map addresses; // container id -> text: of those that have a network of their own
 };
 

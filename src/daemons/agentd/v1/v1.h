@@ -17,6 +17,10 @@ Mesos__V1__ContainerID *agent_v1_id_message(const char *text, struct arena *aren
 // The user of the executor whose container is, or contains, `id`. NULL if there is no such
 // executor.
 const char *agent_v1_user(const struct agent_daemon *d, const Mesos__V1__ContainerID *id);
+// Whether the container's input and output are closed to a caller who may use its executor. An
+// admin may have started it as root in a member's task.
+bool agent_v1_hides_streams(const struct agent_daemon *d, struct http_request *r,
+                            const Mesos__V1__ContainerID *id);
 // Checks the ACLs for a call about that container, and answers 403 if they refuse it. A container
 // without a parent is standalone.
 bool agent_v1_pass(struct api_v1_request *q, const Mesos__V1__ContainerID *id, enum action nested,

@@ -407,6 +407,8 @@ static void launch(struct api_v1_request *q)
     spec->is_among_strangers = acls_has_roster(d->agent->options.acls);
     r = describe(q, spec, &err);
     if (r == 0) {
+        const char *user = spec->user != NULL ? spec->user : agent_v1_user(d, id_of(q));
+        spec->is_of_member = agent_is_members_user(d->agent, user);
         warn_of_limits(d, spec);
         r = containerizer_launch(d->containerizer, spec, &err);
     } else {

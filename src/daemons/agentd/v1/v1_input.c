@@ -107,7 +107,9 @@ static int attach(struct input *in, const Mesos__V1__Agent__Call__AttachContaine
         return refuse(in, 400, err.text);
     }
     const char *id = agent_container_id_text(body->container_id, in->arena);
-    if (!api_allows(in->http, ACTION_ATTACH_CONTAINER_INPUT, agent_v1_user(d, body->container_id)))
+    if (!api_allows(in->http, ACTION_ATTACH_CONTAINER_INPUT,
+                    agent_v1_user(d, body->container_id)) ||
+        agent_v1_hides_streams(d, in->http, body->container_id))
         return refuse(in, 403, "403 Forbidden.");
     if (map_has(&d->v1_inputs, id))
         return refuse(in, 409, "Multiple input connections are not allowed");

@@ -191,6 +191,11 @@ static int check_attach(const struct api_v1_request *q, struct error *err)
 static void attach_output(struct api_v1_request *q)
 {
     const Mesos__V1__Agent__Call__AttachContainerOutput *body = (const void *)q->body;
+    if (agent_v1_hides_streams(q->ctx, q->http, body->container_id)) {
+        api_audit(q->http, body->container_id->value, "it runs as another user");
+        api_forbid(q->http, ACTION_ATTACH_CONTAINER_OUTPUT);
+        return;
+    }
     if (!agent_v1_pass(q, body->container_id, ACTION_ATTACH_CONTAINER_OUTPUT,
                        ACTION_ATTACH_CONTAINER_OUTPUT))
         return;

@@ -266,7 +266,8 @@ int docker_enter(struct container *container, struct error *err)
     }
     spec->command =
         docker_exec_command(&parent->owner->docker->place, name, options, &inner, spec->arena);
-    spec->user = NULL; // the agent's user, who may call the engine
+    spec->user = NULL;        // the agent's user, who may call the engine
+    spec->environment = NULL; // the caller's variables go only into the container
     container->isolators = docker_session_isolators;
     return 0;
 }

@@ -4,7 +4,9 @@
 
 #include <pwd.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -12,6 +14,7 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "env/users.h"
+#include "net/membership.h"
 #include "proto/access.pb-c.h"
 
 static const char path[] = "/meseta/accounts";
@@ -104,6 +107,24 @@ static void warn_if_unknown(const char *user)
             user);
 }
 
+// Agents refuse such work too, since they know their own users.
+static int check_keys(const char *user, struct error *err)
+{
+    const struct passwd *local = getpwnam(user);
+    const char *named = getenv("MESOS_MEMBERSHIP");
+    struct stat folder;
+    bool has_folder = stat(named != NULL ? named : MEMBERSHIP_OF_PACKAGE, &folder) == 0;
+    // The caller's own folder is a laptop's, which has only her key.
+    uid_t owner = has_folder && folder.st_uid != getuid() ? folder.st_uid : 0;
+    bool has_keys = local != NULL && (local->pw_uid == 0 || local->pw_uid == owner);
+    if (!has_keys && strcmp(user, "mesos") != 0)
+        return 0;
+    return error_set(err, CLI_ERROR_FAILED,
+                     "The Unix account '%s' holds the cluster's keys, so a member with it would "
+                     "be an admin. Take another account",
+                     user);
+}
+
 // Agents and services hear of the account within a second, and the next command may need it there.
 static int add_account(struct cli *cli, const Meseta__Access__NewAccount *wish,
                        struct json_tree **ret_account, struct error *err)
@@ -124,12 +145,15 @@ static int run_user_add(struct cli *cli, struct error *err)
     if (local != NULL && local->pw_uid == 0)
         return error_set(err, CLI_ERROR_FAILED,
                          "'%s' cannot be a user: on a master, root is an admin anyway", wish.name);
+    int r = check_keys(wish.name, err);
+    if (r != 0)
+        return r;
     if (local != NULL && users_check_person(local->pw_uid, NULL) < 0)
         return error_set(err, CLI_ERROR_FAILED,
                          "'%s' is a system account of this machine, and no person: give it a "
                          "named login with `mesos logins add %s`",
                          wish.name, wish.name);
-    int r = add_account(cli, &wish, &account, err);
+    r = add_account(cli, &wish, &account, err);
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON)
@@ -149,7 +173,11 @@ static int run_logins_add(struct cli *cli, struct error *err)
     wish.role = (char *)cli_flag_value(cli, "role");
     wish.user = (char *)cli_flag_value(cli, "user");
     wish.has_is_login = wish.is_login = true;
-    int r = add_account(cli, &wish, &account, err);
+    const char *user = wish.user != NULL ? wish.user : wish.name;
+    bool is_member = wish.role == NULL || strcmp(wish.role, "member") == 0;
+    int r = is_member && strcmp(user, "root") != 0 ? check_keys(user, err) : 0;
+    if (r == 0)
+        r = add_account(cli, &wish, &account, err);
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
