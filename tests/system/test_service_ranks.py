@@ -27,25 +27,25 @@ NOBODY = ""  # the route wants a key of its own
 WORK = {"cmd": "echo HUSH; exec sleep 1000", "env": {"A": "HUSH"}, "cpus": 0.01, "mem": 16}
 
 cluster = pytest.fixture(scope="module")(harness.run_cluster)
+bare = pytest.fixture(scope="module")(run_secure)
 
 
 @pytest.fixture(scope="module")
-def secure(cluster):
+def secure(bare):
     """The agents' machines a1 and a2 share one folder of homes. Only a1 vouches."""
-    for one in run_secure(cluster):
-        one.start(agents=0, services=True, master_flags={"allocation_interval": "50ms"})
-        for name in ("a1", "a2"):
-            machine = one.join("agent")
-            machine.start_door()
-            ports = ",".join("%d-%d" % (port, port) for port in {find_port() for _ in range(3)})
-            machine.start_agent(hostname=name, resources="cpus:4;mem:8192;disk:1024;ports:[%s]" % ports)
-        one.mesos("admin", "machine", "vouch", "a1")
-        one.wait_for_roster()
-        framework = wait_for(lambda: one.service.get("/v2/info")["frameworkId"], what="the subscription")
-        yield one
-        one.service.kill()
-        one.masters.ask("POST", "/teardown", "frameworkId=" + framework)
-        wait_for(lambda: not any(one[name].agent.get("/state").json()["frameworks"] for name in ("a1", "a2")), 30, "the end of all tasks")
+    bare.start(agents=0, services=True, master_flags={"allocation_interval": "50ms"})
+    for name in ("a1", "a2"):
+        machine = bare.join("agent")
+        machine.start_door()
+        ports = ",".join("%d-%d" % (port, port) for port in {find_port() for _ in range(3)})
+        machine.start_agent(hostname=name, resources="cpus:4;mem:8192;disk:1024;ports:[%s]" % ports)
+    bare.mesos("admin", "machine", "vouch", "a1")
+    bare.wait_for_roster()
+    framework = wait_for(lambda: bare.service.get("/v2/info")["frameworkId"], what="the subscription")
+    yield bare
+    bare.service.kill()
+    bare.masters.ask("POST", "/teardown", "frameworkId=" + framework)
+    wait_for(lambda: not any(bare[name].agent.get("/state").json()["frameworks"] for name in ("a1", "a2")), 30, "the end of all tasks")
 
 
 def ask(secure, who, method, path, body=None, **options):
