@@ -168,7 +168,8 @@ def test_events_and_shells(secure):
 # Bob has all of this twice. The admin gets number 2, so that she has something left to change.
 COMMANDS = [
     *[(words, PEOPLE) for words in ("mesos app list", "mesos app info /c{n}", "mesos job list", "mesos job info c{n}",
-                                    "mesos job runs c{n}", "mesos job wait {done}", "squeue", "sacct -a", "sinfo", "scontrol show job {run}")],
+                                    "mesos job runs c{n}", "mesos job wait {done}", "squeue", "sacct -a", "sinfo",
+                                    "scontrol show job {run}")],
     # These ask nobody.
     *[(words, ANYBODY) for words in ("mesos package describe tiny --catalogue={folder}", "sacctmgr list account", "sshare")],
     ("mesos app deploy {folder}/app{n}.json --force", OWNER),
