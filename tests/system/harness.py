@@ -540,16 +540,21 @@ class Daemon:
         wait_for(self.serves, timeout, lambda: self.name + " to serve; its log:\n" + self.read_log())
         return self
 
+    def find_children(self):
+        """A master that gives up root is a child of the process that was started."""
+        return list(leftovers.find_descendants(self.pid)) if GIVES_UP_ROOT and self.program == "mesos-master" else []
+
     def send_signal(self, number):
         self.process.send_signal(number)
-        if GIVES_UP_ROOT and self.program == "mesos-master" and number in (signal.SIGSTOP, signal.SIGCONT):
-            for pid in leftovers.find_descendants(self.pid):
+        if number in (signal.SIGSTOP, signal.SIGCONT):
+            for pid in self.find_children():
                 os.kill(pid, number)
 
     def stop(self, number=signal.SIGTERM, timeout=10.0):
         """Signals it, waits, and returns its exit status. What does not end in time is killed, and that is
         remembered as a failure of the test."""
         if self.is_running():
+            children = self.find_children()
             self.send_signal(number)
             try:
                 self.process.wait(timeout * PATIENCE)
@@ -558,8 +563,7 @@ class Daemon:
                     self.name, timeout * PATIENCE, number))
                 self.process.kill()
                 self.process.wait()
-            if GIVES_UP_ROOT and self.program == "mesos-master":
-                wait_for(self.is_port_free, what="the child of " + self.name)
+            wait_for(lambda: not any(map(is_running, children)), what="the end of " + self.name)
         return self.process.returncode
 
     def kill(self):

@@ -25,6 +25,8 @@ class Manager:
     def __init__(self, name):
         self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.socket.bind(name.replace("@", "\0"))
+        if not name.startswith("@"):
+            os.chmod(name, 0o777)  # as systemd's is
         self.socket.settimeout(60)
         self.variables = {"NOTIFY_SOCKET": name}
 
