@@ -9,7 +9,7 @@ import pods
 from harness import Scheduler, make_task, scalar
 
 UNITS = "mesos-master mesos-slave mesos-marathon"
-MASTER_PID = "$(systemctl show -p MainPID --value mesos-master)"
+MASTER_PID = "$(pidof mesos-master)"
 LOCK_THE_SERVICE = "printf ann:pw >/root/login; echo file:///root/login >/etc/mesos-marathon/http_credentials"
 
 

@@ -123,7 +123,9 @@ def test_the_life_of_the_package(debian):
     debian.check("service mesos-master start && service mesos-slave start")
     pids = debian.check("cat /run/mesos-master.pid /run/mesos-slave.pid").split()
     for pid, name in zip(pids, ("mesos-master", "mesos-slave")):
-        assert debian.check("tr '\\0' ' ' </proc/%s/cmdline" % pid).startswith("/usr/sbin/%s --" % name)
+        # The master is a child of that process, which stays root.
+        commands = "for pid in {0} $(cat /proc/{0}/task/{0}/children); do tr '\\0' ' ' </proc/$pid/cmdline || true; done".format(pid)
+        assert "/usr/sbin/%s --" % name in debian.check(commands)
     debian.check("service mesos-master start")
     assert debian.check("cat /run/mesos-master.pid /run/mesos-slave.pid").split() == pids
     debian.check("service mesos-master restart")
@@ -137,7 +139,7 @@ def test_the_life_of_the_package(debian):
     assert debian.run("ls /etc/rc2.d/S??mesos-marathon /etc/systemd/system/multi-user.target.wants/mesos-marathon.service")[0] != 0
     debian.check("echo 127.0.0.1:5050 >/etc/mesos-marathon/master; service mesos-marathon start")
     assert debian.check("curl -s --retry 9 --retry-connrefused http://127.0.0.1:8080/ping").strip() == "pong"
-    debian.check("ls /var/lib/mesos-marathon; grep -q mesos-marathon /proc/$(cat /run/mesos-marathon.pid)/cmdline")
+    debian.check("ls /var/lib/mesos-marathon; grep -q mesos-marathon /proc/$(cat /run/mesos-marathon.pid)/comm")
 
     # An upgrade leaves settings and running daemons alone.
     debian.check("dpkg -i ./meseta_*.deb")
