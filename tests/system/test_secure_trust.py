@@ -4,7 +4,10 @@
 import contextlib
 import http.client
 import json
+import os
+import signal
 import ssl
+import subprocess
 
 import pytest
 
@@ -79,6 +82,46 @@ def test_an_authority_that_goes_at_once_takes_its_connections_along(secure, conn
     secure.contexts.clear()
     assert connect(secure.context("ada"))().status == 200
     assert [t["state"] for f in secure.leader.state()["frameworks"] for t in f["tasks"]] == ["TASK_RUNNING"]
+
+
+def test_a_persons_task_outlives_her_connection(secure):
+    """Her door is slow, so she first comes back with a pass of the dropped authority."""
+    audit, home = secure.cluster.path("audit"), secure.home("ann")
+    secure.start(agents=0, people=("ann",), master_flags={"audit_log": audit})
+    secure["m1"].start_agent()  # so no other door is refused
+    with open(secure.cluster.path("execute.log"), "w+", encoding="utf-8") as log:
+        command = "touch {0}/runs; while [ ! -e {0}/go ]; do sleep 0.05; done".format(home)
+        execute = secure.popen("ann", "mesos-execute", "--name=long", "--command=" + command, stdout=log, stderr=log)
+        wait_for(lambda: os.path.exists(home + "/runs"), 30, "her task")
+        door = secure["m1"].door
+        door.send_signal(signal.SIGSTOP)
+        try:
+            replace(secure, "--now")
+            harness.wait_for_text(audit, "an authority that was replaced")
+        finally:
+            door.send_signal(signal.SIGCONT)
+        with open(home + "/go", "w", encoding="ascii"):
+            pass
+        status = execute.wait(60 * PATIENCE)
+        log.seek(0)
+        assert status == 0, log.read()
+
+
+def test_a_command_waits_for_a_service_that_lacks_the_new_authority(secure):
+    secure.start(agents=0, people=("ann",), services=True)
+    desk, door = secure.join("agent", secure.token("agent", "--vouch")), secure["m1"].door
+    desk.start_door()
+    door.send_signal(signal.SIGSTOP)
+    try:
+        replace(secure)
+        wait_for(lambda: len(desk.roster()["authorities"]) == 2, 20, "the roster at her machine")
+        command = secure.popen("ann", "mesos", "app", "list", machine=desk)
+        assert "an authority that was replaced" in secure.request("ann", "GET", "/v2/apps", to=secure.service, machine=desk).text
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            command.wait(1)
+    finally:
+        door.send_signal(signal.SIGCONT)
+    assert command.wait(30 * PATIENCE) == 0
 
 
 def test_an_agents_passes(secure, connect):

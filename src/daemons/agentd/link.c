@@ -298,6 +298,9 @@ const char *agent_link_refusal(const struct agent_link *l)
             return "it refuses this machine's certificate; see the log of mesos-door";
         return "it wants another login (--credential)";
     case 403:
+        if (membership_roster() != NULL)
+            return "it does not list this machine, or its --acls forbid it; see the log of "
+                   "mesos-door";
         return "it forbids this agent (its --acls or --firewall_rules)";
     case 404:
         return "it is no master of Meseta";

@@ -37,7 +37,8 @@ struct identity {
 struct identities {
     const struct roster *roster;
     const struct acls *acls;
-    struct list all; // identity.link, also those that are gone
+    struct list all;  // identity.link
+    struct list gone; // likewise; requests may still point to them
     unsigned count;
     struct map current; // by make_key
 };
@@ -85,7 +86,7 @@ static bool still_counts(const struct roster *roster, const struct identity *one
 // Its streams stay when it becomes an admin. Not so if an agent may have vouched for it.
 static void take_promotion(struct identities *all, struct identity *one)
 {
-    if (one->base.is_gone || one->proof == PROOF_KEY || !rank_is_member_or_viewer(one->rank))
+    if (one->proof == PROOF_KEY || !rank_is_member_or_viewer(one->rank))
         return;
     if (roster_find_standing(all->roster, one->name).rank != RANK_ADMIN)
         return;
@@ -98,11 +99,13 @@ void identities_refresh(struct identities *all)
     LIST_FOREACH (&all->all, struct identity, link, one) {
         take_promotion(all, one);
         api_set_view(&one->base, all->acls, one->view);
-        if (one->base.is_gone || still_counts(all->roster, one))
+        if (still_counts(all->roster, one))
             continue;
         AUTO_FREE char *key = make_key(one->proof, one->hash, one->name);
         map_remove(&all->current, key);
         one->base.is_gone = true;
+        list_remove(&one->link);
+        list_append(&all->gone, &one->link);
     }
 }
 
@@ -239,19 +242,26 @@ struct identities *identities_new(const struct roster *roster, const struct acls
     all->roster = roster;
     all->acls = acls;
     list_init(&all->all);
+    list_init(&all->gone);
     return all;
+}
+
+static void free_list(struct list *list)
+{
+    LIST_FOREACH (list, struct identity, link, one) {
+        mem_free(one->name);
+        mem_free(one->hash);
+        mem_free(one->user);
+        mem_free(one);
+    }
 }
 
 struct identities *identities_free(struct identities *all)
 {
     if (all == NULL)
         return NULL;
-    LIST_FOREACH (&all->all, struct identity, link, one) {
-        mem_free(one->name);
-        mem_free(one->hash);
-        mem_free(one->user);
-        mem_free(one);
-    }
+    free_list(&all->all);
+    free_list(&all->gone);
     map_free(&all->current);
     mem_free(all);
     return NULL;

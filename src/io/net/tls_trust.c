@@ -70,7 +70,7 @@ static const char *find_problem(const struct trust *trust, X509 *certificate,
         return "is not valid yet, so a clock is wrong";
     if (code == X509_V_ERR_INVALID_PURPOSE)
         return "was not made for this use";
-    return "is of another cluster, or of an authority that was replaced";
+    return TLS_UNKNOWN_AUTHORITY;
 }
 
 // ---- judging ----

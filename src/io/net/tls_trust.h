@@ -54,6 +54,9 @@ const char *tls_trust_take_refusal(void);
 
 enum { TLS_FINGERPRINT_SIZE = 65 };
 
+// A peer's `problem`. After a change of authority it passes, once both ends have the new roster.
+#define TLS_UNKNOWN_AUTHORITY "is of another cluster, or of an authority that was replaced"
+
 // What a client's certificate says. The handshake has proved only that the client has its key.
 struct tls_peer {
     char key[TLS_FINGERPRINT_SIZE];

@@ -18,6 +18,7 @@
 #include "net/membership_client.h"
 #include "net/tls.h"
 #include "net/tls_session.h"
+#include "net/tls_trust.h"
 
 // Larger responses are refused. The tasks of a very big cluster take a tenth of this.
 #define ANSWER_SIZE_MAX (4ull * 1024 * 1024 * 1024)
@@ -273,8 +274,8 @@ static bool may_downgrade(CURLcode code, const struct address *address)
            settings_for(address)->support_downgrade;
 }
 
-int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_answer *ret_answer,
-                 struct error *err)
+static int ask_once(struct cli *cli, const struct cli_request *request,
+                    struct cli_answer *ret_answer, struct error *err)
 {
     CURL *curl = cli->http->curl;
     struct taking taking = {.request = request, .curl = curl};
@@ -313,6 +314,25 @@ int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_
     if (r < 0)
         return r;
     return code == CURLE_OK ? 0 : cli_curl_error(code, text, request->address, err);
+}
+
+// The gate has done nothing for such a request, so it may be sent again.
+static bool lags_behind_authority(const struct cli_answer *answer)
+{
+    return answer->status == 401 && membership_is_used() &&
+           strstr(answer->body, TLS_UNKNOWN_AUTHORITY) != NULL;
+}
+
+int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_answer *ret_answer,
+                 struct error *err)
+{
+    enum { TRIES_MAX = 40, PAUSE_US = 250 * 1000 };
+    for (unsigned tries = 1;; tries++) {
+        int r = ask_once(cli, request, ret_answer, err);
+        if (r < 0 || tries == TRIES_MAX || !lags_behind_authority(ret_answer))
+            return r;
+        usleep(PAUSE_US);
+    }
 }
 
 // ---- many requests ----

@@ -34,6 +34,7 @@ enum {
     SCHEDULER_MAGIC = 0x53636864,
     SCHEDULER_REDIRECTS_MAX = 5, // in a row, before the back-off
     SCHEDULER_HEARTBEATS_MISSED_MAX = 5,
+    SCHEDULER_STALE_PASSES_MAX = 15, // with the back-off, that takes most of a minute
 };
 
 struct scheduler {
@@ -51,6 +52,7 @@ struct scheduler {
     struct leader_watch *watch;
     struct address address; // the current master, after redirects
     unsigned redirects;     // in a row
+    unsigned stale_passes_left;
     struct backoff backoff;
     struct event_stream *stream;  // SUBSCRIBING, SUBSCRIBED
     struct poster *poster;        // SUBSCRIBED
@@ -196,6 +198,7 @@ static void scheduler_note_subscribed(struct scheduler *s,
                                       const Mesos__V1__Scheduler__Event__Subscribed *subscribed)
 {
     backoff_reset(&s->backoff);
+    s->stale_passes_left = SCHEDULER_STALE_PASSES_MAX;
     const char *id = subscribed->framework_id->value;
     Mesos__V1__FrameworkInfo *info = s->subscribe->framework_info;
     if (info->id == NULL || strcmp(info->id->value, id) != 0) {
@@ -235,6 +238,17 @@ static bool scheduler_on_record(void *ctx, const void *record, size_t size)
     return true;
 }
 
+// After a change of authority, the master refuses a pass before the door has heard of it.
+static bool scheduler_awaits_pass(struct scheduler *s, int status)
+{
+    if (status != 401 || !membership_is_used() || s->authorization != NULL)
+        return false;
+    if (s->stale_passes_left == 0)
+        return false;
+    s->stale_passes_left--;
+    return true;
+}
+
 static void scheduler_on_end(void *ctx, int status, const char *location, const struct error *why)
 {
     struct scheduler *s = CHECK_CAST(scheduler, SCHEDULER_MAGIC, ctx);
@@ -253,7 +267,7 @@ static void scheduler_on_end(void *ctx, int status, const char *location, const 
         if (r == 0)
             error_set(&err, -ELOOP, "Redirected %d times in a row", SCHEDULER_REDIRECTS_MAX);
     }
-    if (event_stream_is_refusal(status))
+    if (event_stream_is_refusal(status) && !scheduler_awaits_pass(s, status))
         scheduler_close(s, &err);
     else
         scheduler_disconnect(s, &err);
