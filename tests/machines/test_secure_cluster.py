@@ -72,6 +72,7 @@ def test_the_five_commands_and_the_death_of_a_machine(lab):
     host.wait("sinfo && squeue", "ann")
     host.check(f"sbatch --wait --nodelist={victim.address} --wrap='touch third'", "ann")
     victim.check("test -O third", "ann")
+    assert "mesos machine remove " + victim.name in victim.check("mesos cluster leave --yes")
     assert host.check(JOB) == pid
 
 
