@@ -353,9 +353,10 @@ void master_agent_reregister(struct master *m, struct master_channel *channel,
         strcmp(channel->agent->id, description->info->id->value) != 0)
         r = error_set(&err, -EINVAL, "it was registered as %s before", channel->agent->id);
     if (r == 0 && master_owner_is_other(m, description->info->id->value, channel->machine))
-        r = error_set(&err, -EACCES,
-                      "its id belongs to another machine of the cluster. Give this agent an empty "
-                      "--work_dir, or let its machine join under its former name");
+        r = error_set(
+            &err, -EACCES,
+            "its id belongs to another machine of the cluster. Make the file meta/new_agent "
+            "in this agent's --work_dir, or let its machine join under its former name");
     if (r == 0) {
         map_fetch_ahead(&m->recovered, description->info->id->value);
         map_fetch_ahead(&m->agents, description->info->id->value);

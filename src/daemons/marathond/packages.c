@@ -214,8 +214,11 @@ void packages_serve(void *ctx, struct http_request *r)
         http_refuse_more(server, r);
         return;
     }
-    struct marathon_request request = {
-        .method = "GET", .path = path, .client = "", .wants_text = is_all};
+    struct marathon_request request = {.method = "GET",
+                                       .path = path,
+                                       .client = "",
+                                       .rights = MARATHON_ADMIN,
+                                       .wants_text = is_all};
     struct held_answer *held = mem_zalloc(sizeof(*held));
     held->request = r;
     if (is_watching)
