@@ -24,9 +24,10 @@ PEOPLE = MEMBERS | {"viewer"}
 KEYS = PEOPLE | {"agent"}
 ALL = KEYS | {"task", "stranger"}
 WATCHERS = OWNER | {"viewer"}
+ROOT = {"root"}
 
 # What a command says when it fails for lack of rights.
-REFUSED = "may not|may only|viewer|belongs to|denied|vouch|no user|no pass|refuse"
+REFUSED = "may not|may only|viewer|belongs to|denied|vouch|no user|no pass|refuse|There is no task"
 
 
 def rows(who, names, prefix=""):
@@ -104,16 +105,41 @@ AGENT = {
 POSTED = {"/meseta/join": {}, "/meseta/logout": {}, "/meseta/renew": {}, "/meseta/authority/replace": {"certificate": "none"},
           "/meseta/pass": {"user": "bob", "request": "none"}}
 
-# The commands that ask a master or an agent, with words that let them succeed or at least get past the gate. TASK and FRAMEWORK are
-# bob's or the owner's. None: it is not run. A group of commands that is here must be here whole.
+# Every command of `mesos`, but those that ask the service: test_service_ranks.py has these. The asker `agent` is root on an agent's
+# machine, and `task` is ann there. That machine does not vouch.
+OF_SERVICE = ("app ", "job ", "package ", "agent rests", "agent wake")
+
+# Who gets through; the words; and a harmless error that also counts as getting through. The words in capitals are in
+# test_ranks_table.py. TASK is bob's or the owner's. The rows run in this order.
 COMMANDS = {
-    "agent list": (PEOPLE, ""), "agent info": (PEOPLE, "AGENT"), "agent deactivate": (ADMIN, "AGENT"), "agent drain": (ADMIN, None),
-    "agent reactivate": (ADMIN, "AGENT"), "agent gone": (ADMIN, None), "agent rests": None, "agent wake": None,  # the service's
+    "agent list": (PEOPLE, ""), "agent info": (PEOPLE, "AGENT"), "agent deactivate": (ADMIN, "AGENT"), "agent reactivate": (ADMIN, "AGENT"),
     "framework list": (PEOPLE, ""), "framework info": (PEOPLE, "FRAMEWORK"), "framework why": (PEOPLE, "FRAMEWORK"),
-    "framework teardown": (ADMIN, None),
     "task list": (PEOPLE, ""), "task info": (WATCHERS, "TASK"), "task logs": (OWNER, "TASK"), "task files": (OWNER, "TASK"),
-    "task exec": (OWNER, "TASK true"), "task attach": (OWNER, None), "task kill": (OWNER, "TASK --yes"),
+    "task exec": (OWNER, "TASK true"), "task attach": (OWNER, "TASK --no-stdin", "terminal"),
     "role list": (PEOPLE, ""), "quota list": (PEOPLE, ""), "quota set": (ADMIN, "web --limit=cpus:1"), "quota remove": (ADMIN, "web"),
     "weight list": (PEOPLE, ""), "weight set": (ADMIN, "web 2"), "offer list": (PEOPLE, ""),
-    "state": (PEOPLE, ""), "usage": (PEOPLE, ""), "flags": (ADMIN, ""),
+    "state": (PEOPLE, ""), "events": (PEOPLE, ""), "usage": (PEOPLE, ""), "cluster-id": (PEOPLE, ""), "whoami": (PEOPLE, ""),
+    "flags": (ADMIN, ""), "log-level": (ADMIN, "0"), "move": (ADMIN, ""), "dashboard": (PEOPLE, ""),
+    "maintenance status": (PEOPLE, ""), "maintenance schedule": (ADMIN, "spare/127.0.0.9"),
+    "maintenance start": (ADMIN, "spare/127.0.0.9 --yes"), "maintenance stop": (ADMIN, "spare/127.0.0.9"),
+    "image list": (ADMIN | {"viewer"}, "--agent AGENT"),
+    "image pull": (ADMIN, "--agent AGENT none", "image_providers"), "image prune": (ADMIN, "--agent AGENT"),
+    "group status": (PEOPLE, ""), "group backup": (ADMIN, "backup.db"), "group add": (ADMIN, "MASTER"),
+    "group remove": (ADMIN, "NOWHERE", "is not a member"), "group replace": (ADMIN, "NOWHERE MASTER"),
+    "group recover": (ADMIN, "MASTER --yes", "has a leader"),
+    "cluster token": (ADMIN, "agent"), "cluster authority": (ADMIN, ""),
+    "machine list": (ADMIN, ""), "machine vouch": (ADMIN, "a1 --off"), "machine remove": (ADMIN, "none --yes", "no machine"),
+    "user list": (ADMIN, ""), "user add": (ADMIN, "zoe"), "user token": (ADMIN, "zoe"), "user remove": (ADMIN, "zoe"),
+    "logins list": (ADMIN, ""), "logins add": (ADMIN, "ci --role=viewer"), "logins remove": (ADMIN, "ci"),
+    # These ask nobody.
+    "auth can-i": (ALL, "ann run_tasks ann --acls ACLS"), "config": (ALL, ""), "completion": (ALL, "bash"), "help": (ALL, ""),
+    # Nobody gets through these, and the error says why. Only root may do the first five to its machine, so `agent` does not try.
+    "cluster init": (ROOT, "--no-start --membership FOLDER", "already a member"),
+    "cluster join": (ROOT, "TOKEN --no-start --membership FOLDER", "already a member"),
+    "cluster start": (ROOT, "", "no membership|root"), "cluster leave": (ROOT, "--yes --membership FOLDER", "denied|root"),
+    "group restore": (ROOT, "BACKUP --yes --work-dir WORK_DIR", "denied|still serve"),
+    "login": (set(), "TOKEN", "not a person"), "logout": (set(), "", "belongs to a machine"),
+    # These end work.
+    "task kill": (OWNER, "TASK --yes"), "framework teardown": (ADMIN, "FRAMEWORK --yes"),
+    "agent drain": (ADMIN, "AGENT --now"), "agent gone": (ADMIN, "AGENT --yes"),
 }

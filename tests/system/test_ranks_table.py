@@ -5,7 +5,9 @@ import concurrent.futures
 import contextlib
 import json
 import os
+import pathlib
 import re
+import subprocess
 
 import pytest
 
@@ -13,7 +15,7 @@ import ranks_table
 import rights
 import rights_agent
 import rights_master
-from harness import ROOT, Response, Stream, login_headers, open_connection, run_cluster
+from harness import ROOT, Response, Stream, find_port, login_headers, open_connection, run_cluster
 from rights_world import call, get
 from secure import UIDS, run_secure
 from test_ranks import LABEL, SECRET, World
@@ -146,22 +148,54 @@ def test_every_route_and_call(world, process):
     assert not wrong, "\n".join(wrong)
 
 
-# ---- commands; the last one ends tasks ----
+# ---- commands; the last ones end the agent ----
+
+# The Unix user and the machine.
+CALLERS = {"stranger": ("eve", "m1"), "task": ("ann", "a1"), "agent": ("admin", "a1"), "viewer": ("vic", "m1"), "member": ("ann", "m1"),
+           "owner": ("ann", "m1"), "admin": ("ada", "m1")}
+
+
+def run_command(secure, asker, words):
+    """Whether it succeeds, and what it prints. `mesos dashboard` succeeds when it has printed its link."""
+    who, machine = CALLERS[asker]
+    if words != ["dashboard"]:
+        done = secure.run(who, "mesos", *words, machine=secure[machine])
+        return done.returncode == 0, done.stdout + done.stderr
+    with secure.popen(who, "mesos", *words, machine=secure[machine], stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+        printed = ""
+        while "http://" not in printed and (line := process.stdout.readline()):
+            printed += line
+        process.terminate()
+    return "http://" in printed, printed
+
 
 def test_every_command(world):
+    secure = world.secure
     with open(os.path.join(ROOT, "docs", "cli.md"), encoding="utf-8") as file:
-        known = set(re.findall(r"^### mesos (.*)", file.read(), re.M))
-    groups = {name.split()[0] for name in ranks_table.COMMANDS}
-    assert {name for name in known if name.split()[0] in groups} == set(ranks_table.COMMANDS)
+        known = re.findall(r"^### mesos (.*)", file.read(), re.M)
+    assert {name for name in known if not name.startswith(ranks_table.OF_SERVICE)} == set(ranks_table.COMMANDS)
+    backup = secure.cluster.path("open-backup.db")
+    secure.mesos("admin", "group", "backup", backup)
+    os.chmod(backup, 0o644)
+    acls = pathlib.Path(secure.cluster.path("acls.json"))
+    acls.write_text("{}", encoding="ascii")
+    acls.chmod(0o644)
+    names = {"AGENT": world.agent_id, "MASTER": world.master.address, "NOWHERE": "127.0.0.1:%d" % find_port(), "BACKUP": backup,
+             "FOLDER": secure["m1"].folder, "WORK_DIR": world.master.flags["work_dir"], "TOKEN": secure.token("agent"),
+             "ACLS": str(acls)}
     wrong = []
-    for name, row in sorted(ranks_table.COMMANDS.items(), key=lambda item: item[0] == "task kill"):
-        allowed, words = row or ((), None)
-        for asker, who in ("viewer", "vic"), ("member", "ann"), ("owner", "ann"), ("admin", "ada"):
-            whose = "shown" if asker == "owner" else "hidden"
-            if words is None or asker == "owner" and "TASK" not in words:
+    for name, (allowed, words, *errors) in ranks_table.COMMANDS.items():
+        for asker in CALLERS:
+            if asker == "owner" and "TASK" not in words or asker == "agent" and allowed == ranks_table.ROOT:
                 continue
-            names = {"TASK": whose + "-task", "FRAMEWORK": world.frameworks[whose].framework_id, "AGENT": world.agent_id}
-            done = world.secure.run(who, "mesos", *name.split(), *(names.get(word, word) for word in words.split()))
-            if (done.returncode == 0) != (asker in allowed) or asker != "admin" and SECRET in done.stdout:
-                wrong.append("%s, %s: %d %.300s" % (name, asker, done.returncode, done.stderr or done.stdout))
+            whose = "shown" if asker == "owner" else "hidden"
+            names.update(TASK=whose + "-task", FRAMEWORK=world.frameworks[whose].framework_id)
+            is_done, printed = run_command(secure, asker, name.split() + [names.get(word, word) for word in words.split()])
+            is_expected = any(re.search(error, printed) for error in errors)
+            if asker in allowed:
+                is_right = is_done or is_expected
+            else:
+                is_right = not is_done and (re.search(ranks_table.REFUSED, printed) if "admin" in allowed else is_expected)
+            if not is_right or asker != "admin" and (SECRET in printed or LABEL in printed):
+                wrong.append("%s, %s: %.600s" % (name, asker, printed))
     assert not wrong, "\n".join(wrong)

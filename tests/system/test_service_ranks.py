@@ -172,6 +172,7 @@ COMMANDS = [
                                     "scontrol show job {run}")],
     # These ask nobody.
     *[(words, ANYBODY) for words in ("mesos package describe tiny --catalogue={folder}", "sacctmgr list account", "sshare")],
+    ("mesos agent rests", PEOPLE),
     ("mesos app deploy {folder}/app{n}.json --force", OWNER),
     ("mesos app rollback /c{n} --force", OWNER),
     ("mesos app scale /c{n} 1 --force", OWNER),
@@ -246,10 +247,14 @@ def test_commands(secure):
             elif done.returncode != 0 and not re.search(REFUSED, done.stderr):
                 wrong.append((who, words, "fails for another reason", done.stderr))
     assert not wrong, "\n".join(map(str, wrong))
+    # No agent rests, so all who get an answer learn only that. test_routes has the request that would follow.
+    for who, (user, machine) in CALLERS.items():
+        done = secure.run(user, "mesos", "agent", "wake", "a1", machine=secure[machine])
+        assert done.returncode != 0 and bool(re.search(REFUSED, done.stderr)) != (who in PEOPLE.split()), done.stderr
     known = {"mesos " + name for area in ("app", "job", "package")
              for name in re.findall(r"^  (\w+ \w+)", secure.mesos("admin", "help", area), re.M)}
     tried = {" ".join(words.split()[:3 if words.startswith("mesos ") else 1]) for words, _ in COMMANDS}
-    assert tried == known | set(os.listdir(os.path.join(BIN, "slurm")))
+    assert tried == known | {"mesos agent rests"} | set(os.listdir(os.path.join(BIN, "slurm")))
 
 
 # ---- jobs ----
