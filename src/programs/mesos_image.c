@@ -28,6 +28,7 @@ struct options {
     char *places;
     int64_t stall_timeout;
     bool cached;
+    bool for_member;
     bool show;
 };
 
@@ -49,6 +50,8 @@ static const struct flag rows[] = {
     FLAG_ROW(struct options, cached, "cached", NULL, FLAG_BOOL, "false", 0,
              "Pull only what is not there; else a name is asked for anew, and what is there of it "
              "kept."),
+    FLAG_ROW(struct options, for_member, "for_member", NULL, FLAG_BOOL, "false", 0,
+             "Take nothing of a private image from the store, unless the registry agrees."),
     FLAG_ROW(struct options, show, "show", NULL, FLAG_BOOL, "false", 0,
              "Print what programs need to know of each image, a line of JSON."),
 };
@@ -83,6 +86,13 @@ static int show(const struct options *options, const struct image_store *store, 
     return puts(line.data) < 0 ? error_errno(err, -errno, "Failed to write") : 0;
 }
 
+static bool is_public(const struct image_store *store, const char *name)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Meseta__StoredImage *image = NULL;
+    return image_store_read(store, name, arena, &image, NULL) == 0 && !image->is_private;
+}
+
 static int pull_one(const struct options *options, const struct image_store *store,
                     const char *name, struct error *err)
 {
@@ -90,10 +100,12 @@ static int pull_one(const struct options *options, const struct image_store *sto
         .name = name,
         .registry = options->docker_registry,
         .configs = {options->image_config, options->docker_config},
+        .is_for_member = options->for_member,
         .stall_timeout_s = options->stall_timeout / 1000000000,
         .say = say,
     };
-    if (options->cached && show(options, store, name, NULL) == 0)
+    bool may_reuse = options->cached && (!options->for_member || is_public(store, name));
+    if (may_reuse && show(options, store, name, NULL) == 0)
         return 0;
     int r = image_pull(store, &what, err);
     if (r < 0)

@@ -11,7 +11,10 @@ import pytest
 
 import test_operations as operations
 from harness import Stream, find_token, login_headers, make_task, run_cluster, scalar, wait_for
+from imaged import find_programs, image, make_base
 from secure import UIDS, run_secure
+from test_executor_custom import encode
+from test_images import StandIn, make_answers
 
 cluster = pytest.fixture(run_cluster, scope="module", name="cluster")
 secure = pytest.fixture(run_secure, scope="module", name="secure")
@@ -214,6 +217,37 @@ def test_setuid_programs_work_only_on_the_plain_machine(world):
     assert [scheduler.wait_end(name)["state"] for name in ("plain", "named")] == ["TASK_FINISHED"] * 2
 
 
+def test_a_private_image_is_only_for_those_with_a_login(world):
+    """The name `copy` has the private image's manifest, but none of its parts."""
+    secure, answers, login = world.secure, make_answers(make_base()), encode("bob:secret")
+
+    def guard(path):
+        return lambda request: request.answer(200, answers[path]) if request.headers.get("Authorization") == "Basic " + login \
+            else request.answer(401, WWW_Authenticate='Basic realm="x"')
+
+    def run(user, name, config=None):
+        container = image(name)
+        if config is not None:
+            container["mesos"]["image"]["docker"]["config"] = {"type": "VALUE", "value": {"data": encode(json.dumps(config))}}
+        task = make_task({"value": "cat /of-the-image", "user": user}, container=container)
+        scheduler.launch(scheduler.take_offer(lambda offer: offer["agent_id"]["value"] != world.agent_id), [task], 0)
+        return scheduler.wait_end(task["task_id"]["value"])["state"] == "TASK_FINISHED"
+
+    server = StandIn({**{path: guard(path) for path in answers}, "/v2/copy/manifests/latest": answers["/v2/app/manifests/latest"]})
+    agent = secure.join("agent").start_agent(
+        image_providers="docker", isolation="filesystem/linux", launcher_dir=find_programs(secure.cluster),
+        docker_registry="http://" + server.address, docker_store_dir=secure.cluster.path("store"))
+    scheduler = secure.cluster.scheduler(world.master)
+    config = {"auths": {server.address: {"auth": login}}}
+    try:
+        assert [run("bob", "app", config), run("ann", "app"), run("ann", "copy"), run("ann", "app", config)] == [True, False, False, True]
+    finally:
+        server.close()
+    assert run("bob", "app", config), "the agent remembers that login"
+    scheduler.call("TEARDOWN")
+    agent.stop()
+
+
 # ---- accounts that change ----
 
 def test_no_member_runs_as_the_owner_of_the_keys(world):
@@ -225,7 +259,7 @@ def test_no_member_runs_as_the_owner_of_the_keys(world):
     os.chown(machine.folder, UIDS["eve"], -1)
     agent = machine.start_agent()
     scheduler = secure.cluster.scheduler(world.master)
-    offer = scheduler.take_offer(lambda o: o["agent_id"]["value"] != world.agent_id)
+    offer = scheduler.take_offer(lambda o: o["agent_id"]["value"] == agent.state()["id"])
     scheduler.launch(offer, [make_task({"value": "true", "user": "eve"}, task_id="keys")])
     assert "holds the cluster's keys" in scheduler.wait_end("keys").get("message", "")
     scheduler.call("TEARDOWN")

@@ -119,7 +119,9 @@ bool container_has_images(struct container *container)
         const char *name = one->wanted->docker->name;
         struct image *known =
             one->wanted->cached && !one->was_removed ? images_find(images, name) : NULL;
-        if (known != NULL) {
+        const char *logins = find_logins(container, one->wanted);
+        bool is_of_member = container->spec->is_of_member;
+        if (known != NULL && (!is_of_member || image_is_open_to(known, logins))) {
             one->image = image_hold(known);
             continue;
         }
@@ -129,7 +131,7 @@ bool container_has_images(struct container *container)
         env_timer_set(container->owner->env, &container->pull_timer,
                       container->owner->options.image_pull_timeout_ns);
         container->image_wait.on_brought = on_image;
-        images_bring(images, name, one->wanted->cached, find_logins(container, one->wanted),
+        images_bring(images, name, one->wanted->cached, is_of_member, logins,
                      &container->image_wait);
         return false;
     }
@@ -230,7 +232,7 @@ int containerizer_pull_image(struct containerizer *c, const char *name, images_a
     asked->on_done = on_done;
     asked->ctx = ctx;
     list_init(&asked->wait.link);
-    images_bring(c->images, name, false, NULL, &asked->wait);
+    images_bring(c->images, name, false, false, NULL, &asked->wait);
     return 0;
 }
 

@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <openssl/sha.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -75,6 +76,7 @@ struct pull {
     char *key; // in `pulls`
     char *config;
     bool is_cached;
+    bool is_for_member;
     int64_t start; // monotonic
     struct list queue_link;
     struct list waiters; // image_wait.link
@@ -201,6 +203,23 @@ struct images *images_free(struct images *images)
 struct image *images_find(const struct images *images, const char *name)
 {
     return map_get(&images->known, name);
+}
+
+static const char *hash_logins(const char *config, char ret_hash[2 * SHA256_DIGEST_LENGTH + 1])
+{
+    unsigned char bytes[SHA256_DIGEST_LENGTH];
+    SHA256((const unsigned char *)config, strlen(config), bytes);
+    for (size_t i = 0; i < sizeof(bytes); i++)
+        snprintf(ret_hash + 2 * i, 3, "%02x", bytes[i]);
+    return ret_hash;
+}
+
+bool image_is_open_to(const struct image *image, const char *config)
+{
+    char hash[2 * SHA256_DIGEST_LENGTH + 1];
+    if (!image->is_private)
+        return true;
+    return config != NULL && text_is_equal(image->proof, hash_logins(config, hash));
 }
 
 int images_note(const struct images *images, const char *container_id, size_t index,
@@ -358,6 +377,10 @@ static struct image *read_image(const struct pull *pull, const char *report)
     image->arena = arena;
     image->name = arena_strdup(arena, pull->name);
     image->id = brought->id != NULL ? brought->id : "";
+    image->is_private = brought->is_private;
+    char hash[2 * SHA256_DIGEST_LENGTH + 1];
+    if (image->is_private && pull->is_for_member && pull->config != NULL)
+        image->proof = arena_strdup(arena, hash_logins(pull->config, hash));
     image->mark = (struct image_mark){brought->mark_file, brought->mark_time};
     image->layers = arena_strdup(arena, layers.data != NULL ? layers.data : "");
     image->runtime = brought->runtime != NULL && !ignores_runtime
@@ -430,7 +453,7 @@ static int start_pull(struct pull *pull, struct error *err)
         r = program_open_memory(pull->config, strlen(pull->config), &own_config_fd, err);
     if (r < 0)
         return r;
-    const char *arguments[8 + 2 + 1] = {
+    const char *arguments[8 + 3 + 1] = {
         "mesos-image",
         "pull",
         pull->is_cached ? "--cached" : "--no-cached",
@@ -444,6 +467,8 @@ static int start_pull(struct pull *pull, struct error *err)
     if (config != NULL)
         arguments[count++] =
             arena_printf(arena, "--docker_config=file://%s", is_file ? file : "/dev/fd/3");
+    if (pull->is_for_member)
+        arguments[count++] = "--for_member";
     if (own_config_fd >= 0)
         arguments[count++] = "--image_config=file:///dev/fd/4";
     const struct program_order order = {
@@ -471,11 +496,12 @@ static void start_next(struct images *images)
     }
 }
 
-void images_bring(struct images *images, const char *name, bool is_cached, const char *config,
-                  struct image_wait *wait)
+void images_bring(struct images *images, const char *name, bool is_cached, bool is_for_member,
+                  const char *config, struct image_wait *wait)
 {
     // The logins are part of the key, so that one task's bad login does not fail other tasks.
-    AUTO_FREE char *key = mem_printf("%s\n%d%s", name, is_cached, config != NULL ? config : "");
+    AUTO_FREE char *key =
+        mem_printf("%s\n%d%d%s", name, is_cached, is_for_member, config != NULL ? config : "");
     struct pull *pull = map_get(&images->pulls, key);
     if (pull == NULL) {
         pull = mem_zalloc(sizeof(*pull));
@@ -484,6 +510,7 @@ void images_bring(struct images *images, const char *name, bool is_cached, const
         pull->key = TAKE_PTR(key);
         pull->config = mem_strdup(config);
         pull->is_cached = is_cached;
+        pull->is_for_member = is_for_member;
         list_init(&pull->waiters);
         list_init(&pull->queue_link);
         map_put(&images->pulls, pull->key, pull);

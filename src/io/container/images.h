@@ -23,6 +23,8 @@ struct image {
     const char *id;     // identifies the version that was pulled
     const char *layers; // directories in the store's `layers`, colon-separated, top first
     const Meseta__ImageRuntime *runtime;
+    bool is_private;   // it was pulled with a task's own logins
+    const char *proof; // a hash of the logins that the registry has taken from a member; or NULL
     struct image_mark mark; // the store's mark at the time of the pull
     int64_t trusted_until;  // monotonic; afterwards its layers are checked again (image_tally.h)
 };
@@ -39,6 +41,8 @@ struct images *images_free(struct images *images); // accepts NULL; no container
 
 // Returns a cached image, or NULL. Call image_hold to keep it.
 struct image *images_find(const struct images *images, const char *name);
+// Whether a member with these logins, which may be NULL, gets it without asking its registry.
+bool image_is_open_to(const struct image *image, const char *config);
 // images_note records that the container uses the image; `index` is 0 for its root. After noting
 // all of them, call images_look. On a thread, it copies the notes to the store and reads the
 // store's struct image_mark. An image whose mark equals that one is still there, and stays as long
@@ -62,8 +66,8 @@ struct image_wait {
 };
 // Pulls an image. With `is_cached`, one that is in the store is not requested again. `config` is
 // JSON with registry logins that win over the agent's, or NULL.
-void images_bring(struct images *images, const char *name, bool is_cached, const char *config,
-                  struct image_wait *wait);
+void images_bring(struct images *images, const char *name, bool is_cached, bool is_for_member,
+                  const char *config, struct image_wait *wait);
 void image_wait_cancel(struct image_wait *wait); // harmless if it is not waiting
 // Writes {"name","progress"} for each pull.
 void images_put_pulls(const struct images *images, struct json_writer *w);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/fd.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "container/fetch_steps.h"
 #include "container/image/archive.h"
@@ -122,7 +123,7 @@ static int pull_layer(const struct image_store *store, struct registry *registry
 
 static int pull_layers(const struct image_store *store, const struct image_pull *pull,
                        struct registry *registry, const Meseta__ImageManifest *manifest,
-                       struct arena *arena, struct error *err)
+                       struct map *fetched, struct arena *arena, struct error *err)
 {
     struct unpacking unpacking = {.staged = NULL};
     int r = 0;
@@ -134,18 +135,61 @@ static int pull_layers(const struct image_store *store, const struct image_pull 
         pull->say("Pulling layer %zu of %zu of '%s': %lld bytes", i + 1, manifest->n_layers,
                   pull->name, (long long)manifest->layers[i]->size);
         r = pull_layer(store, registry, digest, arena, &unpacking, err);
+        map_put(fetched, digest, manifest->layers[i]);
     }
     struct error later;
     int last = finish(&unpacking, r < 0 ? &later : err);
     return r < 0 ? r : last;
 }
 
+// ---- private images ----
+
+static const char *private_mark(const struct image_store *store, struct arena *arena)
+{
+    return arena_printf(arena, "%s/has-private", store->path);
+}
+
+static bool has_part(const Meseta__StoredImage *image, const char *digest)
+{
+    for (size_t i = 0; i < image->n_layers; i++)
+        if (strcmp(image->layers[i], digest) == 0)
+            return true;
+    return strcmp(image->config, digest) == 0;
+}
+
+// A pull skips the parts that the store has, and any user can read their digests in /proc. So the
+// registry must deliver those too, unless they are known under this very name.
+static int prove_parts(const struct image_store *store, const struct image_pull *pull,
+                       struct registry *registry, const Meseta__ImageManifest *manifest,
+                       const struct map *fetched, struct arena *arena, struct error *err)
+{
+    Meseta__StoredImage *known = NULL;
+    if (!pull->is_for_member || access(private_mark(store, arena), F_OK) < 0)
+        return 0;
+    (void)image_store_read(store, pull->name, arena, &known, NULL);
+    for (size_t i = 0; i <= manifest->n_layers; i++) {
+        const char *digest = (i > 0 ? manifest->layers[i - 1] : manifest->config)->digest;
+        if (map_has(fetched, digest) || (known != NULL && has_part(known, digest)))
+            continue;
+        const char *path = NULL;
+        AUTO_CLOSE int fd = -1;
+        int r = stage_file(store, arena, &path, &fd, err);
+        if (r < 0)
+            return r;
+        unlink(path);
+        r = registry_get_blob(registry, digest, LAYER_SIZE_MAX, fd, err);
+        if (r < 0)
+            return r;
+    }
+    return 0;
+}
+
 // ---- an image ----
 
 // `layers` has room for one more.
-static int write_record(const struct image_store *store, const char *name, const char *config,
-                        const char **layers, size_t layer_count, int64_t size, struct arena *arena,
-                        struct error *err)
+static int write_record(const struct image_store *store, const char *name, bool is_private,
+                        const char *config, const char **layers, size_t layer_count, int64_t size,
+                        struct arena *arena, struct error *err)
 {
     int r = stack_complete(store, layers, &layer_count, arena, err);
     if (r < 0)
@@ -153,6 +197,7 @@ static int write_record(const struct image_store *store, const char *name, const
     Meseta__StoredImage image = MESETA__STORED_IMAGE__INIT;
     image.name = (char *)(uintptr_t)name;
     image.config = (char *)(uintptr_t)config;
+    image.has_is_private = image.is_private = is_private;
     image.has_size = true;
     image.size = size;
     image.n_layers = layer_count;
@@ -160,7 +205,7 @@ static int write_record(const struct image_store *store, const char *name, const
     return image_store_write(store, &image, err);
 }
 
-static int write_pulled(const struct image_store *store, const char *name,
+static int write_pulled(const struct image_store *store, const struct image_pull *pull,
                         const Meseta__ImageManifest *manifest, struct arena *arena,
                         struct error *err)
 {
@@ -170,8 +215,8 @@ static int write_pulled(const struct image_store *store, const char *name,
         layers[i] = manifest->layers[i]->digest;
         size += manifest->layers[i]->size;
     }
-    return write_record(store, name, manifest->config->digest, layers, manifest->n_layers, size,
-                        arena, err);
+    return write_record(store, pull->name, pull->configs[0] != NULL, manifest->config->digest,
+                        layers, manifest->n_layers, size, arena, err);
 }
 
 static int pull_from_registry(const struct image_store *store, const struct image_pull *pull,
@@ -180,17 +225,23 @@ static int pull_from_registry(const struct image_store *store, const struct imag
     struct image_reference reference;
     struct registry *registry = NULL;
     Meseta__ImageManifest *manifest = NULL;
+    struct map fetched = MAP_INIT; // the layers that the registry has delivered, by digest
     int r = image_reference_parse(pull->name, pull->registry, arena, &reference, err);
     if (r == 0)
         r = registry_open(&reference, pull, &registry, err);
     if (r == 0)
         r = manifest_find(registry, reference.version, arena, &manifest, err);
+    if (r == 0 && pull->configs[0] != NULL)
+        r = file_replace(private_mark(store, arena), "", 0, 0600, err);
     if (r == 0)
         r = pull_config(store, registry, manifest->config->digest, arena, err);
     if (r == 0)
-        r = pull_layers(store, pull, registry, manifest, arena, err);
+        r = pull_layers(store, pull, registry, manifest, &fetched, arena, err);
     if (r == 0)
-        r = write_pulled(store, pull->name, manifest, arena, err);
+        r = prove_parts(store, pull, registry, manifest, &fetched, arena, err);
+    if (r == 0)
+        r = write_pulled(store, pull, manifest, arena, err);
+    map_free(&fetched);
     registry_close(registry);
     return r;
 }
@@ -266,8 +317,8 @@ static int take_parts(const struct image_store *store, const struct image_pull *
     for (size_t i = 0; i < image->layer_count && r == 0; i++)
         r = take_layer(store, pull, image->layers[i], arena, &layers[i], &size, err);
     return r < 0 ? r
-                 : write_record(store, pull->name, config, layers, image->layer_count, size, arena,
-                                err);
+                 : write_record(store, pull->name, false, config, layers, image->layer_count, size,
+                                arena, err);
 }
 
 static int pull_from_folder(const struct image_store *store, const struct image_pull *pull,

@@ -403,6 +403,7 @@ int image_store_describe(const struct image_store *store, const char *name, stru
     image->has_mark_file = image->has_mark_time = true;
     image->mark_file = mark.file;
     image->mark_time = mark.time_ns;
+    image->has_is_private = image->is_private = stored->is_private;
     image->n_layers = stored->n_layers;
     image->layers = arena_calloc(arena, stored->n_layers + 1, sizeof(char *));
     for (size_t i = 0; i < stored->n_layers; i++)
