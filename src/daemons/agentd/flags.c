@@ -72,7 +72,7 @@ static const struct flag rows[] = {
               "machine's with 'pids' in --container_limits, and else any number."),
     CONTAINER(cgroups_hierarchy, FLAG_TEXT, "/sys/fs/cgroup", 0, "Where cgroups are mounted."),
     CONTAINER(cgroups_root, FLAG_TEXT, "mesos", 0,
-              "The cgroup beneath which containers get theirs. Without root it lies in the cgroup "
+              "The cgroup beneath which containers get theirs. Without root it is in the cgroup "
               "that is delegated to the agent."),
     CONTAINER(systemd_enable_support, FLAG_BOOL, "true", 0,
               "Keep tasks out of the agent's systemd unit, in a scope of their own. An agent "
