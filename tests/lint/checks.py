@@ -116,6 +116,8 @@ def check_clients():
     """A program speaks HTTP through our own client or through libcurl, not both."""
     # Its health checks reach users' servers, which need libcurl's tolerance (src/daemons/marathond/asker.h).
     excused = {"mesos-marathon"}
+    # Commands use libcurl, for proxies. `mesos dashboard` is a server, and relays streams on its loop. Slurm's commands link all commands.
+    excused |= {"mesos", "mesos-slurm"}
     paths = [path for path in glob.glob(os.path.join(ROOT, "build", "bin", "mesos*")) if os.path.isfile(path)]
     defined, imported = purity.list_symbols(paths, "--defined-only"), purity.list_symbols(paths, "-u")
     both = {os.path.basename(path) for path in paths

@@ -51,7 +51,8 @@ def open_stream(dashboard, headers):
 def test_only_the_browser_with_the_link_gets_in(cluster, secure):
     secure.start(agents=0, people=("ann",))
     start = functools.partial(Dashboard, cluster, functools.partial(secure.popen, "ann"))
-    dashboard, second = start(environment={"SSH_CONNECTION": "192.0.2.1 40000 192.0.2.7 22"}), start()
+    dashboard = start(environment={"SSH_CONNECTION": "192.0.2.1 40000 192.0.2.7 22"})
+    second = start(environment={"SUDO_UID": str(UIDS["bob"])})
     port, entry = dashboard.port, dashboard.link[dashboard.link.index("/meseta/"):]
     assert re.fullmatch(r"[0-9a-f]{16}\.localhost", dashboard.name) and second.name != dashboard.name
     assert "acts as ann" in dashboard.read() and "ssh" not in second.read()
@@ -67,6 +68,14 @@ def test_only_the_browser_with_the_link_gets_in(cluster, secure):
     other = int(answer.headers["Meseta-Other-Port"])
     assert "ssh -N -L {0}:127.0.0.1:{0} -L {1}:127.0.0.1:{1} ann@192.0.2.7\n".format(port, other) in dashboard.read()
     assert ask(second.port, "/meseta/whoami", own).status == 401
+
+    # A cookie goes to every port of its name, so it is not enough.
+    local = "127.0.0.1:%d" % port
+    assert secure.request_plainly(UIDS["ann"], local, "GET", "/meseta/whoami", headers=own).status == 200
+    with pytest.raises(ConnectionError):
+        secure.request_plainly(UIDS["bob"], local, "GET", "/meseta/whoami", headers=own)
+    assert "uid %d was refused" % UIDS["bob"] in dashboard.read()
+    assert secure.request_plainly(UIDS["bob"], "127.0.0.1:%d" % second.port, "GET", "/meseta/whoami", headers=OWN).status == 401
 
     for site in "same-site", "cross-site":
         foreign = {**own, "Sec-Fetch-Site": site, "Sec-Fetch-Dest": "document"}

@@ -72,6 +72,10 @@ def test_refusals_change_nothing(secure):
     laptop.mesos("login", token)
     assert "already logged in" in refusal(laptop, "login", laptop.make_token())
     assert "used" in refusal(other, "login", token)
+    # A folder with the user's own files keeps them.
+    assert other.run("sh", "-c", 'mkdir "$0" && echo mine > "$0/ca.pem"', other.folder).returncode == 0
+    assert "used" in refusal(other, "login", token)
+    assert other.run("rm", "-r", other.folder).returncode == 0
     wait_for(lambda: time.time() > end)
     assert "mesos user token" in refusal(other, "login", brief)
 

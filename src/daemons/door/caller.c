@@ -23,27 +23,14 @@
 
 // ---- the socket ----
 
-static int refuse_closed(struct error *err)
-{
-    return error_set(err, -ENOTCONN, "The door finds no open socket of the caller");
-}
-
 int caller_find(int fd, struct caller *ret_caller, struct error *err)
 {
-    union socket_end peer = {0}, own = {0};
-    socklen_t peer_size = sizeof(peer), own_size = sizeof(own);
-    if (getpeername(fd, &peer.any, &peer_size) < 0 || getsockname(fd, &own.any, &own_size) < 0)
-        return refuse_closed(err);
     struct socket_owner owner;
-    int r = socket_owner_find(&peer, &own, &owner);
+    int r = socket_owner_of_peer(fd, &owner);
     if (r == -ENOTCONN)
-        return refuse_closed(err);
+        return error_set(err, r, "The door finds no open socket of the caller");
     if (r < 0)
         return error_errno(err, r, "The kernel does not tell the door who calls (sock_diag)");
-    // Another user's connection can have these addresses only after ours has been reset. So if ours
-    // still stands, the socket that was found is its other end.
-    if (getpeername(fd, &peer.any, &peer_size) < 0)
-        return refuse_closed(err);
     *ret_caller = (struct caller){.uid = owner.uid, .cgroup = owner.cgroup};
     return 0;
 }

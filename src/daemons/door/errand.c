@@ -84,7 +84,7 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
     } else if (err != NULL && !e->is_why_a_masters) {
         e->why = *err;
     }
-    env_timer_set(e->door->env, &e->retry, door_jitter(e->pause_ns));
+    env_timer_set(e->door->env, &e->retry, env_jitter(e->pause_ns));
     e->pause_ns = 2 * e->pause_ns < PAUSE_MAX_NS ? 2 * e->pause_ns : PAUSE_MAX_NS;
 }
 

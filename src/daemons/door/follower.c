@@ -45,7 +45,7 @@ static void take_failure(struct follower *f, const char *why)
         if (is_new)
             log_warning("%s", f->trouble.text);
     }
-    env_timer_set(f->door->env, &f->timer, door_jitter(f->pause_ns));
+    env_timer_set(f->door->env, &f->timer, env_jitter(f->pause_ns));
     f->pause_ns = 2 * f->pause_ns < PAUSE_MAX_NS ? 2 * f->pause_ns : PAUSE_MAX_NS;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/map.h"
 #include "door/door.h"
+#include "env/jitter.h"
 #include "net/address.h"
 #include "net/membership.h"
 #include "net/tls_trust.h"
@@ -57,11 +58,6 @@ struct address door_pick_master(const struct door *door, unsigned attempt);
 // Counts a connection of that user. False: she has too many.
 bool door_count_connection(struct door *door, uid_t uid);
 void door_uncount_connection(struct door *door, uid_t uid);
-// Between half of `ns` and all of it.
-static inline int64_t door_jitter(int64_t ns)
-{
-    return ns / 2 + (int64_t)(env_random_u64() % (uint64_t)(ns / 2 + 1));
-}
 
 // ---- errand.c: one POST to the leading master, which waits through an election ----
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The loopback ports for old clients. This file decides as whom a request goes on; relay.c sends
-// it.
+// The loopback ports for old clients. This file decides as whom a request goes on;
+// net/member_relay.h sends it.
 //
 //   a page's?  -> refused
 //   own login? -> sent without a certificate
@@ -16,8 +16,8 @@
 #include "door/caller.h"
 #include "door/guard.h"
 #include "door/internal.h"
-#include "door/relay.h"
 #include "net/http_origin.h"
+#include "net/member_relay.h"
 #include "replica/follow/master_list.h"
 
 #define LISTEN_AGAIN_NS (2 * NS_PER_S)
@@ -77,7 +77,7 @@ static void on_pass(struct pass_waiter *waiter, const struct pass *pass, int sta
 {
     struct guest *guest = CONTAINER_OF(waiter, struct guest, waiter);
     if (pass != NULL)
-        door_relay_send(guest->relay, guest->request, pass->trust);
+        member_relay_send(guest->relay, guest->request, pass->trust);
     else
         http_respond_text(guest->request, status, "%s\n", why);
 }
@@ -90,7 +90,7 @@ static void send_as_caller(struct guest *guest)
     else if (!door->options->admit_root)
         refuse_caller(guest, "The caller is root, and the door has --no-admit_root");
     else
-        door_relay_send(guest->relay, guest->request, door->own_trust);
+        member_relay_send(guest->relay, guest->request, door->own_trust);
 }
 
 static void check_cgroup(struct env_work *work)
@@ -196,7 +196,7 @@ static void on_request(void *ctx, struct http_request *r)
     if (http_get_header(r, "Mesos-Stream-Id") != NULL)
         http_keep_open(r); // a framework takes the end of this connection as the master's
     if (http_get_header(r, "Authorization") != NULL) {
-        door_relay_send(guest->relay, r, door->bare_trust);
+        member_relay_send(guest->relay, r, door->bare_trust);
         return;
     }
     guest->request = r;
@@ -219,7 +219,7 @@ static void *on_open(void *ctx, int fd)
     guest->port = port;
     guest->caller = caller;
     guest->why_unknown = r < 0 ? mem_strdup(err.text) : NULL;
-    guest->relay = door_relay_new(&ports->map, port->target);
+    guest->relay = member_relay_new(&ports->map, port->target);
     guest->waiter.on_pass = on_pass;
     list_init(&guest->waiter.link);
     list_append(&ports->guests, &guest->link);
@@ -232,7 +232,7 @@ static void on_closed(void *ctx, void *tag)
     struct guest *guest = tag;
     door_uncount_connection(port->ports->door, guest->caller.uid);
     list_remove(&guest->link);
-    door_relay_free(guest->relay);
+    member_relay_free(guest->relay);
     mem_free(guest->why_unknown);
     mem_free(guest);
 }
@@ -242,7 +242,7 @@ void relay_ports_on_leader(struct relay_ports *ports)
     ports->map.has_leader = ports->door->has_leader;
     ports->map.leader = ports->door->leader;
     LIST_FOREACH (&ports->guests, struct guest, link, guest)
-        door_relay_on_leader(guest->relay);
+        member_relay_on_leader(guest->relay);
 }
 
 // ---- listening ----

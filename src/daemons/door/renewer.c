@@ -109,7 +109,7 @@ static void plan_next(struct renewer *n, enum member_kind kind, bool is_fresh)
 {
     struct pki_facts facts = read_facts(n->door, kind);
     int64_t life = facts.expires - facts.issued;
-    int64_t wait = life > 0 ? life / 6 + door_jitter(life / 6) : 0;
+    int64_t wait = life > 0 ? life / 6 + env_jitter(life / 6) : 0;
     int64_t least = wait > 2 ? time_from_s(wait) : PAUSE_MIN_NS;
     n->plans[kind] = (struct plan){
         .at = facts.issued + wait,
@@ -129,7 +129,7 @@ void renewer_on_roster(struct renewer *n)
         if (roster_is_revoked(door->roster, facts.key))
             force(n, kind, 0); // the leader then says whether it is so
         else if (pki_verify(door->certificates[kind], signer, facts.issued, NULL) < 0)
-            force(n, kind, door_jitter(NEW_AUTHORITY_NS));
+            force(n, kind, env_jitter(NEW_AUTHORITY_NS));
     }
 }
 
@@ -205,7 +205,7 @@ static void fail(struct renewer *n, const char *why)
     struct pki_facts facts = read_facts(door, n->kind);
     int64_t most = time_from_s(facts.expires - facts.issued) / 12;
     most = most > PAUSE_MAX_NS ? PAUSE_MAX_NS : most;
-    env_timer_set(door->env, &n->timer, door_jitter(n->pause_ns));
+    env_timer_set(door->env, &n->timer, env_jitter(n->pause_ns));
     if (2 * n->pause_ns <= most)
         n->pause_ns *= 2;
 }

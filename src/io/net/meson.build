@@ -34,6 +34,7 @@ net_lib = static_library('meseta-net', files(
     'link.c',
     'door_pass.c', 'membership.c', 'membership_client.c', 'membership_daemon.c', 'membership_files.c',
     'masters_ask.c',
+    'member_relay.c',
     'pki.c',
     'request.c',
     'known_head.c', 'request_read.c',

@@ -98,3 +98,20 @@ int socket_owner_find(const union socket_end *from, const union socket_end *to,
                                        .cgroup = find_cgroup(answer + start, (size_t)size - start)};
     return 0;
 }
+
+int socket_owner_of_peer(int fd, struct socket_owner *ret_owner)
+{
+    union socket_end peer = {0}, own = {0};
+    socklen_t peer_size = sizeof(peer), own_size = sizeof(own);
+    if (getpeername(fd, &peer.any, &peer_size) < 0 || getsockname(fd, &own.any, &own_size) < 0)
+        return -ENOTCONN;
+    int r = socket_owner_find(&peer, &own, ret_owner);
+    bool is_blind = r == -EPROTONOSUPPORT || r == -EAFNOSUPPORT;
+    if (r == -ENOTCONN) // such a kernel does not find our own end either
+        is_blind = socket_owner_find(&own, &peer, &(struct socket_owner){0}) == -ENOTCONN;
+    // Another user's connection can have these addresses only after ours has been reset. So if ours
+    // still stands, the socket that was found is its other end.
+    if (getpeername(fd, &peer.any, &peer_size) < 0)
+        return -ENOTCONN;
+    return is_blind ? -EOPNOTSUPP : r;
+}

@@ -24,3 +24,5 @@ struct socket_owner {
 // hash lookup, which never waits. -ENOTCONN: no process in this network namespace has it open.
 int socket_owner_find(const union socket_end *from, const union socket_end *to,
                       struct socket_owner *ret_owner);
+// The same for the other end of a connected socket. -EOPNOTSUPP: this kernel tells of no socket.
+int socket_owner_of_peer(int fd, struct socket_owner *ret_owner);

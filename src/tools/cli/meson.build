@@ -7,7 +7,7 @@ config_dep = declare_dependency(link_with: config_lib, include_directories: inc,
 # So is what reads the catalogue.
 package_lib = static_library('meseta-package', files('packages/package.c'), include_directories: inc, dependencies: [wire_dep])
 package_dep = declare_dependency(link_with: package_lib, include_directories: inc, dependencies: [wire_dep])
-command_deps = [backup_dep, door_dep, access_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
+command_deps = [backup_dep, access_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
 command_lib = static_library('meseta-command', files(
   'cli_agents.c', 'cli_auth.c', 'cli_cluster.c', 'cli_commands.c', 'cli_completion.c', 'cli_config_command.c', 'cli_events.c',
   'cli_find.c', 'cli_frameworks.c', 'cli_group.c', 'cli_help.c', 'cli_http.c', 'cli_images.c', 'cli_installed.c', 'cli_io.c',

@@ -4,7 +4,7 @@
 
 #pragma once
 
-#include "door/relay.h"
+#include "net/member_relay.h"
 
 // ---- browser_ports.c ----
 

@@ -3,18 +3,24 @@
 // Any user of this machine can reach these ports, and any page can make a browser ask them. So a
 // request must pass these steps:
 //
+//   on a connection of this user?
 //   the link? -> its ticket becomes the cookie, once
-//   else: caused by an own page, or by the user? -> has the cookie? -> relay.c sends it on
+//   else: caused by an own page, or by the user? -> has the cookie? -> the relay sends it on
 
 #include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "auth/credentials.h"
+#include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/browser/browser.h"
 #include "net/http_origin.h"
 #include "net/pki.h"
+#include "net/socket_owner.h"
 
 #define ENTRY_PATH "/meseta/enter"
 #define OTHER_PORT_HEADER                                                                          \
@@ -34,6 +40,8 @@ struct browser_ports {
     struct browser_callbacks callbacks;
     struct port ports[RELAY_TARGET_COUNT];
     struct list guests;
+    uid_t users[4]; // who may connect
+    bool has_told_of_stranger;
     char label[JOIN_SECRET_SIZE]; // of the host name
     // Exactly one of these two is not empty.
     char ticket[JOIN_SECRET_SIZE];
@@ -142,7 +150,7 @@ static void pass_on(const struct port *port, struct http_request *r)
     enum relay_target other = port->target == RELAY_MASTER ? RELAY_SERVICE : RELAY_MASTER;
     *http_memo(r) = (struct http_memo){.route = port, .is_once = true};
     http_add_answer_header(r, OTHER_PORT_HEADER, port->ports->ports[other].number);
-    door_relay_send(guest->relay, r, NULL);
+    member_relay_send(guest->relay, r, NULL);
 }
 
 static void on_request(void *ctx, struct http_request *r)
@@ -163,12 +171,49 @@ static void on_request(void *ctx, struct http_request *r)
 
 // ---- connections ----
 
+static uid_t parse_uid(const char *text)
+{
+    uint64_t uid;
+    return text != NULL && text_parse_u64(text, &uid, NULL) == 0 && uid < UINT32_MAX ? (uid_t)uid
+                                                                                     : 0;
+}
+
+// After sudo or su, the browser or `ssh -L` still runs as the person who has typed that.
+static void find_users(struct browser_ports *ports)
+{
+    AUTO_FREE char *login = NULL;
+    size_t size;
+    (void)file_read("/proc/self/loginuid", TEXT_U64_SIZE, &login, &size, NULL);
+    const uid_t users[] = {0, geteuid(), parse_uid(getenv("SUDO_UID")), parse_uid(login)};
+    memcpy(ports->users, users, sizeof(ports->users));
+}
+
+// A browser sends the cookie to every port of the link's name, so another user may have caught it.
+static bool admits(struct browser_ports *ports, int fd)
+{
+    struct socket_owner owner;
+    int r = socket_owner_of_peer(fd, &owner);
+    if (r < 0)
+        return r == -EOPNOTSUPP;
+    for (size_t i = 0; i < ARRAY_COUNT(ports->users); i++)
+        if (owner.uid == ports->users[i])
+            return true;
+    if (!ports->has_told_of_stranger)
+        fprintf(stderr,
+                "mesos: A connection of the uid %u was refused. Run the browser, or `ssh -L`, as "
+                "the user of this command\n",
+                (unsigned)owner.uid);
+    ports->has_told_of_stranger = true;
+    return false;
+}
+
 static void *on_open(void *ctx, int fd)
 {
-    (void)fd;
     const struct port *port = ctx;
+    if (!admits(port->ports, fd))
+        return NULL;
     struct guest *guest = mem_zalloc(sizeof(*guest));
-    guest->relay = door_relay_new(port->ports->map, port->target);
+    guest->relay = member_relay_new(port->ports->map, port->target);
     list_append(&port->ports->guests, &guest->link);
     return guest;
 }
@@ -178,20 +223,20 @@ static void on_closed(void *ctx, void *tag)
     (void)ctx;
     struct guest *guest = tag;
     list_remove(&guest->link);
-    door_relay_free(guest->relay);
+    member_relay_free(guest->relay);
     mem_free(guest);
 }
 
 void browser_ports_on_leader(struct browser_ports *ports)
 {
     LIST_FOREACH (&ports->guests, struct guest, link, guest)
-        door_relay_on_leader(guest->relay);
+        member_relay_on_leader(guest->relay);
 }
 
 void browser_ports_on_lost_service(struct browser_ports *ports, const struct address *service)
 {
     LIST_FOREACH (&ports->guests, struct guest, link, guest)
-        door_relay_on_lost_service(guest->relay, service);
+        member_relay_on_lost_service(guest->relay, service);
 }
 
 // ---- listening ----
@@ -232,6 +277,7 @@ int browser_ports_new(struct relay_map *map, uint16_t first,
     ports->map = map;
     ports->callbacks = *callbacks;
     list_init(&ports->guests);
+    find_users(ports);
     pki_make_secret(ports->label);
     pki_make_secret(ports->ticket);
     int r = 0;

@@ -150,7 +150,7 @@ static void probe(struct timer *timer, struct instant now)
         .method = "GET", .target = "/v2/leader", .timeout_ns = PROBE_ANSWER_NS};
     struct browser_watch *w = CONTAINER_OF(timer, struct browser_watch, probe.timer);
     struct address address;
-    if (!door_relay_find_service(w->map, &address)) {
+    if (!member_relay_find_service(w->map, &address)) {
         env_timer_set(w->map->env, timer, PROBE_EVERY_NS);
         return;
     }

@@ -64,6 +64,14 @@ static int remove_folder(struct cli *cli, const char *folder, struct error *err)
     return r;
 }
 
+// The folder may hold the user's own files. Only empty folders go.
+static void remove_new_key(struct cli *cli, const char *folder)
+{
+    (void)unlink(path_in(cli, folder, TLS_KIND_PERSON "/" MEMBERSHIP_KEY));
+    (void)rmdir(path_in(cli, folder, TLS_KIND_PERSON));
+    (void)rmdir(folder);
+}
+
 // ---- login ----
 
 struct login {
@@ -159,7 +167,7 @@ static int ask_for_admission(struct cli *cli, struct login *login, struct error 
     if (login->may_be_admitted)
         return r;
     if (login->is_key_new) {
-        (void)remove_folder(cli, login->folder, NULL);
+        remove_new_key(cli, login->folder);
         return r;
     }
     return cli_wrap(err, r, "An interrupted login has left a key, which `mesos logout` removes");

@@ -6,14 +6,17 @@
 // or was redirected. Any other failure closes the client's connection, as the loss of a master
 // would. The client never learns another address.
 
-#include "door/relay.h"
+#include "net/member_relay.h"
 
 #include <string.h>
 #include <strings.h>
 
+#include "base/mem.h"
 #include "base/text.h"
-#include "door/internal.h"
+#include "env/jitter.h"
+#include "net/http_client.h"
 #include "net/http_origin.h"
+#include "net/tls_trust.h"
 
 #define ELECTION_NS (15 * NS_PER_S)
 #define ANSWER_NS (600 * NS_PER_S)
@@ -114,7 +117,7 @@ static void try_again(struct relay *p, const char *why)
         respond_unavailable(p, why);
         return;
     }
-    env_timer_set(p->map->env, &p->retry, door_jitter(p->pause_ns));
+    env_timer_set(p->map->env, &p->retry, env_jitter(p->pause_ns));
     p->pause_ns = 2 * p->pause_ns < PAUSE_MAX_NS ? 2 * p->pause_ns : PAUSE_MAX_NS;
 }
 
@@ -235,7 +238,7 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
 // ---- the request ----
 
 // Any service will do, since a standby passes requests on to its leader.
-bool door_relay_find_service(struct relay_map *map, struct address *ret_address)
+bool member_relay_find_service(struct relay_map *map, struct address *ret_address)
 {
     const Meseta__Roster__Roster *roster = roster_message(map->roster);
     for (size_t i = 0; i < roster->n_masters; i++, map->service_turn++) {
@@ -272,7 +275,7 @@ static void send_request(struct relay *p)
         try_again(p, "no master says that it leads");
         return;
     }
-    if (p->target == RELAY_SERVICE && !door_relay_find_service(p->map, &address)) {
+    if (p->target == RELAY_SERVICE && !member_relay_find_service(p->map, &address)) {
         respond_unavailable(p, "the roster lists none");
         return;
     }
@@ -302,7 +305,7 @@ static void on_retry(struct timer *timer, struct instant now)
     send_request(CONTAINER_OF(timer, struct relay, retry));
 }
 
-void door_relay_send(struct relay *p, struct http_request *r, struct tls_trust *trust)
+void member_relay_send(struct relay *p, struct http_request *r, struct tls_trust *trust)
 {
     if (trust != p->trust) {
         disconnect(p);
@@ -325,7 +328,7 @@ static void give_up_server(struct relay *p, const char *why)
 }
 
 // A paused or cut-off leader closes no connection by itself.
-void door_relay_on_leader(struct relay *p)
+void member_relay_on_leader(struct relay *p)
 {
     if (p->target != RELAY_MASTER || p->call == NULL)
         return;
@@ -333,13 +336,13 @@ void door_relay_on_leader(struct relay *p)
         give_up_server(p, "the leader has changed");
 }
 
-void door_relay_on_lost_service(struct relay *p, const struct address *service)
+void member_relay_on_lost_service(struct relay *p, const struct address *service)
 {
     if (p->target == RELAY_SERVICE && p->call != NULL && address_is_equal(&p->address, service))
         give_up_server(p, "it does not answer");
 }
 
-struct relay *door_relay_new(struct relay_map *map, enum relay_target target)
+struct relay *member_relay_new(struct relay_map *map, enum relay_target target)
 {
     struct relay *p = mem_zalloc(sizeof(*p));
     p->map = map;
@@ -348,7 +351,7 @@ struct relay *door_relay_new(struct relay_map *map, enum relay_target target)
     return p;
 }
 
-void door_relay_free(struct relay *p)
+void member_relay_free(struct relay *p)
 {
     disconnect(p);
     forget_request(p);

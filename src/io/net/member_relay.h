@@ -7,6 +7,7 @@
 
 #include "auth/roster.h"
 #include "net/address.h"
+#include "net/http.h"
 
 enum relay_target { RELAY_MASTER, RELAY_SERVICE, RELAY_TARGET_COUNT };
 
@@ -25,14 +26,14 @@ struct relay_map {
     unsigned service_turn; // which service is tried first; add 1 to go to the next
 };
 
-struct relay *door_relay_new(struct relay_map *map, enum relay_target target);
-void door_relay_free(struct relay *relay);
+struct relay *member_relay_new(struct relay_map *map, enum relay_target target);
+void member_relay_free(struct relay *relay);
 // Takes the request over. The connection to the server shows the certificate of `trust`, or
 // the program's own for NULL.
-void door_relay_send(struct relay *relay, struct http_request *r, struct tls_trust *trust);
+void member_relay_send(struct relay *relay, struct http_request *r, struct tls_trust *trust);
 // Ends what is under way with a master that no longer leads.
-void door_relay_on_leader(struct relay *relay);
+void member_relay_on_leader(struct relay *relay);
 // The same with a service that no longer answers.
-void door_relay_on_lost_service(struct relay *relay, const struct address *service);
+void member_relay_on_lost_service(struct relay *relay, const struct address *service);
 // The service whose turn it is. False: the roster lists none.
-bool door_relay_find_service(struct relay_map *map, struct address *ret_address);
+bool member_relay_find_service(struct relay_map *map, struct address *ret_address);
