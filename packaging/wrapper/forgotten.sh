@@ -34,14 +34,20 @@ find_mention() { # pattern of the flag, pattern of the values for off, services
 
 refuse_forgotten_daemon() {
     local lock
-    # A purge removes the settings, and leaves the state.
-    if [ "$role" != door ] && [ -e "$root/var/lib/mesos-member/has-services" ] && ! has_membership; then
+    [ -z "$unit" ] || return 0 # a reload starts nothing, and a site's own ExecStart may have the flag
+    # --no-start writes no settings, and a purge removes them.
+    if [ "$role" != door ] && [ -e "$root/var/lib/mesos-member/roster.json" ] && ! has_membership; then
         say "this machine is a member of a secure cluster, but mesos-$role has no --membership, and would let anybody in." \
-            "Run 'mesos cluster start', or 'mesos cluster leave'."
+            "Run 'mesos cluster start', or write /var/lib/mesos-member into /etc/mesos-$role/membership, or run 'mesos cluster leave'."
         exit 78
     fi
     [ -e "$mark" ] || return 0
     ! has_any_login || return 0
+    if lock=$(find_mention membership '' mesos-{master,slave,agent,marathon,door}); then
+        say "$lock says that this machine is in a secure cluster, but mesos-$role has no --membership, and would let anybody in." \
+            "Give it that flag, or switch it off: systemctl disable mesos-$role. To start it open, remove $mark."
+        exit 78
+    fi
     if [ "$role" = master ]; then
         lock=$(find_mention 'credential(?!s)' '' mesos-slave mesos-agent) || return 0
     else

@@ -3,7 +3,7 @@
 
 import pytest
 
-from test_package_wrapper import PROGRAM, Etc
+from test_package_wrapper import PROGRAM, Etc, install_anew
 
 
 @pytest.fixture
@@ -30,8 +30,20 @@ def test_the_roster_replaces_only_the_default_master(etc):
 
 @pytest.mark.parametrize("role", ["master", "slave", "marathon"])
 def test_no_daemon_of_a_member_starts_open(etc, role):
-    etc.write("var/lib/mesos-member/has-services", "")
+    etc.write("var/lib/mesos-member/roster.json", "{}")
     process = etc.start(role)
     assert "mesos cluster start" in process.communicate(timeout=20)[1] and process.returncode == 78
+    etc.write("etc/mesos-%s/membership" % role, "/m")
+    assert "--membership=/m" in etc.arguments(role)
+
+
+@pytest.mark.parametrize("role, path, text", [
+    ("slave", "etc/systemd/system/mesos-master.service", "ExecStart=/usr/sbin/mesos-master --membership /m\n"),
+    ("slave", "etc/mesos-door/membership", "/m"), ("master", "etc/default/mesos-slave", "MESOS_MEMBERSHIP=/m\n")])
+def test_nor_beside_a_daemon_with_another_folder(etc, role, path, text):
+    install_anew(etc)
+    etc.write(path, text)
+    process = etc.start(role)
+    assert path in process.communicate(timeout=20)[1] and process.returncode == 78
     etc.write("etc/mesos-%s/membership" % role, "/m")
     assert "--membership=/m" in etc.arguments(role)
