@@ -138,7 +138,7 @@ static int restart(struct error *err)
     service_restore_variables();
     pass_kept_bytes();
     execvp(command.path, command.arguments);
-    return error_errno(err, errno, "Failed to start %s again", command.path);
+    return error_errno(err, -errno, "Failed to start %s again", command.path);
 }
 
 void daemon_raise_file_limit(void)

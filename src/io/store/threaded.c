@@ -283,7 +283,7 @@ static int start_worker(struct worker *w, struct error *err)
 {
     w->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (w->wake < 0)
-        return error_errno(err, errno, "Failed to make an eventfd");
+        return error_errno(err, -errno, "Failed to make an eventfd");
     CHECK(pthread_mutex_init(&w->lock, NULL) == 0 && pthread_cond_init(&w->ordered, NULL) == 0);
     int r = env_thread_new(&w->thread, run_worker, w);
     return r != 0 ? error_set(err, -r, "Failed to start a thread: %s", strerror(r)) : 0;
