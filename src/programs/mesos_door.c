@@ -3,7 +3,7 @@
 // mesos-door runs on each member machine of a secure cluster. SIGTERM and SIGINT end it.
 
 #include <errno.h>
-#include <grp.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +16,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "door/door.h"
+#include "env/become.h"
 #include "net/membership.h"
+
+enum { NO_GROUP = 65534 };
 
 struct flags {
     struct door_options door;
@@ -58,9 +61,11 @@ static int become_owner(const char *folder, struct error *err)
     struct stat status;
     if (geteuid() != 0 || stat(folder, &status) < 0 || status.st_uid == 0)
         return 0;
-    if (setgroups(0, NULL) < 0 || setgid(status.st_gid) < 0 || setuid(status.st_uid) < 0)
-        return error_errno(err, -errno, "Cannot become the owner of %s", folder);
-    return 0;
+    const struct passwd *owner = getpwuid(status.st_uid); // the folder's group may be root
+    const struct become_user user = {.uid = status.st_uid,
+                                     .gid = owner != NULL ? owner->pw_gid : NO_GROUP};
+    int r = become_user(&user);
+    return r < 0 ? error_errno(err, r, "Cannot become the owner of %s", folder) : 0;
 }
 
 static void on_end_signal(void *ctx, int number)

@@ -135,6 +135,11 @@ def test_a_member_starts_again_without_root(cluster, master, private):
     wait_for(lambda: os.path.exists(private + "/0/marathon.db.old"), what="the file to be set aside")
     assert not any("may not use" in member.read_log() for member in group.members)
 
+    leader = group.wait_whole()
+    os.remove(private + "/mesos-marathon")
+    assert leader.ask("DELETE", "/v2/leader").status == 200
+    assert leader.process.wait(60) == 1 and "Failed to start %s/mesos-marathon again" % private in leader.read_log()
+
 
 def test_a_low_port(cluster, master):
     address = "127.%d.%d.53" % divmod(os.getpid() % 65536, 256)
@@ -168,13 +173,17 @@ def test_a_state_file_that_was_copied_in_is_closed(cluster, private):
     assert [stat.S_IMODE(os.stat(registry + end).st_mode) for end in ("", "-wal")] == [0o600] * 2
 
 
-FULL_DISK = """mount /dev/ubdb /mnt; cd /dev/shm
+FULL_DISK = """mount /dev/ubdb /mnt; cd /dev/shm; PATH=$MESETA_BIN_DIR:$PATH
+export MESOS_MEMBERSHIP=/mnt/member
+mesos cluster init --no-start --name=m1 --address=127.0.0.1 && chown -R nobody /mnt/member || exit 1
 setpriv --reuid=1 --regid=1 --clear-groups cat /dev/zero >/mnt/full
-MESETA_USER=nobody "$MESETA_BIN_DIR"/mesos-master --ip=127.0.0.1 --hostname=localhost --work_dir=/mnt/work &
-until curl -sf -X PUT -d '[{"role": "web", "weight": 3}]' 127.0.0.1:5050/weights; do kill -0 $! || exit 1; sleep 0.5; done"""
+mesos-door &
+MESETA_USER=nobody mesos-master --ip=127.0.0.1 --hostname=localhost --work_dir=/mnt/work &
+until mesos logins add robot --role=viewer; do kill -0 $! || exit 1; sleep 0.5; done
+for try in $(seq 60); do grep -q robot /mnt/member/roster.json && exit 0; sleep 0.5; done; exit 1"""
 
 
-def test_a_full_disk_leaves_the_master_roots_blocks(cluster):
+def test_a_full_disk_leaves_master_and_door_roots_blocks(cluster):
     """In user-mode Linux, since root may lack CAP_SYS_RESOURCE here."""
     if "asan" in os.path.basename(BUILD):
         pytest.skip("user-mode Linux gives a process less address space than the address sanitizer needs")

@@ -4,19 +4,18 @@
 
 #include <errno.h>
 #include <grp.h>
-#include <linux/capability.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/fd.h"
 #include "base/text.h"
 #include "clerk.h"
+#include "env/become.h"
 #include "env/env.h"
 #include "env/machine.h"
 #include "net/membership.h"
@@ -77,26 +76,14 @@ static void add_places(const struct account_needs *needs, const struct daemon_fl
 
 // ---- giving up root ----
 
-// Returns -1 with errno. CAP_SYS_RESOURCE opens the blocks that a full disk keeps for root.
 static int become(gid_t gid, bool has_low_port)
 {
-    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
-    struct __user_cap_data_struct roots[2] = {0};
-    if (syscall(SYS_capget, &header, roots) < 0)
-        return -1;
-    uint32_t wanted = 1u << CAP_SYS_RESOURCE | (has_low_port ? 1u << CAP_NET_BIND_SERVICE : 0);
-    uint32_t kept = wanted & roots[0].permitted;
-    struct __user_cap_data_struct sets[2] = {{.effective = kept, .permitted = kept}};
-    if (setgroups((size_t)rules.group_count, rules.groups) < 0 || setresgid(gid, gid, gid) < 0)
-        return -1;
-    if (prctl(PR_SET_KEEPCAPS, 1) < 0 || setresuid(rules.uid, rules.uid, rules.uid) < 0)
-        return -1;
-    // Other processes of the user must not get at the clerk, or at the secrets in this memory.
-    if (prctl(PR_GET_DUMPABLE) == 1 && prctl(PR_SET_DUMPABLE, 0) < 0)
-        return -1;
-    if (syscall(SYS_capset, &header, sets) < 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
-        return -1;
-    return prctl(PR_SET_PDEATHSIG, SIGKILL + 0UL); // a change of user clears it
+    const struct become_user user = {rules.uid, gid, rules.groups, (size_t)rules.group_count,
+                                     has_low_port};
+    int r = become_user(&user);
+    if (r == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL + 0UL) < 0) // a change of user clears it
+        return -errno;
+    return r;
 }
 
 static int leave_root(const struct account_needs *needs, const char *name, gid_t gid,
@@ -116,9 +103,9 @@ static int leave_root(const struct account_needs *needs, const char *name, gid_t
         parent_stay(child, needs->argv);
         return REPLICA_RESTART;
     }
-    if (become(gid, needs->has_low_port) < 0)
-        return error_set(err, -errno, "Cannot become the user '%s': %s. " WAY_OUT, name,
-                         strerror(errno));
+    int r = become(gid, needs->has_low_port);
+    if (r < 0)
+        return error_set(err, r, "Cannot become the user '%s': %s. " WAY_OUT, name, strerror(-r));
     if (getppid() != parent)
         _exit(EXIT_FAILURE);
     machine_note_left_root();

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 env_lib = static_library('meseta-env', files(
+    'become.c',
     'busy.c',
     'child.c',
     'child_clone.c',
