@@ -77,7 +77,10 @@ def test_a_secure_cluster_from_the_archive(static, lab):
     assert status == 1 and "into /opt" in output, output
     machine.check("test ! -e /etc/mesos; test ! -e /var/lib/mesos-member")
 
+    machine.check("echo MESOS_WORK_DIR=/data >/etc/default/mesos-slave")
     pages.Reader(lab, PAGE, user="ann", variants=["services"]).follow("Services from the archive")
+    machine.check("rm /etc/logrotate.d/mesos; /opt/meseta/bin/mesos cluster start")  # as at an upgrade
+    machine.check("test -e /data/meta; test ! -e /etc/mesos-slave/work_dir; test ! -e /etc/logrotate.d/mesos")
     machine.check("/opt/meseta/bin/mesos user add ann; pgrep -u mesos -x mesos-master")
     machine.reboot()
     machine.wait("/opt/meseta/libexec/mesos/slurm/sinfo | grep idle", "ann")

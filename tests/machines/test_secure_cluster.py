@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`mesos cluster init`, `join`, `start` and `leave` under systemd. The commands of the first test are the README's."""
 
+import json
 import re
 
 import pages
@@ -32,6 +33,7 @@ def test_the_five_commands_and_the_death_of_a_machine(lab):
     submission = [step for step in reader.steps if step.section == "Three machines"][-1]
     reader.steps.remove(submission)
     assert "has 3 masters, and survives the loss of 1" in reader.follow("Three machines")
+    machines[0].check("mesos cluster token --list | grep -w master | grep -w 2/2")  # whoever has seen it cannot use it
     machines[0].wait("squeue", "ann")  # a loaded machine may take longer to hear of her than `user add` waits
     reader.run(submission, machines[0])
 
@@ -45,6 +47,9 @@ def test_the_five_commands_and_the_death_of_a_machine(lab):
         assert " 401 " in host.check(f"curl -sSi --cacert /var/lib/mesos-member/ca.pem https://{node}:{place}").splitlines()[0]
     host.check("for name in door master marathon; do pgrep -u mesos -x mesos-$name; done")
 
+    host.check("mesos group backup registry.db; mesos group backup --marathon marathon.db; cp -a /var/lib/mesos-member .")
+    assert "still answers" in refusal(host, "start --alone --yes")
+
     # The first machine leads, and is the only one that its agent was told of. So it goes if it can.
     victim, other = [machine for machine in machines if machine is not host]
     victim.cut_power()
@@ -52,6 +57,8 @@ def test_the_five_commands_and_the_death_of_a_machine(lab):
     other.wait(f"mesos group status --marathon | grep ' leader ' | grep -vF {victim.address}:")
     other.wait(f"mesos agent list | grep -F {other.address} | grep -w active")
     other.check(f"sbatch --wait --nodelist={other.address} --wrap='touch second'; test -O second", "ann")
+    host.wait("mesos group status | grep '2 of 3 voters answer'")
+    assert "no majority" in refusal(host, "leave --yes")
     assert host.check(JOB) == pid
 
     victim.start()
@@ -75,6 +82,64 @@ def test_the_five_commands_and_the_death_of_a_machine(lab):
     assert "mesos machine remove " + victim.name in victim.check("mesos cluster leave --yes")
     assert host.check(JOB) == pid
 
+    # All masters are lost. The backups are from the time when there were three.
+    other.cut_power()
+    host.check("""systemctl disable --now mesos-door mesos-master mesos-marathon; systemctl stop mesos-slave; cd /var/lib
+        rm -r mesos-member mesos/{group.db,registry.}* mesos-marathon/* /etc/mesos-*/membership; cp -a ~/mesos-member .""")
+    assert "mesos group restore" in refusal(host, "start --alone --yes")
+    host.check("""mesos group restore --yes --work-dir=/var/lib/mesos registry.db
+        mesos group restore --yes --marathon --work-dir=/var/lib/mesos-marathon marathon.db""")
+    assert "--yes" in refusal(host, "start --alone")
+    host.check("mesos cluster start --alone --yes; systemctl reload mesos-master")
+    assert host.check("mesos machine list -q").split() == [host.name]
+    host.wait("squeue -h -j 1 -t R | grep .", "ann")
+    assert host.check(JOB) == pid
+    host.wait("mesos machine list | grep -w valid")
+    assert "has 2 masters" in victim.check("mesos cluster join " + host.check("mesos cluster token master -q"))
+
+
+def try_settings_that_would_fail_later(m1):
+    drop_in = "/etc/systemd/system/mesos-master.service.d/site.conf"
+    m1.check("mkdir /etc/systemd/system/mesos-master.service.d; echo MESOS_ZK=zk://z1:2181/mesos >/etc/site")
+    for path, text, words in (("/etc/mesos-slave/advertise_ip", "192.0.2.9", "--address=192.0.2.9"),
+                              ("/etc/mesos-master/advertise_port", "5055", "--advertise_port"),
+                              (drop_in, "[Service]\nEnvironment=MESOS_ZK=zk://z1:2181/mesos\n", "MESOS_ZK"),
+                              (drop_in, "[Service]\nEnvironmentFile=-/etc/site\n", "MESOS_ZK")):
+        m1.write(path, text)
+        m1.check("systemctl daemon-reload")
+        assert words in refusal(m1, "init")
+        m1.check("rm " + path)
+    m1.check("rm -r /etc/systemd/system/mesos-master.service.d; systemctl daemon-reload")
+    for flag in "--port=5051", "--service-port=8079":
+        assert "would both listen" in refusal(m1, "init " + flag)
+
+
+def try_the_operators_choices(m1):
+    m1.check("systemctl disable --now mesos-slave mesos-marathon; systemctl mask mesos-marathon; systemctl stop mesos-master")
+    m1.write("/etc/mesos-slave/membership", "/var/lib/mesos-member\n")
+    assert "mesos-slave is switched off" in m1.check("mesos cluster start")
+    assert read_states(m1) == ["active", "active", "inactive", "inactive"]
+    m1.check("systemctl unmask mesos-marathon; systemctl enable mesos-slave mesos-marathon; rm /etc/mesos-slave/membership")
+    m1.check("mesos cluster start")
+    assert read_states(m1) == ["active"] * 4
+
+
+DISKS = """mkdir -p /scratch /disk/mount /disk/path /var/lib/mesos/volumes; ln -s /scratch /var/lib/mesos/slaves
+    for disk in /scratch /disk/mount /var/lib/mesos/volumes; do mount -t tmpfs tmpfs $disk; mkdir $disk/lost+found; done"""
+
+
+def try_disks_of_their_own(m1):
+    sources = [{"type": kind.upper(), kind: {"root": "/disk/" + kind}} for kind in ("mount", "path")]
+    disks = [{"name": "disk", "type": "SCALAR", "scalar": {"value": 64}, "disk": {"source": source}} for source in sources]
+    m1.write("/etc/mesos-slave/resources", json.dumps(disks, indent=1))
+    m1.check(DISKS + "; mesos cluster init; mesos-execute --name=hello --command='echo data'")
+    m1.check("for disk in /disk/path /var/lib/mesos; do mkdir -p $disk/volumes/roles/a/b; done; touch /disk/mount/data")
+    assert "/disk/mount" in refusal(m1, "leave")
+    assert "/disk/mount" in m1.check("mesos cluster leave --yes")
+    m1.check("ls /scratch/.left-*/*/frameworks /var/lib/mesos/volumes/.left-*/roles/a/b /disk/path/left-*/volumes/roles/a/b")
+    assert "/disk/mount" in refusal(m1, "init")
+    m1.check("mv /disk/mount/data /root; mesos cluster init")
+
 
 def test_refusals_a_purge_and_leaving(lab):
     m1 = lab.boot("m1")
@@ -86,6 +151,7 @@ def test_refusals_a_purge_and_leaving(lab):
         m1.write(path, text)
         assert words in refusal(m1, "init")
         m1.check("rm " + path)
+    try_settings_that_would_fail_later(m1)
 
     # An open cluster, as after a boot.
     m1.check("touch /etc/mesos/zk; systemctl start mesos-master mesos-slave")
@@ -107,6 +173,7 @@ def test_refusals_a_purge_and_leaving(lab):
     assert "already a member" in refusal(m1, "init")
     m1.check("mesos-execute --name=hello --command='id -un'", "ann")
     assert m1.check("mesos task logs hello", "ann").splitlines()[-1] == "ann"
+    try_the_operators_choices(m1)
 
     # The keys and the state outlast a purge, and no daemon starts open on them.
     assert "keys stay" in m1.check("apt-get -q purge -y meseta")
@@ -119,3 +186,5 @@ def test_refusals_a_purge_and_leaving(lab):
     m1.check("mesos cluster leave --yes; ls /var/lib/mesos-member.left-*/master/key.pem; test ! -e /var/lib/mesos-member")
     assert read_states(m1) == ["inactive"] * 4
     assert m1.check("grep -rl 'mesos cluster' /etc/mesos* || true; ls /etc/systemd/system/*.wants | grep mesos || true") == ""
+    m1.check("systemctl stop web")
+    try_disks_of_their_own(m1)

@@ -49,7 +49,7 @@ def test_root_gives_the_files_to_the_folders_owner(secure):
     machine = Machine(secure, "owned")
     os.mkdir(machine.folder)
     os.chmod(machine.folder, 0o755)
-    os.chown(machine.folder, UIDS["eve"], UIDS["eve"])
+    os.chown(machine.folder, UIDS["eve"], 0)
     done = secure.run("admin", "sh", "-c", 'umask 077 && exec mesos cluster init "$@"', "sh", *machine.flags())
     assert done.returncode == 0, done.stderr
     found = {name: os.stat(machine.path(name)) for name in [*read_all(machine.folder), "master", "agent"]}
@@ -66,7 +66,8 @@ def test_root_gives_the_files_to_the_folders_owner(secure):
         machine.start_door()
     finally:
         os.close(folder)
-    assert os.stat(machine.path("door.sock")).st_uid == UIDS["eve"] and machine.door.stop() == 0
+    made = os.stat(machine.path("door.sock"))
+    assert (made.st_uid, made.st_gid) == (UIDS["eve"], UIDS["eve"]) and machine.door.stop() == 0
 
 
 def test_a_folder_that_users_cannot_enter_is_refused(secure):
@@ -202,6 +203,9 @@ def test_the_newcomer_checks_whom_it_joins_and_the_clock(secure):
 
 def test_a_master_removes_itself_or_stays(secure):
     removed, forced, orderly = (secure.join("master") for _ in range(3))
+    secure["m1"].door.stop()
+    assert "no majority" in leave(secure, secure["m1"]).stderr  # before the question, since tasks end after it
+    secure["m1"].start_door()
     secure["m1"].master.stop()
     try:
         for flags, status in ((), 3), (("--force",), 0):

@@ -25,6 +25,7 @@
 #include "proto/access.pb-c.h"
 
 enum { SERVICE_PORT = 8080, FURTHER_ADDRESSES_MAX = 8, TOKEN_SIZE_MAX = 8192 };
+enum { FURTHER_MASTERS = 2 }; // for the token that `init` prints
 
 // What the flags and the machine say, before anything is changed.
 struct plan {
@@ -218,11 +219,9 @@ int cli_cluster_start(struct cli *cli, struct error *err)
         r = membership_read_machine(MEMBERSHIP_OF_PACKAGE, &machine, err);
     if (r != 0)
         return err->code = CLI_ERROR_FAILED;
-    r = join_services_run(cli, "check", &machine, err);
-    if (r != 0)
-        return r;
-    bool is_master = machine.kind == MEMBER_KIND_MASTER;
-    return start_and_tell(cli, &machine, is_master ? "runs as a master" : "runs as an agent", err);
+    r = cli_has_flag(cli, "alone") ? join_go_on_alone(cli, &machine, err)
+                                   : join_services_run(cli, "check", &machine, err);
+    return r != 0 ? r : start_and_tell(cli, &machine, "has started its daemons", err);
 }
 
 // ---- init ----
@@ -306,6 +305,9 @@ static int tell_token(struct cli *cli, enum member_kind kind, const char *purpos
     Meseta__Access__NewToken wish = MESETA__ACCESS__NEW_TOKEN__INIT;
     struct json_tree *made;
     wish.kind = arena_strdup(cli->arena, member_kind_name(kind));
+    // Other users and sudo's log may see it. So it ends when the cluster has three masters.
+    wish.has_uses = kind == MEMBER_KIND_MASTER;
+    wish.uses = FURTHER_MASTERS;
     int r = cli_access_ask(cli, "POST", "/meseta/tokens", &wish.base, &made, err);
     if (r != 0)
         return cli_wrap(err, r,
@@ -322,8 +324,11 @@ static int tell_next_steps(struct cli *cli, struct error *err)
     if (r == 0)
         r = tell_token(cli, MEMBER_KIND_AGENT, "To add a machine that only runs tasks:", err);
     if (r == 0)
-        cli_print("\nKeep these tokens secret. They last a day; `mesos cluster token` makes more.\n"
-                  "To let a person in:\n  sudo mesos user add NAME\n");
+        cli_print(
+            "\nKeep these tokens secret. Where other users can log in, run `sudo mesos cluster "
+            "join -`,\nand paste the token then. They last a day, and the first admits two "
+            "masters.\n`mesos cluster token` makes more.\n\n"
+            "To let a person in:\n  sudo mesos user add NAME\n");
     return r;
 }
 

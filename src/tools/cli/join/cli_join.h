@@ -56,11 +56,19 @@ int join_services_run(struct cli *cli, const char *step, const struct member_mac
                       struct error *err);
 bool join_has_services(const char *folder); // whether that script has set its daemons up
 // Likewise, and waits until the agent is registered, and a master and its service have their votes.
-// `ret_voters` is of the smaller group, and 0 on an agent machine.
+// It skips those that are switched off. `ret_voters` is of the smaller group, and 0 without one.
 int join_services_start(struct cli *cli, const struct member_machine *machine, size_t *ret_voters,
                         struct error *err);
+// Waits until the member of a group at that port has its vote.
+int join_await_vote(struct cli *cli, const char *program, const char *host, uint16_t port,
+                    size_t *ret_voters, struct error *err);
 // Further requests go to the folder's cluster, with its master's key, whatever else is configured.
 int join_act_as_machine(struct cli *cli, const char *folder, struct error *err);
+
+// ---- after the loss of all masters (cli_join_alone.c) ----
+
+// Has this master lead alone, and removes the others. join_services_start does the rest.
+int join_go_on_alone(struct cli *cli, const struct member_machine *machine, struct error *err);
 
 // ---- the masters (cli_join_ask.c) ----
 

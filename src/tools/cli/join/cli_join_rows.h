@@ -56,7 +56,11 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
     {.name = "cluster start", \
      .summary = "Set up and start the daemons of a member machine.", \
      .help = "It is the second half of `init` and `join`. Use it if that half has failed, or after " \
-             "the package was purged and installed again. It restarts no daemon that runs.", \
+             "the package was purged and installed again. Without --alone, it restarts no daemon " \
+             "that runs. Those that you have switched off stay so.", \
+     .flags = {{0, "alone", NULL, "All masters were lost: begin with this one and its restored " \
+                                  "backup, and remove the others.", NULL, 0}, \
+               YES}, \
      .examples = {{"cluster start", "start what does not run, and wait until it takes part"}}, \
      .needs_no_master = true, \
      .run = cli_cluster_start}

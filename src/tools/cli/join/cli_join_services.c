@@ -94,8 +94,8 @@ static size_t count_voters(struct cli *cli, const struct address *member, struct
     return votes && json_tree_is_true(view, "has_quorum") ? count : 0;
 }
 
-static int await_vote(struct cli *cli, const char *program, const char *host, uint16_t port,
-                      size_t *ret_voters, struct error *err)
+int join_await_vote(struct cli *cli, const char *program, const char *host, uint16_t port,
+                    size_t *ret_voters, struct error *err)
 {
     struct address member;
     struct error why;
@@ -120,10 +120,11 @@ int join_services_start(struct cli *cli, const struct member_machine *m, size_t 
     if (r != 0 || m->kind != MEMBER_KIND_MASTER)
         return r;
     r = join_act_as_machine(cli, MEMBERSHIP_OF_PACKAGE, err);
-    if (r == 0)
-        r = await_vote(cli, "mesos-master", m->address, m->port, ret_voters, err);
-    if (r == 0)
-        r = await_vote(cli, "mesos-marathon", m->address, m->service_port, &services, err);
+    if (r == 0 && join_services_run(cli, "runs-master", m, err) == 0)
+        r = join_await_vote(cli, "mesos-master", m->address, m->port, ret_voters, err);
+    if (r != 0 || join_services_run(cli, "runs-marathon", m, err) != 0)
+        return r;
+    r = join_await_vote(cli, "mesos-marathon", m->address, m->service_port, &services, err);
     if (services < *ret_voters)
         *ret_voters = services;
     return r;

@@ -12,6 +12,7 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "cli/access/cli_access.h"
 #include "cli/join/cli_join.h"
 #include "cli/join/cli_join_rows.h"
@@ -58,6 +59,34 @@ static int bear(struct cli *cli, struct leaving *l, const char *outcome, struct 
     return 0;
 }
 
+// The leader would refuse this too, but only after the tasks have ended.
+static int check_majority(struct cli *cli, const struct member_machine *m, struct error *err)
+{
+    struct cli_request request = {.method = "GET", .target = "/members"};
+    const char *self = arena_printf(cli->arena, "%s:%u", m->address, m->port);
+    struct cli_answer answer;
+    struct json_tree *view;
+    if (cli_master_ask(cli, &request, &answer, err) != 0 ||
+        json_tree_read(cli->arena, answer.body, answer.size, &view, err) != 0)
+        return 0; // masters with ZooKeeper have no group
+    size_t voters = 0, answering = 0;
+    bool is_listed = false;
+    JSON_TREE_FOREACH (json_tree_get(view, "members"), one) {
+        if (text_is_equal_nocase(json_tree_text(one, "name"), self)) {
+            is_listed = true;
+        } else if (!text_is_equal(json_tree_text(one, "role"), "joining")) {
+            voters++;
+            answering += json_tree_is_true(one, "reachable");
+        }
+    }
+    if (!is_listed || answering > voters / 2)
+        return 0;
+    return error_set(err, CLI_ERROR_FAILED,
+                     "without it, %zu of %zu voters would answer, which is no majority. Start the "
+                     "other masters, or remove the lost ones with `mesos machine remove`",
+                     answering, voters);
+}
+
 // The leader counts the masters, since the roster is old if the door is down.
 static int ask_cluster(struct cli *cli, struct leaving *l, struct error *err)
 {
@@ -76,6 +105,8 @@ static int ask_cluster(struct cli *cli, struct leaving *l, struct error *err)
         l->duty = DUTY_NONE;
         return 0;
     }
+    if (r == 0)
+        r = check_majority(cli, &l->machine, err);
     return r == 0 ? 0 : bear(cli, l, "Nothing was changed", err);
 }
 
