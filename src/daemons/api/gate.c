@@ -421,6 +421,8 @@ const char *api_speak_for(struct http_request *r)
     if (!api_principal(r)->is_of_roster ||
         (!api_principal(r)->is_gone && roster_find_standing(roster, name).rank == RANK_UNLISTED))
         buf_puts(&value, IDENTITY_OF_FILE);
+    else if (identity_is_of_agent(api_principal(r)))
+        buf_puts(&value, IDENTITY_OF_AGENT);
     return arena_strdup(http_arena(r), value.data);
 }
 

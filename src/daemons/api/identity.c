@@ -19,9 +19,11 @@
 #define VIEW_FIRST (1u << 30) // above those of login.c
 
 enum proof {
-    PROOF_MASTER, // a master's key: its own, or that of the master which speaks for it
-    PROOF_KEY,    // the key of an agent or a laptop, or the key that has vouched
-    PROOF_SECRET, // the hash of a named login's secret
+    PROOF_MASTER,  // a master's key: its own, or that of the master which speaks for it
+    PROOF_KEY,     // the key of an agent or a laptop
+    PROOF_VOUCHER, // the key of the agent that has vouched
+    PROOF_HEARSAY, // the key of a master which says that an agent has vouched
+    PROOF_SECRET,  // the hash of a named login's secret
 };
 
 struct identity {
@@ -75,18 +77,26 @@ static bool still_counts(const struct roster *roster, const struct identity *one
     struct standing standing = roster_find_standing(roster, one->name);
     if (standing.rank != one->rank || !text_is_equal(standing.user, one->user))
         return false;
-    if (one->proof == PROOF_MASTER)
+    if (one->proof == PROOF_MASTER || one->proof == PROOF_HEARSAY)
         return roster_find_master(roster, one->hash) != NULL;
-    if (one->proof == PROOF_KEY)
+    if (one->proof == PROOF_KEY || one->proof == PROOF_VOUCHER)
         return !roster_is_revoked(roster, one->hash);
     const Meseta__Roster__Roster__Account *account = roster_find_account(roster, one->name);
     return account != NULL && text_is_equal(account->secret_hash, one->hash);
 }
 
-// Its streams stay when it becomes an admin. Not so if an agent may have vouched for it.
+bool identity_is_of_agent(const struct principal *who)
+{
+    if (!who->is_of_roster)
+        return false;
+    enum proof proof = ((const struct identity *)(const void *)who)->proof;
+    return proof == PROOF_VOUCHER || proof == PROOF_HEARSAY;
+}
+
+// Its streams stay when it becomes an admin. Not so if an agent has vouched for it.
 static void take_promotion(struct identities *all, struct identity *one)
 {
-    if (one->proof == PROOF_KEY || !rank_is_member_or_viewer(one->rank))
+    if (identity_is_of_agent(&one->base) || !rank_is_member_or_viewer(one->rank))
         return;
     if (roster_find_standing(all->roster, one->name).rank != RANK_ADMIN)
         return;
@@ -129,15 +139,24 @@ int identity_check_file_login(const struct roster *roster, const char *name, str
                      name);
 }
 
-static int check_person(const struct roster *roster, const struct tls_peer *peer, struct error *err)
+// `principal` is the name in a pass.
+static int check_account(const struct roster *roster, const char *principal, struct error *err)
 {
-    struct standing standing = roster_find_standing(roster, peer->name);
+    struct standing standing = roster_find_standing(roster, principal);
     if (standing.user == NULL || standing.rank == RANK_NONE)
-        return refuse_account(peer->name, err);
-    AUTO_FREE char *name = mem_strndup(peer->name, strcspn(peer->name, ":"));
+        return refuse_account(principal, err);
+    AUTO_FREE char *name = mem_strndup(principal, strcspn(principal, ":"));
     const Meseta__Roster__Roster__Account *account = roster_find_account(roster, name);
     if (account == NULL || account->secret_hash != NULL)
         return error_set(err, -EACCES, "'%s' is a named login, so no pass counts for it", name);
+    return 0;
+}
+
+static int check_person(const struct roster *roster, const struct tls_peer *peer, struct error *err)
+{
+    int r = check_account(roster, peer->name, err);
+    if (r < 0)
+        return r;
     if (roster_refuses_voucher(roster, peer->voucher))
         return error_set(err, -EACCES,
                          "Your machine no longer vouches for its users: work on a master, or ask "
@@ -161,15 +180,22 @@ int identity_check_standing(const struct roster *roster, const struct tls_peer *
     return strcmp(peer->kind, TLS_KIND_PERSON) == 0 ? check_person(roster, peer, err) : 0;
 }
 
+// She may have become an admin after an agent got her pass.
+static const struct principal *get_capped(struct identities *all, enum proof proof, const char *key,
+                                          const char *principal)
+{
+    bool is_admin = roster_find_standing(all->roster, principal).rank == RANK_ADMIN;
+    AUTO_FREE char *name = mem_printf("%s%s", principal, is_admin ? PRINCIPAL_MEMBER_SUFFIX : "");
+    return get(all, proof, key, name);
+}
+
 static const struct principal *find_person(struct identities *all, const struct tls_peer *peer)
 {
-    struct standing standing = roster_find_standing(all->roster, peer->name);
     if (roster_find_master(all->roster, peer->voucher) != NULL)
         return get(all, PROOF_MASTER, peer->voucher, peer->name);
-    // She may have become an admin after an agent got this pass.
-    bool is_capped = standing.rank == RANK_ADMIN && strcmp(peer->voucher, peer->key) != 0;
-    AUTO_FREE char *name = mem_printf("%s%s", peer->name, is_capped ? PRINCIPAL_MEMBER_SUFFIX : "");
-    return get(all, PROOF_KEY, peer->voucher, name);
+    if (strcmp(peer->voucher, peer->key) == 0)
+        return get(all, PROOF_KEY, peer->key, peer->name);
+    return get_capped(all, PROOF_VOUCHER, peer->voucher, peer->name);
 }
 
 const struct principal *identities_by_certificate(struct identities *all,
@@ -205,12 +231,19 @@ const struct principal *identities_by_master(struct identities *all, const struc
         return NULL;
     }
     bool is_of_file = text_ends_with(value, IDENTITY_OF_FILE);
-    size_t size = strlen(value) - (is_of_file ? strlen(IDENTITY_OF_FILE) : 0);
+    bool is_of_agent = text_ends_with(value, IDENTITY_OF_AGENT);
+    size_t size = strlen(value);
+    if (is_of_file || is_of_agent)
+        size -= strlen(is_of_file ? IDENTITY_OF_FILE : IDENTITY_OF_AGENT);
     AUTO_FREE char *name = NULL;
     if (size == 0 || text_percent_decode(value, size, false, &name) < 0) {
         error_set(err, -EACCES, API_FOR_HEADER " names nobody");
         return NULL;
     }
+    if (is_of_agent && check_account(all->roster, name, err) < 0)
+        return NULL;
+    if (is_of_agent)
+        return get_capped(all, PROOF_HEARSAY, peer->key, name);
     enum rank rank = roster_find_standing(all->roster, name).rank;
     int r = 0;
     if (rank == RANK_NONE || (rank == RANK_UNLISTED && !is_of_file))

@@ -14,6 +14,9 @@ struct identities;
 // Follows the name in API_FOR_HEADER if that is a login of a file. The receiver cannot tell, since
 // its roster may lack a new account, and only the ACLs limit such a login.
 #define IDENTITY_OF_FILE ";file"
+// Follows the name if only an agent has vouched for the person. The receiver's roster may already
+// have her as an admin.
+#define IDENTITY_OF_AGENT ";agent"
 
 // Both arguments must outlive the result.
 struct identities *identities_new(const struct roster *roster, const struct acls *acls);
@@ -27,6 +30,9 @@ int identity_check_standing(const struct roster *roster, const struct tls_peer *
                             struct error *err);
 // Refuses a login of a file whose name the roster lists. It would get that account's rank.
 int identity_check_file_login(const struct roster *roster, const char *name, struct error *err);
+
+// Whether only an agent has vouched for this person.
+bool identity_is_of_agent(const struct principal *who);
 
 // These return NULL and a sentence for the client if it does not count.
 const struct principal *identities_by_certificate(struct identities *all,
