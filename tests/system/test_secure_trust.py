@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import signal
 import ssl
 import subprocess
@@ -14,7 +15,8 @@ import pytest
 import harness
 from group import CALM
 from harness import PATIENCE, make_task, wait_for
-from test_secure_admin import ask_to_join, listed, make_request, openssl, refusal, wait_renewed
+from test_member_door import change_json
+from test_secure_admin import ask_to_join, listed, make_request, openssl, refusal, secret_of, wait_renewed
 
 pytestmark = pytest.mark.rest
 
@@ -178,17 +180,56 @@ def test_a_machine_that_a_restore_has_forgotten(secure, connect):
 def test_a_sites_authority_must_allow_the_machines_hosts(secure):
     secure.start(agents=0, people=())
     narrow = make_authority(secure, "narrow", "-addext", "nameConstraints=permitted;DNS:.corp.example,permitted;DNS:m1")
-    assert "may not sign for the host 'localhost'" in refusal(secure, "cluster", "authority", "replace", *narrow)
+    assert "'localhost' of the machine 'm1'" in refusal(secure, "cluster", "authority", "replace", *narrow)
     replace(secure, *make_authority(secure, "wide", "-addext", "nameConstraints=excluded;DNS:.other.example"))
-    wait_renewed(secure)
     token = secure.token("agent")
     answer = ask_to_join(secure, token, "n1", host="n1.other.example")
-    assert answer.status == 400 and "'n1.other.example'" in answer.text
+    assert answer.status == 400 and "'n1.other.example'" in answer.text and "--address" in answer.text
     assert secure.mesos("admin", "machine", "list", "-q") == "m1\n"
     assert ask_to_join(secure, token, "n1", host="n1.corp.example").status == 200
-    request = openssl(secure, "req", "-new", "-key", "n1.key", "-subj", "/CN=n1", "-addext", "subjectAltName=DNS:n1.other.example")
-    answer = secure.request("stranger", "POST", "/meseta/renew", {"request": request})
-    assert answer.status == 400 and "'n1.other.example'" in answer.text
+
+
+def hosts_in(secure, certificate):
+    with open(secure.cluster.path("seen.pem"), "w", encoding="ascii") as file:
+        file.write(certificate)
+    return re.findall(r"(?:DNS|Address):([^,\s]+)", openssl(secure, "x509", "-in", "seen.pem", "-noout", "-ext", "subjectAltName"))
+
+
+def test_what_a_sites_authority_forbids_is_left_out(secure):
+    secure.start(agents=0, people=())
+
+    def join(name, *hosts):
+        return secure.request("stranger", "POST", "/meseta/join", {"secret": secret_of(secure.token("agent")), "name": name, "hosts": hosts,
+                                                                   "requests": {"agent": make_request(secure, name + ".key")}})
+    assert join("n1", "10.0.0.1", "172.17.0.1").status == 200
+    ranges = "permitted;IP:10.0.0.0/255.255.255.0,permitted;IP:127.0.0.0/255.0.0.0"
+    replace(secure, *make_authority(secure, "site", "-addext", "nameConstraints=" + ranges))
+    joined = join("n2", "n2.example", "10.0.0.2", "172.18.0.1", "n2")
+    assert hosts_in(secure, joined.json()["certificates"]["agent"]) == ["n2.example", "10.0.0.2", "n2"]
+    assert "'10.0.1.3'" in join("n3", "n3.example", "10.0.1.3").text
+
+
+def test_a_machine_that_moves_beyond_a_sites_authority(secure):
+    """It keeps a valid certificate, as the list of machines says."""
+    secure.start(agents=0, people=())
+    machine = secure.join("agent")
+    replace(secure, *make_authority(secure, "site", "-addext", "nameConstraints=permitted;IP:127.0.0.0/255.255.255.0"))
+    change_json(machine.path("machine.json"), address="127.0.1.7")
+    door, path = machine.start_door(), machine.path("agent", "cert.pem")
+    wait_renewed(secure)
+    wait_for(lambda: secure.run("admin", "openssl", "verify", "-CAfile", secure.cluster.path("site.pem"), path).returncode == 0, 20,
+             door.read_log)
+    assert "the site's authority forbids" in door.read_log()
+
+
+def test_name_constraints_are_not_for_people(secure, connect):
+    secure.start(agents=0, people=())
+    names = "permitted;DNS:.corp.example,permitted;DNS:m1,permitted;DNS:localhost"
+    replace(secure, *make_authority(secure, "site", "-addext", "nameConstraints=" + names))
+    assert secure.request("admin", "POST", "/meseta/accounts", {"name": "ann.lee"}).status == 200
+    answer = secure.request("admin", "POST", "/meseta/pass", {"user": "ann.lee", "request": make_request(secure, "pass.key")})
+    assert answer.status == 200, answer.text
+    assert connect(show(secure, "pass.key", answer.json()["certificate"]))().json()["principal"] == "ann.lee"
 
 
 def test_a_master_gets_no_seat_before_the_leaders_folder_lists_it(secure):

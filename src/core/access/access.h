@@ -136,6 +136,12 @@ int access_find_holder(const struct access *a, const char *principal, const char
                        const Meseta__Access__Machine **ret_machine, struct error *err);
 void access_note_in_group(struct access *a, const char *name);
 
+// ---- hosts (names.c) ----
+
+// A machine needs its names and its first IP address. Its other addresses, such as those of
+// bridges, may be left out of its certificates.
+bool access_is_host_needed(const char *const *hosts, size_t index);
+
 // ---- people (accounts.c) ----
 
 // Adds an account, or changes its role. A named login gets `secret_hash` in either case.

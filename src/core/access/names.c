@@ -27,6 +27,22 @@ int access_check_name(const char *name, const char *what, size_t size_max, struc
                      name, what, size_max);
 }
 
+static bool is_address(const char *host)
+{
+    struct in6_addr ip;
+    return inet_pton(AF_INET, host, &ip) == 1 || inet_pton(AF_INET6, host, &ip) == 1;
+}
+
+bool access_is_host_needed(const char *const *hosts, size_t index)
+{
+    if (!is_address(hosts[index]))
+        return true;
+    for (size_t i = 0; i < index; i++)
+        if (is_address(hosts[i]))
+            return false;
+    return true;
+}
+
 char *access_spell_host(struct arena *arena, const char *host)
 {
     struct in6_addr ip;

@@ -20,7 +20,7 @@
 #define PATIENCE_NS (5 * NS_PER_S)
 #define PAUSE_MIN_NS (2 * NS_PER_S)
 #define PAUSE_MAX_NS (60 * NS_PER_S)
-#define NEW_AUTHORITY_NS (3 * NS_PER_S) // the machines spread their requests over this time
+#define NEW_AUTHORITY_NS (3 * NS_PER_S) // the agents spread their requests over this time
 
 enum { CLOCKS_APART_MAX_S = 60, ADDRESSES_MAX = 8 };
 
@@ -55,7 +55,6 @@ struct renewer {
     struct error lack;     // a new certificate lacks the machine's address
     int64_t lack_pause_ns; // until it asks for that again
     struct addresses seen; // at the last look
-    bool omits_seen;       // a site's authority may forbid one of them
     // The attempt.
     enum member_kind kind;
     bool has_new_roster;
@@ -129,7 +128,7 @@ void renewer_on_roster(struct renewer *n)
         if (roster_is_revoked(door->roster, facts.key))
             force(n, kind, 0); // the leader then says whether it is so
         else if (pki_verify(door->certificates[kind], signer, facts.issued, NULL) < 0)
-            force(n, kind, env_jitter(NEW_AUTHORITY_NS));
+            force(n, kind, kind == MEMBER_KIND_MASTER ? 0 : env_jitter(NEW_AUTHORITY_NS));
     }
 }
 
@@ -230,7 +229,8 @@ static int take_certificate(struct renewer *n, const char *certificate, struct e
     return 0;
 }
 
-// The leader leaves out an address that it lists for another machine, which may have yet to move.
+// The leader leaves out an address that it may not sign for, or lists for another machine. That
+// machine may have yet to move.
 static void check_address(struct renewer *n)
 {
     const struct door *door = n->door;
@@ -240,10 +240,11 @@ static void check_address(struct renewer *n)
         return;
     }
     bool is_new = n->lack.code == 0;
-    error_set(&n->lack, -1,
-              "The certificate lacks this machine's address %s, which another machine holds: see "
-              "`mesos machine list`",
-              door->machine.address);
+    error_set(
+        &n->lack, -1,
+        "The certificate lacks this machine's address %s, which another machine holds, or the "
+        "site's authority forbids: see `mesos machine list` and `mesos cluster authority`",
+        door->machine.address);
     if (is_new)
         log_warning("%s", n->lack.text);
     force(n, n->kind, n->lack_pause_ns);
@@ -338,7 +339,6 @@ static void on_result(void *ctx, const struct errand_result *result)
     n->errand = NULL;
     if (result->status == 0 && ask_stranger(n, result->location))
         return;
-    n->omits_seen = result->status == 400;
     if (result->status == 403)
         door_set_removed(n->door, true);
     if (result->status != 200) {
@@ -420,7 +420,7 @@ static void list_hosts(const struct renewer *n, struct pki_hosts *hosts)
         if (!is_ip || own_address_is_here(host))
             add_host(hosts, host);
     }
-    for (size_t i = 0; i < n->seen.count && !n->omits_seen; i++) {
+    for (size_t i = 0; i < n->seen.count; i++) {
         char text[INET_ADDRSTRLEN];
         add_host(hosts, inet_ntop(AF_INET, &n->seen.items[i].sin_addr, text, sizeof(text)));
     }

@@ -357,6 +357,9 @@ static int verify(X509 *certificate, X509 *authority, int purpose, int64_t now, 
         X509_STORE_CTX_set_purpose(context, purpose) != 1)
         return fail(err, "check a certificate");
     X509_STORE_CTX_set_flags(context, X509_V_FLAG_PARTIAL_CHAIN);
+    // Or name constraints would take a name such as "ann.lee" for a host.
+    X509_VERIFY_PARAM_set_hostflags(X509_STORE_CTX_get0_param(context),
+                                    X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
     X509_STORE_CTX_set_time(context, 0, (time_t)now);
     if (X509_verify_cert(context) != 1)
         return refuse(err, X509_verify_cert_error_string(X509_STORE_CTX_get_error(context)));
@@ -385,10 +388,14 @@ static bool limits_names(const X509 *authority)
     return X509_get_ext_by_NID(authority, NID_name_constraints, -1) >= 0;
 }
 
-// One trial covers many hosts. After a failure it covers half as many, to name the culprit.
-static int try_hosts(X509 *authority, EVP_PKEY *key, const char *const *hosts, size_t count,
-                     int64_t now, struct error *err)
+// One trial covers many hosts. After a failure it covers half as many, to find the culprit.
+static size_t find_forbidden(X509 *authority, EVP_PKEY *key, const char *const *hosts, size_t count,
+                             int64_t now)
 {
+    if (!limits_names(authority) || count == 0)
+        return count;
+    if (try_authority(authority, key, NULL, 0, now, NULL) < 0)
+        return count; // no host is to blame
     size_t step = TRIAL_HOSTS_MAX;
     for (size_t at = 0; at < count;) {
         size_t size = count - at < step ? count - at : step;
@@ -397,12 +404,23 @@ static int try_hosts(X509 *authority, EVP_PKEY *key, const char *const *hosts, s
         else if (size > 1)
             step = size / 2;
         else
-            return error_set(err, -EINVAL,
-                             "The site's authority may not sign for the host '%.80s': its name "
-                             "constraints must allow all names and addresses of the machines",
-                             hosts[at]);
+            return at;
     }
-    return 0;
+    return count;
+}
+
+// `ret_hosts` has room for all of the order's. Returns their number.
+static size_t list_allowed(X509 *authority, EVP_PKEY *key, const struct pki_order *order,
+                           const char **ret_hosts)
+{
+    size_t count = 0;
+    for (size_t at = 0; at < order->host_count; at++) {
+        size_t good =
+            find_forbidden(authority, key, order->hosts + at, order->host_count - at, order->now);
+        while (good-- > 0)
+            ret_hosts[count++] = order->hosts[at++];
+    }
+    return count;
 }
 
 int pki_issue(const char *authority_certificate, const char *authority_key,
@@ -420,20 +438,20 @@ int pki_issue(const char *authority_certificate, const char *authority_key,
                          "replace' on a master");
     if (order->now + order->lifetime_s < until)
         until = order->now + order->lifetime_s;
+    AUTO_FREE const char **hosts = mem_realloc_array(NULL, order->host_count + 1, sizeof(*hosts));
+    struct pki_order allowed = *order;
+    allowed.hosts = hosts;
+    allowed.host_count = list_allowed(issuer, key, order, hosts);
     OWNED(X509) *certificate = X509_new();
     if (!begin_certificate(certificate, X509_REQ_get0_pubkey(request),
                            order->now - PKI_CLOCK_SLACK_S, until) ||
-        !describe_member(certificate, issuer, order) || !sign(certificate, issuer, key))
+        !describe_member(certificate, issuer, &allowed) || !sign(certificate, issuer, key))
         return fail(err, "issue a certificate");
     if (limits_names(issuer) &&
-        verify(certificate, issuer, X509_PURPOSE_SSL_CLIENT, order->now, NULL) < 0) {
-        int r = try_hosts(issuer, key, order->hosts, order->host_count, order->now, err);
-        return r < 0
-                   ? r
-                   : error_set(err, -EINVAL,
-                               "The name constraints of the site's authority forbid the name '%s'",
-                               order->name);
-    }
+        verify(certificate, issuer, X509_PURPOSE_SSL_CLIENT, order->now, NULL) < 0)
+        return error_set(err, -EINVAL,
+                         "The name constraints of the site's authority forbid the name '%s'",
+                         order->name);
     *ret_certificate = print_certificate(certificate);
     return 0;
 }
@@ -538,15 +556,15 @@ int pki_make_authority(int64_t now, struct pki_authority *ret_authority, struct 
     return describe_authority(own, key, ret_authority, err);
 }
 
-int pki_try_hosts(const struct pki_authority *authority, const char *const *hosts, size_t count,
-                  int64_t now, struct error *err)
+size_t pki_find_forbidden_host(const struct pki_authority *authority, const char *const *hosts,
+                               size_t count, int64_t now)
 {
     OWNED(X509) *issuer = parse_certificate(authority->certificate);
     if (issuer == NULL || !limits_names(issuer))
-        return 0;
+        return count;
     OWNED(EVP_PKEY) *key = parse_key(authority->key);
-    return key != NULL ? try_hosts(issuer, key, hosts, count, now, err)
-                       : refuse(err, "the authority's key is damaged");
+    ERR_clear_error();
+    return key != NULL ? find_forbidden(issuer, key, hosts, count, now) : count;
 }
 
 int pki_check_authority(const char *certificate, const char *key, int64_t now,

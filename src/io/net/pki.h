@@ -52,9 +52,9 @@ int pki_make_authority(int64_t now, struct pki_authority *ret_authority, struct 
 // first certificate.
 int pki_check_authority(const char *certificate, const char *key, int64_t now,
                         struct pki_authority *ret_authority, struct error *err);
-// Returns -EINVAL, and names the host, if the authority's name constraints forbid one of these.
-int pki_try_hosts(const struct pki_authority *authority, const char *const *hosts, size_t count,
-                  int64_t now, struct error *err);
+// Returns the index of the first host that the authority's name constraints forbid, or `count`.
+size_t pki_find_forbidden_host(const struct pki_authority *authority, const char *const *hosts,
+                               size_t count, int64_t now);
 void pki_authority_free(struct pki_authority *authority);
 
 // ---- requests ----
@@ -85,7 +85,7 @@ struct pki_order {
     int64_t now, lifetime_s; // it never outlasts the authority
 };
 
-// Returns -EINVAL if the authority's name constraints forbid that certificate.
+// Leaves out the hosts that the authority's name constraints forbid.
 int pki_issue(const char *authority_certificate, const char *authority_key,
               const struct pki_order *order, char **ret_certificate, struct error *err);
 

@@ -58,6 +58,9 @@ static const char *find_problem(const struct trust *trust, X509 *certificate,
     CHECK(check != NULL && X509_STORE_CTX_init(check, trust->authorities, certificate, chain) == 1);
     X509_STORE_CTX_set_flags(check, X509_V_FLAG_PARTIAL_CHAIN);
     X509_STORE_CTX_set_purpose(check, purpose);
+    // Or name constraints would take a name such as "ann.lee" for a host.
+    X509_VERIFY_PARAM_set_hostflags(X509_STORE_CTX_get0_param(check),
+                                    X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
     bool is_good = X509_verify_cert(check) == 1;
     int code = X509_STORE_CTX_get_error(check);
     X509_STORE_CTX_free(check);

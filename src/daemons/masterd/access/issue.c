@@ -182,11 +182,21 @@ static void verify_newcomer(struct access_job *job)
 {
     const struct issue *issue = job->state;
     const Meseta__Access__Join *join = issue->body;
-    size_t count = join->n_hosts < PKI_HOSTS_MAX ? join->n_hosts : PKI_HOSTS_MAX;
+    const char *needed[PKI_HOSTS_MAX] = {0};
+    size_t count = 0;
     verify_requests(job);
-    if (job->result == 0 && job->authority.key != NULL)
-        job->result = pki_try_hosts(&job->authority, (const char *const *)join->hosts, count,
-                                    issue->began, &job->err);
+    if (job->result < 0 || job->authority.key == NULL)
+        return;
+    for (size_t i = 0; i < join->n_hosts && i < PKI_HOSTS_MAX; i++)
+        if (access_is_host_needed((const char *const *)join->hosts, i))
+            needed[count++] = join->hosts[i];
+    size_t at = pki_find_forbidden_host(&job->authority, needed, count, issue->began);
+    if (at < count)
+        job->result = error_set(&job->err, -EINVAL,
+                                "The site's authority may not sign for the host '%.80s': join with "
+                                "another --address or --name, or let an admin bring an authority "
+                                "whose name constraints allow it",
+                                needed[at]);
 }
 
 // A wrong secret costs one hash.

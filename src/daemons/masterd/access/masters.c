@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps the masters' group in step with the machines, and replaces the authority.
-//
-// A new master is first stored, so that the others learn its key. Then it is added to the group,
-// where it has no vote until it has caught up. A removed one leaves the group first, since that may
-// be refused.
+// Replaces the authority, and removes masters. A removed master leaves the group first, since that
+// may be refused.
 
 #include "api/understood.h"
 #include "masterd/access/shell.h"
@@ -12,15 +9,14 @@
 
 _Static_assert(ACCESS_MASTERS_MAX == GROUP_MEMBERS_MAX, "each master is a member of the group");
 
-enum { FOLDER_PATIENCE_S = 5 };
-
 // ---- the authority ----
 
 struct change {
     const Meseta__Access__Replace *wish; // NULL: the cluster makes an authority, and it is no wish
     const char *removed;                 // the master's name
     int64_t now;
-    const char **hosts; // of all machines, for a site's authority
+    const char **hosts;  // that the machines need, for a site's authority
+    const char **owners; // the name of each host's machine
     size_t host_count;
 };
 
@@ -36,6 +32,19 @@ static bool is_of_site(const struct change *change)
     return change->wish != NULL && change->wish->key != NULL;
 }
 
+static int check_hosts(struct access_job *job)
+{
+    const struct change *change = job->state;
+    size_t at =
+        pki_find_forbidden_host(&job->authority, change->hosts, change->host_count, change->now);
+    if (at == change->host_count)
+        return 0;
+    return error_set(&job->err, -EINVAL,
+                     "the new one may not sign for the host '%.80s' of the machine '%s'. Its name "
+                     "constraints must allow each machine's names and first address",
+                     change->hosts[at], change->owners[at]);
+}
+
 static void make_authority(struct access_job *job)
 {
     const struct change *change = job->state;
@@ -45,8 +54,7 @@ static void make_authority(struct access_job *job)
     else
         job->result = pki_make_authority(change->now, &job->authority, &job->err);
     if (job->result == 0)
-        job->result = pki_try_hosts(&job->authority, change->hosts, change->host_count, change->now,
-                                    &job->err);
+        job->result = check_hosts(job);
     if (job->result < 0)
         error_wrap(&job->err, job->result, "The authority stays as it is");
 }
@@ -108,10 +116,16 @@ static void list_hosts(struct access_job *job, struct change *change)
     MAP_FOREACH (machines, entry)
         count += ((const Meseta__Access__Machine *)entry->value)->n_hosts;
     change->hosts = arena_calloc(job->arena, count + 1, sizeof(*change->hosts));
+    change->owners = arena_calloc(job->arena, count + 1, sizeof(*change->owners));
     MAP_FOREACH (machines, entry) {
         const Meseta__Access__Machine *machine = entry->value;
-        for (size_t i = 0; i < machine->n_hosts; i++)
+        const char *name = arena_strdup(job->arena, machine->name);
+        for (size_t i = 0; i < machine->n_hosts; i++) {
+            if (!access_is_host_needed((const char *const *)machine->hosts, i))
+                continue;
+            change->owners[change->host_count] = name;
             change->hosts[change->host_count++] = arena_strdup(job->arena, machine->hosts[i]);
+        }
     }
 }
 
@@ -148,69 +162,8 @@ static void on_due_authority(struct access_job *job)
     access_job_end(job);
 }
 
-// ---- the group ----
-
-bool access_takes_masters(const struct master_access *s)
+void access_tend_authority(struct master_access *s)
 {
-    const struct master_server *server = s->server;
-    return replica_member(server->replica) != NULL || replica_election(server->replica) != NULL;
-}
-
-static bool is_in_group(const struct member *member, const char *address)
-{
-    struct group_status status;
-    member_status(member, &status);
-    for (size_t i = 0; i < status.member_count; i++)
-        if (strcmp(status.members[i].address, address) == 0)
-            return true;
-    return false;
-}
-
-static void on_added(void *ctx, int result, const struct error *err)
-{
-    struct master_access *s = ctx;
-    s->is_changing_group = false;
-    if (result < 0 && result != s->last_group_error)
-        log_warning("Cannot add a new master to the group yet: %s", err->text);
-    s->last_group_error = result;
-}
-
-// After a restart, this master knows only the keys in its folder. If it refused a voter's, the
-// group might never have a leader again, and only a leader brings a newer roster.
-static bool waits_for_folder(struct master_access *s, const Meseta__Access__Machine *machine)
-{
-    if (membership_folder_lists_master(machine->master->fingerprint)) {
-        s->folder_lag_s = 0;
-        return false;
-    }
-    if (++s->folder_lag_s == FOLDER_PATIENCE_S)
-        log_warning("The master '%s' gets no seat in the group until %s/" MEMBERSHIP_ROSTER
-                    " lists it: see whether mesos-door runs on this machine",
-                    machine->name, membership_folder());
-    return true;
-}
-
-static void add_to_group(struct master_access *s)
-{
-    struct member *member = replica_member(s->server->replica);
-    const Meseta__Roster__Roster *durable = roster_message(membership_roster());
-    for (size_t i = 0; i < durable->n_masters && !s->is_changing_group; i++) {
-        const Meseta__Access__Machine *machine =
-            map_get(access_table(s->core, ACCESS_MACHINES), durable->masters[i]->name);
-        if (machine == NULL || !machine->awaits_group)
-            continue;
-        if (member == NULL || is_in_group(member, machine->address)) {
-            access_note_in_group(s->core, machine->name);
-        } else if (!waits_for_folder(s, machine)) {
-            s->is_changing_group = true;
-            member_change(member, machine->address, NULL, on_added, s);
-        }
-    }
-}
-
-void access_tend_masters(struct master_access *s)
-{
-    add_to_group(s);
     if (s->is_making_authority || !access_wants_authority(s->core, access_now(s)))
         return;
     struct access_job *job = access_job_new(s, NULL, false);
@@ -258,8 +211,7 @@ static int check_removal(struct access_job *job, const char *name,
         return error_set(&job->err, -EAGAIN,
                          "Another change of the masters is under way: ask again");
     // This process would store the new authority's key, which its machine must not learn.
-    struct member *member = replica_member(s->server->replica);
-    bool hands_over = member != NULL && is_in_group(member, (*ret_machine)->address);
+    bool hands_over = access_has_seat(s, (*ret_machine)->address);
     if (self != NULL && strcmp(self->name, name) == 0 && !hands_over)
         return error_set(&job->err, -EPERM, "'%s' leads: stop its master, and ask the next leader",
                          name);
@@ -274,7 +226,7 @@ static void leave_group(struct access_job *job)
     const Meseta__Access__Machine *machine = NULL;
     if (job->result < 0 || check_removal(job, name, &machine) < 0) {
         access_job_refuse(job, name);
-    } else if (member != NULL && is_in_group(member, machine->address)) {
+    } else if (access_has_seat(s, machine->address)) {
         s->is_changing_group = true;
         member_change(member, NULL, machine->address, on_left_group, job);
     } else {

@@ -298,7 +298,8 @@ static void do_chores(struct timer *timer, struct instant now)
     if (s->server->failed || replica_must_wait(s->server->replica))
         return;
     access_tidy(s->core, access_now(s));
-    access_tend_masters(s);
+    access_tend_seats(s);
+    access_tend_authority(s);
     access_commit(s);
     warn_of_authority(s);
 }
@@ -408,6 +409,7 @@ void master_access_free(struct master_server *server)
         return;
     env_timer_cancel(server->env, &s->chores);
     access_jobs_free(s);
+    access_seats_free(s);
     access_roster_free(s);
     LIST_FOREACH (&s->commits, struct commit, link, commit)
         end_commit(commit, false);

@@ -41,11 +41,14 @@ struct master_access {
     size_t job_count, anonymous_count, running_count;
     struct map jobs_by_peer; // IP address -> the number of its anonymous jobs
 
-    // masters.c
+    // seats.c
+    struct map standbys; // address -> struct standby; only while a new master waits for its seat
     bool is_changing_group;
-    bool is_making_authority;
     int last_group_error;
-    unsigned folder_lag_s; // for so long, the folder's roster has lacked a new master
+    unsigned lag_s; // for so long, a folder's roster has lacked a new master
+
+    // masters.c
+    bool is_making_authority;
 };
 
 // ---- shell.c ----
@@ -106,11 +109,16 @@ void access_jobs_free(struct master_access *s);
 void access_roster_open(struct master_access *s);
 void access_roster_free(struct master_access *s);
 
+// ---- seats.c ----
+
+bool access_takes_masters(const struct master_access *s);
+bool access_has_seat(const struct master_access *s, const char *address); // in the masters' group
+void access_tend_seats(struct master_access *s); // adds a new master to the group; once a second
+void access_seats_free(struct master_access *s);
+
 // ---- masters.c ----
 
-// Adds a new master to the group, and replaces an old authority.
-void access_tend_masters(struct master_access *s);
-bool access_takes_masters(const struct master_access *s);
+void access_tend_authority(struct master_access *s); // replaces an old one
 void access_remove_master(struct master_access *s, struct http_request *r, const char *name);
 void access_replace(void *ctx, struct http_request *r);
 
