@@ -27,6 +27,7 @@ struct roster_group {
     struct timer timer;
     int64_t changed_at; // of a roster whose links are not cut yet; 0: there is none
     bool is_changing;
+    bool has_told_loss;
     struct error refusal; // the last one that was logged
 };
 
@@ -119,6 +120,25 @@ static bool is_left_of_two(const struct roster_group *g, const struct group_stat
     return false;
 }
 
+// Only a person may go on from here, since this member may lack committed changes.
+static void tell_loss(struct roster_group *g, const struct group_status *status)
+{
+    size_t staying = count_staying(status);
+    if (member_leader(g->member) != NULL) {
+        g->has_told_loss = false;
+        return;
+    }
+    if (g->has_told_loss || status->voter_count == 0 || staying > status->voter_count / 2)
+        return;
+    if (!is_in_roster(member_own_name(g->member)->text))
+        return;
+    g->has_told_loss = true;
+    log_warning("The services have no leader, since the roster lists only %zu of their %zu voters. "
+                "Start the services of all masters. If that does not help, go on from this one "
+                "with `mesos group recover --marathon %s`: see docs/groups.md",
+                staying, status->voter_count, member_own_name(g->member)->text);
+}
+
 static bool needs_grace(const struct roster_group *g, const struct group_status *status)
 {
     return g->has_services && member_leads(g->member) && find_stranger(status) != NULL &&
@@ -139,10 +159,14 @@ static void review(struct timer *timer, struct instant now)
     if (!g->has_services)
         return;
     env_timer_set(g->env, &g->timer, REVIEW_NS);
-    if (member_leads(g->member))
+    if (member_leads(g->member)) {
+        g->has_told_loss = false;
         change_members(g, &status);
-    else if (is_left_of_two(g, &status) && member_recover(g->member, NULL) == 0)
+    } else if (!is_left_of_two(g, &status)) {
+        tell_loss(g, &status);
+    } else if (member_recover(g->member, NULL) == 0) {
         log_warning("The other member was removed from the cluster, so this one goes on alone");
+    }
 }
 
 static void on_roster(struct membership_follower *follower)
