@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/membership.h"
 #include "replica/follow/master_list.h"
 #include "replica/member/member.h"
 #include "replica/member/roster_group.h"
@@ -174,6 +175,8 @@ static void respond_status(struct api_members *m, struct http_request *r)
     json_key_bool(&w, "has_quorum",
                   leader != NULL && !(member_leads(m->member) && member_must_wait(m->member)));
     json_key_bool(&w, "removed", status.is_removed);
+    if (membership_roster() != NULL)
+        json_key_u64(&w, "roster_version", roster_message(membership_roster())->version);
     json_key_u64(&w, "term", status.term);
     json_key_u64(&w, "commit_index", status.applied_index);
     json_key(&w, "members");

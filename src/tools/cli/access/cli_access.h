@@ -22,6 +22,12 @@ const char *cli_access_time(struct cli *cli, const struct json_tree *json, const
 int cli_access_read_seconds(struct cli *cli, const char *flag, protobuf_c_boolean *ret_is_given,
                             int64_t *ret_seconds, struct error *err);
 
+// ---- cli_spread.c ----
+
+// After a change of the roster, waits some seconds until the masters and services know it. Warns of
+// each that does not.
+void cli_access_await_roster(struct cli *cli);
+
 // ---- cli_machines.c ----
 
 // Removes a machine without a question, and says what has come of it.

@@ -125,14 +125,16 @@ static int check_keys(const char *user, struct error *err)
                      user);
 }
 
-// Agents and services hear of the account within a second, and the next command may need it there.
+// The next command may need the account. The agents are too many to ask, and get a second.
 static int add_account(struct cli *cli, const Meseta__Access__NewAccount *wish,
                        struct json_tree **ret_account, struct error *err)
 {
     int r = cli_access_ask(cli, "POST", path, &wish->base, ret_account, err);
-    if (r == 0)
-        sleep(1);
-    return r;
+    if (r != 0)
+        return r;
+    sleep(1);
+    cli_access_await_roster(cli);
+    return 0;
 }
 
 static int run_user_add(struct cli *cli, struct error *err)
@@ -206,13 +208,16 @@ static int run_user_remove(struct cli *cli, struct error *err)
     if (laptop != NULL)
         target = cli_access_query(cli, target, "laptop", laptop);
     int r = cli_access_ask(cli, "DELETE", target, NULL, &json, err);
-    if (r == 0 && laptop != NULL)
+    if (r != 0)
+        return r;
+    cli_access_await_roster(cli);
+    if (laptop != NULL)
         cli_done(cli, "laptop", laptop, "removed", "Removed the laptop %s of %s.", laptop, name);
-    else if (r == 0)
+    else
         cli_done(cli, "name", name, "removed",
                  "Removed the user %s. Work that was submitted goes on until an admin stops it.",
                  name);
-    return r;
+    return 0;
 }
 
 static int run_logins_remove(struct cli *cli, struct error *err)
@@ -222,11 +227,13 @@ static int run_logins_remove(struct cli *cli, struct error *err)
         cli_access_query(cli, cli_access_query(cli, path, "name", name), "is_login", "true");
     struct json_tree *json;
     int r = cli_access_ask(cli, "DELETE", target, NULL, &json, err);
-    if (r == 0)
-        cli_done(cli, "name", name, "removed",
-                 "Removed the login %s. Work that was submitted goes on until an admin stops it.",
-                 name);
-    return r;
+    if (r != 0)
+        return r;
+    cli_access_await_roster(cli);
+    cli_done(cli, "name", name, "removed",
+             "Removed the login %s. Work that was submitted goes on until an admin stops it.",
+             name);
+    return 0;
 }
 
 // ---- the commands ----

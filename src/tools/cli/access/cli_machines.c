@@ -59,7 +59,9 @@ static int confirm_removal(struct cli *cli, const char *name, struct error *err)
         bool is_master = json_tree_has(machine, "address");
         return cli_confirm(cli, err, "Remove the %s %s? Its tasks become unreachable%s.",
                            is_master ? "master" : "agent", name,
-                           is_master ? ", and the authority must change" : "");
+                           is_master ? ". The authority must change, which ends all people's "
+                                       "connections and `mesos task exec` commands"
+                                     : "");
     }
     return error_set(err, CLI_ERROR_NOT_FOUND, "There is no machine '%s': see `mesos machine list`",
                      name);
@@ -88,18 +90,25 @@ int cli_machine_remove(struct cli *cli, const char *name, struct error *err)
     if (r != 0)
         return r;
     const char *authority = json_tree_text(json, "authority");
-    cli_done(cli, "name", name, "removed", "Removed the machine %s.%s", name,
-             strcmp(authority, "replaced") == 0
-                 ? " The authority is new, and earlier tokens have ended."
-                 : "");
+    const char *more = "";
+    if (strcmp(authority, "kept") == 0)
+        cli_access_await_roster(cli);
+    if (strcmp(authority, "replaced") == 0)
+        more = arena_printf(cli->arena,
+                            " The authority is new, and the masters refuse earlier tokens. Delete "
+                            "those from your scripts, since %s could still answer them.",
+                            name);
+    cli_done(cli, "name", name, "removed", "Removed the machine %s.%s", name, more);
     cli_flush();
     if (strcmp(authority, "exposed") == 0)
-        fprintf(stderr,
-                "mesos: %s knows the key of your authority, and can still pose as any person or "
-                "agent. Nobody can join until you make an authority with a new key, and run: mesos "
-                "cluster authority replace "
-                "--certificate=FILE --key=FILE\n",
-                name);
+        fprintf(
+            stderr,
+            "mesos: %s knows the key of your authority, and can still pose as any person or "
+            "agent. Nobody can join until you make an authority with a new key, and run: mesos "
+            "cluster authority replace "
+            "--certificate=FILE --key=FILE\n"
+            "mesos: Delete earlier tokens from your scripts, since %s could still answer them\n",
+            name, name);
     return 0;
 }
 
@@ -118,6 +127,7 @@ static int run_vouch(struct cli *cli, struct error *err)
     int r = cli_access_ask(cli, "POST", path, &wish.base, &json, err);
     if (r != 0)
         return r;
+    cli_access_await_roster(cli);
     if (wish.may_vouch)
         cli_done(cli, "name", wish.name, "vouches", "%s vouches for its users.", wish.name);
     else

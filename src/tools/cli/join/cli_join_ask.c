@@ -16,11 +16,12 @@ enum {
     CLOCKS_APART_MAX_S = 60,
     ANSWER_MS = 20 * 1000,
     ELECTION_S = 30, // how long it waits for a leader
+    RENEWAL_S = 10,  // how long it waits for a master's certificate of a new authority
     PAUSE_US = 250 * 1000,
 };
 
 // What may come of asking one master, beside success and a final refusal.
-enum { TRY_ANOTHER = 1, TRY_LATER = 2 };
+enum { TRY_ANOTHER = 1, TRY_SOON = 2, TRY_LATER = 3 };
 
 // Without `body` it asks for the authorities.
 static int exchange(struct cli *cli, const struct address *master,
@@ -76,7 +77,7 @@ static int check_times(struct cli *cli, const struct join_token *token, const ch
     return 0;
 }
 
-// Returns TRY_ANOTHER with an error text if this is no master of the token's cluster.
+// Returns TRY_... with an error text if this is no master of the token's cluster.
 static int recognize(struct cli *cli, const struct join_token *token, const struct address *master,
                      struct tls_trust_options *ret_master, struct error *err)
 {
@@ -103,7 +104,8 @@ static int recognize(struct cli *cli, const struct join_token *token, const stru
                   "The master at %s does not have the token's authority. The token is for another "
                   "cluster, or the authority was replaced. Make a new one with %s",
                   name, join_name_token_maker(token->kind == MEMBER_KIND_PERSON));
-        return TRY_ANOTHER;
+        // A standby may lag. The leader cannot, so whoever else has that authority was removed.
+        return json_tree_is_true(answer, "leads") ? CLI_ERROR_DENIED : TRY_ANOTHER;
     }
     int64_t time = json_tree_integer(answer, "time");
     int r = check_times(cli, token, name, time, asked_at, err);
@@ -111,11 +113,12 @@ static int recognize(struct cli *cli, const struct join_token *token, const stru
         return r;
     *ret_master = (struct tls_trust_options){.authority = authority};
     if (exchange(cli, master, ret_master, NULL, &reply, err) < 0) {
+        bool may_renew = strstr(err->text, TLS_UNKNOWN_AUTHORITY) != NULL;
         cli_wrap(err, CLI_ERROR_DENIED,
                  "%s cannot prove that it is a master of the token's cluster. If it is one, see "
                  "whether its mesos-door runs",
                  name);
-        return TRY_ANOTHER;
+        return may_renew ? TRY_SOON : TRY_ANOTHER;
     }
     return 0;
 }
@@ -182,7 +185,7 @@ static int ask_all(struct cli *cli, const struct join_token *token, struct askin
             hope = r > hope ? r : hope;
         }
         *err = best;
-        if (hope != TRY_LATER || cli_now() - began > ELECTION_S)
+        if (hope == TRY_ANOTHER || cli_now() - began > (hope == TRY_SOON ? RENEWAL_S : ELECTION_S))
             return err->code;
         usleep(PAUSE_US);
     }

@@ -104,7 +104,8 @@ int join_await_vote(struct cli *cli, const char *program, const char *host, uint
     for (double began = cli_now(); (*ret_voters = count_voters(cli, &member, &why)) == 0;) {
         if (cli_now() - began > VOTE_S)
             return error_set(err, CLI_ERROR_UNREACHABLE,
-                             "%s has no vote in its group: %s. The other masters must reach %s:%u",
+                             "%s has no vote in its group: %s. The other masters must reach %s:%u, "
+                             "and their mesos-door must run",
                              program, why.text, host, port);
         usleep(PAUSE_US);
     }

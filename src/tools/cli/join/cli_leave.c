@@ -113,7 +113,11 @@ static int ask_cluster(struct cli *cli, struct leaving *l, struct error *err)
 static int confirm(struct cli *cli, const struct leaving *l, struct error *err)
 {
     return cli_confirm(
-        cli, err, "%s%s", l->is_last_master ? "This is the last master, so its cluster ends. " : "",
+        cli, err, "%s%s%s",
+        l->is_last_master ? "This is the last master, so its cluster ends. " : "",
+        l->duty == DUTY_REMOVE ? "The authority must change, which ends all people's connections "
+                                 "and `mesos task exec` commands. "
+                               : "",
         l->has_services ? "End this machine's tasks, stop its daemons, and set their state and "
                           "volumes aside?"
                         : "Set this machine's keys aside?");
