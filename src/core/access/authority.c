@@ -18,10 +18,21 @@ const Meseta__Access__Authority *access_signer(const struct access *a)
     return access_cluster(a)->authorities[0];
 }
 
+static int64_t find_pass_lifetime(const Meseta__Access__Cluster *cluster)
+{
+    int64_t lifetime = cluster->lifetime_seconds;
+    return lifetime < ACCESS_PASS_LIFETIME_S ? lifetime : ACCESS_PASS_LIFETIME_S;
+}
+
 int64_t access_pass_lifetime(const struct access *a)
 {
-    int64_t lifetime = access_cluster(a)->lifetime_seconds;
-    return lifetime < ACCESS_PASS_LIFETIME_S ? lifetime : ACCESS_PASS_LIFETIME_S;
+    return find_pass_lifetime(access_cluster(a));
+}
+
+bool access_is_just_renewed(const Meseta__Access__Cluster *cluster, const Meseta__Access__Key *key,
+                            int64_t now)
+{
+    return now <= key->renewed + find_pass_lifetime(cluster) / 5;
 }
 
 int access_check_lifetime(int64_t seconds, struct error *err)
@@ -148,9 +159,8 @@ static bool may_show(const struct access *a, const Meseta__Access__Key *key, con
         return false;
     if (strcmp(key->authority, authority) == 0)
         return now <= key->expires;
-    // The answer to its renewal may be lost, or its daemons may have yet to load the new file.
     return text_is_equal(key->former_authority, authority) &&
-           now <= key->renewed + access_pass_lifetime(a) / 5;
+           access_is_just_renewed(access_cluster(a), key, now);
 }
 
 size_t access_count_holders(const struct access *a, const char *authority, int64_t now)

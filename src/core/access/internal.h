@@ -51,6 +51,9 @@ char *access_spell_host(struct arena *arena, const char *host);
 
 // authority.c
 int64_t access_pass_lifetime(const struct access *a);
+// So long, the answer to the renewal may be lost, or the daemons may have yet to load the new file.
+bool access_is_just_renewed(const Meseta__Access__Cluster *cluster, const Meseta__Access__Key *key,
+                            int64_t now);
 void access_expose_authority(struct access *a);
 
 // tokens.c

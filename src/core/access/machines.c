@@ -55,6 +55,8 @@ static void note_certificate(Meseta__Access__Key *key, const Meseta__Access__Clu
     char *signer = cluster->authorities[0]->fingerprint;
     if (!text_is_equal(key->authority, signer))
         key->former_authority = key->authority;
+    else if (!access_is_just_renewed(cluster, key, now))
+        key->former_authority = NULL; // or each renewal would keep it trusted
     key->authority = signer;
     key->renewed = now;
     if (key->expires < now + cluster->lifetime_seconds)

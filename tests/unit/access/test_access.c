@@ -303,6 +303,18 @@ static void test_an_old_authority_stays_while_it_is_needed(void **state)
     assert_true(access_wants_authority(a, now + 3000LL * DAY));
 }
 
+static void test_later_renewals_keep_no_old_authority(void **state)
+{
+    (void)state;
+    OK(access_replace_authority(a, authority("second", false), false, now, &err));
+    for (now = START + 1; now <= START + 401; now += 200) {
+        OK(renew("master-1", NULL));
+        OK(renew("agent-1", NULL));
+        OK(renew("agent-a1", NULL));
+    }
+    assert_int_equal(tidy_at(START + 402), 1);
+}
+
 static void test_a_removed_master_takes_the_authority_with_it(void **state)
 {
     (void)state;
@@ -399,6 +411,7 @@ int main(void)
         TEST(test_only_a_masters_key_changes_its_hosts),
         TEST(test_a_removed_key_stays_revoked_while_its_certificates_last),
         TEST(test_an_old_authority_stays_while_it_is_needed),
+        TEST(test_later_renewals_keep_no_old_authority),
         TEST(test_a_removed_master_takes_the_authority_with_it),
         TEST(test_who_vouches_for_whom),
         TEST(test_a_removed_person_keeps_nothing),
