@@ -139,10 +139,11 @@ def login_headers(login):
 
 
 tls_context = None  # an ssl.SSLContext, while the cluster of the test speaks TLS (test_tls.py)
+plain_addresses = set()  # those that speak none even then: the ports of doors
 
 
 def open_connection(address, timeout):
-    if tls_context is None:
+    if tls_context is None or address in plain_addresses:
         return http.client.HTTPConnection(address, timeout=timeout * PATIENCE)
     return http.client.HTTPSConnection(address, timeout=timeout * PATIENCE, context=tls_context)
 

@@ -45,14 +45,18 @@ ROLES = {"ann": "member", "bob": "member", "ada": "admin", "vic": "viewer"}
 SETRESUID = {"x86_64": 117, "aarch64": 147}
 
 
+def become(uid):
+    """Gives this thread that effective uid. The C library's function would change all threads."""
+    assert ctypes.CDLL(None).syscall(SETRESUID[platform.machine()], -1, uid, -1) == 0
+
+
 def call_as(uid, function):
     """The result of function(), called by a thread with that effective uid. The sockets that it makes are that user's."""
     outcome = []
 
     def run():
         try:
-            # The C library's function would change all threads.
-            assert ctypes.CDLL(None).syscall(SETRESUID[platform.machine()], -1, uid, -1) == 0
+            become(uid)
             outcome.append((function(), None))
         except BaseException as error:
             outcome.append((None, error))
@@ -124,6 +128,7 @@ class Machine:
             self.door.address = "127.0.0.1:%d" % self.door.flags["master_port"]
             self.door.service_address = "127.0.0.1:%d" % self.door.flags["service_port"]
         self.door.flags.update(flags)
+        harness.plain_addresses.update((self.door.address, self.door.service_address))
         cluster.others.append(self.door.start().process)
 
         def serves():
@@ -375,6 +380,7 @@ class Secure:
 
     def close(self):
         harness.tls_context = None
+        harness.plain_addresses.clear()
         for door in (machine.door for machine in self.machines if machine.door and machine.door.is_running()):
             if door.stop() != 0:
                 self.cluster.complaints.append("%s ended badly:\n%s" % (door.name, door.read_log()))

@@ -136,6 +136,23 @@ class TestOneMaster:
         scheduler.teardown()
         assert end["state"] == "TASK_FAILED" and "403" in end["message"]
 
+    @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
+    def test_a_framework_outlives_its_door_but_not_its_scheduler(self, secure, door, number):
+        """It has no failover timeout."""
+        def find():
+            return next((one for one in secure.leader.state()["frameworks"] if one["id"] == scheduler.framework_id), {})
+
+        scheduler, task = secure.cluster.scheduler(door), harness.make_task("sleep 1000")
+        scheduler.launch(scheduler.wait_offer(), [task])
+        scheduler.wait_update(task["name"], "TASK_RUNNING")
+        door.stop(number)
+        wait_for(lambda: not find().get("connected"), what="the end of its stream")
+        secure["m1"].start_door()
+        again = secure.cluster.scheduler(door, **scheduler.framework)
+        assert [one["state"] for one in find()["tasks"]] == ["TASK_RUNNING"]
+        again.close()
+        wait_for(lambda: not find(), what="its end")
+
     def test_the_service(self, secure, door):
         address = door.service_address
         with socket.create_connection(("127.0.0.1", port_of(address)), 20 * PATIENCE) as events, events.makefile("rb") as lines:

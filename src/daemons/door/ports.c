@@ -295,7 +295,8 @@ struct relay_ports *relay_ports_new(struct door *door)
         .is_plain = true, .on_open = on_open, .on_closed = on_closed};
     struct relay_ports *ports = mem_zalloc(sizeof(*ports));
     ports->door = door;
-    ports->map = (struct relay_map){.env = door->env, .name = "The door", .roster = door->roster};
+    ports->map = (struct relay_map){
+        .env = door->env, .name = "The door", .roster = door->roster, .says_goodbye = true};
     ports->listen.run = on_listen_due;
     list_init(&ports->guests);
     ports->ports[RELAY_MASTER].number = (uint16_t)door->options->master_port;
@@ -312,6 +313,7 @@ struct relay_ports *relay_ports_new(struct door *door)
 
 void relay_ports_free(struct relay_ports *ports)
 {
+    ports->map.says_goodbye = false; // so the masters wait for the frameworks
     env_timer_cancel(ports->door->env, &ports->listen);
     for (enum relay_target target = 0; target < RELAY_TARGET_COUNT; target++)
         http_server_free(ports->ports[target].server);

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "masterd/internal.h"
 #include "model/validate.h"
+#include "net/goodbye.h"
 #include "net/http_origin.h"
 
 struct scheduler_stream {
@@ -64,7 +65,8 @@ static void on_stream_closed(void *ctx, struct http_stream *http)
                   f != NULL ? f->id : "?", f != NULL ? f->info->name : "not subscribed",
                   server->event_stream_size_max);
     }
-    if (http_stream_was_cut(http))
+    bool lost_its_door = http_stream_lacks_goodbye(http) && !http_stream_overflowed(http);
+    if (http_stream_was_cut(http) || lost_its_door)
         master_subscriber_cut(server->core, &stream->base.base, env_now(server->env));
     else
         master_subscriber_closed(server->core, &stream->base.base, env_now(server->env));

@@ -61,6 +61,7 @@ static void drop_request(struct conn *conn)
         return;
     r->conn = NULL;
     if (conn->phase == CONN_ANSWERING && r->stream.magic != 0) {
+        r->stream.has_later_input = conn->waiting.size > 0;
         if (r->stream.on_close != NULL)
             r->stream.on_close(r->stream.ctx, &r->stream);
     } else if (conn->phase == CONN_ANSWERING && conn->file == NULL && conn->blob == NULL) {

@@ -7,6 +7,7 @@
 // at the end of the turn.
 
 #include "net/http_client.h"
+#include "net/goodbye.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -388,6 +389,13 @@ void http_client_pause(struct http_client *c, bool is_paused)
     CHECK(c->magic == CLIENT_MAGIC);
     if (c->connected && c->transport != NULL)
         transport_read(c->transport, !is_paused);
+}
+
+void http_client_say_goodbye(struct http_client *c)
+{
+    CHECK(c->magic == CLIENT_MAGIC);
+    if (c->connected && c->transport != NULL)
+        (void)transport_write_now(c->transport, "\r\n", 2);
 }
 
 struct http_client *http_client_free(struct http_client *c)

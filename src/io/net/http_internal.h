@@ -33,6 +33,7 @@ struct http_stream {
     bool chunked; // false for HTTP/1.0, where closing ends the response
     bool overflowed;
     bool was_cut;
+    bool has_later_input;  // the client sent more after its request; set when the connection ends
     size_t queue_size_max; // 0: the server's default
     bool is_sized;
     uint64_t left; // bytes still to send, if is_sized

@@ -4,6 +4,7 @@
 
 #include <sys/socket.h>
 
+#include "net/goodbye.h"
 #include "net/http_server.h"
 #include "net/tls_trust.h"
 #include "net/transport_internal.h"
@@ -56,4 +57,10 @@ void http_server_close_peers(struct http_server *server,
 bool http_stream_was_cut(const struct http_stream *s)
 {
     return s->was_cut;
+}
+
+bool http_stream_lacks_goodbye(const struct http_stream *s)
+{
+    const struct http_request *r = CONTAINER_OF(s, struct http_request, stream);
+    return !s->has_later_input && http_get_header(r, GOODBYE_HEADER) != NULL;
 }

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/jitter.h"
+#include "net/goodbye.h"
 #include "net/http_client.h"
 #include "net/http_origin.h"
 #include "net/tls_trust.h"
@@ -64,18 +65,25 @@ static void forget_request(struct relay *p)
     buf_free(&p->held);
 }
 
+// Without the goodbye, a master would keep the framework of a scheduler that has ended.
+static void let_client_go(struct relay *p)
+{
+    if (p->call != NULL && p->map->says_goodbye)
+        http_client_say_goodbye(p->client);
+    disconnect(p);
+    forget_request(p);
+}
+
 static void on_abort(void *ctx, struct http_request *r)
 {
     (void)r;
-    disconnect(ctx);
-    forget_request(ctx);
+    let_client_go(ctx);
 }
 
 static void on_stream_closed(void *ctx, struct http_stream *s)
 {
     (void)s;
-    disconnect(ctx);
-    forget_request(ctx);
+    let_client_go(ctx);
 }
 
 static void hang_up(struct relay *p)
@@ -257,7 +265,7 @@ static size_t copy_request_headers(const struct http_request *r, struct http_hea
         "If-None-Match",  "Last-Event-ID",   "Meseta-Cluster",       "Mesos-Stream-Id",
         "Message-Accept", "Range",           "Message-Content-Type", "User-Agent",
     };
-    _Static_assert(ARRAY_COUNT(passed) <= HEADERS_MAX, "they fit");
+    _Static_assert(ARRAY_COUNT(passed) < HEADERS_MAX, "they fit, and one more");
     size_t count = 0;
     for (size_t i = 0; i < ARRAY_COUNT(passed); i++) {
         const char *value = http_get_header(r, passed[i]);
@@ -293,6 +301,8 @@ static void send_request(struct relay *p)
                                         .headers = headers,
                                         .header_count = copy_request_headers(p->request, headers),
                                         .timeout_ns = ANSWER_NS};
+    if (p->map->says_goodbye)
+        headers[options.header_count++] = (struct http_header){GOODBYE_HEADER, "1"};
     options.body = http_body(p->request, &options.body_size);
     buf_free(&p->held);
     buf_init(&p->held, HELD_SIZE_MAX);

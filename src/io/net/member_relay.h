@@ -23,6 +23,7 @@ struct relay_map {
     // A 401 loses its challenge, so a browser shows no prompt. A lost request gets a 502, since a
     // browser would repeat it after a closed connection.
     bool is_for_browsers;
+    bool says_goodbye;     // see goodbye.h; turn it off before the program closes its clients
     unsigned service_turn; // which service is tried first; add 1 to go to the next
 };
 
