@@ -25,6 +25,8 @@ class Refused(Exception):
 class Client(threading.Thread):
     """Launches short tasks and task groups, kills some, and reconciles what it has not heard of for a while."""
 
+    REFUSE_SECONDS = 0.5  # for an offer that it does not use
+
     def __init__(self, world, name, kind=Scheduler, count=8, **framework):
         super().__init__(name=name, daemon=True)
         self.world, self.kind, self.count = world, kind, count
@@ -160,7 +162,7 @@ class Client(threading.Thread):
             if operations:
                 self.call("ACCEPT", offer_ids=[offer["id"]], operations=operations, filters={"refuse_seconds": 0})
             else:
-                self.call("DECLINE", offer_ids=[offer["id"]], filters={"refuse_seconds": 0.5})
+                self.call("DECLINE", offer_ids=[offer["id"]], filters={"refuse_seconds": self.REFUSE_SECONDS})
 
     def choose(self, offer, room):
         """What to do with an offer in which so many tasks have room."""

@@ -146,8 +146,10 @@ def test_a_volume_is_closed_to_others(world):
     data = operations.volume("v", 10)
     before = [operations.reserve(operations.reserved(scalar("disk", 10))), operations.create(data)]
     end = operations.run(scheduler, scheduler.take_offer(), "echo %s >data/file" % SECRET, scalar("cpus", 0.1), data, before=before)
+    listed = [world.secure.request(who, "GET", "/tasks?volume_ids=true").text for who in ("bob", "ann")]
     scheduler.call("TEARDOWN")
     assert end["state"] == "TASK_FINISHED", end
+    assert ['"volume_ids":["v"]' in text for text in listed] == [True, False]
     path = os.path.join(world.agent.flags["work_dir"], "volumes", "roles", operations.ROLE, "v", "file")
     assert [SECRET in world.secure.run(who, "cat", path).stdout for who in ("bob", "ann")] == [True, False]
 
