@@ -18,7 +18,7 @@
 #include "env/program.h"
 #include "env/service.h"
 #include "first_process.h"
-#include "net/membership.h"
+#include "net/locking.h"
 #include "replica/replica.h"
 
 // Kept bytes pass the exec in a memory file. This variable has its descriptor.
@@ -97,6 +97,8 @@ static int run(const struct daemon_program *program, struct daemon_flags *flags,
         r = membership_start(env, flags->membership, program->kind, &flags->tls, err);
     else if (r == 0)
         r = tls_start(&flags->tls, true, err);
+    if (r == 0)
+        r = locking_start(env, err);
     if (r == 0) {
         env_on_signal(env, SIGHUP, on_hangup, env);
         r = program->run(env, flags, err);
@@ -105,6 +107,9 @@ static int run(const struct daemon_program *program, struct daemon_flags *flags,
         log_info("Starting again, as a standby");
         put_kept_bytes();
     }
+    if (r == 0 && locking_has_left())
+        r = REPLICA_RESTART;
+    locking_stop();
     membership_stop();
     env_free(env);
     env_log_close();

@@ -15,11 +15,13 @@
 #include <unistd.h>
 
 #include "agentd/daemon.h"
+#include "agentd/locking.h"
 #include "base/buf.h"
 #include "base/log.h"
 #include "container/isolation.h"
 #include "daemon_main.h"
 #include "flag_check.h"
+#include "net/locking.h"
 
 // It was started to end its tasks, and was stopped before that. mesos-init-wrapper must know.
 static bool is_interrupted;
@@ -43,8 +45,11 @@ static int run(struct env *env, struct daemon_flags *flags, struct error *err)
     if (all->give_back || all->dry_run)
         return agent_daemon_hand_over(env, all, err);
     struct agent_daemon *daemon = NULL;
+    if (flags->membership != NULL && locking_is_in_place(flags->membership))
+        agent_locking_find_children();
     int r = agent_daemon_new(env, all, &daemon, err);
     if (r == 0) {
+        agent_locking_start(daemon);
         env_watch_turns(env);
         env_on_end_signal(env, SIGTERM, on_signal, daemon);
         env_on_end_signal(env, SIGINT, on_signal, daemon);
@@ -55,6 +60,7 @@ static int run(struct env *env, struct daemon_flags *flags, struct error *err)
         r = service_run(env, agent_daemon_describe, daemon);
         is_interrupted = r == 0 && agent_is_last(daemon) && !daemon->agent->has_ended;
     }
+    agent_locking_stop();
     agent_daemon_free(daemon);
     return r;
 }
@@ -98,6 +104,8 @@ int main(int argc, char *argv[])
     struct daemon_program program = {"mesos-agent", agent_program_name(), .kind = TLS_KIND_AGENT,
                                      .run = run};
     program.table_count = agent_flags_tables(&program.tables);
+    if (locking_folder() != NULL)
+        daemon_keep_command(argc, argv);
     int status = daemon_main(&program, r, &err, &flags.daemon, argc, argv);
     return is_interrupted ? EX_TEMPFAIL : status;
 }

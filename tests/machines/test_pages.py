@@ -11,7 +11,7 @@ import pages
 
 # The variants that this file does not run. .ci/run has the README's commands as its own, and test_install_page.py runs the others.
 ELSEWHERE = {"README.md": {"clone"}, "docs/install.md": {"clone", "archive", "services", "rpm"},
-             "docs/groups.md": set(), "docs/security.md": set()}
+             "docs/groups.md": set(), "docs/security.md": set(), "docs/locking.md": set()}
 on_each_debian = pytest.mark.parametrize("release", disks.RELEASES)
 
 

@@ -136,6 +136,7 @@ COMMANDS = {
     # Nobody gets through these, and the error says why. Only root may do the first five to its machine, so `agent` does not try.
     "cluster init": (ROOT, "--no-start --membership FOLDER", "already a member"),
     "cluster join": (ROOT, "TOKEN --no-start --membership FOLDER", "already a member"),
+    "cluster lock": (ROOT, "--yes --membership FOLDER", "has not joined in place"),
     "cluster start": (ROOT, "", "no membership|root"), "cluster leave": (ROOT, "--yes --membership FOLDER", "denied|root"),
     "group restore": (ROOT, "BACKUP --yes --work-dir WORK_DIR", "denied|still serve"),
     "login": (set(), "TOKEN", "not a person"), "logout": (set(), "", "belongs to a machine"),

@@ -38,6 +38,8 @@ struct access *access_free(struct access *a); // NULL is fine; returns NULL
 int access_load(struct access *a, const char *key, const void *value, size_t size,
                 struct error *err);
 int access_loaded(struct access *a, struct error *err);
+// Copies all records of `from`, as changes.
+void access_adopt(struct access *a, const struct access *from);
 
 // `value` is NULL for a deletion, and valid during the call.
 typedef void access_change_fn(void *ctx, const char *key, const void *value, size_t size);

@@ -197,6 +197,13 @@ int access_loaded(struct access *a, struct error *err)
     return 0;
 }
 
+void access_adopt(struct access *a, const struct access *from)
+{
+    for (int table = 0; table < ACCESS_TABLE_COUNT; table++)
+        MAP_FOREACH (&from->tables[table], entry)
+            access_put(a, (enum access_table)table, entry->key, entry->value);
+}
+
 // The version follows the clock, so that a restored registry does not repeat one.
 static void raise_version(struct access *a, int64_t now)
 {

@@ -18,7 +18,7 @@
 #include "env/become.h"
 #include "env/env.h"
 #include "env/machine.h"
-#include "net/membership.h"
+#include "net/locking.h"
 #include "parent.h"
 #include "replica/replica.h"
 
@@ -64,6 +64,7 @@ static void add_places(const struct account_needs *needs, const struct daemon_fl
     add_place(CLERK_AUDIT_LOG, flags->audit_log);
     // The agent's key is not for this daemon.
     add_file(CLERK_INPUT, flags->membership, MEMBERSHIP_ROSTER);
+    add_file(CLERK_INPUT, locking_folder(), MEMBERSHIP_ROSTER);
     add_file(CLERK_INPUT, flags->membership, TLS_KIND_MASTER "/" MEMBERSHIP_KEY);
     add_file(CLERK_INPUT, flags->membership, TLS_KIND_MASTER "/" MEMBERSHIP_CERTIFICATE);
     if (needs->takes_founding)

@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "base/variables.h"
 #include "env/machine.h"
-#include "net/membership.h"
+#include "net/locking.h"
 
 #define ROW(member, type, text, options, help)                                                     \
     FLAG_ROW(struct daemon_flags, member, #member, NULL, type, text, options, help)
@@ -141,6 +141,18 @@ static const char *find_contradiction(const struct tls_settings *tls)
     return NULL;
 }
 
+// A cluster that is locked in place needs its own TLS until the very moment of the lock.
+static void drop_former_tls(struct tls_settings *tls)
+{
+    char **const files[] = {&tls->cert_file, &tls->key_file, &tls->ca_file, &tls->ca_dir};
+    for (size_t i = 0; i < ARRAY_COUNT(files); i++)
+        mem_free(TAKE_PTR(*files[i]));
+    tls->enabled = true;
+    tls->support_downgrade = tls->require_client_cert = false;
+    tls->enable_tls_v1_0 = tls->enable_tls_v1_1 = false;
+    mem_free(TAKE_PTR(tls->ciphers)); // they may be for keys of RSA
+}
+
 int daemon_flags_read_member_tls(struct daemon_flags *flags, const bool *tls_given,
                                  char *const environment[], struct error *err)
 {
@@ -151,6 +163,8 @@ int daemon_flags_read_member_tls(struct daemon_flags *flags, const bool *tls_giv
     flags->tls.enabled = flags->tls.enabled || !tls_given[0];
     flags->tls.is_of_member = true;
     int r = tls_settings_read(&flags->tls, tls_given, environment, err);
+    if (r == 0 && locking_is_in_place(flags->membership))
+        drop_former_tls(&flags->tls);
     const char *why = r == 0 ? find_contradiction(&flags->tls) : NULL;
     if (why != NULL)
         return error_set(err, -EINVAL,
@@ -170,7 +184,7 @@ static int close_realms(const struct flag_table *table, const bool *given,
             strcmp(row->name, "authenticate_http_executors") == 0)
             continue;
         bool *is_on = (bool *)((char *)flags + row->offset);
-        if (given[i] && !*is_on)
+        if (given[i] && !*is_on && !locking_is_in_place(flags->membership))
             return error_set(err, -EINVAL,
                              "With --membership everybody must log in, so --%s cannot be false. "
                              "Leave it out",
@@ -203,10 +217,12 @@ char *const *daemon_flags_add_masters(struct arena *arena, const char *prefix, i
 
 void daemon_flags_take_masters(char **master)
 {
-    if (membership_roster() == NULL || !text_is_equal(*master, DAEMON_MASTERS_OF_ROSTER))
+    const struct roster *roster =
+        membership_roster() != NULL ? membership_roster() : locking_roster();
+    if (roster == NULL || !text_is_equal(*master, DAEMON_MASTERS_OF_ROSTER))
         return;
     mem_free(*master);
-    *master = membership_list_masters(membership_roster());
+    *master = membership_list_masters(roster);
 }
 
 // ---- parsing ----
@@ -223,6 +239,7 @@ int daemon_flags_parse(const struct flag_table tables[DAEMON_TABLE_COUNT],
     r = flags_check_missing(
         &tables[DAEMON_TABLE_MISSING], size, flags,
         given + tables[DAEMON_TABLE_SHARED].count + tables[DAEMON_TABLE_OWN].count, err);
+    locking_put_off(&flags->membership);
     bool is_ip_given = flags->ip != NULL;
     take_ip(environment, "LIBPROCESS_IP", &flags->ip);
     take_ip(environment, "LIBPROCESS_ADVERTISE_IP", &flags->advertise_ip);

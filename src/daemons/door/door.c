@@ -13,7 +13,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "door/internal.h"
-#include "net/membership.h"
+#include "door/locksmith.h"
 #include "net/tls_context.h"
 #include "replica/follow/list_watch.h"
 
@@ -45,9 +45,19 @@ static void on_leader(void *ctx, const struct address *leader)
     relay_ports_on_leader(door->ports);
 }
 
+static bool waits_for_lock(const struct door *door)
+{
+    return door->locksmith_address.port != 0 && roster_message(door->roster)->is_locking;
+}
+
 static void watch_masters(struct door *door)
 {
     const Meseta__Roster__Roster *message = roster_message(door->roster);
+    if (waits_for_lock(door)) {
+        door->has_leader = true;
+        door->leader = door->locksmith_address;
+        return;
+    }
     struct master_list masters = {0};
     for (size_t i = 0; i < message->n_masters; i++) {
         struct address address;
@@ -117,13 +127,15 @@ int door_take_roster(struct door *door, struct roster *roster, const char *text,
     }
     AUTO_FREE char *former = membership_list_masters(door->roster);
     AUTO_FREE char *masters = membership_list_masters(roster);
+    bool ends_waiting = waits_for_lock(door) && !roster_message(roster)->is_locking;
+    door->has_leader = door->has_leader && !ends_waiting;
     roster_replace(door->roster, roster);
     mem_free(door->roster_text);
     door->roster_text = mem_strdup(text);
     log_info("The roster has version %" PRIu64 ", and the masters %s",
              roster_message(door->roster)->version, masters);
     saver_save(door->saver, SAVE_ROSTER);
-    if (strcmp(former, masters) != 0)
+    if (strcmp(former, masters) != 0 || ends_waiting)
         watch_masters(door);
     renewer_on_roster(door->renewer);
     passes_on_roster(door->passes);
@@ -210,6 +222,8 @@ static int read_folder(struct door *door, struct error *err)
         r = read_kind(door, MEMBER_KIND_AGENT, err);
     if (r == 0 && door->machine.kind == MEMBER_KIND_MASTER)
         r = read_kind(door, MEMBER_KIND_MASTER, err);
+    if (r == 0 && locking_is_in_place(folder))
+        r = locking_read_locksmith(folder, &door->locksmith_address, err);
     if (r == 0 && chdir(folder) < 0)
         r = error_errno(err, -errno, "Failed to enter '%s'", folder);
     return r < 0 ? r : make_trusts(door, door->roster, err);
@@ -231,6 +245,7 @@ int door_new(struct env *env, const struct door_options *options, struct door **
         return r;
     }
     log_info("This is the door of %s, at %s", door->machine.name, door->machine.address);
+    door->locksmith = locksmith_new(env, &door->locksmith_address);
     door->saver = saver_new(door);
     door->passes = passes_new(door);
     door->follower = follower_new(door);
@@ -245,6 +260,7 @@ void door_free(struct door *door)
 {
     door_socket_close(door);
     if (door->saver != NULL) {
+        locksmith_free(door->locksmith);
         list_watch_free(door->watch);
         relay_ports_free(door->ports);
         renewer_free(door->renewer);
@@ -271,10 +287,12 @@ enum service_state door_describe(void *ctx, struct buf *out)
     const struct door *door = ctx;
     const char *const troubles[] = {
         door->is_removed ? DOOR_REMOVED_TEXT : NULL,
+        locksmith_trouble(door->locksmith),
         saver_trouble(door->saver),
         renewer_trouble(door->renewer),
         follower_trouble(door->follower),
         relay_ports_trouble(door->ports),
+        waits_for_lock(door) ? "This machine stays open until `mesos cluster lock`" : NULL,
     };
     for (size_t i = 0; i < ARRAY_COUNT(troubles); i++) {
         if (troubles[i] != NULL) {

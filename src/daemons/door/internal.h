@@ -31,6 +31,8 @@ struct door {
     bool has_leader;
     struct address leader; // the last one that was known
 
+    struct address locksmith_address; // port 0: the machine has not joined in place
+    struct locksmith *locksmith;
     struct list_watch *watch;
     struct saver *saver;
     struct follower *follower;

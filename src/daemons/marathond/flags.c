@@ -12,7 +12,7 @@
 #include "marathond/asker.h"
 #include "marathond/pieces.h"
 #include "model/cluster_id.h"
-#include "net/membership.h"
+#include "net/locking.h"
 
 #define ROW(member, type, text, options, help)                                                     \
     FLAG_ROW(struct marathon_flags, member, #member, NULL, type, text, options, help)
@@ -470,7 +470,8 @@ static int read_member_tls(struct marathon_flags *f, const bool *given, char *co
         return error_set(err, -EINVAL,
                          "With --membership, --ssl_keystore_path would replace the machine's own "
                          "certificate. Leave it out");
-    if (f->http_tls != NULL && strcmp(f->http_tls, "required") != 0)
+    if (f->http_tls != NULL && strcmp(f->http_tls, "required") != 0 &&
+        !locking_is_in_place(f->daemon.membership))
         return error_set(err, -EINVAL,
                          "With --membership the port speaks only TLS, so --http_tls must be "
                          "'required'. Leave it out");
@@ -575,6 +576,7 @@ int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const arg
     hide_secrets(argc, argv);
     if (r != 0)
         return r;
+    locking_put_off(&flags->daemon.membership);
     const bool *missing = given + tables[TABLE_OWN].count + tables[TABLE_LOG].count;
     size_t first_tls =
         tables[TABLE_OWN].count + tables[TABLE_LOG].count + tables[TABLE_MISSING].count;

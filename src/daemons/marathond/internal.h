@@ -243,3 +243,7 @@ void name_server_free(struct marathon_server *server);
 
 // ---- zones.c ----
 void zones_load(struct marathon *core);
+
+// ---- locking.c ----
+
+void server_add_locking(struct marathon_server *server); // for `mesos cluster lock`

@@ -513,6 +513,7 @@ static int listen_for_requests(struct marathon_server *server, struct error *err
                                                       .touch = touch,
                                                       .ctx = server});
     api_router_set_check(server->router, check_request, server);
+    server_add_locking(server);
     int r = api_router_allow_origins(server->router, flags->allowed_origins, err);
     if (r == 0)
         r = api_router_set_gate(server->router, &gate, err);

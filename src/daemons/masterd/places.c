@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "net/membership.h"
+#include "net/locking.h"
 #include "replica/registry_id.h"
 
 static int check_durable(const struct master_flags *f, const struct replica_options *o,
@@ -119,7 +119,8 @@ struct cluster_claim master_place_find_former(const struct master_flags *flags)
 void master_place_take_roster(struct master_flags *flags)
 {
     struct replica_options *place = &flags->place;
-    if (membership_roster() == NULL || describe(flags).is_in_memory)
+    if (membership_roster() == NULL || locking_own_address() != NULL ||
+        describe(flags).is_in_memory)
         return;
     if (place->members == NULL && place->zk == NULL && !place->leaves_group)
         place->members = membership_list_masters(membership_roster());

@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "base/fd.h"
 #include "base/mem.h"
+#include "net/locking.h"
 #include "net/tls_session.h"
 
 enum { PEM_SIZE_MAX = 1 << 20 };
@@ -22,7 +23,7 @@ static bool has_roster(const char *folder)
     return access(path, F_OK) == 0;
 }
 
-char *membership_find(char *const environment[])
+static char *find_folder(char *const environment[])
 {
     const char *named = tls_find_variable(environment, MEMBERSHIP_VARIABLE);
     if (named != NULL)
@@ -32,6 +33,12 @@ char *membership_find(char *const environment[])
     if (own != NULL && has_roster(own))
         return TAKE_PTR(own);
     return has_roster(MEMBERSHIP_OF_PACKAGE) ? mem_strdup(MEMBERSHIP_OF_PACKAGE) : NULL;
+}
+
+char *membership_find(char *const environment[])
+{
+    AUTO_FREE char *folder = find_folder(environment);
+    return folder != NULL && !locking_is_waiting(folder) ? TAKE_PTR(folder) : NULL;
 }
 
 int membership_read_roster(const char *folder, struct roster **ret_roster, struct error *err)

@@ -32,6 +32,7 @@ net_lib = static_library('meseta-net', files(
     'http_text.c',
     'laptop.c',
     'link.c',
+    'locking.c', 'locking_daemon.c',
     'door_pass.c', 'membership.c', 'membership_client.c', 'membership_daemon.c', 'membership_files.c',
     'masters_ask.c',
     'member_relay.c',

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "agentd/executors/stream.h"
+#include "agentd/locking.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -40,6 +41,8 @@ struct habits {
     pid_t pid;
     char **environment;
 };
+
+static const char *judge_for_lock(const struct agent_daemon *d, const struct habits *h);
 
 // ---- the note ----
 
@@ -73,7 +76,9 @@ void agent_survivors_note(struct agent_daemon *d, struct http_request *r,
         .socket = agent_sockets_find(d, r),
         .authority = authority.data,
         .certificate = certificate.data,
+        .executor = e,
     };
+    agent_locking_note(e, judge_for_lock(d, &h));
 #define PUT(name)                                                                                  \
     if (h.name != NULL)                                                                            \
         buf_printf(&note, #name "=%s%c", h.name, '\0');
@@ -255,6 +260,24 @@ static const char *judge(struct agent_daemon *d, const struct habits *h, struct 
     return judge_tls(d, h, arena);
 }
 
+// Foresees what `judge` will say once `mesos cluster lock` has made this agent a member.
+static const char *judge_for_lock(const struct agent_daemon *d, const struct habits *h)
+{
+    const struct tls_settings *tls = &d->flags->daemon.tls;
+    bool speaks_tls = h->authority != NULL;
+    if (h->follows != NULL)
+        return NULL;
+    if (h->token == NULL && h->executor->info->type == MESOS__V1__EXECUTOR_INFO__TYPE__DEFAULT)
+        return "it has no token to start and kill tasks with";
+    if (h->socket != NULL)
+        return NULL;
+    if ((!speaks_tls || h->token == NULL) && has_own_network(h->executor))
+        return "it has a network of its own, and lacks TLS or a token";
+    if (speaks_tls && (tls->verify_server_cert || tls->require_client_cert))
+        return "it may trust only the present authority";
+    return NULL;
+}
+
 static void admit(struct agent_daemon *d, struct agent_executor *e, const struct habits *h)
 {
     struct error err;
@@ -294,6 +317,8 @@ int agent_survivors_admit(struct agent_daemon *d, struct error *err)
                       h->executor->id, h->executor->framework->id, (int)h->pid, why);
             locked_out++;
         }
+        if (h->pid != 0)
+            agent_locking_note(h->executor, judge_for_lock(d, h));
         running += h->pid != 0;
         // An environment may be large, so keep only what admit() needs.
         *h = (struct habits){.follows = arena_strdup(arena, h->follows),

@@ -120,7 +120,9 @@ static void put_word(const Meseta__Access__Token *token, struct join_token *word
     member_kind_parse(token->kind, &word->kind);
     word->expires = token->expires;
     text_format(word->authority, sizeof(word->authority), "%s", token->authority);
-    text_format(word->masters, sizeof(word->masters), "%s", masters);
+    const char *locksmith = locking_own_address(); // first, and the masters for the time after it
+    text_format(word->masters, sizeof(word->masters), "%s%s%s", locksmith != NULL ? locksmith : "",
+                locksmith != NULL ? "," : "", masters);
     join_token_put(word, out);
 }
 

@@ -142,6 +142,8 @@ static void serve_authorities(void *ctx, struct http_request *r)
     json_array_close(&w);
     json_key_i64(&w, "time", access_now(s));
     json_key_u64(&w, "version", roster->version);
+    if (s->is_in_place)
+        json_key_bool(&w, "is_locking", roster->is_locking);
     json_key_bool(&w, "leads", s->server->recovered);
     put_masters(&w, roster);
     json_object_close(&w);

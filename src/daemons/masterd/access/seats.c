@@ -80,7 +80,8 @@ void access_seats_free(struct master_access *s)
 bool access_takes_masters(const struct master_access *s)
 {
     const struct master_server *server = s->server;
-    return replica_member(server->replica) != NULL || replica_election(server->replica) != NULL;
+    return replica_member(server->replica) != NULL || replica_election(server->replica) != NULL ||
+           locking_own_address() != NULL;
 }
 
 // Returns false if no member has that address.

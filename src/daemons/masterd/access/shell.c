@@ -23,7 +23,8 @@ int64_t access_now(const struct master_access *s)
 
 static const char no_authority[] =
     "The registry has no authority, so nobody can join or renew: restore a backup of it, or let "
-    "the master lead on which 'mesos cluster init' has run";
+    "the master lead on which 'mesos cluster init' has run. After --in-place, run 'mesos "
+    "cluster lock' there";
 
 bool access_require_leader(struct master_access *s, struct http_request *r)
 {
@@ -345,7 +346,10 @@ void master_access_begin(struct master_server *server)
     if (membership_roster() == NULL)
         return;
     if (access_cluster(s->core) == NULL && s->founding == NULL) {
-        log_error("%s", no_authority);
+        if (s->is_in_place)
+            log_warning("The registry has no authority until `mesos cluster lock` has ended");
+        else
+            log_error("%s", no_authority);
         return;
     }
     if (access_cluster(s->core) == NULL) {
@@ -394,6 +398,7 @@ int master_access_open(struct master_server *server, struct error *err)
     list_init(&s->queue);
     list_init(&s->anonymous_queue);
     access_roster_open(s);
+    access_locking_open(s);
     if (membership_roster() == NULL)
         return 0;
     api_router_add(server->router, access_roster_routes, s);

@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "masterd/access/secure.h"
-#include "net/membership.h"
+#include "net/locking.h"
 #include "net/pki.h"
 #include "wire/wire.h"
 
@@ -34,6 +34,9 @@ struct master_access {
     struct list waiting;      // for another roster
     struct list woken;        // to be answered
     struct env_hook wake;
+
+    // locking.c
+    bool is_in_place; // the folder was made with --in-place
 
     // jobs.c
     struct list jobs;
@@ -121,6 +124,10 @@ void access_seats_free(struct master_access *s);
 void access_tend_authority(struct master_access *s); // replaces an old one
 void access_remove_master(struct master_access *s, struct http_request *r, const char *name);
 void access_replace(void *ctx, struct http_request *r);
+
+// ---- locking.c ----
+
+void access_locking_open(struct master_access *s);
 
 // ---- admin.c ----
 

@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "cli/cli_parts.h"
+#include "cli/join/cli_in_place.h"
 
 static bool is_open_cluster(struct cli *cli)
 {
@@ -28,8 +29,11 @@ int cli_access_ask(struct cli *cli, const char *method, const char *target,
                                   .content_type = body != NULL ? "application/json" : NULL,
                                   .body = text.data,
                                   .body_size = text.size};
-    int r = cli_master_ask(cli, &request, &answer, err);
-    if (r != 0 && (answer.status == 404 || answer.status == 405) && is_open_cluster(cli))
+    const char *folder = in_place_find_waiting(cli);
+    int r = folder != NULL ? in_place_ask_locksmith(cli, folder, &request, &answer, err)
+                           : cli_master_ask(cli, &request, &answer, err);
+    if (r != 0 && folder == NULL && (answer.status == 404 || answer.status == 405) &&
+        is_open_cluster(cli))
         return error_set(err, CLI_ERROR_FAILED,
                          "This is no secure cluster: its master runs without --membership. See "
                          "`mesos help cluster init`");

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/access/cli_access.h"
+#include "cli/join/cli_in_place.h"
 
 enum { PATIENCE_S = 5, CONNECT_MS = 1000, ANSWER_MS = 3000, PAUSE_US = 100 * 1000 };
 
@@ -57,6 +58,8 @@ void cli_access_await_roster(struct cli *cli)
 {
     struct json_tree *roster;
     struct error ignored; // an admin may have just removed herself
+    if (in_place_find_waiting(cli) != NULL)
+        return; // no daemon goes by the roster yet
     if (cli_access_ask(cli, "GET", "/meseta/roster", NULL, &roster, &ignored) != 0)
         return;
     int64_t version = json_tree_integer(roster, "version");

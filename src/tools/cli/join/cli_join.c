@@ -18,6 +18,7 @@
 #include "base/text_file.h"
 #include "cli/access/cli_access.h"
 #include "cli/cli_parts.h"
+#include "cli/join/cli_in_place.h"
 #include "cli/join/cli_join_rows.h"
 #include "cli/join/founding.h"
 #include "env/own_address.h"
@@ -145,7 +146,9 @@ static int make_plan(struct cli *cli, const struct join_token *token, struct pla
         r = join_folder_check(plan->folder, token != NULL ? token->authority : NULL, err);
     if (r == 0)
         r = join_folder_check_mode(plan->folder, err);
-    return r < 0 ? r : find_names(cli, token != NULL ? token->masters : NULL, plan, err);
+    if (r == 0)
+        r = find_names(cli, token != NULL ? token->masters : NULL, plan, err);
+    return r < 0 ? r : in_place_adapt(cli, m, plan->hosts, &plan->host_count, err);
 }
 
 // ---- the daemons ----
@@ -165,7 +168,8 @@ static int check_services(struct cli *cli, const struct plan *plan, struct error
     if (cli_has_flag(cli, "no-start"))
         return 0;
     int r = require_usual_folder(plan->folder, err);
-    return r != 0 ? r : join_services_run(cli, "check", &plan->machine, err);
+    const char *step = cli_has_flag(cli, "in-place") ? "check-in-place" : "check";
+    return r != 0 ? r : join_services_run(cli, step, &plan->machine, err);
 }
 
 static void tell_margin(const struct cli *cli, size_t voters)
@@ -201,6 +205,8 @@ static int finish(struct cli *cli, const struct plan *plan, const char *what, st
     if (!m->address_is_given && host_is_loopback(m->address))
         fputs("mesos: This machine has no network address, so no other machine can reach it\n",
               stderr);
+    if (cli_has_flag(cli, "in-place"))
+        return in_place_start(cli, plan->folder, m, err);
     if (!cli_has_flag(cli, "no-start"))
         return start_and_tell(cli, m, what, err);
     cli_say(cli, "%s, at %s, %s. Start mesos-door%s and mesos-agent with --membership=%s", m->name,
@@ -219,6 +225,8 @@ int cli_cluster_start(struct cli *cli, struct error *err)
         r = membership_read_machine(MEMBERSHIP_OF_PACKAGE, &machine, err);
     if (r != 0)
         return err->code = CLI_ERROR_FAILED;
+    if (locking_is_in_place(MEMBERSHIP_OF_PACKAGE) && !cli_has_flag(cli, "alone"))
+        return in_place_start(cli, MEMBERSHIP_OF_PACKAGE, &machine, err);
     r = cli_has_flag(cli, "alone") ? join_go_on_alone(cli, &machine, err)
                                    : join_services_run(cli, "check", &machine, err);
     return r != 0 ? r : start_and_tell(cli, &machine, "has started its daemons", err);
@@ -286,13 +294,15 @@ static int found(const struct plan *plan, const struct join_folder *folder,
 
 static int make_first_folder(struct cli *cli, const struct plan *plan, struct error *err)
 {
-    struct founding_options options = {0};
+    struct founding_options options = {.is_locking = cli_has_flag(cli, "in-place")};
     int r = read_founding_flags(cli, &options, err);
     if (r < 0)
         return r;
     struct join_folder folder;
     bool is_begun = false;
     r = join_folder_open(&folder, plan->folder, MEMBER_KIND_MASTER, err);
+    if (r == 0)
+        r = in_place_note(cli, &folder, &plan->machine, NULL, err);
     if (r == 0)
         r = found(plan, &folder, &options, &is_begun, err);
     join_folder_close(&folder, !is_begun);
@@ -342,7 +352,10 @@ int cli_cluster_init(struct cli *cli, struct error *err)
         r = make_first_folder(cli, &plan, err);
     if (r == 0)
         r = finish(cli, &plan, "is the first master of a new cluster", err);
-    return r != 0 || cli_has_flag(cli, "no-start") ? r : tell_next_steps(cli, err);
+    if (r != 0 || cli_has_flag(cli, "no-start"))
+        return r;
+    return cli_has_flag(cli, "in-place") ? in_place_tell_next_steps(cli, err)
+                                         : tell_next_steps(cli, err);
 }
 
 // ---- join ----
@@ -438,6 +451,8 @@ static int make_further_folder(struct cli *cli, const struct plan *plan,
         r = put_request(plan, &folder, token, &request, err);
     if (r == 0)
         r = join_ask(cli, token, request.data, &answer, &may_be_admitted, err);
+    if (r == 0)
+        r = in_place_note(cli, &folder, &plan->machine, token, err);
     if (r == 0)
         r = take_admission(cli, plan, &folder, answer, err);
     join_folder_close(&folder, !may_be_admitted);

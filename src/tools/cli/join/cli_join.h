@@ -37,6 +37,9 @@ int join_folder_fill(const struct join_folder *folder, const struct member_machi
 // With `undo`, it removes what join_folder_open has made.
 void join_folder_close(struct join_folder *folder, bool undo);
 
+// Renames the folder, and says so (cli_leave.c).
+int join_set_folder_aside(struct cli *cli, const char *folder, struct error *err);
+
 // ---- the token (cli_join.c) ----
 
 // Takes it from the command's word, from standard input or from --token-file.

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/text.h"
-#include "cli/join/cli_join.h"
+#include "cli/join/cli_in_place.h"
 #include "replica/follow/master_list.h"
 
 enum {
@@ -109,6 +109,8 @@ static int recognize(struct cli *cli, const struct join_token *token, const stru
     }
     int64_t time = json_tree_integer(answer, "time");
     int r = check_times(cli, token, name, time, asked_at, err);
+    if (r == 0)
+        r = in_place_check_cluster(cli, answer, err);
     if (r < 0)
         return r;
     *ret_master = (struct tls_trust_options){.authority = authority};

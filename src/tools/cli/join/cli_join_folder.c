@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/join/cli_join.h"
+#include "net/locking.h"
 
 const char *join_folder_find(const struct cli *cli)
 {
@@ -165,6 +166,10 @@ int join_folder_fill(const struct join_folder *folder, const struct member_machi
 
 void join_folder_close(struct join_folder *folder, bool undo)
 {
+    if (undo && folder->is_key_new[MEMBER_KIND_MASTER]) {
+        remove_file(folder, LOCKING_FILE);
+        (void)unlinkat(folder->fd, LOCKING_STATE, AT_REMOVEDIR);
+    }
     for (enum member_kind kind = 0; kind < MEMBER_KIND_PERSON; kind++) {
         if (undo && folder->is_key_new[kind]) {
             AUTO_FREE char *key = mem_printf("%s/key.pem", member_kind_name(kind));

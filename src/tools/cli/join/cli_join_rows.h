@@ -9,6 +9,7 @@
 int cli_cluster_init(struct cli *cli, struct error *err);
 int cli_cluster_join(struct cli *cli, struct error *err);
 int cli_cluster_start(struct cli *cli, struct error *err);
+int cli_cluster_lock(struct cli *cli, struct error *err);
 int cli_cluster_leave(struct cli *cli, struct error *err);
 
 // clang-format off
@@ -20,6 +21,8 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
     {0, "service-port", "PORT", "The port of this machine's mesos-marathon. Default: 8080.", NULL, 0}, \
     {0, "membership", "DIR", "With --no-start: the folder for this machine's keys. Default: " \
                              "MESOS_MEMBERSHIP, or /var/lib/mesos-member.", NULL, CLI_FILE}, \
+    {0, "in-place", NULL, "This machine is in a running cluster, which is to be locked with its " \
+                          "tasks. See `mesos help cluster lock`.", NULL, 0}, \
     {0, "no-start", NULL, "Only make the folder, and start no daemon.", NULL, 0}
 
 #define CLI_CLUSTER_INIT \
@@ -27,8 +30,10 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
      .summary = "Make this machine the first master of a secure cluster.", \
      .help = "It makes the cluster's authority and this machine's keys, starts the daemons under " \
              "systemd, and prints the tokens for further machines. On a machine that is in a " \
-             "cluster, also an open one, it refuses and changes nothing.", \
+             "cluster, it refuses and changes nothing. For an open one, give --in-place.", \
      .flags = {CLI_MEMBER_FLAGS, \
+               {0, "locksmith-port", "PORT", "With --in-place: where the other machines join, until " \
+                                             "the lock. Default: 5052.", NULL, 0}, \
                {0, "certificate-life", "DURATION", "How long the certificates of machines last. " \
                                                    "Default: 30days; at least 1mins.", NULL, 0}, \
                {0, "authority-cert", "FILE", "The certificate of your site's own authority, as PEM.", \
@@ -64,6 +69,23 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
      .examples = {{"cluster start", "start what does not run, and wait until it takes part"}}, \
      .needs_no_master = true, \
      .run = cli_cluster_start}
+
+#define CLI_CLUSTER_LOCK \
+    {.name = "cluster lock", \
+     .summary = "Lock a running cluster, whose machines have joined in place.", \
+     .help = "First run `init --in-place` on one master, and `join --in-place` on all other machines. " \
+             "Then run this on the first. It refuses while a daemon would stay open, or a task would " \
+             "be lost. Otherwise all daemons restart as a secure cluster. It fails, and names them, " \
+             "if any is not locked afterwards. You can type it again at any time.", \
+     .flags = {YES, \
+               {0, "check", NULL, "Only say what is in the way, or what is still open.", NULL, 0}, \
+               {0, "wait", "DURATION", "How long to wait for the daemons. Default: 90secs.", NULL, 0}, \
+               {0, "undo", NULL, "Before the lock: take this machine's `--in-place` back.", NULL, 0}, \
+               {0, "membership", "DIR", "The folder that was made with --no-start.", NULL, CLI_FILE}}, \
+     .examples = {{"cluster lock --check", "see which machines have yet to join"}, \
+                  {"cluster lock", "lock the cluster"}}, \
+     .needs_no_master = true, \
+     .run = cli_cluster_lock}
 
 #define CLI_CLUSTER_LEAVE \
     {.name = "cluster leave", \

@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/access/cli_access.h"
-#include "cli/join/cli_join.h"
+#include "cli/join/cli_in_place.h"
 #include "cli/join/cli_join_rows.h"
 
 // What the cluster needs, so that it forgets this machine.
@@ -123,7 +123,7 @@ static int confirm(struct cli *cli, const struct leaving *l, struct error *err)
                         : "Set this machine's keys aside?");
 }
 
-static int set_folder_aside(struct cli *cli, const char *folder, struct error *err)
+int join_set_folder_aside(struct cli *cli, const char *folder, struct error *err)
 {
     time_t now = time(NULL);
     struct tm tm = {0};
@@ -152,7 +152,7 @@ static int leave(struct cli *cli, struct leaving *l, struct error *err)
                  err);
     if (r == 0 && l->has_services)
         r = join_services_run(cli, "leave", NULL, err);
-    return r == 0 && l->is_member ? set_folder_aside(cli, l->folder, err) : r;
+    return r == 0 && l->is_member ? join_set_folder_aside(cli, l->folder, err) : r;
 }
 
 static void tell(const struct cli *cli, const struct leaving *l)
@@ -169,6 +169,10 @@ int cli_cluster_leave(struct cli *cli, struct error *err)
 {
     struct leaving l = {.folder = join_folder_find(cli)};
     AUTO_CLOSE int lock_fd = -1;
+    if (locking_is_waiting(l.folder))
+        return error_set(err, CLI_ERROR_FAILED,
+                         "This machine waits for `mesos cluster lock`. First take that back with "
+                         "`mesos cluster lock --undo`, which ends no task");
     read_folder(&l);
     bool is_of_package = strcmp(l.folder, MEMBERSHIP_OF_PACKAGE) == 0;
     if (!l.is_member && !is_of_package)

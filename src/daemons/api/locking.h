@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the daemons share while they wait for `mesos cluster lock` (net/locking.h).
+
+#pragma once
+
+#include "api/api.h"
+#include "net/locking.h"
+
+// If this daemon waits, it gives it that part and the route LOCKING_READY_PATH.
+void api_locking_add(struct api_router *router, const struct locking_part *part);
+// The master's machine that has this address, by any of its names. With `of_service`, the port is
+// that of its service. NULL: the roster has none.
+const Meseta__Roster__Roster__Master *api_locking_find_machine(const char *address,
+                                                               bool of_service);

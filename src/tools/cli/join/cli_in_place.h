@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Locking a running cluster in place (net/locking.h): what `init --in-place` and `join --in-place`
+// do otherwise, and `mesos cluster lock`.
+
+#pragma once
+
+#include "cli/join/cli_join.h"
+#include "net/locking.h"
+
+// ---- a machine joins (cli_in_place.c) ----
+
+// Fits a master's plan to the daemons that run here. `hosts` has room for PKI_HOSTS_MAX.
+int in_place_adapt(struct cli *cli, struct member_machine *machine, const char **hosts,
+                   size_t *host_count, struct error *err);
+// Refuses a master's /meseta/authority if its cluster does not suit the command's flags.
+int in_place_check_cluster(const struct cli *cli, const struct json_tree *answer,
+                           struct error *err);
+// Writes or removes LOCKING_FILE, before the folder is filled. `token` is NULL for `init`.
+int in_place_note(struct cli *cli, const struct join_folder *folder,
+                  const struct member_machine *machine, const struct join_token *token,
+                  struct error *err);
+// Starts the door, and restarts the daemons that run, unless the command has --no-start.
+int in_place_start(struct cli *cli, const char *folder, const struct member_machine *machine,
+                   struct error *err);
+int in_place_tell_next_steps(struct cli *cli, struct error *err);
+int in_place_undo(struct cli *cli, const char *folder, struct error *err);
+
+// A GET to a daemon that may still be open, with the TLS that it had before.
+int in_place_ask_open(struct cli *cli, const struct address *address, const char *target,
+                      struct cli_answer *ret_answer, struct error *err);
+// The member's folder, if the admin's commands must go to its locksmith. Else NULL.
+const char *in_place_find_waiting(const struct cli *cli);
+// Like cli_master_ask, but with the master's key of the folder.
+int in_place_ask_locksmith(struct cli *cli, const char *folder, struct cli_request *request,
+                           struct cli_answer *ret_answer, struct error *err);
+
+// ---- before the lock (cli_lock_check.c) ----
+
+// Appends a line to `obstacles` for each thing that the lock would miss or break, and one to
+// `notes` for each that it would shut out without a loss. It asks the locksmith and all daemons.
+int lock_check(struct cli *cli, const char *folder, struct buf *obstacles, struct buf *notes,
+               struct error *err);
+// The locksmith's newest roster.
+int lock_fetch_roster(struct cli *cli, const char *folder, struct roster **ret_roster,
+                      struct error *err);

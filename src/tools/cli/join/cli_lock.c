@@ -1,0 +1,292 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos cluster lock`. It keeps nothing itself, so it goes on from wherever the last one ended:
+//
+//   check -> the locksmith clears `is_locking` -> its records go to the secure leader -> report
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/join/cli_in_place.h"
+#include "cli/join/cli_join_rows.h"
+
+enum { WAIT_S = 90, ANSWER_MS = 10000, PAUSE_US = 300 * 1000 };
+
+struct lock {
+    struct cli *cli;
+    const char *folder;
+    struct roster *roster;
+    struct tls_trust *trust; // with the master's key
+    double wait_s;
+};
+
+static bool has_file(const struct lock *l, const char *name)
+{
+    return access(arena_printf(l->cli->arena, "%s/%s", l->folder, name), F_OK) == 0;
+}
+
+static void print_lines(struct cli *cli, const char *title, const struct buf *lines)
+{
+    if (lines->size == 0)
+        return;
+    cli_print("%s\n", title);
+    char *rest, *text = arena_strdup(cli->arena, lines->data);
+    for (char *line = strtok_r(text, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
+        cli_print("  %s\n", cli_clean(cli->arena, line));
+    cli_flush();
+}
+
+// ---- the secure daemons ----
+
+static int ask_member(struct lock *l, const char *listed, struct cli_request request,
+                      struct cli_answer *ret_answer, struct error *err)
+{
+    struct address address;
+    if (address_parse(listed, 0, &address, err) < 0)
+        return err->code = CLI_ERROR_FAILED;
+    address.trust = l->trust;
+    request.address = &address;
+    request.timeout_ms = ANSWER_MS;
+    return cli_http_ask(l->cli, &request, ret_answer, err);
+}
+
+// Only the leader answers with 200. Without `records`, it changes nothing.
+static int ask_leader(struct lock *l, const struct cli_answer *records, struct json_tree **ret_json,
+                      struct error *err)
+{
+    const Meseta__Roster__Roster *roster = roster_message(l->roster);
+    const struct cli_request request = {.method = records != NULL ? "POST" : "GET",
+                                        .target = LOCKING_PATH,
+                                        .body = records != NULL ? records->body : NULL,
+                                        .body_size = records != NULL ? records->size : 0};
+    for (size_t i = 0; i < roster->n_masters; i++) {
+        struct cli_answer answer;
+        if (ask_member(l, roster->masters[i]->address, request, &answer, err) != 0 ||
+            answer.status == 307 || answer.status == 503)
+            continue;
+        int r = cli_http_check(&answer, "The master", CLI_MASTER_LOGIN, err);
+        return r != 0 ? r : json_tree_read(l->cli->arena, answer.body, answer.size, ret_json, err);
+    }
+    return error_set(err, CLI_ERROR_UNREACHABLE, "No locked master leads yet");
+}
+
+// ---- the steps ----
+
+static int require_no_obstacle(struct lock *l, struct buf *notes, struct error *err)
+{
+    AUTO_BUF struct buf obstacles = BUF_INIT;
+    int r = lock_check(l->cli, l->folder, &obstacles, notes, err);
+    if (r != 0 || obstacles.size == 0)
+        return r;
+    print_lines(l->cli, "In the way of the lock:", &obstacles);
+    return error_set(err, CLI_ERROR_FAILED,
+                     "The cluster is as open as before. Mend what is named above, and type the "
+                     "command again");
+}
+
+// Returns 1 if it was only to check.
+static int turn_key(struct lock *l, struct error *err)
+{
+    static const char body[] = "{\"is_locking\":false}";
+    struct cli *cli = l->cli;
+    AUTO_BUF struct buf notes = BUF_INIT;
+    int r = require_no_obstacle(l, &notes, err);
+    if (r != 0)
+        return r;
+    print_lines(cli,
+                "These frameworks will keep their tasks, but be shut out until they come back with "
+                "their ids,\nby TLS or through a door (docs/locking.md):",
+                &notes);
+    if (cli_has_flag(cli, "check")) {
+        cli_say(cli, "The cluster is still open, and ready for `mesos cluster lock`.");
+        return 1;
+    }
+    size_t people = roster_message(l->roster)->n_accounts;
+    r = cli_confirm(cli, err,
+                    "%sRestart all daemons now, and lock the cluster? That cannot be undone.",
+                    people == 0 ? "Nobody has an account yet (`mesos user add`). " : "");
+    if (r == 0 && !cli_has_flag(cli, "yes")) // the question may have stood for hours
+        r = require_no_obstacle(l, &notes, err);
+    struct cli_request request = {
+        .target = "/meseta/settings", .body = body, .body_size = strlen(body)};
+    struct cli_answer answer;
+    if (r == 0 && (r = in_place_ask_locksmith(cli, l->folder, &request, &answer, err)) != 0)
+        return cli_wrap(err, r, "The lock may have begun. Type the command again");
+    return r;
+}
+
+static int hand_over(struct lock *l, struct error *err)
+{
+    struct cli_request request = {.method = "GET", .target = LOCKING_PATH};
+    struct cli_answer records;
+    struct json_tree *json;
+    int r = in_place_ask_locksmith(l->cli, l->folder, &request, &records, err);
+    if (r != 0)
+        return r;
+    for (double began = cli_now();; usleep(PAUSE_US)) {
+        r = ask_leader(l, &records, &json, err);
+        if (r != CLI_ERROR_UNREACHABLE || cli_now() - began > l->wait_s)
+            break;
+    }
+    if (r == CLI_ERROR_UNREACHABLE)
+        return 0; // the report names the masters
+    const char *done = arena_printf(l->cli->arena, "%s/" LOCKING_DONE, l->folder);
+    if (r == 0 && mkdir(done, 0755) < 0 && errno != EEXIST)
+        return error_errno(err, -errno, "Cannot make %s", done);
+    return r;
+}
+
+// ---- the report ----
+
+struct report {
+    struct buf open, frameworks;
+    bool may_improve;
+};
+
+// Only a daemon with --membership in force has a key that the roster lists.
+static void look_at(struct lock *l, const char *what, const char *listed, struct report *report)
+{
+    struct cli_answer answer;
+    struct error why;
+    const struct cli_request request = {.method = "GET", .target = "/version"};
+    if (listed == NULL || ask_member(l, listed, request, &answer, &why) == 0)
+        return;
+    buf_printf(&report->open,
+               "The %s %s is open, or down. Its mesos-door must run, and it needs --membership\n",
+               what, listed);
+    report->may_improve = true;
+}
+
+static void note_absentees(const struct json_tree *json, struct report *report)
+{
+    if (!json_tree_is_true(json, "has_authority"))
+        buf_puts(&report->open, "The registry has no authority. Run `mesos cluster lock` on the "
+                                "first machine\n");
+    JSON_TREE_FOREACH (json_tree_get(json, "awaited_agents"), agent) {
+        buf_printf(&report->open,
+                   "The agent %s (%s) has not come back, and may be open. Its mesos-door must run. "
+                   "Or let it join with --in-place\n",
+                   agent->text, agent->key);
+        report->may_improve = true;
+    }
+    JSON_TREE_FOREACH (json_tree_get(json, "unreachable_agents"), agent)
+        buf_printf(&report->open,
+                   "The agent %s (%s) is unreachable, and may be open. Let it join with "
+                   "--in-place, or switch it off and run `mesos agent gone`\n",
+                   agent->text, agent->key);
+    JSON_TREE_FOREACH (json_tree_get(json, "frameworks"), framework) {
+        buf_printf(&report->frameworks, "%s (%s)\n", framework->text, framework->key);
+        report->may_improve = report->may_improve || text_is_equal(framework->text, "marathon");
+    }
+}
+
+static int look_around(struct lock *l, struct report *report, struct error *err)
+{
+    const Meseta__Roster__Roster *roster = roster_message(l->roster);
+    struct json_tree *json;
+    buf_clear(&report->open);
+    buf_clear(&report->frameworks);
+    report->may_improve = false;
+    for (size_t i = 0; i < roster->n_masters; i++) {
+        look_at(l, "master", roster->masters[i]->address, report);
+        look_at(l, "service", roster->masters[i]->service, report);
+    }
+    int r = ask_leader(l, NULL, &json, err);
+    if (r == 0)
+        note_absentees(json, report);
+    if (r != CLI_ERROR_UNREACHABLE)
+        return r;
+    buf_puts(&report->open, "No locked master leads, so all agents may be open\n");
+    report->may_improve = true;
+    return 0;
+}
+
+static int tell_report(struct lock *l, struct error *err)
+{
+    struct cli *cli = l->cli;
+    struct report report = {0};
+    int r;
+    for (double began = cli_now();; usleep(PAUSE_US)) {
+        r = look_around(l, &report, err);
+        if (r != 0 || !report.may_improve || cli_now() - began >= l->wait_s)
+            break;
+    }
+    if (r == 0) {
+        print_lines(cli,
+                    "These frameworks have not come back. Their tasks go on:", &report.frameworks);
+        print_lines(cli, "Not locked yet:", &report.open);
+    }
+    if (r == 0 && report.open.size > 0)
+        r = error_set(err, CLI_ERROR_FAILED,
+                      "The cluster is only partly locked. Mend what is named above, and type the "
+                      "command again");
+    if (r == 0)
+        cli_say(cli, "The cluster is locked: each master, service and agent takes only TLS, and "
+                     "needs a login.");
+    buf_free(&report.open);
+    buf_free(&report.frameworks);
+    return r;
+}
+
+// ---- the command ----
+
+static int read_wait(const struct cli *cli, double *ret_s, struct error *err)
+{
+    const char *text = cli_flag_value(cli, "wait");
+    int64_t ns = cli_has_flag(cli, "check") ? 0 : WAIT_S * NS_PER_S;
+    int r = text != NULL ? cli_read_duration("wait", text, &ns, err) : 0;
+    *ret_s = (double)ns / (double)NS_PER_S;
+    return r;
+}
+
+static int refuse_here(const struct lock *l, struct error *err)
+{
+    struct address first;
+    if (locking_read_locksmith(l->folder, &first, err) < 0)
+        return err->code = CLI_ERROR_FAILED;
+    return error_set(err, CLI_ERROR_USAGE, "Run this as root on the first machine, %s", first.host);
+}
+
+static int run(struct lock *l, struct error *err)
+{
+    bool has_locksmith = has_file(l, LOCKING_STATE) && !has_file(l, LOCKING_DONE);
+    if (!membership_has_key(l->folder, TLS_KIND_MASTER))
+        return refuse_here(l, err);
+    if (!has_locksmith && locking_is_waiting(l->folder))
+        return refuse_here(l, err);
+    int r = has_locksmith ? lock_fetch_roster(l->cli, l->folder, &l->roster, err)
+                          : membership_read_roster(l->folder, &l->roster, err);
+    if (r == 0)
+        r = membership_read_trust(l->folder, l->roster, TLS_KIND_MASTER, &l->trust, err);
+    if (r == 0 && roster_message(l->roster)->is_locking)
+        r = turn_key(l, err);
+    if (r == 0 && has_locksmith && !cli_has_flag(l->cli, "check"))
+        r = hand_over(l, err);
+    if (r == 0)
+        r = tell_report(l, err);
+    return r > 0 ? 0 : r;
+}
+
+int cli_cluster_lock(struct cli *cli, struct error *err)
+{
+    struct lock l = {.cli = cli, .folder = join_folder_find(cli)};
+    if (cli_has_flag(cli, "undo") && cli_has_flag(cli, "check"))
+        return error_set(err, CLI_ERROR_USAGE, "Give either --check or --undo");
+    if (!locking_is_in_place(l.folder) || !has_file(&l, MEMBERSHIP_ROSTER))
+        return error_set(err, CLI_ERROR_FAILED,
+                         "This machine has not joined in place. Locking a running cluster begins "
+                         "with `mesos cluster init --in-place`");
+    if (cli_has_flag(cli, "undo"))
+        return in_place_undo(cli, l.folder, err);
+    int r = read_wait(cli, &l.wait_s, err);
+    if (r == 0)
+        r = run(&l, err);
+    tls_trust_release(l.trust);
+    roster_free(l.roster);
+    return r;
+}

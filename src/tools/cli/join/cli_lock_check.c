@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds out whether the lock would reach every daemon, and lose no task. The open leader says who
+// belongs to the cluster, and each daemon says what would break there.
+
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/join/cli_in_place.h"
+
+#define SERVICE_LABEL "marathon_state" // of mesos-marathon's framework
+
+enum { DOORS_S = 10, PAUSE_US = 300 * 1000 };
+
+typedef Mesos__V1__Master__Response__GetAgents__Agent agent_record;
+
+struct check {
+    struct cli *cli;
+    const Meseta__Roster__Roster *roster;
+    struct buf *obstacles;
+    bool has_laggard; // a door may yet bring the roster
+    agent_record **agents;
+};
+
+static int ask_locksmith(struct cli *cli, const char *folder, const char *target, const char *body,
+                         struct cli_answer *ret_answer, struct error *err)
+{
+    struct cli_request request = {.method = body != NULL ? "POST" : "GET",
+                                  .target = target,
+                                  .body = body,
+                                  .body_size = body != NULL ? strlen(body) : 0};
+    return in_place_ask_locksmith(cli, folder, &request, ret_answer, err);
+}
+
+int lock_fetch_roster(struct cli *cli, const char *folder, struct roster **ret_roster,
+                      struct error *err)
+{
+    struct cli_answer answer;
+    int r = ask_locksmith(cli, folder, "/meseta/roster", NULL, &answer, err);
+    return r != 0 ? r : roster_parse(answer.body, answer.size, ret_roster, err);
+}
+
+// ---- the daemons ----
+
+// `answer` is NULL if none came; `why` may then say more.
+static void judge(struct check *c, const char *who, const struct cli_answer *answer,
+                  const char *why)
+{
+    struct arena *arena = c->cli->arena;
+    struct json_tree *json;
+    if (answer == NULL) {
+        buf_printf(c->obstacles, "%s does not answer%s%s\n", who, why != NULL ? ": " : "",
+                   why != NULL ? why : "");
+        return;
+    }
+    if (answer->status != 200 ||
+        json_tree_read(arena, answer->body, answer->size, &json, NULL) < 0 ||
+        !json_tree_has(json, "version")) {
+        buf_printf(c->obstacles,
+                   "%s would stay open. Run `mesos cluster join --in-place` there, or restart it "
+                   "with --membership\n",
+                   who);
+        return;
+    }
+    if (json_tree_integer(json, "version") < (int64_t)c->roster->version) {
+        buf_printf(c->obstacles,
+                   "%s would not hear of the lock. Its mesos-door must run, and reach the "
+                   "locksmith\n",
+                   who);
+        c->has_laggard = true;
+        return;
+    }
+    char *rest, *lines = arena_strdup(arena, json_tree_text(json, "obstacles"));
+    for (char *line = strtok_r(lines, "\n", &rest); line != NULL;
+         line = strtok_r(NULL, "\n", &rest))
+        buf_printf(c->obstacles, "%s: %s\n", who, line);
+}
+
+static void check_daemon(struct check *c, const char *what, const char *listed)
+{
+    struct address address;
+    struct cli_answer answer;
+    struct error why;
+    if (listed == NULL)
+        return;
+    int r = address_parse(listed, 0, &address, &why);
+    if (r == 0)
+        r = in_place_ask_open(c->cli, &address, LOCKING_READY_PATH, &answer, &why);
+    judge(c, arena_printf(c->cli->arena, "The %s %s", what, listed), r == 0 ? &answer : NULL,
+          r == 0 ? NULL : why.text);
+}
+
+static const char *name_agent(struct cli *cli, const agent_record *agent)
+{
+    const Mesos__V1__AgentInfo *info = agent->agent_info;
+    return arena_printf(cli->arena, "The agent %s:%d (%s)", info->hostname, info->port,
+                        info->id->value);
+}
+
+static bool on_agent(void *ctx, size_t index, const struct cli_answer *answer)
+{
+    struct check *c = ctx;
+    judge(c, name_agent(c->cli, c->agents[index]), answer, NULL);
+    return true;
+}
+
+static int check_agents(struct check *c, struct error *err)
+{
+    struct cli *cli = c->cli;
+    size_t count, awaited;
+    int r = cli_master_known_agents(cli, &c->agents, &count, &awaited, err);
+    if (r != 0)
+        return r;
+    struct cli_request *requests = arena_calloc(cli->arena, count + 1, sizeof(*requests));
+    struct address *addresses = arena_calloc(cli->arena, count + 1, sizeof(*addresses));
+    for (size_t i = 0; i < count && r == 0; i++) {
+        r = cli_agent_address(c->agents[i], &addresses[i], err);
+        requests[i] = (struct cli_request){
+            .method = "GET", .address = &addresses[i], .target = LOCKING_READY_PATH};
+    }
+    if (r != 0)
+        return r;
+    cli_http_ask_many(requests, count, on_agent, c);
+    for (size_t i = count; i < count + awaited; i++)
+        buf_printf(c->obstacles,
+                   "%s has not come back to the leader. Start it, or run `mesos agent gone`\n",
+                   name_agent(cli, c->agents[i]));
+    c->has_laggard = c->has_laggard || awaited > 0;
+    return 0;
+}
+
+// ---- the rules ----
+
+static bool on_rules(void *ctx, size_t index, const struct cli_answer *answer)
+{
+    (void)index;
+    struct check *c = ctx;
+    size_t size = c->obstacles->size;
+    judge(c, "The leader", answer, NULL);
+    return c->obstacles->size == size;
+}
+
+// After the lock, an agent's principal is its machine.
+static int check_rules(struct check *c, const char *folder, struct error *err)
+{
+    struct cli *cli = c->cli;
+    struct cli_answer answer;
+    struct json_tree *json;
+    int r = ask_locksmith(cli, folder, "/meseta/machines", NULL, &answer, err);
+    if (r == 0)
+        r = json_tree_read(cli->arena, answer.body, answer.size, &json, err);
+    if (r != 0)
+        return r;
+    const struct json_tree *machines = json_tree_get(json, "machines");
+    struct cli_request *requests = arena_calloc(cli->arena, machines->count + 1, sizeof(*requests));
+    size_t count = 0;
+    JSON_TREE_FOREACH (machines, machine)
+        requests[count++] =
+            (struct cli_request){.method = "GET",
+                                 .address = &cli->leader,
+                                 .target = arena_printf(cli->arena, LOCKING_READY_PATH "?agent=%s",
+                                                        json_tree_text(machine, "name"))};
+    cli_http_ask_many(requests, count, on_rules, c);
+    return 0;
+}
+
+// ---- the frameworks ----
+
+static bool is_service(const Mesos__V1__FrameworkInfo *info)
+{
+    for (size_t i = 0; info->labels != NULL && i < info->labels->n_labels; i++)
+        if (strcmp(info->labels->labels[i]->key, SERVICE_LABEL) == 0)
+            return true;
+    return false;
+}
+
+static int check_frameworks(struct check *c, struct buf *notes, struct error *err)
+{
+    Mesos__V1__Master__Response__GetFrameworks *all;
+    int r = cli_master_frameworks(c->cli, &all, err);
+    if (r != 0)
+        return r;
+    size_t joined = 0, connected = 0; // services, of which a group counts once
+    for (size_t i = 0; i < c->roster->n_masters; i++)
+        joined |= c->roster->masters[i]->service != NULL;
+    for (size_t i = 0; i < all->n_frameworks; i++) {
+        const Mesos__V1__FrameworkInfo *info = all->frameworks[i]->framework_info;
+        if (is_service(info))
+            connected += all->frameworks[i]->connected != 0;
+        else
+            buf_printf(notes, "%s (%s)%s\n", info->name, info->id->value,
+                       info->checkpoint ? "" : ", which must start no task meanwhile");
+    }
+    if (connected > joined)
+        buf_puts(c->obstacles, "A mesos-marathon has not joined, and would stay open. Only one "
+                               "group of services can, on the masters' machines\n");
+    return 0;
+}
+
+// ---- all of it ----
+
+static int check_cluster(struct check *c, const char *folder, struct buf *notes, struct error *err)
+{
+    for (size_t i = 0; i < c->roster->n_masters; i++) {
+        check_daemon(c, "master", c->roster->masters[i]->address);
+        check_daemon(c, "service", c->roster->masters[i]->service);
+    }
+    int r = check_agents(c, err);
+    if (r == 0)
+        r = check_frameworks(c, notes, err);
+    if (r != 0)
+        return cli_wrap(err, r, "The cluster does not say who belongs to it");
+    return c->obstacles->size == 0 ? check_rules(c, folder, err) : 0;
+}
+
+int lock_check(struct cli *cli, const char *folder, struct buf *obstacles, struct buf *notes,
+               struct error *err)
+{
+    struct cli_answer answer;
+    struct roster *roster;
+    // This gives the roster a new version. It goes the same way as the lock will.
+    int r = ask_locksmith(cli, folder, "/meseta/settings", "{}", &answer, err);
+    if (r == 0)
+        r = lock_fetch_roster(cli, folder, &roster, err);
+    if (r != 0)
+        return r;
+    AUTO_FREE char *masters = membership_list_masters(roster);
+    cli->master = arena_strdup(cli->arena, masters);
+    cli->master_source = "the locksmith";
+    struct check c = {.cli = cli, .roster = roster_message(roster), .obstacles = obstacles};
+    double began = cli_now();
+    do {
+        usleep(PAUSE_US);
+        buf_clear(obstacles);
+        buf_clear(notes);
+        c.has_laggard = false;
+        r = check_cluster(&c, folder, notes, err);
+    } while (r == 0 && c.has_laggard && cli_now() - began < DOORS_S);
+    roster_free(roster);
+    return r;
+}

@@ -1,0 +1,361 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A running cluster is locked in place, by hand. tests/machines/test_locking_page.py does it with systemd."""
+
+import base64
+import json
+import os
+import signal
+import sys
+import types
+
+import pytest
+
+import harness
+import pods
+import released
+import zookeeper
+from bridged import HERE, PymesosScheduler
+from group import CALM, Masters, Services
+from harness import BIN, find_port, is_running, make_task, wait_for
+from marathon_service import Marathon
+from secure import UIDS, Machine
+from test_group_life import read_pid
+from test_old_wire import make_old_executor
+from test_upgrade_group import PROGRAMS
+
+QUICK = {"registration_backoff_factor": "50ms", "executor_reregistration_timeout": "15secs"}
+
+
+def restart(daemon, **flags):
+    """With the present programs."""
+    daemon.programs = BIN
+    daemon.flags.update(flags)
+    if isinstance(daemon, Marathon):
+        daemon.process.terminate()
+        daemon.process.wait()
+        daemon.launch(getattr(daemon, "environment", None))
+        return
+    if "launcher_dir" in daemon.flags:
+        daemon.flags["launcher_dir"] = BIN
+    daemon.stop()
+    daemon.restart()
+
+
+class Operator:
+    """Types the commands as root, with the settings that the open cluster needs."""
+
+    def __init__(self, secure, environment=None):
+        self.secure, self.environment = secure, environment or {}
+        self.locksmith_port = find_port()
+
+    def run(self, *words, machine=None):
+        done = self.secure.run("admin", "mesos", *words, machine=machine, environment=self.environment, timeout=120)
+        return done.returncode, done.stdout + done.stderr
+
+    def do(self, *words, **options):
+        status, text = self.run(*words, **options)
+        assert status == 0, text
+        return text
+
+    def fail(self, *words, **options):
+        status, text = self.run(*words, **options)
+        assert status != 0 and "cluster is locked:" not in text, text
+        return text
+
+    def token(self, kind):
+        return self.do("cluster", "token", kind).split()[0]
+
+    def enter(self, name, master=None, service=None, agent=None):
+        """Lets the machine of these daemons join, or be the first."""
+        machine = Machine(self.secure, name)
+        machine.master, machine.service, machine.agent = master, service, agent
+        words = ["init", "--locksmith-port=%d" % self.locksmith_port] if not self.secure.machines else [
+            "join", self.token("master" if master else "agent")]
+        words += ["--in-place", "--no-start", "--name=" + name, "--address=127.0.0.1"]
+        words += ["--port=%d" % master.flags["port"]] if master else []
+        words += ["--service-port=%d" % service.port] if service else []
+        self.do("cluster", *words, machine=machine)
+        self.secure.machines.append(machine)
+        machine.start_door()
+        for daemon in filter(None, (master, service, agent)):
+            restart(daemon, membership=machine.folder)
+        return machine
+
+    def wait_obstacle(self, text):
+        said = []
+
+        def is_named():
+            said.append(self.fail("cluster", "lock", "--yes"))
+            return text in said[-1]
+        wait_for(is_named, 60, lambda: "'%s' in:\n%s" % (text, said[-1]))
+        assert "as open as before" in said[-1]
+
+    def wait_ready(self):
+        said = []
+
+        def is_ready():
+            said.append(self.run("cluster", "lock", "--check"))
+            return said[-1][0] == 0
+        wait_for(is_ready, 60, lambda: said[-1][1])
+        return said[-1][1]
+
+    def lock(self):
+        text = self.do("cluster", "lock", "--yes")
+        assert "The cluster is locked" in text
+        harness.tls_context = self.secure.context("admin")
+        return text
+
+
+def sleeper(folder, name):
+    return "echo $$ >%s; exec sleep 600" % os.path.join(folder, name)
+
+
+def encode(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+def launch(scheduler, *tasks):
+    scheduler.launch(scheduler.take_offer(timeout=30), list(tasks), 0)
+    for task in tasks:
+        scheduler.wait_update(pods.id_of(task), "TASK_RUNNING", 30)
+    return list(tasks)
+
+
+def check_closed(secure, *daemons):
+    for daemon in daemons:
+        path = "/v2/apps" if isinstance(daemon, Marathon) else "/state"
+        assert secure.request("stranger", "GET", path, to=daemon).status == 401
+        # An agent takes plain connections of its own machine, for executors.
+        assert secure.request_plainly(UIDS["eve"], daemon.address, "GET", path).status in (401, 426)
+
+
+def list_agents(ask):
+    return sorted(agent["id"] for agent in ask("/slaves").json()["slaves"] if agent["active"])
+
+
+def test_a_cluster_of_the_last_release_keeps_its_tasks(cluster, secure):
+    pytest.importorskip("pymesos")
+    pids = secure.home("ann")
+    cluster.programs = released.build("3", ["bin/" + name for name in PROGRAMS])
+    masters = Masters(cluster, election_timeout=CALM, prefix=secure.prefix)
+    first = masters.wait_leader()
+    agent = cluster.start_agent(first, master_flag=masters.list, prefix=secure.prefix, **QUICK)
+    services = Services(cluster, first, master_flag=masters.list, programs=cluster.programs, prefix=secure.prefix)
+    services.wait_leader()
+    cluster.programs = BIN
+    assert services.ask("POST", "/v2/apps", {"id": "web", "cmd": sleeper(pids, "app"), "cpus": 0.1, "mem": 32}).status == 201
+    read_pid(os.path.join(pids, "app"))
+    job = secure.run("ann", "sbatch", "--parsable", "-c1", "--mem=32", "--wrap=" + sleeper(pids, "job"),
+                     machine=Machine(secure, "none"), environment={"MESOS_MEMBERSHIP": "", "MESOS_MASTER": masters.list})
+    assert job.returncode == 0, job.stderr
+    kept = [read_pid(os.path.join(pids, name)) for name in ("app", "job")]
+    framework = cluster.scheduler(first, client=PymesosScheduler, name="py", checkpoint=True, failover_timeout=3600)
+    custom = {"executor_id": {"value": "http"}, "command": {"value": "exec %s %s/surviving_executor.py" % (sys.executable, HERE)}}
+    tasks = launch(framework, make_task(sleeper(pids, "py")), make_task(executor=make_old_executor(), data=encode("run")),
+                   make_task(executor=custom, data=encode(json.dumps({"evidence": pids}))))
+    kept.append(read_pid(os.path.join(pids, "py")))
+    framework.close()
+
+    # The machines join one by one, and the cluster works as before.
+    operator = Operator(secure)
+    operator.enter("m1", masters.members[0], services.members[0])
+    operator.wait_obstacle("The agent 127.0.0.1:%d" % agent.flags["port"])
+    assert "--in-place" in operator.fail("cluster", "join", operator.token("agent"), *Machine(secure, "new").flags(False))
+    operator.enter("a1", agent=agent)
+    for n in 1, 2:
+        masters.wait_whole()
+        operator.wait_obstacle("The master %s has not joined" % masters.members[n].address)
+        operator.enter("m%d" % (n + 1), masters.members[n], services.members[n])
+    for name in "ann", "bob":
+        operator.do("user", "add", name)
+    token = operator.token("agent")
+    operator.wait_ready()
+    wait_for(lambda: "web" in secure.run("bob", "mesos", "app", "list", "--master=" + masters.list).stdout, 30, "the open service")
+    assert secure.request_plainly(0, secure["m1"].door.address, "GET", "/state").status == 503
+
+    # These executors are the agent's children. Their framework is connected, and has no failover_timeout.
+    leader = masters.wait_leader()
+    ids, cluster_id = list_agents(leader.get), leader.get("/meseta/leader").json()["cluster"]
+    late = cluster.scheduler(leader, name="late", checkpoint=True)
+    late_tasks = launch(late, make_task(sleeper(pids, "late")))
+    pod = make_task(sleeper(pids, "pod"))
+    pods.launch(late, [pod])
+    late.wait_update(pods.id_of(pod), "TASK_RUNNING", 30)
+    kept += [read_pid(os.path.join(pids, name)) for name in ("late", "pod")]
+    children = harness.leftovers.find_descendants(agent.pid)
+    assert "py (%s)" % framework.framework_id in operator.wait_ready()
+
+    text = operator.lock()
+    assert framework.framework_id in text and late.framework_id in text.split("have not come back")[1]
+    check_closed(secure, agent, *masters.members, *services.members)
+    leader = masters.wait_leader()
+    assert (list_agents(leader.get), leader.get("/meseta/leader").json()["cluster"]) == (ids, cluster_id)
+    wait_for(lambda: not os.path.exists(secure["m1"].path("master", "locksmith")), what="the locksmith's end")
+
+    # The authority is in the registry, so the first machine is needed no more.
+    masters.members[0].kill()
+    masters.wait_leader(masters.members[1:])
+    newcomer = Machine(secure, "a2")
+    operator.do("cluster", "join", token, *newcomer.flags(False), machine=newcomer)
+    m2 = secure["m2"]
+    assert "The master %s is open, or down" % masters.members[0].address in operator.fail("cluster", "lock", "--check", machine=m2)
+    wait_for(lambda: len(services.ask("GET", "/v2/apps/web/tasks").json()["tasks"]) == 1, 30, "the app's task")
+    assert all(map(is_running, kept)) and [read_pid(os.path.join(pids, name)) for name in ("app", "job")] == kept[:2]
+
+    assert secure.run("bob", "scancel", job.stdout.strip(), machine=m2).returncode != 0
+    assert secure.run("ann", "scancel", job.stdout.strip(), machine=m2).returncode == 0
+    wait_for(lambda: not is_running(kept[1]), 30, "the end of ann's job")
+
+    # Each kind of executor has come back, and obeys its framework.
+    for former, its_tasks in (framework, tasks), (late, [*late_tasks, pod]):
+        again = cluster.scheduler(m2.door, client=PymesosScheduler, **former.framework)
+        for task in its_tasks:
+            again.call("RECONCILE", tasks=[{"task_id": task["task_id"]}])
+            again.wait_update(pods.id_of(task), "TASK_RUNNING", 30)
+            again.kill(pods.id_of(task))
+            status = again.wait_end(pods.id_of(task), 30)
+            assert (status["state"], status["source"]) == ("TASK_KILLED", "SOURCE_EXECUTOR")
+    wait_for(lambda: not any(os.path.exists("/proc/%d" % pid) for pid in children), 30, "the agent to reap its executors")
+    assert children and is_running(kept[0])
+
+
+def test_logins_rules_and_tls_of_before(cluster, secure, certificates, speak_tls):
+    def write(name, text):
+        with open(cluster.path(name), "w", encoding="utf-8") as file:
+            file.write(text)
+        return cluster.path(name)
+
+    def allow_agents(principals):
+        return write("acls", json.dumps({
+            "register_agents": [{"principals": principals, "agents": {"type": "ANY"}},
+                                {"principals": {"type": "NONE"}, "agents": {"type": "ANY"}}],
+            "update_weights": [{"principals": {"values": ["ops"]}, "roles": {"type": "ANY"}},
+                               {"principals": {"type": "NONE"}, "roles": {"type": "ANY"}}]}))
+
+    speak_tls()
+    tls = certificates.settings(VERIFY_SERVER_CERT="true", VERIFY_IPADD="true")
+    logins = "ops o\nagent a\nmarathon m\n"
+    locks = {"authenticate_" + name: True for name in ("agents", "http_readonly", "http_readwrite", "http_frameworks")}
+    master = cluster.start_master(environment=tls, registry="replicated_log", login="ops:o", **locks,
+                                  credentials=write("logins", logins + "ann x\n"), acls=allow_agents({"values": ["agent"]}))
+    agent = cluster.start_agent(environment=tls, credential=write("login", "agent a\n"), authenticate_http_readonly=False, **QUICK)
+    service = Marathon(cluster, master, http_credentials="web:w", mesos_authentication="true", mesos_authentication_principal="marathon",
+                       mesos_authentication_secret_file=write("secret", "m"), http_tls="optional").start(tls)
+    service.environment = tls
+    service.change("POST", "/v2/apps", {"id": "web", "cmd": sleeper(cluster.directory, "app"), "cpus": 0.1, "mem": 32}, 201)
+    pid = read_pid(cluster.path("app"))
+
+    operator = Operator(secure, certificates.client())
+    operator.enter("m1", master, service, agent)
+    assert "master.principal" in operator.fail("cluster", "lock", "--check")
+    for key, value in ("principal", "ops"), ("secret", "o"):
+        operator.do("config", "master." + key, value)
+    operator.do("user", "add", "ann")
+    operator.wait_obstacle("'ann' is an account")
+    write("logins", logins)
+    master.send_signal(signal.SIGHUP)
+    operator.wait_obstacle("--acls would refuse the principal 'agent:m1'")
+    allow_agents({"type": "ANY"})
+    master.send_signal(signal.SIGHUP)
+    operator.wait_ready()
+
+    assert "have not come back" not in operator.lock()
+    check_closed(secure, master, agent, service)
+    weights = [{"role": "r", "weight": 2}]
+    assert [secure.request("stranger", "PUT", "/weights", weights, to=master, login=login).status
+            for login in ("marathon:m", "ops:o")] == [403, 200]
+    assert len(secure.request("stranger", "GET", "/v2/apps/web/tasks", to=service, login="web:w").json()["tasks"]) == 1
+    assert is_running(pid) and read_pid(cluster.path("app")) == pid
+    service.change("DELETE", "/v2/apps/web")
+    wait_for(lambda: not is_running(pid), 30, "the app's end")
+
+
+def test_the_way_back(cluster, secure):
+    master = cluster.start_master(registry="replicated_log")
+    agent = cluster.start_agent(master, **QUICK)
+    scheduler = cluster.scheduler(master, checkpoint=True, failover_timeout=3600)
+    launch(scheduler, make_task(sleeper(cluster.directory, "task")))
+    pid = read_pid(cluster.path("task"))
+    operator, stray = Operator(secure), Machine(secure, "stray")
+    assert "No master runs on this machine" in operator.fail("cluster", "init", "--in-place", *stray.flags(), machine=stray)
+    assert "init --in-place" in operator.fail("cluster", "lock", machine=stray) and not os.path.exists(stray.folder)
+    m1, a1 = operator.enter("m1", master), operator.enter("a1", agent=agent)
+    assert "first machine" in operator.fail("cluster", "lock", machine=a1)
+    assert "--undo" in operator.fail("cluster", "leave", "--yes", machine=a1)
+
+    cluster.wait_registered(agent, master, 30)
+    launch(cluster.scheduler(master), make_task("sleep 600", task_id="frail"))
+    operator.wait_obstacle("The executor 'frail'")
+    cluster.schedulers[-1].teardown()
+    assert "mesos-door first" in operator.fail("cluster", "lock", "--undo", "--yes", machine=a1)
+    a1.door.stop()
+    operator.wait_obstacle("would not hear of the lock")
+
+    m1.door.stop()
+    for machine, daemon in (a1, agent), (m1, master):
+        operator.do("cluster", "lock", "--undo", "--yes", machine=machine)
+        restart(daemon, membership=None)
+    cluster.wait_registered(agent, master, 30)
+    assert is_running(pid) and [task["state"] for task in master.get("/tasks").json()["tasks"]] == ["TASK_RUNNING"]
+
+
+@pytest.fixture
+def zk():
+    if not zookeeper.is_installed():
+        pytest.skip("needs ZooKeeper")
+    ensemble = zookeeper.ZooKeeper()
+    yield ensemble
+    ensemble.close()
+
+
+def test_the_way_on_with_zookeeper(zk, cluster, secure):
+    flags = {"zk": zk.url(), "quorum": 1, "registry": "replicated_log"}
+    masters = [cluster.start_master(**flags)]
+    wait_for(lambda: masters[0].metrics()["master/elected"] == 1, 30, "a leader")
+    masters.append(cluster.start_master(**flags))
+    agents = [cluster.start_agent(masters[0], master_flag=zk.url(), **QUICK) for _ in range(2)]
+    scheduler = cluster.scheduler(masters[0], checkpoint=True, failover_timeout=3600)
+    launch(scheduler, make_task(sleeper(cluster.directory, "task")))
+    pid = read_pid(cluster.path("task"))
+    operator = Operator(secure)
+    operator.enter("m1", masters[0])
+    a1, a2 = operator.enter("a1", agent=agents[0]), operator.enter("a2", agent=agents[1])
+    operator.wait_obstacle("The master %s has not joined" % masters[1].address)
+    m2 = operator.enter("m2", masters[1])
+    operator.wait_ready()
+    restart(masters[0])  # so m2 leads
+    for agent in agents:
+        cluster.wait_registered(agent, masters[1], 30)
+    operator.wait_ready()
+
+    # Between the check and the lock, two doors die, and another agent comes. Then the command is interrupted.
+    m2.door.kill()
+    a2.door.kill()
+    agents.append(cluster.start_agent(masters[1], master_flag=zk.url(), **QUICK))
+    locksmith = types.SimpleNamespace(address="127.0.0.1:%d" % operator.locksmith_port)
+    assert secure.request("admin", "POST", "/meseta/settings", {"is_locking": False}, to=locksmith).status == 200
+    assert secure.request("admin", "POST", "/meseta/accounts", {"name": "ann"}, to=locksmith).status == 503
+    wait_for(lambda: not a1.roster().get("is_locking"), 30, "the lock at a1")
+    text = operator.fail("cluster", "lock", "--wait=2secs")
+    assert "The master %s is open" % masters[1].address in text and "all agents may be open" in text
+    assert cluster.find_registration(agents[0], masters[1]), "an agent stays with a master that has missed the lock"
+
+    m2.start_door()
+    wait_for(lambda: "is open, or down" not in operator.fail("cluster", "lock", "--check"), 60, "both masters")
+    wait_for(lambda: "has no authority" in operator.fail("cluster", "lock", "--check"), 60, "a locked leader")
+    assert "cannot be opened again" in operator.fail("cluster", "lock", "--undo", "--yes", machine=a1)
+    leader = next(m for m in masters if secure.request("admin", "GET", "/meseta/lock", to=m).status == 200)
+    for records in "", [1], {"access/cluster": "!"}, {"access/cluster": "AAAA"}, {"agents/x": ""}, {}:
+        body = json.dumps(records) if records != "" else ""
+        assert secure.request("admin", "POST", "/meseta/lock", body, to=leader).status == 400
+    wait_for(lambda: "no authority" not in operator.fail("cluster", "lock", "--wait=1secs"), 60, "the authority")
+    wait_for(lambda: operator.fail("cluster", "lock", "--check").count("has not come back, and may be open") == 2, 60, "a1")
+
+    # This door finds the locksmith gone, and asks the masters.
+    wait_for(lambda: not os.path.exists(secure["m1"].path("master", "locksmith")), what="the locksmith's end")
+    a2.start_door()
+    harness.tls_context = secure.context("admin")
+    operator.enter("a3", agent=agents[2])
+    operator.lock()
+    check_closed(secure, *masters, *agents)
+    assert is_running(pid) and "running" in operator.do("task", "list")
