@@ -259,7 +259,11 @@ def test_logins_rules_and_tls_of_before(cluster, secure, certificates, speak_tls
     master.send_signal(signal.SIGHUP)
     operator.wait_ready()
 
-    assert "have not come back" not in operator.lock()
+    text = operator.lock()
+    assert "have not come back" not in text and "still log in as 'ops'" in text
+    assert "running" in operator.do("task", "list") and "admin" in operator.fail("user", "add", "bob")
+    os.remove(os.path.join(secure.home("admin"), ".mesos", "config.toml"))
+    operator.do("user", "add", "bob")
     check_closed(secure, master, agent, service)
     weights = [{"role": "r", "weight": 2}]
     assert [secure.request("stranger", "PUT", "/weights", weights, to=master, login=login).status

@@ -228,6 +228,11 @@ static int tell_report(struct lock *l, struct error *err)
     if (r == 0)
         cli_say(cli, "The cluster is locked: each master, service and agent takes only TLS, and "
                      "needs a login.");
+    if (r == 0 && cli->config.principal != NULL)
+        cli_say(cli,
+                "Your other commands still log in as '%s', which is no admin. Take that login "
+                "out of %s.",
+                cli->config.principal, cli->config.path);
     buf_free(&report.open);
     buf_free(&report.frameworks);
     return r;
