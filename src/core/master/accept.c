@@ -212,6 +212,7 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
         master_executor_add(a, f, info->executor, instance, executor);
     }
     master_take_consumed(c, wanted);
+    master_framework_note_task(f, info);
     Mesos__V1__Task *task = master_make_task(m->scratch, f, info);
     struct task *t =
         master_task_add(a, f, task, task_details_take(task, m->scratch), TAKE_PTR(wanted));

@@ -2,10 +2,6 @@
 //
 // Checks frameworks, agents, tasks and operations against --acls. Other operator calls are
 // authorized before they reach the core (src/daemons/api/gate.h).
-//
-// In a secure cluster, the id of a member's framework names her Unix account behind its first dot.
-// So a new leader knows whose an id is without a record, and need not believe what agents report.
-// An id from before she was a member is hers only if no agent is awaited, and none contradicts.
 
 #include <string.h>
 
@@ -52,104 +48,7 @@ static void audit_refusal(const struct master *m, const char *principal, enum ac
         m->ops->decided(m->ctx, &decision);
 }
 
-// NULL if the id names none.
-static const char *find_owner(const char *id)
-{
-    const char *dot = strchr(id, '.');
-    return dot != NULL ? dot + 1 : NULL;
-}
-
 // ---- frameworks ----
-
-const char *master_member_user(const struct master *m, const Mesos__V1__FrameworkInfo *info)
-{
-    struct standing standing = acls_find_standing(m->options.acls, info->principal);
-    return standing.rank == RANK_MEMBER ? standing.user : NULL;
-}
-
-// An admin's framework gets such an id too, since she may become a member.
-const char *master_id_owner(const struct master *m, const Mesos__V1__FrameworkInfo *info)
-{
-    struct standing standing = acls_find_standing(m->options.acls, info->principal);
-    return text_is_equal(standing.user, info->user) ? standing.user : NULL;
-}
-
-bool master_has_former_id(const struct master *m, const Mesos__V1__FrameworkInfo *info)
-{
-    const char *user = master_member_user(m, info);
-    if (user == NULL || info->id == NULL || info->id->value[0] == '\0')
-        return false;
-    return !text_is_equal(find_owner(info->id->value), user);
-}
-
-static size_t measure_account(const char *principal)
-{
-    bool is_capped = text_ends_with(principal, PRINCIPAL_MEMBER_SUFFIX);
-    return strlen(principal) - (is_capped ? strlen(PRINCIPAL_MEMBER_SUFFIX) : 0);
-}
-
-static bool is_same_name(const char *a, const char *b)
-{
-    if (a == NULL || b == NULL)
-        return false;
-    return measure_account(a) == measure_account(b) && strncmp(a, b, measure_account(a)) == 0;
-}
-
-bool master_is_same_account(const Mesos__V1__FrameworkInfo *a, const Mesos__V1__FrameworkInfo *b)
-{
-    return is_same_name(a->principal, b->principal) && strcmp(a->user, b->user) == 0;
-}
-
-// Masters count their frameworks at the end of the id, with at least four digits.
-static bool is_made_by_master(const char *id)
-{
-    const char *dash = strrchr(id, '-');
-    size_t digits = dash != NULL ? strspn(dash + 1, "0123456789") : 0;
-    return digits >= 4 && digits < 10 && dash[1 + digits] == '\0';
-}
-
-// Whether agents that have not returned yet decide if the id is that principal's.
-static bool awaits_reports(const struct master *m, const char *principal, const char *id)
-{
-    const struct framework *f = map_get(&m->frameworks, id);
-    if (m->recovered.count == 0)
-        return false;
-    if (f == NULL)
-        return is_made_by_master(id);
-    return f->recovered && is_same_name(f->info->principal, principal);
-}
-
-int master_complete_framework_id(const struct master *m, const char *principal, struct arena *arena,
-                                 Mesos__V1__FrameworkID *id, struct error *err)
-{
-    struct standing standing = acls_find_standing(m->options.acls, principal);
-    if (standing.rank != RANK_MEMBER || id == NULL || id->value[0] == '\0')
-        return 0;
-    if (text_is_equal(find_owner(id->value), standing.user))
-        return 0;
-    char *own = arena_printf(arena, "%s.%s", id->value, standing.user);
-    for (size_t i = 0; id->value[i] != '\0'; i++)
-        own[i] = own[i] == '.' ? '_' : own[i];
-    if (!map_has(&m->frameworks, own)) {
-        if (awaits_reports(m, principal, id->value))
-            return error_set(err, -EAGAIN,
-                             "The master waits for %zu agents, which may tell whose framework %s "
-                             "is. Its tasks keep running. Try again",
-                             m->recovered.count, id->value);
-        if (map_has(&m->frameworks, id->value) || master_framework_is_removed(m, id->value))
-            return 0;
-    }
-    id->value = own;
-    return 0;
-}
-
-static bool is_known_as_hers(const struct master *m, const Mesos__V1__FrameworkInfo *info)
-{
-    const struct framework *f = map_get(&m->frameworks, info->id->value);
-    if (f == NULL || f->is_disputed || !master_is_same_account(f->info, info))
-        return false;
-    return !awaits_reports(m, info->principal, f->id);
-}
 
 static int check_member(const struct master *m, const Mesos__V1__FrameworkInfo *info,
                         const char *user, struct error *err)
@@ -164,12 +63,8 @@ static int check_member(const struct master *m, const Mesos__V1__FrameworkInfo *
                          "A member's framework runs as her own account: set its user to '%s', not "
                          "'%s'",
                          user, info->user);
-    if (master_has_former_id(m, info) && !is_known_as_hers(m, info))
-        return error_set(
-            err, -EACCES,
-            "Framework %s is not of the member '%s', whose ids end in '.%s'. Subscribe "
-            "without an id",
-            info->id->value, info->principal, user);
+    if (has_id && master_check_framework_is_hers(m, info, err) < 0)
+        return -EACCES;
     bool is_new = !has_id || !map_has(&m->frameworks, info->id->value);
     if (is_new && master_principal_count_frameworks(m, info->principal) >= MEMBER_FRAMEWORKS_MAX)
         return error_set(

@@ -8,8 +8,8 @@
 //
 // A recovered framework is known only from an agent that reported its tasks. It counts as
 // disconnected, but its scheduler gets at least RECOVERED_PATIENCE_NS to find the new master.
-// So does a scheduler whose login has changed. If it can no longer log in, its tasks stay until an
-// admin ends them.
+// So does a scheduler whose login has changed. If it may no longer subscribe, its tasks stay until
+// an admin ends them.
 
 #include <inttypes.h>
 #include <string.h>
@@ -176,7 +176,9 @@ static void on_failover_over(struct timer *timer, struct instant now)
 {
     struct framework *f = CONTAINER_OF(timer, struct framework, failover);
     enum rank rank = acls_find_standing(f->master->options.acls, f->info->principal).rank;
-    if ((rank == RANK_NONE || rank == RANK_VIEWER) && f->tasks.count > 0) {
+    bool is_shut_out =
+        rank == RANK_NONE || rank == RANK_VIEWER || master_framework_shuts_out_member(f);
+    if (is_shut_out && f->tasks.count > 0) {
         log_warning("Keeping framework %s (%s) for its tasks, since '%s' may not subscribe any "
                     "more. `mesos framework teardown` ends it",
                     f->id, f->info->name, f->info->principal);
@@ -189,7 +191,7 @@ static void on_failover_over(struct timer *timer, struct instant now)
 
 // ---- life ----
 
-static void set_info(struct framework *f, const Mesos__V1__FrameworkInfo *info,
+void master_framework_set_info(struct framework *f, const Mesos__V1__FrameworkInfo *info,
                      const char *const *suppressed, size_t suppressed_count)
 {
     struct arena *old = f->arena;
@@ -220,7 +222,7 @@ static void set_info(struct framework *f, const Mesos__V1__FrameworkInfo *info,
 // Returns an unused id. A scheduler may have chosen one that looks like ours.
 static char *make_id(struct master *m, const Mesos__V1__FrameworkInfo *info)
 {
-    const char *owner = master_id_owner(m, info);
+    const char *owner = master_member_user(m, info);
     for (;;) {
         char *id = mem_printf("%s-%04" PRIu64 "%s%s", m->id, m->next_framework++,
                               owner != NULL ? "." : "", owner != NULL ? owner : "");
@@ -260,7 +262,7 @@ struct framework *master_framework_add(struct master *m, const Mesos__V1__Framew
     list_init(&f->inverse);
     list_init(&f->in_completed);
     list_init(&f->clearing);
-    set_info(f, info, suppressed, suppressed_count);
+    master_framework_set_info(f, info, suppressed, suppressed_count);
     map_put(&m->frameworks, f->id, f);
     map_remove(&m->removed_ids, f->id);
     master_principal_add(f);
@@ -268,7 +270,7 @@ struct framework *master_framework_add(struct master *m, const Mesos__V1__Framew
                             f->suppressed_count, f->capabilities, false);
     allocator_set_offer_filters(m->allocator, f->id, f->info);
     master_operations_adopt(f);
-    if (recovered && master_has_former_id(m, info)) // its scheduler must wait for all agents
+    if (recovered && master_framework_has_former_id(f)) // its scheduler must wait for all agents
         await_scheduler(f, RECOVERED_PATIENCE_NS + m->options.agent_reregister_timeout_ns);
     else if (recovered)
         await_scheduler(f, RECOVERED_PATIENCE_NS);
@@ -308,7 +310,7 @@ void master_framework_update(struct framework *f, const Mesos__V1__FrameworkInfo
 {
     struct master *m = f->master;
     master_before_framework(f);
-    set_info(f, info, suppressed, suppressed_count);
+    master_framework_set_info(f, info, suppressed, suppressed_count);
     // Rescind the offers for roles that the framework has left.
     struct map its = map_of_texts(f->roles, f->role_count);
     LIST_FOREACH (&f->offers, struct offer, by_framework, o) {
@@ -408,23 +410,6 @@ void master_framework_close_stream(struct framework *f)
     f->master->ops->close_subscriber(f->master->ctx, subscriber);
 }
 
-// Whether a subscriber's principal and user replace those of the framework.
-static bool may_replace(const struct framework *f, const Mesos__V1__FrameworkInfo *info)
-{
-    const struct master *m = f->master;
-    if (!acls_has_roster(m->options.acls))
-        return false;
-    // The scheduler has proven its right to the id. An agent's word counts less.
-    if (f->recovered)
-        return true;
-    if (text_is_equal(f->info->principal, info->principal))
-        return false;
-    if (f->is_hearsay && master_member_user(m, info) == NULL)
-        return true;
-    // The same person is "ann" or "ann:member", by her rank and by who has vouched.
-    return master_member_user(m, info) != NULL && master_is_same_account(f->info, info);
-}
-
 // Takes ownership of `constraints`.
 static void subscribe_known(struct framework *f, Mesos__V1__Scheduler__Call__Subscribe *call,
                             struct constraints *constraints, struct master_subscriber *subscriber,
@@ -432,13 +417,7 @@ static void subscribe_known(struct framework *f, Mesos__V1__Scheduler__Call__Sub
 {
     struct master *m = f->master;
     Mesos__V1__FrameworkInfo *info = call->framework_info;
-    if (may_replace(f, info)) {
-        master_before_framework(f);
-        f->is_hearsay = (f->recovered || f->is_hearsay) && master_has_former_id(m, info);
-        master_principal_remove(f);
-        set_info(f, info, NULL, 0);
-        master_principal_add(f);
-    }
+    master_framework_take_account(f, info);
     // The user and the checkpoint flag cannot change. New values are ignored, as in Mesos.
     info->user = f->info->user;
     info->has_checkpoint = f->info->has_checkpoint;
@@ -540,6 +519,15 @@ static void disconnect(struct master *m, struct master_subscriber *subscriber, i
     log_info("Framework %s (%s) disconnected; it has %g seconds to fail over", f->id, f->info->name,
              seconds < least ? least : seconds);
     await_scheduler(f, least_ns);
+}
+
+void master_framework_cut(struct framework *f)
+{
+    struct master_subscriber *subscriber = f->subscriber;
+    if (subscriber == NULL)
+        return;
+    disconnect(f->master, subscriber, RECOVERED_PATIENCE_NS);
+    f->master->ops->close_subscriber(f->master->ctx, subscriber);
 }
 
 void master_subscriber_closed(struct master *m, struct master_subscriber *subscriber,

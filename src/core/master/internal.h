@@ -108,14 +108,6 @@ void master_principals_put(const struct master *m,
 // These two return -EACCES with Mesos' text.
 int master_authorize_framework(const struct master *m, const Mesos__V1__FrameworkInfo *info,
                                struct error *err);
-// The Unix account of the member whose framework this is. NULL: it is no member's.
-const char *master_member_user(const struct master *m, const Mesos__V1__FrameworkInfo *info);
-// The Unix account that the id of a new framework gets at its end, or NULL.
-const char *master_id_owner(const struct master *m, const Mesos__V1__FrameworkInfo *info);
-// Whether it is a member's framework with an id from before she was one.
-bool master_has_former_id(const struct master *m, const Mesos__V1__FrameworkInfo *info);
-// Whether both name the same person or login, and the same user.
-bool master_is_same_account(const Mesos__V1__FrameworkInfo *a, const Mesos__V1__FrameworkInfo *b);
 int master_authorize_agent(const struct master *m, const char *principal,
                            const Mesos__V1__AgentInfo *info, struct error *err);
 // Returns the reason for a refusal, or NULL. `executor` runs the task and may be NULL.
@@ -189,6 +181,23 @@ void master_agent_send_kill(struct agent *a, const char *framework_id, const cha
                             Mesos__V1__KillPolicy *policy /* or NULL */);
 Meseta__Link__ToAgent *master_make_to_agent(struct arena *arena, Meseta__Link__ToAgent__Type type);
 
+// ---- framework_owners.c ----
+// The Unix account of the member whose framework this is. NULL: it is no member's.
+const char *master_member_user(const struct master *m, const Mesos__V1__FrameworkInfo *info);
+// Whether it is a member's framework with an id from before she was one.
+bool master_framework_has_former_id(const struct framework *f);
+// These two set `privilege`: at a launch, and before an agent's report is merged.
+void master_framework_note_task(struct framework *f, const Mesos__V1__TaskInfo *task);
+void master_framework_note_report(struct framework *f,
+                                  const Meseta__Link__FrameworkOnAgent *on_agent);
+// Whether it is in the name of a member who may not subscribe it.
+bool master_framework_shuts_out_member(const struct framework *f);
+// `info` is a member's, with an id and with her own user. Returns -EACCES or -EAGAIN.
+int master_check_framework_is_hers(const struct master *m, const Mesos__V1__FrameworkInfo *info,
+                                   struct error *err);
+// Gives the framework the principal and user of an authorized subscriber, as far as they may change.
+void master_framework_take_account(struct framework *f, const Mesos__V1__FrameworkInfo *info);
+
 // ---- frameworks.c ----
 struct framework *master_framework_add(struct master *m, const Mesos__V1__FrameworkInfo *info,
                                        const char *const *suppressed, size_t suppressed_count,
@@ -197,7 +206,12 @@ struct framework *master_framework_add(struct master *m, const Mesos__V1__Framew
 void master_framework_deactivate(struct framework *f);
 // Detaches the framework from its event stream, if it has one, and closes the stream.
 void master_framework_close_stream(struct framework *f);
+// The same, and the scheduler gets time to return, whatever its failover timeout.
+void master_framework_cut(struct framework *f);
 void master_framework_free(struct framework *f);
+// Only stores a copy; master_framework_update also tells the allocator.
+void master_framework_set_info(struct framework *f, const Mesos__V1__FrameworkInfo *info,
+                               const char *const *suppressed, size_t suppressed_count);
 int master_framework_check_info(struct master *m, const Mesos__V1__FrameworkInfo *info,
                                 struct error *err);
 // Compiles the offer constraints of a SUBSCRIBE or UPDATE_FRAMEWORK; NULL if there are none.

@@ -87,6 +87,7 @@ void master_launch_group(struct accepting *c, Mesos__V1__Offer__Operation__Launc
     for (size_t i = 0; i < group->n_tasks; i++) {
         Mesos__V1__TaskInfo *info = group->tasks[i];
         master_take_consumed(c, amounts[i]);
+        master_framework_note_task(f, info); // which names the executor
         info->n_resources =
             resources_to_proto(amounts[i], m->scratch, RESOURCES_NEW_FORM, true, &info->resources);
         Mesos__V1__Task *task = master_make_task(m->scratch, f, info);

@@ -199,11 +199,10 @@ struct framework {
     char stream_id[UUID_TEXT_SIZE];
     bool active;           // gets offers
     bool recovered;        // reported by agents, not subscribed yet
-    bool is_hearsay;       // a member has it only because agents have reported it as hers
-    bool is_disputed;      // agents have reported it with different principals or users
     bool may_be_elsewhere; // an agent that is away may run more of it than `uses` says
     bool completed;        // removed; kept for the endpoints
     uint32_t seen;         // see master_snapshot_take()
+    const char *privilege; // in a secure cluster: what it has had that no member may; or NULL
     struct reconciliation *reconciliation; // unanswered RECONCILE calls; or NULL
     struct timer heartbeat;
     struct timer failover;

@@ -107,8 +107,6 @@ static struct framework *find_or_recover(struct agent *a, const Mesos__V1__Frame
     struct master *m = a->master;
     const char *id = info->id->value;
     struct framework *f = master_framework(m, id);
-    if (f != NULL && (f->recovered || f->is_hearsay) && !master_is_same_account(f->info, info))
-        f->is_disputed = true;
     if (f != NULL)
         return f;
     if (master_framework_is_removed(m, id)) {
@@ -119,6 +117,22 @@ static struct framework *find_or_recover(struct agent *a, const Mesos__V1__Frame
     log_info("Recovering framework %s from agent %s", id, a->id);
     f = master_framework_add(m, info, NULL, 0, true);
     master_notice_framework(f, NOTICE_FRAMEWORK_ADDED);
+    return f;
+}
+
+// The same. A member loses the framework before she hears of work that is not hers.
+static struct framework *take_framework(struct agent *a,
+                                        const Meseta__Link__FrameworkOnAgent *on_agent)
+{
+    struct framework *f = find_or_recover(a, on_agent->info);
+    if (f == NULL)
+        return NULL;
+    master_framework_note_report(f, on_agent);
+    if (master_framework_shuts_out_member(f)) {
+        log_warning("Agent %s runs framework %s, which has had %s. Only an admin may subscribe it",
+                    a->id, f->id, f->privilege);
+        master_framework_cut(f);
+    }
     return f;
 }
 
@@ -164,7 +178,7 @@ void master_agent_take_over(struct agent *a, Meseta__Link__ToMaster__Reregister 
     master_send_registered(a, true);
     for (size_t i = 0; i < message->n_frameworks; i++) {
         Meseta__Link__FrameworkOnAgent *on_agent = message->frameworks[i];
-        struct framework *f = find_or_recover(a, on_agent->info);
+        struct framework *f = take_framework(a, on_agent);
         if (f == NULL)
             continue;
         add_executors(a, f, on_agent, false);
@@ -322,7 +336,7 @@ void master_agent_return(struct agent *a, Meseta__Link__ToMaster__Reregister *me
     ask_about_missing(a, &tasks);
     for (size_t i = 0; i < message->n_frameworks; i++) {
         Meseta__Link__FrameworkOnAgent *on_agent = message->frameworks[i];
-        struct framework *f = find_or_recover(a, on_agent->info);
+        struct framework *f = take_framework(a, on_agent);
         if (f == NULL)
             continue;
         add_executors(a, f, on_agent, true);

@@ -134,7 +134,7 @@ static Mesos__V1__FrameworkInfo *find_info(const Mesos__V1__Scheduler__Call *cal
 static void keep_principal(struct http_request *r, const struct framework *f,
                            Mesos__V1__FrameworkInfo *info)
 {
-    if (info != NULL && info->principal == NULL && f != NULL && !f->recovered && !f->is_hearsay)
+    if (info != NULL && info->principal == NULL && f != NULL && !master_framework_is_unsettled(f))
         info->principal = arena_strdup(http_arena(r), f->info->principal);
 }
 
@@ -169,9 +169,9 @@ static int check_principal(const struct master_server *server, struct http_reque
         other = f->info->principal;
     if (rank == RANK_MEMBER && other != NULL && is_capped_form(other, principal) && info == NULL)
         other = principal; // she was an admin when she subscribed
-    // The core of a secure cluster lets a subscriber replace what an agent has reported.
-    if (f != NULL && (f->recovered || f->is_hearsay) && rank == RANK_UNLISTED &&
-        acls_has_roster(acls) && text_is_equal(principal, other))
+    // The core would take a login of a file for an admin.
+    if (f != NULL && rank == RANK_UNLISTED && acls_has_roster(acls) &&
+        master_framework_is_unsettled(f) && text_is_equal(principal, other))
         other = f->info->principal;
     if (!text_is_equal(principal, other))
         return error_set(err, -EINVAL,

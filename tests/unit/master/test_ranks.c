@@ -49,6 +49,13 @@ static int end(void **state)
     return 0;
 }
 
+static void set_roster(struct scene *c, const char *text)
+{
+    struct roster *next;
+    assert_int_equal(roster_parse(text, strlen(text), &next, NULL), 0);
+    roster_replace(c->roster, next);
+}
+
 // Returns the master's error, or "".
 static const char *subscribe(struct scene *c, struct stream *s, const char *principal,
                              const char *user, const char *more)
@@ -187,6 +194,30 @@ static const char *report(struct scene *c, const char *principal)
                         principal, principal);
 }
 
+// Of a framework in ann's name.
+static const char *report_work(struct scene *c, const char *id, const char *work)
+{
+    return arena_printf(c->w.arena,
+                        "{\"info\":{\"id\":{\"value\":\"%s\"},\"name\":\"f\",\"user\":\"ann\","
+                        "\"principal\":\"ann\",\"checkpoint\":true}%s}",
+                        id, work);
+}
+
+static const char *task(struct scene *c, const char *framework_id, const char *agent_id,
+                        const char *user)
+{
+    return arena_printf(c->w.arena,
+                        ",\"tasks\":[{\"name\":\"n\",\"task_id\":{\"value\":\"old\"},"
+                        "\"framework_id\":{\"value\":\"%s\"},\"agent_id\":{\"value\":\"%s\"},"
+                        "\"state\":\"TASK_RUNNING\",\"user\":\"%s\"}]",
+                        framework_id, agent_id, user);
+}
+
+static const char *with_id(struct scene *c, const char *id)
+{
+    return arena_printf(c->w.arena, ",\"id\":{\"value\":\"%s\"}", id);
+}
+
 static void fail_over_with_two_agents(struct scene *c)
 {
     join(c, &c->e[0], "agent:a1", 1, "", "");
@@ -212,9 +243,9 @@ static void test_agent_cannot_give_a_framework_away(void **state)
     struct scene *c = *state;
     fail_over_with_two_agents(c);
     join(c, &c->e[0], "agent:a1", 1, "M-S0", report(c, "ann"));
-    expect_part(subscribe(c, &c->s[0], "ann", "ann", old_id), "is not of");
+    expect_part(subscribe(c, &c->s[0], "ann", "ann", old_id), "Try again");
     join(c, &c->e[1], "agent:a2", 2, "M-S1", report(c, "web"));
-    expect_part(subscribe(c, &c->s[0], "ann", "ann", old_id), "is not of");
+    expect_part(subscribe(c, &c->s[0], "ann", "ann", old_id), "only an admin");
     assert_string_equal(subscribe(c, &c->s[0], "service", "web", old_id), "");
     const struct framework *f = map_get(&c->w.master->frameworks, "M-0007");
     assert_string_equal(f->info->user, "web");
@@ -245,9 +276,8 @@ static void test_invented_ids_become_hers(void **state)
 {
     struct scene *c = *state;
     fail_over_with_two_agents(c);
-    assert_string_equal(complete(c, "ann", "own-id"), "own-id.ann");
+    assert_string_equal(complete(c, "ann", "own-id"), "wait");
     assert_string_equal(complete(c, "ann", "own-id.ann"), "own-id.ann");
-    assert_string_equal(complete(c, "ann", "M-0000.bob"), "M-0000_bob.ann");
     assert_string_equal(complete(c, "ada", "own-id"), "own-id");
     assert_string_equal(complete(c, "ann", "M-0007"), "wait");
     join(c, &c->e[0], "agent:a1", 1, "M-S0", report(c, "ann"));
@@ -256,7 +286,101 @@ static void test_invented_ids_become_hers(void **state)
     assert_string_equal(complete(c, "ann", "M-0007"), "M-0007");
     assert_string_equal(complete(c, "bob", "M-0007"), "M-0007");
     assert_string_equal(complete(c, "ann", "M-0008"), "M-0008.ann");
+    assert_string_equal(complete(c, "ann", "M-0000.bob"), "M-0000_bob.ann");
 }
+
+static void test_a_completed_id_needs_no_further_agent(void **state)
+{
+    struct scene *c = *state;
+    fail_over_with_two_agents(c);
+    join(c, &c->e[0], "agent:a1", 1, "M-S0", report_work(c, "own.ann", ""));
+    assert_string_equal(complete(c, "ann", "own"), "own.ann");
+}
+
+static void test_an_agent_that_was_given_up_brings_her_old_id_back(void **state)
+{
+    struct scene *c = *state;
+    fail_over_with_two_agents(c);
+    join(c, &c->e[0], "agent:a1", 1, "M-S0", "");
+    world_pass(&c->w, 700);
+    assert_string_equal(subscribe(c, &c->s[0], "ann", "ann", with_id(c, complete(c, "ann", "own"))),
+                        "");
+    join(c, &c->e[1], "agent:a2", 2, "M-S1", report_work(c, "own", task(c, "own", "M-S1", "ann")));
+    assert_string_equal(complete(c, "ann", "own"), "own");
+    launch(c, &c->s[0], "t", "\"command\":{\"value\":\"id\"}");
+    assert_string_equal(complete(c, "ann", "own"), "own.ann");
+}
+
+// ---- one person with two ranks ----
+
+#define ROOTS_EXECUTOR "{\"executor_id\":{\"value\":\"e\"},\"command\":{\"value\":\"x\",\"user\":\"root\"}}"
+
+static void test_she_moves_between_an_agent_and_a_master(void **state)
+{
+    struct scene *c = *state;
+    set_roster(c, ROSTER("admin"));
+    join(c, &c->e[0], "agent:a1", 1, "", "");
+    assert_string_equal(subscribe(c, &c->s[0], "ann:member", "ann", ""), "");
+    const char *id = with_id(c, c->s[0].framework_id);
+    assert_string_equal(subscribe(c, &c->s[1], "ann", "ann", id), "");
+    launch(c, &c->s[1], "t", "\"command\":{\"value\":\"id\"}");
+    assert_string_equal(subscribe(c, &c->s[0], "ann:member", "ann", id), "");
+    assert_string_equal(subscribe(c, &c->s[1], "ann", "ann", id), "");
+    launch(c, &c->s[1], "u", "\"executor\":" ROOTS_EXECUTOR);
+    expect_part(subscribe(c, &c->s[0], "ann:member", "ann", id), "only an admin");
+}
+
+static void test_no_member_gets_roots_executor(void **state)
+{
+    struct scene *c = *state;
+    set_roster(c, ROSTER("admin"));
+    join(c, &c->e[0], "agent:a1", 1, "", "");
+    subscribe(c, &c->s[0], "ann", "ann", "");
+    const char *id = arena_strdup(c->w.arena, c->s[0].framework_id);
+    launch(c, &c->s[0], "t", "\"executor\":" ROOTS_EXECUTOR);
+    assert_non_null(end_next(&c->e[0], TO_AGENT(RUN_TASK)));
+    expect_part(subscribe(c, &c->s[1], "ann:member", "ann", with_id(c, id)), "only an admin");
+    assert_null(stream_next(&c->s[0], EVENT(ERROR)));
+    set_roster(c, ROSTER("member"));
+    stream_break(&c->w, &c->s[0]);
+    expect_part(subscribe(c, &c->s[1], "ann", "ann", with_id(c, id)), "only an admin");
+    world_pass(&c->w, 3000);
+    assert_true(map_has(&c->w.master->frameworks, id));
+    assert_string_equal(subscribe(c, &c->s[0], "ada", "ann", with_id(c, id)), "");
+}
+
+static void test_nor_does_she_after_a_failover(void **state)
+{
+    struct scene *c = *state;
+    fail_over_with_two_agents(c);
+    join(c, &c->e[0], "agent:a1", 1, "M-S0",
+         report_work(c, "a.ann", task(c, "a.ann", "M-S0", "root")));
+    expect_part(subscribe(c, &c->s[0], "ann", "ann", with_id(c, "a.ann")), "only an admin");
+    // She comes before the agent.
+    assert_string_equal(subscribe(c, &c->s[0], "ann", "ann", with_id(c, "b.ann")), "");
+    join(c, &c->e[1], "agent:a2", 2, "M-S1",
+         report_work(c, "b.ann", ",\"executors\":[" ROOTS_EXECUTOR "]"));
+    assert_int_equal(stream_call(&c->w, &c->s[0],
+                                 "\"type\":\"MESSAGE\",\"message\":{\"agent_id\":{\"value\":"
+                                 "\"M-S1\"},\"executor_id\":{\"value\":\"e\"},\"data\":\"\"}"),
+                     403);
+    expect_part(subscribe(c, &c->s[1], "ann", "ann", with_id(c, "b.ann")), "only an admin");
+}
+
+static void test_checkpoint_stays(void **state)
+{
+    struct scene *c = *state;
+    set_roster(c, ROSTER("admin"));
+    fail_over_with_two_agents(c);
+    join(c, &c->e[0], "agent:a1", 1, "M-S0", report_work(c, "a.ann", ""));
+    const struct framework *f = map_get(&c->w.master->frameworks, "a.ann");
+    assert_string_equal(subscribe(c, &c->s[0], "ann", "ann", with_id(c, "a.ann")), "");
+    assert_true(f->info->checkpoint);
+    assert_string_equal(subscribe(c, &c->s[1], "ann:member", "ann", with_id(c, "a.ann")), "");
+    assert_true(f->info->checkpoint);
+}
+
+// ---- other limits ----
 
 static void test_tasks_outlast_a_removed_account(void **state)
 {
@@ -265,24 +389,12 @@ static void test_tasks_outlast_a_removed_account(void **state)
     subscribe(c, &c->s[0], "ann", "ann", "");
     launch(c, &c->s[0], "t", "\"command\":{\"value\":\"id\"}");
     subscribe(c, &c->s[1], "ann", "ann", "");
-    struct roster *next;
-    static const char text[] = ROSTER("none");
-    assert_int_equal(roster_parse(text, strlen(text), &next, NULL), 0);
-    roster_replace(c->roster, next);
+    set_roster(c, ROSTER("none"));
     stream_break(&c->w, &c->s[0]);
     stream_break(&c->w, &c->s[1]);
     world_pass(&c->w, 3000);
     assert_true(map_has(&c->w.master->frameworks, c->s[0].framework_id));
     assert_false(map_has(&c->w.master->frameworks, c->s[1].framework_id)); // it has no task
-}
-
-static void test_an_admins_own_framework_has_her_id(void **state)
-{
-    struct scene *c = *state;
-    subscribe(c, &c->s[0], "ada", "ada", "");
-    assert_string_equal(c->s[0].framework_id, "M-0000.ada");
-    subscribe(c, &c->s[1], "ada", "root", "");
-    assert_string_equal(c->s[1].framework_id, "M-0001");
 }
 
 static void test_the_services_name_is_taken(void **state)
@@ -329,8 +441,13 @@ int main(void)
         TEST(test_agent_cannot_give_a_framework_away),
         TEST(test_an_admin_takes_back_what_an_agent_has_given),
         TEST(test_invented_ids_become_hers),
+        TEST(test_a_completed_id_needs_no_further_agent),
+        TEST(test_an_agent_that_was_given_up_brings_her_old_id_back),
+        TEST(test_she_moves_between_an_agent_and_a_master),
+        TEST(test_no_member_gets_roots_executor),
+        TEST(test_nor_does_she_after_a_failover),
+        TEST(test_checkpoint_stays),
         TEST(test_tasks_outlast_a_removed_account),
-        TEST(test_an_admins_own_framework_has_her_id),
         TEST(test_the_services_name_is_taken),
         TEST(test_a_members_executor_runs_only_her_tasks),
     };
