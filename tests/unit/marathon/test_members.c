@@ -415,6 +415,37 @@ static void test_what_she_starts_again_is_hers(void **state)
     close_cluster(&w);
 }
 
+static void test_only_a_change_makes_an_admins_app_hers(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "zoe", "POST", "/v2/apps", "{'id':'/g/a','cmd':'x','user':'ann'}", 201, "");
+    const char *rollback = FORMAT(&w, "{'version':'%s'}", json_tree_text(w.json, "version"));
+    const char *const rows[][3] = {
+        {"POST", "/v2/apps/g/a/restart?force=true", ""},
+        {"PUT", "/v2/apps/g/a?force=true", rollback},
+        {"PUT", "/v2/groups/g?force=true", rollback},
+        {"PUT", "/v2/groups/g?force=true", "{'scaleBy':2}"},
+        {"PUT", "/v2/apps/g/a?force=true", "{'cmd':'x','instances':1}"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        world_pass(&w, 5);
+        as(&w, "ann", rows[i][0], rows[i][1], rows[i][2], 200, "");
+        as(&w, "zoe", "GET", "/v2/apps/g/a", "", 200, "");
+        if (strstr(w.answer.body.data, "MESOS_MEMBER") != NULL)
+            fail_msg("%s %s has signed it", rows[i][1], rows[i][2]);
+    }
+    as(&w, "ann", "PUT", "/v2/apps/g/a?force=true", "{'cmd':'y'}", 200, "");
+    // She cannot take the label off, and sending her definition again restarts nothing.
+    world_pass(&w, 5);
+    size_t launched = w.task_count;
+    as(&w, "ann", "PUT", "/v2/apps/g/a?force=true&partialUpdate=false", "{'cmd':'y'}", 200, "");
+    expect_at(&w, "/v2/apps/g/a", "{'app':{'labels':{'MESOS_MEMBER':'ann'}}}");
+    world_pass(&w, 5);
+    assert_int_equal(w.task_count, launched);
+    close_cluster(&w);
+}
+
 static void test_ids_and_names(void **state)
 {
     struct world w;
@@ -508,6 +539,7 @@ int main(void)
         cmocka_unit_test(test_nothing_gives_her_more),
         cmocka_unit_test(test_what_an_admin_has_made),
         cmocka_unit_test(test_what_she_starts_again_is_hers),
+        cmocka_unit_test(test_only_a_change_makes_an_admins_app_hers),
         cmocka_unit_test(test_ids_and_names),
         cmocka_unit_test(test_a_login_travels_as_a_secret),
         TWICE(test_nothing_starts_for_a_removed_member),

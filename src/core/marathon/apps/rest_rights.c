@@ -105,6 +105,24 @@ static bool check_new_id(struct rest_call *c, struct taken *taken, const struct 
 
 // ---- changes ----
 
+// An app keeps its maker while its definition stays, but for the number. A rollback to an admin's
+// version is a change too. Any request takes an app over from a removed login of her user.
+static void sign_if_changed(struct rest_call *c, const struct change *change)
+{
+    const struct app *app = app_find(c->marathon, change->id);
+    Marathon__App *next = change->definition;
+    member_sign(c, &next->user, &next->labels, &next->n_labels);
+    if (app == NULL || app_is_barred(app))
+        return;
+    Marathon__App *present = definition_copy(c->arena, app->current.definition);
+    Marathon__App alike = *present;
+    member_sign(c, &alike.user, &alike.labels, &alike.n_labels);
+    if (plan_is_scaling_only(&alike, next)) {
+        next->labels = present->labels;
+        next->n_labels = present->n_labels;
+    }
+}
+
 static bool check_change(struct rest_call *c, struct taken *taken, const struct change *change)
 {
     const struct app *app = deployed_find(c->marathon, change->id); // also one that is ending
@@ -120,9 +138,8 @@ static bool check_change(struct rest_call *c, struct taken *taken, const struct 
         return asker_refuse(c, "scale by '%s', which is another user's", measured);
     if (!member_check(c, change->definition))
         return false;
-    Marathon__App *next = change->definition;
-    if (!change->is_scaling) // she may go back to a version of an admin
-        member_sign(c, &next->user, &next->labels, &next->n_labels);
+    if (asker_is_member(c) && !change->is_scaling)
+        sign_if_changed(c, change);
     return true;
 }
 
