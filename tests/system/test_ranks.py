@@ -136,6 +136,7 @@ def test_a_sandbox_is_not_of_its_executors_newest_user(world):
     latest = world.secure.cluster.sandbox(world.agent, world.frameworks["hidden"].framework_id, "twice")
     first = os.path.realpath(latest)
     world.launch("hidden", make_task({"value": "sleep 1000", "user": "ann"}, task_id="twice"))
+    wait_for(lambda: os.path.realpath(latest) != first and os.path.isdir(latest), what="the next run")
     wait_for(lambda: os.stat(latest).st_uid == UIDS["ann"], what="her sandbox")
     for path, status in (world.sandbox("hidden", "twice"), 200), (first, 403):
         assert world.secure.request("ann", "GET", "/files/download?path=%s/stdout" % path, to=world.agent).status == status
@@ -220,7 +221,7 @@ def test_setuid_programs_work_only_on_the_plain_machine(world):
 
 
 def test_a_private_image_is_only_for_those_with_a_login(world):
-    """The name `copy` has the private image's manifest, but none of its parts."""
+    """The name `copy` has the private image's manifest, but none of its parts. nobody stands for a member whom the roster lacks."""
     secure, answers, login = world.secure, make_answers(make_base()), encode("bob:secret")
 
     def guard(path):
@@ -235,7 +236,9 @@ def test_a_private_image_is_only_for_those_with_a_login(world):
         scheduler.launch(scheduler.take_offer(lambda offer: offer["agent_id"]["value"] != world.agent_id), [task], 0)
         return scheduler.wait_end(task["task_id"]["value"])["state"] == "TASK_FINISHED"
 
-    server = StandIn({**{path: guard(path) for path in answers}, "/v2/copy/manifests/latest": answers["/v2/app/manifests/latest"]})
+    public = {path.replace("/app/", "/public/"): answer for path, answer in answers.items()}
+    server = StandIn({**{path: guard(path) for path in answers}, **public,
+                      "/v2/copy/manifests/latest": answers["/v2/app/manifests/latest"]})
     agent = secure.join("agent").start_agent(
         image_providers="docker", isolation="filesystem/linux", launcher_dir=find_programs(secure.cluster),
         docker_registry="http://" + server.address, docker_store_dir=secure.cluster.path("store"))
@@ -243,9 +246,11 @@ def test_a_private_image_is_only_for_those_with_a_login(world):
     config = {"auths": {server.address: {"auth": login}}}
     try:
         assert [run("bob", "app", config), run("ann", "app"), run("ann", "copy"), run("ann", "app", config)] == [True, False, False, True]
+        assert [run("nobody", "app"), run("root", "app"), run("ann", "public", {"auths": {}})] == [False, True, True]
     finally:
         server.close()
     assert run("bob", "app", config), "the agent remembers that login"
+    assert run("bob", "public"), "a configuration without a login makes no image private"
     scheduler.call("TEARDOWN")
     agent.stop()
 

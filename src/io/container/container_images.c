@@ -111,8 +111,15 @@ static void on_image(struct image_wait *wait, struct image *image, const struct 
     container_enqueue(container);
 }
 
+// The roster cannot tell: it may lack a new member yet, and a removed one's containers run on.
+static bool may_be_of_member(const struct container_spec *spec)
+{
+    return spec->is_among_strangers && spec->user != NULL && strcmp(spec->user, "root") != 0;
+}
+
 bool container_has_images(struct container *container)
 {
+    bool needs_proof = may_be_of_member(container->spec);
     struct images *images = container->owner->images;
     struct container_image *one;
     while ((one = find_missing(container)) != NULL) {
@@ -120,8 +127,7 @@ bool container_has_images(struct container *container)
         struct image *known =
             one->wanted->cached && !one->was_removed ? images_find(images, name) : NULL;
         const char *logins = find_logins(container, one->wanted);
-        bool is_of_member = container->spec->is_of_member;
-        if (known != NULL && (!is_of_member || image_is_open_to(known, logins))) {
+        if (known != NULL && (!needs_proof || image_is_open_to(known, logins))) {
             one->image = image_hold(known);
             continue;
         }
@@ -131,7 +137,7 @@ bool container_has_images(struct container *container)
         env_timer_set(container->owner->env, &container->pull_timer,
                       container->owner->options.image_pull_timeout_ns);
         container->image_wait.on_brought = on_image;
-        images_bring(images, name, one->wanted->cached, is_of_member, logins,
+        images_bring(images, name, one->wanted->cached, needs_proof, logins,
                      &container->image_wait);
         return false;
     }

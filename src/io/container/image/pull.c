@@ -205,7 +205,7 @@ static int write_record(const struct image_store *store, const char *name, bool 
     return image_store_write(store, &image, err);
 }
 
-static int write_pulled(const struct image_store *store, const struct image_pull *pull,
+static int write_pulled(const struct image_store *store, const char *name, bool is_private,
                         const Meseta__ImageManifest *manifest, struct arena *arena,
                         struct error *err)
 {
@@ -215,8 +215,8 @@ static int write_pulled(const struct image_store *store, const struct image_pull
         layers[i] = manifest->layers[i]->digest;
         size += manifest->layers[i]->size;
     }
-    return write_record(store, pull->name, pull->configs[0] != NULL, manifest->config->digest,
-                        layers, manifest->n_layers, size, arena, err);
+    return write_record(store, name, is_private, manifest->config->digest, layers,
+                        manifest->n_layers, size, arena, err);
 }
 
 static int pull_from_registry(const struct image_store *store, const struct image_pull *pull,
@@ -231,7 +231,8 @@ static int pull_from_registry(const struct image_store *store, const struct imag
         r = registry_open(&reference, pull, &registry, err);
     if (r == 0)
         r = manifest_find(registry, reference.version, arena, &manifest, err);
-    if (r == 0 && pull->configs[0] != NULL)
+    bool is_private = r == 0 && registry_has_own_login(registry);
+    if (is_private)
         r = file_replace(private_mark(store, arena), "", 0, 0600, err);
     if (r == 0)
         r = pull_config(store, registry, manifest->config->digest, arena, err);
@@ -240,7 +241,7 @@ static int pull_from_registry(const struct image_store *store, const struct imag
     if (r == 0)
         r = prove_parts(store, pull, registry, manifest, &fetched, arena, err);
     if (r == 0)
-        r = write_pulled(store, pull, manifest, arena, err);
+        r = write_pulled(store, pull->name, is_private, manifest, arena, err);
     map_free(&fetched);
     registry_close(registry);
     return r;

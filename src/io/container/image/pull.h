@@ -15,7 +15,7 @@ struct image_pull {
     // Docker configurations with logins, as JSON, or NULL: the image's own, whose login wins, and
     // the agent's.
     const char *configs[2];
-    // The pull is for a member. She gets no part of a private image just by naming its digest.
+    // The pull may be for a member. She gets no part of a private image just by naming its digest.
     bool is_for_member;
     int64_t stall_timeout_s;
     void (*say)(const char *format, ...) __attribute__((format(printf, 1, 2))); // progress

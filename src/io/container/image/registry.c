@@ -26,6 +26,7 @@ struct registry {
     const struct image_reference *image;
     struct transfer_line line;
     struct login login;
+    bool has_own_login;           // `login` is from the image's configuration
     const char *login_trouble;    // why a configured login is not used; or NULL
     struct challenges challenges; // the latest
     const char *authorization;    // the whole header; NULL: none
@@ -326,7 +327,8 @@ static int find_login(struct registry *r, const struct image_pull *pull, struct 
     const char *own = pull->configs[0], *agents = pull->configs[1];
     int code = own != NULL ? login_find(own, r->image, r->arena, &r->login, err) : 0;
     bool had_helper = TAKE_PTR(r->login.helper) != NULL;
-    if (code < 0 || login_is_given(&r->login))
+    r->has_own_login = login_is_given(&r->login);
+    if (code < 0 || r->has_own_login)
         return code;
     if (had_helper)
         note_trouble(r, "The credential helper in the image's configuration is not run: only the "
@@ -354,6 +356,11 @@ int registry_open(const struct image_reference *image, const struct image_pull *
     else
         *ret_registry = r;
     return code;
+}
+
+bool registry_has_own_login(const struct registry *r)
+{
+    return r->has_own_login;
 }
 
 struct registry *registry_close(struct registry *r)

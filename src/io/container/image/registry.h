@@ -18,6 +18,8 @@ struct registry;
 int registry_open(const struct image_reference *image, const struct image_pull *pull,
                   struct registry **ret_registry, struct error *err);
 struct registry *registry_close(struct registry *registry); // NULL is fine; returns NULL
+// Whether its login is from the image's own configuration, and not the agent's or none.
+bool registry_has_own_login(const struct registry *registry);
 
 // Gets the manifest, or the index of manifests, for a tag or digest, as JSON.
 int registry_get_manifest(struct registry *registry, const char *version, struct buf *out,
