@@ -192,7 +192,7 @@ static void on_failover_over(struct timer *timer, struct instant now)
 // ---- life ----
 
 void master_framework_set_info(struct framework *f, const Mesos__V1__FrameworkInfo *info,
-                     const char *const *suppressed, size_t suppressed_count)
+                               const char *const *suppressed, size_t suppressed_count)
 {
     struct arena *old = f->arena;
     struct arena *arena = arena_new(1024, 0);

@@ -195,7 +195,8 @@ bool master_framework_shuts_out_member(const struct framework *f);
 // `info` is a member's, with an id and with her own user. Returns -EACCES or -EAGAIN.
 int master_check_framework_is_hers(const struct master *m, const Mesos__V1__FrameworkInfo *info,
                                    struct error *err);
-// Gives the framework the principal and user of an authorized subscriber, as far as they may change.
+// Gives the framework the principal and user of an authorized subscriber, as far as they may
+// change.
 void master_framework_take_account(struct framework *f, const Mesos__V1__FrameworkInfo *info);
 
 // ---- frameworks.c ----

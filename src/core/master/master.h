@@ -226,8 +226,8 @@ void master_subscriber_cut(struct master *m, struct master_subscriber *subscribe
 // stay. Returns -EAGAIN while agents may yet report whose the id is.
 int master_complete_framework_id(const struct master *m, const char *principal, struct arena *arena,
                                  Mesos__V1__FrameworkID *id, struct error *err);
-// Whether an admin who subscribes replaces the framework's principal and user. She does if these may
-// be only an agent's word, or if its member may not have it any more.
+// Whether an admin who subscribes replaces the framework's principal and user. She does if these
+// may be only an agent's word, or if its member may not have it any more.
 bool master_framework_is_unsettled(const struct framework *f);
 // Handles any other validated call. `stream_id` is the request's header or NULL. Returns the HTTP
 // status: 200, 202, or an error with its text in `err`. Returns 0 if the call waits for a rate

@@ -313,7 +313,8 @@ static void test_an_agent_that_was_given_up_brings_her_old_id_back(void **state)
 
 // ---- one person with two ranks ----
 
-#define ROOTS_EXECUTOR "{\"executor_id\":{\"value\":\"e\"},\"command\":{\"value\":\"x\",\"user\":\"root\"}}"
+#define ROOTS_EXECUTOR                                                                             \
+    "{\"executor_id\":{\"value\":\"e\"},\"command\":{\"value\":\"x\",\"user\":\"root\"}}"
 
 static void test_she_moves_between_an_agent_and_a_master(void **state)
 {
