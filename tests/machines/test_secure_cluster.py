@@ -82,14 +82,23 @@ def test_the_five_commands_and_the_death_of_a_machine(lab):
     assert "mesos machine remove " + victim.name in victim.check("mesos cluster leave --yes")
     assert host.check(JOB) == pid
 
-    # All masters are lost. The backups are from the time when there were three.
-    other.cut_power()
+    # The backups are from the time when there were three masters.
     host.check("""systemctl disable --now mesos-door mesos-master mesos-marathon; systemctl stop mesos-slave; cd /var/lib
         rm -r mesos-member mesos/{group.db,registry.}* mesos-marathon/* /etc/mesos-*/membership; cp -a ~/mesos-member .""")
+    # A copy of the folder may be older, and list no other master.
+    path = "/var/lib/mesos-member/roster.json"
+    roster = json.loads(host.check("cat " + path))
+    host.write(path, json.dumps({**roster, "masters": [one for one in roster["masters"] if one["name"] == host.name]}))
     assert "mesos group restore" in refusal(host, "start --alone --yes")
     host.check("""mesos group restore --yes --work-dir=/var/lib/mesos registry.db
         mesos group restore --yes --marathon --work-dir=/var/lib/mesos-marathon marathon.db""")
-    assert "--yes" in refusal(host, "start --alone")
+    assert other.name + " still answers" in refusal(host, "start --alone --yes")
+
+    # All masters are lost.
+    other.cut_power()
+    host.write(path, json.dumps(roster))
+    question = refusal(host, "start --alone")
+    assert "--yes" in question and other.name in question and victim.name in question
     host.check("mesos cluster start --alone --yes; systemctl reload mesos-master")
     assert host.check("mesos machine list -q").split() == [host.name]
     host.wait("squeue -h -j 1 -t R | grep .", "ann")

@@ -111,5 +111,6 @@ def test_an_old_token_names_a_removed_master_that_still_runs(secure):
     secure["m2"].door.stop()
     assert "`mesos task exec`" in refusal(secure, "machine", "remove", "m2")
     said = secure.mesos("admin", "machine", "remove", "m2", "--yes")
-    assert "the authority was replaced" in refusal(secure, "cluster", "join", token, *Machine(secure, "late").flags(False))
+    refused = refusal(secure, "cluster", "join", token, *Machine(secure, "late").flags(False))
+    assert "the authority was replaced" in refused and "`mesos machine remove`" in refused
     assert "m2 could still answer them" in said

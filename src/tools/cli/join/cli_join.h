@@ -57,6 +57,9 @@ static inline const char *join_name_token_maker(bool is_for_person)
 // exit status CLI_FAILED if the script has printed why it fails.
 int join_services_run(struct cli *cli, const char *step, const struct member_machine *machine,
                       struct error *err);
+// The same for a step that prints a path.
+int join_services_find(struct cli *cli, const char *step, const struct member_machine *machine,
+                       const char **ret_path, struct error *err);
 bool join_has_services(const char *folder); // whether that script has set its daemons up
 // Likewise, and waits until the agent is registered, and a master and its service have their votes.
 // It skips those that are switched off. `ret_voters` is of the smaller group, and 0 without one.

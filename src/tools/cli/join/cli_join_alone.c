@@ -3,27 +3,64 @@
 // `mesos cluster start --alone`. A group is founded only when all its members run, and the keys of
 // lost masters are gone. So this master founds a group of one, and then removes the others.
 
+#include <netdb.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
+#include "access/access.h"
+#include "base/fd.h"
 #include "base/text.h"
 #include "cli/access/cli_access.h"
 #include "cli/join/cli_join.h"
+#include "replica/backup.h"
 
-enum { ANSWER_MS = 5000, ROSTER_S = 60, PAUSE_US = 200 * 1000 };
+enum { ANSWER_S = 5, ROSTER_S = 60, PAUSE_US = 200 * 1000 };
 
-static bool answers(struct cli *cli, const char *master)
+// ---- the other masters: beside one of them, the cluster could get two leaders ----
+
+// It makes no handshake, since the folder may be too old to know that master's key.
+static bool takes_connections(struct cli *cli, const char *master)
 {
+    const struct timeval patience = {.tv_sec = ANSWER_S};
+    struct addrinfo *all;
     struct address address;
-    struct cli_answer answer;
-    struct error ignored;
-    const struct cli_request request = {
-        .method = "GET", .address = &address, .target = "/members", .timeout_ms = ANSWER_MS};
-    return address_parse(master, ADDRESS_PORT_MASTER, &address, &ignored) == 0 &&
-           cli_http_ask(cli, &request, &answer, &ignored) == 0;
+    if (address_parse(master, ADDRESS_PORT_MASTER, &address, NULL) < 0 ||
+        getaddrinfo(address.host, arena_printf(cli->arena, "%u", address.port),
+                    &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all) != 0)
+        return false;
+    bool is_taken = false;
+    for (const struct addrinfo *to = all; to != NULL && !is_taken; to = to->ai_next) {
+        AUTO_CLOSE int fd = socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        is_taken = fd >= 0 &&
+                   setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) == 0 &&
+                   connect(fd, to->ai_addr, to->ai_addrlen) == 0;
+    }
+    freeaddrinfo(all);
+    return is_taken;
 }
 
-// Beside another master, the cluster could get two leaders.
-static int check_others_are_off(struct cli *cli, const struct member_machine *m, struct error *err)
+struct others {
+    const char *own_name;
+    struct map tried; // addresses, as keys
+    struct buf names;
+};
+
+static int check_is_off(struct cli *cli, struct others *others, const char *name,
+                        const char *address, struct error *err)
+{
+    if (text_is_equal(name, others->own_name) || map_has(&others->tried, address))
+        return 0;
+    map_put(&others->tried, arena_strdup(cli->arena, address), others);
+    buf_printf(&others->names, "%s%s", others->names.size > 0 ? ", " : "", name);
+    if (!takes_connections(cli, address))
+        return 0;
+    return error_set(err, CLI_ERROR_FAILED,
+                     "The master %s still answers at %s. --alone is only for the loss of all "
+                     "masters: leave it out, or stop that master. Nothing was changed",
+                     name, address);
+}
+
+static int check_folder(struct cli *cli, struct others *others, struct error *err)
 {
     struct roster *roster;
     int r = membership_read_roster(MEMBERSHIP_OF_PACKAGE, &roster, err);
@@ -31,15 +68,54 @@ static int check_others_are_off(struct cli *cli, const struct member_machine *m,
         return r;
     for (size_t i = 0; r == 0 && i < roster_message(roster)->n_masters; i++) {
         const Meseta__Roster__Roster__Master *other = roster_message(roster)->masters[i];
-        if (!text_is_equal(other->name, m->name) && answers(cli, other->address))
-            r = error_set(err, CLI_ERROR_FAILED,
-                          "The master %s still answers. Leave --alone out, or stop that master. "
-                          "Nothing was changed",
-                          other->name);
+        r = check_is_off(cli, others, other->name, other->address, err);
     }
     roster_free(roster);
     return r;
 }
+
+static int check_backup(struct cli *cli, struct others *others, const char *path, struct error *err)
+{
+    struct backup backup;
+    struct access *access = access_new();
+    int r = backup_read_file(path, cli->arena, &backup, err);
+    for (size_t i = 0; r == 0 && i < backup.content.count; i++) {
+        const struct store_item *item = &backup.content.items[i];
+        if (text_starts_with(item->key, ACCESS_KEY_PREFIX))
+            r = access_load(access, item->key, item->value, item->size, err);
+    }
+    if (r != 0)
+        r = cli_wrap(err, CLI_ERROR_FAILED, "Cannot read the backup %s", path);
+    MAP_FOREACH (access_table(access, ACCESS_MACHINES), entry) {
+        const Meseta__Access__Machine *other = entry->value;
+        if (r == 0 && other->address != NULL)
+            r = check_is_off(cli, others, other->name, other->address, err);
+    }
+    access_free(access);
+    return r;
+}
+
+// The copy of the folder and the backup may be of different times.
+static int confirm_others_are_lost(struct cli *cli, const struct member_machine *m,
+                                   struct error *err)
+{
+    struct others others = {.own_name = m->name};
+    const char *backup = NULL;
+    int r = check_folder(cli, &others, err);
+    if (r == 0)
+        r = join_services_find(cli, "check-alone", m, &backup, err);
+    if (r == 0)
+        r = check_backup(cli, &others, backup, err);
+    if (r == 0)
+        r = cli_confirm(cli, err,
+                        "Remove all other masters from the cluster (%s), and go on with %s?",
+                        others.names.size > 0 ? others.names.data : "none is known", m->name);
+    map_free(&others.tried);
+    buf_free(&others.names);
+    return r;
+}
+
+// ---- going on ----
 
 static int remove_others(struct cli *cli, const struct member_machine *m, struct error *err)
 {
@@ -82,12 +158,7 @@ int join_go_on_alone(struct cli *cli, const struct member_machine *m, struct err
         return error_set(err, CLI_ERROR_USAGE, "--alone is for a master, and this is an agent");
     int r = join_act_as_machine(cli, MEMBERSHIP_OF_PACKAGE, err);
     if (r == 0)
-        r = check_others_are_off(cli, m, err);
-    if (r == 0)
-        r = join_services_run(cli, "check-alone", m, err);
-    if (r == 0)
-        r = cli_confirm(cli, err, "Remove all other masters from the cluster, and go on with %s?",
-                        m->name);
+        r = confirm_others_are_lost(cli, m, err);
     if (r == 0)
         r = join_services_run(cli, "start-alone", m, err);
     if (r == 0 && (r = join_await_vote(cli, "mesos-master", m->address, m->port, &voters, err)) < 0)

@@ -4,12 +4,15 @@
 // packaging/cluster-services knows the units and the settings.
 
 #include <errno.h>
+#include <limits.h>
 #include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_membership.h"
@@ -23,8 +26,8 @@ enum { VOTE_S = 90, ANSWER_MS = 5000, PAUSE_US = 200 * 1000 };
 
 // ---- the script ----
 
-int join_services_run(struct cli *cli, const char *step, const struct member_machine *machine,
-                      struct error *err)
+static int run_step(struct cli *cli, const char *step, const struct member_machine *machine,
+                    const posix_spawn_file_actions_t *actions, struct error *err)
 {
     AUTO_FREE char *folder = machine_find_folder("libexec/mesos", SCRIPT);
     const char *words[8] = {arena_printf(cli->arena, "%s/" SCRIPT, folder), step};
@@ -42,13 +45,39 @@ int join_services_run(struct cli *cli, const char *step, const struct member_mac
     pid_t child;
     int status;
     cli_flush();
-    int code = posix_spawn(&child, words[0], NULL, NULL, (char *const *)words, environ);
+    int code = posix_spawn(&child, words[0], actions, NULL, (char *const *)words, environ);
     if (code != 0)
         return error_set(err, CLI_ERROR_FAILED, "Cannot run %s, which needs /bin/bash: %s",
                          words[0], strerror(code));
     if (waitpid(child, &status, 0) < 0 || !WIFEXITED(status))
         return error_set(err, CLI_ERROR_FAILED, "%s was interrupted", words[0]);
     return WEXITSTATUS(status) == 0 ? 0 : CLI_FAILED;
+}
+
+int join_services_run(struct cli *cli, const char *step, const struct member_machine *machine,
+                      struct error *err)
+{
+    return run_step(cli, step, machine, NULL, err);
+}
+
+int join_services_find(struct cli *cli, const char *step, const struct member_machine *machine,
+                       const char **ret_path, struct error *err)
+{
+    posix_spawn_file_actions_t actions;
+    AUTO_CLOSE int fd = memfd_create(step, MFD_CLOEXEC);
+    if (fd < 0)
+        return error_set(err, CLI_ERROR_FAILED, "Cannot run " SCRIPT ": %s", strerror(errno));
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_adddup2(&actions, fd, STDOUT_FILENO);
+    int r = run_step(cli, step, machine, &actions, err);
+    posix_spawn_file_actions_destroy(&actions);
+    if (r != 0)
+        return r;
+    char *path = arena_zalloc(cli->arena, PATH_MAX + 1);
+    if (pread(fd, path, PATH_MAX, 0) <= 0)
+        return error_set(err, CLI_ERROR_FAILED, SCRIPT " %s has named no file", step);
+    *ret_path = path;
+    return 0;
 }
 
 bool join_has_services(const char *folder)
