@@ -27,6 +27,17 @@ def test_an_open_cluster_is_locked_under_its_tasks(lab):
     pids = [machine.wait(JOB) for machine in (m1, a1)]
 
     assert "--in-place" in refusal(m1, "init")
+    m1.write("/etc/mesos-marathon/failover_timeout", "0\n")
+    assert "--failover_timeout" in refusal(m1, "init --in-place")
+    m1.check("rm /etc/mesos-marathon/failover_timeout")
+
+    # After the way back, no master or service may start itself again with the folder.
+    m1.check("mesos cluster init --in-place")
+    restarts = m1.check("systemctl show --value -p ExecMainStartTimestampMonotonic mesos-slave mesos-master").split()
+    assert int(restarts[0]) < int(restarts[1]), "the agent restarts right after its check"
+    assert "The agent goes on" in m1.check("mesos cluster lock --undo --yes")
+    m1.check("systemctl reload mesos-master mesos-marathon")
+
     reader = pages.Reader(lab, "docs/locking.md", user="ann")
     first, masters, agent = reader.steps[:3]
     del reader.steps[:3]

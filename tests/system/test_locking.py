@@ -62,6 +62,10 @@ class Operator:
         assert status != 0 and "cluster is locked:" not in text, text
         return text
 
+    def ask_locksmith(self, what, body):
+        locksmith = types.SimpleNamespace(address="127.0.0.1:%d" % self.locksmith_port)
+        return self.secure.request("admin", "POST", "/meseta/" + what, body, to=locksmith)
+
     def token(self, kind):
         return self.do("cluster", "token", kind).split()[0]
 
@@ -185,7 +189,9 @@ def test_a_cluster_of_the_last_release_keeps_its_tasks(cluster, secure):
     children = harness.leftovers.find_descendants(agent.pid)
     assert "py (%s)" % framework.framework_id in operator.wait_ready()
 
+    offer = late.take_offer(timeout=30)
     text = operator.lock()
+    late.wait("RESCIND", lambda event: event["rescind"]["offer_id"] == offer["id"])  # so no task starts after the last check
     assert framework.framework_id in text and late.framework_id in text.split("have not come back")[1]
     check_closed(secure, agent, *masters.members, *services.members)
     leader = masters.wait_leader()
@@ -198,6 +204,7 @@ def test_a_cluster_of_the_last_release_keeps_its_tasks(cluster, secure):
     newcomer = Machine(secure, "a2")
     operator.do("cluster", "join", token, *newcomer.flags(False), machine=newcomer)
     m2 = secure["m2"]
+    assert newcomer.roster()["was_open"], "each leader waits for the frameworks of before"
     assert "The master %s is open, or down" % masters.members[0].address in operator.fail("cluster", "lock", "--check", machine=m2)
     wait_for(lambda: len(services.ask("GET", "/v2/apps/web/tasks").json()["tasks"]) == 1, 30, "the app's task")
     assert all(map(is_running, kept)) and [read_pid(os.path.join(pids, name)) for name in ("app", "job")] == kept[:2]
@@ -225,8 +232,10 @@ def test_logins_rules_and_tls_of_before(cluster, secure, certificates, speak_tls
             file.write(text)
         return cluster.path(name)
 
-    def allow_agents(principals):
+    def allow_agents(principals, reservers=("agent",)):
         return write("acls", json.dumps({
+            "reserve_resources": [{"principals": {"values": reservers}, "roles": {"type": "ANY"}},
+                                  {"principals": {"type": "NONE"}, "roles": {"type": "ANY"}}],
             "register_agents": [{"principals": principals, "agents": {"type": "ANY"}},
                                 {"principals": {"type": "NONE"}, "agents": {"type": "ANY"}}],
             "update_weights": [{"principals": {"values": ["ops"]}, "roles": {"type": "ANY"}},
@@ -238,7 +247,8 @@ def test_logins_rules_and_tls_of_before(cluster, secure, certificates, speak_tls
     locks = {"authenticate_" + name: True for name in ("agents", "http_readonly", "http_readwrite", "http_frameworks")}
     master = cluster.start_master(environment=tls, registry="replicated_log", login="ops:o", **locks,
                                   credentials=write("logins", logins + "ann x\n"), acls=allow_agents({"values": ["agent"]}))
-    agent = cluster.start_agent(environment=tls, credential=write("login", "agent a\n"), authenticate_http_readonly=False, **QUICK)
+    agent = cluster.start_agent(environment=tls, credential=write("login", "agent a\n"), authenticate_http_readonly=False,
+                                resources="cpus:2;cpus(prod):1;mem:1024;disk:1024", **QUICK)
     service = Marathon(cluster, master, http_credentials="web:w", mesos_authentication="true", mesos_authentication_principal="marathon",
                        mesos_authentication_secret_file=write("secret", "m"), http_tls="optional").start(tls)
     service.environment = tls
@@ -257,6 +267,9 @@ def test_logins_rules_and_tls_of_before(cluster, secure, certificates, speak_tls
     operator.wait_obstacle("--acls would refuse the principal 'agent:m1'")
     allow_agents({"type": "ANY"})
     master.send_signal(signal.SIGHUP)
+    operator.wait_obstacle("the reservation of 'agent:m1' for the role 'prod'")
+    allow_agents({"type": "ANY"}, ["agent:m1"])
+    master.send_signal(signal.SIGHUP)
     operator.wait_ready()
 
     text = operator.lock()
@@ -272,6 +285,51 @@ def test_logins_rules_and_tls_of_before(cluster, secure, certificates, speak_tls
     assert is_running(pid) and read_pid(cluster.path("app")) == pid
     service.change("DELETE", "/v2/apps/web")
     wait_for(lambda: not is_running(pid), 30, "the app's end")
+
+    # A service that has not come back is no framework like others.
+    service.change("POST", "/v2/apps", {"id": "web", "cmd": "sleep 600", "cpus": 0.1, "mem": 32}, 201)
+    service.kill()
+    restart(master)
+    wait_for(lambda: "The service of the framework marathon" in operator.fail("cluster", "lock", "--check"), 30, "its report")
+
+
+def test_the_check_foresees_what_would_break(cluster, secure, certificates, speak_tls):
+    def ask(daemon):
+        return harness.get(daemon.address, "/meseta/locking").json()["obstacles"]
+
+    speak_tls()
+    tls, logins = certificates.settings(), cluster.path("logins")
+    with open(logins, "w", encoding="utf-8") as file:
+        file.write("ann x\n")
+    hidden = {"view_frameworks": [{"principals": {"type": "ANY"}, "users": {"values": ["root"]}},
+                                  {"principals": {"type": "ANY"}, "users": {"type": "NONE"}}]}
+    master = cluster.start_master(environment=tls, registry="replicated_log", acls=json.dumps(hidden))
+    agent = cluster.start_agent(environment=tls, http_credentials=logins, **QUICK)
+    service = Marathon(cluster, master, http_credentials="ann:x", failover_timeout=599, http_tls="optional").start(tls)
+    service.environment = tls
+    operator = Operator(secure, certificates.client())
+    m1 = operator.enter("m1", master, service, agent)
+    operator.do("user", "add", "ann")
+
+    # This one has the machine's folder, but not the port that the roster lists. Root cannot see its framework.
+    stray = Marathon(cluster, master, name="stray", framework_name="stray", mesos_user="nobody", membership=m1.folder,
+                     http_tls="optional").start(tls)
+    for one in service, stray:
+        wait_for(lambda one=one: one.serves() and one.get("/v2/info")["frameworkId"], 30, "its framework")
+    stray_id, said = stray.get("/v2/info")["frameworkId"], "The stray: " + ask(stray)
+    stray.kill()
+    own = [{"name": "LIBPROCESS_SSL_" + name, "value": "true"} for name in ("ENABLED", "VERIFY_SERVER_CERT")]
+    launch(cluster.scheduler(master, checkpoint=True), make_task(data=encode(json.dumps({"evidence": cluster.directory})), executor={
+        "executor_id": {"value": "wary"},
+        "command": {"value": "exec %s %s/surviving_executor.py tls" % (sys.executable, HERE), "environment": {"variables": own}}}))
+    said += operator.fail("cluster", "lock", "--check")
+    restart(master, advertise_port=find_port())
+    said += "The master: " + ask(master)
+    expected = ["The stray: It would become the member " + service.address, "The master: It would become the member " + master.address,
+                service.address + ": 'ann' is an account", "): 'ann' is an account", "--failover_timeout of 600",
+                stray_id + " (disconnected)", "The executor 'wary'"]
+    assert [text for text in expected if text not in said] == [], said
+    assert said.count("would become") == 2
 
 
 def test_the_way_back(cluster, secure):
@@ -291,6 +349,20 @@ def test_the_way_back(cluster, secure):
     launch(cluster.scheduler(master), make_task("sleep 600", task_id="frail"))
     operator.wait_obstacle("The executor 'frail'")
     cluster.schedulers[-1].teardown()
+
+    # A lock is interrupted during its last check.
+    idle = cluster.scheduler(master)
+    offer = idle.take_offer(timeout=30)
+    assert operator.ask_locksmith("settings", {"is_closing": True}).status == 200
+    idle.wait("RESCIND", lambda event: event["rescind"]["offer_id"] == offer["id"], 30)
+    assert "A lock has begun" in operator.fail("cluster", "lock", "--undo", "--yes", machine=a1)
+    m1.door.stop()
+    assert "A lock has begun" in operator.fail("cluster", "lock", "--undo", "--yes", machine=m1)
+    assert not any(framework["offers"] for framework in master.state()["frameworks"])
+    m1.start_door()
+    operator.wait_ready()
+    idle.take_offer(timeout=30)
+
     assert "mesos-door first" in operator.fail("cluster", "lock", "--undo", "--yes", machine=a1)
     a1.door.stop()
     operator.wait_obstacle("would not hear of the lock")
@@ -336,9 +408,9 @@ def test_the_way_on_with_zookeeper(zk, cluster, secure):
     m2.door.kill()
     a2.door.kill()
     agents.append(cluster.start_agent(masters[1], master_flag=zk.url(), **QUICK))
-    locksmith = types.SimpleNamespace(address="127.0.0.1:%d" % operator.locksmith_port)
-    assert secure.request("admin", "POST", "/meseta/settings", {"is_locking": False}, to=locksmith).status == 200
-    assert secure.request("admin", "POST", "/meseta/accounts", {"name": "ann"}, to=locksmith).status == 503
+    assert operator.ask_locksmith("settings", {"is_locking": False}).status == 200
+    assert operator.ask_locksmith("accounts", {"name": "ann"}).status == 503
+    assert "cannot be opened again" in operator.fail("cluster", "lock", "--undo", "--yes", machine=a2)
     wait_for(lambda: not a1.roster().get("is_locking"), 30, "the lock at a1")
     text = operator.fail("cluster", "lock", "--wait=2secs")
     assert "The master %s is open" % masters[1].address in text and "all agents may be open" in text
@@ -357,6 +429,8 @@ def test_the_way_on_with_zookeeper(zk, cluster, secure):
 
     # This door finds the locksmith gone, and asks the masters.
     wait_for(lambda: not os.path.exists(secure["m1"].path("master", "locksmith")), what="the locksmith's end")
+    assert "cannot be opened again" in operator.fail("cluster", "lock", "--undo", "--yes", machine=a2)
+    assert "seconds the tasks of these agents count as unreachable" in operator.fail("cluster", "lock", "--check")
     a2.start_door()
     harness.tls_context = secure.context("admin")
     operator.enter("a3", agent=agents[2])

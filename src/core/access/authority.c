@@ -63,10 +63,13 @@ int access_change_settings(struct access *a, const Meseta__Access__Settings *set
                            struct error *err)
 {
     Meseta__Access__Cluster cluster = *access_cluster(a);
-    if (settings->is_locking && !cluster.is_locking)
+    if ((settings->is_locking || settings->is_closing) && !cluster.is_locking)
         return error_set(err, -EPERM, "The cluster is locked, and cannot be opened again");
-    if (settings->has_is_locking)
-        cluster.is_locking = settings->is_locking;
+    if (settings->has_is_locking && !settings->is_locking && cluster.is_locking) {
+        cluster.is_locking = false;
+        cluster.has_was_open = cluster.was_open = true;
+    }
+    cluster.has_is_closing = cluster.is_closing = settings->is_closing && cluster.is_locking;
     if (settings->has_lifetime_seconds)
         cluster.lifetime_seconds = settings->lifetime_seconds;
     int r = access_check_lifetime(cluster.lifetime_seconds, err);

@@ -264,6 +264,8 @@ void access_put_roster(const struct access *a, struct buf *out)
     Meseta__Roster__Roster roster = MESETA__ROSTER__ROSTER__INIT;
     roster.version = cluster->version;
     roster.has_is_locking = roster.is_locking = cluster->is_locking;
+    roster.has_is_closing = roster.is_closing = cluster->is_closing;
+    roster.has_was_open = roster.was_open = cluster->was_open;
     roster.has_era = cluster->has_era;
     roster.era = cluster->era;
     roster.authorities = arena_calloc(arena, cluster->n_authorities, sizeof(char *));

@@ -286,15 +286,18 @@ static bool may_provide(const struct master *m, const char *principal, const cha
     return allows(m, principal, ACTION_RESERVE_RESOURCES, role, hostname);
 }
 
+const char *master_reserved_role(const Mesos__V1__Resource *r)
+{
+    const char *role = r->n_reservations > 0 ? innermost_role(r) : r->role;
+    return text_is_equal(role, "*") ? NULL : role;
+}
+
 int master_authorize_agent(const struct master *m, const char *principal,
                            const Mesos__V1__AgentInfo *info, struct error *err)
 {
     for (size_t i = 0; !is_open(m) && i < info->n_resources; i++) {
-        const Mesos__V1__Resource *r = info->resources[i];
-        const char *role = r->n_reservations > 0 ? innermost_role(r)
-                           : r->role != NULL     ? r->role
-                                                 : "*";
-        if (strcmp(role, "*") != 0 && !may_provide(m, principal, role, info->hostname))
+        const char *role = master_reserved_role(info->resources[i]);
+        if (role != NULL && !may_provide(m, principal, role, info->hostname))
             return error_set(err, -EACCES,
                              "Not authorized to register agent providing resources reserved for "
                              "role '%s' %s%s",

@@ -9,7 +9,7 @@
 // A recovered framework is known only from an agent that reported its tasks. It counts as
 // disconnected, but its scheduler gets at least RECOVERED_PATIENCE_NS to find the new master.
 // So does a scheduler whose login has changed. If it may no longer subscribe, its tasks stay until
-// an admin ends them.
+// an admin ends them. So do those of a recovered framework after a lock in place.
 
 #include <inttypes.h>
 #include <string.h>
@@ -172,6 +172,15 @@ static void await_scheduler(struct framework *f, int64_t least_ns)
                       patience_ns > least_ns ? patience_ns : least_ns);
 }
 
+// `mesos cluster lock` shuts the frameworks of before out, and they may need days to come back. The
+// master cannot tell them from later ones, except that all their tasks have `checkpoint`.
+static bool may_be_locked_out(const struct framework *f)
+{
+    const struct roster *roster = acls_roster(f->master->options.acls);
+    return roster != NULL && roster_message(roster)->was_open && f->recovered &&
+           info_checkpoint(f->info);
+}
+
 static void on_failover_over(struct timer *timer, struct instant now)
 {
     struct framework *f = CONTAINER_OF(timer, struct framework, failover);
@@ -182,6 +191,13 @@ static void on_failover_over(struct timer *timer, struct instant now)
         log_warning("Keeping framework %s (%s) for its tasks, since '%s' may not subscribe any "
                     "more. `mesos framework teardown` ends it",
                     f->id, f->info->name, f->info->principal);
+        timer_set_timeout(&f->master->timers, timer, now, RECOVERED_PATIENCE_NS);
+        return;
+    }
+    if (may_be_locked_out(f) && f->tasks.count + f->unreachable.count > 0) {
+        log_warning("Keeping framework %s (%s) for its tasks, since the lock may have shut it out. "
+                    "`mesos framework teardown` ends it",
+                    f->id, f->info->name);
         timer_set_timeout(&f->master->timers, timer, now, RECOVERED_PATIENCE_NS);
         return;
     }

@@ -362,6 +362,16 @@ void master_hold_offers(struct master *m, bool is_held)
     m->holds_offers = is_held;
 }
 
+void master_rescind_offers(struct master *m, struct instant now)
+{
+    master_enter(m, now);
+    MAP_FOREACH (&m->frameworks, entry) {
+        struct framework *f = entry->value;
+        LIST_FOREACH (&f->offers, struct offer, by_framework, o)
+            master_offer_rescind(o);
+    }
+}
+
 int master_teardown(struct master *m, const char *framework_id, void *waiter, struct instant now,
                     struct error *err)
 {

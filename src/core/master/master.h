@@ -203,6 +203,7 @@ void master_step(struct master *m, struct instant now);
 // While offers are held, no round runs. Offers cause most of a master's work, so the shell holds
 // them when it cannot keep up.
 void master_hold_offers(struct master *m, bool is_held);
+void master_rescind_offers(struct master *m, struct instant now); // all of them
 // Whether the allocator has a round to run at `now`.
 bool master_round_is_due(const struct master *m, struct instant now);
 

@@ -503,6 +503,8 @@ void master_put_framework_metrics(const struct framework *f, const char *prefix,
 struct resources *master_framework_used(const struct framework *f);
 struct resources *master_framework_offered(const struct framework *f);
 
+// The role for which an agent needs `reserve_resources` to register this resource, or NULL.
+const char *master_reserved_role(const Mesos__V1__Resource *r);
 bool master_agent_is_deactivated(const struct agent *a);
 // The agent's machine in the maintenance schedule, or NULL.
 const struct machine *master_agent_machine(const struct agent *a);

@@ -4,6 +4,8 @@
 
 #include "model/framework.h"
 
+#include <string.h>
+
 unsigned framework_capabilities(const Mesos__V1__FrameworkInfo *info)
 {
     unsigned bits = 0;
@@ -29,4 +31,12 @@ size_t framework_roles(const Mesos__V1__FrameworkInfo *info, struct arena *arena
         roles[i] = arena_strdup(arena, info->roles[i]);
     *ret_roles = roles;
     return info->n_roles;
+}
+
+bool framework_is_service(const Mesos__V1__FrameworkInfo *info)
+{
+    for (size_t i = 0; info->labels != NULL && i < info->labels->n_labels; i++)
+        if (strcmp(info->labels->labels[i]->key, FRAMEWORK_SERVICE_LABEL) == 0)
+            return true;
+    return false;
 }

@@ -19,3 +19,7 @@ unsigned framework_capabilities(const Mesos__V1__FrameworkInfo *info);
 // arena.
 size_t framework_roles(const Mesos__V1__FrameworkInfo *info, struct arena *arena,
                        const char ***ret_roles);
+
+// mesos-marathon gives its framework this label, which says where its state is kept.
+#define FRAMEWORK_SERVICE_LABEL "marathon_state"
+bool framework_is_service(const Mesos__V1__FrameworkInfo *info);

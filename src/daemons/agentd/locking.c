@@ -36,9 +36,8 @@ void agent_locking_note(const struct agent_executor *e, const char *why)
         map_remove(&own.troubles, e->container_id);
 }
 
-static void put_obstacles(void *ctx, const char *agent, struct buf *out)
+static void put_obstacles(void *ctx, struct buf *out)
 {
-    (void)agent;
     const struct agent_daemon *d = ctx;
     size_t count = 0;
     MAP_FOREACH (&d->agent->containers, entry) {
@@ -100,7 +99,8 @@ void agent_locking_find_children(void)
 
 void agent_locking_start(struct agent_daemon *d)
 {
-    api_locking_add(d->router, &(struct locking_part){put_obstacles, leave, d});
+    api_locking_add(d->router, &(struct locking_part){
+                                   .put_obstacles = put_obstacles, .leave = leave, .ctx = d});
     own.env = d->env;
     own.reaper.run = reap;
     if (own.children.size > 0)

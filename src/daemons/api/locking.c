@@ -5,18 +5,39 @@
 
 #include "api/locking.h"
 
+#include "api/gate.h"
 #include "base/text.h"
+
+static void check_logins(const struct api_router *router, struct buf *out)
+{
+    const Meseta__Roster__Roster *roster = roster_message(locking_roster());
+    for (size_t i = 0; i < roster->n_accounts; i++) {
+        const char *name = roster->accounts[i]->name;
+        if (api_router_secret(router, name, &(bool){false}) != NULL)
+            buf_printf(out,
+                       "'%s' is an account, so its password here would stop counting. Take it out "
+                       "of this daemon's logins once nobody needs it\n",
+                       name);
+    }
+}
 
 static void serve_readiness(void *ctx, struct http_request *r)
 {
-    (void)ctx;
+    const struct locking_part *part = locking_part();
+    const char *agent_id = http_query(r, "agent"), *machine = http_query(r, "machine");
     AUTO_BUF struct buf obstacles = BUF_INIT;
     AUTO_BUF struct buf out = BUF_INIT;
     struct json_writer w;
-    locking_put_obstacles(http_query(r, "agent"), &obstacles);
+    if (agent_id != NULL && machine != NULL && part->put_refusals != NULL) {
+        part->put_refusals(part->ctx, agent_id, machine, &obstacles);
+    } else {
+        part->put_obstacles(part->ctx, &obstacles);
+        check_logins(ctx, &obstacles);
+    }
     json_begin(&w, &out);
     json_object_open(&w);
     json_key_u64(&w, "version", roster_message(locking_roster())->version);
+    json_key_string(&w, "machine", locking_machine_name());
     json_key_string(&w, "obstacles", obstacles.size > 0 ? obstacles.data : "");
     json_object_close(&w);
     api_respond_json(r, &out);
@@ -32,7 +53,7 @@ void api_locking_add(struct api_router *router, const struct locking_part *part)
     if (locking_roster() == NULL)
         return;
     locking_take_part(part);
-    api_router_add(router, routes, NULL);
+    api_router_add(router, routes, router);
 }
 
 static bool has_host(const Meseta__Roster__Roster__Master *master, const char *host)
@@ -58,4 +79,34 @@ const Meseta__Roster__Roster__Master *api_locking_find_machine(const char *addre
             return master;
     }
     return NULL;
+}
+
+const char *api_locking_own_address(bool of_service)
+{
+    const Meseta__Roster__Roster *roster = roster_message(locking_roster());
+    for (size_t i = 0; i < roster->n_masters; i++)
+        if (text_is_equal(roster->masters[i]->name, locking_machine_name()))
+            return of_service ? roster->masters[i]->service : roster->masters[i]->address;
+    return NULL;
+}
+
+size_t api_locking_count_services(void)
+{
+    const Meseta__Roster__Roster *roster = roster_message(locking_roster());
+    size_t count = 0;
+    for (size_t i = 0; i < roster->n_masters; i++)
+        count += roster->masters[i]->service != NULL;
+    return count;
+}
+
+void api_locking_check_name(const char *known, bool of_service, struct buf *out)
+{
+    const char *address = api_locking_own_address(of_service);
+    if (address == NULL || text_is_equal(address, known))
+        return;
+    buf_printf(out,
+               "It would become the member %s of a group, and not start, since it does not know "
+               "itself by that name. Restart it with that host as --hostname, and with no other "
+               "port. Or let its machine join again, with another --address or %s\n",
+               address, of_service ? "--service-port" : "--port");
 }

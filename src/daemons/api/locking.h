@@ -13,3 +13,9 @@ void api_locking_add(struct api_router *router, const struct locking_part *part)
 // that of its service. NULL: the roster has none.
 const Meseta__Roster__Roster__Master *api_locking_find_machine(const char *address,
                                                                bool of_service);
+// What the roster lists for this machine's master or service, or NULL.
+const char *api_locking_own_address(bool of_service);
+size_t api_locking_count_services(void); // in the roster
+// The lock makes a daemon that runs alone a group of one. This appends an obstacle unless its
+// address there is `known`, which the daemon has found to be its own at its start.
+void api_locking_check_name(const char *known, bool of_service, struct buf *out);

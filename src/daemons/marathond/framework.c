@@ -14,6 +14,7 @@
 #include "marathon/adopt.h"
 #include "marathond/internal.h"
 #include "model/contact.h"
+#include "model/framework.h"
 #include "wire/wire.h"
 
 #define REPEAT_MIN_NS NS_PER_S // before refused calls are repeated; it doubles
@@ -274,7 +275,7 @@ static Mesos__V1__FrameworkInfo *make_framework(const struct marathon_server *se
                                          server->hostname, (unsigned)marathon_server_port(server));
     info->labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
     info->labels->labels = arena_calloc(arena, 2, sizeof(*info->labels->labels));
-    add_label(info->labels, STATE_LABEL, predecessor_name_state(server, arena), arena);
+    add_label(info->labels, FRAMEWORK_SERVICE_LABEL, predecessor_name_state(server, arena), arena);
     add_label(info->labels, CONTACT_FRAMEWORK, packages_contact(server, arena), arena);
     info->roles = roles;
     info->n_roles = role_count;

@@ -169,7 +169,6 @@ void former_free(struct marathon_server *server);
 
 // ---- predecessor.c ----
 // A successor recognizes the framework by this label, which says where its state is kept.
-#define STATE_LABEL "marathon_state"
 char *predecessor_name_state(const struct marathon_server *server, struct arena *arena);
 void predecessor_begin(struct marathon_server *server); // call once the state is read
 void predecessor_ask(struct marathon_server *server);   // call after each subscription

@@ -4,7 +4,12 @@
 
 #include "api/locking.h"
 
+#include "base/text.h"
 #include "marathond/internal.h"
+
+enum { FAILOVER_MIN_S = 600 }; // the time that an operator has to mend a partial lock
+
+static char known_address[ADDRESS_TEXT_SIZE]; // see api_locking_check_name
 
 struct peers {
     size_t count;
@@ -22,37 +27,40 @@ static void note_peer(void *ctx, const char *address)
                    address);
 }
 
-static size_t count_services(void)
-{
-    const Meseta__Roster__Roster *roster = roster_message(locking_roster());
-    size_t count = 0;
-    for (size_t i = 0; i < roster->n_masters; i++)
-        count += roster->masters[i]->service != NULL;
-    return count;
-}
-
 // The group may know a machine by a name that the roster lacks. So the number decides.
 static void check_peers(const struct marathon_server *server, struct buf *out)
 {
     struct peers peers = {0};
     replica_walk_peers(server->replica, note_peer, &peers);
-    if (peers.count > count_services())
+    if (peers.count > api_locking_count_services())
         buf_append(out, peers.strangers.data, peers.strangers.size);
     buf_free(&peers.strangers);
 }
 
-static void put_obstacles(void *ctx, const char *agent, struct buf *out)
+static bool becomes_group(const struct marathon_flags *f)
 {
-    (void)agent;
+    return f->peers == NULL && f->zk == NULL && !f->leave_group;
+}
+
+static void put_obstacles(void *ctx, struct buf *out)
+{
     const struct marathon_server *server = ctx;
     const struct marathon_flags *f = server->flags;
     if (f->ssl_keystore_path != NULL)
         buf_puts(out, "It has --ssl_keystore_path, and a member shows only its machine's "
                       "certificate. Restart it without that\n");
+    if (f->failover_timeout < FAILOVER_MIN_S)
+        buf_printf(out,
+                   "A master that hears of the lock late would end all its tasks. Restart it with "
+                   "a --failover_timeout of %d or more. If the present one is too short for a "
+                   "restart, stop the masters meanwhile\n",
+                   FAILOVER_MIN_S);
+    if (becomes_group(f))
+        api_locking_check_name(known_address, true, out);
     if (f->peers != NULL)
         check_peers(server, out);
     // After the lock, the roster's services would be its peers.
-    if (f->peers == NULL && f->zk == NULL && count_services() > 1)
+    if (f->peers == NULL && f->zk == NULL && api_locking_count_services() > 1)
         buf_puts(out, "It runs alone, but other masters have a service too. Make them one group "
                       "by --peers, or stop the others before their machines join\n");
 }
@@ -66,5 +74,12 @@ static bool leave(void *ctx)
 
 void server_add_locking(struct marathon_server *server)
 {
-    api_locking_add(server->router, &(struct locking_part){put_obstacles, leave, server});
+    if (locking_roster() == NULL)
+        return;
+    const char *address = becomes_group(server->flags) ? api_locking_own_address(true) : NULL;
+    if (address != NULL && replica_would_be(server->replica, address))
+        text_format(known_address, sizeof(known_address), "%s", address);
+    api_locking_add(
+        server->router,
+        &(struct locking_part){.put_obstacles = put_obstacles, .leave = leave, .ctx = server});
 }

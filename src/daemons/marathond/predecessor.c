@@ -18,6 +18,7 @@
 #include "base/text.h"
 #include "marathon/adopt.h"
 #include "marathond/internal.h"
+#include "model/framework.h"
 #include "net/http_ask.h"
 #include "proto/master.pb-c.h"
 #include "replica/member/member.h"
@@ -62,7 +63,7 @@ static bool is_predecessor(const struct marathon_server *server,
     if (server->flags->take_over_framework != NULL)
         return strcmp(info->id->value, server->flags->take_over_framework) == 0;
     for (size_t i = 0; info->labels != NULL && i < info->labels->n_labels; i++)
-        if (strcmp(info->labels->labels[i]->key, STATE_LABEL) == 0)
+        if (strcmp(info->labels->labels[i]->key, FRAMEWORK_SERVICE_LABEL) == 0)
             return text_is_equal(info->labels->labels[i]->value,
                                  predecessor_name_state(server, arena));
     return false;

@@ -20,7 +20,7 @@
 #include "masterd/usage/ended.h"
 #include "masterd/v1.h"
 #include "masterd/views/answers.h"
-#include "net/membership.h"
+#include "net/locking.h"
 
 enum { REQUESTS_AT_AGENT_MAX = 50 }; // forwarded to one agent at a time
 enum {
@@ -39,6 +39,7 @@ static bool pace_offers(struct master_server *server, struct instant now)
     bool is_held = env_is_behind(server->env) && time_listened(now) - server->unheld < HOLD_MAX_NS;
     if (!is_held)
         server->unheld = time_listened(now);
+    is_held = is_held || locking_pauses_offers();
     master_hold_offers(server->core, is_held);
     return is_held;
 }

@@ -5,6 +5,8 @@
 //   waiting   The folder's roster has `is_locking`. Daemons and clients ignore the folder, and
 //             work as before. The doors follow the *locksmith*, a master with a registry of its
 //             own, which only admits machines and people.
+//   closing   It also has `is_closing`, during the last check. The masters make no offers, so no
+//             task can start that the check has not seen.
 //   locked    `mesos cluster lock` has cleared `is_locking`. Each daemon starts again as a member.
 
 #pragma once
@@ -21,6 +23,8 @@
 
 #define LOCKING_READY_PATH "/meseta/locking" // of a waiting daemon
 #define LOCKING_PATH "/meseta/lock"          // of the locksmith, and of a locked master
+
+enum { LOCKING_PAUSE_S = 120 }; // offers come again by then, should the command be interrupted
 
 // ---- the folder (locking.c); these functions block ----
 
@@ -39,16 +43,20 @@ const char *locking_folder(void); // NULL: this daemon does not wait
 int locking_start(struct env *env, struct error *err);
 void locking_stop(void);
 const struct roster *locking_roster(void); // the newest; NULL: this daemon does not wait
+const char *locking_machine_name(void);    // only if it waits
+bool locking_pauses_offers(void);
 
-// The daemon's part. Both functions get `ctx`, and run on the loop.
+// The daemon's part. The functions get `ctx`, and run on the loop.
 struct locking_part {
-    // Appends what the lock would break here, a line for each thing. `agent` is a machine whose
-    // agent must be able to register, or NULL.
-    void (*put_obstacles)(void *ctx, const char *agent, struct buf *out);
+    // Appends what the lock would break here, a line for each thing.
+    void (*put_obstacles)(void *ctx, struct buf *out);
     // Begins to stop the loop. False: not now, so it is called again.
     bool (*leave)(void *ctx);
     void *ctx;
+    // Only of a master: why that agent could not register as `machine`; and the start of the pause.
+    void (*put_refusals)(void *ctx, const char *agent_id, const char *machine, struct buf *out);
+    void (*on_pause)(void *ctx);
 };
 void locking_take_part(const struct locking_part *part); // it is copied; call it before the loop
-void locking_put_obstacles(const char *agent, struct buf *out);
+const struct locking_part *locking_part(void);
 bool locking_has_left(void); // so the program is to start again

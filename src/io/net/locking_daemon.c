@@ -15,6 +15,7 @@ struct look {
     char *folder;
     uint64_t stamp;
     struct roster *roster; // NULL: nothing has changed, or it cannot be read
+    struct member_machine machine;
 };
 
 static struct {
@@ -22,17 +23,47 @@ static struct {
     struct env *env;
     struct roster *roster;
     uint64_t stamp; // of that roster
+    struct member_machine machine;
+    int64_t pause_end; // monotonic
     struct timer timer;
     struct look *look; // under way, or NULL
     struct locking_part part;
     bool has_left;
 } own;
 
+// The machine may have gone back, and joined again under another name.
+static int read_folder(const char *folder, struct member_machine *ret_machine,
+                       struct roster **ret_roster, struct error *err)
+{
+    int r = membership_read_machine(folder, ret_machine, err);
+    return r < 0 ? r : membership_read_roster(folder, ret_roster, err);
+}
+
+static void begin_pause(void)
+{
+    log_info("The cluster is about to be locked, so the masters make no offers");
+    own.pause_end = env_now(own.env).mono + LOCKING_PAUSE_S * NS_PER_S;
+    if (own.part.on_pause != NULL)
+        own.part.on_pause(own.part.ctx);
+}
+
+// The pause goes on after the lock, until this daemon has left.
+static void take_roster(struct roster *roster)
+{
+    bool was_closing = roster_message(own.roster)->is_closing;
+    roster_replace(own.roster, roster);
+    const Meseta__Roster__Roster *message = roster_message(own.roster);
+    if (message->is_closing && !was_closing)
+        begin_pause();
+    if (message->is_locking && !message->is_closing)
+        own.pause_end = 0;
+}
+
 static void read_roster(struct env_work *work)
 {
     struct look *look = CONTAINER_OF(work, struct look, work);
     uint64_t stamp = membership_stamp(look->folder, NULL);
-    if (stamp != look->stamp && membership_read_roster(look->folder, &look->roster, NULL) == 0)
+    if (stamp != look->stamp && read_folder(look->folder, &look->machine, &look->roster, NULL) == 0)
         look->stamp = stamp;
 }
 
@@ -48,8 +79,10 @@ static void on_looked(struct env_work *work)
 {
     struct look *look = TAKE_PTR(own.look);
     own.stamp = look->stamp;
-    if (look->roster != NULL)
-        roster_replace(own.roster, TAKE_PTR(look->roster));
+    if (look->roster != NULL) {
+        own.machine = look->machine;
+        take_roster(TAKE_PTR(look->roster));
+    }
     drop_look(work);
     if (!roster_message(own.roster)->is_locking && own.part.leave != NULL)
         own.has_left = own.part.leave(own.part.ctx);
@@ -87,12 +120,14 @@ int locking_start(struct env *env, struct error *err)
 {
     if (own.folder == NULL)
         return 0;
-    int r = membership_read_roster(own.folder, &own.roster, err);
+    int r = read_folder(own.folder, &own.machine, &own.roster, err);
     if (r < 0)
         return r;
     log_warning("--membership has no effect until `mesos cluster lock`. This daemon is as open as "
                 "its other flags say");
     own.env = env;
+    if (roster_message(own.roster)->is_closing)
+        begin_pause();
     own.timer.run = on_look_due;
     env_timer_set(env, &own.timer, LOOK_NS);
     return 0;
@@ -113,14 +148,24 @@ const struct roster *locking_roster(void)
     return own.roster;
 }
 
+const char *locking_machine_name(void)
+{
+    return own.machine.name;
+}
+
+bool locking_pauses_offers(void)
+{
+    return own.pause_end != 0 && env_now(own.env).mono < own.pause_end;
+}
+
 void locking_take_part(const struct locking_part *part)
 {
     own.part = *part;
 }
 
-void locking_put_obstacles(const char *agent, struct buf *out)
+const struct locking_part *locking_part(void)
 {
-    own.part.put_obstacles(own.part.ctx, agent, out);
+    return &own.part;
 }
 
 bool locking_has_left(void)

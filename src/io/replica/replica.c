@@ -134,6 +134,16 @@ bool replica_must_wait(struct replica *replica)
 
 // ---- questions ----
 
+bool replica_would_be(const struct replica *replica, const char *address)
+{
+    const struct member_self *self = &replica->options.self;
+    struct member_names list;
+    struct error err;
+    size_t index;
+    return member_names_parse(address, self->port, &list, &err) == 0 &&
+           member_names_find_self(replica->env, &list, self, &index, &err) == 0;
+}
+
 bool replica_is_shared(const struct replica *replica)
 {
     return replica->place->is_shared || replica->options.zk != NULL;

@@ -117,6 +117,9 @@ void replica_put_obstacle(const struct replica *replica, struct buf *out);
 // Visits "host:port" of each master that may lead, including this one. Alone, it visits none.
 void replica_walk_peers(const struct replica *replica,
                         void (*visit)(void *ctx, const char *address), void *ctx);
+// For a process that runs alone: whether it would know itself as this member of a group. It may
+// block on the name service, so call it before the loop runs.
+bool replica_would_be(const struct replica *replica, const char *address);
 // Visits the metrics of a group. Their names are constants, and have no prefix.
 enum { REPLICA_METRICS_MAX = 16 };
 typedef void replica_metric_fn(void *ctx, const char *name, bool is_counter, uint64_t value);

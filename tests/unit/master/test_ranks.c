@@ -398,6 +398,33 @@ static void test_tasks_outlast_a_removed_account(void **state)
     assert_false(map_has(&c->w.master->frameworks, c->s[1].framework_id)); // it has no task
 }
 
+// Returns whether the master has it an hour after a failover. It has no principal, as in an open
+// cluster.
+static bool waits_for_framework(struct scene *c, const char *checkpoint, bool has_task)
+{
+    world_fail_over(&c->w);
+    const char *id = arena_printf(c->w.arena, "F-%lld", (long long)c->w.now.mono);
+    join(c, &c->e[0], "agent:a1", 1, "M-S0",
+         arena_printf(c->w.arena,
+                      "{\"info\":{\"id\":{\"value\":\"%s\"},\"name\":\"f\",\"user\":\"root\","
+                      "\"checkpoint\":%s}%s}",
+                      id, checkpoint, has_task ? task(c, id, "M-S0", "root") : ""));
+    assert_true(map_has(&c->w.master->frameworks, id));
+    world_pass(&c->w, 3600);
+    return map_has(&c->w.master->frameworks, id);
+}
+
+static void test_tasks_outlast_a_lock_in_place(void **state)
+{
+    struct scene *c = *state;
+    join(c, &c->e[0], "agent:a1", 1, "", "");
+    assert_false(waits_for_framework(c, "true", true));
+    set_roster(c, arena_printf(c->w.arena, "{\"was_open\":true,%s", &ROSTER("member")[1]));
+    assert_false(waits_for_framework(c, "true", false));
+    assert_false(waits_for_framework(c, "false", true)); // it cannot be from before the lock
+    assert_true(waits_for_framework(c, "true", true));
+}
+
 static void test_the_services_name_is_taken(void **state)
 {
     struct scene *c = *state;
@@ -449,6 +476,7 @@ int main(void)
         TEST(test_nor_does_she_after_a_failover),
         TEST(test_checkpoint_stays),
         TEST(test_tasks_outlast_a_removed_account),
+        TEST(test_tasks_outlast_a_lock_in_place),
         TEST(test_the_services_name_is_taken),
         TEST(test_a_members_executor_runs_only_her_tasks),
     };

@@ -54,6 +54,21 @@ static bool has_note(const struct agent_daemon *d, const struct agent_executor *
     return agent_contacts_read_note(d, e->container_id, arena) != NULL;
 }
 
+// Those that agent and framework have given it. Reading the process's own might hold the loop up.
+static char **list_given_variables(const struct agent_daemon *d, const struct agent_executor *e,
+                                   struct arena *arena)
+{
+    const Mesos__V1__CommandInfo *command = e->info->command;
+    const Mesos__V1__Environment *given = command != NULL ? command->environment : NULL;
+    size_t count = given != NULL ? given->n_variables : 0;
+    char **list = arena_calloc(arena, count + 1, sizeof(*list));
+    for (size_t i = 0; i < count; i++) {
+        const Mesos__V1__Environment__Variable *one = given->variables[i];
+        list[i] = arena_printf(arena, "%s=%s", one->name, one->value != NULL ? one->value : "");
+    }
+    return variables_merge(arena, d->agent->options.environment, list);
+}
+
 void agent_survivors_note(struct agent_daemon *d, struct http_request *r,
                           const struct agent_executor *e, const char *token)
 {
@@ -77,6 +92,7 @@ void agent_survivors_note(struct agent_daemon *d, struct http_request *r,
         .authority = authority.data,
         .certificate = certificate.data,
         .executor = e,
+        .environment = list_given_variables(d, e, http_arena(r)),
     };
     agent_locking_note(e, judge_for_lock(d, &h));
 #define PUT(name)                                                                                  \
@@ -201,6 +217,23 @@ static bool has_own_network(const struct agent_executor *e)
            info->docker->network != MESOS__V1__CONTAINER_INFO__DOCKER_INFO__NETWORK__HOST;
 }
 
+// These three decide both in `judge` and in its foresight.
+static bool verifies_agent(const struct habits *h)
+{
+    return is_on(h, "VERIFY_SERVER_CERT") || is_on(h, "VERIFY_CERT") ||
+           is_on(h, "REQUIRE_CLIENT_CERT") || is_on(h, "REQUIRE_CERT");
+}
+
+static bool is_stranger_to_member(const struct habits *h)
+{
+    return (h->authority == NULL || h->token == NULL) && has_own_network(h->executor);
+}
+
+static bool calls_without_token(const struct habits *h)
+{
+    return h->token == NULL && h->executor->info->type == MESOS__V1__EXECUTOR_INFO__TYPE__DEFAULT;
+}
+
 // This and the functions like it return why the executor could not come back, or NULL.
 static const char *judge_tls(const struct agent_daemon *d, const struct habits *h,
                              struct arena *arena)
@@ -214,7 +247,7 @@ static const char *judge_tls(const struct agent_daemon *d, const struct habits *
     }
     if (!speaks_tls && tls->support_downgrade)
         return NULL;
-    if (tls->is_plain_locally && (!speaks_tls || h->token == NULL) && has_own_network(h->executor))
+    if (tls->is_plain_locally && is_stranger_to_member(h))
         return "it has a network of its own, from which --membership takes only TLS with a token";
     if (!speaks_tls && tls->is_plain_locally)
         return NULL;
@@ -230,9 +263,7 @@ static const char *judge_tls(const struct agent_daemon *d, const struct habits *
         return "it has no certificate, and LIBPROCESS_SSL_REQUIRE_CLIENT_CERT is set";
     AUTO_BUF struct buf authority = BUF_INIT;
     tls_put_authority(NULL, &authority);
-    bool verifies = is_on(h, "VERIFY_SERVER_CERT") || is_on(h, "VERIFY_CERT") ||
-                    is_on(h, "REQUIRE_CLIENT_CERT") || is_on(h, "REQUIRE_CERT");
-    if (verifies && speaks_tls && h->authority[0] != '\0' &&
+    if (verifies_agent(h) && speaks_tls && h->authority[0] != '\0' &&
         !text_is_equal(h->authority, authority.data))
         return arena_printf(arena, "it trusts the authority %s, and the agent has another",
                             h->authority);
@@ -247,8 +278,7 @@ static const char *judge(struct agent_daemon *d, const struct habits *h, struct 
     if (h->token == NULL && f->authenticate_http_executors &&
         !agent_drivers_is_foreign(d, h->executor->container_id))
         return "it shows no token, and --authenticate_http_executors is set";
-    if (h->token == NULL && f->daemon.authenticate_http_readwrite &&
-        h->executor->info->type == MESOS__V1__EXECUTOR_INFO__TYPE__DEFAULT)
+    if (f->daemon.authenticate_http_readwrite && calls_without_token(h))
         return "it has no token to start and kill tasks with, and --authenticate_http_readwrite "
                "is set";
     struct error err;
@@ -267,13 +297,13 @@ static const char *judge_for_lock(const struct agent_daemon *d, const struct hab
     bool speaks_tls = h->authority != NULL;
     if (h->follows != NULL)
         return NULL;
-    if (h->token == NULL && h->executor->info->type == MESOS__V1__EXECUTOR_INFO__TYPE__DEFAULT)
+    if (calls_without_token(h))
         return "it has no token to start and kill tasks with";
     if (h->socket != NULL)
         return NULL;
-    if ((!speaks_tls || h->token == NULL) && has_own_network(h->executor))
+    if (is_stranger_to_member(h))
         return "it has a network of its own, and lacks TLS or a token";
-    if (speaks_tls && (tls->verify_server_cert || tls->require_client_cert))
+    if (speaks_tls && (verifies_agent(h) || tls->verify_server_cert || tls->require_client_cert))
         return "it may trust only the present authority";
     return NULL;
 }

@@ -8,9 +8,12 @@
 #include "base/base64.h"
 #include "masterd/access/shell.h"
 #include "masterd/move/move.h"
+#include "model/framework.h"
 #include "wire/json_tree.h"
 
 // ---- a master that waits ----
+
+static char known_address[ADDRESS_TEXT_SIZE]; // see api_locking_check_name
 
 struct peer_check {
     bool is_group;
@@ -40,42 +43,100 @@ static void check_masters(const struct master_server *server, struct buf *out)
                       "machine list` and `mesos machine remove`\n");
 }
 
-static void check_logins(const struct master_server *server, struct buf *out)
+// This counts all of them, whatever the operator may view. A group of services is one framework.
+static void check_services(const struct master *m, struct buf *out)
 {
-    const Meseta__Roster__Roster *roster = roster_message(locking_roster());
-    for (size_t i = 0; i < roster->n_accounts; i++) {
-        const char *name = roster->accounts[i]->name;
-        if (api_router_secret(server->router, name, &(bool){false}) != NULL)
+    AUTO_BUF struct buf list = BUF_INIT;
+    size_t count = 0, joined = api_locking_count_services() > 0 ? 1 : 0;
+    MAP_FOREACH (&m->frameworks, entry) {
+        const struct framework *f = entry->value;
+        if (framework_is_service(f->info))
+            buf_printf(&list, "%s%s%s", count++ > 0 ? ", " : "", f->id,
+                       f->subscriber == NULL ? " (disconnected)" : "");
+    }
+    if (count > joined)
+        buf_printf(out,
+                   "A mesos-marathon has not joined, and would stay open. Only one group of "
+                   "services can, on the masters' machines. Their frameworks are %s. If one is "
+                   "gone for good, `mesos framework teardown` ends it and its tasks\n",
+                   list.data);
+}
+
+static bool has_staging_task(const struct framework *f)
+{
+    MAP_FOREACH (&f->tasks, entry)
+        if (((const struct task *)entry->value)->state == MESOS__V1__TASK_STATE__TASK_STAGING)
+            return true;
+    return false;
+}
+
+// The agents name the executors that they have. These may still be on their way.
+static void check_launches(const struct master *m, struct buf *out)
+{
+    MAP_FOREACH (&m->frameworks, entry) {
+        const struct framework *f = entry->value;
+        if (!f->info->checkpoint && has_staging_task(f))
             buf_printf(out,
-                       "'%s' is an account, so its password in --credentials would stop counting. "
-                       "Take it out of that file once nobody needs it\n",
-                       name);
+                       "The framework %s is starting a task, which would be lost, since it does "
+                       "not set `checkpoint`. Wait for its end, or end it\n",
+                       f->id);
     }
 }
 
-static void check_agent(const struct master_server *server, const char *machine, struct buf *out)
-{
-    AUTO_FREE char *principal = mem_printf(PRINCIPAL_AGENT_PREFIX "%s", machine);
-    if (!acls_allow(api_router_acls(server->router), principal, ACTION_REGISTER_AGENT, NULL, NULL))
-        buf_printf(out,
-                   "--acls would refuse the principal '%s'. Allow it in register_agents, or allow "
-                   "ANY: only machines that have joined get that far\n",
-                   principal);
-}
-
-static void put_obstacles(void *ctx, const char *agent, struct buf *out)
+static void put_obstacles(void *ctx, struct buf *out)
 {
     const struct master_server *server = ctx;
-    if (agent != NULL) {
-        check_agent(server, agent, out);
-        return;
-    }
     if (server->identity.is_in_memory)
         buf_puts(out, "With --registry=in_memory it would forget the members. Leave that out\n");
     if (server->move->standby != NULL)
         buf_puts(out, "It runs with --join_mesos. Finish the move first\n");
+    if (!replica_is_shared(server->replica))
+        api_locking_check_name(known_address, false, out);
     check_masters(server, out);
-    check_logins(server, out);
+    check_services(server->core, out);
+    check_launches(server->core, out);
+}
+
+// The role of a static reservation that the principal may not provide, or NULL.
+static const char *find_refused_role(const struct acls *acls, const char *principal,
+                                     const Mesos__V1__AgentInfo *info)
+{
+    for (size_t i = 0; i < info->n_resources; i++) {
+        const char *role = master_reserved_role(info->resources[i]);
+        if (role != NULL && !acls_allow(acls, principal, ACTION_RESERVE_RESOURCES, role, NULL))
+            return role;
+    }
+    return NULL;
+}
+
+static void put_refusals(void *ctx, const char *agent_id, const char *machine, struct buf *out)
+{
+    const struct master_server *server = ctx;
+    const struct acls *acls = api_router_acls(server->router);
+    const struct agent *a = map_get(&server->core->agents, agent_id);
+    AUTO_FREE char *principal = mem_printf(PRINCIPAL_AGENT_PREFIX "%s", machine);
+    if (a == NULL) {
+        buf_puts(out, "An agent or the leader has changed during the check. Ask again\n");
+        return;
+    }
+    if (!acls_allow(acls, principal, ACTION_REGISTER_AGENT, NULL, NULL))
+        buf_printf(out,
+                   "--acls would refuse the principal '%s'. Allow it in register_agents, or allow "
+                   "ANY: only machines that have joined get that far\n",
+                   principal);
+    const char *role = find_refused_role(acls, principal, a->info);
+    if (role != NULL)
+        buf_printf(out,
+                   "--acls would refuse the reservation of '%s' for the role '%s'. List that "
+                   "principal in reserve_resources. ANY would let everybody reserve\n",
+                   principal, role);
+}
+
+static void on_pause(void *ctx)
+{
+    const struct master_server *server = ctx;
+    master_hold_offers(server->core, true);
+    master_rescind_offers(server->core, env_now(server->env));
 }
 
 static bool leave(void *ctx)
@@ -83,6 +144,19 @@ static bool leave(void *ctx)
     const struct master_server *server = ctx;
     replica_leave(server->replica, false);
     return true;
+}
+
+static void wait_for_lock(struct master_server *server)
+{
+    const char *address = api_locking_own_address(false);
+    if (address != NULL && !replica_is_shared(server->replica) &&
+        replica_would_be(server->replica, address))
+        text_format(known_address, sizeof(known_address), "%s", address);
+    api_locking_add(server->router, &(struct locking_part){.put_obstacles = put_obstacles,
+                                                           .leave = leave,
+                                                           .ctx = server,
+                                                           .put_refusals = put_refusals,
+                                                           .on_pause = on_pause});
 }
 
 // ---- the locksmith ----
@@ -194,8 +268,21 @@ static void put_absent(struct json_writer *w, const char *id, const char *name)
     json_key_string(w, id, name != NULL ? name : "");
 }
 
+static void put_frameworks(struct json_writer *w, const struct master *m, const char *key,
+                           bool of_services)
+{
+    json_key(w, key);
+    json_object_open(w);
+    MAP_FOREACH (&m->frameworks, entry) {
+        const struct framework *f = entry->value;
+        if (f->recovered && framework_is_service(f->info) == of_services)
+            put_absent(w, f->id, f->info->name);
+    }
+    json_object_close(w);
+}
+
 // An agent that is registered here has shown its certificate, so it is closed.
-static void put_absentees(struct json_writer *w, const struct master *m)
+static void put_absentees(struct json_writer *w, const struct master *m, struct instant now)
 {
     json_key(w, "awaited_agents");
     json_object_open(w);
@@ -207,14 +294,10 @@ static void put_absentees(struct json_writer *w, const struct master *m)
     MAP_FOREACH (&m->unreachable, entry)
         put_absent(w, entry->key, ((const struct unreachable_agent *)entry->value)->hostname);
     json_object_close(w);
-    json_key(w, "frameworks");
-    json_object_open(w);
-    MAP_FOREACH (&m->frameworks, entry) {
-        const struct framework *f = entry->value;
-        if (f->recovered)
-            put_absent(w, f->id, f->info->name);
-    }
-    json_object_close(w);
+    put_frameworks(w, m, "services", true);
+    put_frameworks(w, m, "frameworks", false);
+    if (m->recovered.count > 0 && timer_is_set(&m->recovery))
+        json_key_i64(w, "seconds_left", (m->recovery.deadline - now.mono) / NS_PER_S);
 }
 
 // A registry that has an authority keeps it. So the same request may come again.
@@ -230,7 +313,7 @@ static void serve_lock(void *ctx, struct http_request *r)
     json_begin(&w, &out);
     json_object_open(&w);
     json_key_bool(&w, "has_authority", access_cluster(s->core) != NULL);
-    put_absentees(&w, s->server->core);
+    put_absentees(&w, s->server->core, env_now(s->server->env));
     json_object_close(&w);
     access_respond(s, r, &out);
     buf_free(&out);
@@ -251,7 +334,8 @@ void access_locking_open(struct master_access *s)
         {0},
     };
     struct api_router *router = s->server->router;
-    api_locking_add(router, &(struct locking_part){put_obstacles, leave, s->server});
+    if (locking_roster() != NULL)
+        wait_for_lock(s->server);
     if (membership_roster() == NULL)
         return;
     s->is_in_place = locking_is_in_place(membership_folder());

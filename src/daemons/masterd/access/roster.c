@@ -144,6 +144,8 @@ static void serve_authorities(void *ctx, struct http_request *r)
     json_key_u64(&w, "version", roster->version);
     if (s->is_in_place)
         json_key_bool(&w, "is_locking", roster->is_locking);
+    if (roster->is_closing)
+        json_key_bool(&w, "is_closing", true);
     json_key_bool(&w, "leads", s->server->recovered);
     put_masters(&w, roster);
     json_object_close(&w);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A machine of a running cluster joins in place, and goes back. Its daemons keep their settings and
-// their state, and get only --membership.
+// A machine of a running cluster joins in place. Its daemons keep their settings and their state,
+// and get only --membership.
 
 #include "cli/join/cli_in_place.h"
 
@@ -339,35 +339,4 @@ int in_place_tell_next_steps(struct cli *cli, struct error *err)
                   "Then, on this machine, let the people in and lock the cluster:\n"
                   "  sudo mesos user add NAME\n  sudo mesos cluster lock\n");
     return r;
-}
-
-int in_place_undo(struct cli *cli, const char *folder, struct error *err)
-{
-    struct member_machine m;
-    AUTO_CLOSE int lock_fd = -1;
-    if (!locking_is_waiting(folder))
-        return error_set(err, CLI_ERROR_FAILED,
-                         "The cluster is locked, and cannot be opened again. `mesos cluster lock` "
-                         "names what is left to do");
-    if (membership_read_machine(folder, &m, err) < 0)
-        return err->code = CLI_ERROR_FAILED;
-    bool is_first = access(arena_printf(cli->arena, "%s/" LOCKING_STATE, folder), F_OK) == 0;
-    bool has_services = strcmp(folder, MEMBERSHIP_OF_PACKAGE) == 0 && join_has_services(folder);
-    int r = cli_confirm(cli, err, "%sSet this machine's keys aside? Its tasks go on.",
-                        is_first ? "All machines would have to join anew. " : "");
-    if (r == 0 && has_services)
-        r = join_services_run(cli, "undo-in-place", NULL, err);
-    if (r == 0 && membership_lock(folder, &lock_fd, err) < 0)
-        r = cli_wrap(err, CLI_ERROR_FAILED, "Stop this machine's mesos-door first");
-    if (r == 0)
-        r = join_set_folder_aside(cli, folder, err);
-    if (r != 0)
-        return r;
-    if (!has_services)
-        cli_say(cli, "Take --membership out of the daemons' flags, before they next start.");
-    if (is_first)
-        cli_say(cli, "Run `mesos cluster lock --undo` on the other machines too.");
-    else
-        cli_say(cli, "Before it joins again, run `mesos machine remove %s` on a master.", m.name);
-    return 0;
 }

@@ -24,7 +24,6 @@ int in_place_note(struct cli *cli, const struct join_folder *folder,
 int in_place_start(struct cli *cli, const char *folder, const struct member_machine *machine,
                    struct error *err);
 int in_place_tell_next_steps(struct cli *cli, struct error *err);
-int in_place_undo(struct cli *cli, const char *folder, struct error *err);
 
 // A GET to a daemon that may still be open, with the TLS that it had before.
 int in_place_ask_open(struct cli *cli, const struct address *address, const char *target,
@@ -35,12 +34,18 @@ const char *in_place_find_waiting(const struct cli *cli);
 int in_place_ask_locksmith(struct cli *cli, const char *folder, struct cli_request *request,
                            struct cli_answer *ret_answer, struct error *err);
 
+// ---- the way back (cli_lock_undo.c) ----
+
+int lock_undo(struct cli *cli, const char *folder, struct error *err);
+
 // ---- before the lock (cli_lock_check.c) ----
 
 // Appends a line to `obstacles` for each thing that the lock would miss or break, and one to
 // `notes` for each that it would shut out without a loss. It asks the locksmith and all daemons.
-int lock_check(struct cli *cli, const char *folder, struct buf *obstacles, struct buf *notes,
-               struct error *err);
+// With `is_closing`, the masters first pause their offers.
+int lock_check(struct cli *cli, const char *folder, bool is_closing, struct buf *obstacles,
+               struct buf *notes, struct error *err);
+int lock_set_closing(struct cli *cli, const char *folder, bool is_closing, struct error *err);
 // The locksmith's newest roster.
 int lock_fetch_roster(struct cli *cli, const char *folder, struct roster **ret_roster,
                       struct error *err);

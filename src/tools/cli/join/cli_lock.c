@@ -2,7 +2,8 @@
 //
 // `mesos cluster lock`. It keeps nothing itself, so it goes on from wherever the last one ended:
 //
-//   check -> the locksmith clears `is_locking` -> its records go to the secure leader -> report
+//   check -> pause the offers, and check again -> the locksmith clears `is_locking`
+//         -> its records go to the secure leader -> report
 
 #include <errno.h>
 #include <stdio.h>
@@ -11,11 +12,11 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "cli/join/cli_in_place.h"
 #include "cli/join/cli_join_rows.h"
 
 enum { WAIT_S = 90, ANSWER_MS = 10000, PAUSE_US = 300 * 1000 };
+enum { CHECK_MAX_S = LOCKING_PAUSE_S - 30 }; // the lock must reach the masters within their pause
 
 struct lock {
     struct cli *cli;
@@ -77,10 +78,11 @@ static int ask_leader(struct lock *l, const struct cli_answer *records, struct j
 
 // ---- the steps ----
 
-static int require_no_obstacle(struct lock *l, struct buf *notes, struct error *err)
+static int require_no_obstacle(struct lock *l, bool is_closing, struct buf *notes,
+                               struct error *err)
 {
     AUTO_BUF struct buf obstacles = BUF_INIT;
-    int r = lock_check(l->cli, l->folder, &obstacles, notes, err);
+    int r = lock_check(l->cli, l->folder, is_closing, &obstacles, notes, err);
     if (r != 0 || obstacles.size == 0)
         return r;
     print_lines(l->cli, "In the way of the lock:", &obstacles);
@@ -89,13 +91,30 @@ static int require_no_obstacle(struct lock *l, struct buf *notes, struct error *
                      "command again");
 }
 
+// What this check finds holds until the lock, since no task can start meanwhile.
+static int check_in_pause(struct lock *l, struct error *err)
+{
+    AUTO_BUF struct buf notes = BUF_INIT;
+    struct error ignored;
+    double began = cli_now();
+    int r = require_no_obstacle(l, true, &notes, err);
+    if (r == 0 && cli_now() - began > CHECK_MAX_S)
+        r = error_set(err, CLI_ERROR_FAILED,
+                      "The check took more than %d seconds, so new tasks may have started. The "
+                      "cluster is as open as before. Type the command again",
+                      CHECK_MAX_S);
+    if (r != 0) // if this fails, the pause ends by itself
+        (void)lock_set_closing(l->cli, l->folder, false, &ignored);
+    return r;
+}
+
 // Returns 1 if it was only to check.
 static int turn_key(struct lock *l, struct error *err)
 {
     static const char body[] = "{\"is_locking\":false}";
     struct cli *cli = l->cli;
     AUTO_BUF struct buf notes = BUF_INIT;
-    int r = require_no_obstacle(l, &notes, err);
+    int r = require_no_obstacle(l, false, &notes, err);
     if (r != 0)
         return r;
     print_lines(cli,
@@ -110,8 +129,8 @@ static int turn_key(struct lock *l, struct error *err)
     r = cli_confirm(cli, err,
                     "%sRestart all daemons now, and lock the cluster? That cannot be undone.",
                     people == 0 ? "Nobody has an account yet (`mesos user add`). " : "");
-    if (r == 0 && !cli_has_flag(cli, "yes")) // the question may have stood for hours
-        r = require_no_obstacle(l, &notes, err);
+    if (r == 0)
+        r = check_in_pause(l, err);
     struct cli_request request = {
         .target = "/meseta/settings", .body = body, .body_size = strlen(body)};
     struct cli_answer answer;
@@ -169,20 +188,30 @@ static void note_absentees(const struct json_tree *json, struct report *report)
                                 "first machine\n");
     JSON_TREE_FOREACH (json_tree_get(json, "awaited_agents"), agent) {
         buf_printf(&report->open,
-                   "The agent %s (%s) has not come back, and may be open. Its mesos-door must run. "
-                   "Or let it join with --in-place\n",
+                   "The agent %s (%s) has not come back, and may be open. It must have joined with "
+                   "--in-place, and its mesos-door must run. Its log says if it is refused\n",
                    agent->text, agent->key);
         report->may_improve = true;
     }
+    if (json_tree_has(json, "seconds_left"))
+        buf_printf(&report->open,
+                   "In %lld seconds the tasks of these agents count as unreachable, and may be "
+                   "replaced\n",
+                   (long long)json_tree_integer(json, "seconds_left"));
     JSON_TREE_FOREACH (json_tree_get(json, "unreachable_agents"), agent)
         buf_printf(&report->open,
                    "The agent %s (%s) is unreachable, and may be open. Let it join with "
                    "--in-place, or switch it off and run `mesos agent gone`\n",
                    agent->text, agent->key);
-    JSON_TREE_FOREACH (json_tree_get(json, "frameworks"), framework) {
-        buf_printf(&report->frameworks, "%s (%s)\n", framework->text, framework->key);
-        report->may_improve = report->may_improve || text_is_equal(framework->text, "marathon");
+    JSON_TREE_FOREACH (json_tree_get(json, "services"), service) {
+        buf_printf(&report->open,
+                   "The service of the framework %s (%s) has not come back, and may be open. See "
+                   "its log. If it is off for good, `mesos framework teardown` ends its tasks\n",
+                   service->text, service->key);
+        report->may_improve = true;
     }
+    JSON_TREE_FOREACH (json_tree_get(json, "frameworks"), framework)
+        buf_printf(&report->frameworks, "%s (%s)\n", framework->text, framework->key);
 }
 
 static int look_around(struct lock *l, struct report *report, struct error *err)
@@ -287,7 +316,7 @@ int cli_cluster_lock(struct cli *cli, struct error *err)
                          "This machine has not joined in place. Locking a running cluster begins "
                          "with `mesos cluster init --in-place`");
     if (cli_has_flag(cli, "undo"))
-        return in_place_undo(cli, l.folder, err);
+        return lock_undo(cli, l.folder, err);
     int r = read_wait(cli, &l.wait_s, err);
     if (r == 0)
         r = run(&l, err);

@@ -9,8 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/join/cli_in_place.h"
-
-#define SERVICE_LABEL "marathon_state" // of mesos-marathon's framework
+#include "model/framework.h"
 
 enum { DOORS_S = 10, PAUSE_US = 300 * 1000 };
 
@@ -22,6 +21,8 @@ struct check {
     struct buf *obstacles;
     bool has_laggard; // a door may yet bring the roster
     agent_record **agents;
+    const char **machines; // of the agents
+    size_t agent_count;
 };
 
 static int ask_locksmith(struct cli *cli, const char *folder, const char *target, const char *body,
@@ -44,16 +45,16 @@ int lock_fetch_roster(struct cli *cli, const char *folder, struct roster **ret_r
 
 // ---- the daemons ----
 
-// `answer` is NULL if none came; `why` may then say more.
-static void judge(struct check *c, const char *who, const struct cli_answer *answer,
-                  const char *why)
+// `answer` is NULL if none came; `why` may then say more. Returns the daemon's machine, or NULL.
+static const char *judge(struct check *c, const char *who, const struct cli_answer *answer,
+                         const char *why)
 {
     struct arena *arena = c->cli->arena;
     struct json_tree *json;
     if (answer == NULL) {
         buf_printf(c->obstacles, "%s does not answer%s%s\n", who, why != NULL ? ": " : "",
                    why != NULL ? why : "");
-        return;
+        return NULL;
     }
     if (answer->status != 200 ||
         json_tree_read(arena, answer->body, answer->size, &json, NULL) < 0 ||
@@ -62,7 +63,7 @@ static void judge(struct check *c, const char *who, const struct cli_answer *ans
                    "%s would stay open. Run `mesos cluster join --in-place` there, or restart it "
                    "with --membership\n",
                    who);
-        return;
+        return NULL;
     }
     if (json_tree_integer(json, "version") < (int64_t)c->roster->version) {
         buf_printf(c->obstacles,
@@ -70,12 +71,13 @@ static void judge(struct check *c, const char *who, const struct cli_answer *ans
                    "locksmith\n",
                    who);
         c->has_laggard = true;
-        return;
+        return NULL;
     }
     char *rest, *lines = arena_strdup(arena, json_tree_text(json, "obstacles"));
     for (char *line = strtok_r(lines, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest))
         buf_printf(c->obstacles, "%s: %s\n", who, line);
+    return arena_strdup(arena, json_tree_text(json, "machine"));
 }
 
 static void check_daemon(struct check *c, const char *what, const char *listed)
@@ -102,7 +104,7 @@ static const char *name_agent(struct cli *cli, const agent_record *agent)
 static bool on_agent(void *ctx, size_t index, const struct cli_answer *answer)
 {
     struct check *c = ctx;
-    judge(c, name_agent(c->cli, c->agents[index]), answer, NULL);
+    c->machines[index] = judge(c, name_agent(c->cli, c->agents[index]), answer, NULL);
     return true;
 }
 
@@ -113,6 +115,8 @@ static int check_agents(struct check *c, struct error *err)
     int r = cli_master_known_agents(cli, &c->agents, &count, &awaited, err);
     if (r != 0)
         return r;
+    c->agent_count = count;
+    c->machines = arena_calloc(cli->arena, count + 1, sizeof(*c->machines));
     struct cli_request *requests = arena_calloc(cli->arena, count + 1, sizeof(*requests));
     struct address *addresses = arena_calloc(cli->arena, count + 1, sizeof(*addresses));
     for (size_t i = 0; i < count && r == 0; i++) {
@@ -136,72 +140,45 @@ static int check_agents(struct check *c, struct error *err)
 static bool on_rules(void *ctx, size_t index, const struct cli_answer *answer)
 {
     (void)index;
-    struct check *c = ctx;
-    size_t size = c->obstacles->size;
-    judge(c, "The leader", answer, NULL);
-    return c->obstacles->size == size;
+    return judge(ctx, "The leader", answer, NULL) != NULL;
 }
 
 // After the lock, an agent's principal is its machine.
-static int check_rules(struct check *c, const char *folder, struct error *err)
+static void check_rules(struct check *c)
 {
     struct cli *cli = c->cli;
-    struct cli_answer answer;
-    struct json_tree *json;
-    int r = ask_locksmith(cli, folder, "/meseta/machines", NULL, &answer, err);
-    if (r == 0)
-        r = json_tree_read(cli->arena, answer.body, answer.size, &json, err);
-    if (r != 0)
-        return r;
-    const struct json_tree *machines = json_tree_get(json, "machines");
-    struct cli_request *requests = arena_calloc(cli->arena, machines->count + 1, sizeof(*requests));
-    size_t count = 0;
-    JSON_TREE_FOREACH (machines, machine)
-        requests[count++] =
-            (struct cli_request){.method = "GET",
-                                 .address = &cli->leader,
-                                 .target = arena_printf(cli->arena, LOCKING_READY_PATH "?agent=%s",
-                                                        json_tree_text(machine, "name"))};
-    cli_http_ask_many(requests, count, on_rules, c);
-    return 0;
+    struct cli_request *requests = arena_calloc(cli->arena, c->agent_count + 1, sizeof(*requests));
+    for (size_t i = 0; i < c->agent_count; i++) {
+        AUTO_BUF struct buf target = BUF_INIT;
+        buf_puts(&target, LOCKING_READY_PATH "?agent=");
+        text_percent_encode(&target, c->agents[i]->agent_info->id->value);
+        buf_puts(&target, "&machine=");
+        text_percent_encode(&target, c->machines[i]);
+        requests[i] = (struct cli_request){.method = "GET",
+                                           .address = &cli->leader,
+                                           .target = arena_strdup(cli->arena, target.data)};
+    }
+    cli_http_ask_many(requests, c->agent_count, on_rules, c);
 }
 
 // ---- the frameworks ----
 
-static bool is_service(const Mesos__V1__FrameworkInfo *info)
-{
-    for (size_t i = 0; info->labels != NULL && i < info->labels->n_labels; i++)
-        if (strcmp(info->labels->labels[i]->key, SERVICE_LABEL) == 0)
-            return true;
-    return false;
-}
-
-static int check_frameworks(struct check *c, struct buf *notes, struct error *err)
+static int note_frameworks(struct check *c, struct buf *notes, struct error *err)
 {
     Mesos__V1__Master__Response__GetFrameworks *all;
     int r = cli_master_frameworks(c->cli, &all, err);
-    if (r != 0)
-        return r;
-    size_t joined = 0, connected = 0; // services, of which a group counts once
-    for (size_t i = 0; i < c->roster->n_masters; i++)
-        joined |= c->roster->masters[i]->service != NULL;
-    for (size_t i = 0; i < all->n_frameworks; i++) {
+    for (size_t i = 0; r == 0 && i < all->n_frameworks; i++) {
         const Mesos__V1__FrameworkInfo *info = all->frameworks[i]->framework_info;
-        if (is_service(info))
-            connected += all->frameworks[i]->connected != 0;
-        else
-            buf_printf(notes, "%s (%s)%s\n", info->name, info->id->value,
-                       info->checkpoint ? "" : ", which must start no task meanwhile");
+        if (!framework_is_service(info))
+            buf_printf(notes, "%s (%s)\n", info->name, info->id->value);
     }
-    if (connected > joined)
-        buf_puts(c->obstacles, "A mesos-marathon has not joined, and would stay open. Only one "
-                               "group of services can, on the masters' machines\n");
-    return 0;
+    return r;
 }
 
 // ---- all of it ----
 
-static int check_cluster(struct check *c, const char *folder, struct buf *notes, struct error *err)
+// The masters come first: once they have paused, the agents know of every task.
+static int check_cluster(struct check *c, struct buf *notes, struct error *err)
 {
     for (size_t i = 0; i < c->roster->n_masters; i++) {
         check_daemon(c, "master", c->roster->masters[i]->address);
@@ -209,19 +186,27 @@ static int check_cluster(struct check *c, const char *folder, struct buf *notes,
     }
     int r = check_agents(c, err);
     if (r == 0)
-        r = check_frameworks(c, notes, err);
+        r = note_frameworks(c, notes, err);
     if (r != 0)
         return cli_wrap(err, r, "The cluster does not say who belongs to it");
-    return c->obstacles->size == 0 ? check_rules(c, folder, err) : 0;
+    if (c->obstacles->size == 0)
+        check_rules(c);
+    return 0;
 }
 
-int lock_check(struct cli *cli, const char *folder, struct buf *obstacles, struct buf *notes,
-               struct error *err)
+int lock_set_closing(struct cli *cli, const char *folder, bool is_closing, struct error *err)
 {
     struct cli_answer answer;
+    return ask_locksmith(cli, folder, "/meseta/settings",
+                         is_closing ? "{\"is_closing\":true}" : "{}", &answer, err);
+}
+
+int lock_check(struct cli *cli, const char *folder, bool is_closing, struct buf *obstacles,
+               struct buf *notes, struct error *err)
+{
     struct roster *roster;
     // This gives the roster a new version. It goes the same way as the lock will.
-    int r = ask_locksmith(cli, folder, "/meseta/settings", "{}", &answer, err);
+    int r = lock_set_closing(cli, folder, is_closing, err);
     if (r == 0)
         r = lock_fetch_roster(cli, folder, &roster, err);
     if (r != 0)
@@ -236,7 +221,7 @@ int lock_check(struct cli *cli, const char *folder, struct buf *obstacles, struc
         buf_clear(obstacles);
         buf_clear(notes);
         c.has_laggard = false;
-        r = check_cluster(&c, folder, notes, err);
+        r = check_cluster(&c, notes, err);
     } while (r == 0 && c.has_laggard && cli_now() - began < DOORS_S);
     roster_free(roster);
     return r;
