@@ -336,6 +336,11 @@ def test_a_member_whose_file_is_moved_does_not_count(cluster):
     masters.set_weight("kept", 3)
     wait_for(lambda: shows("its file was moved or deleted", "only 2 without a problem"), 30, "the status to tell")
     wait_logged(member, "group.db or its -wal was moved, replaced or deleted while in use")
+    second = next(other for other in masters.others(masters.wait_leader()) if other is not member)
+    os.rename(second.flags["work_dir"], cluster.path("second"))
+    masters.set_weight("kept", 2)
+    wait_for(lambda: shows("only 1 without a problem. That is no majority"), 30, "the status to tell of both")
+    os.rename(cluster.path("second"), second.flags["work_dir"])
     home.symlink_to(aside)  # the path leads to the file again
     masters.set_weight("more", 4)
     wait_for(lambda: shows("survives the loss of 1"), 30, "the problem to end")

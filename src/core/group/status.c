@@ -367,6 +367,10 @@ void group_put_obstacle(const struct group *g, struct buf *out)
             buf_printf(out, "; %s %s", seat->address,
                        find_absence(g, group_peer_find(g, seat->address)));
     }
-    buf_puts(out, ". Start the missing members. If they are lost for ever, recover the group from "
-                  "a member that is left");
+    if (group_disk_is_stuck(g))
+        buf_puts(out, ". This member's disk is full or does not answer, and theirs may be too. "
+                      "Make room on each, and start the missing members");
+    else
+        buf_puts(out, ". Start the missing members. If they are lost for ever, recover the group "
+                      "from a member that is left");
 }

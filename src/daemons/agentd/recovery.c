@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "agentd/daemon.h"
@@ -20,11 +19,6 @@
 #include "base/text.h"
 #include "store/sqlite_file.h"
 #include "store/store_threaded.h"
-
-enum {
-    STORE_ROOM_MAX = 8 << 20, // reserved twice: for the store and for its log
-    STORE_PART = 32,          // but at most 1/32 of a small disk
-};
 
 static char *store_path(const struct agent_daemon *d)
 {
@@ -95,11 +89,7 @@ static int put_aside(struct agent_daemon *d, const char *path, struct error *err
 // agent.
 static int open_with_room(struct agent_daemon *d, const char *path, struct error *err)
 {
-    struct statvfs fs;
-    uint64_t disk =
-        statvfs(d->work_dir, &fs) == 0 ? (uint64_t)fs.f_blocks * fs.f_frsize : STORE_ROOM_MAX;
-    uint64_t room = disk / STORE_PART < STORE_ROOM_MAX ? disk / STORE_PART : STORE_ROOM_MAX;
-    int r = store_sqlite_open_with_room(path, (size_t)room, &d->store, err);
+    int r = store_sqlite_open_with_room(path, sqlite_file_choose_room(d->work_dir), &d->store, err);
     if (r == STORE_NO_ROOM) {
         log_warning("No room could be set aside for the checkpoints, so that on a full disk this "
                     "agent will wait for some: %s",

@@ -65,6 +65,8 @@ int sqlite_place_open(const char *path, bool is_synced, void **ret_place,
 // Converts the table to one with rowids, which keeps the keys in an index of their own. Without
 // that, each search reads the large values that it passes. A failure is only logged.
 void sqlite_place_use_rowids(void *place);
+// Reserves room as store_sqlite_open_with_room does. Each fold renews it, unless the disk is full.
+void sqlite_place_keep_room(void *place, size_t room);
 
 // Makes the bytes of a database file with the batch's items, which the caller frees with mem_free.
 int sqlite_pack(const struct store_batch *batch, void **ret_data, size_t *ret_size,

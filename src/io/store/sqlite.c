@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <sqlite3.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <zlib.h>
 
 #include "base/check.h"
@@ -26,6 +27,7 @@
 // Our format number, kept in the file's user_version. The first release left it at 0.
 enum { FORMAT = SQLITE_STORE_FORMAT };
 
+enum { ROOM_FACTOR = 4 }; // room is renewed only while the disk has so many times as much
 enum { COPY_PAGES = 16 }; // pages per piece of a copy; commits wait for one piece at most
 
 #define CREATE_TABLE                                                                               \
@@ -50,6 +52,7 @@ struct place {
     bool bears_damage; // a walk gives a damaged record with a NULL value
     sqlite3 *copy;     // in memory, while one is made; NULL otherwise
     sqlite3_backup *copying;
+    int64_t room; // that each fold renews; 0: none
 };
 
 static int code_of(int result)
@@ -274,11 +277,18 @@ static void set_synced(void *place_, bool is_synced)
     place->is_synced = is_synced;
 }
 
+static bool may_shorten_log(struct place *place);
+static void renew_room(struct place *place);
+
 static int fold(void *place_, struct error *err)
 {
     struct place *place = place_;
-    int result = sqlite3_wal_checkpoint_v2(place->db, NULL, SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL);
-    return result == SQLITE_OK ? 0 : fail(place, result, "fold the store's log in", err);
+    int mode = may_shorten_log(place) ? SQLITE_CHECKPOINT_TRUNCATE : SQLITE_CHECKPOINT_PASSIVE;
+    int result = sqlite3_wal_checkpoint_v2(place->db, NULL, mode, NULL, NULL);
+    if (result != SQLITE_OK)
+        return fail(place, result, "fold the store's log in", err);
+    renew_room(place);
+    return 0;
 }
 
 static int fail_copy(const struct place *place, int result, struct error *err)
@@ -559,6 +569,60 @@ static int set_aside(struct place *place, int64_t size, struct error *err)
     return r < 0 ? r : dropped;
 }
 
+static int read_page_size(struct place *place)
+{
+    int size = 4096; // if it cannot be read
+    ask(place, "PRAGMA page_size", &size, NULL);
+    return size;
+}
+
+// The log restarts when half of its room is used, and its file is kept when the process ends.
+static void keep_log(struct place *place, int64_t room)
+{
+    int keeps_log = 1;
+    sqlite3_file_control(place->db, "main", SQLITE_FCNTL_PERSIST_WAL, &keeps_log);
+    int64_t pages = room / read_page_size(place) / 2;
+    sqlite3_wal_autocheckpoint(place->db, pages > 1000 ? 1000 : (int)pages + 1);
+}
+
+static bool has_room(struct place *place, int64_t room)
+{
+    int free_pages = 0;
+    ask(place, "PRAGMA freelist_count", &free_pages, NULL);
+    return free_pages >= room / read_page_size(place) / 2 && log_size(place) >= room;
+}
+
+static bool has_spare_disk(const struct place *place)
+{
+    struct statvfs fs;
+    return statvfs(sqlite3_db_filename(place->db, "main"), &fs) == 0 &&
+           (uint64_t)fs.f_bavail * fs.f_frsize >= (uint64_t)place->room * ROOM_FACTOR;
+}
+
+static bool may_shorten_log(struct place *place)
+{
+    return place->room == 0 ||
+           (log_size(place) > place->room * ROOM_FACTOR && has_spare_disk(place));
+}
+
+// On a full disk, the filler would use up the room that is left.
+static void renew_room(struct place *place)
+{
+    struct error err;
+    if (place->room == 0 || has_room(place, place->room) || !has_spare_disk(place))
+        return;
+    if (set_aside(place, place->room, &err) < 0)
+        log_warning("%s: %s", sqlite3_db_filename(place->db, "main"), err.text);
+}
+
+void sqlite_place_keep_room(void *opened, size_t room)
+{
+    struct place *place = opened;
+    place->room = (int64_t)room;
+    keep_log(place, place->room);
+    renew_room(place);
+}
+
 int store_sqlite_open_with_room(const char *path, size_t room, struct store **ret_store,
                                 struct error *err)
 {
@@ -572,14 +636,7 @@ int store_sqlite_open_with_room(const char *path, size_t room, struct store **re
         return r;
     struct place *place = opened;
     *ret_store = store_new(backend, place);
-    int page_size = 4096, free_pages = 0; // if they cannot be read
-    ask(place, "PRAGMA page_size", &page_size, NULL);
-    ask(place, "PRAGMA freelist_count", &free_pages, NULL);
-    // The log restarts when half of its room is used, and its file is kept when the process ends.
-    int keeps_log = 1;
-    sqlite3_file_control(place->db, "main", SQLITE_FCNTL_PERSIST_WAL, &keeps_log);
-    int64_t pages = (int64_t)room / page_size / 2;
-    sqlite3_wal_autocheckpoint(place->db, pages > 1000 ? 1000 : (int)pages + 1);
-    bool is_there = free_pages >= pages && log_size(place) >= (int64_t)room;
+    keep_log(place, (int64_t)room);
+    bool is_there = has_room(place, (int64_t)room);
     return is_there || set_aside(place, (int64_t)room, err) == 0 ? 0 : STORE_NO_ROOM;
 }

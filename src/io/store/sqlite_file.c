@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/fd.h"
@@ -217,4 +218,16 @@ int sqlite_file_find_loss(const char *path, struct sqlite_loss *ret_loss, struct
         *ret_loss =
             fd >= 0 && guess_header(&log, path) ? find_loss(&log, true) : (struct sqlite_loss){0};
     return 0;
+}
+
+enum {
+    ROOM_MAX = 8 << 20, // it is reserved twice: in the database and in its log
+    ROOM_PART = 32,     // but at most this part of a small disk
+};
+
+size_t sqlite_file_choose_room(const char *path)
+{
+    struct statvfs fs;
+    uint64_t disk = statvfs(path, &fs) == 0 ? (uint64_t)fs.f_blocks * fs.f_frsize : ROOM_MAX;
+    return disk / ROOM_PART < ROOM_MAX ? (size_t)(disk / ROOM_PART) : ROOM_MAX;
 }

@@ -32,3 +32,5 @@ struct sqlite_loss {
 };
 
 int sqlite_file_find_loss(const char *path, struct sqlite_loss *ret_loss, struct error *err);
+// The room that a daemon's store should reserve on the disk of that path, in bytes.
+size_t sqlite_file_choose_room(const char *path);

@@ -16,6 +16,7 @@ struct store_threaded_options {
     // For the writes of one flush, which are retried this long while the disk is full. 0: no limit.
     int64_t store_timeout_ns;
     bool has_large_values; // see sqlite_place_use_rowids
+    bool keeps_room;       // see sqlite_place_keep_room
 };
 
 // Opens the file on the calling thread, as store_sqlite_open does. Later loads and writes fail with

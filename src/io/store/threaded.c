@@ -31,6 +31,7 @@
 #include "env/thread.h"
 #include "store/backend.h"
 #include "store/seal.h"
+#include "store/sqlite_file.h"
 #include "store/store_threaded.h"
 
 #define PLACE_MAGIC 0x74687265u
@@ -533,6 +534,8 @@ int store_threaded_open(struct env *env, const struct store_threaded_options *op
         return r;
     if (options->has_large_values)
         sqlite_place_use_rowids(inner);
+    if (options->keeps_room)
+        sqlite_place_keep_room(inner, sqlite_file_choose_room(options->path));
     struct store *store = store_new(backend, inner);
     r = store_give_thread(env, store, "registry", options->path, err);
     if (r < 0) {

@@ -148,8 +148,10 @@ static void put_margin(const struct json_tree *view)
         cli_print(", but only %d without a problem", sound);
     if (margin > 0)
         cli_print(". The group survives the loss of %d.\n", margin);
-    else
+    else if (margin == 0)
         cli_print(". The group stops if one of them fails.\n");
+    else
+        cli_print(". That is no majority, so the group may store no change.\n");
 }
 
 static void put_view(struct cli *cli, const struct json_tree *view)

@@ -430,6 +430,11 @@ static void a_full_disk_counts_for_nothing(void **state)
         assert_in_range(seen_by(&m[i], full).index, 1, index);
         assert_int_equal(seen_by(&m[i], after(leader, 2)).trouble, GROUP_SOUND);
     }
+    // The others may have ended for the same reason, and a recovery would not help then.
+    machine_kill(after(leader, 2), true, 0);
+    machine_kill(leader, true, 0);
+    run_s(10);
+    assert_obstacle(full, "Make room on each");
 }
 
 static void a_member_that_catches_up_does_not_count_yet(void **state)

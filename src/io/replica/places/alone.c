@@ -8,6 +8,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "net/membership.h"
 #include "replica/places/place.h"
 #include "store/sqlite_file.h"
 #include "store/store_threaded.h"
@@ -35,6 +36,8 @@ int place_open_file(const struct replica *replica, const char *name, bool has_la
         .fetch_timeout_ns = o->fetch_timeout_ns,
         .store_timeout_ns = o->store_timeout_ns,
         .has_large_values = has_large_values,
+        // Its members' tasks share the disk, and only a working group lets an admin end them.
+        .keeps_room = o->members != NULL && membership_roster() != NULL,
     };
     r = sqlite_file_make(path, err);
     if (r == 0)
