@@ -41,6 +41,12 @@ refuse_forgotten_daemon() {
             "Run 'mesos cluster start', or write /var/lib/mesos-member into /etc/mesos-$role/membership, or run 'mesos cluster leave'."
         exit 78
     fi
+    # Before `mesos cluster lock`, the daemons ignore the folder.
+    if [[ $role == master || $role == marathon ]] && [ -e "$root/var/lib/mesos-member/removed" ] &&
+        ! grep -qs '"is_locking":true' "$root/var/lib/mesos-member/roster.json"; then
+        say "this machine was removed from its cluster. To bring it back, run 'mesos cluster leave', and join with a new token."
+        exit 78
+    fi
     [ -e "$mark" ] || return 0
     ! has_any_login || return 0
     if lock=$(find_mention membership '' mesos-{master,slave,agent,marathon,door}); then

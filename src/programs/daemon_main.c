@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -74,6 +75,47 @@ static void on_hangup(void *ctx, int number)
     service_reload_end_part();
 }
 
+// Removed masters and services would form a cluster of their own, so they end. An agent stays, for
+// its tasks.
+struct removal_watch {
+    struct membership_follower follower;
+    struct timer end;
+    struct env *env;
+    int64_t delay_ns;
+};
+
+static void end_daemon(struct timer *timer, struct instant now)
+{
+    (void)timer;
+    (void)now;
+    kill(getpid(), SIGTERM);
+}
+
+static void on_membership(struct membership_follower *follower)
+{
+    struct removal_watch *watch = CONTAINER_OF(follower, struct removal_watch, follower);
+    if (membership_is_removed() && !timer_is_set(&watch->end))
+        env_timer_set(watch->env, &watch->end, watch->delay_ns);
+}
+
+static int run_until_removal(const struct daemon_program *program, struct env *env,
+                             struct daemon_flags *flags, struct error *err)
+{
+    if (strcmp(program->kind, TLS_KIND_MASTER) != 0)
+        return program->run(env, flags, err);
+    if (membership_is_removed())
+        return error_set(err, -EACCES, MEMBERSHIP_REMOVED_TEXT);
+    struct removal_watch watch = {.follower.run = on_membership,
+                                  .end.run = end_daemon,
+                                  .env = env,
+                                  .delay_ns = program->removal_delay_ns};
+    membership_follow(&watch.follower);
+    int r = program->run(env, flags, err);
+    membership_unfollow(&watch.follower);
+    env_timer_cancel(env, &watch.end);
+    return r == REPLICA_RESTART && membership_is_removed() ? 0 : r;
+}
+
 static int run(const struct daemon_program *program, struct daemon_flags *flags, char *argv[],
                struct error *err)
 {
@@ -101,7 +143,7 @@ static int run(const struct daemon_program *program, struct daemon_flags *flags,
         r = locking_start(env, err);
     if (r == 0) {
         env_on_signal(env, SIGHUP, on_hangup, env);
-        r = program->run(env, flags, err);
+        r = run_until_removal(program, env, flags, err);
     }
     if (r == REPLICA_RESTART) {
         log_info("Starting again, as a standby");

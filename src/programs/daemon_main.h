@@ -12,6 +12,8 @@ struct daemon_program {
     const char *name;
     const char *log_name; // the prefix of its log files
     const char *kind;     // of its key in --membership (TLS_KIND_...)
+    int64_t
+        removal_delay_ns; // with a master's key: how long it goes on after its machine's removal
     const struct flag_table *tables;
     size_t table_count;
     // Sets up the daemon and runs its loop. The log, SIGHUP (env_on_reload) and TLS are ready.

@@ -119,8 +119,13 @@ int main(int argc, char *argv[])
 {
     struct marathon_flags flags = {0};
     struct error err = {0};
-    struct daemon_program program = {"mesos-marathon", "mesos-marathon", .kind = TLS_KIND_MASTER,
-                                     .run = run, .enter_account = enter_account};
+    struct daemon_program program = {"mesos-marathon",
+                                     "mesos-marathon",
+                                     .kind = TLS_KIND_MASTER,
+                                     .removal_delay_ns =
+                                         5 * NS_PER_S, // its group may need its vote to drop it
+                                     .run = run,
+                                     .enter_account = enter_account};
     program.table_count = marathon_flags_tables(&program.tables);
     daemon_keep_command(argc, argv);
     int r = parse(&flags, argc, argv, &err);

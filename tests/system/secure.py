@@ -101,7 +101,8 @@ class Machine:
     def flags(self, is_master=True):
         """For `mesos cluster init` and `join`."""
         ports = ["--port=%d" % self.port, "--service-port=%d" % self.service_port] if is_master else []
-        return ["--no-start", "--membership=" + self.folder, "--name=" + self.name, "--address=" + self.address, *ports]
+        return ["--no-start", "--membership=" + self.folder, "--name=" + self.name, "--address=" + self.address, *ports,
+                *([] if self.address.startswith("127.") else ["--yes"])]
 
     def connect_to_door(self, uid):
         connection = socket.socket(socket.AF_UNIX)

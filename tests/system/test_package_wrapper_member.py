@@ -37,6 +37,16 @@ def test_no_daemon_of_a_member_starts_open(etc, role):
     assert "--membership=/m" in etc.arguments(role)
 
 
+@pytest.mark.parametrize("role", ["master", "marathon"])
+def test_a_removed_master_is_not_started_again_and_again(etc, role):
+    etc.write("var/lib/mesos-member/removed", "")
+    etc.write("etc/mesos-%s/membership" % role, "/m")
+    process = etc.start(role)
+    assert "mesos cluster leave" in process.communicate(timeout=20)[1] and process.returncode == 78
+    etc.write("var/lib/mesos-member/roster.json", '{"is_locking":true}')
+    assert "--membership=/m" in etc.arguments(role)
+
+
 @pytest.mark.parametrize("role, path, text", [
     ("slave", "etc/systemd/system/mesos-master.service", "ExecStart=/usr/sbin/mesos-master --membership /m\n"),
     ("slave", "etc/mesos-door/membership", "/m"), ("master", "etc/default/mesos-slave", "MESOS_MEMBERSHIP=/m\n")])

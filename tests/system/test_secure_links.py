@@ -43,7 +43,7 @@ def test_a_removed_agent_is_unreachable_at_once(cluster, secure):
     scheduler.wait_update(task["task_id"]["value"], "TASK_RUNNING")
     secure.mesos("admin", "machine", "remove", "a1", "--yes")
     scheduler.wait_update(task["task_id"]["value"], "TASK_UNREACHABLE")
-    wait_for(lambda: "the machine was removed" in secure.agent.read_log())
+    wait_for(lambda: "machine was removed" in secure.agent.read_log())
 
 
 def test_clients_find_their_cluster(cluster, secure):

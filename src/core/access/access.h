@@ -19,6 +19,8 @@
 #include "proto/access.pb-c.h"
 
 #define ACCESS_KEY_PREFIX "access/" // in the registry
+// The refusal of a renewal begins so. A door knows by it that its machine was removed.
+#define ACCESS_UNLISTED_TEXT "The cluster does not list this key"
 
 enum {
     ACCESS_DAY_S = 24 * 3600,

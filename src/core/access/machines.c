@@ -59,8 +59,10 @@ static void note_certificate(Meseta__Access__Key *key, const Meseta__Access__Clu
         key->former_authority = NULL; // or each renewal would keep it trusted
     key->authority = signer;
     key->renewed = now;
-    if (key->expires < now + cluster->lifetime_seconds)
-        key->expires = now + cluster->lifetime_seconds;
+    key->newest_expires = now + cluster->lifetime_seconds;
+    key->has_newest_expires = key->newest_expires < key->expires;
+    if (!key->has_newest_expires)
+        key->expires = key->newest_expires;
 }
 
 static struct access_grant make_grant(const struct access *a,
@@ -294,8 +296,8 @@ int access_join(struct access *a, const struct access_newcomer *newcomer, int64_
 static int refuse_unlisted(struct error *err)
 {
     return error_set(err, -EACCES,
-                     "The cluster does not list this key, or it was removed: join again, with a "
-                     "new token from an admin");
+                     ACCESS_UNLISTED_TEXT
+                     ", or it was removed: join again, with a new token from an admin");
 }
 
 int access_find_holder(const struct access *a, const char *principal, const char *key,

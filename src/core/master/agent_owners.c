@@ -12,6 +12,8 @@
 #include "master/internal.h"
 #include "wire/raw.h"
 
+#define REMOVED_TEXT "its machine was removed from the cluster"
+
 enum { FIELD = 1000, TAG = FIELD << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED };
 
 const char *master_agent_owner(const struct master *m, const char *id)
@@ -83,5 +85,23 @@ void master_channel_revoke(struct master *m, struct master_channel *channel, str
 {
     master_enter(m, now);
     if (channel->agent != NULL)
-        master_agent_mark_unreachable(channel->agent, "its machine was removed from the cluster");
+        master_agent_mark_unreachable(channel->agent, REMOVED_TEXT);
+}
+
+void master_machine_revoke(struct master *m, const char *machine, struct instant now,
+                           void (*visit)(void *ctx, const char *agent_id), void *ctx)
+{
+    master_enter(m, now);
+    MAP_FOREACH (&m->agent_owners, entry) {
+        if (strcmp(entry->value, machine) != 0)
+            continue;
+        struct agent *a = master_agent(m, entry->key);
+        struct recovered_agent *r = map_get(&m->recovered, entry->key);
+        if (a != NULL)
+            master_agent_mark_unreachable(a, REMOVED_TEXT);
+        else if (r != NULL)
+            master_recovered_mark_unreachable(r, REMOVED_TEXT);
+        if (a != NULL || r != NULL || map_has(&m->unreachable, entry->key))
+            visit(ctx, entry->key);
+    }
 }

@@ -275,6 +275,9 @@ uint64_t master_number_link(struct master *m);
 void master_channel_closed(struct master *m, struct master_channel *channel, struct instant now);
 // The channel's machine was removed from a secure cluster, so its agent is unreachable at once.
 void master_channel_revoke(struct master *m, struct master_channel *channel, struct instant now);
+// The same for all agents of that machine, also those that are awaited. `visit` gets each one's id.
+void master_machine_revoke(struct master *m, const char *machine, struct instant now,
+                           void (*visit)(void *ctx, const char *agent_id), void *ctx);
 // The machine of a secure cluster to which the agent's id belongs, or NULL.
 const char *master_agent_owner(const struct master *m, const char *id);
 

@@ -45,6 +45,7 @@ struct agent_link {
     struct agent *agent; // decides which masters it follows; NULL: all
     unsigned failures;   // since the last open connection
     struct timer retry;
+    struct membership_follower follower;
     struct env_hook dropped; // on_close after agent_link_reconnect
     int64_t delay_ns;
     struct prng prng;
@@ -161,6 +162,8 @@ static void connect_now(struct agent_link *l)
     };
     if (leader_watch_address(l->watch) == NULL)
         return; // until one is elected
+    if (membership_is_removed())
+        return; // only a removed master would take it
     l->address = *leader_watch_address(l->watch);
     if (l->leader != NULL && address_parse(l->leader, ADDRESS_PORT_MASTER, &l->address, NULL) < 0)
         log_error("Ignoring the redirection to '%s'", l->leader);
@@ -195,6 +198,12 @@ static void on_leader_changed(void *ctx)
         env_timer_set(l->env, &l->retry, 0);
 }
 
+static void on_membership(struct membership_follower *follower)
+{
+    if (membership_is_removed())
+        agent_link_reconnect(CONTAINER_OF(follower, struct agent_link, follower));
+}
+
 static void on_watch_failed(void *ctx, const struct error *why)
 {
     (void)ctx;
@@ -225,6 +234,8 @@ int agent_link_new(struct env *env, const char *master, int64_t zk_session_timeo
     l->delay_ns = RETRY_MIN_NS;
     l->retry.run = on_retry_due;
     l->dropped.run = on_dropped_due;
+    l->follower.run = on_membership;
+    membership_follow(&l->follower);
     list_init(&l->dropped.link);
     prng_seed(&l->prng, env_random_u64());
     int r = find_master(l, master, zk_session_timeout_ns, err);
@@ -240,6 +251,7 @@ struct agent_link *agent_link_free(struct agent_link *l)
 {
     if (l == NULL)
         return NULL;
+    membership_unfollow(&l->follower);
     leader_watch_free(l->watch);
     env_timer_cancel(l->env, &l->retry);
     env_hook_cancel(&l->dropped);
@@ -290,6 +302,8 @@ uint64_t agent_link_connection(const struct agent_link *l)
 
 const char *agent_link_refusal(const struct agent_link *l)
 {
+    if (membership_is_removed())
+        return "it has removed this machine; see the log of mesos-door";
     if (l->met_other)
         return "it leads another cluster; the agent's log has the ways out";
     switch (l->refusal) {

@@ -109,13 +109,14 @@ int door_show_certificate(struct door *door, const char *certificate, struct err
     return 0;
 }
 
-void door_set_removed(struct door *door, bool is_removed)
+void door_note_removal(struct door *door)
 {
-    if (is_removed && !door->is_removed)
-        log_error(DOOR_REMOVED_TEXT);
-    if (!is_removed && door->is_removed)
-        log_info("The cluster lists this machine again");
-    door->is_removed = is_removed;
+    if (door->is_removed)
+        return;
+    log_error(MEMBERSHIP_REMOVED_TEXT);
+    door->is_removed = true;
+    saver_save(door->saver, SAVE_REMOVAL);
+    follower_ask_again(door->follower); // drops the request that waits
 }
 
 int door_take_roster(struct door *door, struct roster *roster, const char *text, struct error *err)
@@ -246,10 +247,15 @@ int door_new(struct env *env, const struct door_options *options, struct door **
     }
     log_info("This is the door of %s, at %s", door->machine.name, door->machine.address);
     door->locksmith = locksmith_new(env, &door->locksmith_address);
+    door->is_removed = membership_has_removal(DOOR_FOLDER);
+    if (door->is_removed)
+        log_error(MEMBERSHIP_REMOVED_TEXT);
     door->saver = saver_new(door);
     door->passes = passes_new(door);
     door->follower = follower_new(door);
     door->renewer = renewer_new(door);
+    if (door->machine.kind == MEMBER_KIND_MASTER)
+        door->lookout = lookout_new(door);
     door->ports = relay_ports_new(door);
     watch_masters(door);
     *ret_door = door;
@@ -263,6 +269,7 @@ void door_free(struct door *door)
         locksmith_free(door->locksmith);
         list_watch_free(door->watch);
         relay_ports_free(door->ports);
+        lookout_free(door->lookout);
         renewer_free(door->renewer);
         follower_free(door->follower);
         passes_free(door->passes);
@@ -286,7 +293,7 @@ enum service_state door_describe(void *ctx, struct buf *out)
 {
     const struct door *door = ctx;
     const char *const troubles[] = {
-        door->is_removed ? DOOR_REMOVED_TEXT : NULL,
+        door->is_removed ? MEMBERSHIP_REMOVED_TEXT : NULL,
         locksmith_trouble(door->locksmith),
         saver_trouble(door->saver),
         renewer_trouble(door->renewer),

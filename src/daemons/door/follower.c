@@ -39,7 +39,7 @@ static void take_failure(struct follower *f, const char *why)
     f->client = http_client_free(f->client);
     if (f->failures++ == 0)
         f->failing_since = now;
-    if (why != NULL && now - f->failing_since > TROUBLE_AFTER_NS && !f->door->is_removed) {
+    if (why != NULL && now - f->failing_since > TROUBLE_AFTER_NS) {
         bool is_new = f->trouble.code == 0;
         error_set(&f->trouble, -1, "No master gives the roster: %s", why);
         if (is_new)
@@ -110,6 +110,8 @@ static void on_timer(struct timer *timer, struct instant now)
     (void)now;
     struct follower *f = CONTAINER_OF(timer, struct follower, timer);
     struct door *door = f->door;
+    if (door->is_removed)
+        return;
     struct address address = door_pick_master(door, f->failures);
     if (f->trust != door->own_trust || !address_is_equal(&address, &f->address))
         f->client = http_client_free(f->client);

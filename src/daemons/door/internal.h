@@ -37,6 +37,7 @@ struct door {
     struct saver *saver;
     struct follower *follower;
     struct renewer *renewer;
+    struct lookout *lookout; // NULL on an agent machine
     struct passes *passes;
     struct http_server *socket;
     struct relay_ports *ports;
@@ -46,15 +47,11 @@ struct door {
 
 // ---- door.c ----
 
-#define DOOR_REMOVED_TEXT                                                                          \
-    "This machine was removed from the cluster. To bring it back, run `mesos cluster leave` "      \
-    "here, and join with a new token"
-
 // Uses this roster from now on, and saves it. It takes `roster` over, also after an error.
 int door_take_roster(struct door *door, struct roster *roster, const char *text, struct error *err);
 // From now on, own_trust shows this certificate.
 int door_show_certificate(struct door *door, const char *certificate, struct error *err);
-void door_set_removed(struct door *door, bool is_removed);
+void door_note_removal(struct door *door); // for good
 // Where to ask at that attempt. Every second one goes to the leader, and the rest to all masters.
 struct address door_pick_master(const struct door *door, unsigned attempt);
 // Counts a connection of that user. False: she has too many.
@@ -84,7 +81,8 @@ void errand_cancel(struct errand *errand); // NULL is fine
 
 struct saver *saver_new(struct door *door);
 void saver_free(struct saver *saver);
-enum saver_part { SAVE_ROSTER = 1, SAVE_CERTIFICATES = 2 }; // machine.json goes with the latter
+// machine.json goes with the certificates.
+enum saver_part { SAVE_ROSTER = 1, SAVE_CERTIFICATES = 2, SAVE_REMOVAL = 4 };
 void saver_save(struct saver *saver, enum saver_part part);
 const char *saver_trouble(const struct saver *saver); // NULL: none; likewise below
 
@@ -102,6 +100,11 @@ void renewer_free(struct renewer *renewer);
 void renewer_on_roster(struct renewer *renewer);
 void renewer_on_refusal(struct renewer *renewer); // a master has refused own_trust
 const char *renewer_trouble(const struct renewer *renewer);
+
+// ---- lookout.c: on a master machine, asks the other masters whether it was removed ----
+
+struct lookout *lookout_new(struct door *door);
+void lookout_free(struct lookout *lookout); // NULL is fine
 
 // ---- passes.c: gets and keeps the passes of local users ----
 

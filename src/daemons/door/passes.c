@@ -248,7 +248,7 @@ void passes_get(struct passes *passes, uid_t uid, struct pass_waiter *waiter)
 {
     struct door *door = passes->door;
     if (door->is_removed) {
-        waiter->on_pass(waiter, NULL, 403, DOOR_REMOVED_TEXT);
+        waiter->on_pass(waiter, NULL, 403, MEMBERSHIP_REMOVED_TEXT);
         return;
     }
     struct user *user = find_user(passes, uid);

@@ -188,7 +188,7 @@ static void on_request(void *ctx, struct http_request *r)
     struct guest *guest = http_origin_tag(r);
     if (port->target == RELAY_MASTER && answers_for_master(r))
         return;
-    const char *refusal = door->is_removed ? DOOR_REMOVED_TEXT : guard_find_page(r);
+    const char *refusal = door->is_removed ? MEMBERSHIP_REMOVED_TEXT : guard_find_page(r);
     if (refusal != NULL) {
         http_respond_text(r, 403, "%s\n", refusal);
         return;

@@ -8,6 +8,7 @@
 #include <arpa/inet.h>
 #include <string.h>
 
+#include "access/access.h"
 #include "base/arena.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -270,7 +271,6 @@ static void succeed(struct renewer *n)
     n->is_refused = false;
     n->pause_ns = PAUSE_MIN_NS;
     n->renewed_at = env_now(door->env).mono;
-    door_set_removed(door, false);
     saver_save(door->saver, SAVE_CERTIFICATES);
     env_timer_set(door->env, &n->timer, 0);
 }
@@ -339,8 +339,9 @@ static void on_result(void *ctx, const struct errand_result *result)
     n->errand = NULL;
     if (result->status == 0 && ask_stranger(n, result->location))
         return;
-    if (result->status == 403)
-        door_set_removed(n->door, true);
+    // --firewall_rules refuse with the same status.
+    if (result->status == 403 && text_starts_with(result->text, ACCESS_UNLISTED_TEXT))
+        door_note_removal(n->door);
     if (result->status != 200) {
         fail(n, result->text);
         return;
@@ -454,6 +455,8 @@ static void on_timer(struct timer *timer, struct instant now)
 {
     struct renewer *n = CONTAINER_OF(timer, struct renewer, timer);
     struct door *door = n->door;
+    if (door->is_removed)
+        return;
     n->kind = door->machine.kind;
     notice_new_addresses(n);
     if (has_moved(door)) {

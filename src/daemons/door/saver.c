@@ -51,6 +51,8 @@ static int save_certificates(const struct saving *s, struct error *err)
 static void save(struct env_work *work)
 {
     struct saving *s = CONTAINER_OF(work, struct saving, work);
+    if ((s->parts & SAVE_REMOVAL) && membership_write_removal(DOOR_FOLDER, &s->err) == 0)
+        s->parts &= ~(unsigned)SAVE_REMOVAL;
     if ((s->parts & SAVE_ROSTER) && save_roster(s->roster_text, &s->err) == 0)
         s->parts &= ~(unsigned)SAVE_ROSTER;
     if ((s->parts & SAVE_CERTIFICATES) && save_certificates(s, &s->err) == 0)

@@ -57,6 +57,12 @@ int membership_read_roster(const char *folder, struct roster **ret_roster, struc
     return r < 0 ? error_wrap(err, r, "%s is damaged", path) : 0;
 }
 
+bool membership_has_removal(const char *folder)
+{
+    AUTO_FREE char *path = mem_printf("%s/" MEMBERSHIP_REMOVED, folder);
+    return access(path, F_OK) == 0;
+}
+
 bool membership_has_key(const char *folder, const char *kind)
 {
     AUTO_FREE char *path = mem_printf("%s/%s/" MEMBERSHIP_KEY, folder, kind);
@@ -119,6 +125,7 @@ static uint64_t add_stamp(uint64_t stamp, const char *folder, const char *kind, 
 uint64_t membership_stamp(const char *folder, const char *kind)
 {
     uint64_t stamp = add_stamp(1, folder, NULL, MEMBERSHIP_ROSTER);
+    stamp = add_stamp(stamp, folder, NULL, MEMBERSHIP_REMOVED);
     if (kind == NULL)
         return stamp;
     stamp = add_stamp(stamp, folder, kind, MEMBERSHIP_KEY);

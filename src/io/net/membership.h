@@ -3,7 +3,7 @@
 // The folder that makes a machine or a laptop a member of a secure cluster, and the daemon that
 // runs with it (--membership). `mesos cluster` makes the folder, and mesos-door renews it.
 //
-//   roster.json, ca.pem, machine.json, door.sock, lock
+//   roster.json, ca.pem, machine.json, door.sock, lock, removed
 //   KIND/key.pem, KIND/cert.pem      for each kind that this member has (TLS_KIND_...)
 
 #pragma once
@@ -31,6 +31,11 @@ struct env;
 #define MEMBERSHIP_KEY "key.pem"          // in the folder of a kind
 #define MEMBERSHIP_CERTIFICATE "cert.pem" // likewise
 #define MEMBERSHIP_FOUNDING "master/founding.json"
+#define MEMBERSHIP_REMOVED "removed" // the door makes it, and only a person takes it away
+
+#define MEMBERSHIP_REMOVED_TEXT                                                                    \
+    "This machine was removed from the cluster. To bring it back, run `mesos cluster leave` "      \
+    "here, and join with a new token"
 
 // ---- the folder (membership.c); these functions block ----
 
@@ -40,6 +45,7 @@ struct env;
 char *membership_find(char *const environment[]);
 // -ENOENT: the folder is no member's.
 int membership_read_roster(const char *folder, struct roster **ret_roster, struct error *err);
+bool membership_has_removal(const char *folder); // the machine has learnt that it was removed
 // Whether this process can read the key of that kind.
 bool membership_has_key(const char *folder, const char *kind);
 // `name` is MEMBERSHIP_KEY or MEMBERSHIP_CERTIFICATE. The caller frees the text.
@@ -51,7 +57,8 @@ int membership_read_key(const char *folder, const char *kind, char **ret_certifi
 // Makes a trust in the roster's masters that shows the certificate of `kind`, or none for NULL.
 int membership_read_trust(const char *folder, const struct roster *roster, const char *kind,
                           struct tls_trust **ret_trust, struct error *err);
-// A number that changes with the roster's file, and with the files of `kind`, which may be NULL.
+// A number that changes with the roster's file, with a removal, and with the files of `kind`, which
+// may be NULL.
 uint64_t membership_stamp(const char *folder, const char *kind);
 // Returns "m1:5050,m2:5050", or the same for the services, which may be "". The caller frees it.
 char *membership_list_masters(const struct roster *roster);
@@ -77,6 +84,7 @@ int membership_write_machine(const char *folder, const struct member_machine *ma
                              struct error *err);
 int membership_write_pem(const char *folder, enum member_kind kind, const char *name,
                          const char *pem, struct error *err);
+int membership_write_removal(const char *folder, struct error *err);
 // Writes the authorities, and then the roster.
 int membership_write_roster(const char *folder, const struct roster *roster, struct error *err);
 
@@ -92,6 +100,8 @@ void membership_stop(void); // before env_free; harmless without a start
 // The newest roster. The pointer stays the same until the stop. NULL: this daemon is no member.
 const struct roster *membership_roster(void);
 const char *membership_folder(void); // NULL likewise
+// Whether the folder has told of this machine's removal. That lasts, and the followers hear of it.
+bool membership_is_removed(void);
 // The roster's entry of this machine. NULL: it is no master, or no longer one.
 const Meseta__Roster__Roster__Master *membership_own_master(void);
 // Whether the roster in the folder lists this master's key, so that a restart would know it.

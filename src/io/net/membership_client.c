@@ -159,6 +159,8 @@ static int renew(const char *folder, const char *kind, int64_t now, struct error
     struct roster *roster;
     struct tls_trust *trust;
     int64_t expires = INT64_MAX;
+    if (membership_has_removal(folder)) // its roster may name other removed masters
+        return error_set(err, -EACCES, MEMBERSHIP_REMOVED_TEXT);
     int r = membership_read_roster(folder, &roster, err);
     if (r < 0)
         return r;

@@ -24,6 +24,7 @@ struct look {
     uint64_t stamp;
     struct roster *roster; // NULL: nothing has changed, or `err` says what is wrong
     char *certificate, *key;
+    bool is_removed;
     struct error err;
 };
 
@@ -35,6 +36,7 @@ static struct {
     struct roster *roster;
     char *certificate, *key;
     struct buf fingerprint;
+    bool is_removed;
     bool ignores_file;          // membership_take_roster was called
     struct buf masters_in_file; // their keys, each followed by a space
     uint64_t stamp;
@@ -58,11 +60,16 @@ static int use(const struct roster *roster, const char *certificate, const char 
     return 0;
 }
 
+static void tell_followers(void)
+{
+    LIST_FOREACH (&own.followers, struct membership_follower, link, follower)
+        follower->run(follower);
+}
+
 static void replace_roster(struct roster *with)
 {
     roster_replace(own.roster, with);
-    LIST_FOREACH (&own.followers, struct membership_follower, link, follower)
-        follower->run(follower);
+    tell_followers();
 }
 
 // ---- looking ----
@@ -74,6 +81,7 @@ static void read_files(struct env_work *work)
     if (stamp == look->stamp)
         return;
     look->stamp = stamp;
+    look->is_removed = membership_has_removal(look->folder);
     if (membership_read_roster(look->folder, &look->roster, &look->err) < 0)
         return;
     if (membership_read_key(look->folder, look->kind, &look->certificate, &look->key, &look->err) <
@@ -112,10 +120,20 @@ static int take_files(struct look *look)
     return 0;
 }
 
+static void take_removal(const struct look *look)
+{
+    if (!look->is_removed || own.is_removed)
+        return;
+    own.is_removed = true;
+    log_error(MEMBERSHIP_REMOVED_TEXT);
+    tell_followers();
+}
+
 static void on_looked(struct env_work *work)
 {
     struct look *look = CONTAINER_OF(work, struct look, work);
     own.look = NULL;
+    take_removal(look);
     if (look->roster != NULL)
         take_files(look);
     if (look->err.code != 0 && look->stamp != own.stamp)
@@ -161,6 +179,7 @@ int membership_start(struct env *env, const char *folder, const char *kind,
     list_init(&own.followers);
     struct look *look = look_new();
     read_files(&look->work);
+    take_removal(look);
     int r = look->roster != NULL ? take_files(look) : look->err.code;
     if (r < 0)
         error_set(err, r, "%s", look->err.text);
@@ -196,6 +215,11 @@ void membership_stop(void)
 const struct roster *membership_roster(void)
 {
     return own.roster;
+}
+
+bool membership_is_removed(void)
+{
+    return own.is_removed;
 }
 
 const char *membership_folder(void)

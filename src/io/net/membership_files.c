@@ -110,6 +110,13 @@ int membership_write_pem(const char *folder, enum member_kind kind, const char *
     return r < 0 ? r : file_replace(path, pem, strlen(pem), 0600, err);
 }
 
+// The file is empty, so that a full disk takes it too.
+int membership_write_removal(const char *folder, struct error *err)
+{
+    AUTO_FREE char *path = mem_printf("%s/" MEMBERSHIP_REMOVED, folder);
+    return file_replace(path, "", 0, 0644, err);
+}
+
 int membership_write_roster(const char *folder, const struct roster *roster, struct error *err)
 {
     const Meseta__Roster__Roster *message = roster_message(roster);

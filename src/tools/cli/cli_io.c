@@ -25,6 +25,7 @@
 #include "base/timer.h"
 #include "cli/cli.h"
 #include "cli/cli_curl.h"
+#include "cli/cli_membership.h"
 #include "wire/content.h"
 #include "wire/recordio.h"
 
@@ -434,7 +435,7 @@ static void finish_output(struct io *io, CURLcode code)
                                     .body = io->refusal.size > 0 ? io->refusal.data : "",
                                     .size = io->refusal.size};
         cli_http_check(&answer, "The agent", CLI_AGENT_LOGIN, &io->err);
-    } else if (code != CURLE_OK) {
+    } else if (code != CURLE_OK && !cli_membership_explain_cut(&io->err)) {
         cli_curl_error(code, io->output_error, io->options->agent, &io->err);
         cli_wrap(&io->err, CLI_ERROR_UNREACHABLE, "Cannot reach the agent");
     }

@@ -64,6 +64,15 @@ bool cli_membership_is_refused(void)
     return membership_check_anew(&err) == -EACCES;
 }
 
+bool cli_membership_explain_cut(struct error *err)
+{
+    struct error why;
+    if (membership_check_anew(&why) != -EACCES)
+        return false;
+    error_set(err, CLI_ERROR_DENIED, "The cluster has ended the connection: %s", why.text);
+    return true;
+}
+
 // Any answer will do. A standby that names no leader forwards requests, or says what is wrong.
 static int ask_for_leader(struct cli *cli, const struct address *service,
                           struct address *ret_leader, struct error *err)

@@ -23,3 +23,5 @@ int cli_membership_check(struct error *err);
 bool cli_membership_is_refused(void);
 // Returns 1 with the leading service, or one that answers. 0: the roster has none for this master.
 int cli_membership_find_service(struct cli *cli, struct address *ret_service, struct error *err);
+// After a connection has broken: whether this user gets no pass any more. `err` then says why.
+bool cli_membership_explain_cut(struct error *err);

@@ -88,12 +88,35 @@ static void test_only_its_own_machine_replaces_an_agent(void **state)
     world_end(&w);
 }
 
+static void note_id(void *ctx, const char *id)
+{
+    buf_printf(ctx, "%s ", id);
+}
+
+static void test_nobody_awaits_the_agent_of_a_removed_machine(void **state)
+{
+    (void)state;
+    struct world w;
+    AUTO_BUF struct buf ids = BUF_INIT;
+    world_begin(&w, NULL);
+    const char *removed = register_as(&w, "a1")->agent_id, *other = register_as(&w, "a2")->agent_id;
+    world_fail_over(&w);
+    master_machine_revoke(w.master, "a1", w.now, note_id, &ids);
+    world_settle(&w);
+    assert_string_equal(ids.data, arena_printf(w.arena, "%s ", removed));
+    world_fail_over(&w);
+    assert_true(map_has(&w.master->unreachable, removed));
+    assert_true(map_has(&w.master->recovered, other));
+    world_end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_an_id_stays_with_its_machine),
         cmocka_unit_test(test_an_id_from_before_the_lock_gets_an_owner),
         cmocka_unit_test(test_only_its_own_machine_replaces_an_agent),
+        cmocka_unit_test(test_nobody_awaits_the_agent_of_a_removed_machine),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -173,6 +173,12 @@ static void serve_tokens(void *ctx, struct http_request *r)
 
 // ---- machines ----
 
+// The end of the certificate in use. An earlier one may last longer.
+static int64_t find_end(const Meseta__Access__Key *key)
+{
+    return key->has_newest_expires ? key->newest_expires : key->expires;
+}
+
 static void put_machine(struct master_access *s, struct json_writer *w, const void *record)
 {
     const Meseta__Access__Machine *machine = record;
@@ -190,13 +196,21 @@ static void put_machine(struct master_access *s, struct json_writer *w, const vo
     json_key_bool(w, "may_vouch", machine->master != NULL || machine->may_vouch);
     json_key_i64(w, "joined", machine->joined);
     json_key_i64(w, "renewed", older->renewed);
-    json_key_i64(w, "expires", older->expires);
+    int64_t end = find_end(machine->agent);
+    if (machine->master != NULL && find_end(machine->master) < end)
+        end = find_end(machine->master);
+    json_key_i64(w, "expires", end);
     const char *state = "valid";
-    if (older->expires < access_now(s))
+    if (end < access_now(s))
         state = "expired";
     else if (strcmp(older->authority, access_signer(s->core)->fingerprint) != 0)
         state = "outdated";
     json_key_string(w, "certificate", state);
+}
+
+static void put_agent_id(void *ctx, const char *id)
+{
+    json_string(ctx, id);
 }
 
 void access_finish_removal(struct master_access *s, struct http_request *r, const char *name,
@@ -210,7 +224,12 @@ void access_finish_removal(struct master_access *s, struct http_request *r, cons
     const char *authority = "kept";
     if (next != NULL)
         authority = access_signer(s->core)->is_exposed ? "exposed" : "replaced";
-    json_key_string(open_answer(&answer), "authority", authority);
+    struct json_writer *w = open_answer(&answer);
+    json_key_string(w, "authority", authority);
+    json_key(w, "agents");
+    json_array_open(w);
+    master_machine_revoke(s->server->core, name, env_now(s->server->env), put_agent_id, w);
+    json_array_close(w);
     send_answer(s, r, &answer);
 }
 

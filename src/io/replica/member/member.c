@@ -21,6 +21,7 @@
 #include "net/membership.h"
 #include "replica/backup.h"
 #include "replica/member/member_internal.h"
+#include "replica/member/roster_group.h"
 #include "replica/transfer.h"
 #include "store/store_threaded.h"
 #include "wire/wire.h"
@@ -522,6 +523,8 @@ void member_put_obstacle(const struct member *m, struct buf *out)
     member_status(m, &status);
     if (m->group == NULL)
         buf_puts(out, "this member is reading its log");
+    else if (roster_group_put_loss(m, out))
+        return;
     else if (is_shut_out(m, &status, MEMBER_PRESENT))
         buf_puts(out, "a majority of the voters runs, but this member does not hear them. Their "
                       "passwords or TLS settings differ, or a firewall blocks one direction. Give "

@@ -105,9 +105,9 @@ static void change_members(struct roster_group *g, const struct group_status *st
     member_change(g->member, stranger == NULL ? missing.text : NULL, stranger, on_changed, g);
 }
 
-static bool is_left_of_two(const struct roster_group *g, const struct group_status *status)
+static bool is_left_of_two(const struct member *member, const struct group_status *status)
 {
-    if (member_leader(g->member) != NULL || status->voter_count != 2 || count_staying(status) != 1)
+    if (member_leader(member) != NULL || status->voter_count != 2 || count_staying(status) != 1)
         return false;
     if (status->member_count != 2)
         return false; // the third may have got its vote, and later changes, while this one was off
@@ -121,22 +121,33 @@ static bool is_left_of_two(const struct roster_group *g, const struct group_stat
 }
 
 // Only a person may go on from here, since this member may lack committed changes.
-static void tell_loss(struct roster_group *g, const struct group_status *status)
+bool roster_group_put_loss(const struct member *member, struct buf *out)
 {
-    size_t staying = count_staying(status);
-    if (member_leader(g->member) != NULL) {
-        g->has_told_loss = false;
-        return;
-    }
-    if (g->has_told_loss || status->voter_count == 0 || staying > status->voter_count / 2)
-        return;
-    if (!is_in_roster(member_own_name(g->member)->text))
-        return;
-    g->has_told_loss = true;
-    log_warning("The services have no leader, since the roster lists only %zu of their %zu voters. "
-                "Start the services of all masters. If that does not help, go on from this one "
-                "with `mesos group recover --marathon %s`: see docs/groups.md",
-                staying, status->voter_count, member_own_name(g->member)->text);
+    struct group_status status;
+    // A master's address is no service's.
+    if (membership_roster() == NULL || !is_in_roster(member_own_name(member)->text))
+        return false;
+    member_status(member, &status);
+    size_t staying = count_staying(&status);
+    if (member_leader(member) != NULL || status.voter_count == 0)
+        return false;
+    if (staying > status.voter_count / 2 || is_left_of_two(member, &status))
+        return false;
+    buf_printf(out,
+               "the roster lists only %zu of the services' %zu voters. Leave removed machines off, "
+               "and start the services of all masters. If that does not help, go on from this one "
+               "with `" ROSTER_GROUP_RECOVERY " %s`: see docs/groups.md",
+               staying, status.voter_count, member_own_name(member)->text);
+    return true;
+}
+
+static void tell_loss(struct roster_group *g)
+{
+    AUTO_BUF struct buf why = BUF_INIT;
+    bool is_lost = roster_group_put_loss(g->member, &why);
+    if (is_lost && !g->has_told_loss)
+        log_warning("The services have no leader, since %s", why.data);
+    g->has_told_loss = is_lost;
 }
 
 static bool needs_grace(const struct roster_group *g, const struct group_status *status)
@@ -162,8 +173,8 @@ static void review(struct timer *timer, struct instant now)
     if (member_leads(g->member)) {
         g->has_told_loss = false;
         change_members(g, &status);
-    } else if (!is_left_of_two(g, &status)) {
-        tell_loss(g, &status);
+    } else if (!is_left_of_two(g->member, &status)) {
+        tell_loss(g);
     } else if (member_recover(g->member, NULL) == 0) {
         log_warning("The other member was removed from the cluster, so this one goes on alone");
     }

@@ -47,7 +47,8 @@ static int run_list(struct cli *cli, struct error *err)
     return 0;
 }
 
-static int confirm_removal(struct cli *cli, const char *name, struct error *err)
+static int confirm_removal(struct cli *cli, const char *name, bool *ret_is_master,
+                           struct error *err)
 {
     struct json_tree *json;
     int r = cli_access_ask(cli, "GET", path, NULL, &json, err);
@@ -56,7 +57,7 @@ static int confirm_removal(struct cli *cli, const char *name, struct error *err)
     JSON_TREE_FOREACH (json_tree_get(json, "machines"), machine) {
         if (strcmp(json_tree_text(machine, "name"), name) != 0)
             continue;
-        bool is_master = json_tree_has(machine, "address");
+        bool is_master = *ret_is_master = json_tree_has(machine, "address");
         return cli_confirm(cli, err, "Remove the %s %s? Its tasks become unreachable%s.",
                            is_master ? "master" : "agent", name,
                            is_master ? ". The authority must change, which ends all people's "
@@ -99,6 +100,11 @@ int cli_machine_remove(struct cli *cli, const char *name, struct error *err)
                             "those from your scripts, since %s could still answer them.",
                             name);
     cli_done(cli, "name", name, "removed", "Removed the machine %s.%s", name, more);
+    JSON_TREE_FOREACH (json_tree_get(json, "agents"), id)
+        if (id->text != NULL)
+            cli_say(cli,
+                    "Its agent is unreachable. Once its tasks have ended, run: mesos agent gone %s",
+                    cli_clean(cli->arena, id->text));
     cli_flush();
     if (strcmp(authority, "exposed") == 0)
         fprintf(
@@ -114,8 +120,13 @@ int cli_machine_remove(struct cli *cli, const char *name, struct error *err)
 
 static int run_remove(struct cli *cli, struct error *err)
 {
-    int r = confirm_removal(cli, cli->words[0], err);
-    return r != 0 ? r : cli_machine_remove(cli, cli->words[0], err);
+    bool is_master = false;
+    int r = confirm_removal(cli, cli->words[0], &is_master, err);
+    if (r == 0)
+        r = cli_machine_remove(cli, cli->words[0], err);
+    if (r == 0 && is_master)
+        cli_access_warn_of_services(cli);
+    return r;
 }
 
 static int run_vouch(struct cli *cli, struct error *err)

@@ -4,14 +4,17 @@
 // its machine, so one may lag. One that does not answer reads the roster when it starts.
 
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "cli/access/cli_access.h"
 #include "cli/join/cli_in_place.h"
+#include "replica/member/roster_group.h"
 
 enum { PATIENCE_S = 5, CONNECT_MS = 1000, ANSWER_MS = 3000, PAUSE_US = 100 * 1000 };
 
-static bool lags(struct cli *cli, const struct address *daemon, int64_t version)
+// NULL: it does not answer.
+static const struct json_tree *ask_view(struct cli *cli, const struct address *daemon)
 {
     const struct cli_request request = {.method = "GET",
                                         .address = daemon,
@@ -24,10 +27,14 @@ static bool lags(struct cli *cli, const struct address *daemon, int64_t version)
     struct json_tree *json;
     struct error ignored;
     if (cli_http_ask(cli, &request, &answer, &ignored) != 0 || answer.status != 200)
-        return false;
-    if (json_tree_read(cli->arena, answer.body, answer.size, &json, NULL) != 0)
-        return false;
-    return json_tree_has(json, "roster_version") &&
+        return NULL;
+    return json_tree_read(cli->arena, answer.body, answer.size, &json, NULL) == 0 ? json : NULL;
+}
+
+static bool lags(struct cli *cli, const struct address *daemon, int64_t version)
+{
+    const struct json_tree *json = ask_view(cli, daemon);
+    return json != NULL && json_tree_has(json, "roster_version") &&
            json_tree_integer(json, "roster_version") < version;
 }
 
@@ -67,5 +74,29 @@ void cli_access_await_roster(struct cli *cli)
     JSON_TREE_FOREACH (json_tree_get(roster, "masters"), master) {
         await_daemon(cli, master, "address", version, deadline);
         await_daemon(cli, master, "service", version, deadline);
+    }
+}
+
+void cli_access_warn_of_services(struct cli *cli)
+{
+    struct json_tree *roster;
+    struct error ignored; // this machine may be the removed one
+    if (in_place_find_waiting(cli) != NULL ||
+        cli_access_ask(cli, "GET", "/meseta/roster", NULL, &roster, &ignored) != 0)
+        return;
+    double deadline = cli_now() + PATIENCE_S;
+    JSON_TREE_FOREACH (json_tree_get(roster, "masters"), master) {
+        struct address service;
+        if (address_parse(json_tree_text(master, "service"), 0, &service, NULL) < 0)
+            continue;
+        await_daemon(cli, master, "service", json_tree_integer(roster, "version"), deadline);
+        const struct json_tree *view = ask_view(cli, &service);
+        const char *obstacle = view != NULL ? json_tree_text(view, "obstacle") : "";
+        if (strstr(obstacle, ROSTER_GROUP_RECOVERY) != NULL) {
+            fprintf(stderr, "mesos: The service at %s has no leader, since %s\n",
+                    cli_clean(cli->arena, json_tree_text(master, "service")),
+                    cli_clean(cli->arena, obstacle));
+            return;
+        }
     }
 }

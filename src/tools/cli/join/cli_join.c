@@ -7,11 +7,14 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <limits.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/fd.h"
 #include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -151,6 +154,31 @@ static int make_plan(struct cli *cli, const struct join_token *token, struct pla
     return r < 0 ? r : in_place_adapt(cli, m, plan->hosts, &plan->host_count, err);
 }
 
+static bool is_own_address(const char *host)
+{
+    struct addrinfo *all;
+    if (getaddrinfo(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all) != 0)
+        return false;
+    bool is_own = false;
+    for (const struct addrinfo *one = all; one != NULL && !is_own; one = one->ai_next) {
+        AUTO_CLOSE int fd = socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        is_own = fd >= 0 && bind(fd, one->ai_addr, one->ai_addrlen) == 0;
+    }
+    freeaddrinfo(all);
+    return is_own;
+}
+
+// Behind NAT, another address is right. Only the operator knows that.
+static int confirm_address(struct cli *cli, const struct member_machine *m, struct error *err)
+{
+    if (!m->address_is_given || is_own_address(m->address))
+        return 0;
+    return cli_confirm(cli, err,
+                       "%s is no address of this machine. Do the others reach it there all the "
+                       "same, as through NAT?",
+                       m->address);
+}
+
 // ---- the daemons ----
 
 static int require_usual_folder(const char *folder, struct error *err)
@@ -187,6 +215,8 @@ static int start_and_tell(struct cli *cli, const struct member_machine *m, const
 {
     size_t voters;
     int r = join_services_start(cli, m, &voters, err);
+    if (membership_has_removal(MEMBERSHIP_OF_PACKAGE)) // the door has just learnt it
+        return error_set(err, CLI_ERROR_FAILED, MEMBERSHIP_REMOVED_TEXT);
     if (r != 0) {
         if (r < 0)
             fprintf(stderr, "mesos: %s\n", cli_clean(cli->arena, err->text));
@@ -225,6 +255,8 @@ int cli_cluster_start(struct cli *cli, struct error *err)
         r = membership_read_machine(MEMBERSHIP_OF_PACKAGE, &machine, err);
     if (r != 0)
         return err->code = CLI_ERROR_FAILED;
+    if (membership_has_removal(MEMBERSHIP_OF_PACKAGE))
+        return error_set(err, CLI_ERROR_FAILED, MEMBERSHIP_REMOVED_TEXT);
     if (locking_is_in_place(MEMBERSHIP_OF_PACKAGE) && !cli_has_flag(cli, "alone"))
         return in_place_start(cli, MEMBERSHIP_OF_PACKAGE, &machine, err);
     r = cli_has_flag(cli, "alone") ? join_go_on_alone(cli, &machine, err)
@@ -349,6 +381,8 @@ int cli_cluster_init(struct cli *cli, struct error *err)
     if (r == 0)
         r = check_services(cli, &plan, err);
     if (r == 0)
+        r = confirm_address(cli, &plan.machine, err);
+    if (r == 0)
         r = make_first_folder(cli, &plan, err);
     if (r == 0)
         r = finish(cli, &plan, "is the first master of a new cluster", err);
@@ -468,6 +502,8 @@ int cli_cluster_join(struct cli *cli, struct error *err)
         r = make_plan(cli, &token, &plan, err);
     if (r == 0)
         r = check_services(cli, &plan, err);
+    if (r == 0)
+        r = confirm_address(cli, &plan.machine, err);
     if (r == 0)
         r = make_further_folder(cli, &plan, &token, err);
     if (r != 0)

@@ -46,6 +46,10 @@ int join_folder_check(const char *path, const char *authority, struct error *err
         return 0;
     if (r < 0)
         return error_set(err, CLI_ERROR_FAILED, "%s. Nothing was changed", why.text);
+    if (membership_has_removal(path)) {
+        roster_free(roster);
+        return error_set(err, CLI_ERROR_FAILED, MEMBERSHIP_REMOVED_TEXT);
+    }
     const char *which = authority == NULL                  ? "a"
                         : has_authority(roster, authority) ? "this"
                                                            : "another";

@@ -23,7 +23,8 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
                              "MESOS_MEMBERSHIP, or /var/lib/mesos-member.", NULL, CLI_FILE}, \
     {0, "in-place", NULL, "This machine is in a running cluster, which is to be locked with its " \
                           "tasks. See `mesos help cluster lock`.", NULL, 0}, \
-    {0, "no-start", NULL, "Only make the folder, and start no daemon.", NULL, 0}
+    {0, "no-start", NULL, "Only make the folder, and start no daemon.", NULL, 0}, \
+    {'y', "yes", NULL, "Take an --address that this machine does not have, without asking.", NULL, 0}
 
 #define CLI_CLUSTER_INIT \
     {.name = "cluster init", \

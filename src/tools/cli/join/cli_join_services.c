@@ -131,10 +131,13 @@ int join_await_vote(struct cli *cli, const char *program, const char *host, uint
     if (address_parse(arena_printf(cli->arena, "%s:%u", host, port), port, &member, err) < 0)
         return CLI_ERROR_USAGE;
     for (double began = cli_now(); (*ret_voters = count_voters(cli, &member, &why)) == 0;) {
+        if (membership_has_removal(MEMBERSHIP_OF_PACKAGE))
+            return error_set(err, CLI_ERROR_FAILED, MEMBERSHIP_REMOVED_TEXT);
         if (cli_now() - began > VOTE_S)
             return error_set(err, CLI_ERROR_UNREACHABLE,
                              "%s has no vote in its group: %s. The other masters must reach %s:%u, "
-                             "and their mesos-door must run",
+                             "and their mesos-door must run. If that address is wrong, run `mesos "
+                             "cluster leave`, and join again",
                              program, why.text, host, port);
         usleep(PAUSE_US);
     }

@@ -41,7 +41,9 @@ static void read_folder(struct leaving *l)
     l->duty = l->is_member ? DUTY_OF_ADMIN : DUTY_NONE;
     l->machine = (struct member_machine){.name = "NAME", .kind = MEMBER_KIND_AGENT};
     (void)membership_read_machine(l->folder, &l->machine, NULL);
-    if (roster != NULL && l->machine.kind == MEMBER_KIND_MASTER) {
+    if (membership_has_removal(l->folder)) {
+        l->duty = DUTY_NONE;
+    } else if (roster != NULL && l->machine.kind == MEMBER_KIND_MASTER) {
         l->duty = DUTY_REMOVE;
         l->is_last_master = roster_message(roster)->n_masters == 1;
     }
