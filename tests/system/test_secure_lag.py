@@ -86,7 +86,7 @@ def test_services_that_have_lost_their_majority_by_a_removal(secure):
     assert not m2.service.serves()
     wait_for(lambda: secure.run("admin", "mesos", *advice[1].split(), "--yes", machine=m2).returncode == 0, 30, "the recovery")
     wait_for(m2.service.serves, 30, m2.service.read_log)
-    assert m2.service.read_log().count(advice[0]) == 1
+    assert m2.service.read_log().count("The services have no leader") == 1
 
 
 def test_newcomers_wait_for_a_master_that_has_yet_to_renew(secure):
