@@ -78,6 +78,7 @@ struct agent *agent_free(struct agent *agent)
     }
     map_free(&agent->frameworks);
     map_free(&agent->containers);
+    map_free(&agent->members);
     agent_gc_free(agent);
     timers_free(&agent->timers);
     resources_free(agent->total);

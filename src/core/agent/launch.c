@@ -77,13 +77,39 @@ static struct agent_executor *start_executor(const struct run *run,
     return executor;
 }
 
+enum member_use { USE_NONE, USE_BY_PERSON, USE_BY_LOGIN };
+
+static void forget_member(struct agent *agent, const Mesos__V1__CommandInfo *command)
+{
+    if (command != NULL && command->user != NULL)
+        map_remove(&agent->members, command->user);
+}
+
+// The roster lags while the door is down. So the master names the members of each launch.
+static void note_members(const struct run *run, const Mesos__V1__FrameworkInfo *info,
+                         Meseta__Link__ToAgent__Member *const *members, size_t count)
+{
+    struct agent *agent = run->agent;
+    map_remove(&agent->members, info->user);
+    forget_member(agent, run->executor_info->command);
+    for (size_t i = 0; i < run->task_count; i++)
+        forget_member(agent, run->tasks[i]->command);
+    for (size_t i = 0; i < count; i++) {
+        uintptr_t use = members[i]->is_login ? USE_BY_LOGIN : USE_BY_PERSON;
+        map_put(&agent->members, members[i]->user, (void *)use);
+    }
+}
+
 bool agent_is_members_user(const struct agent *agent, const char *user)
 {
     const Meseta__Roster__Roster__Account *account =
         roster_find_member_by_user(acls_roster(agent->options.acls), user);
-    if (account == NULL)
+    uintptr_t use = user != NULL ? (uintptr_t)map_get(&agent->members, user) : USE_NONE;
+    if (account == NULL && use == USE_NONE)
         return false;
-    return account->secret_hash != NULL || !text_is_equal(user, agent->options.own_user);
+    if (use == USE_BY_LOGIN || (account != NULL && account->secret_hash != NULL))
+        return true;
+    return !text_is_equal(user, agent->options.own_user);
 }
 
 struct container_spec *agent_executor_describe(const struct agent_executor *executor)
@@ -441,6 +467,7 @@ void agent_run_task(struct agent *agent, const Meseta__Link__ToAgent__RunTask *m
         run.executor_info = agent_executor_info_generate(agent, framework->info, task, arena);
     }
     if (run.executor_info != NULL) {
+        note_members(&run, info, message->members, message->n_members);
         queue_tasks(&run, framework);
     } else {
         agent_status_drop_task(agent, framework, task_id, NULL,
@@ -497,6 +524,7 @@ void agent_run_task_group(struct agent *agent, const Meseta__Link__ToAgent__RunT
         drop_tasks(&run, framework, MESOS__V1__TASK_STATUS__REASON__REASON_TASK_INVALID,
                    "A task of the task group is here already");
     } else {
+        note_members(&run, info, message->members, message->n_members);
         queue_tasks(&run, framework);
     }
     agent_framework_remove_if_idle(framework, now);

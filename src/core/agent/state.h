@@ -245,7 +245,9 @@ struct agent {
     struct list completed_frameworks; // oldest first
     size_t completed_framework_count;
     struct map containers; // id -> struct agent_executor, until it is gone
-    struct map streams;    // framework id -> struct stream_group (streams.c)
+    // user -> enum member_use (launch.c): what the master has said at that user's last launch
+    struct map members;
+    struct map streams; // framework id -> struct stream_group (streams.c)
     struct agent_gc gc;
     struct agent_closing closing;
 

@@ -232,6 +232,8 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
     message->run_task->launch_executor = executor != NULL;
     message->run_task->has_executor_instance = executor != NULL;
     message->run_task->executor_instance = instance;
+    message->run_task->n_members =
+        master_list_members(f, &info, 1, info->executor, &message->run_task->members);
     log_info("Launching task %s of framework %s on agent %s", t->id, f->id, a->id);
     master_agent_send(a, message);
 }

@@ -306,3 +306,38 @@ int master_authorize_agent(const struct master *m, const char *principal,
     }
     return 0;
 }
+
+// ---- what the agent must know to judge a launch ----
+
+static void add_member(struct master *m, const char *user, Meseta__Link__ToAgent__Member **members,
+                       size_t *count)
+{
+    const Meseta__Roster__Roster__Account *account =
+        roster_find_member_by_user(acls_roster(m->options.acls), user);
+    if (account == NULL || (*count > 0 && strcmp(members[*count - 1]->user, user) == 0))
+        return;
+    Meseta__Link__ToAgent__Member *member =
+        WIRE_NEW(m->scratch, Meseta__Link__ToAgent__Member, meseta__link__to_agent__member);
+    member->user = arena_strdup(m->scratch, user);
+    member->has_is_login = member->is_login = account->secret_hash != NULL;
+    members[(*count)++] = member;
+}
+
+size_t master_list_members(const struct framework *f, Mesos__V1__TaskInfo *const *tasks,
+                           size_t task_count, const Mesos__V1__ExecutorInfo *executor,
+                           Meseta__Link__ToAgent__Member ***ret_members)
+{
+    struct master *m = f->master;
+    size_t count = 0;
+    *ret_members = NULL;
+    if (!acls_has_roster(m->options.acls))
+        return 0;
+    *ret_members = arena_calloc(m->scratch, task_count + 2, sizeof(**ret_members));
+    add_member(m, f->info->user, *ret_members, &count);
+    if (executor != NULL && executor->command != NULL)
+        add_member(m, executor->command->user, *ret_members, &count);
+    for (size_t i = 0; i < task_count; i++)
+        if (tasks[i]->command != NULL)
+            add_member(m, tasks[i]->command->user, *ret_members, &count);
+    return count;
+}

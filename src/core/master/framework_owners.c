@@ -12,6 +12,8 @@
 #include "auth/privileges.h"
 #include "master/internal.h"
 
+#define LIVING_AGENTS_NS (30 * NS_PER_S) // they are back at a new leader within this time
+
 static const char other_account[] = "another account";
 
 // ---- names ----
@@ -105,15 +107,29 @@ bool master_framework_shuts_out_member(const struct framework *f)
 
 // ---- a member subscribes ----
 
-// `f` is NULL for an unknown id.
 static int check_agents_are_back(const struct master *m, const struct framework *f, const char *id,
                                  struct error *err)
 {
-    if (m->recovered.count == 0 || (f != NULL && !f->recovered))
+    if (m->recovered.count == 0 || !f->recovered)
         return 0;
     return error_set(err, -EAGAIN,
                      "The master waits for %zu agents, which may tell whose framework %s is. Its "
                      "tasks keep running. Try again",
+                     m->recovered.count, id);
+}
+
+// An unknown id is nearly always a new one, and a dead machine is awaited for long. But in a
+// cluster that was open, it may well be hers of before.
+static int check_id_is_new(const struct master *m, const char *id, struct error *err)
+{
+    if (m->recovered.count == 0)
+        return 0;
+    bool was_open = roster_message(acls_roster(m->options.acls))->was_open;
+    if (!was_open && m->now.mono - m->recovered_at >= LIVING_AGENTS_NS)
+        return 0;
+    return error_set(err, -EAGAIN,
+                     "The master waits for %zu agents, which may know a framework %s. Try again, "
+                     "or subscribe without an id for a new framework",
                      m->recovered.count, id);
 }
 
@@ -136,7 +152,7 @@ int master_complete_framework_id(const struct master *m, const char *principal, 
         return check_agents_are_back(m, given, id->value, err);
     if (completed == NULL && (given != NULL || master_framework_is_removed(m, id->value)))
         return 0; // she will be refused
-    if (completed == NULL && check_agents_are_back(m, NULL, id->value, err) < 0)
+    if (completed == NULL && check_id_is_new(m, id->value, err) < 0)
         return -EAGAIN;
     id->value = own;
     return 0;

@@ -116,6 +116,10 @@ const char *master_authorize_task(const struct framework *f, const Mesos__V1__Ta
 // The same for an operation whose resources are in the new form.
 const char *master_authorize_operation(const struct master *m, const char *principal,
                                        const Mesos__V1__Offer__Operation *operation);
+// The members among the users of a launch, in m->scratch. `executor` may be NULL.
+size_t master_list_members(const struct framework *f, Mesos__V1__TaskInfo *const *tasks,
+                           size_t task_count, const Mesos__V1__ExecutorInfo *executor,
+                           Meseta__Link__ToAgent__Member ***ret_members);
 
 // ---- registry.c: writes that must be durable before they take effect ----
 // A pending registry write. The caller embeds it in a struct that describes the change.

@@ -105,6 +105,8 @@ void master_launch_group(struct accepting *c, Mesos__V1__Offer__Operation__Launc
     message->run_task_group->launch_executor = own != NULL;
     message->run_task_group->has_executor_instance = own != NULL;
     message->run_task_group->executor_instance = instance;
+    message->run_task_group->n_members = master_list_members(
+        f, group->tasks, group->n_tasks, executor, &message->run_task_group->members);
     log_info("Launching a task group of %zu tasks of framework %s on agent %s, executor %s",
              group->n_tasks, f->id, a->id, executor->executor_id->value);
     master_agent_send(a, message);

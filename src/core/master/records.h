@@ -443,6 +443,7 @@ struct master {
     struct list sending;     // frameworks with offers to send: framework.sending
     struct timer forgetting; // set while there are unreachable or gone agents
     struct timer recovery;   // deadline for recovered agents to reregister
+    int64_t recovered_at;    // monotonic
     size_t recovered_count;  // agents in the registry at recovery
     struct map removals;     // agent id -> struct removal
     struct list removal_queue;

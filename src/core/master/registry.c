@@ -261,6 +261,7 @@ int master_recover(struct master *m, const struct master_item *items, size_t cou
         allocator_pause(m->allocator, expected,
                         time_add(now.mono, m->options.allocator_recovery_timeout_ns));
     }
+    m->recovered_at = now.mono;
     if (m->recovered_count > 0)
         timer_set_timeout(&m->timers, &m->recovery, now, m->options.agent_reregister_timeout_ns);
     return 0;

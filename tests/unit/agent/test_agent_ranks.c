@@ -24,15 +24,20 @@ static void restart_secure(struct fixture *f, const char *own_user)
 }
 
 // A task of the service, whose principal is no member's.
-static bool launches_as(struct fixture *f, const char *user)
+static bool launches_with(struct fixture *f, const char *user, const char *more)
 {
     size_t count = f->launched_count;
     f_receive(f,
               "{'type':'RUN_TASK','run_task':{'framework_info':{'user':'root','name':'n','id':{"
               "'value':'F'}},'task':{'name':'n','task_id':{'value':'%s'},'agent_id':{'value':'S1'},"
-              "'command':{'value':'id','user':'%s'}}}}",
-              user, user);
+              "'command':{'value':'id','user':'%s'}}%s}}",
+              arena_printf(f->arena, "t%zu", f->sent_count + count), user, more);
     return f->launched_count > count;
+}
+
+static bool launches_as(struct fixture *f, const char *user)
+{
+    return launches_with(f, user, "");
 }
 
 static void test_no_member_gets_the_agents_user(void **state)
@@ -51,6 +56,25 @@ static void test_a_person_may_run_her_own_agent(void **state)
     restart_secure(f, "ann");
     assert_true(launches_as(f, "ann"));
     assert_false(launches_as(f, "build"));
+}
+
+static void test_the_master_names_members_that_the_roster_lacks(void **state)
+{
+    struct fixture *f = *state;
+    restart_secure(f, "eve");
+    assert_false(launches_with(f, "bob", ",'members':[{'user':'bob'}]"));
+    assert_true(agent_is_members_user(f->agent, "bob")); // for the check of the keys' owner
+    assert_false(launches_with(f, "eve", ",'members':[{'user':'eve','is_login':true}]"));
+    assert_true(launches_with(f, "eve", ",'members':[{'user':'eve'}]"));
+    assert_true(launches_as(f, "bob")); // he is no member any more
+    size_t count = f->launched_count;
+    f_receive(f,
+              "{'type':'RUN_TASK_GROUP','run_task_group':{'framework_info':{'user':'root','name':"
+              "'n','id':{'value':'F'}},'executor_info':{'type':'DEFAULT','executor_id':{'value':"
+              "'pod'}},'launch_executor':true,'task_group':{'tasks':[{'name':'n','task_id':{"
+              "'value':'t'},'agent_id':{'value':'S1'},'command':{'value':'a','user':'bob'}}]},"
+              "'members':[{'user':'bob'}]}}");
+    assert_int_equal(f->launched_count, count);
 }
 
 static void test_an_executor_speaks_only_of_its_tasks(void **state)
@@ -130,9 +154,12 @@ int main(void)
         "\"accounts\":[{\"name\":\"ann\",\"role\":\"member\"},"
         "{\"name\":\"ci\",\"role\":\"member\",\"user\":\"build\",\"secret_hash\":\"x\"}]}";
     const struct CMUnitTest tests[] = {
-        TEST(test_no_member_gets_the_agents_user),       TEST(test_a_person_may_run_her_own_agent),
-        TEST(test_an_executor_speaks_only_of_its_tasks), TEST(test_what_an_executor_may_launch),
+        TEST(test_no_member_gets_the_agents_user),
+        TEST(test_a_person_may_run_her_own_agent),
+        TEST(test_an_executor_speaks_only_of_its_tasks),
+        TEST(test_what_an_executor_may_launch),
         TEST(test_a_framework_keeps_its_checkpoints),
+        TEST(test_the_master_names_members_that_the_roster_lacks),
     };
     if (roster_parse(text, strlen(text), &roster, NULL) < 0)
         return 1;

@@ -83,7 +83,7 @@ static void join(struct scene *c, struct end *e, const char *principal, int port
         c->w.arena,
         "\"agent\":{\"info\":{\"id\":{\"value\":\"%s\"},\"hostname\":\"h%d\",\"resources\":%s},"
         "\"version\":\"1.11.0\",\"pid\":\"slave(1)@10.0.0.1:%d\"}",
-        id, port, amount(&c->w, "cpus:2;mem:1024"), port);
+        id, port, amount(&c->w, "cpus:2;mem:1024;disk:1024"), port);
     if (id[0] == '\0')
         end_send(&c->w, e, "{\"type\":\"REGISTER\",\"register\":{%s}}", agent);
     else
@@ -289,6 +289,20 @@ static void test_invented_ids_become_hers(void **state)
     assert_string_equal(complete(c, "ann", "M-0000.bob"), "M-0000_bob.ann");
 }
 
+static void test_a_dead_machine_delays_a_new_id_only_briefly(void **state)
+{
+    struct scene *c = *state;
+    fail_over_with_two_agents(c);
+    join(c, &c->e[0], "agent:a1", 1, "M-S0", report(c, "ann"));
+    world_pass(&c->w, 25);
+    assert_string_equal(complete(c, "ann", "own"), "wait");
+    world_pass(&c->w, 10);
+    assert_string_equal(complete(c, "ann", "own"), "own.ann");
+    assert_string_equal(complete(c, "ann", "M-0007"), "wait");
+    set_roster(c, arena_printf(c->w.arena, "{\"was_open\":true,%s", &ROSTER("member")[1]));
+    assert_string_equal(complete(c, "ann", "own"), "wait");
+}
+
 static void test_a_completed_id_needs_no_further_agent(void **state)
 {
     struct scene *c = *state;
@@ -455,6 +469,35 @@ static void test_a_members_executor_runs_only_her_tasks(void **state)
     expect_update(s, "t", "TASK_ERROR", "REASON_TASK_GROUP_UNAUTHORIZED", NULL);
 }
 
+static void test_a_launch_names_its_members(void **state)
+{
+    struct scene *c = *state;
+    struct stream *s = &c->s[0];
+    join(c, &c->e[0], "agent:a1", 1, "", "");
+    subscribe(c, s, "ada", "root", "");
+    launch(c, s, "t", "\"command\":{\"value\":\"id\",\"user\":\"ann\"}");
+    const Meseta__Link__ToAgent__RunTask *run = end_next(&c->e[0], TO_AGENT(RUN_TASK))->run_task;
+    assert_int_equal(run->n_members, 1);
+    assert_string_equal(run->members[0]->user, "ann");
+    assert_false(run->members[0]->is_login);
+    world_pass(&c->w, 2);
+    const Mesos__V1__Offer *offer = stream_offer(s);
+    stream_call(&c->w, s,
+                "\"type\":\"ACCEPT\",\"accept\":{\"offer_ids\":[{\"value\":\"%s\"}],"
+                "\"operations\":[{\"type\":\"LAUNCH_GROUP\",\"launch_group\":{\"executor\":{"
+                "\"framework_id\":{\"value\":\"%s\"},"
+                "\"type\":\"DEFAULT\",\"executor_id\":{\"value\":\"e\"},\"resources\":%s},"
+                "\"task_group\":{\"tasks\":[{\"name\":\"n\",\"task_id\":{\"value\":\"u\"},"
+                "\"agent_id\":{\"value\":\"%s\"},\"resources\":%s,"
+                "\"command\":{\"value\":\"id\",\"user\":\"bob\"}}]}}}]}",
+                offer->id->value, s->framework_id, amount(&c->w, "cpus:0.1;mem:32;disk:32"),
+                offer->agent_id->value, amount(&c->w, "cpus:0.1;mem:32"));
+    const Meseta__Link__ToAgent__RunTaskGroup *group =
+        end_next(&c->e[0], TO_AGENT(RUN_TASK_GROUP))->run_task_group;
+    assert_int_equal(group->n_members, 1);
+    assert_string_equal(group->members[0]->user, "bob");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -469,6 +512,7 @@ int main(void)
         TEST(test_agent_cannot_give_a_framework_away),
         TEST(test_an_admin_takes_back_what_an_agent_has_given),
         TEST(test_invented_ids_become_hers),
+        TEST(test_a_dead_machine_delays_a_new_id_only_briefly),
         TEST(test_a_completed_id_needs_no_further_agent),
         TEST(test_an_agent_that_was_given_up_brings_her_old_id_back),
         TEST(test_she_moves_between_an_agent_and_a_master),
@@ -477,6 +521,7 @@ int main(void)
         TEST(test_checkpoint_stays),
         TEST(test_tasks_outlast_a_removed_account),
         TEST(test_tasks_outlast_a_lock_in_place),
+        TEST(test_a_launch_names_its_members),
         TEST(test_the_services_name_is_taken),
         TEST(test_a_members_executor_runs_only_her_tasks),
     };
