@@ -408,6 +408,7 @@ def test_the_way_on_with_zookeeper(zk, cluster, secure):
     m2.door.kill()
     a2.door.kill()
     agents.append(cluster.start_agent(masters[1], master_flag=zk.url(), **QUICK))
+    assert operator.ask_locksmith("settings", {"is_closing": True}).status == 200
     assert operator.ask_locksmith("settings", {"is_locking": False}).status == 200
     assert operator.ask_locksmith("accounts", {"name": "ann"}).status == 503
     assert "cannot be opened again" in operator.fail("cluster", "lock", "--undo", "--yes", machine=a2)

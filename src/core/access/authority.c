@@ -66,6 +66,10 @@ int access_change_settings(struct access *a, const Meseta__Access__Settings *set
     if ((settings->is_locking || settings->is_closing) && !cluster.is_locking)
         return error_set(err, -EPERM, "The cluster is locked, and cannot be opened again");
     if (settings->has_is_locking && !settings->is_locking && cluster.is_locking) {
+        if (!cluster.is_closing)
+            return error_set(err, -EPERM,
+                             "Another command has ended the pause of the offers, so new tasks may "
+                             "have started");
         cluster.is_locking = false;
         cluster.has_was_open = cluster.was_open = true;
     }

@@ -41,7 +41,7 @@ struct browser_ports {
     struct port ports[RELAY_TARGET_COUNT];
     struct list guests;
     uid_t users[4]; // who may connect
-    bool has_told_of_stranger;
+    bool has_told_of_stranger, has_told_of_kernel;
     char label[JOIN_SECRET_SIZE]; // of the host name
     // Exactly one of these two is not empty.
     char ticket[JOIN_SECRET_SIZE];
@@ -193,6 +193,11 @@ static bool admits(struct browser_ports *ports, int fd)
 {
     struct socket_owner owner;
     int r = socket_owner_of_peer(fd, &owner);
+    if (r == -EOPNOTSUPP && !ports->has_told_of_kernel) {
+        fprintf(stderr, "mesos: This kernel does not tell whose a connection is. Another user of "
+                        "this machine who catches the browser's cookie can act as you\n");
+        ports->has_told_of_kernel = true;
+    }
     if (r < 0)
         return r == -EOPNOTSUPP;
     for (size_t i = 0; i < ARRAY_COUNT(ports->users); i++)

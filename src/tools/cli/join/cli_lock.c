@@ -134,9 +134,12 @@ static int turn_key(struct lock *l, struct error *err)
     struct cli_request request = {
         .target = "/meseta/settings", .body = body, .body_size = strlen(body)};
     struct cli_answer answer;
-    if (r == 0 && (r = in_place_ask_locksmith(cli, l->folder, &request, &answer, err)) != 0)
-        return cli_wrap(err, r, "The lock may have begun. Type the command again");
-    return r;
+    if (r != 0)
+        return r;
+    r = in_place_ask_locksmith(cli, l->folder, &request, &answer, err);
+    if (r != 0 && answer.status == 409)
+        return cli_wrap(err, r, "The lock was refused. Type the command again");
+    return r != 0 ? cli_wrap(err, r, "The lock may have begun. Type the command again") : 0;
 }
 
 static int hand_over(struct lock *l, struct error *err)
