@@ -2,8 +2,11 @@
 """A secure cluster whose disks are full, whose removed machines come back, and whose admin mistypes."""
 
 import contextlib
+import http.client
+import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import time
@@ -11,7 +14,7 @@ import time
 import pytest
 
 import harness
-from harness import PATIENCE, wait_for
+from harness import PATIENCE, find_port, wait_for
 from secure import Machine
 from test_registry_disk import Disk
 from test_secure_admin import listed, refusal
@@ -107,6 +110,64 @@ def test_removed_masters_that_come_back_stay_removed(secure):
     assert REMOVED in refusal(secure, "cluster", "init", *m1.flags())
     m1.door.stop()
     assert "machine remove" not in secure.mesos("admin", "cluster", "leave", "--yes", "--membership=" + m1.folder)
+
+
+def test_a_master_that_does_not_lead_tells_of_a_removal(secure):
+    secure.start(masters=2, agents=0, people=())
+    m1, m2 = secure.machines
+    m2.door.stop()
+    wait_success(secure, "admin", "mesos", "machine", "remove", "m2", "--yes")
+    wait_for(lambda: len(m1.roster()["masters"]) == 1, 20, "the roster without m2")
+    for machine in m1, m2:
+        machine.master.kill()
+    m1.master.flags.update(work_dir=secure.cluster.path("empty"), masters="%s,127.0.0.1:%d" % (m1.master.address, find_port()))
+    m1.master.start()
+    roster = {**m2.roster(), "version": m1.roster()["version"] + 1}  # as after a change in a second cluster
+    with open(m2.path("roster.json"), "w", encoding="utf-8") as file:
+        json.dump(roster, file)
+    m2.start_door()
+    wait_for(lambda: os.path.exists(m2.path("removed")), 30, m2.door.read_log)
+
+
+def test_a_leader_from_the_past_removes_nobody(secure):
+    secure.start(agents=0, people=())
+    master, past = secure["m1"].master, secure.cluster.path("past")
+    present = master.flags["work_dir"]
+
+    def lead_with(work_dir):
+        master.stop()
+        master.flags["work_dir"] = work_dir
+        master.start()
+        secure.masters.wait_leader()
+    master.stop()
+    shutil.copytree(present, past)
+    master.start()
+    secure.masters.wait_leader()
+    a1 = secure.join("agent")
+    lead_with(past)
+    door = a1.start_door()
+    wait_for(lambda: "does not list this key" in door.read_log() or REMOVED in door.read_log(), 30, door.read_log)
+    lead_with(present)
+    assert REMOVED not in door.read_log()
+    wait_for(lambda: "Renewed the certificate" in door.read_log(), 60, door.read_log)
+
+
+def test_a_removal_counts_only_once_it_is_stored(secure):
+    secure.start(masters=2, agents=0, people=())
+    a1 = secure.join("agent")
+    leader = secure.leader
+    standby, = (master for master in secure.masters.members if master is not leader)
+    with open(a1.path("machine.json"), encoding="utf-8") as file:
+        moved = {**json.load(file), "address": "127.0.0.2"}  # so the door renews at its start
+    with open(a1.path("machine.json"), "w", encoding="utf-8") as file:
+        json.dump(moved, file)
+    standby.kill()
+    connection = http.client.HTTPSConnection(leader.address, context=secure.context("admin"))
+    with contextlib.closing(connection):
+        connection.request("DELETE", "/meseta/machines?name=a1")
+        door = a1.start_door()
+        wait_for(lambda: "cannot be renewed" in door.read_log() or REMOVED in door.read_log(), 30, door.read_log)
+    assert REMOVED not in door.read_log()
 
 
 def test_the_apps_of_a_removed_machine_move(secure):

@@ -174,7 +174,7 @@ def test_a_machine_that_a_restore_has_forgotten(secure, connect):
                    connect(context)("/meseta/pass", {"user": "ann", "request": make_request(secure, "pass.key")})):
         assert answer.status == 403 and "does not list this key" in answer.text
     old.start_door()
-    wait_for(lambda: "This machine was removed" in old.door.read_log(), 30, "the door to notice")
+    wait_for(lambda: "does not list this key" in old.door.read_log(), 30, "the door to notice")
 
 
 def test_a_sites_authority_must_allow_the_machines_hosts(secure):

@@ -19,8 +19,9 @@
 #include "proto/access.pb-c.h"
 
 #define ACCESS_KEY_PREFIX "access/" // in the registry
-// The refusal of a renewal begins so. A door knows by it that its machine was removed.
-#define ACCESS_UNLISTED_TEXT "The cluster does not list this key"
+// The refusal of a renewal begins so only if the key's revocation is durable. A door takes it as
+// the proof that its machine was removed.
+#define ACCESS_REVOKED_TEXT "The cluster has revoked this key"
 
 enum {
     ACCESS_DAY_S = 24 * 3600,

@@ -4,7 +4,14 @@
 
 #include "access/internal.h"
 
-enum { NAME_SIZE_MAX = 64, HOSTS_MAX = 32, MACHINES_MAX = 100000 };
+enum {
+    NAME_SIZE_MAX = 64,
+    HOSTS_MAX = 32,
+    MACHINES_MAX = 100000,
+    // A master's key counts without a valid certificate. So one that was off for years must still
+    // find the proof of its removal.
+    MASTER_REVOKED_S = 3650 * ACCESS_DAY_S,
+};
 
 // ---- hosts ----
 
@@ -296,8 +303,8 @@ int access_join(struct access *a, const struct access_newcomer *newcomer, int64_
 static int refuse_unlisted(struct error *err)
 {
     return error_set(err, -EACCES,
-                     ACCESS_UNLISTED_TEXT
-                     ", or it was removed: join again, with a new token from an admin");
+                     "The cluster does not list this key. It was removed, or the leader has an "
+                     "older registry. If that lasts, join again with a new token from an admin");
 }
 
 int access_find_holder(const struct access *a, const char *principal, const char *key,
@@ -399,7 +406,7 @@ int access_remove_machine(struct access *a, const char *name, const Meseta__Acce
             access_expose_authority(a);
         else if ((r = access_replace_authority(a, next, true, now, err)) < 0)
             return r;
-        revoke_key(a, machine->master, now);
+        access_revoke(a, machine->master->fingerprint, now + MASTER_REVOKED_S);
         access_withdraw_tokens_of(a, arena_printf(a->scratch, PRINCIPAL_MASTER_PREFIX "%s", name));
     }
     revoke_key(a, machine->agent, now);

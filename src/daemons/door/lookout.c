@@ -2,10 +2,9 @@
 //
 // Masters that were removed while they were off may elect a leader of their own. Their doors follow
 // that one, which never refuses them. So the door of a master keeps asking the other masters of its
-// roster, one at a time. A leader that does not list this master has removed it.
+// roster, one at a time. Any of them may know that this master's key is revoked.
 //
-// A leader from the past does not know a master that has joined since. So its roster must be newer
-// than the one with which this door has started, and it must give that answer twice.
+// Only that is a proof. A roster that merely lacks the key may be from before this master joined.
 
 #include <string.h>
 
@@ -15,30 +14,17 @@
 #include "net/http_ask.h"
 #include "wire/json_tree.h"
 
-#define PAUSE_NS NS_PER_S
 #define ROUND_PAUSE_NS (5 * NS_PER_S)
 #define ANSWER_NS (3 * NS_PER_S)
 
 struct lookout {
     struct door *door;
     char key[PKI_FINGERPRINT_SIZE];
-    int64_t first_version;
-    size_t index;    // of the master that is asked, in the roster
-    bool is_suspect; // its last answer has left this master out
+    size_t index; // of the master that is asked, in the roster
     struct http_client *client;
     struct http_answer answer;
     struct timer timer;
 };
-
-static bool leads_without(const struct json_tree *answer, const char *key)
-{
-    if (!json_tree_is_true(answer, "leads") || !json_tree_has(answer, "masters"))
-        return false;
-    JSON_TREE_FOREACH (json_tree_get(answer, "masters"), master)
-        if (text_is_equal(json_tree_text(master, "key"), key))
-            return false;
-    return true;
-}
 
 static bool tells_removal(const struct lookout *l)
 {
@@ -47,20 +33,17 @@ static bool tells_removal(const struct lookout *l)
     if (l->answer.status != 200 || l->answer.body.size == 0)
         return false;
     return json_tree_read(arena, l->answer.body.data, l->answer.body.size, &answer, NULL) == 0 &&
-           json_tree_integer(answer, "version") > l->first_version && leads_without(answer, l->key);
+           json_tree_is_true(answer, "is_revoked");
 }
 
 static void on_answered(void *ctx, const struct error *err)
 {
     struct lookout *l = ctx;
-    bool was_suspect = l->is_suspect;
-    l->is_suspect = err == NULL && tells_removal(l);
-    l->client = http_client_free(l->client);
-    if (l->is_suspect && was_suspect)
+    if (err == NULL && tells_removal(l))
         door_note_removal(l->door);
-    if (!l->is_suspect)
-        l->index++;
-    env_timer_set(l->door->env, &l->timer, l->is_suspect ? PAUSE_NS : 0);
+    l->client = http_client_free(l->client);
+    l->index++;
+    env_timer_set(l->door->env, &l->timer, 0);
 }
 
 static void on_timer(struct timer *timer, struct instant now)
@@ -78,12 +61,12 @@ static void on_timer(struct timer *timer, struct instant now)
         address_parse(roster->masters[l->index]->address, ADDRESS_PORT_MASTER, &address, NULL) <
             0) {
         l->index = 0;
-        l->is_suspect = false;
         env_timer_set(door->env, timer, ROUND_PAUSE_NS);
         return;
     }
+    AUTO_FREE char *target = mem_printf("/meseta/authority?key=%s", l->key);
     const struct http_call_options options = {
-        .method = "GET", .target = "/meseta/authority", .timeout_ns = ANSWER_NS};
+        .method = "GET", .target = target, .timeout_ns = ANSWER_NS};
     l->client = http_client_new(door->env, address.host, address.port);
     http_client_use_trust(l->client, door->bare_trust);
     http_client_ask(l->client, &options, &l->answer, on_answered, l);
@@ -96,7 +79,6 @@ struct lookout *lookout_new(struct door *door)
     (void)pki_read_certificate(door->certificates[MEMBER_KIND_MASTER], &facts, NULL);
     text_format(l->key, sizeof(l->key), "%s", facts.key);
     l->door = door;
-    l->first_version = (int64_t)roster_message(door->roster)->version;
     l->timer.run = on_timer;
     buf_init(&l->answer.body, ROSTER_SIZE_MAX);
     env_timer_set(door->env, &l->timer, 0);

@@ -339,8 +339,9 @@ static void on_result(void *ctx, const struct errand_result *result)
     n->errand = NULL;
     if (result->status == 0 && ask_stranger(n, result->location))
         return;
-    // --firewall_rules refuse with the same status.
-    if (result->status == 403 && text_starts_with(result->text, ACCESS_UNLISTED_TEXT))
+    // --firewall_rules refuse with the same status. So does a leader from the past, which does not
+    // know the key.
+    if (result->status == 403 && text_starts_with(result->text, ACCESS_REVOKED_TEXT))
         door_note_removal(n->door);
     if (result->status != 200) {
         fail(n, result->text);

@@ -13,7 +13,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "access/access.h"
+#include "access/internal.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "wire/wire.h"
@@ -401,6 +401,35 @@ static void test_a_removed_person_keeps_nothing(void **state)
     REFUSED(renew("second", NULL), "was removed");
 }
 
+static void test_a_removed_master_can_learn_it_years_later(void **state)
+{
+    (void)state;
+    OK(join("masters", "m2", "2", "m2", 5050));
+    OK(access_remove_machine(a, "m1", authority("second", false), now, &err));
+    tidy_at(START + 1000LL * DAY);
+    assert_true(roster_is_revoked(roster, "master-1"));
+}
+
+static int change_settings(const char *text)
+{
+    return access_change_settings(a, parse(&meseta__access__settings__descriptor, text), &err);
+}
+
+static void test_the_lock_needs_the_pause(void **state)
+{
+    (void)state;
+    Meseta__Access__Cluster cluster = *access_cluster(a);
+    cluster.has_is_locking = cluster.is_locking = true;
+    access_put(a, ACCESS_CLUSTER, "", &cluster.base);
+    OK(change_settings("{'is_closing':true}"));
+    OK(change_settings("{}")); // a colleague's check
+    REFUSED(change_settings("{'is_locking':false}"), "pause");
+    OK(change_settings("{'is_closing':true}"));
+    OK(change_settings("{'is_locking':false}"));
+    assert_false(roster_message(roster)->is_locking);
+    OK(change_settings("{'is_locking':false}"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -413,6 +442,8 @@ int main(void)
         TEST(test_an_old_authority_stays_while_it_is_needed),
         TEST(test_later_renewals_keep_no_old_authority),
         TEST(test_a_removed_master_takes_the_authority_with_it),
+        TEST(test_a_removed_master_can_learn_it_years_later),
+        TEST(test_the_lock_needs_the_pause),
         TEST(test_who_vouches_for_whom),
         TEST(test_a_removed_person_keeps_nothing),
     };

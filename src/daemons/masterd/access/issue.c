@@ -241,6 +241,11 @@ static int decide_renewal(struct access_job *job, struct access_grant *ret_grant
     for (size_t i = 0; i < issue->hosts->count; i++)
         hosts[i] = issue->hosts->names[i];
     issue->object = issue->keys[0];
+    // The core may hold a removal that is not durable. The published roster never does.
+    if (roster_is_revoked(membership_roster(), issue->keys[0]))
+        return error_set(&job->err, -EACCES,
+                         ACCESS_REVOKED_TEXT ", since its machine or laptop was removed: join "
+                                             "again, with a new token from an admin");
     // A laptop has no door that follows the roster.
     issue->shows_roster = map_has(access_table(s->core, ACCESS_LAPTOPS), issue->keys[0]);
     return access_renew(s->core, issue->keys[0], hosts, issue->hosts->count, access_now(s),

@@ -147,6 +147,9 @@ static void serve_authorities(void *ctx, struct http_request *r)
     if (roster->is_closing)
         json_key_bool(&w, "is_closing", true);
     json_key_bool(&w, "leads", s->server->recovered);
+    const char *key = http_query(r, "key");
+    if (key != NULL)
+        json_key_bool(&w, "is_revoked", roster_is_revoked(membership_roster(), key));
     put_masters(&w, roster);
     json_object_close(&w);
     api_respond_json(r, &out);
