@@ -262,7 +262,7 @@ struct errand {
 };
 
 static int errand_index;
-static _Thread_local struct error refusal;
+static _Thread_local char *refusal; // on the heap, since libmesos has little memory for threads
 
 static void free_errand(void *context, void *ctx, CRYPTO_EX_DATA *data, int index, long number,
                         void *pointer)
@@ -284,10 +284,12 @@ static void make_errand_index(void)
 static int verify_errand(X509_STORE_CTX *check, void *ctx)
 {
     const struct errand *errand = ctx;
+    struct error err = {0};
     if (check_server(errand->goal.trust, X509_STORE_CTX_get0_cert(check),
-                     X509_STORE_CTX_get0_untrusted(check), &errand->goal, errand->host,
-                     &refusal) == 0)
+                     X509_STORE_CTX_get0_untrusted(check), &errand->goal, errand->host, &err) == 0)
         return 1;
+    mem_free(refusal);
+    refusal = mem_strdup(err.text);
     X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REJECTED);
     return 0;
 }
@@ -302,7 +304,7 @@ void tls_trust_apply(const struct tls_goal *goal, const char *host, SSL_CTX *con
     CHECK(SSL_CTX_set_ex_data(context, errand_index, errand) == 1);
     SSL_CTX_set_cert_verify_callback(context, verify_errand, errand);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
-    refusal.code = 0;
+    mem_free(tls_trust_take_refusal());
     SSL_CTX *own = goal->trust->context;
     STACK_OF(X509) *chain = NULL;
     SSL_CTX_get0_chain_certs(own, &chain);
@@ -311,9 +313,9 @@ void tls_trust_apply(const struct tls_goal *goal, const char *host, SSL_CTX *con
                                  SSL_CTX_get0_privatekey(own), chain, 1);
 }
 
-const char *tls_trust_take_refusal(void)
+char *tls_trust_take_refusal(void)
 {
-    bool is_refused = refusal.code != 0;
-    refusal.code = 0;
-    return is_refused ? refusal.text : NULL;
+    char *taken = refusal;
+    refusal = NULL;
+    return taken;
 }

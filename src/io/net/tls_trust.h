@@ -47,8 +47,8 @@ struct tls_goal {
 // For libcurl's CURLOPT_SSL_CTX_FUNCTION: makes a context for one connection to `host` behave like
 // the goal's trust, which must be set.
 void tls_trust_apply(const struct tls_goal *goal, const char *host, struct ssl_ctx_st *context);
-// Why such a connection of this thread has refused its server, or NULL. It is told once.
-const char *tls_trust_take_refusal(void);
+// Why such a connection of this thread has refused its server, or NULL. The caller frees it.
+char *tls_trust_take_refusal(void);
 
 // ---- the clients of a server ----
 

@@ -194,7 +194,7 @@ int cli_curl_status(CURL *curl)
 int cli_curl_error(CURLcode code, const char *text, const struct address *address,
                    struct error *err)
 {
-    const char *refusal = tls_trust_take_refusal();
+    AUTO_FREE char *refusal = tls_trust_take_refusal();
     if (refusal != NULL)
         text = refusal;
     return error_set(err, CLI_ERROR_UNREACHABLE, "%s:%u: %s", address->host, address->port,
