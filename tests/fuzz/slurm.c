@@ -53,9 +53,17 @@ static void try_link(const uint8_t *data, size_t size)
 {
     struct slurm_link link;
     struct slurm_frame frame;
-    slurm_link_open(&link, -1, true, "key", "1 0");
-    buf_append(&link.in, size > 0 ? data : (const uint8_t *)"", size);
-    CHECK(slurm_link_next(&link, &frame) <= 0 && !link.is_trusted);
+    struct slurm_terms terms = {.key = "key", .context = "1 0"};
+    for (int side = 0; side < 2; side++) {
+        terms.is_node = side == 1;
+        slurm_link_open(&link, -1, &terms);
+        buf_append(&link.in, data, size);
+        CHECK(slurm_link_next(&link, &frame) <= 0 && !link.is_trusted);
+        slurm_link_close(&link);
+    }
+    // The same as frames that TLS has decrypted.
+    slurm_link_open(&link, -1, &terms);
+    buf_append(&link.in, data, size);
     link.is_trusted = true;
     while (slurm_link_next(&link, &frame) > 0)
         CHECK(frame.data + frame.size <= link.in.data + link.in.size);

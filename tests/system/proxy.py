@@ -19,6 +19,7 @@ class Proxy:
         self.refuses = False
         self.cuts_at = None  # bytes: when they come, all connections end, and no new ones are taken
         self.delay = 0  # seconds that each piece waits
+        self.alter = None  # a function that gets each piece and whether it is the client's, and returns what is passed on
         self.accepted = 0
         threading.Thread(target=self._accept, daemon=True).start()
 
@@ -40,9 +41,9 @@ class Proxy:
             with self.lock:
                 self.pairs.append((client, server))
             for one, other in ((client, server), (server, client)):
-                threading.Thread(target=self._forward, args=(one, other), daemon=True).start()
+                threading.Thread(target=self._forward, args=(one, other, one is client), daemon=True).start()
 
-    def _forward(self, one, other):
+    def _forward(self, one, other, is_clients):
         try:
             while True:
                 data = one.recv(65536)
@@ -54,7 +55,7 @@ class Proxy:
                     self.cut()
                 if not data or self.refuses:
                     break
-                other.sendall(data)
+                other.sendall(self.alter(data, is_clients) if self.alter else data)
         except OSError:
             pass
         for sock in (one, other):

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """mesos-fetcher against real HTTP and HTTPS servers, driven through src/io/container by container_driver."""
 
+import base64
 import gzip
+import hashlib
 import http.server
 import io
 import json
@@ -28,7 +30,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         server.requests.append(self.path)
         if self.path.startswith("/moved/"):
             self.send_response(302)
-            self.send_header("Location", self.path[len("/moved"):])
+            self.send_header("Location", self.path[len("/moved/" if "://" in self.path else "/moved"):])
             self.send_header("Content-Length", "5")
             self.end_headers()
             self.wfile.write(b"moved")
@@ -239,16 +241,39 @@ def test_stall(box, server):
     assert time.monotonic() - started < 15
 
 
-def test_https(box, tmp_path, monkeypatch):
-    for variable in ("CURL_CA_BUNDLE", "SSL_CERT_FILE", "SSL_CERT_DIR"):
-        monkeypatch.delenv(variable, raising=False)
+def start_tls_server(tmp_path):
+    """Returns the server, and the files of its key and certificate."""
     key, cert = str(tmp_path / "key.pem"), str(tmp_path / "cert.pem")
     subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", key, "-out", cert,
                     "-days", "2", "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost"],
                    check=True, capture_output=True)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(cert, key)
-    server = Server(context)
+    return Server(context), key, cert
+
+
+def test_a_link_pins_the_servers_key(box, server, tmp_path):
+    def pin(data):
+        return "#sha256//" + base64.b64encode(hashlib.sha256(data).digest()).decode()
+
+    safe, key, cert = start_tls_server(tmp_path)
+    try:
+        right = pin(subprocess.run(["openssl", "pkey", "-in", key, "-pubout", "-outform", "DER"], check=True, capture_output=True).stdout)
+        link = safe.put("/a.txt", b"secret")
+        assert "pinned" in box.fail({"value": link + pin(b"another"), "output_file": "a"}, environment={"CURL_CA_BUNDLE": cert})
+        assert safe.requests == []
+        box.fail({"value": server.put("/a.txt", b"plain") + right, "output_file": "a"})
+        box.fail({"value": safe.url + "/moved/" + server.url + "/a.txt" + right, "output_file": "a"})
+        assert server.requests == []
+        assert (box.fetch({"value": link + right, "output_file": "a"}) / "a").read_bytes() == b"secret"
+    finally:
+        safe.close()
+
+
+def test_https(box, tmp_path, monkeypatch):
+    for variable in ("CURL_CA_BUNDLE", "SSL_CERT_FILE", "SSL_CERT_DIR"):
+        monkeypatch.delenv(variable, raising=False)
+    server, _, cert = start_tls_server(tmp_path)
     try:
         uri = {"value": server.put("/a.txt", b"secret")}
         assert "certificate" in box.fail(uri)

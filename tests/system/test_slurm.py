@@ -16,6 +16,7 @@ import harness
 import netns
 from harness import PATIENCE, is_running, wait_for
 from pods import call
+from proxy import Proxy
 from real_slurm import RealSlurm
 from slurm_cluster import CPUS, MEMORY, SlurmCluster, run_shell
 
@@ -147,6 +148,37 @@ def test_a_killed_srun_takes_its_tasks_along_and_a_stranger_starts_none(slurm):
     wait_for(lambda: os.path.exists(folder + "/done") and not any(is_running(int(pid)) for pid in read("tasks").split()), what="its tasks")
     assert read("out").count("again") == 2
     assert slurm.shell("scancel -s KILL %s; ended %s; states %s | cut -c1-9" % (number, number, number)) == "CANCELLED\n"
+
+
+def test_nobody_on_the_way_reads_or_alters_a_step(slurm):
+    number, folder = slurm.shell("""submit -N2 -o out --wrap='env -0 > all; mv all variables; exec sleep 1000'
+        await 'ls variables'; pwd""").split()
+    with open(folder + "/variables", encoding="utf-8") as file:
+        variables = dict(pair.split("=", 1) for pair in file.read().split("\0") if pair)
+    slurm.shell("srun true", **variables)  # both nodes listen now
+    first, second = variables["MESOS_SLURM_NODES"].split(",")
+    relay, wire = Proxy(second.replace(" ", ":")), {True: b"", False: b""}
+    variables.update(MESOS_SLURM_NODES=first + "," + relay.address.replace(":", " "), MARK="marked-variable", PADDING="x" * 20000)
+
+    def record(data, is_sruns):
+        wire[is_sruns] += data
+        return data
+
+    def alter(data, is_sruns):
+        at = 10000 - len(wire[is_sruns])  # in the padding
+        record(data, is_sruns)
+        return data[:at] + bytes([data[at] ^ 1]) + data[at + 1:] if is_sruns and 0 <= at < len(data) else data
+
+    try:
+        relay.alter = record
+        assert slurm.shell("echo marked-input | srun sh -c 'echo $MARK; cat' | sort -u", **variables) == "marked-input\nmarked-variable\n"
+        assert len(wire[True]) > 20000 and b"marked" not in wire[True] + wire[False]
+        relay.alter, wire[True] = alter, b""
+        output = slurm.shell("srun sh -c 'touch %s/ran$SLURM_NODEID'; echo status $?" % folder, **variables)
+        assert "status 1" in output and not os.path.exists(folder + "/ran1")
+    finally:
+        relay.close()
+        slurm.shell("scancel -s KILL %s; ended %s" % (number, number))
 
 
 def test_srun_gives_a_terminal(slurm):

@@ -58,6 +58,19 @@ void fetch_use_certificates(void *curl)
         curl_easy_setopt(curl, CURLOPT_CAPATH, directory);
 }
 
+// A link that ends in "#sha256//BASE64" names the server's key. Then no authority counts, and no
+// other protocol, also after a redirect.
+static CURLcode use_pin(CURL *curl, const char *uri)
+{
+    const char *fragment = strchr(uri, '#');
+    if (fragment == NULL || !text_starts_with(fragment, "#sha256//"))
+        return CURLE_OK;
+    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https");
+    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
+    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
+    return curl_easy_setopt(curl, CURLOPT_PINNEDPUBLICKEY, fragment + 1);
+}
+
 static void set_options(CURL *curl, const char *uri, int64_t stall_timeout_s, char *text)
 {
     curl_easy_setopt(curl, CURLOPT_URL, uri);
@@ -117,7 +130,9 @@ int fetch_download(const char *uri, int64_t stall_timeout_s, fetch_target_fn *ta
     set_options(curl, uri, stall_timeout_s, text);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, &transfer);
-    CURLcode result = curl_easy_perform(curl);
+    CURLcode result = use_pin(curl, uri);
+    if (result == CURLE_OK)
+        result = curl_easy_perform(curl);
     int code = check_result(&transfer, uri, result, text);
     curl_easy_cleanup(curl);
     return code;

@@ -60,6 +60,7 @@ struct http_server {
     bool is_local; // it listens on a Unix domain socket
     struct env *env;
     struct http_options options;
+    struct tls_trust *trust; // of http_own_key.h, or NULL
     http_handler_fn *handler;
     void *ctx;
     uv_tcp_t *listeners[LISTENER_COUNT_MAX];

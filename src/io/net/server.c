@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/http_server.h"
+#include "net/tls_trust.h"
 #include "net/transport_internal.h"
 
 enum {
@@ -155,6 +156,9 @@ static void admit(struct http_server *server, struct transport *transport)
         warn_of_refusals(server, env_now(server->env));
         return;
     }
+    if (server->trust != NULL)
+        transport_tls_begin(transport, NULL, &(struct tls_goal){.trust = server->trust},
+                            server->options.head_timeout_ns);
     conn_new(server, transport, tag);
 }
 
@@ -165,8 +169,8 @@ static void on_connection(uv_stream_t *listener, int status)
         log_warning("cannot accept a connection: %s", uv_strerror(status));
         return;
     }
-    int64_t handshake_ns =
-        server->is_local || server->options.is_plain ? 0 : server->options.head_timeout_ns;
+    bool follows_process = !server->is_local && !server->options.is_plain && server->trust == NULL;
+    int64_t handshake_ns = follows_process ? server->options.head_timeout_ns : 0;
     struct transport *transport = transport_accept(server->env, listener, handshake_ns);
     if (transport != NULL)
         admit(server, transport);
@@ -295,6 +299,7 @@ void server_release(struct http_server *server)
     if (--server->holders == 0) {
         CHECK(server->conn_count == 0);
         server->magic = 0;
+        tls_trust_release(server->trust);
         mem_free(server);
     }
 }

@@ -12,7 +12,8 @@
 const struct tls_settings *tls_active_settings(void);
 SSL_CTX *tls_active_context(void);
 SSL *tls_session_ssl(const struct tls_session *s);
-const char *tls_last_reason(void); // of this thread's last error
+const char *tls_last_reason(void);                            // of this thread's last error
+void tls_put_pin_of(const SSL_CTX *context, struct buf *out); // see tls_put_pin(); NULL is fine
 // A context with versions and ciphers, but no certificate. `settings` NULL: the defaults.
 int tls_make_bare_context(const struct tls_settings *settings, SSL_CTX **ret_context,
                           struct error *err);

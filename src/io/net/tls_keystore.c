@@ -89,9 +89,8 @@ int tls_load_keystore(const struct tls_settings *s, SSL_CTX *context, struct err
     return r;
 }
 
-void tls_put_pin(struct buf *out)
+void tls_put_pin_of(const SSL_CTX *context, struct buf *out)
 {
-    SSL_CTX *context = tls_active_context();
     X509 *certificate = context != NULL ? SSL_CTX_get0_certificate(context) : NULL;
     unsigned char *key = NULL, hash[SHA256_DIGEST_LENGTH];
     int size = certificate != NULL ? i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &key) : 0;
@@ -100,4 +99,9 @@ void tls_put_pin(struct buf *out)
         base64_encode(hash, sizeof(hash), out);
     }
     OPENSSL_free(key);
+}
+
+void tls_put_pin(struct buf *out)
+{
+    tls_put_pin_of(tls_active_context(), out);
 }

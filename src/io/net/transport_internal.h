@@ -77,7 +77,8 @@ void transport_watch_stop(struct transport *t);
 // ---- transport_tls.c ----
 enum { TRANSPORT_PLAIN_SIZE = 64 * 1024 + 17 * 1024 }; // the most that one read can decrypt to
 // A connected client passes the server's name as `host`, and its goal. A server passes NULL;
-// `timeout_ns` then limits the handshake, counted from its first bytes.
+// `timeout_ns` then limits the handshake, counted from its first bytes. A server with a goal uses
+// its trust, and takes no plain connection.
 void transport_tls_begin(struct transport *t, const char *host, const struct tls_goal *goal,
                          int64_t timeout_ns);
 void transport_tls_stop(struct transport *t); // cancels timer and work; NULL is fine, also below

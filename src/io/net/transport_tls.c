@@ -51,6 +51,7 @@ struct transport_tls {
     struct step *step;
     struct env_lookup *lookup; // NAMING
     char *host;                // client
+    struct tls_trust *trust;   // server; NULL: that of the process
     struct buf in;             // received, not yet processed
     struct buf out;            // encrypted, not yet written
     size_t shaken;             // bytes of the handshake so far
@@ -86,6 +87,8 @@ void transport_tls_begin(struct transport *t, const char *host, const struct tls
         s->phase = SHAKING;
         s->session = tls_session_new(host, goal);
         begin_step(t);
+    } else if (goal != NULL) {
+        s->trust = tls_trust_hold(goal->trust);
     }
 }
 
@@ -106,6 +109,7 @@ void transport_tls_free(struct transport *t)
     if (s == NULL)
         return;
     tls_session_free(s->session);
+    tls_trust_release(s->trust);
     buf_free(&s->in);
     buf_free(&s->out);
     mem_free(s->host);
@@ -283,15 +287,23 @@ static void shake(struct transport *t, const char *data, size_t size)
 
 // ---- plain or not ----
 
+static bool takes_plain(struct transport *t)
+{
+    if (t->tls->trust != NULL)
+        return false;
+    const struct tls_settings *settings = tls_active_settings();
+    return tls_takes_plain() || settings->serves_plain_too ||
+           (settings->is_plain_locally && transport_is_local(t));
+}
+
 static void become_plain(struct transport *t)
 {
+    bool is_taken = takes_plain(t);
     struct buf early AUTO_BUF = t->tls->in;
     t->tls->in = BUF_INIT;
     transport_tls_stop(t);
     transport_tls_free(t);
-    const struct tls_settings *settings = tls_active_settings();
-    if (tls_takes_plain() || settings->serves_plain_too ||
-        (settings->is_plain_locally && transport_is_local(t)))
+    if (is_taken)
         transport_deliver(t, early.data, early.size);
     else if (t->callbacks->on_refused_plain != NULL)
         t->callbacks->on_refused_plain(t->ctx);
@@ -321,7 +333,7 @@ static void look(struct transport *t, const char *data, size_t size)
         s->phase = SHAKING;
         s->speaks_tls = true;
         s->shaken = s->in.size;
-        s->session = tls_session_new(NULL, NULL);
+        s->session = tls_session_new(NULL, &(struct tls_goal){.trust = s->trust});
         begin_step(t);
     }
 }

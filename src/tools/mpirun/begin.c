@@ -20,6 +20,7 @@
 #include "execute/execute.h"
 #include "model/resources.h"
 #include "mpirun/job.h"
+#include "net/membership_client.h"
 #include "wire/wire.h"
 
 #define SCRIPT_NAME "mesos-mpirun.sh" // in the sandbox
@@ -244,6 +245,7 @@ int job_take_places(struct job *job, struct place *const *chosen, size_t count,
     AUTO_FREE char *socket_path = mem_printf("%s/" MPIRUN_SOCKET_NAME, job->directory);
     unlink(socket_path); // of an earlier attempt
     struct serve_options options = {
+        .has_tls = membership_is_used(),
         .ip = job->ip,
         .socket_path = socket_path,
         .place_count = count,

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "net/http.h"
+#include "net/http_own_key.h"
 
 #define SERVE_MAGIC UINT32_C(0x4d505356)
 #define TEXT_TYPE "text/plain; charset=utf-8"
@@ -42,6 +43,7 @@ struct serve {
     struct http_server *launchers;
     char base[URI_IP_SIZE + 8 + 2 * KEY_SIZE + 16]; // "http://127.0.0.1:4711/KEY"
     char key[2 * KEY_SIZE + 1];
+    struct buf fragment; // "#PIN" with TLS
     const struct mpirun_files *files;
     size_t place_count;
     struct waiting *places;
@@ -116,14 +118,19 @@ static void handle_agent(void *ctx, struct http_request *r)
         http_respond_status(r, 404);
 }
 
+static const char *fragment_of(const struct serve *s)
+{
+    return s->fragment.size > 0 ? s->fragment.data : "";
+}
+
 void serve_put_script_uri(const struct serve *s, size_t place, struct buf *out)
 {
-    buf_printf(out, "%s/%zu/order", s->base, place);
+    buf_printf(out, "%s/%zu/order%s", s->base, place, fragment_of(s));
 }
 
 void serve_put_file_uri(const struct serve *s, size_t place, size_t file, struct buf *out)
 {
-    buf_printf(out, "%s/%zu/file/%zu/content", s->base, place, file);
+    buf_printf(out, "%s/%zu/file/%zu/content%s", s->base, place, file, fragment_of(s));
 }
 
 bool serve_has_come(const struct serve *s, size_t place)
@@ -204,7 +211,7 @@ int serve_new(struct env *env, const struct serve_options *options,
               const struct serve_callbacks *callbacks, void *ctx, struct serve **ret_serve,
               struct error *err)
 {
-    // The agents' fetchers use plain HTTP here, even if the master uses TLS.
+    // Our TLS settings are for the master. Fetchers know nothing of them.
     static const struct http_options http = {.is_plain = true};
     struct serve *s = mem_zalloc(sizeof(*s));
     s->magic = SERVE_MAGIC;
@@ -221,6 +228,10 @@ int serve_new(struct env *env, const struct serve_options *options,
     for (size_t i = 0; i < sizeof(key); i++)
         snprintf(s->key + 2 * i, 3, "%02x", key[i]);
     int r = http_server_new(env, &http, handle_agent, s, &s->agents, err);
+    if (r == 0 && options->has_tls) {
+        buf_putc(&s->fragment, '#');
+        r = http_server_use_own_key(s->agents, &s->fragment, err);
+    }
     if (r == 0)
         r = http_server_new(env, &http, handle_launcher, s, &s->launchers, err);
     if (r == 0)
@@ -231,8 +242,9 @@ int serve_new(struct env *env, const struct serve_options *options,
         serve_free(s);
         return r;
     }
-    const char *form = strchr(options->ip, ':') == NULL ? "http://%s:%u/%s" : "http://[%s]:%u/%s";
-    snprintf(s->base, sizeof(s->base), form, options->ip, http_server_port(s->agents), s->key);
+    const char *form = strchr(options->ip, ':') == NULL ? "%s://%s:%u/%s" : "%s://[%s]:%u/%s";
+    snprintf(s->base, sizeof(s->base), form, options->has_tls ? "https" : "http", options->ip,
+             http_server_port(s->agents), s->key);
     *ret_serve = s;
     return 0;
 }
@@ -246,6 +258,7 @@ struct serve *serve_free(struct serve *s)
     s->agents = http_server_free(s->agents);
     s->launchers = http_server_free(s->launchers);
     mem_free(s->places);
+    buf_free(&s->fragment);
     s->magic = 0;
     mem_free(s);
     return NULL;

@@ -26,6 +26,7 @@ struct serve_callbacks {
 
 // The agents' URLs contain a random key, so that nobody else can fetch from them.
 struct serve_options {
+    bool has_tls; // with a key that the URLs pin; fetchers of earlier releases cannot follow them
     const char *ip;
     const char *socket_path;
     size_t place_count;

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # mesos-slurm-node starts once for each job and node, so it links as little as it can.
-slurm_node_deps = [env_dep, ssl_dep]
+slurm_node_deps = [net_dep]
 slurm_node_lib = static_library('meseta-slurm-node',
   files('columns.c', 'hosts.c', 'node.c', 'node_steps.c', 'step_link.c', 'step_place.c', 'values.c', 'words.c'),
   include_directories: inc, dependencies: slurm_node_deps)

@@ -47,6 +47,7 @@ static int read_spec(struct node *node, struct error *err)
     node->spec = words_unpack(node->arena, data, size > 0 ? (size_t)size : 0);
     struct words hosts = words_split(node->arena, getenv("MESOS_JOB_HOSTS"), ',');
     node->key = words_get(&node->spec, "key");
+    node->needs_tls = getenv(SLURM_SECURE) != NULL;
     node->job = variable("MESOS_JOB_ELEMENT_ID");
     node->rank = strtoul(variable("MESOS_JOB_RANK"), NULL, 10);
     node->count = hosts.count;

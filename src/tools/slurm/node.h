@@ -18,6 +18,7 @@ struct node {
     struct words environment; // of the script
     struct words own;         // the variables that describe this node; every task gets them
     const char *name, *job, *key, *context;
+    bool needs_tls;
     size_t rank, count;
     int64_t cpus;       // of each node
     int64_t *free_cpus; // of each node; only the first node keeps count

@@ -311,7 +311,11 @@ void node_steps_add(struct node *node, int fd, bool is_script)
     struct arena *arena = arena_new(0, 0);
     *end = arena_alloc(arena, sizeof(**end));
     **end = (struct node_step){.arena = arena, .opened = time(NULL), .is_script = is_script};
-    slurm_link_open(&(*end)->link, fd, true, node->key, is_script ? "script" : node->context);
+    const struct slurm_terms terms = {.is_node = true,
+                                      .needs_tls = node->needs_tls,
+                                      .key = node->key,
+                                      .context = is_script ? "script" : node->context};
+    slurm_link_open(&(*end)->link, fd, &terms);
 }
 
 bool node_steps_watch(struct node *node, struct buf *polls)
@@ -352,6 +356,9 @@ void node_steps_run(struct node *node, const struct pollfd *polls)
             at = &step->next;
             continue;
         }
+        if (r == -EPROTONOSUPPORT && step->is_script)
+            dprintf(node->notes, "mesos-slurm-node: A secure cluster needs TLS, which this job's "
+                                 "srun lacks. Upgrade it.\n");
         has_room = has_room || step->granted != NULL;
         remove_step(node, at);
     }

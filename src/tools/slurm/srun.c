@@ -23,6 +23,7 @@
 #include "cli/cli_parts.h"
 #include "env/own_address.h"
 #include "mpirun/mpirun.h"
+#include "net/membership_client.h"
 #include "slurm/slurm.h"
 
 enum { CONNECT_S = 60, RETRY_US = 50000, LOOK_MS = 2000, GREETING_S = 20 };
@@ -66,8 +67,11 @@ static int open_link(const struct step *step, size_t node, struct slurm_link *li
     if (fd < 0)
         return error_wrap(err, -ENOTCONN, "Job %s does not run on %s", step->job,
                           step->hosts.items[node]);
-    slurm_link_open(link, fd, false, step->key,
-                    arena_printf(step->s->arena, "%s %zu", step->job, node));
+    const struct slurm_terms terms = {
+        .needs_tls = words_get(&step->s->environment, SLURM_SECURE) != NULL,
+        .key = step->key,
+        .context = arena_printf(step->s->arena, "%s %zu", step->job, node)};
+    slurm_link_open(link, fd, &terms);
     return 0;
 }
 
@@ -399,6 +403,8 @@ static int await_job(struct step *step, int listener, int signals, int64_t numbe
                      struct slurm_link *link, struct error *err)
 {
     struct slurm *s = step->s;
+    const struct slurm_terms terms = {
+        .needs_tls = membership_is_used(), .key = step->key, .context = "script"};
     for (bool has_waited = false;;) {
         struct pollfd polls[] = {{.fd = listener, .events = POLLIN},
                                  {.fd = signals, .events = POLLIN}};
@@ -411,7 +417,7 @@ static int await_job(struct step *step, int listener, int signals, int64_t numbe
         }
         int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
         if (fd >= 0) {
-            slurm_link_open(link, fd, false, step->key, "script");
+            slurm_link_open(link, fd, &terms);
             await_frame(link, GREETING_S * 1000, &(struct slurm_frame){0});
             if (link->is_trusted && has_waited && !slurm_has(&s->options, "quiet"))
                 slurm_say(s, "job %" PRId64 " has been allocated resources", number);

@@ -21,6 +21,9 @@ enum { SLURM_SPEC_PART_SIZE = 96 * 1024 };
 #define SLURM_PARENT "MESOS_SLURM_PID"  // of this node's mesos-slurm-node
 #define SLURM_TASKS "MESOS_SLURM_TASKS" // the job's number of tasks
 
+// The service of a secure cluster sets this one.
+#define SLURM_SECURE "MESOS_JOB_SECURE"
+
 // scancel's signals arrive as this one. Its value is the wanted signal, plus 256 times the target.
 enum { SLURM_CARRIER = 40, SLURM_TARGET_UNIT = 256 };
 enum slurm_target { SLURM_TO_STEPS = 1, SLURM_TO_SCRIPT = 2, SLURM_TO_ALL = 3 };
@@ -31,8 +34,8 @@ enum { SLURM_LAUNCH_FAILURE = 53 };
 // ---- the connection (step_link.c) ----
 
 enum slurm_frame_type {
-    SLURM_HELLO = 1, // a random number
-    SLURM_PROOF,     // that the sender knows the key
+    SLURM_HELLO = 1, // a random number, which also says whether the sender has TLS
+    SLURM_PROOF,     // that the sender knows the key; only without TLS
     // From srun.
     SLURM_ASK,    // for room for a step, at the first node; it lasts while the connection does
     SLURM_START,  // this node's tasks
@@ -58,21 +61,29 @@ struct slurm_frame {
 
 enum { SLURM_NONCE_SIZE = 16, SLURM_FRAME_SIZE_MAX = 8 << 20 };
 
+struct slurm_terms {
+    bool is_node;
+    bool needs_tls; // an end of an earlier release is refused
+    const char *key;
+    const char *context; // names the job and the node, so that a handshake fits no other
+};
+
 // Both ends first prove that they know the job's key, without showing it. Other frames pass only
-// after that.
+// after that, and by TLS unless one end is of an earlier release.
 struct slurm_link {
     int fd; // non-blocking
-    bool is_node, has_hello, is_trusted;
-    const char *key;
-    const char *context; // names the job and the node, so that a proof fits no other
+    struct slurm_terms terms;
+    bool has_hello, is_trusted;
     unsigned char nonces[2][SLURM_NONCE_SIZE]; // srun's and the node's
-    struct buf in, out, held;
-    size_t taken; // of `in`
+    struct tls_session *tls;                   // NULL before the hello, and without TLS
+    struct buf sealed;                         // received, and not yet decrypted
+    struct buf in, held;                       // frames: received, and waiting for the handshake
+    struct buf out;                            // for the socket
+    size_t taken;                              // of `in`
 };
 
 // Takes `fd` over. The strings are not copied.
-void slurm_link_open(struct slurm_link *link, int fd, bool is_node, const char *key,
-                     const char *context);
+void slurm_link_open(struct slurm_link *link, int fd, const struct slurm_terms *terms);
 void slurm_link_close(struct slurm_link *link);
 void slurm_link_send(struct slurm_link *link, enum slurm_frame_type type, uint32_t task,
                      const void *data, size_t size);
@@ -81,7 +92,8 @@ void slurm_link_send_words(struct slurm_link *link, enum slurm_frame_type type, 
 short slurm_link_events(const struct slurm_link *link); // for poll
 // Writes and reads what the socket allows. Returns false once the peer has gone.
 bool slurm_link_pump(struct slurm_link *link);
-// Returns 1 for a frame, 0 if none is complete, or -EACCES if the peer is a stranger.
+// Returns 1 for a frame, 0 if none is complete, or -EACCES if the peer is a stranger or its bytes
+// were altered. -EPROTONOSUPPORT: it lacks the TLS that the terms need.
 int slurm_link_next(struct slurm_link *link, struct slurm_frame *ret_frame);
 
 // An address is "IP PORT", or "@NAME" for an abstract Unix socket. Both return a socket or -errno.

@@ -2,6 +2,10 @@
 //
 // The connection between srun and a node. A frame is its type, a task's number and its size, as
 // three big-endian words, and then its data.
+//
+// Each end begins with a plain HELLO. If both nonces begin with TLS_MARK, all else goes by TLS,
+// with the job's key. Earlier releases have no mark, and go on in plain text with a PROOF. That
+// covers both nonces, so whoever removes a mark on the way only breaks the connection.
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -21,7 +25,10 @@
 #include "base/check.h"
 #include "base/fd.h"
 #include "base/mem.h"
+#include "net/tls_shared_key.h"
 #include "slurm/step.h"
+
+#define TLS_MARK "TLS1.3"
 
 enum { HEAD_SIZE = 12, PROOF_SIZE = 32, READ_SIZE = 65536, CONNECT_S = 10 };
 
@@ -34,32 +41,48 @@ static void put_frame(struct buf *out, enum slurm_frame_type type, uint32_t task
         buf_append(out, data, size);
 }
 
-void slurm_link_open(struct slurm_link *link, int fd, bool is_node, const char *key,
-                     const char *context)
+void slurm_link_open(struct slurm_link *link, int fd, const struct slurm_terms *terms)
 {
-    *link = (struct slurm_link){.fd = fd, .is_node = is_node, .key = key, .context = context};
+    *link = (struct slurm_link){.fd = fd, .terms = *terms};
     fcntl(fd, F_SETFL, O_NONBLOCK);
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
-    CHECK(getrandom(link->nonces[is_node], SLURM_NONCE_SIZE, 0) == SLURM_NONCE_SIZE);
-    put_frame(&link->out, SLURM_HELLO, 0, link->nonces[is_node], SLURM_NONCE_SIZE);
+    unsigned char *nonce = link->nonces[terms->is_node];
+    CHECK(getrandom(nonce, SLURM_NONCE_SIZE, 0) == SLURM_NONCE_SIZE);
+    memcpy(nonce, TLS_MARK, sizeof(TLS_MARK) - 1);
+    put_frame(&link->out, SLURM_HELLO, 0, nonce, SLURM_NONCE_SIZE);
 }
 
 void slurm_link_close(struct slurm_link *link)
 {
     fd_close_at(&link->fd);
     link->fd = -1;
+    link->tls = tls_session_free(link->tls);
+    buf_free(&link->sealed);
     buf_free(&link->in);
     buf_free(&link->out);
     buf_free(&link->held);
     link->taken = 0;
 }
 
+static void release_held(struct slurm_link *link)
+{
+    if (!link->is_trusted || link->held.size == 0)
+        return;
+    if (link->tls != NULL)
+        tls_session_seal(link->tls, link->held.data, link->held.size, &link->out);
+    else
+        buf_append(&link->out, link->held.data, link->held.size);
+    buf_clear(&link->held);
+}
+
 void slurm_link_send(struct slurm_link *link, enum slurm_frame_type type, uint32_t task,
                      const void *data, size_t size)
 {
-    if (link->fd >= 0)
-        put_frame(link->is_trusted ? &link->out : &link->held, type, task, data, size);
+    if (link->fd < 0)
+        return;
+    put_frame(&link->held, type, task, data, size);
+    release_held(link);
 }
 
 void slurm_link_send_words(struct slurm_link *link, enum slurm_frame_type type, uint32_t task,
@@ -88,42 +111,93 @@ bool slurm_link_pump(struct slurm_link *link)
     char data[READ_SIZE];
     ssize_t size = recv(link->fd, data, sizeof(data), 0);
     if (size > 0)
-        buf_append(&link->in, data, (size_t)size);
+        buf_append(link->tls != NULL ? &link->sealed : &link->in, data, (size_t)size);
     return size > 0 || (size < 0 && (errno == EAGAIN || errno == EINTR));
 }
+
+// ---- TLS ----
+
+// Goes on with the handshake, and then decrypts all that has come.
+static int run_tls(struct slurm_link *link)
+{
+    struct error err;
+    struct buf *sealed = &link->sealed;
+    if (!link->is_trusted) {
+        size_t used;
+        int r = tls_session_shake(link->tls, sealed->data, sealed->size, &used, &link->out, &err);
+        if (r < 0)
+            return -EACCES;
+        if (used > 0)
+            buf_consume(sealed, used);
+        link->is_trusted = r == TLS_DONE;
+        release_held(link);
+    }
+    if (!link->is_trusted || sealed->size == 0)
+        return 0;
+    size_t size, room = sealed->size + TLS_RECORD_SIZE_MAX;
+    AUTO_FREE char *plain = mem_alloc(room);
+    if (tls_session_open(link->tls, sealed->data, sealed->size, plain, room, &size, &link->out,
+                         &err) != TLS_DONE)
+        return -EACCES;
+    buf_clear(sealed);
+    buf_append(&link->in, plain, size);
+    return 0;
+}
+
+// What has come behind the hello belongs to TLS, and must never pass for a frame.
+static int begin_tls(struct slurm_link *link)
+{
+    buf_append(&link->sealed, link->in.data + link->taken, link->in.size - link->taken);
+    buf_clear(&link->in);
+    link->taken = 0;
+    link->tls = tls_shared_key_session(link->terms.is_node, link->terms.key, link->terms.context);
+    return link->tls != NULL ? run_tls(link) : -EACCES;
+}
+
+// ---- the handshake of earlier releases ----
 
 static void make_proof(const struct slurm_link *link, bool of_node,
                        unsigned char ret_proof[PROOF_SIZE])
 {
     AUTO_BUF struct buf text = BUF_INIT;
     buf_append(&text, link->nonces, sizeof(link->nonces));
-    buf_printf(&text, "%s %s", of_node ? "node" : "srun", link->context);
-    CHECK(HMAC(EVP_sha256(), link->key, (int)strlen(link->key), (unsigned char *)text.data,
-               text.size, ret_proof, NULL) != NULL);
+    buf_printf(&text, "%s %s", of_node ? "node" : "srun", link->terms.context);
+    CHECK(HMAC(EVP_sha256(), link->terms.key, (int)strlen(link->terms.key),
+               (unsigned char *)text.data, text.size, ret_proof, NULL) != NULL);
 }
 
-static bool shake_hands(struct slurm_link *link, const struct slurm_frame *frame)
+static int take_proof(struct slurm_link *link, const struct slurm_frame *frame)
 {
     unsigned char proof[PROOF_SIZE];
-    if (!link->has_hello) {
-        if (frame->type != SLURM_HELLO || frame->size != SLURM_NONCE_SIZE)
-            return false;
-        link->has_hello = true;
-        memcpy(link->nonces[!link->is_node], frame->data, SLURM_NONCE_SIZE);
-        make_proof(link, link->is_node, proof);
-        put_frame(&link->out, SLURM_PROOF, 0, proof, sizeof(proof));
-        return true;
-    }
-    make_proof(link, !link->is_node, proof);
+    make_proof(link, !link->terms.is_node, proof);
     link->is_trusted = frame->type == SLURM_PROOF && frame->size == sizeof(proof) &&
                        CRYPTO_memcmp(proof, frame->data, sizeof(proof)) == 0;
-    if (link->is_trusted && link->held.size > 0)
-        buf_append(&link->out, link->held.data, link->held.size);
-    return link->is_trusted;
+    release_held(link);
+    return link->is_trusted ? 0 : -EACCES;
+}
+
+// ---- frames ----
+
+static int take_hello(struct slurm_link *link, const struct slurm_frame *frame)
+{
+    if (frame->type != SLURM_HELLO || frame->size != SLURM_NONCE_SIZE)
+        return -EACCES;
+    link->has_hello = true;
+    if (memcmp(frame->data, TLS_MARK, sizeof(TLS_MARK) - 1) == 0)
+        return begin_tls(link);
+    if (link->terms.needs_tls)
+        return -EPROTONOSUPPORT;
+    unsigned char proof[PROOF_SIZE];
+    memcpy(link->nonces[!link->terms.is_node], frame->data, SLURM_NONCE_SIZE);
+    make_proof(link, link->terms.is_node, proof);
+    put_frame(&link->out, SLURM_PROOF, 0, proof, sizeof(proof));
+    return 0;
 }
 
 int slurm_link_next(struct slurm_link *link, struct slurm_frame *ret_frame)
 {
+    if (link->sealed.size > 0 && run_tls(link) < 0)
+        return -EACCES;
     while (link->in.size - link->taken >= HEAD_SIZE) {
         uint32_t head[3];
         memcpy(head, link->in.data + link->taken, sizeof(head));
@@ -140,8 +214,9 @@ int slurm_link_next(struct slurm_link *link, struct slurm_frame *ret_frame)
             *ret_frame = frame;
             return 1;
         }
-        if (!shake_hands(link, &frame))
-            return -EACCES;
+        int r = link->has_hello ? take_proof(link, &frame) : take_hello(link, &frame);
+        if (r < 0)
+            return r;
     }
     return 0;
 }

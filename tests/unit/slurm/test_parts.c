@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Slurm's commands without a cluster: their parsers, the placement of steps, and the handshake
-// between srun and a node.
+// Slurm's commands without a cluster: their parsers, and the placement of steps.
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,7 +13,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <time.h>
 
 #include "base/mem.h"
@@ -283,39 +281,6 @@ static void test_placement(void **state)
     }
 }
 
-// srun sends an order at once. Returns what the node makes of it.
-static int shake_hands(const char *key, const char *context, bool is_node)
-{
-    int fds[2], r = 0;
-    struct slurm_link node, srun;
-    struct slurm_frame frame;
-    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
-    slurm_link_open(&node, fds[0], true, "key", "17 1");
-    slurm_link_open(&srun, fds[1], is_node, key, context);
-    slurm_link_send(&srun, SLURM_START, 0, "secret", strlen("secret"));
-    for (int i = 0; i < 5 && r == 0; i++) {
-        slurm_link_pump(&srun);
-        slurm_link_next(&srun, &frame);
-        slurm_link_pump(&srun);
-        slurm_link_pump(&node);
-        r = slurm_link_next(&node, &frame);
-    }
-    assert_int_equal(memmem(node.in.data, node.in.size, "secret", strlen("secret")) != NULL, r > 0);
-    assert_int_equal(srun.is_trusted, r > 0);
-    slurm_link_close(&node);
-    slurm_link_close(&srun);
-    return r;
-}
-
-static void test_only_the_job_gets_through_to_a_node(void **state)
-{
-    (void)state;
-    assert_int_equal(shake_hands("key", "17 1", false), 1);
-    assert_int_equal(shake_hands("another", "17 1", false), -EACCES);
-    assert_int_equal(shake_hands("key", "18 1", false), -EACCES);
-    assert_int_equal(shake_hands("key", "17 1", true), -EACCES);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -330,7 +295,6 @@ int main(void)
         cmocka_unit_test(test_patterns_and_exports),
         cmocka_unit_test(test_columns),
         cmocka_unit_test(test_placement),
-        cmocka_unit_test(test_only_the_job_gets_through_to_a_node),
     };
     arena = arena_new(0, 0);
     int failures = cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,6 +7,7 @@
 
 #include "base/utf8.h"
 #include "marathon/runs/run.h"
+#include "marathon/state/state.h"
 #include "model/task_message.h"
 
 #define SCRIPT_NAME ".script"
@@ -74,6 +75,8 @@ static void set_variables(struct making *t)
     set_number(t, "MESOS_JOB_RANK", t->instance->rank);
     set_number(t, "MESOS_JOB_NODES", run->nodes);
     set_ranks(t);
+    if (run->marathon->options.roster != NULL)
+        set(t, "MESOS_JOB_SECURE", "1");
     if (run->nodes > 1)
         set(t, TASK_MESSAGE_VARIABLE, "message");
 }

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The connection between srun and a node, through a relay that records and alters its bytes.
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <errno.h>
+#include <openssl/hmac.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "slurm/step.h"
+
+enum { SRUN, NODE, HEAD_SIZE = 12, HELLO_SIZE = HEAD_SIZE + SLURM_NONCE_SIZE, ROUNDS = 6 };
+
+#define KEY "0123456789abcdef0123456789abcdef"
+#define CONTEXT "17 1"
+
+static const char *const said[] = {[SRUN] = "env=MARKED=variable", [NODE] = "marked output"};
+static const struct slurm_terms usual = {.key = KEY, .context = CONTEXT};
+
+struct end {
+    struct slurm_link link;
+    int relay;       // the relay's socket to this end
+    struct buf wire; // all that this end has sent
+    size_t altered;  // the number of the byte of it that the relay alters, from 1
+    int result;      // 1 once a frame has come, or the error
+};
+
+static void open_end(struct end *end, int side, struct slurm_terms terms)
+{
+    int fds[2];
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+    *end = (struct end){.relay = fds[1]};
+    terms.is_node = side == NODE;
+    slurm_link_open(&end->link, fds[0], &terms);
+    slurm_link_send(&end->link, SLURM_START, 0, said[side], strlen(said[side]));
+}
+
+static void close_end(struct end *end)
+{
+    slurm_link_close(&end->link);
+    close(end->relay);
+    buf_free(&end->wire);
+}
+
+// Lets an end read and write. Returns how many bytes it has added to its wire.
+static size_t turn(struct end *end)
+{
+    struct slurm_frame frame;
+    slurm_link_pump(&end->link);
+    if (end->result == 0 && (end->result = slurm_link_next(&end->link, &frame)) > 0) {
+        const char *expected = said[!end->link.terms.is_node];
+        assert_int_equal(frame.size, strlen(expected));
+        assert_memory_equal(frame.data, expected, frame.size);
+    }
+    slurm_link_pump(&end->link);
+    char data[4096];
+    ssize_t size = read(end->relay, data, sizeof(data));
+    buf_append(&end->wire, data, size > 0 ? (size_t)size : 0);
+    return size > 0 ? (size_t)size : 0;
+}
+
+static void give(const struct end *end, const void *data, size_t size)
+{
+    assert_int_equal(write(end->relay, data, size), size);
+}
+
+static void relay(struct end ends[2])
+{
+    for (int i = 0; i < 2 * ROUNDS; i++) {
+        struct end *from = &ends[i % 2];
+        size_t before = from->wire.size, size = turn(from);
+        if (from->altered > before && from->altered <= before + size)
+            from->wire.data[from->altered - 1] ^= 1;
+        if (size > 0)
+            give(&ends[1 - i % 2], from->wire.data + before, size);
+    }
+}
+
+static bool shows(const struct end *end, const char *text)
+{
+    return memmem(end->wire.data, end->wire.size, text, strlen(text)) != NULL;
+}
+
+static void test_the_wire_shows_nothing(void **state)
+{
+    (void)state;
+    struct end ends[2];
+    open_end(&ends[SRUN], SRUN, usual);
+    open_end(&ends[NODE], NODE, usual);
+    relay(ends);
+    for (int side = 0; side < 2; side++) {
+        assert_int_equal(ends[side].result, 1);
+        assert_false(shows(&ends[side], said[side]));
+        assert_false(shows(&ends[side], KEY));
+        close_end(&ends[side]);
+    }
+}
+
+static void test_only_the_job_gets_through_to_a_node(void **state)
+{
+    (void)state;
+    static const struct slurm_terms strangers[] = {{.key = "another", .context = CONTEXT},
+                                                   {.key = "", .context = CONTEXT},
+                                                   {.key = KEY, .context = "18 1"}};
+    for (size_t i = 0; i < sizeof(strangers) / sizeof(strangers[0]); i++) {
+        struct end ends[2];
+        open_end(&ends[SRUN], SRUN, strangers[i]);
+        open_end(&ends[NODE], NODE, usual);
+        relay(ends);
+        for (int side = 0; side < 2; side++) {
+            assert_int_equal(ends[side].result, -EACCES);
+            assert_false(ends[side].link.is_trusted);
+            close_end(&ends[side]);
+        }
+    }
+}
+
+// turn() checks each frame that arrives. Some bytes have no meaning, such as the rest of a nonce.
+static void test_no_altered_byte_changes_or_shows_a_frame(void **state)
+{
+    (void)state;
+    for (int side = 0; side < 2; side++) {
+        for (size_t at = 1, size = 1; at <= size; at += 7) {
+            struct end ends[2];
+            open_end(&ends[SRUN], SRUN, usual);
+            open_end(&ends[NODE], NODE, usual);
+            ends[side].altered = at;
+            relay(ends);
+            size = ends[side].wire.size > size ? ends[side].wire.size : size;
+            if (at + strlen(said[side]) > size && ends[side].link.is_trusted)
+                assert_int_equal(ends[!side].result, -EACCES);
+            for (int i = 0; i < 2; i++) {
+                assert_false(shows(&ends[i], said[i]));
+                close_end(&ends[i]);
+            }
+        }
+    }
+}
+
+static void test_nobody_can_talk_both_ends_out_of_tls(void **state)
+{
+    (void)state;
+    struct end ends[2];
+    for (int side = 0; side < 2; side++) {
+        open_end(&ends[side], side, usual);
+        ends[side].altered = HEAD_SIZE + 1;
+    }
+    relay(ends);
+    for (int side = 0; side < 2; side++) {
+        assert_null(ends[side].link.tls);
+        assert_int_equal(ends[side].result, -EACCES);
+        assert_false(shows(&ends[side], said[side]));
+        close_end(&ends[side]);
+    }
+}
+
+static void give_plainly(const struct end *end, enum slurm_frame_type type, const void *data,
+                         size_t size)
+{
+    give(end, (unsigned char[HEAD_SIZE]){[3] = type, [11] = size}, HEAD_SIZE);
+    give(end, data, size);
+}
+
+// Does what the other side of an earlier release does.
+static void meet_earlier_release(struct end *end, int side)
+{
+    static const char nonce[] = "abcdefghijklmnop";
+    assert_int_equal(turn(end), HELLO_SIZE);
+    const char *theirs = end->wire.data + HEAD_SIZE;
+    AUTO_BUF struct buf text = BUF_INIT;
+    buf_append(&text, side == SRUN ? theirs : nonce, SLURM_NONCE_SIZE);
+    buf_append(&text, side == SRUN ? nonce : theirs, SLURM_NONCE_SIZE);
+    buf_puts(&text, side == SRUN ? "node " CONTEXT : "srun " CONTEXT);
+    unsigned char proof[32];
+    HMAC(EVP_sha256(), KEY, strlen(KEY), (unsigned char *)text.data, text.size, proof, NULL);
+    give_plainly(end, SLURM_HELLO, nonce, SLURM_NONCE_SIZE);
+    give_plainly(end, SLURM_PROOF, proof, sizeof(proof));
+    give_plainly(end, SLURM_START, said[!side], strlen(said[!side]));
+    turn(end);
+}
+
+static void test_an_earlier_release_passes_only_outside_a_secure_cluster(void **state)
+{
+    (void)state;
+    for (int side = 0; side < 2; side++) {
+        struct end end;
+        open_end(&end, side, usual);
+        meet_earlier_release(&end, side);
+        assert_int_equal(end.result, 1);
+        assert_true(shows(&end, said[side]));
+        close_end(&end);
+
+        open_end(&end, side,
+                 (struct slurm_terms){.needs_tls = true, .key = KEY, .context = CONTEXT});
+        meet_earlier_release(&end, side);
+        assert_int_equal(end.result, -EPROTONOSUPPORT);
+        assert_int_equal(end.wire.size, HELLO_SIZE);
+        close_end(&end);
+    }
+}
+
+// The frame waits in the same piece as the hello, until the true srun has finished the handshake.
+static void test_a_plain_frame_behind_the_hello_is_not_taken(void **state)
+{
+    (void)state;
+    struct end ends[2];
+    open_end(&ends[SRUN], SRUN, usual);
+    open_end(&ends[NODE], NODE, usual);
+    assert_int_equal(turn(&ends[SRUN]), HELLO_SIZE);
+    give(&ends[NODE], ends[SRUN].wire.data, HELLO_SIZE);
+    give_plainly(&ends[NODE], SLURM_START, "arg=id", strlen("arg=id"));
+    relay(ends);
+    assert_int_equal(ends[NODE].result, -EACCES);
+    close_end(&ends[SRUN]);
+    close_end(&ends[NODE]);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_wire_shows_nothing),
+        cmocka_unit_test(test_only_the_job_gets_through_to_a_node),
+        cmocka_unit_test(test_no_altered_byte_changes_or_shows_a_frame),
+        cmocka_unit_test(test_nobody_can_talk_both_ends_out_of_tls),
+        cmocka_unit_test(test_an_earlier_release_passes_only_outside_a_secure_cluster),
+        cmocka_unit_test(test_a_plain_frame_behind_the_hello_is_not_taken),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
