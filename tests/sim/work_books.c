@@ -48,10 +48,11 @@ bool work_has_task(const char *task_id)
            is_pods(task_id);
 }
 
-// The seed alone decides this, so that the other worlds keep their course.
+// The seed alone decides this, so that the other worlds keep their course. Without --services,
+// only odd seeds have work, and 47 is one of them.
 bool work_has_bad_agent(const struct sim *sim)
 {
-    return sim->seed % 4 == 0 && sim->config.agent_count > 1;
+    return (sim->seed % 4 == 0 || sim->seed % 64 == 47) && sim->config.agent_count > 1;
 }
 
 bool work_fails_on(const struct agent_host *a, const char *task_id)
