@@ -3,6 +3,7 @@
 
 import json
 import os
+import pathlib
 import socket
 import subprocess
 
@@ -115,9 +116,21 @@ def test_the_authority_in_the_configuration(cluster, certificates, speak_tls):
     mesos.fails("config agent.ssl_ca_file ca.pem", cli.USAGE, "must be a path that begins with '/'")
     address = master.address.replace("127.0.0.1", "localhost")
 
-    # The file turns TLS on, and a variable names the authority.
+    # A file without an authority is only for `mesos`: it turns no check off, and its mistakes stop nothing.
     mesos("config agent.ssl true")
-    assert "TASK_FINISHED" in execute(address, LIBPROCESS_SSL_CA_FILE=certificates.ca).stdout
+    mesos("config agent.ssl_verify false")
+    with cluster.popen([os.path.join(BIN, "mesos-execute"), "--master=https://" + address, "--name=hello", "--command=true"], text=True,
+                       env=cli.environment(cluster, LIBPROCESS_SSL_CA_FILE=certificates.other_ca), stdout=subprocess.PIPE,
+                       stderr=subprocess.STDOUT) as refused:
+        line = next((line for line in refused.stdout if "certificate" in line or "Subscribed" in line), "")
+        refused.kill()
+    assert "certificate" in line
+    mesos("config --unset agent.ssl_verify")
+    config = pathlib.Path(cluster.path(".mesos", "config.toml"))
+    text = config.read_text()
+    config.write_text(text + "unknown = 1\n")
+    assert "TASK_FINISHED" in execute("https://" + address, LIBPROCESS_SSL_CA_FILE=certificates.ca).stdout
+    config.write_text(text)
 
     mesos("config agent.ssl_ca_file " + certificates.other_ca)
     mesos.fails("agent list", cli.UNREACHABLE, "certificate")

@@ -230,7 +230,7 @@ static bool may_name_authority(struct arena *arena, const char *path)
     bool exists;
     struct error ignored;
     (void)cli_config_read_file(arena, path, &text, &exists, &ignored);
-    return strstr(text, getenv(AUTHORITY_VARIABLE) != NULL ? "ssl" : "ssl_ca") != NULL;
+    return strstr(text, "ssl_ca") != NULL;
 }
 
 bool cli_config_lend_tls(void)
@@ -247,11 +247,7 @@ bool cli_config_lend_tls(void)
                 program_invocation_short_name, err.text);
         return false;
     }
-    if (config.ssl_ca_file != NULL) {
+    if (config.ssl_ca_file != NULL)
         cli_config_apply_tls(&config);
-    } else if (getenv(AUTHORITY_VARIABLE) != NULL && config.ssl != NULL) {
-        setenv(ON_VARIABLE, config.ssl, false);
-        setenv(VERIFY_VARIABLE, config.ssl_verify != NULL ? config.ssl_verify : "true", false);
-    }
     return true;
 }

@@ -48,7 +48,7 @@ int cli_config_read_text(struct arena *arena, const char *text, size_t size,
                          struct cli_config *config, struct error *err);
 // Sets the variables of TLS that the environment lacks.
 void cli_config_apply_tls(const struct cli_config *config);
-// The same for a program that takes nothing else from the file. It acts only if the file or a
-// variable names an authority, and no variable says whether TLS is on. False: such a file has a
-// mistake, which was printed.
+// The same for a program that takes nothing else from the file. It acts only if the file names an
+// authority, and no variable says whether TLS is on. So a file that was written for an earlier
+// `mesos` turns no check off. False: such a file has a mistake, which was printed.
 bool cli_config_lend_tls(void);
