@@ -117,7 +117,8 @@ void local_options_put_help(struct buf *out)
              "\nEvery other flag goes to the master and to the agents, whoever has it.\n"
              "With --marathon, mesos-marathon gets those that only it has, such as --mesos_role.\n"
              "Without root the agents get --image_providers=docker. They also "
-             "get\n--container_limits=cpus,mem,pids, unless you give that flag or --launcher.\n");
+             "get\n--container_limits=cpus,mem,pids, unless you give that flag, --isolation or "
+             "--launcher.\n");
 }
 
 static int read_help(const char *directory, const char *program, char **ret_help, struct error *err)

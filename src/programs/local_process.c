@@ -74,6 +74,7 @@ static size_t put_user_defaults(const struct local_process_order *o, struct aren
     if (!is_chosen(o, "image_providers", "MESOS_IMAGE_PROVIDERS"))
         arguments[n++] = arena_strdup(arena, "--image_providers=docker");
     if (!is_chosen(o, "container_limits", "MESOS_CONTAINER_LIMITS") &&
+        !is_chosen(o, "isolation", "MESOS_ISOLATION") &&
         !is_chosen(o, "launcher", "MESOS_LAUNCHER"))
         arguments[n++] = arena_strdup(arena, "--container_limits=cpus,mem,pids");
     return n;

@@ -14,7 +14,7 @@ import pytest
 import pods
 import registry as registries
 from cli import Cli
-from harness import BIN, make_task, wait_for
+from harness import BIN, get, make_task, wait_for
 from imaged import image, make_base, run, skip_on_overlayfs, start_agent, wait_gone
 from pods import id_of
 from registry import make_layer
@@ -188,6 +188,19 @@ def test_local_has_images_and_says_why_it_has_no_limits(cluster):
     local.send_signal(signal.SIGTERM)
     assert local.wait(60) == 0
     assert os.listdir(cluster.path("home")) == []
+
+
+def test_local_adds_no_limits_to_a_chosen_isolation(cluster):
+    os.mkdir(cluster.path("home"))
+    os.chown(cluster.path("home"), NOBODY, NOBODY)
+    local = cluster.popen([*AS_NOBODY, os.path.join(BIN, "mesos-local"), "--port=0", "--isolation=posix/cpu,posix/mem"],
+                          env={"TMPDIR": cluster.path("home")}, stdout=subprocess.PIPE, text=True)
+    master = local.stdout.readline().split("//")[1].split()[0]
+    assert "Ready\n" in local.stdout
+    agent, = get(master, "/slaves").json()["slaves"]
+    assert not get(agent["pid"].split("@")[1], "/flags").json()["flags"].get("container_limits")
+    local.send_signal(signal.SIGTERM)
+    assert local.wait(60) == 0
 
 
 @pytest.mark.parametrize("group, has_acl, status", [("daemon", False, 0), ("users", False, 1), ("daemon", True, 1)])
