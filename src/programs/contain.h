@@ -68,7 +68,9 @@ void contain_show_volumes(void);
 
 // ---- namespaces of other kinds ----
 
-// Opens a namespace of the parent container. Root refuses one that a task has made.
+// From now on, root refuses a namespace that a task has made.
+void contain_guard_namespaces(void);
+// Opens a namespace of the parent container.
 int contain_open_namespace(const char *file);
 // Joins the namespace of `file` ("/proc/PID/ns/ipc"). A pid namespace applies only to later
 // children.

@@ -22,6 +22,13 @@
 
 static const char shm[] = "/dev/shm";
 
+static bool is_guarded;
+
+void contain_guard_namespaces(void)
+{
+    is_guarded = true;
+}
+
 // The parent's process may have left its namespaces for some of its user's. She decides what is
 // mounted there, so root would open and write whatever she wants.
 int contain_open_namespace(const char *file)
@@ -29,7 +36,7 @@ int contain_open_namespace(const char *file)
     int fd = open(file, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         contain_fail("Failed to open", file);
-    if (geteuid() != 0)
+    if (!is_guarded || geteuid() != 0)
         return fd;
     int owner = ioctl(fd, NS_GET_USERNS);
     if (owner < 0 && (errno == EPERM || errno == ENOTTY))
@@ -40,9 +47,7 @@ int contain_open_namespace(const char *file)
     close(owner);
     errno = 0;
     if (its.st_dev != own.st_dev || its.st_ino != own.st_ino)
-        contain_refuse("Refusing to join", file,
-                       ": the parent container's first process has entered a user namespace of its "
-                       "own. Let a child of that process enter it");
+        contain_refuse("Refusing to join", file, ORDER_GUARD_TEXT);
     return fd;
 }
 

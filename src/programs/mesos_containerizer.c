@@ -321,9 +321,20 @@ static bool take_space_record(struct plan *plan, const struct order_record *reco
     }
 }
 
+static bool asks_for_guard(const struct order_record *record)
+{
+    if (record->tag != ORDER_MOUNT_NAMESPACE && record->tag != ORDER_PROCESSES &&
+        record->tag != ORDER_IPC && record->tag != ORDER_SHM_SHARE)
+        return false;
+    size_t size = strlen(record->data);
+    return size < record->size && record->data[size + 1] == ORDER_GUARD;
+}
+
 // Cgroups, networks and images are acted on as they are met; the rest is collected.
 static void take_record(struct plan *plan, const struct order_record *record)
 {
+    if (asks_for_guard(record))
+        contain_guard_namespaces();
     switch (record->tag) {
     case ORDER_DIRECTORY:
         plan->directory = record->data;

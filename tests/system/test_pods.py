@@ -3,6 +3,7 @@
 
 import http.server
 import os
+import pathlib
 import random
 import signal
 import subprocess
@@ -219,6 +220,33 @@ def test_health_check_has_the_group_killed(agent, scheduler):
     failed = running[max(i for i, s in enumerate(running) if s.get("healthy")) + 1:]
     assert [(s["healthy"], s["reason"]) for s in failed] == [(False, "REASON_TASK_HEALTH_CHECK_STATUS_UPDATED")] * 2
     assert scheduler.wait_end(id_of(tasks[1]))["state"] == "TASK_KILLED"
+    pods.wait_gone(agent, executor)
+
+
+@pytest.mark.root
+@pytest.mark.parametrize("flags", [{}, {"acls": '{"permissive": true}'}], ids=["open", "with_rules"])
+def test_a_task_in_a_user_namespace_of_its_own_stays(cluster, master, flags):
+    """Root joins its mounts only where everybody may be root. Elsewhere the checks do not run, and do not count."""
+    if subprocess.run(["unshare", "-Urm", "true"], check=False).returncode != 0:
+        pytest.skip("needs user namespaces")
+    agent = cluster.start_agent(launcher="linux", isolation="filesystem/linux,volume/sandbox_path", **flags)
+    scheduler = cluster.scheduler(master)
+    check = {"type": "COMMAND", "delay_seconds": 0, "interval_seconds": 0.1, "grace_period_seconds": 0, "timeout_seconds": 100,
+             "consecutive_failures": 2, "command": {"value": "echo >>checked"}}
+    volume = {"container_path": "v", "mode": "RO", "source": {"type": "SANDBOX_PATH", "sandbox_path": {"type": "PARENT", "path": "v"}}}
+    task = harness.make_task("until [ -e go ]; do sleep 0.1; done; exec unshare -Urm sh -c 'touch entered; exec sleep 1000'",
+                             health_check=check, container={"type": "MESOS", "volumes": [volume]})
+    executor = pods.launch(scheduler, [task])
+    wait_status(scheduler, task, lambda s: s.get("healthy"))
+    folder = pathlib.Path(pods.sandbox(agent, executor), "tasks", id_of(task))
+    (folder / "go").touch()
+    harness.wait_for((folder / "entered").exists, what="the namespace")
+    (folder / "checked").write_text("")
+    log = pathlib.Path(pods.sandbox(agent, executor), "stderr")
+    harness.wait_for(lambda: log.read_text().count("user namespace of its own") > 5 if flags else len((folder / "checked").read_text()) > 5,
+                     30, log.read_text)
+    scheduler.kill(id_of(task))
+    assert scheduler.wait_end(id_of(task)).get("healthy", True)
     pods.wait_gone(agent, executor)
 
 

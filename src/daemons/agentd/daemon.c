@@ -397,6 +397,20 @@ static const char *fetcher_cache_directory(const struct agent_daemon *d, const c
     return arena_printf(d->arena, "%s/%s", folder, name.data + cut);
 }
 
+// An agent without any of these runs every caller's programs as root. With some of them, the lock
+// may be at the master or in a firewall.
+static bool tells_users_apart(const struct agent_flags *f)
+{
+    if (f->daemon.membership != NULL || f->daemon.acls != NULL)
+        return true;
+    if (f->daemon.authenticate_http_readwrite || f->daemon.authenticate_http_readonly)
+        return true;
+    if (f->authenticate_http_executors || f->daemon.tls.require_client_cert)
+        return true;
+    return f->credential != NULL || f->daemon.firewall_rules != NULL ||
+           f->http_executor_domain_sockets;
+}
+
 static int start_containerizer(struct agent_daemon *d, struct error *err)
 {
     const struct agent_flags *f = d->flags;
@@ -412,6 +426,7 @@ static int start_containerizer(struct agent_daemon *d, struct error *err)
     options.docker_store_dir = d->store_dir;
     options.has_images = f->image_providers != NULL;
     options.recovers = true;
+    options.tells_users_apart = tells_users_apart(f);
     struct stat folder;
     if (f->daemon.membership != NULL && stat(f->daemon.membership, &folder) == 0)
         options.owner_of_keys = folder.st_uid;

@@ -36,7 +36,8 @@ void checker_finish(struct checker *checker, const struct probe_result *result)
     env_timer_cancel(checker->place.env, &checker->timer);
     wait(checker, checker->interval_ns);
     if (result->outcome == PROBE_UNAVAILABLE) {
-        log_info("%s for task '%s' is not available", checker->name, checker->place.task_id);
+        log_info("%s for task '%s' is not available: %s", checker->name, checker->place.task_id,
+                 result->text);
         return;
     }
     if (result->outcome == PROBE_SUCCEEDED)

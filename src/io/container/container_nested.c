@@ -267,8 +267,12 @@ int container_put_namespace(const struct container *container, const char *kind,
         return error_set(err, -EBUSY, "Parent container %s has not begun yet",
                          container->parent->id);
     char file[64];
-    snprintf(file, sizeof(file), "/proc/%d/ns/%s", (int)pid, kind);
-    order_put_text(order, tag, file);
+    size_t size = (size_t)snprintf(file, sizeof(file), "/proc/%d/ns/%s", (int)pid, kind);
+    if (container->owner->options.tells_users_apart) {
+        file[size + 1] = ORDER_GUARD;
+        size += 2;
+    }
+    order_put_data(order, tag, file, size);
     return 0;
 }
 

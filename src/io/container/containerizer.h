@@ -43,7 +43,8 @@ struct containerizer_options {
     // too.
     const char *own_id, *former_id;
     bool switch_user;
-    uid_t owner_of_keys; // no flag: who owns the folder of --membership
+    uid_t owner_of_keys;    // no flag: who owns the folder of --membership
+    bool tells_users_apart; // no flag: not everybody may run programs as root here
     const char *fetcher_cache_dir;
     const char *fetcher_former_cache_dir; // emptied at the start; or NULL
     uint64_t fetcher_cache_size;

@@ -85,6 +85,13 @@ enum order_tag {
 };
 _Static_assert(ORDER_ROOT_PROJECT == 51, "new tags go at the end");
 
+// The file of a namespace to join may be followed by a NUL and this letter. Root then refuses every
+// namespace that a task has made. Earlier helpers ignore the letter, but would refuse a new tag.
+#define ORDER_GUARD 'g'
+#define ORDER_GUARD_TEXT                                                                           \
+    ": the parent container's first process has entered a user namespace of its own. Let a child " \
+    "of that process enter it"
+
 // In the run file, this letter starts the line with the pid of the supervised process. The line is
 // written before that process execs.
 #define ORDER_RUN_INNER 'i'

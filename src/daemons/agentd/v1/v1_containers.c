@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "container/order.h"
 #include "model/resources.h"
 #include "model/validate.h"
 #include "wire/wire.h"
@@ -152,11 +153,12 @@ void agent_v1_container_terminated(struct agent_daemon *d, const char *container
     struct agent_v1_waiters *waiters = map_get(&d->v1_waiters, container_id);
     struct api_v1_request *q;
     bool is_session;
-    while (waiters != NULL && (q = take(&waiters->launches, &is_session)) != NULL) {
-        http_respond_text(q->http, 400, "%s",
-                          termination->message != NULL ? termination->message
-                                                       : "Container destroyed while launching");
-    }
+    const char *why =
+        termination->message != NULL ? termination->message : "Container destroyed while launching";
+    // This refusal says nothing of a task's health. After 503, an executor counts no failed check.
+    bool is_guarded = text_ends_with(why, ORDER_GUARD_TEXT);
+    while (waiters != NULL && (q = take(&waiters->launches, &is_session)) != NULL)
+        http_respond_text(q->http, is_session && is_guarded ? 503 : 400, "%s", why);
     while (waiters != NULL && (q = take(&waiters->waits, &is_session)) != NULL)
         respond_end(q, container_id, termination);
     while (waiters != NULL && (q = take(&waiters->removals, &is_session)) != NULL)
