@@ -268,9 +268,16 @@ if [ "$role" != door ] && [ -r "$root/etc/mesos/masters" ]; then
 fi
 # A unit with a User= of its own keeps that. This is a variable and no flag, so that earlier releases start too.
 if [[ $role != slave && $EUID == 0 && -z ${MESETA_USER+set} && -e $root/etc/mesos/user ]]; then
-    MESETA_USER=$(drop_comments "$(read_text "$root/etc/mesos/user")")
-    [[ -n $MESETA_USER && $MESETA_USER != *[[:space:]]* ]] || fail "$root/etc/mesos/user must have the name of one user. To run as root, remove the file."
-    export MESETA_USER
+    # Earlier releases left the name free, so a file without this line may be the site's own.
+    user_line=
+    [ ! -f "$root/etc/mesos/user" ] || user_line=$(read_text "$root/etc/mesos/user" | sed -n '/^[[:space:]]*MESETA_USER=/p')
+    if [ -z "$user_line" ]; then
+        say "$root/etc/mesos/user has no line MESETA_USER=NAME, so this daemon runs as root."
+    else
+        MESETA_USER=$(clean "${user_line#*=}")
+        [[ -n $MESETA_USER && $MESETA_USER != *[[:space:]]* ]] || fail "$root/etc/mesos/user must have the name of one user. To run as root, remove the file."
+        export MESETA_USER
+    fi
 fi
 for folder in "${folders[@]}"; do
     read_folder "$folder"

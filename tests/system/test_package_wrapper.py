@@ -671,7 +671,10 @@ def test_the_user_of_master_and_service(etc):
     assert list_users() == ["mesos", None, "mesos"]
     etc.write("etc/default/mesos-master", "MESETA_USER=root\n")
     assert list_users() == ["root", None, "mesos"]
-    etc.write("etc/mesos/user", "")
+    for of_the_site in "mesos\n", "two words\n", "":
+        etc.write("etc/mesos/user", of_the_site)
+        assert list_users() == ["root", None, None]
+    etc.write("etc/mesos/user", "MESETA_USER=\n")
     process = etc.start("marathon")
     assert "To run as root, remove the file" in process.communicate(timeout=20)[1] and process.returncode == 1
 
