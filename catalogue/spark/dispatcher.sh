@@ -5,6 +5,17 @@ set -eu
 [ -e "$MESOS_NATIVE_JAVA_LIBRARY" ] || lacks "$MESOS_NATIVE_JAVA_LIBRARY (option library)"
 MASTER=${MASTER:-${MARATHON_MESOS_MASTER:-}}
 [ -n "$MASTER" ] || fail "This mesos-marathon does not say where the master is: set the option master"
+log_in=:
+if [ -n "${LOGIN:-}" ]; then
+    case $LOGIN in
+    *[!A-Za-z0-9:._@+/=-]*) fail "The option login may have only letters, digits and :._@+/=-" ;;
+    ?*:?*) ;;
+    *) fail "The option login must be NAME:SECRET" ;;
+    esac
+    # As a setting, the secret would stay on each driver's command line.
+    export SPARK_MESOS_PRINCIPAL="${LOGIN%%:*}" SPARK_MESOS_SECRET="${LOGIN#*:}"
+    log_in="export SPARK_MESOS_PRINCIPAL=$SPARK_MESOS_PRINCIPAL SPARK_MESOS_SECRET=$SPARK_MESOS_SECRET"
+fi
 defaults=spark.mesos.dispatcher.driverDefault
 submit='submit() { for word; do shift; [ "$before" != --driver-cores ] || word=1; set -- "$@" "$word"; before=$word; done; exec "$@"; }'
 if [ -n "$FOLDER" ]; then
@@ -17,7 +28,7 @@ else
     printf '%s\n' "spark.mesos.uris=$ARCHIVE" "$defaults.spark.executor.uri=$ARCHIVE" >settings
 fi
 {
-    echo "spark.home=$submit; export MESOS_NATIVE_JAVA_LIBRARY='$MESOS_NATIVE_JAVA_LIBRARY'; submit $home"
+    echo "spark.home=$submit; $log_in; export MESOS_NATIVE_JAVA_LIBRARY='$MESOS_NATIVE_JAVA_LIBRARY'; submit $home"
     echo "spark.mesos.rejectOfferDuration=5s"
     echo "spark.port.maxRetries=0" # on another port nobody would find it
     echo "$defaults.spark.shuffle.service.port=$SHUFFLE_PORT"

@@ -270,7 +270,10 @@ static void put_config(const struct marathon_flags *flags, const char *hostname,
     put_text(w, "default_network_name", flags->default_network_name);
     put_text(w, "env_vars_prefix", flags->env_vars_prefix);
     // `mesos package` then fixes no addresses. A member of its own would break the Python client.
-    DOC_KEY_RAW(w, "features", "[\"package_contact\"]");
+    if (flags->daemon.membership != NULL)
+        DOC_KEY_RAW(w, "features", "[\"package_contact\",\"secure_cluster\"]");
+    else
+        DOC_KEY_RAW(w, "features", "[\"package_contact\"]");
     json_object_close(w);
 }
 

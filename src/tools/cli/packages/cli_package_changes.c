@@ -112,10 +112,10 @@ static const char *find_master(struct cli *cli)
                                   : NULL;
 }
 
-static bool tells_packages(const struct json_tree *info)
+static bool has_feature(const struct json_tree *info, const char *name)
 {
     JSON_TREE_FOREACH (json_tree_get(json_tree_get(info, "marathon_config"), "features"), feature)
-        if (feature->type == JSON_TREE_TEXT && strcmp(feature->text, "package_contact") == 0)
+        if (feature->type == JSON_TREE_TEXT && strcmp(feature->text, name) == 0)
             return true;
     return false;
 }
@@ -129,7 +129,8 @@ static bool lacks_place(struct cli *cli, const struct package *package,
     if (!package_uses(cli->arena, package, name) || json_tree_has(given, name))
         return false;
     return !json_tree_has(package_option(package, name), "default") ||
-           (cli_app_ask(cli, "GET", "/v2/info", NULL, &info, NULL) == 0 && !tells_packages(info));
+           (cli_app_ask(cli, "GET", "/v2/info", NULL, &info, NULL) == 0 &&
+            !has_feature(info, "package_contact"));
 }
 
 // Fills in the options "service" and "master", where a package lacks them.
@@ -296,11 +297,46 @@ int cli_package_read_options(struct cli *cli, const struct package *package,
     return 0;
 }
 
-int cli_package_fill_group(struct cli *cli, const struct package *package, struct json_tree *given,
-                           struct json_tree **ret_group, struct error *err)
+// A secure cluster needs the options that have "secure". An installation that exists cannot get a
+// fixed one, so that is only a warning.
+static int check_secure(struct cli *cli, const struct package *package,
+                        const struct json_tree *given, bool exists, struct error *err)
 {
+    AUTO_BUF struct buf lacks = BUF_INIT;
+    struct json_tree *info = NULL;
+    JSON_TREE_FOREACH (json_tree_get(package->json, "options"), option) {
+        const struct json_tree *value = json_tree_get(given, option->key);
+        bool is_set = value->type != JSON_TREE_NULL && !text_is_equal(value->text, "");
+        if (!json_tree_has(option, "secure") || is_set)
+            continue;
+        int r = info == NULL ? cli_app_ask(cli, "GET", "/v2/info", NULL, &info, err) : 0;
+        if (r != 0)
+            return cli_has_flag(cli, "dry-run") ? 0 : r; // a dry run needs no service
+        if (!has_feature(info, "secure_cluster"))
+            return 0;
+        const char *advice = cli_clean(cli->arena, json_tree_text(option, "secure"));
+        if (exists && json_tree_is_true(option, "fixed"))
+            fprintf(
+                stderr,
+                "Warning: %s lacks the option '%s', which only a new installation can get. %s\n",
+                package->name, option->key, advice);
+        else
+            buf_printf(&lacks, " %s", advice);
+    }
+    if (lacks.size == 0)
+        return 0;
+    return error_set(err, CLI_ERROR_USAGE, "In a secure cluster, %s needs more options.%s",
+                     package->name, lacks.data);
+}
+
+int cli_package_fill_group(struct cli *cli, const struct package *package, struct json_tree *given,
+                           bool exists, struct json_tree **ret_group, struct error *err)
+{
+    int r = check_secure(cli, package, given, exists, err);
+    if (r != 0)
+        return r;
     add_places(cli, package, given);
-    int r = package_add_random(cli->arena, package, given, err);
+    r = package_add_random(cli->arena, package, given, err);
     if (r >= 0)
         r = package_make_group(cli->arena, package, given, NULL, ret_group, err);
     return r < 0 ? CLI_ERROR_USAGE : 0;
@@ -423,7 +459,7 @@ int cli_package_install(struct cli *cli, struct error *err)
             ? cli_package_keep_options(cli, &package, json_tree_get(left, "options"), given, err)
             : 0;
     if (r == 0)
-        r = cli_package_fill_group(cli, &package, given, &group, err);
+        r = cli_package_fill_group(cli, &package, given, goes_on, &group, err);
     if (r == 0 && goes_on)
         r = cli_package_add_others(cli, left, group, &has_others, err);
     if (r != 0)

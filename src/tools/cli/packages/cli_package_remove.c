@@ -80,11 +80,15 @@ static int tear_down(struct cli *cli, const Mesos__V1__Master__Response__GetFram
                      const char *id, struct error *err)
 {
     const char *prefix = arena_printf(cli->arena, "%s-", id);
+    // In an id that a member has made up, the master replaces the dots.
+    char *of_member = arena_strdup(cli->arena, prefix);
+    for (char *dot = of_member; (dot = strchr(dot, '.')) != NULL;)
+        *dot = '_';
     for (size_t i = 0; i < all->n_frameworks; i++) {
         Mesos__V1__Master__Call__Teardown body = MESOS__V1__MASTER__CALL__TEARDOWN__INIT;
         body.framework_id = all->frameworks[i]->framework_info->id;
         const char *one = body.framework_id != NULL ? body.framework_id->value : "";
-        bool is_derived = text_starts_with(one, prefix);
+        bool is_derived = text_starts_with(one, prefix) || text_starts_with(one, of_member);
         if (!is_derived && strcmp(one, id) != 0)
             continue;
         int r = cli_master_call(cli, MASTER_CALL(TEARDOWN, .teardown = &body), NULL, err);

@@ -109,8 +109,8 @@ static int check_value(const struct json_tree *option, const struct json_tree *v
 
 static int check_option(const struct json_tree *option, struct error *err)
 {
-    const char *const known[] = {"default", "help",   "type", "choices",
-                                 "fixed",   "random", "min",  "max"};
+    const char *const known[] = {"default", "help", "type", "choices", "fixed",
+                                 "random",  "min",  "max",  "secure"};
     if (!is_name(option->key))
         return error_set(err, -EINVAL, "a name has small letters, digits, '-' and '_' only");
     if (option->type != JSON_TREE_OBJECT)
@@ -124,6 +124,10 @@ static int check_option(const struct json_tree *option, struct error *err)
     }
     if (json_tree_text(option, "help")[0] == '\0')
         return error_set(err, -EINVAL, "its 'help' is missing");
+    if (json_tree_has(option, "secure") && json_tree_text(option, "secure")[0] == '\0')
+        return error_set(err, -EINVAL, "its 'secure' has to be a text that says what to set");
+    if (json_tree_has(option, "secure") && json_tree_has(option, "default"))
+        return error_set(err, -EINVAL, "'secure' is for an option without a default");
     const char *type = option_type(option);
     bool is_type = false;
     for (size_t i = JSON_TREE_BOOL; i < ARRAY_COUNT(type_names); i++)
