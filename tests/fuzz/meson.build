@@ -3,8 +3,11 @@
 # LLVMFuzzerTestOneInput, and its corpus is the folder tests/fuzz/corpus/<name>/, which `make test` replays
 # input by input. `make fuzz` builds them for libFuzzer and looks for more.
 fuzz_targets = {
+  'access': [access_dep],
   'auth_files': [auth_dep],
   'backup': [backup_dep],
+  'certificates': [net_dep, dependency('libcrypto')],
+  'clerk': [declare_dependency(link_with: account_lib), api_dep],
   'cli_toml': [toml_dep],
   'cni': [network_dep],
   'cron': [marathon_dep],
@@ -29,6 +32,7 @@ fuzz_targets = {
   'marathon_pod': [marathon_dep],
   'master_list': [election_dep],
   'member_names': [replica_dep],
+  'member_texts': [api_dep, door_dep],
   'old_agent': [libprocess_dep],
   'old_registry': [masterd_dep],
   'mesos_files': [agentd_dep],

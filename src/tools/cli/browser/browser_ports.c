@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/browser/browser.h"
+#include "cli/browser/browser_cookie.h"
 #include "net/http_origin.h"
 #include "net/pki.h"
 #include "net/socket_owner.h"
@@ -70,11 +71,7 @@ static const char *name_cookie(const struct browser_ports *ports, struct http_re
 static bool has_cookie(const struct browser_ports *ports, struct http_request *r)
 {
     const char *header = http_get_header(r, "Cookie"), *name = name_cookie(ports, r);
-    const char *at = header != NULL ? strstr(header, name) : NULL;
-    if (at == NULL)
-        return false;
-    at += strlen(name);
-    return is_secret(ports->cookie, arena_strndup(http_arena(r), at, strcspn(at, ";")));
+    return is_secret(ports->cookie, browser_find_cookie(http_arena(r), header, name));
 }
 
 // The servers cannot check this, since the relay leaves these headers behind. Returns a refusal.
