@@ -355,7 +355,8 @@ static int prepare(struct job *job, struct error *err)
         if (code < 0)
             return code;
         item->plain = uri_plain_name(item->uri);
-        if (item->plain != NULL && strlen(item->output) > NAME_MAX)
+        bool is_no_name = strlen(item->output) > NAME_MAX || uri_find_pin(item->uri) != NULL;
+        if (item->plain != NULL && is_no_name)
             item->output = item->plain;
     }
     int code = become_user(job, err);

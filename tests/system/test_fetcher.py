@@ -265,7 +265,7 @@ def test_a_link_pins_the_servers_key(box, server, tmp_path):
         box.fail({"value": server.put("/a.txt", b"plain") + right, "output_file": "a"})
         box.fail({"value": safe.url + "/moved/" + server.url + "/a.txt" + right, "output_file": "a"})
         assert server.requests == []
-        assert (box.fetch({"value": link + right, "output_file": "a"}) / "a").read_bytes() == b"secret"
+        assert (box.fetch({"value": link + right}) / "a.txt").read_bytes() == b"secret"
     finally:
         safe.close()
 

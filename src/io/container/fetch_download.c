@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "container/fetch_steps.h"
+#include "container/uri.h"
 #include "net/errand_name.h"
 
 enum { REDIRECTS_MAX = 50, CONNECT_TIMEOUT_S = 60 };
@@ -62,13 +63,13 @@ void fetch_use_certificates(void *curl)
 // other protocol, also after a redirect.
 static CURLcode use_pin(CURL *curl, const char *uri)
 {
-    const char *fragment = strchr(uri, '#');
-    if (fragment == NULL || !text_starts_with(fragment, "#sha256//"))
+    const char *pin = uri_find_pin(uri);
+    if (pin == NULL)
         return CURLE_OK;
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https");
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
-    return curl_easy_setopt(curl, CURLOPT_PINNEDPUBLICKEY, fragment + 1);
+    return curl_easy_setopt(curl, CURLOPT_PINNEDPUBLICKEY, pin);
 }
 
 static void set_options(CURL *curl, const char *uri, int64_t stall_timeout_s, char *text)

@@ -64,6 +64,12 @@ char *uri_plain_name(const char *uri)
     return has_name ? mem_strdup(name) : NULL;
 }
 
+const char *uri_find_pin(const char *uri)
+{
+    const char *fragment = strchr(uri, '#');
+    return fragment != NULL && text_starts_with(fragment, "#sha256//") ? fragment + 1 : NULL;
+}
+
 bool uri_stays_inside(const char *path)
 {
     return path[0] != '/' && strcmp(path, "..") != 0 && !text_starts_with(path, "../") &&

@@ -15,6 +15,8 @@ int uri_basename(const char *uri, const char **ret_name, struct error *err);
 // The file name of a URL without its query and fragment: "a.tgz" for "http://h/a.tgz?sig=1". NULL
 // if it has neither, or no name before them. The caller frees it.
 char *uri_plain_name(const char *uri);
+// The end of a link with "#sha256//BASE64", without the "#". NULL if it has no such pin.
+const char *uri_find_pin(const char *uri);
 // The URI for messages. A URL's login, query and fragment may be secrets, and become "***". The
 // caller frees it.
 char *uri_hide_secrets(const char *uri);
