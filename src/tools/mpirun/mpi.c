@@ -69,8 +69,10 @@ bool mpirun_find_kind(const char *program, enum mpirun_kind *ret_kind)
         return false;
     // Libraries with MPICH's ABI are named libmpi.so.12.
     bool is_mpich = has_text(data, size, "libmpich.so") || has_text(data, size, "libmpi.so.12");
+    if (!is_mpich && !has_text(data, size, "libmpi.so"))
+        return false;
     *ret_kind = is_mpich ? MPIRUN_MPICH : MPIRUN_OPENMPI;
-    return is_mpich || has_text(data, size, "libmpi.so");
+    return true;
 }
 
 // Asks an mpiexec what it is. Before the loop runs.

@@ -20,6 +20,7 @@
 #include "execute/execute.h"
 #include "model/task_state.h"
 #include "mpirun/job.h"
+#include "net/membership.h"
 #include "net/membership_client.h"
 
 // Offers are held briefly in case more arrive, and longer if earlier offers showed enough room. The
@@ -583,6 +584,11 @@ static int start(struct job *job, const Mesos__V1__FrameworkInfo *info, struct e
         r = membership_check_client(err);
     if (r < 0)
         return r;
+    // The master may be of another cluster, whose agents know no pinned links.
+    AUTO_FREE char *membership = membership_find(environ);
+    if (membership != NULL && !membership_is_used())
+        job_say("warning: the job's files travel unencrypted. For TLS in your secure cluster, "
+                "leave out --master and MESOS_MASTER");
     env_on_signal(job->env, SIGINT, on_signal, job);
     env_on_signal(job->env, SIGTERM, on_signal, job);
     env_on_signal(job->env, SIGHUP, on_signal, job);
