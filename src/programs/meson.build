@@ -15,6 +15,8 @@ executor_row = {'sources': executor_sources, 'dependencies': executor_deps}
 # The executor of task groups is linked the same way.
 pod_sources = files('mesos_default_executor.c', 'executor_flags.c')
 pod_row = {'sources': pod_sources, 'dependencies': [executor_dep, client_dep, model_dep, env_dep]}
+# So is the task of each of Slurm's jobs. Most jobs never use TLS, and loading OpenSSL would be most of its start.
+slurm_node_row = {'sources': files('mesos_slurm_node.c'), 'dependencies': [slurm_node_dep]}
 executor_static = get_option('static_executor').disable_auto_if(get_option('b_sanitize') != 'none' or get_option('static'))
 executor_archives = [
   dependency('libuv-static', required: executor_static),
@@ -26,7 +28,7 @@ executor_archives = [
 # OpenSSL's archive in Debian 13 wants this one as well.
 executor_zstd = cc.find_library('zstd', static: true, required: false)
 executor_objects = []
-foreach lib : [check_lib, executor_lib, client_lib, net_lib, env_lib, model_lib, wire_lib, proto_lib, base_lib]
+foreach lib : [slurm_node_lib, check_lib, executor_lib, client_lib, net_lib, env_lib, model_lib, wire_lib, proto_lib, base_lib]
   executor_objects += lib.extract_all_objects(recursive: false)
 endforeach
 executor_is_static = executor_static.allowed()
@@ -55,11 +57,12 @@ if executor_is_static
     # An archive, so that only what is needed is linked.
     'link_with': static_library('executor-parts', objects: executor_objects),
     'dependencies': executor_archives,
-    # The warnings are about looking up names of hosts and users, which an executor does not: it gets numbers.
+    # The warnings are about looking up names of hosts and users, which these programs do not.
     'link_args': ['-static'] + cc.get_supported_link_arguments('-Wl,--no-warnings'),
   }
   executor_row = {'sources': executor_sources} + executor_common
   pod_row = {'sources': pod_sources} + executor_common
+  slurm_node_row += executor_common
 endif
 programs += {'mesos-executor': executor_row + {'install_dir': helper_dir}}
 programs += {'mesos-default-executor': pod_row + {'install_dir': helper_dir}}
@@ -79,7 +82,7 @@ programs += {
 # Slurm's commands are links to the first of these (bin/slurm).
 programs += {
   'mesos-slurm': {'sources': files('mesos_slurm.c'), 'dependencies': [slurm_dep], 'install_dir': helper_dir},
-  'mesos-slurm-node': {'sources': files('mesos_slurm_node.c'), 'dependencies': [slurm_node_dep], 'install_dir': helper_dir},
+  'mesos-slurm-node': slurm_node_row + {'install_dir': helper_dir},
 }
 programs += {
   'mesos': {'sources': files('mesos.c'), 'dependencies': [command_dep]},

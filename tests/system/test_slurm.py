@@ -9,6 +9,7 @@ import select
 import signal
 import subprocess
 import termios
+import time
 
 import pytest
 
@@ -101,7 +102,7 @@ def test_a_job_requeues_itself_and_submits_another(slurm):
     assert lines(slurm.shell(r"""
         cat > job.sh <<'END'
 #!/bin/sh
-echo attempt ${SLURM_RESTART_COUNT-0}
+echo attempt ${SLURM_RESTART_COUNT-0}; [ "$USER" = "$(id -un)" -a -n "$HOME" ] || echo attempt without a login
 [ -n "$SLURM_RESTART_COUNT" ] || { scontrol requeue $SLURM_JOB_ID; exec sleep 1000; }
 sbatch -Q -W -o inner --wrap='echo ${SLURM_ARRAY_TASK_ID-none} ${SLURM_RESTART_COUNT-none}'
 END
@@ -157,7 +158,7 @@ def test_nobody_on_the_way_reads_or_alters_a_step(slurm):
         variables = dict(pair.split("=", 1) for pair in file.read().split("\0") if pair)
     slurm.shell("srun true", **variables)  # both nodes listen now
     first, second = variables["MESOS_SLURM_NODES"].split(",")
-    relay, wire = Proxy(second.replace(" ", ":")), {True: b"", False: b""}
+    relay, wire, early = Proxy(second.replace(" ", ":")), {True: b"", False: b""}, []
     variables.update(MESOS_SLURM_NODES=first + "," + relay.address.replace(":", " "), MARK="marked-variable", PADDING="x" * 20000)
 
     def record(data, is_sruns):
@@ -166,6 +167,9 @@ def test_nobody_on_the_way_reads_or_alters_a_step(slurm):
 
     def alter(data, is_sruns):
         at = 10000 - len(wire[is_sruns])  # in the padding
+        if not is_sruns and len(wire[True]) < 10000:  # the second node is slow with its handshake
+            time.sleep(0.3)
+            early.extend(name for name in os.listdir(folder) if name.startswith("ran"))
         record(data, is_sruns)
         return data[:at] + bytes([data[at] ^ 1]) + data[at + 1:] if is_sruns and 0 <= at < len(data) else data
 
@@ -176,6 +180,7 @@ def test_nobody_on_the_way_reads_or_alters_a_step(slurm):
         relay.alter, wire[True] = alter, b""
         output = slurm.shell("srun sh -c 'touch %s/ran$SLURM_NODEID'; echo status $?" % folder, **variables)
         assert "status 1" in output and not os.path.exists(folder + "/ran1")
+        assert early == [], "output could block srun before it has finished all handshakes"
     finally:
         relay.close()
         slurm.shell("scancel -s KILL %s; ended %s" % (number, number))

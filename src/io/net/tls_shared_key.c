@@ -15,6 +15,7 @@
 struct shared_key {
     struct tls_trust base;
     const char *key, *name;
+    const SSL *ssl;
 };
 
 // Returns the key's size, or 0 if it does not fit.
@@ -45,15 +46,19 @@ static unsigned give_servers_key(SSL *ssl, const char *name, unsigned char *key,
     return strcmp(name, shared->name) == 0 ? copy_key(shared, key, key_room) : 0;
 }
 
-// TLS lets a server ignore the key, and show a certificate instead.
+// TLS lets a server ignore the key, and show a certificate instead. OpenSSL calls a session with a
+// pre-shared key reused.
 static int check_server(const struct tls_trust *trust, X509 *certificate, STACK_OF(X509) * chain,
                         const struct tls_goal *goal, const char *host, struct error *err)
 {
-    (void)trust;
+    (void)certificate;
     (void)chain;
     (void)goal;
     (void)host;
-    return certificate == NULL ? 0 : error_set(err, -EPROTO, "the other side lacks the key");
+    const struct shared_key *shared = (const struct shared_key *)trust;
+    if (SSL_session_reused(shared->ssl) != 1)
+        return error_set(err, -EPROTO, "the other side lacks the key");
+    return 0;
 }
 
 static void destroy(struct tls_trust *base)
@@ -62,10 +67,10 @@ static void destroy(struct tls_trust *base)
 }
 
 // All sessions share it. It has no certificate, so a server can only finish by the key.
-static SSL_CTX *get_context(void)
+static SSL_CTX *get_context(struct error *err)
 {
     static SSL_CTX *context;
-    if (context != NULL || tls_make_bare_context(NULL, &context, NULL) < 0)
+    if (context != NULL || tls_make_bare_context(NULL, &context, err) < 0)
         return context;
     CHECK(SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1);
     CHECK(SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256") == 1);
@@ -74,9 +79,10 @@ static SSL_CTX *get_context(void)
     return context;
 }
 
-struct tls_session *tls_shared_key_session(bool is_server, const char *key, const char *name)
+struct tls_session *tls_shared_key_session(bool is_server, const char *key, const char *name,
+                                           struct error *err)
 {
-    SSL_CTX *context = get_context();
+    SSL_CTX *context = get_context(err);
     if (context == NULL)
         return NULL;
     struct shared_key *shared = mem_alloc(sizeof(*shared));
@@ -87,6 +93,7 @@ struct tls_session *tls_shared_key_session(bool is_server, const char *key, cons
     // The session holds the only reference. An address as the host keeps a name out of the hello.
     struct tls_session *session =
         tls_session_new(is_server ? NULL : "::", &(struct tls_goal){.trust = &shared->base});
+    shared->ssl = tls_session_ssl(session);
     SSL_set_app_data(tls_session_ssl(session), shared);
     SSL_set_verify(tls_session_ssl(session), SSL_VERIFY_NONE, NULL); // a server asks for none
     return session;

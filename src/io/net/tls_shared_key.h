@@ -10,4 +10,5 @@
 // The handshake succeeds only if both ends have the same `key` and `name`. The key must be a random
 // text, not a password. The name travels openly. Neither is copied. Call it from one thread only.
 // Returns NULL if OpenSSL cannot start.
-struct tls_session *tls_shared_key_session(bool is_server, const char *key, const char *name);
+struct tls_session *tls_shared_key_session(bool is_server, const char *key, const char *name,
+                                           struct error *err);

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# mesos-slurm-node starts once for each job and node, so it links as little as it can.
+# mesos-slurm-node starts once for each job and node, so it is linked statically (src/programs). It must look up no names.
 slurm_node_deps = [net_dep]
 slurm_node_lib = static_library('meseta-slurm-node',
   files('columns.c', 'hosts.c', 'node.c', 'node_steps.c', 'step_link.c', 'step_place.c', 'values.c', 'words.c'),

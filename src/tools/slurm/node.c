@@ -64,31 +64,57 @@ static int read_spec(struct node *node, struct error *err)
 
 // ---- variables ----
 
+// Returns the size of what `command` has printed. `name` is the shell's first argument.
+static size_t ask_shell(const char *shell, const char *name, const char *command,
+                        const struct words *variables, char **ret_output)
+{
+    AUTO_CLOSE int fd = memfd_create("output", 0);
+    const char *path = arena_printf(variables->arena, "/proc/self/fd/%d", fd);
+    pid_t pid = fd >= 0 ? fork() : -1;
+    if (pid == 0) {
+        alarm(LOGIN_S);
+        execle(shell, name, "-c", arena_printf(variables->arena, "%s >%s", command, path), NULL,
+               variables->items);
+        _exit(1);
+    }
+    size_t size = 0;
+    if (pid > 0 && waitpid(pid, NULL, 0) == pid)
+        file_read(path, LOGIN_SIZE_MAX, ret_output, &size, NULL);
+    return size;
+}
+
+// Stands in for getpwuid, with which a static program does not safely reach LDAP and the like.
+static const struct passwd *find_user(const struct words *variables)
+{
+    const char *command = arena_printf(variables->arena, "{ getent passwd %u || cat /etc/passwd; }",
+                                       (unsigned)getuid());
+    AUTO_FREE char *lines = NULL;
+    size_t size = ask_shell("/bin/sh", "sh", command, variables, &lines);
+    FILE *stream = size > 0 ? fmemopen(lines, size, "r") : NULL;
+    if (stream == NULL)
+        return NULL;
+    const struct passwd *user = fgetpwent(stream);
+    while (user != NULL && user->pw_uid != getuid())
+        user = fgetpwent(stream);
+    fclose(stream);
+    return user;
+}
+
 // What the user's login shell sets.
 static struct words read_login(struct node *node)
 {
     struct words found = {.arena = node->arena};
-    const struct passwd *user = getpwuid(getuid());
-    if (user != NULL) {
-        words_addf(&found, "HOME=%s", user->pw_dir);
-        words_addf(&found, "USER=%s", user->pw_name);
-        words_addf(&found, "LOGNAME=%s", user->pw_name);
-        words_addf(&found, "SHELL=%s", user->pw_shell);
-    }
     words_add(&found, "PATH=" PATH_DEFAULT);
-    AUTO_CLOSE int fd = memfd_create("login", 0);
-    const char *path = arena_printf(node->arena, "/proc/self/fd/%d", fd);
-    pid_t pid = user != NULL && fd >= 0 ? fork() : -1;
-    if (pid == 0) {
-        alarm(LOGIN_S);
-        execle(user->pw_shell, arena_printf(node->arena, "-%s", basename(user->pw_shell)), "-c",
-               arena_printf(node->arena, "/usr/bin/env -0 >%s", path), NULL, found.items);
-        _exit(1);
-    }
+    const struct passwd *user = find_user(&found);
+    if (user == NULL)
+        return found;
+    words_addf(&found, "HOME=%s", user->pw_dir);
+    words_addf(&found, "USER=%s", user->pw_name);
+    words_addf(&found, "LOGNAME=%s", user->pw_name);
+    words_addf(&found, "SHELL=%s", user->pw_shell);
+    const char *name = arena_printf(node->arena, "-%s", basename(user->pw_shell));
     AUTO_FREE char *data = NULL;
-    size_t size = 0;
-    if (pid > 0 && waitpid(pid, NULL, 0) == pid)
-        file_read(path, LOGIN_SIZE_MAX, &data, &size, NULL);
+    size_t size = ask_shell(user->pw_shell, name, "/usr/bin/env -0", &found, &data);
     return size > 0 ? words_unpack(node->arena, data, size) : found;
 }
 
@@ -107,6 +133,25 @@ static void make_own_variables(struct node *node)
     words_addf(own, SLURM_PARENT "=%d", (int)getpid());
 }
 
+static int write_key_file(struct node *node, struct error *err)
+{
+    AUTO_FREE char *sandbox = getcwd(NULL, 0);
+    node->key_file = arena_printf(node->arena, "%s/slurm_key", sandbox);
+    words_addf(&node->own, SLURM_KEY_FILE "%zu=%s", node->rank, node->key_file);
+    umask(077);
+    return file_write(node->key_file, node->key, strlen(node->key), err);
+}
+
+// The job may have been submitted by another job, whose key would mislead srun.
+static struct words without_keys(const struct words *variables)
+{
+    struct words kept = {.arena = variables->arena};
+    WORDS_FOREACH (variables, pair)
+        if (!text_starts_with(pair, SLURM_KEY "=") && !text_starts_with(pair, SLURM_KEY_FILE))
+            words_add(&kept, pair);
+    return kept;
+}
+
 static void make_environment(struct node *node, const struct words *addresses)
 {
     struct words *all = &node->environment, given = words_select(&node->spec, "env");
@@ -116,6 +161,7 @@ static void make_environment(struct node *node, const struct words *addresses)
         WORDS_FOREACH (&given, pair)
             words_put(all, pair);
     }
+    *all = without_keys(all);
     WORDS_FOREACH (&node->own, pair)
         words_put(all, pair);
     // Scripts call srun and scontrol, whatever PATH they have got.
@@ -133,7 +179,8 @@ static void make_environment(struct node *node, const struct words *addresses)
     words_putf(all, "SLURM_JOB_UID=%u", (unsigned)getuid());
     words_putf(all, "SLURM_JOB_GID=%u", (unsigned)getgid());
     words_putf(all, "HOSTNAME=%s", node->name);
-    words_putf(all, SLURM_KEY "=%s", node->key);
+    if (node->key_file == NULL)
+        words_putf(all, SLURM_KEY "=%s", node->key);
     words_putf(all, SLURM_HOSTS "=%s", words_join(&hosts, ","));
     words_putf(all, SLURM_NODES "=%s", words_join(addresses, ","));
     if (words_get(&node->spec, "array") != NULL) {
@@ -374,6 +421,9 @@ static int run(struct node *node, struct error *err)
     if (listener < 0)
         return listener;
     make_own_variables(node);
+    int r = node->needs_tls ? write_key_file(node, err) : 0;
+    if (r < 0)
+        return r;
     if (node->rank == 0)
         make_environment(node, &addresses);
     sigset_t all;
@@ -383,7 +433,7 @@ static int run(struct node *node, struct error *err)
     if (signals < 0)
         return error_errno(err, -errno, "Cannot wait for signals");
     slurm_allow_many_files(true);
-    int r = task_process_adopt_orphans(err);
+    r = task_process_adopt_orphans(err);
     if (r < 0)
         return r;
     r = node->rank > 0                             ? 0
@@ -406,6 +456,8 @@ int slurm_node_main(void)
     if (r < 0)
         fprintf(stderr, "mesos-slurm-node: %s\n", err.text);
     node_steps_free(&node);
+    if (node.key_file != NULL)
+        unlink(node.key_file);
     arena_free(node.arena);
     return end_like(node.status);
 }

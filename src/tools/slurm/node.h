@@ -19,6 +19,7 @@ struct node {
     struct words own;         // the variables that describe this node; every task gets them
     const char *name, *job, *key, *context;
     bool needs_tls;
+    const char *key_file; // NULL: a variable has the key
     size_t rank, count;
     int64_t cpus;       // of each node
     int64_t *free_cpus; // of each node; only the first node keeps count

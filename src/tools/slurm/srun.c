@@ -26,7 +26,7 @@
 #include "net/membership_client.h"
 #include "slurm/slurm.h"
 
-enum { CONNECT_S = 60, RETRY_US = 50000, LOOK_MS = 2000, GREETING_S = 20 };
+enum { CONNECT_S = 60, RETRY_US = 50000, LOOK_MS = 2000, GREETING_S = 20, KEY_SIZE_MAX = 256 };
 
 struct step {
     struct slurm *s;
@@ -172,7 +172,7 @@ static int get_room(struct step *step, struct error *err)
     if (r < 0 || frame.type != SLURM_GRANT)
         return error_set(err, -EINVAL, "Unable to create step for job %s: %s", step->job,
                          r > 0 ? arena_strndup(s->arena, frame.data, frame.size)
-                               : "Access/permission denied, or the job is ending");
+                               : slurm_link_explain(&step->room, s->arena));
     struct words counts = words_unpack(s->arena, frame.data, frame.size);
     step->number = arena_printf(s->arena, "%" PRIu32, frame.task);
     step->parts = arena_calloc(s->arena, step->hosts.count, sizeof(*step->parts));
@@ -309,6 +309,32 @@ static int become_mpiexec(struct step *step, const struct mpirun_mpi *mpi, struc
 
 // ---- within a job ----
 
+// Finishes all handshakes. A node waits only so long for that, and the output of the first task may
+// block srun for longer.
+static int greet_nodes(struct step *step, struct error *err)
+{
+    struct pollfd *polls = arena_calloc(step->s->arena, step->count, sizeof(*polls));
+    for (;;) {
+        bool is_done = true;
+        for (size_t i = 0; i < step->count; i++) {
+            struct slurm_link *link = &step->parts[i].link;
+            if (polls[i].revents != 0) {
+                bool is_open = slurm_link_pump(link);
+                if (slurm_link_next(link, &(struct slurm_frame){0}) < 0 || !is_open)
+                    return error_set(err, -EIO, "%s: %s", step->parts[i].name,
+                                     slurm_link_explain(link, step->s->arena));
+            }
+            bool is_ready = link->is_trusted && link->out.size == 0;
+            polls[i] =
+                (struct pollfd){.fd = is_ready ? -1 : link->fd, .events = slurm_link_events(link)};
+            is_done = is_done && is_ready;
+        }
+        if (is_done)
+            return 0;
+        poll(polls, step->count, -1);
+    }
+}
+
 static int start_tasks(struct step *step, struct error *err)
 {
     struct slurm *s = step->s;
@@ -326,10 +352,34 @@ static int start_tasks(struct step *step, struct error *err)
     for (size_t i = 0; i < step->count && r == 0; i++)
         r = open_link(step, step->parts[i].node, &step->parts[i].link, err);
     if (r == 0)
+        r = greet_nodes(step, err);
+    if (r == 0)
         r = slurm_run_tasks(s, &step->needs, step->number, step->parts, step->count, &spec, err);
     for (size_t i = 0; i < step->count; i++)
         slurm_link_close(&step->parts[i].link);
     return r;
+}
+
+// Of the files that the variables name, those of other nodes may be out of reach.
+static int find_key(struct step *step, struct error *err)
+{
+    struct slurm *s = step->s;
+    step->key = words_get(&s->environment, SLURM_KEY);
+    int r = 0;
+    WORDS_FOREACH (&s->environment, pair) {
+        const char *equals = strchr(pair, '=');
+        if (step->key != NULL || equals == NULL || !text_starts_with(pair, SLURM_KEY_FILE))
+            continue;
+        AUTO_FREE char *key = NULL;
+        size_t size;
+        r = file_read(equals + 1, KEY_SIZE_MAX, &key, &size, err);
+        if (r == 0)
+            step->key = arena_strdup(s->arena, key);
+    }
+    if (r < 0)
+        return error_wrap(err, -EINVAL, "Only the processes of job %s can start its steps",
+                          step->job);
+    return 0;
 }
 
 static int run_in_job(struct step *step, struct error *err)
@@ -351,11 +401,14 @@ static int run_in_job(struct step *step, struct error *err)
         step->needs.limit = 0;
     step->addresses = words_split(s->arena, words_get(&s->environment, SLURM_NODES), ',');
     step->hosts = words_split(s->arena, words_get(&s->environment, SLURM_HOSTS), ',');
+    int r = find_key(step, err);
+    if (r < 0)
+        return r;
     if (step->key == NULL || step->hosts.count != step->addresses.count || step->hosts.count == 0)
         return error_set(err, -EINVAL, "The variables MESOS_SLURM_* of job %s are damaged",
                          step->job);
     struct mpirun_mpi mpi = {0};
-    int r = find_mpi(s, &mpi, err);
+    r = find_mpi(s, &mpi, err);
     AUTO_FREE char *mpiexec = mpi.mpiexec;
     if (r >= 0)
         r = get_room(step, err);
@@ -483,7 +536,6 @@ static int run(struct slurm *s, struct error *err)
 {
     struct step step = {.s = s,
                         .job = words_get(&s->environment, "SLURM_JOB_ID"),
-                        .key = words_get(&s->environment, SLURM_KEY),
                         .has_own_job = words_get(&s->environment, SLURM_OWN_JOB) != NULL,
                         .room.fd = -1};
     if (s->options.words.count == 0)

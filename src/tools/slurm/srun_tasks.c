@@ -191,8 +191,7 @@ static int take_frames(struct tasks *t, struct slurm_part *part, struct error *e
         slurm_link_close(&part->link);
     } else if (r < 0 || !is_open) {
         return error_set(err, -EIO, "%s: %s", part->name,
-                         part->link.is_trusted ? "Node failure, or the job has ended"
-                                               : "Access/permission denied, or the job is ending");
+                         slurm_link_explain(&part->link, t->s->arena));
     }
     return 0;
 }

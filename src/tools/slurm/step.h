@@ -21,6 +21,11 @@ enum { SLURM_SPEC_PART_SIZE = 96 * 1024 };
 #define SLURM_PARENT "MESOS_SLURM_PID"  // of this node's mesos-slurm-node
 #define SLURM_TASKS "MESOS_SLURM_TASKS" // the job's number of tasks
 
+// MPICH sends all variables in plain text. So in a secure cluster the key is in a file, and this
+// variable names it instead. The node's number completes the variable's name, because MPICH gives
+// each rank the variables of the first node on top of its own.
+#define SLURM_KEY_FILE SLURM_KEY "_FILE_"
+
 // The service of a secure cluster sets this one.
 #define SLURM_SECURE "MESOS_JOB_SECURE"
 
@@ -80,6 +85,7 @@ struct slurm_link {
     struct buf in, held;                       // frames: received, and waiting for the handshake
     struct buf out;                            // for the socket
     size_t taken;                              // of `in`
+    struct error cause;                        // why slurm_link_next has failed, if it has
 };
 
 // Takes `fd` over. The strings are not copied.
@@ -95,6 +101,8 @@ bool slurm_link_pump(struct slurm_link *link);
 // Returns 1 for a frame, 0 if none is complete, or -EACCES if the peer is a stranger or its bytes
 // were altered. -EPROTONOSUPPORT: it lacks the TLS that the terms need.
 int slurm_link_next(struct slurm_link *link, struct slurm_frame *ret_frame);
+// For the user of srun: why the link has failed or ended.
+const char *slurm_link_explain(const struct slurm_link *link, struct arena *arena);
 
 // An address is "IP PORT", or "@NAME" for an abstract Unix socket. Both return a socket or -errno.
 int slurm_connect(const char *address, struct error *err);

@@ -98,13 +98,18 @@ short slurm_link_events(const struct slurm_link *link)
     return link->out.size > 0 ? POLLIN | POLLOUT : POLLIN;
 }
 
+static void send_out(struct slurm_link *link)
+{
+    if (link->out.size == 0)
+        return;
+    ssize_t sent = send(link->fd, link->out.data, link->out.size, MSG_NOSIGNAL);
+    if (sent > 0)
+        buf_consume(&link->out, (size_t)sent);
+}
+
 bool slurm_link_pump(struct slurm_link *link)
 {
-    if (link->out.size > 0) {
-        ssize_t sent = send(link->fd, link->out.data, link->out.size, MSG_NOSIGNAL);
-        if (sent > 0)
-            buf_consume(&link->out, (size_t)sent);
-    }
+    send_out(link);
     if (link->taken > 0)
         buf_consume(&link->in, link->taken);
     link->taken = 0;
@@ -120,13 +125,15 @@ bool slurm_link_pump(struct slurm_link *link)
 // Goes on with the handshake, and then decrypts all that has come.
 static int run_tls(struct slurm_link *link)
 {
-    struct error err;
+    struct error *err = &link->cause;
     struct buf *sealed = &link->sealed;
     if (!link->is_trusted) {
         size_t used;
-        int r = tls_session_shake(link->tls, sealed->data, sealed->size, &used, &link->out, &err);
-        if (r < 0)
+        int r = tls_session_shake(link->tls, sealed->data, sealed->size, &used, &link->out, err);
+        if (r < 0) {
+            send_out(link); // the alert tells the other end why
             return -EACCES;
+        }
         if (used > 0)
             buf_consume(sealed, used);
         link->is_trusted = r == TLS_DONE;
@@ -137,7 +144,7 @@ static int run_tls(struct slurm_link *link)
     size_t size, room = sealed->size + TLS_RECORD_SIZE_MAX;
     AUTO_FREE char *plain = mem_alloc(room);
     if (tls_session_open(link->tls, sealed->data, sealed->size, plain, room, &size, &link->out,
-                         &err) != TLS_DONE)
+                         err) != TLS_DONE)
         return -EACCES;
     buf_clear(sealed);
     buf_append(&link->in, plain, size);
@@ -150,7 +157,8 @@ static int begin_tls(struct slurm_link *link)
     buf_append(&link->sealed, link->in.data + link->taken, link->in.size - link->taken);
     buf_clear(&link->in);
     link->taken = 0;
-    link->tls = tls_shared_key_session(link->terms.is_node, link->terms.key, link->terms.context);
+    link->tls = tls_shared_key_session(link->terms.is_node, link->terms.key, link->terms.context,
+                                       &link->cause);
     return link->tls != NULL ? run_tls(link) : -EACCES;
 }
 
@@ -173,7 +181,7 @@ static int take_proof(struct slurm_link *link, const struct slurm_frame *frame)
     link->is_trusted = frame->type == SLURM_PROOF && frame->size == sizeof(proof) &&
                        CRYPTO_memcmp(proof, frame->data, sizeof(proof)) == 0;
     release_held(link);
-    return link->is_trusted ? 0 : -EACCES;
+    return link->is_trusted ? 0 : error_set(&link->cause, -EACCES, "the other side lacks the key");
 }
 
 // ---- frames ----
@@ -186,7 +194,8 @@ static int take_hello(struct slurm_link *link, const struct slurm_frame *frame)
     if (memcmp(frame->data, TLS_MARK, sizeof(TLS_MARK) - 1) == 0)
         return begin_tls(link);
     if (link->terms.needs_tls)
-        return -EPROTONOSUPPORT;
+        return error_set(&link->cause, -EPROTONOSUPPORT,
+                         "a secure cluster needs TLS, which the other side lacks. Upgrade it");
     unsigned char proof[PROOF_SIZE];
     memcpy(link->nonces[!link->terms.is_node], frame->data, SLURM_NONCE_SIZE);
     make_proof(link, link->terms.is_node, proof);
@@ -219,6 +228,16 @@ int slurm_link_next(struct slurm_link *link, struct slurm_frame *ret_frame)
             return r;
     }
     return 0;
+}
+
+const char *slurm_link_explain(const struct slurm_link *link, struct arena *arena)
+{
+    if (link->cause.code == 0)
+        return link->is_trusted ? "Node failure, or the job has ended"
+                                : "Access/permission denied, or the job is ending";
+    return arena_printf(arena, "%s: %s",
+                        link->is_trusted ? "The connection is damaged" : "Access/permission denied",
+                        link->cause.text);
 }
 
 // ---- sockets ----

@@ -13,8 +13,11 @@
 #include <openssl/hmac.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
+#include "net/pki.h"
+#include "net/tls_session.h"
 #include "slurm/step.h"
 
 enum { SRUN, NODE, HEAD_SIZE = 12, HELLO_SIZE = HEAD_SIZE + SLURM_NONCE_SIZE, ROUNDS = 6 };
@@ -89,6 +92,12 @@ static bool shows(const struct end *end, const char *text)
     return memmem(end->wire.data, end->wire.size, text, strlen(text)) != NULL;
 }
 
+static void assert_explains(const struct end *end, const char *text)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    assert_non_null(strstr(slurm_link_explain(&end->link, arena), text));
+}
+
 static void test_the_wire_shows_nothing(void **state)
 {
     (void)state;
@@ -115,6 +124,7 @@ static void test_only_the_job_gets_through_to_a_node(void **state)
         open_end(&ends[SRUN], SRUN, strangers[i]);
         open_end(&ends[NODE], NODE, usual);
         relay(ends);
+        assert_explains(&ends[SRUN], "the other side refuses TLS");
         for (int side = 0; side < 2; side++) {
             assert_int_equal(ends[side].result, -EACCES);
             assert_false(ends[side].link.is_trusted);
@@ -203,6 +213,7 @@ static void test_an_earlier_release_passes_only_outside_a_secure_cluster(void **
         meet_earlier_release(&end, side);
         assert_int_equal(end.result, -EPROTONOSUPPORT);
         assert_int_equal(end.wire.size, HELLO_SIZE);
+        assert_explains(&end, "needs TLS");
         close_end(&end);
     }
 }
@@ -223,6 +234,48 @@ static void test_a_plain_frame_behind_the_hello_is_not_taken(void **state)
     close_end(&ends[NODE]);
 }
 
+static struct tls_session *make_server_with_certificate(void)
+{
+    struct pki_authority own;
+    assert_int_equal(pki_make_authority(time(NULL), &own, NULL), 0);
+    const struct tls_trust_options options = {
+        .checks_nothing = true, .certificate = own.certificate, .key = own.key};
+    struct tls_goal goal = {0};
+    assert_int_equal(tls_trust_new(&options, &goal.trust, NULL), 0);
+    struct tls_session *server = tls_session_new(NULL, &goal);
+    tls_goal_free(&goal);
+    pki_authority_free(&own);
+    return server;
+}
+
+// TLS lets such a server ignore the key and finish the handshake.
+static void test_srun_tells_a_server_with_a_certificate_nothing(void **state)
+{
+    (void)state;
+    struct end end;
+    open_end(&end, SRUN, usual);
+    struct tls_session *server = make_server_with_certificate();
+    size_t at = turn(&end);
+    give_plainly(&end, SLURM_HELLO, "TLS1.3abcdefghij", SLURM_NONCE_SIZE);
+    int r = TLS_NEEDS_MORE;
+    for (int i = 0; i < ROUNDS && r == TLS_NEEDS_MORE; i++) {
+        AUTO_BUF struct buf out = BUF_INIT;
+        size_t used;
+        turn(&end);
+        r = tls_session_shake(server, end.wire.data + at, end.wire.size - at, &used, &out, NULL);
+        at += used;
+        if (out.size > 0)
+            give(&end, out.data, out.size);
+    }
+    turn(&end);
+    assert_int_equal(r, TLS_DONE);
+    assert_int_equal(end.wire.size, at);
+    assert_int_equal(end.result, -EACCES);
+    assert_explains(&end, "lacks the key");
+    tls_session_free(server);
+    close_end(&end);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -232,6 +285,7 @@ int main(void)
         cmocka_unit_test(test_nobody_can_talk_both_ends_out_of_tls),
         cmocka_unit_test(test_an_earlier_release_passes_only_outside_a_secure_cluster),
         cmocka_unit_test(test_a_plain_frame_behind_the_hello_is_not_taken),
+        cmocka_unit_test(test_srun_tells_a_server_with_a_certificate_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
