@@ -30,13 +30,15 @@ controller-manager | scheduler)
 esac
 [ "$PART" = controller-manager ] || rm -f keys/store.key keys/cluster.key # nobody else signs anything later
 
+# It has no peers, but their port would be open to every user of the machine.
 run_etcd() {
     mkdir -p data/etcd
     exec "$program" --name=main --data-dir="$PWD/data/etcd" \
         --listen-client-urls="https://$bind:$PORT_CLIENT" --advertise-client-urls="https://$HOST:$PORT_CLIENT" \
-        --listen-peer-urls="http://127.0.0.1:$PORT_PEER" --initial-advertise-peer-urls="http://127.0.0.1:$PORT_PEER" \
-        --initial-cluster="main=http://127.0.0.1:$PORT_PEER" --listen-metrics-urls="http://$bind:$PORT_HEALTH" \
+        --listen-peer-urls="https://127.0.0.1:$PORT_PEER" --initial-advertise-peer-urls="https://127.0.0.1:$PORT_PEER" \
+        --initial-cluster="main=https://127.0.0.1:$PORT_PEER" --listen-metrics-urls="http://$bind:$PORT_HEALTH" \
         --cert-file=keys/server.crt --key-file=keys/server.key --client-cert-auth --trusted-ca-file=keys/store.crt \
+        --peer-cert-file=keys/server.crt --peer-key-file=keys/server.key --peer-client-cert-auth --peer-trusted-ca-file=keys/store.crt \
         --auto-compaction-retention=8
 }
 
