@@ -132,6 +132,11 @@ int access_find_removable(const struct access *a, const char *name,
 // site's is marked as exposed. For an agent, `next` may be NULL.
 int access_remove_machine(struct access *a, const char *name, const Meseta__Access__Authority *next,
                           int64_t now, struct error *err);
+// A master that a restore has forgotten is known only by its key. This revokes it, and treats the
+// authority as above. Returns 1, and changes nothing, if the key is revoked already.
+int access_remove_forgotten_master(struct access *a, const char *key,
+                                   const Meseta__Access__Authority *next, int64_t now,
+                                   struct error *err);
 // Taking it away ends the machine's passes at once.
 int access_set_vouching(struct access *a, const char *name, bool may_vouch, int64_t now,
                         struct error *err);

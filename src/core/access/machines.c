@@ -7,6 +7,7 @@
 enum {
     NAME_SIZE_MAX = 64,
     HOSTS_MAX = 32,
+    KEY_DIGITS = 64,
     MACHINES_MAX = 100000,
     // A master's key counts without a valid certificate. So one that was off for years must still
     // find the proof of its removal.
@@ -394,6 +395,19 @@ static void revoke_key(struct access *a, const Meseta__Access__Key *key, int64_t
     access_revoke(a, key->fingerprint, key->expires > passes_end ? key->expires : passes_end);
 }
 
+static int shut_master_out(struct access *a, const char *key, const Meseta__Access__Authority *next,
+                           int64_t now, struct error *err)
+{
+    int r = 0;
+    if (access_signer(a)->is_of_site)
+        access_expose_authority(a);
+    else
+        r = access_replace_authority(a, next, true, now, err);
+    if (r == 0)
+        access_revoke(a, key, now + MASTER_REVOKED_S);
+    return r;
+}
+
 int access_remove_machine(struct access *a, const char *name, const Meseta__Access__Authority *next,
                           int64_t now, struct error *err)
 {
@@ -402,16 +416,32 @@ int access_remove_machine(struct access *a, const char *name, const Meseta__Acce
     if (r < 0)
         return r;
     if (machine->master != NULL) {
-        if (access_signer(a)->is_of_site)
-            access_expose_authority(a);
-        else if ((r = access_replace_authority(a, next, true, now, err)) < 0)
+        r = shut_master_out(a, machine->master->fingerprint, next, now, err);
+        if (r < 0)
             return r;
-        access_revoke(a, machine->master->fingerprint, now + MASTER_REVOKED_S);
         access_withdraw_tokens_of(a, arena_printf(a->scratch, PRINCIPAL_MASTER_PREFIX "%s", name));
     }
     revoke_key(a, machine->agent, now);
     access_delete(a, ACCESS_MACHINES, machine->name);
     return 0;
+}
+
+int access_remove_forgotten_master(struct access *a, const char *key,
+                                   const Meseta__Access__Authority *next, int64_t now,
+                                   struct error *err)
+{
+    const Meseta__Access__Machine *machine = map_get(&a->by_key, key);
+    if (machine != NULL)
+        return error_set(err, -EEXIST, "This key is that of '%s': run 'mesos machine remove %s'",
+                         machine->name, machine->name);
+    if (access_get(a, ACCESS_LAPTOPS, key) != NULL)
+        return error_set(err, -EEXIST, "This key is a laptop's: see 'mesos user list'");
+    if (access_get(a, ACCESS_REVOKED, key) != NULL)
+        return 1;
+    if (strlen(key) != KEY_DIGITS || strspn(key, "0123456789abcdef") != KEY_DIGITS)
+        return error_set(err, -EINVAL, "A key has %d hexadecimal digits, as in roster.json",
+                         KEY_DIGITS);
+    return shut_master_out(a, key, next, now, err);
 }
 
 int access_set_vouching(struct access *a, const char *name, bool may_vouch, int64_t now,

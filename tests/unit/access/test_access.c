@@ -410,6 +410,21 @@ static void test_a_removed_master_can_learn_it_years_later(void **state)
     assert_true(roster_is_revoked(roster, "master-1"));
 }
 
+static void test_a_forgotten_master_is_removed_by_its_key(void **state)
+{
+    (void)state;
+    const char *key = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
+    const Meseta__Access__Authority *second = authority("second", false);
+    REFUSED(access_remove_forgotten_master(a, "master-1", second, now, &err), "remove m1");
+    REFUSED(access_remove_forgotten_master(a, key + 1, second, now, &err), "64 hexadecimal");
+    OK(access_remove_forgotten_master(a, key, authority("second", false), now, &err));
+    assert_int_equal(access_remove_forgotten_master(a, key, authority("third", false), now, &err),
+                     1);
+    assert_int_equal(tidy_at(START + 1000LL * DAY), 1);
+    assert_true(roster_is_revoked(roster, key));
+    assert_string_equal(roster_message(roster)->authorities[0], "second");
+}
+
 static int change_settings(const char *text)
 {
     return access_change_settings(a, parse(&meseta__access__settings__descriptor, text), &err);
@@ -443,6 +458,7 @@ int main(void)
         TEST(test_later_renewals_keep_no_old_authority),
         TEST(test_a_removed_master_takes_the_authority_with_it),
         TEST(test_a_removed_master_can_learn_it_years_later),
+        TEST(test_a_forgotten_master_is_removed_by_its_key),
         TEST(test_the_lock_needs_the_pause),
         TEST(test_who_vouches_for_whom),
         TEST(test_a_removed_person_keeps_nothing),

@@ -213,6 +213,30 @@ static void put_agent_id(void *ctx, const char *id)
     json_string(ctx, id);
 }
 
+static struct json_writer *open_removal(struct master_access *s, struct answer *answer,
+                                        bool is_master)
+{
+    const char *authority = "kept";
+    if (is_master)
+        authority = access_signer(s->core)->is_exposed ? "exposed" : "replaced";
+    struct json_writer *w = open_answer(answer);
+    json_key_string(w, "authority", authority);
+    return w;
+}
+
+void access_finish_removal_by_key(struct master_access *s, struct http_request *r, const char *key,
+                                  const Meseta__Access__Authority *next)
+{
+    struct answer answer;
+    struct error err;
+    int result = access_remove_forgotten_master(s->core, key, next, access_now(s), &err);
+    if (!note_change(r, result, &err,
+                     arena_printf(http_arena(r), "remove the master with the key %.80s", key)))
+        return;
+    open_removal(s, &answer, result == 0);
+    send_answer(s, r, &answer);
+}
+
 void access_finish_removal(struct master_access *s, struct http_request *r, const char *name,
                            const Meseta__Access__Authority *next)
 {
@@ -221,11 +245,7 @@ void access_finish_removal(struct master_access *s, struct http_request *r, cons
     int result = access_remove_machine(s->core, name, next, access_now(s), &err);
     if (!note_change(r, result, &err, arena_printf(http_arena(r), "remove the machine %s", name)))
         return;
-    const char *authority = "kept";
-    if (next != NULL)
-        authority = access_signer(s->core)->is_exposed ? "exposed" : "replaced";
-    struct json_writer *w = open_answer(&answer);
-    json_key_string(w, "authority", authority);
+    struct json_writer *w = open_removal(s, &answer, next != NULL);
     json_key(w, "agents");
     json_array_open(w);
     master_machine_revoke(s->server->core, name, env_now(s->server->env), put_agent_id, w);
@@ -261,10 +281,13 @@ static void serve_machines(void *ctx, struct http_request *r)
 {
     struct master_access *s = ctx;
     struct answer answer;
-    if (!admit(s, r, "name", "name"))
+    const char *key = http_query(r, "key"), *parameter = key != NULL ? "key" : "name";
+    if (!admit(s, r, parameter, parameter))
         return;
     if (is_method(r, "POST")) {
         change_machine(s, r);
+    } else if (is_method(r, "DELETE") && key != NULL) {
+        access_remove_by_key(s, r, key);
     } else if (is_method(r, "DELETE")) {
         remove_machine(s, r, http_query(r, "name"));
     } else {

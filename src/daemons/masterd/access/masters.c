@@ -13,7 +13,7 @@ _Static_assert(ACCESS_MASTERS_MAX == GROUP_MEMBERS_MAX, "each master is a member
 
 struct change {
     const Meseta__Access__Replace *wish; // NULL: the cluster makes an authority, and it is no wish
-    const char *removed;                 // the master's name
+    const char *removed;                 // the master's name, or the key of a forgotten one
     int64_t now;
     const char **hosts;  // that the machines need, for a site's authority
     const char **owners; // the name of each host's machine
@@ -241,4 +241,26 @@ void access_remove_master(struct master_access *s, struct http_request *r, const
         return;
     begin_change(job)->removed = arena_strdup(job->arena, name);
     access_job_run(job, make_authority, leave_group);
+}
+
+// The group was founded without a master that the registry has forgotten.
+static void finish_removal_by_key(struct access_job *job)
+{
+    const char *key = ((const struct change *)job->state)->removed;
+    if (job->result < 0) {
+        access_job_refuse(job, NULL);
+        return;
+    }
+    const Meseta__Access__Authority next = describe_authority(job);
+    access_finish_removal_by_key(job->shell, TAKE_PTR(job->request), key, &next);
+    access_job_end(job);
+}
+
+void access_remove_by_key(struct master_access *s, struct http_request *r, const char *key)
+{
+    struct access_job *job = access_job_new(s, r, false);
+    if (job == NULL)
+        return;
+    begin_change(job)->removed = arena_strdup(job->arena, key);
+    access_job_run(job, make_authority, finish_removal_by_key);
 }

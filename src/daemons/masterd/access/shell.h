@@ -123,6 +123,7 @@ void access_seats_free(struct master_access *s);
 
 void access_tend_authority(struct master_access *s); // replaces an old one
 void access_remove_master(struct master_access *s, struct http_request *r, const char *name);
+void access_remove_by_key(struct master_access *s, struct http_request *r, const char *key);
 void access_replace(void *ctx, struct http_request *r);
 
 // ---- locking.c ----
@@ -132,6 +133,8 @@ void access_locking_open(struct master_access *s);
 // ---- admin.c ----
 
 void access_respond_settings(struct master_access *s, struct http_request *r);
+void access_finish_removal_by_key(struct master_access *s, struct http_request *r, const char *key,
+                                  const Meseta__Access__Authority *next);
 void access_finish_removal(struct master_access *s, struct http_request *r, const char *name,
                            const Meseta__Access__Authority *next);
 

@@ -18,6 +18,8 @@ const char *cli_access_query(struct cli *cli, const char *target, const char *ke
 // With -o json or -q, prints the list or each item's `id_key`, and returns true.
 bool cli_access_put_plainly(struct cli *cli, const struct json_tree *list, const char *id_key);
 const char *cli_access_time(struct cli *cli, const struct json_tree *json, const char *key);
+// How a line for `sudo` must name this program: by its path, unless a package has installed it.
+const char *cli_access_name_program(struct cli *cli);
 // Reads a flag such as --ttl, if it is given.
 int cli_access_read_seconds(struct cli *cli, const char *flag, protobuf_c_boolean *ret_is_given,
                             int64_t *ret_seconds, struct error *err);
@@ -34,6 +36,10 @@ void cli_access_warn_of_services(struct cli *cli);
 
 // Removes a machine without a question, and says what has come of it.
 int cli_machine_remove(struct cli *cli, const char *name, struct error *err);
+// The same for a master that the registry does not list. It is silent if the key was revoked
+// before.
+int cli_machine_remove_by_key(struct cli *cli, const char *name, const char *key,
+                              struct error *err);
 
 // ---- commands whose rows are elsewhere ----
 

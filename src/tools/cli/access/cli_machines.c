@@ -69,10 +69,9 @@ static int confirm_removal(struct cli *cli, const char *name, bool *ret_is_maste
 }
 
 // A leader that is to be removed first hands over, and the next one does the rest.
-static int ask_removal(struct cli *cli, const char *name, struct json_tree **ret_json,
+static int ask_removal(struct cli *cli, const char *target, struct json_tree **ret_json,
                        struct error *err)
 {
-    const char *target = cli_access_query(cli, path, "name", name);
     for (int tries = 1;; tries++) {
         int r = cli_access_ask(cli, "DELETE", target, NULL, ret_json, err);
         if (r != CLI_ERROR_UNREACHABLE || tries == TRIES_MAX)
@@ -84,12 +83,8 @@ static int ask_removal(struct cli *cli, const char *name, struct json_tree **ret
     }
 }
 
-int cli_machine_remove(struct cli *cli, const char *name, struct error *err)
+static void tell_removal(struct cli *cli, const char *name, const struct json_tree *json)
 {
-    struct json_tree *json;
-    int r = ask_removal(cli, name, &json, err);
-    if (r != 0)
-        return r;
     const char *authority = json_tree_text(json, "authority");
     const char *more = "";
     if (strcmp(authority, "kept") == 0)
@@ -115,7 +110,24 @@ int cli_machine_remove(struct cli *cli, const char *name, struct error *err)
             "--certificate=FILE --key=FILE\n"
             "mesos: Delete earlier tokens from your scripts, since %s could still answer them\n",
             name, name);
-    return 0;
+}
+
+int cli_machine_remove(struct cli *cli, const char *name, struct error *err)
+{
+    struct json_tree *json;
+    int r = ask_removal(cli, cli_access_query(cli, path, "name", name), &json, err);
+    if (r == 0)
+        tell_removal(cli, name, json);
+    return r;
+}
+
+int cli_machine_remove_by_key(struct cli *cli, const char *name, const char *key, struct error *err)
+{
+    struct json_tree *json;
+    int r = ask_removal(cli, cli_access_query(cli, path, "key", key), &json, err);
+    if (r == 0 && strcmp(json_tree_text(json, "authority"), "kept") != 0)
+        tell_removal(cli, name, json);
+    return r;
 }
 
 static int run_remove(struct cli *cli, struct error *err)

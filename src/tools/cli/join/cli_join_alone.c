@@ -2,6 +2,9 @@
 //
 // `mesos cluster start --alone`. A group is founded only when all its members run, and the keys of
 // lost masters are gone. So this master founds a group of one, and then removes the others.
+//
+// Masters that joined after the backup are only in the folder's roster, which the door would
+// overwrite. So the door starts after their removal, and an interrupted command can be repeated.
 
 #include <netdb.h>
 #include <sys/socket.h>
@@ -131,6 +134,21 @@ static int remove_others(struct cli *cli, const struct member_machine *m, struct
     return r;
 }
 
+static int remove_forgotten(struct cli *cli, const struct member_machine *m, struct error *err)
+{
+    struct roster *roster;
+    int r = membership_read_roster(MEMBERSHIP_OF_PACKAGE, &roster, err);
+    if (r != 0)
+        return r;
+    for (size_t i = 0; r == 0 && i < roster_message(roster)->n_masters; i++) {
+        const Meseta__Roster__Roster__Master *other = roster_message(roster)->masters[i];
+        if (!text_is_equal(other->name, m->name))
+            r = cli_machine_remove_by_key(cli, other->name, other->key, err);
+    }
+    roster_free(roster);
+    return r;
+}
+
 static bool is_alone_in_folder(void)
 {
     struct roster *roster = NULL;
@@ -164,7 +182,13 @@ int join_go_on_alone(struct cli *cli, const struct member_machine *m, struct err
     if (r == 0 && (r = join_await_vote(cli, "mesos-master", m->address, m->port, &voters, err)) < 0)
         return cli_wrap(err, r,
                         "If this master has its former group.db, use `mesos group recover`");
+    if (r != 0)
+        return r;
+    r = remove_others(cli, m, err);
     if (r == 0)
-        r = remove_others(cli, m, err);
+        r = remove_forgotten(cli, m, err);
+    if (r != 0)
+        return cli_wrap(err, r, "Not all masters are removed, so run this command again");
+    r = join_services_run(cli, "start-door", m, err);
     return r != 0 ? r : await_roster(err);
 }
