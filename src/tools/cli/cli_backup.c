@@ -13,10 +13,12 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "access/access.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
+#include "net/membership.h"
 #include "replica/backup.h"
 #include "store/backend.h"
 
@@ -192,6 +194,9 @@ static int save(struct cli *cli, const struct plan *plan, struct error *err)
         return cli_wrap(err, CLI_ERROR_FAILED, "Cannot save the backup");
     cli_done(cli, "file", path, "saved", "Saved %s to %s", cli_text_bytes(cli->arena, bytes.size),
              path);
+    if (cli->output != CLI_JSON && backup_find(&backup, ACCESS_KEY_PREFIX "cluster") != NULL)
+        cli_say(cli, "A restore also needs a copy of one master's " MEMBERSHIP_OF_PACKAGE
+                     ". Keep both secret: they hold the cluster's keys.");
     return plan->keep > 0 ? remove_old(cli, plan, &backup, path, err) : 0;
 }
 

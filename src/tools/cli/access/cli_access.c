@@ -5,7 +5,10 @@
 #include "cli/access/cli_access.h"
 
 #include <string.h>
+#include <unistd.h>
 
+#include "base/fd.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_parts.h"
 #include "cli/join/cli_in_place.h"
@@ -40,6 +43,15 @@ int cli_access_ask(struct cli *cli, const char *method, const char *target,
     if (r == 0 && json_tree_read(cli->arena, answer.body, answer.size, ret_json, err) != 0)
         return cli_wrap(err, CLI_ERROR_FAILED, "The master's answer cannot be read");
     return r;
+}
+
+// A person's own copy, as on a laptop, says nothing of where the machines have theirs.
+const char *cli_access_name_program(struct cli *cli)
+{
+    AUTO_FREE char *folder = path_own_directory();
+    if (geteuid() != 0 || folder[0] == '\0' || strcmp(folder, "/usr/bin") == 0)
+        return "mesos";
+    return arena_printf(cli->arena, "%s/mesos", folder);
 }
 
 const char *cli_access_query(struct cli *cli, const char *target, const char *key,

@@ -53,7 +53,9 @@ static int make_machine_token(struct cli *cli, struct error *err)
     wish.has_uses = text != NULL;
     wish.uses = (uint32_t)uses;
     wish.has_may_vouch = wish.may_vouch = cli_has_flag(cli, "vouch");
-    return make_token(cli, &wish, "sudo mesos cluster join", err);
+    const char *use =
+        arena_printf(cli->arena, "sudo %s cluster join", cli_access_name_program(cli));
+    return make_token(cli, &wish, use, err);
 }
 
 static void add_row(struct cli *cli, struct cli_table *table, const struct json_tree *token)

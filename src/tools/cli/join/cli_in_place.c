@@ -322,13 +322,14 @@ static int tell_token(struct cli *cli, enum member_kind kind, const char *purpos
     if (r != 0)
         return cli_wrap(err, r,
                         "Make the tokens with `mesos cluster token`, since this has failed");
-    cli_print("\n%s\n  sudo mesos cluster join --in-place %s\n", purpose,
+    cli_print("\n%s\n  sudo %s cluster join --in-place %s\n", purpose, cli_access_name_program(cli),
               cli_clean(cli->arena, json_tree_text(made, "token")));
     return 0;
 }
 
 int in_place_tell_next_steps(struct cli *cli, struct error *err)
 {
+    const char *program = cli_access_name_program(cli);
     int r = tell_token(cli, MEMBER_KIND_MASTER, "On each other master, one after another:", err);
     if (r == 0)
         r = tell_token(cli, MEMBER_KIND_AGENT, "On each machine that only runs tasks:", err);
@@ -337,6 +338,7 @@ int in_place_tell_next_steps(struct cli *cli, struct error *err)
                   "place,\nand paste it then. They last a day, and the first admits two masters.\n"
                   "`mesos cluster token` makes more.\n\n"
                   "Then, on this machine, let the people in and lock the cluster:\n"
-                  "  sudo mesos user add NAME\n  sudo mesos cluster lock\n");
+                  "  sudo %s user add NAME\n  sudo %s cluster lock\n",
+                  program, program);
     return r;
 }

@@ -354,23 +354,24 @@ static int tell_token(struct cli *cli, enum member_kind kind, const char *purpos
     if (r != 0)
         return cli_wrap(err, r,
                         "Make the tokens with `mesos cluster token`, since this has failed");
-    cli_print("\n%s\n  sudo mesos cluster join %s\n", purpose,
+    cli_print("\n%s\n  sudo %s cluster join %s\n", purpose, cli_access_name_program(cli),
               cli_clean(cli->arena, json_tree_text(made, "token")));
     return 0;
 }
 
 static int tell_next_steps(struct cli *cli, struct error *err)
 {
+    const char *program = cli_access_name_program(cli);
     int r = tell_token(cli, MEMBER_KIND_MASTER,
                        "To add a master, run this there. Three survive the loss of one:", err);
     if (r == 0)
         r = tell_token(cli, MEMBER_KIND_AGENT, "To add a machine that only runs tasks:", err);
     if (r == 0)
-        cli_print(
-            "\nKeep these tokens secret. Where other users can log in, run `sudo mesos cluster "
-            "join -`,\nand paste the token then. They last a day, and the first admits two "
-            "masters.\n`mesos cluster token` makes more.\n\n"
-            "To let a person in:\n  sudo mesos user add NAME\n");
+        cli_print("\nKeep these tokens secret. Where other users can log in, run `sudo %s cluster "
+                  "join -`,\nand paste the token then. They last a day, and the first admits two "
+                  "masters.\n`mesos cluster token` makes more.\n\n"
+                  "To let a person in:\n  sudo %s user add NAME\n",
+                  program, program);
     return r;
 }
 
