@@ -70,22 +70,28 @@ def test_the_archive(static, lab, release):
 
 
 def test_a_secure_cluster_from_the_archive(static, lab):
-    machine = lab.boot("m1")
-    machine.check("apt-get -q update; apt-get -q install -y xz-utils")
-    hand_to_ann(machine, static, "meseta-*-linux-*.tar.xz")
+    machine, second = lab.boot("m1"), lab.boot("m2", disks.RELEASES[-1])
+    for each in machine, second:
+        each.check("apt-get -q update; apt-get -q install -y xz-utils")
+        hand_to_ann(each, static, "meseta-*-linux-*.tar.xz")
     status, output = machine.run("tar -xJf meseta-*.tar.xz; sudo meseta/bin/mesos cluster init", "ann")
     assert status == 1 and "into /opt" in output, output
     machine.check("test ! -e /etc/mesos; test ! -e /var/lib/mesos-member")
 
     machine.check("echo MESOS_WORK_DIR=/data >/etc/default/mesos-slave")
-    pages.Reader(lab, PAGE, user="ann", variants=["services"]).follow("Services from the archive")
+    said = pages.Reader(lab, PAGE, user="ann", variants=["services"]).follow("Services from the archive")
+    _, join_as_agent, add_user = re.findall(r"^  (sudo .*)", said, re.M)
     machine.check("rm /etc/logrotate.d/mesos; /opt/meseta/bin/mesos cluster start")  # as at an upgrade
     machine.check("test -e /data/meta; test ! -e /etc/mesos-slave/work_dir; test ! -e /etc/logrotate.d/mesos")
-    machine.check("/opt/meseta/bin/mesos user add ann; pgrep -u mesos -x mesos-master")
+    machine.check(add_user.replace("NAME", "ann") + "; pgrep -u mesos -x mesos-master", "ann")
     machine.reboot()
     machine.wait("/opt/meseta/libexec/mesos/slurm/sinfo | grep idle", "ann")
     machine.check("/opt/meseta/libexec/mesos/slurm/sbatch --wrap='sleep 3600'", "ann")
     machine.wait("pgrep -u ann -xf 'sleep 3600'")
+    assert "has joined as an agent" in second.check("sudo tar -C /opt -xJf meseta-*.tar.xz; " + join_as_agent, "ann")
+    machine.wait("/opt/meseta/libexec/mesos/slurm/sinfo -N | grep -F " + second.address, "ann")
+    machine.check("/opt/meseta/libexec/mesos/slurm/sbatch --wait --nodelist=%s --wrap='touch there'" % second.address, "ann")
+    second.check("test -O there", "ann")
     machine.check("/opt/meseta/bin/mesos cluster leave --yes")
     machine.wait("! pgrep mesos && ! pgrep -xf 'sleep 3600'")
     assert machine.check("find /etc/systemd -name '*mesos*'") == ""

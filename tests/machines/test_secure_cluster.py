@@ -3,11 +3,14 @@
 
 import json
 import re
+import time
 
+import disks
 import pages
 
 SLURM = "/srv/meseta/meseta-slurm_*.deb"
 UNITS = "mesos-door mesos-master mesos-slave mesos-marathon"
+GROUPS = {"mesos-master": "mesos group status", "mesos-marathon": "mesos group status --marathon"}
 JOB = "pgrep -u ann -xf 'sleep 3600'"
 LOOK = f"""find /etc/mesos* /etc/systemd/system /var/lib/mesos-member* -type f -exec md5sum {{}} + 2>&1 || true
     systemctl show -p MainPID,UnitFileState {UNITS}"""
@@ -25,15 +28,66 @@ def read_states(machine):
     return machine.run("systemctl is-active " + UNITS)[1].split()
 
 
-def test_the_five_commands_and_the_death_of_a_machine(lab):
-    machines = [lab.boot(name) for name in ("m1", "m2", "m3")]
+def wait_whole(machine):
+    for status in GROUPS.values():
+        machine.wait(status + " | grep 'survives the loss of 1'")
+
+
+def find_leader(machine, unit, but=None):
+    """The address of that group's leader. With `but`, it waits until that machine does not lead."""
+    script = GROUPS[unit] + " | grep -E '^[0-9.:]+ +leader '" + (f" | grep -vF {but.address}:" if but else "")
+    return machine.wait(script).partition(":")[0]
+
+
+def give_up_the_lead(host, unit):
+    if find_leader(host, unit) == host.address:
+        host.check("systemctl stop " + unit)
+        find_leader(host, unit, but=host)
+        host.check("systemctl start " + unit)
+        wait_whole(host)
+
+
+def outlive(host, victim, other):
+    """The job on `host` goes on while `victim` is dead, and so does the cluster."""
+    pid = host.check(JOB)
+    victim.cut_power()
+    for unit in GROUPS:
+        find_leader(other, unit, but=victim)
+    other.wait("squeue -h -j 1 -t R | grep .", "ann")
+    other.wait(f"mesos agent list | grep -F {other.address} | grep -w active")
+    other.check(f"rm -f second; sbatch --wait --nodelist={other.address} --wrap='touch second'; test -O second", "ann")
+    host.wait("mesos group status | grep '2 of 3 voters answer'")
+    assert "no majority" in refusal(host, "leave --yes")
+    victim.start()
+    wait_whole(victim)
+    victim.wait("squeue -h -j 1 -t R | grep .", "ann")
+    assert host.check(JOB) == pid
+
+
+def let_the_others_die(host, others):
+    """Each dies in turn, and each group loses its leader so. A further round makes up for an election that load has caused."""
+    spared, unharmed = list(others), list(GROUPS)
+    for _ in range(4):
+        for unit in unharmed:
+            give_up_the_lead(host, unit)
+        leaders = {unit: find_leader(host, unit) for unit in unharmed}
+        victim = spared.pop() if spared else max(others, key=lambda machine, leaders=leaders: machine.address in leaders.values())
+        outlive(host, victim, *(machine for machine in others if machine is not victim))
+        unharmed = [unit for unit in unharmed if leaders[unit] != victim.address]
+        if not spared and not unharmed:
+            return
+    raise AssertionError(f"no leader of {unharmed} has died")
+
+
+def test_the_five_commands_and_the_death_of_a_machine(lab, record_property):
+    machines = [lab.boot("m1"), lab.boot("m2"), lab.boot("m3", disks.RELEASES[-1])]
     for machine in machines:
         machine.install(SLURM)
     reader = pages.Reader(lab, "README.md", user="ann")
     submission = [step for step in reader.steps if step.section == "Three machines"][-1]
     reader.steps.remove(submission)
+    began = time.monotonic()
     assert "has 3 masters, and survives the loss of 1" in reader.follow("Three machines")
-    machines[0].check("mesos cluster token --list | grep -w master | grep -w 2/2")  # whoever has seen it cannot use it
     machines[0].wait("squeue", "ann")  # a loaded machine may take longer to hear of her than `user add` waits
     reader.run(submission, machines[0])
 
@@ -41,6 +95,10 @@ def test_the_five_commands_and_the_death_of_a_machine(lab):
     node = machines[0].check("squeue -h -o %N", "ann").strip()
     (host,) = [machine for machine in machines if machine.address == node]
     pid = host.wait(JOB)
+    seconds = round(time.monotonic() - began, 1)
+    record_property("seconds_to_the_first_job", seconds)
+    print(f"From installed packages to ann's running job: {seconds} s")
+    machines[0].check("mesos cluster token --list | grep -w master | grep -w 2/2")  # whoever has seen it cannot use it
     assert host.check("cat slurm-1.out", "ann") == "ann\n"
     assert host.run("squeue", "bob")[0] != 0
     for place in "5050/state", "5051/state", "8080/v2/apps":
@@ -50,23 +108,10 @@ def test_the_five_commands_and_the_death_of_a_machine(lab):
     host.check("mesos group backup registry.db; mesos group backup --marathon marathon.db; cp -a /var/lib/mesos-member .")
     assert "still answers" in refusal(host, "start --alone --yes")
 
-    # The first machine leads, and is the only one that its agent was told of. So it goes if it can.
     victim, other = [machine for machine in machines if machine is not host]
-    victim.cut_power()
-    other.wait("squeue -h -j 1 -t R | grep .", "ann")
-    other.wait(f"mesos group status --marathon | grep ' leader ' | grep -vF {victim.address}:")
-    other.wait(f"mesos agent list | grep -F {other.address} | grep -w active")
-    other.check(f"sbatch --wait --nodelist={other.address} --wrap='touch second'; test -O second", "ann")
-    host.wait("mesos group status | grep '2 of 3 voters answer'")
-    assert "no majority" in refusal(host, "leave --yes")
-    assert host.check(JOB) == pid
+    let_the_others_die(host, [victim, other])
 
-    victim.start()
-    for flag in "", "--marathon":
-        victim.wait(f"mesos group status {flag} | grep 'survives the loss of 1'")
-    victim.wait("squeue -h -j 1 -t R | grep .", "ann")
-
-    # It leaves, and comes back as an agent.
+    # One leaves, and comes back as an agent.
     assert "--yes" in refusal(victim, "leave")
     assert "Removed the machine" in victim.check("mesos cluster leave --yes")
     assert read_states(victim) == ["inactive"] * 4
@@ -94,12 +139,16 @@ def test_the_five_commands_and_the_death_of_a_machine(lab):
         mesos group restore --yes --marathon --work-dir=/var/lib/mesos-marathon marathon.db""")
     assert other.name + " still answers" in refusal(host, "start --alone --yes")
 
-    # All masters are lost.
+    # All masters are lost. The copy of the folder may also be newer, and list one that the backup lacks.
     other.cut_power()
+    late = {"name": "m4", "key": "4" * 64, "address": victim.address + ":5055"}
+    roster["masters"].append(late)
     host.write(path, json.dumps(roster))
     question = refusal(host, "start --alone")
-    assert "--yes" in question and other.name in question and victim.name in question
-    host.check("mesos cluster start --alone --yes; systemctl reload mesos-master")
+    assert "--yes" in question and other.name in question and victim.name in question and "m4" in question
+    said = host.check("mesos cluster start --alone --yes; systemctl reload mesos-master")
+    assert sorted(re.findall(r"Removed the machine (\w+)", said)) == sorted([victim.name, other.name, "m4"]), said
+    assert late["key"] in [one["key"] for one in json.loads(host.check("cat " + path))["revoked"]]
     assert host.check("mesos machine list -q").split() == [host.name]
     host.wait("squeue -h -j 1 -t R | grep .", "ann")
     assert host.check(JOB) == pid

@@ -222,11 +222,79 @@ def openssl(*words, stdin=None):
     return subprocess.run(["openssl", *words], input=stdin, capture_output=True, text=True, check=True).stdout
 
 
-def test_a_machine_that_was_off_for_long_comes_back(secure):
-    """Its certificate has expired, and it knows only a standby. The site's own authority lets the test make that certificate."""
-    key, certificate = secure.cluster.path("site.key"), secure.cluster.path("site.pem")
-    openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=Site", "-days", "900",
-            "-keyout", key, "-out", certificate)
+def make_intermediate(secure, name, *words):
+    """The paths of the certificate and the key of a site's authority, which the site's root.pem has signed."""
+    def make(stem, *more):
+        certificate, key = secure.cluster.path(stem + ".pem"), secure.cluster.path(stem + ".key")
+        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "900", "-subj", "/CN=" + stem,
+                "-addext", "keyUsage=critical,keyCertSign", "-keyout", key, "-out", certificate, *more)
+        return certificate, key
+    if not os.path.exists(secure.cluster.path("root.pem")):
+        make("root")
+    return make(name, "-CA", secure.cluster.path("root.pem"), "-CAkey", secure.cluster.path("root.key"), *words)
+
+
+SIGNER = """[ca]
+default_ca = site
+[site]
+database = {0}/signed
+new_certs_dir = {0}
+rand_serial = yes
+unique_subject = no
+copy_extensions = copy
+default_md = sha256
+policy = names
+[names]
+OU = supplied
+CN = supplied
+"""
+
+
+def let_expire(secure, folder):
+    """Has the authority site.pem sign the folder's certificate anew, for a month of long ago. Returns its path."""
+    path, place = os.path.join(folder, "cert.pem"), secure.cluster.path
+    request = openssl("x509", "-x509toreq", "-in", path, "-key", os.path.join(folder, "key.pem"), "-copy_extensions", "copy")
+    for name, text in ("signer.cnf", SIGNER.format(secure.cluster.directory)), ("signed", ""), ("request.pem", request):
+        with open(place(name), "w", encoding="utf-8") as file:
+            file.write(text)
+    openssl("ca", "-batch", "-notext", "-config", place("signer.cnf"), "-cert", place("site.pem"), "-keyfile", place("site.key"),
+            "-startdate", "20200101000000Z", "-enddate", "20200131000000Z", "-in", place("request.pem"), "-out", path)
+    assert not is_valid(secure, path)
+    return path
+
+
+def is_valid(secure, path):
+    words = ["openssl", "verify", "-partial_chain", "-CAfile", secure.cluster.path("site.pem"), path]
+    return subprocess.run(words, capture_output=True, check=False).returncode == 0
+
+
+def try_a_whole_cluster_that_was_off(secure):
+    masters, a1 = [machine for machine in secure.machines if machine.master], secure["a1"]
+    secure.mesos("admin", "user", "add", "ann")
+    secure.wait_for_roster()
+    for daemon in [machine.door for machine in secure.machines] + [machine.master for machine in masters]:
+        daemon.kill()
+    paths = [let_expire(secure, machine.path(kind)) for machine in masters for kind in ("master", "agent")]
+    paths.append(let_expire(secure, a1.path("agent")))
+    secure.contexts.clear()
+    harness.tls_context = secure.context("admin")
+    a1.start_agent(wait=False)
+    for machine in masters:
+        machine.master.start()
+        machine.launch_service()
+    secure.masters.wait_leader()  # so the masters know each other without a valid certificate
+    for machine in secure.machines:
+        machine.start_door()
+    wait_for(lambda: all(is_valid(secure, path) for path in paths), 60, "all renewals")
+    secure.wait_registered(a1.agent)
+    wait_for(lambda: secure.run("ann", "squeue").returncode == 0, 60, "the service")
+    done = secure.run("ann", "sbatch", "--wait", "--mem=32M", "--output=out", "--wrap=id -un")
+    assert done.returncode == 0 and read(secure.home("ann") + "/out") == "ann\n", done.stderr
+
+
+def test_machines_that_were_off_for_long_come_back(secure):
+    """First one that knows only a standby, and then all. The site's own authority lets the test make their expired certificates."""
+    certificate, key = make_intermediate(secure, "site")
     m1 = secure.init("--authority-cert=" + certificate, "--authority-key=" + key)
     assert read(m1.path("ca.pem")) == read(certificate)
     m1.start_door()
@@ -243,18 +311,14 @@ def test_a_machine_that_was_off_for_long_comes_back(secure):
     secure.masters.wait_leader()
     m1.master.restart()
     secure.masters.wait_whole()
-    path = off.path("agent", "cert.pem")
-    request = openssl("req", "-new", "-key", off.path("agent", "key.pem"), "-subj", "/OU=agent/CN=a1")
-    openssl("x509", "-req", "-CA", certificate, "-CAkey", key, "-days", "0", "-out", path, stdin=request)
-    expired = read(path)
-    wait_for(lambda: secure.run("admin", "openssl", "verify", "-CAfile", certificate, path).returncode != 0, what="its end")
+    path = let_expire(secure, off.path("agent"))
 
     assert len(off.roster()["masters"]) == 1
     off.start_door()
-    wait_for(lambda: read(path) != expired, 60, "the renewal")
-    openssl("verify", "-CAfile", certificate, path)
+    wait_for(lambda: is_valid(secure, path), 60, "the renewal")
     secure.wait_for_roster()
     assert len(off.roster()["masters"]) == 3
+    try_a_whole_cluster_that_was_off(secure)
 
 
 def test_certificates_are_renewed_before_their_end(secure):

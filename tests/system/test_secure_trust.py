@@ -15,7 +15,8 @@ import pytest
 import harness
 from group import CALM
 from harness import PATIENCE, make_task, wait_for
-from test_member_door import change_json
+from secure import exchange
+from test_member_door import change_json, make_intermediate
 from test_secure_admin import ask_to_join, listed, make_request, openssl, refusal, secret_of, wait_renewed
 
 pytestmark = pytest.mark.rest
@@ -57,9 +58,8 @@ def show(secure, key, certificate):
 
 def make_authority(secure, name, *words):
     """Returns the flags for `mesos cluster authority replace`."""
-    openssl(secure, "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "900", "-subj",
-            "/CN=" + name, "-keyout", name + ".key", "-out", name + ".pem", *words)
-    return ["--certificate=" + secure.cluster.path(name + ".pem"), "--key=" + secure.cluster.path(name + ".key")]
+    certificate, key = make_intermediate(secure, name, *words)
+    return ["--certificate=" + certificate, "--key=" + key]
 
 
 def replace(secure, *flags):
@@ -162,8 +162,8 @@ def test_an_agents_passes(secure, connect):
 def test_a_machine_that_a_restore_has_forgotten(secure, connect):
     secure.start(agents=0, people=("ann",))
     master, backup = secure.leader, secure.cluster.path("backup.db")
-    secure.mesos("admin", "group", "backup", backup)
-    old = secure.join("agent")
+    assert "also needs a copy of one master's /var/lib/mesos-member" in secure.mesos("admin", "group", "backup", backup)
+    old, late = secure.join("agent"), secure.join("master")
     master.stop()
     secure.mesos("admin", "group", "restore", "--yes", "--work-dir=" + master.flags["work_dir"], backup)
     master.start()
@@ -176,6 +176,18 @@ def test_a_machine_that_a_restore_has_forgotten(secure, connect):
     old.start_door()
     wait_for(lambda: "does not list this key" in old.door.read_log(), 30, "the door to notice")
 
+    # What `mesos cluster start --alone` does for a forgotten master, before it starts the door.
+    secure["m1"].door.stop()
+    keys = {one["name"]: one["key"] for one in late.roster()["masters"]}
+
+    def remove(name):
+        return secure.request("admin", "DELETE", "/meseta/machines?key=" + keys[name])
+    assert remove("m1").status == 409
+    assert [remove("m2").json()["authority"] for _ in range(2)] == ["replaced", "kept"]
+    assert secure.mesos("admin", "machine", "list", "-q").split() == ["m1", old.name]
+    late.start_door()
+    wait_for(lambda: os.path.exists(late.path("removed")), 30, late.door.read_log)
+
 
 def test_a_sites_authority_must_allow_the_machines_hosts(secure):
     secure.start(agents=0, people=())
@@ -187,6 +199,41 @@ def test_a_sites_authority_must_allow_the_machines_hosts(secure):
     assert answer.status == 400 and "'n1.other.example'" in answer.text and "--address" in answer.text
     assert secure.mesos("admin", "machine", "list", "-q") == "m1\n"
     assert ask_to_join(secure, token, "n1", host="n1.corp.example").status == 200
+
+
+def test_outside_clients_and_an_intermediate_authority(secure):
+    secure.start(agents=0, people=("ann",))
+    ours, root = secure["m1"].path("ca.pem"), secure.cluster.path("root.pem")
+
+    def ask_by_python(*files, flags=0):
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.verify_flags = ssl.VERIFY_X509_STRICT | flags  # Python 3.13 has this flag by default, and that for a partial chain
+        for path in files:
+            context.load_verify_locations(path)
+        connection = http.client.HTTPSConnection(secure.leader.address, timeout=15 * PATIENCE, context=context)
+        with contextlib.suppress(ssl.SSLCertVerificationError):
+            return exchange(connection, "GET", "/health").status == 200
+        return False
+    assert ask_by_python(ours)
+    replace(secure, "--now", *make_authority(secure, "site", "-days", "20"))
+    wait_for(lambda: ask_by_python(secure.cluster.path("site.pem"), root), 30, "the master's new certificate")
+    secure.wait_for_roster()
+    assert secure.run("eve", "curl", "-fsS", "--cacert", ours, "https://%s/health" % secure.leader.address).returncode == 0
+    assert ask_by_python(ours, flags=ssl.VERIFY_X509_PARTIAL_CHAIN) and ask_by_python(ours, root) and not ask_by_python(ours)
+    assert "ann" in secure.mesos("ann", "whoami")
+    wait_for(lambda: "Bring another with" in secure.leader.read_log(), 20, "the warning of the authority's end")
+
+    # The root and its other authorities are not the cluster's.
+    make_intermediate(secure, "sister")
+    wish = {"user": "ann", "request": make_request(secure, "pass.key")}
+    with open(secure.cluster.path("pass.pem"), "w", encoding="ascii") as file:
+        file.write(secure.request("admin", "POST", "/meseta/pass", wish).json()["certificate"])
+    openssl(secure, "x509", "-x509toreq", "-in", "pass.pem", "-key", "pass.key", "-out", "pass.csr")
+    for signer, status in ("site", 200), ("sister", 401), ("root", 401):
+        chain = openssl(secure, "x509", "-req", "-in", "pass.csr", "-CA", signer + ".pem", "-CAkey", signer + ".key")
+        context = show(secure, "pass.key", chain + openssl(secure, "x509", "-in", signer + ".pem"))
+        connection = http.client.HTTPSConnection(secure.leader.address, timeout=15 * PATIENCE, context=context)
+        assert exchange(connection, "GET", "/meseta/whoami").status == status, signer
 
 
 def hosts_in(secure, certificate):
@@ -217,8 +264,8 @@ def test_a_machine_that_moves_beyond_a_sites_authority(secure):
     change_json(machine.path("machine.json"), address="127.0.1.7")
     door, path = machine.start_door(), machine.path("agent", "cert.pem")
     wait_renewed(secure)
-    wait_for(lambda: secure.run("admin", "openssl", "verify", "-CAfile", secure.cluster.path("site.pem"), path).returncode == 0, 20,
-             door.read_log)
+    wait_for(lambda: secure.run("admin", "openssl", "verify", "-partial_chain", "-CAfile", secure.cluster.path("site.pem"),
+                                path).returncode == 0, 20, door.read_log)
     assert "the site's authority forbids" in door.read_log()
 
 
