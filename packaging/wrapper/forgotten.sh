@@ -41,8 +41,8 @@ refuse_forgotten_daemon() {
             "Run 'mesos cluster start', or write /var/lib/mesos-member into /etc/mesos-$role/membership, or run 'mesos cluster leave'."
         exit 78
     fi
-    # Before `mesos cluster lock`, the daemons ignore the folder.
-    if [[ $role == master || $role == marathon ]] && [ -e "$root/var/lib/mesos-member/removed" ] &&
+    # Before `mesos cluster lock`, the daemons ignore the folder. `mesos cluster leave` needs --show.
+    if [[ -z $shows && $role == @(master|marathon) ]] && [ -e "$root/var/lib/mesos-member/removed" ] &&
         ! grep -qs '"is_locking":true' "$root/var/lib/mesos-member/roster.json"; then
         say "this machine was removed from its cluster. To bring it back, run 'mesos cluster leave', and join with a new token."
         exit 78

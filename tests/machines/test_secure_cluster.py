@@ -155,6 +155,11 @@ def test_the_five_commands_and_the_death_of_a_machine(lab, record_property):
     host.wait("mesos machine list | grep -w valid")
     assert "has 2 masters" in victim.check("mesos cluster join " + host.check("mesos cluster token master -q"))
 
+    # A machine that has learnt of its removal can leave.
+    host.check("mesos machine remove --yes " + victim.name)
+    victim.wait("test -e /var/lib/mesos-member/removed")
+    victim.check("mesos cluster leave --yes; test ! -e /var/lib/mesos-member")
+
 
 def try_settings_that_would_fail_later(m1):
     drop_in = "/etc/systemd/system/mesos-master.service.d/site.conf"
