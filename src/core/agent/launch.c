@@ -223,18 +223,25 @@ static const char *find_loose_limit(const struct run *run)
 // The master asks for a new executor, so it does not know the running one. That one is shut down.
 static const char one_too_many[] = "Master wants to launch executor, but one already exists";
 
-// Whether a person's task would run as the agent's user, who has the agent's key.
-static bool lends_own_user(const struct agent *agent, const char *principal, const char *user)
+// No member has root or no user. Any other may be a member's, whatever the roster says just now.
+bool agent_lends_own_user(const struct agent *agent, const char *user)
 {
-    const struct agent_options *options = &agent->options;
-    if (options->switch_user)
+    if (agent->options.switch_user)
         return false;
-    if (agent_is_members_user(agent, user))
-        return true;
-    if (text_is_equal(user, options->own_user))
+    if (user[0] == '\0' || strcmp(user, "root") == 0)
         return false;
-    return acls_find_standing(options->acls, principal).rank == RANK_MEMBER ||
-           acls_find_standing(options->acls, user).rank != RANK_UNLISTED;
+    return !text_is_equal(user, agent->options.own_user) || agent_is_members_user(agent, user);
+}
+
+const char *agent_task_user(const Mesos__V1__TaskInfo *task,
+                            const Mesos__V1__ExecutorInfo *executor,
+                            const Mesos__V1__FrameworkInfo *framework)
+{
+    if (task->command != NULL && task->command->user != NULL)
+        return task->command->user;
+    if (executor->command != NULL && executor->command->user != NULL)
+        return executor->command->user;
+    return framework->user;
 }
 
 // Returns an error text if the agent's ACLs forbid the framework to run a task as its user.
@@ -242,12 +249,9 @@ static const char *find_stranger(const struct run *run, const struct agent_frame
                                  Mesos__V1__TaskStatus__Reason *ret_reason)
 {
     const Mesos__V1__FrameworkInfo *info = framework->info;
+    bool is_secure = acls_has_roster(run->agent->options.acls);
     for (size_t i = 0; i < run->task_count; i++) {
-        const Mesos__V1__CommandInfo *own = run->tasks[i]->command;
-        const Mesos__V1__CommandInfo *its = run->executor_info->command;
-        const char *user = own != NULL && own->user != NULL   ? own->user
-                           : its != NULL && its->user != NULL ? its->user
-                                                              : info->user;
+        const char *user = agent_task_user(run->tasks[i], run->executor_info, info);
         struct acls_decision decision = {.principal = info->principal,
                                          .action = ACTION_RUN_TASK,
                                          .object = user,
@@ -256,7 +260,7 @@ static const char *find_stranger(const struct run *run, const struct agent_frame
                                          user, &decision.reason);
         if (run->agent->options.is_audited)
             run->agent->ops.decided(run->agent->ctx, &decision);
-        if (decision.is_allowed && !lends_own_user(run->agent, info->principal, user))
+        if (decision.is_allowed && !(is_secure && agent_lends_own_user(run->agent, user)))
             continue;
         *ret_reason = run->is_group ? MESOS__V1__TASK_STATUS__REASON__REASON_TASK_GROUP_UNAUTHORIZED
                                     : MESOS__V1__TASK_STATUS__REASON__REASON_TASK_UNAUTHORIZED;

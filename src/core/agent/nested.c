@@ -76,14 +76,23 @@ static const char *find_in_command(const Mesos__V1__CommandInfo *command, const 
                        : privileges_find_in_command(command, user);
 }
 
-const char *agent_member_find_privilege(const struct agent_executor *executor, const char *user,
-                                        bool is_in_other, const Mesos__V1__CommandInfo *command,
-                                        const Mesos__V1__ContainerInfo *container)
+static const char *find_privilege(const struct agent_executor *executor, const char *user,
+                                  bool is_in_other, const Mesos__V1__CommandInfo *command,
+                                  const Mesos__V1__ContainerInfo *container)
 {
     if (agent_executor_is_docker(executor))
         return "a session in a container of the type DOCKER, whose engine runs as root";
     const char *found = find_in_command(command, user, is_in_other);
     return found != NULL ? found : privileges_find_in_container(container);
+}
+
+const char *agent_member_find_privilege(const struct agent_executor *executor, const char *user,
+                                        bool is_in_other, const Mesos__V1__CommandInfo *command,
+                                        const Mesos__V1__ContainerInfo *container)
+{
+    if (agent_lends_own_user(executor->framework->agent, user))
+        return "a container on an agent with --no-switch_user";
+    return find_privilege(executor, user, is_in_other, command, container);
 }
 
 const char *agent_executor_find_privilege(const struct agent_executor *executor, const char *user,
@@ -92,8 +101,7 @@ const char *agent_executor_find_privilege(const struct agent_executor *executor,
 {
     if (strcmp(user, "root") == 0)
         return NULL;
-    const char *found =
-        agent_member_find_privilege(executor, user, is_in_other, command, container);
+    const char *found = find_privilege(executor, user, is_in_other, command, container);
     if (found == NULL || agent_executor_is_docker(executor))
         return found;
     bool is_own_command = find_in_command(command, user, is_in_other) == NULL;

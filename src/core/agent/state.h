@@ -303,3 +303,10 @@ const char *agent_member_find_privilege(const struct agent_executor *executor, c
 // Whether a member commands that Unix user, who must then not have the cluster's keys. A person who
 // runs the agent herself does not count: she has its key anyway. `user` may be NULL.
 bool agent_is_members_user(const struct agent *agent, const char *user);
+// Whether work of that user would run as the agent's instead, who has the agent's key. A secure
+// cluster refuses that.
+bool agent_lends_own_user(const struct agent *agent, const char *user);
+// The user that the task asks for.
+const char *agent_task_user(const Mesos__V1__TaskInfo *task,
+                            const Mesos__V1__ExecutorInfo *executor,
+                            const Mesos__V1__FrameworkInfo *framework);

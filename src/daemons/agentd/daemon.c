@@ -23,6 +23,7 @@
 #include "container/image_use.h"
 #include "env/machine.h"
 #include "env/program.h"
+#include "net/locking.h"
 #include "replica/own_login.h"
 #include "wire/wire.h"
 
@@ -520,8 +521,8 @@ static int start_core(struct agent_daemon *d, struct error *err)
     options.switch_user = f->container.switch_user;
     // The lookup may wait for a directory server, so only an agent that needs the name makes it.
     bool lends_user = !options.switch_user || geteuid() != 0;
-    const struct passwd *own =
-        lends_user && acls_has_roster(api_router_acls(d->router)) ? getpwuid(geteuid()) : NULL;
+    bool has_roster = acls_has_roster(api_router_acls(d->router)) || locking_folder() != NULL;
+    const struct passwd *own = lends_user && has_roster ? getpwuid(geteuid()) : NULL;
     options.own_user = own != NULL ? arena_strdup(d->arena, own->pw_name) : NULL;
     options.enables_cfs = containerizer_caps_cpus(d->containerizer);
     options.limits_cpus = containerizer_isolates(d->containerizer, "cgroups/cpu");

@@ -36,6 +36,35 @@ void agent_locking_note(const struct agent_executor *e, const char *why)
         map_remove(&own.troubles, e->container_id);
 }
 
+// The user of one of these tasks that this agent would refuse after the lock, or NULL.
+static const char *find_refused_user(const struct agent_executor *e, const struct list *tasks)
+{
+    LIST_FOREACH (tasks, struct agent_task, link, task) {
+        const char *user = agent_task_user(task->info, e->info, e->framework->info);
+        if (agent_lends_own_user(e->framework->agent, user))
+            return user;
+    }
+    return NULL;
+}
+
+static void check_users(const struct agent *agent, struct buf *out)
+{
+    MAP_FOREACH (&agent->containers, entry) {
+        const struct agent_executor *e = entry->value;
+        const char *user = find_refused_user(e, &e->launched);
+        if (user == NULL)
+            user = find_refused_user(e, &e->queued);
+        if (user == NULL)
+            continue;
+        buf_printf(out,
+                   "With --no-switch_user it would refuse further tasks of the user '%s', like "
+                   "that of the executor '%s' of the framework %s. Restart it without that flag, "
+                   "or give those tasks the agent's user\n",
+                   user, e->id, e->framework->id);
+        return;
+    }
+}
+
 static void put_obstacles(void *ctx, struct buf *out)
 {
     const struct agent_daemon *d = ctx;
@@ -53,6 +82,7 @@ static void put_obstacles(void *ctx, struct buf *out)
     }
     if (count > NAMED_MAX)
         buf_printf(out, "So would %zu more\n", count - NAMED_MAX);
+    check_users(d->agent, out);
 }
 
 static bool leave(void *ctx)

@@ -47,7 +47,36 @@ static void test_no_member_gets_the_agents_user(void **state)
     assert_false(launches_as(f, "ann"));
     assert_false(launches_as(f, "build")); // of the login `ci`
     assert_non_null(strstr(f_last_status(f)->message, "--no-switch_user"));
+    assert_true(launches_as(f, "root"));
+}
+
+// Her account may have had that user a moment ago, or the roster may lag.
+static void test_no_other_users_task_gets_the_agents_user(void **state)
+{
+    struct fixture *f = *state;
+    restart_secure(f, "root");
+    assert_false(launches_as(f, "web"));
+    assert_true(launches_as(f, "root"));
+    assert_true(launches_as(f, ""));
+    f->acls = NULL; // an open cluster
+    assert_int_equal(f_restart(f, &(struct agent_recovery){0}, NULL), 0);
+    agent_recovery_start(f->agent, f->now);
+    f_register(f);
     assert_true(launches_as(f, "web"));
+}
+
+// Her task may be older than the flag.
+static void test_nor_does_a_members_session(void **state)
+{
+    struct fixture *f = *state;
+    restart_secure(f, NULL);
+    f_run_custom(f, "own", "e");
+    assert_null(agent_member_find_privilege(f_executor(f, "e"), "ann", false, NULL, NULL));
+    f->agent->options.switch_user = false;
+    assert_non_null(agent_member_find_privilege(f_executor(f, "e"), "ann", false, NULL, NULL));
+    assert_null(agent_executor_find_privilege(f_executor(f, "e"), "ann", false, NULL, NULL));
+    f->agent->options.own_user = "ann";
+    assert_null(agent_member_find_privilege(f_executor(f, "e"), "ann", false, NULL, NULL));
 }
 
 static void test_a_person_may_run_her_own_agent(void **state)
@@ -66,14 +95,15 @@ static void test_the_master_names_members_that_the_roster_lacks(void **state)
     assert_true(agent_is_members_user(f->agent, "bob")); // for the check of the keys' owner
     assert_false(launches_with(f, "eve", ",'members':[{'user':'eve','is_login':true}]"));
     assert_true(launches_with(f, "eve", ",'members':[{'user':'eve'}]"));
-    assert_true(launches_as(f, "bob")); // he is no member any more
+    assert_false(launches_as(f, "bob"));
+    assert_false(agent_is_members_user(f->agent, "bob"));
     size_t count = f->launched_count;
     f_receive(f,
               "{'type':'RUN_TASK_GROUP','run_task_group':{'framework_info':{'user':'root','name':"
               "'n','id':{'value':'F'}},'executor_info':{'type':'DEFAULT','executor_id':{'value':"
               "'pod'}},'launch_executor':true,'task_group':{'tasks':[{'name':'n','task_id':{"
-              "'value':'t'},'agent_id':{'value':'S1'},'command':{'value':'a','user':'bob'}}]},"
-              "'members':[{'user':'bob'}]}}");
+              "'value':'t'},'agent_id':{'value':'S1'},'command':{'value':'a','user':'eve'}}]},"
+              "'members':[{'user':'eve','is_login':true}]}}");
     assert_int_equal(f->launched_count, count);
 }
 
@@ -155,6 +185,8 @@ int main(void)
         "{\"name\":\"ci\",\"role\":\"member\",\"user\":\"build\",\"secret_hash\":\"x\"}]}";
     const struct CMUnitTest tests[] = {
         TEST(test_no_member_gets_the_agents_user),
+        TEST(test_no_other_users_task_gets_the_agents_user),
+        TEST(test_nor_does_a_members_session),
         TEST(test_a_person_may_run_her_own_agent),
         TEST(test_an_executor_speaks_only_of_its_tasks),
         TEST(test_what_an_executor_may_launch),
