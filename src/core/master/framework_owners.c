@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "auth/privileges.h"
+#include "base/uuid.h"
 #include "master/internal.h"
 
 #define LIVING_AGENTS_NS (30 * NS_PER_S) // they are back at a new leader within this time
@@ -118,14 +119,29 @@ static int check_agents_are_back(const struct master *m, const struct framework 
                      m->recovered.count, id);
 }
 
-// An unknown id is nearly always a new one, and a dead machine is awaited for long. But in a
-// cluster that was open, it may well be hers of before.
-static int check_id_is_new(const struct master *m, const char *id, struct error *err)
+// A master makes ids of its UUID, a dash and a number.
+static bool looks_made_by_master(const char *id)
+{
+    enum { DASH = UUID_TEXT_SIZE - 1 };
+    char text[UUID_TEXT_SIZE] = "";
+    struct uuid uuid;
+    uint64_t number;
+    if (strlen(id) <= DASH || id[DASH] != '-')
+        return false;
+    memcpy(text, id, DASH);
+    return uuid_parse(text, &uuid) && text_parse_u64(id + DASH + 1, &number, NULL) == 0;
+}
+
+// An unknown id is nearly always a new one, and a dead machine is awaited for long. But it may be
+// hers from her time as an admin, or from when the cluster was open.
+static int check_id_is_new(const struct master *m, const char *id, struct instant now,
+                           struct error *err)
 {
     if (m->recovered.count == 0)
         return 0;
-    bool was_open = roster_message(acls_roster(m->options.acls))->was_open;
-    if (!was_open && m->now.mono - m->recovered_at >= LIVING_AGENTS_NS)
+    bool may_be_old =
+        roster_message(acls_roster(m->options.acls))->was_open || looks_made_by_master(id);
+    if (!may_be_old && now.mono - m->recovered_at >= LIVING_AGENTS_NS)
         return 0;
     return error_set(err, -EAGAIN,
                      "The master waits for %zu agents, which may know a framework %s. Try again, "
@@ -134,7 +150,7 @@ static int check_id_is_new(const struct master *m, const char *id, struct error 
 }
 
 int master_complete_framework_id(const struct master *m, const char *principal, struct arena *arena,
-                                 Mesos__V1__FrameworkID *id, struct error *err)
+                                 Mesos__V1__FrameworkID *id, struct instant now, struct error *err)
 {
     struct standing standing = acls_find_standing(m->options.acls, principal);
     if (standing.rank != RANK_MEMBER || id == NULL || id->value[0] == '\0')
@@ -152,7 +168,7 @@ int master_complete_framework_id(const struct master *m, const char *principal, 
         return check_agents_are_back(m, given, id->value, err);
     if (completed == NULL && (given != NULL || master_framework_is_removed(m, id->value)))
         return 0; // she will be refused
-    if (completed == NULL && check_id_is_new(m, id->value, err) < 0)
+    if (completed == NULL && check_id_is_new(m, id->value, now, err) < 0)
         return -EAGAIN;
     id->value = own;
     return 0;

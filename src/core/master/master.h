@@ -226,7 +226,7 @@ void master_subscriber_cut(struct master *m, struct master_subscriber *subscribe
 // Turns a framework id that a member has invented into one of hers, always the same. Other ids
 // stay. Returns -EAGAIN while agents may yet report whose the id is.
 int master_complete_framework_id(const struct master *m, const char *principal, struct arena *arena,
-                                 Mesos__V1__FrameworkID *id, struct error *err);
+                                 Mesos__V1__FrameworkID *id, struct instant now, struct error *err);
 // Whether an admin who subscribes replaces the framework's principal and user. She does if these
 // may be only an agent's word, or if its member may not have it any more.
 bool master_framework_is_unsettled(const struct framework *f);

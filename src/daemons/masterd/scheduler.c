@@ -242,8 +242,8 @@ static bool complete_ids(const struct master_server *server, struct http_request
     Mesos__V1__FrameworkID *ids[] = {call->framework_id, info != NULL ? info->id : NULL};
     for (size_t i = 0; i < ARRAY_COUNT(ids); i++) {
         struct error err;
-        if (master_complete_framework_id(server->core, who->name, http_arena(r), ids[i], &err) <
-            0) {
+        if (master_complete_framework_id(server->core, who->name, http_arena(r), ids[i],
+                                         env_now(server->env), &err) < 0) {
             http_respond_text(r, 503, "%s", err.text);
             return false;
         }

@@ -268,7 +268,7 @@ static const char *complete(struct scene *c, const char *principal, const char *
 {
     Mesos__V1__FrameworkID id = MESOS__V1__FRAMEWORK_ID__INIT;
     id.value = arena_strdup(c->w.arena, text);
-    int r = master_complete_framework_id(c->w.master, principal, c->w.arena, &id, NULL);
+    int r = master_complete_framework_id(c->w.master, principal, c->w.arena, &id, c->w.now, NULL);
     return r < 0 ? "wait" : id.value;
 }
 
@@ -289,6 +289,8 @@ static void test_invented_ids_become_hers(void **state)
     assert_string_equal(complete(c, "ann", "M-0000.bob"), "M-0000_bob.ann");
 }
 
+#define A_UUID "0b5c3a1e-7d42-4f6a-9c1d-2e8f5a6b7c90"
+
 static void test_a_dead_machine_delays_a_new_id_only_briefly(void **state)
 {
     struct scene *c = *state;
@@ -296,8 +298,11 @@ static void test_a_dead_machine_delays_a_new_id_only_briefly(void **state)
     join(c, &c->e[0], "agent:a1", 1, "M-S0", report(c, "ann"));
     world_pass(&c->w, 25);
     assert_string_equal(complete(c, "ann", "own"), "wait");
-    world_pass(&c->w, 10);
+    c->w.now.mono += 10 * NS_PER_S; // nothing else has entered the master meanwhile
     assert_string_equal(complete(c, "ann", "own"), "own.ann");
+    assert_string_equal(complete(c, "ann", "tutorial-" A_UUID), "tutorial-" A_UUID ".ann");
+    assert_string_equal(complete(c, "ann", A_UUID), A_UUID ".ann");
+    assert_string_equal(complete(c, "ann", A_UUID "-0007"), "wait"); // of her time as an admin
     assert_string_equal(complete(c, "ann", "M-0007"), "wait");
     set_roster(c, arena_printf(c->w.arena, "{\"was_open\":true,%s", &ROSTER("member")[1]));
     assert_string_equal(complete(c, "ann", "own"), "wait");
