@@ -23,4 +23,8 @@ test('marathon-task',
   executable('test_marathon_task', 'test_task.c', link_whole: marathon_world, c_args: '-DTASKS="' + meson.current_source_dir() / 'tasks.json' + '"',
     dependencies: [marathon_dep, cmocka_dep]),
   suite: 'unit')
+test('marathon-rights',
+  executable('test_marathon_rights', 'test_rights.c', link_whole: marathon_world,
+    c_args: '-DCORE="' + meson.project_source_root() / 'src/core/marathon' + '"', dependencies: [marathon_dep, cmocka_dep]),
+  suite: 'unit', timeout: 120)
 test('marathon-cron', executable('test_marathon_cron', 'test_cron.c', dependencies: [marathon_dep, cmocka_dep]), suite: 'unit')

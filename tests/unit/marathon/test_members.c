@@ -1,99 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What members and viewers of a secure cluster may do (docs/people.md). All of bob's and the
-// admins' secrets contain the word HUSH.
+// What members and viewers of a secure cluster may do (docs/people.md). test_rights.c has the
+// table of all requests.
 
-#include "auth/roster.h"
-#include "run_stories.h"
-
-static struct roster *roster;
-static const char *old_version; // of /bobs/web
-
-static void set_roster(struct world *w, const char *anns_role)
-{
-    static unsigned version;
-    struct roster *parsed;
-    const char *text = requote(
-        w,
-        FORMAT(
-            w,
-            "{'version':%u,'authorities':['x'],'masters':[{'name':'m','key':'k','address':'m:1'}],"
-            "'accounts':[{'name':'ann','role':'%s'},{'name':'bob','role':"
-            "'member'},{'name':'zoe','role':'admin'},{'name':'eve','role':'viewer','user':"
-            "'bob'},{'name':'ci','role':'member','user':'ann'}]}",
-            ++version, anns_role));
-    assert_int_equal(roster_parse(text, strlen(text), &parsed, NULL), 0);
-    if (roster != NULL)
-        roster_replace(roster, parsed);
-    else
-        roster = parsed;
-}
-
-static void as(struct world *w, const char *login, const char *method, const char *path,
-               const char *body, int status, const char *words)
-{
-    w->login = login;
-    expect_answer(w, method, path, body, status, words);
-}
-
-static void open_cluster(struct world *w, void **state)
-{
-    open_world(w, 4, state);
-    set_roster(w, "member");
-    w->options.roster = roster;
-    world_crash(w);
-}
-
-static void close_cluster(struct world *w)
-{
-    world_close(w);
-    roster = roster_free(roster);
-}
-
-static void fail_task(struct world *w, struct world_task *task)
-{
-    task->message = "HUSH";
-    world_end_task(w, task, TASK(FAILED));
-}
-
-#define SECRETS "'cmd':'HUSH','cpus':0.1,'env':{'HUSH':'HUSH'}"
-#define LABELS "'labels':{'id':'HUSH','HUSH':'x'}"
-
-// Each kind of work, with a failure, an old version and an unfinished deployment.
-static void add_others_work(struct world *w)
-{
-    as(w, "bob", "POST", "/v1/jobs",
-       "{'id':'bobs','description':'HUSH'," LABELS ",'run':{" SECRETS "}}", 201, "");
-    as(w, "bob", "POST", "/v1/jobs/bobs/schedules", "{'id':'s','cron':'0 0 1 1 *'}", 201, "");
-    as(w, "bob", "POST", "/v1/jobs/bobs/runs", "", 201, "");
-    world_turn(w, 5);
-    fail_task(w, &w->tasks[0]);
-    as(w, "bob", "POST", "/v1/runs",
-       "{'array':'0-1','workDir':'/HUSH','stdout':'HUSH','script':'HUSH','run':{'args':['HUSH']},"
-       "'labels':{'slurm.command':'HUSH','slurm.partition':'gpu'}}",
-       201, "");
-    world_turn(w, 5);
-    fail_task(w, &w->tasks[1]);
-    as(w, "bob", "POST", "/v1/jobs/bobs/runs", "", 201, "");
-    as(w, "bob", "POST", "/v2/apps",
-       "{'id':'/bobs/web','HUSHED':1,'instances':2," SECRETS "," LABELS ",'fetch':[{'uri':'http://"
-       "HUSH'}],'healthChecks':[{'path':'/"
-       "HUSH','intervalSeconds':1}],'portDefinitions':[{'name':'http-api'," LABELS "}]}",
-       201, "");
-    old_version = json_tree_text(w->json, "version");
-    as(w, "zoe", "POST", "/v2/pods",
-       "{'id':'/pod','user':'ann'," LABELS ",'environment':{'A':'HUSH'},'containers':[{'name':'c',"
-       "'resources':{'cpus':0.1},'exec':{'command':{'shell':'HUSH'}}}]}",
-       201, "");
-    as(w, "zoe", "POST", "/v2/apps", "{'id':'/prod/db','args':['HUSH'],'cpus':100}", 201, "");
-    world_pass(w, 5);
-    fail_task(w, world_task(w, "/bobs/web", 0));
-    w->probe_status = 503;
-    w->probe_body = "HUSH";
-    as(w, "bob", "PUT", "/v2/apps/bobs/web?force=true",
-       "{'readinessChecks':[{'preserveLastResponse':true}]}", 200, "");
-    world_pass(w, 3);
-}
+#include "member_stories.h"
 
 // ---- reading ----
 
@@ -176,15 +86,6 @@ static void test_outlines_of_events(void **state)
 }
 
 // ---- changing ----
-
-static const char *show_state(struct world *w)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    world_store(w);
-    MAP_FOREACH (&w->stored, entry)
-        buf_printf(&text, "%s=%s\n", entry->key, (const char *)entry->value);
-    return arena_strdup(w->arena, text.data);
-}
 
 static void test_others_work_stays(void **state)
 {
@@ -510,6 +411,42 @@ static void test_nothing_starts_for_a_removed_member(void **state)
     close_cluster(&w);
 }
 
+static void test_nothing_starts_as_a_logins_former_user(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "ci", "POST", "/v2/apps", "{'id':'/a','cmd':'x'}", 201, "");
+    as(&w, "ci", "POST", "/v1/runs", "{'run':{'cmd':'x'}}", 201, "");
+    as(&w, "ci", "POST", "/v1/jobs", "{'id':'j','run':{'cmd':'x'}}", 201, "");
+    set_accounts(&w, "member", "other");
+    world_pass(&w, 5);
+    assert_int_equal(w.task_count, 0);
+    as(&w, "zoe", "GET", "/v2/apps/a", "", 200, "has another user");
+    as(&w, "zoe", "POST", "/v1/jobs/j/runs", "", 403, "has another user");
+    expect_at(&w, "/v1/runs/1?embed=elements", "{'elements':[{'reason':'InvalidAccount'}]}");
+    set_accounts(&w, "member", "ann");
+    world_pass(&w, 5);
+    assert_int_equal(w.task_count, 2);
+    close_cluster(&w);
+}
+
+static void test_no_run_keeps_a_password(void **state)
+{
+    static const char run[] =
+        "{'run':{'cmd':'x','env':{'MARATHON_HTTP_CREDENTIALS':'%s','Z':'z'}}}";
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "ci", "POST", "/v1/runs", FORMAT(&w, run, "ci:HUSH"), 201, "");
+    assert_non_null(w.answer.warning);
+    as(&w, "zoe", "POST", "/v1/runs", FORMAT(&w, run, "zoe:HUSH"), 201, "");
+    as(&w, "ci", "POST", "/v1/runs", FORMAT(&w, run, "file:///login"), 201, "");
+    assert_null(strstr(show_state(&w), "HUSH"));
+    assert_non_null(strstr(show_state(&w), "file:///login"));
+    world_pass(&w, 1);
+    assert_string_equal(world_variable(&w.tasks[0], "Z"), "z");
+    close_cluster(&w);
+}
+
 static void test_a_login_travels_as_a_secret(void **state)
 {
     struct world w;
@@ -541,6 +478,8 @@ int main(void)
         cmocka_unit_test(test_what_she_starts_again_is_hers),
         cmocka_unit_test(test_only_a_change_makes_an_admins_app_hers),
         cmocka_unit_test(test_ids_and_names),
+        cmocka_unit_test(test_nothing_starts_as_a_logins_former_user),
+        cmocka_unit_test(test_no_run_keeps_a_password),
         cmocka_unit_test(test_a_login_travels_as_a_secret),
         TWICE(test_nothing_starts_for_a_removed_member),
     };

@@ -23,7 +23,7 @@ bool app_is_barred(const struct app *app)
 {
     const struct marathon *m = app->marathon;
     return m->options.roster != NULL &&
-           account_is_barred(m, definition_maker(app->current.definition));
+           account_is_barred(m, definition_maker(app->current.definition), app_user(app));
 }
 
 void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***labels,

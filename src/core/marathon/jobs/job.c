@@ -122,7 +122,8 @@ bool job_is_barred(const struct job *job)
 {
     const Marathon__Job *own = job->definition;
     return account_is_barred(job->marathon,
-                             definition_find_text(own->labels, own->n_labels, MAKER_LABEL));
+                             definition_find_text(own->labels, own->n_labels, MAKER_LABEL),
+                             job_user(job));
 }
 
 // ---- schedules ----

@@ -114,11 +114,11 @@ bool job_may_start(struct rest_call *c, const struct job *job)
 {
     if (!job_is_barred(job))
         return check_member(c, job->definition);
-    marathon_answer_error(
-        c->answer, 403,
-        "The maker of '%s' is no member any more. An admin can delete the job, or "
-        "define it without the label " MAKER_LABEL,
-        job->id);
+    marathon_answer_error(c->answer, 403,
+                          "The maker of '%s' is no member any more, or has another user. An admin "
+                          "can delete the job, or "
+                          "define it without the label " MAKER_LABEL,
+                          job->id);
     return false;
 }
 

@@ -117,6 +117,24 @@ static const char *choose_user(struct rest_call *c, Marathon__Submission *given)
     return user;
 }
 
+// Commands pass all their variables on. In a secure cluster a run needs no password.
+static void drop_password(struct rest_call *c, Marathon__Run *work)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < work->n_env; i++) {
+        const char *text = work->env[i]->value->text;
+        bool is_password = text != NULL && !text_starts_with(text, "file://");
+        if (is_password && strcmp(work->env[i]->key, RUN_LOGIN_VARIABLE) == 0)
+            rest_warn(
+                c,
+                "The run does not get " RUN_LOGIN_VARIABLE
+                ": a secure cluster stores no password with it. It can get a path, as file://PATH");
+        else
+            work->env[kept++] = work->env[i];
+    }
+    work->n_env = kept;
+}
+
 // Returns false after it has answered 429.
 static bool has_room(struct rest_call *c, size_t elements)
 {
@@ -152,6 +170,8 @@ static void submit(struct rest_call *c)
     const char *user = rest_refuse(c, &p) ? NULL : choose_user(c, given);
     if (user == NULL)
         return;
+    if (m->options.roster != NULL)
+        drop_password(c, given->run);
     AUTO_FREE char *text = run_store(m, given, user, c->request->login);
     struct run *run =
         run_new(m, m->runs->last_number + 1, text, strlen(text), doc_parse(c->arena, text));

@@ -21,6 +21,8 @@
 #include "marathon/runs/indices.h"
 #include "marathon/runs/runs.h"
 
+#define RUN_LOGIN_VARIABLE "MARATHON_HTTP_CREDENTIALS"
+
 #define RUN_TASK_PREFIX "Run." // no app and no job can have such an instance
 
 enum { PAGE_ELEMENTS = 64 };

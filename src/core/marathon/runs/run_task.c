@@ -90,7 +90,7 @@ static void hide_logins(struct making *t)
     WIRE_FOREACH (t->command->environment, variables, one) {
         if (one->value == NULL || count == HIDDEN_MAX)
             continue;
-        if (strcmp(one->name, "MARATHON_HTTP_CREDENTIALS") != 0 &&
+        if (strcmp(one->name, RUN_LOGIN_VARIABLE) != 0 &&
             !text_starts_with(one->name, "MESOS_SLURM_ORDER_"))
             continue;
         char *text = TAKE_PTR(one->value);

@@ -169,6 +169,11 @@ uint32_t run_ready_after(const struct run *run, uint32_t position)
     return word != 0 ? at * 64 + (uint32_t)__builtin_ctzll(word) : UINT32_MAX;
 }
 
+static bool is_barred(const struct run *run)
+{
+    return account_is_barred(run->marathon, run->owner, run->user);
+}
+
 void run_review(struct run *run)
 {
     run->verdict = judge_run(run);
@@ -178,7 +183,7 @@ void run_review(struct run *run)
             give_up(run, at);
     bool is_ready = run->verdict == VERDICT_TRUE && run->ready_count > 0 &&
                     run_running(run) < run->max_running && !timer_is_set(&run->pause_timer);
-    run_set_queued(run, is_ready && !account_is_barred(run->marathon, run->owner));
+    run_set_queued(run, is_ready && !is_barred(run));
     if (!run->in_queue.is_in)
         run->stuck_since = 0;
     if (run->outline == outline_run(run))
@@ -192,7 +197,7 @@ void runs_review_owners(struct marathon *m)
 {
     TREE_FOREACH (&m->runs->active, node) {
         struct run *run = CONTAINER_OF(node, struct run, in_active);
-        if (run->ready_count > 0 && run->in_queue.is_in == account_is_barred(m, run->owner))
+        if (run->ready_count > 0 && run->in_queue.is_in == is_barred(run))
             run_touch(run);
     }
 }
@@ -203,7 +208,7 @@ const char *run_reason(const struct run *run, uint32_t position)
     enum verdict own = judge_element(run, position);
     if (e->flags & ELEMENT_IS_HELD)
         return "Held";
-    if (account_is_barred(run->marathon, run->owner))
+    if (is_barred(run))
         return "InvalidAccount";
     if (own == VERDICT_NEVER || run->verdict == VERDICT_NEVER)
         return "DependencyNeverSatisfied";

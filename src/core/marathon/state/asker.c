@@ -54,10 +54,12 @@ void asker_trim(struct rest_call *c, const char *user, size_t start)
         outline_cut(body, start + (body->data[start] == ','));
 }
 
-bool account_is_barred(const struct marathon *m, const char *principal)
+bool account_is_barred(const struct marathon *m, const char *principal, const char *user)
 {
     struct standing standing = roster_find_standing(m->options.roster, principal);
     if (standing.user == NULL) // a machine, or a login of a file
         return false;
-    return standing.rank != RANK_MEMBER && standing.rank != RANK_ADMIN;
+    if (standing.rank == RANK_MEMBER) // a named login can get another user
+        return !text_is_equal(standing.user, user);
+    return standing.rank != RANK_ADMIN;
 }

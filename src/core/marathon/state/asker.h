@@ -25,5 +25,6 @@ void asker_trim(struct rest_call *c, const char *user, size_t start);
         asker_trim((c), (user), start_);                                                           \
     } while (false)
 
-// Returns whether the principal, which may be NULL, is an account that may start no work any more.
-bool account_is_barred(const struct marathon *m, const char *principal);
+// Returns whether the principal, which may be NULL, is an account that may start no work of that
+// user any more.
+bool account_is_barred(const struct marathon *m, const char *principal, const char *user);

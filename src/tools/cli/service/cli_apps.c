@@ -15,6 +15,7 @@
 #include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
 #include "net/membership_client.h"
+#include "net/tls.h"
 
 enum { PORT_DEFAULT = 8080, PORT_HTTPS = 8443 };
 
@@ -167,8 +168,16 @@ bool cli_app_withholds(struct cli *cli, const char *pair)
         return false;
     if (text_starts_with(pair, CLI_SERVICE_VARIABLE "=file://"))
         return false;
-    (void)cli_app_service(cli, &address, &ignored); // which finds the membership
-    return membership_is_used();
+    int r = cli_app_service(cli, &address, &ignored); // which finds the membership
+    if (membership_is_used())
+        return true;
+    const struct tls_settings *tls = tls_client_settings();
+    if (!address->is_tls && (tls == NULL || !tls->enabled))
+        return false; // a secure service takes only TLS
+    struct json_tree *info;
+    if (r != 0 || cli_app_ask(cli, "GET", "/v2/info", NULL, &info, &ignored) != 0)
+        return true;
+    return json_tree_is_true(info, "secure");
 }
 
 int cli_app_ask(struct cli *cli, const char *method, const char *target, const char *body,
