@@ -27,7 +27,7 @@ WATCHERS = OWNER | {"viewer"}
 ROOT = {"root"}
 
 # What a command says when it fails for lack of rights.
-REFUSED = "may not|may only|viewer|belongs to|denied|vouch|no user|no pass|refuse|There is no task"
+REFUSED = "may not|may only|only an admin|a viewer|belongs to|vouch|is no user|gets no pass|refuses /flags|There is no task"
 
 
 def rows(who, names, prefix=""):
@@ -97,10 +97,15 @@ AGENT = {
                    "REMOVE_RESOURCE_PROVIDER_CONFIG MARK_RESOURCE_PROVIDER_GONE"),
     # Only bob's executor may make the calls in its name. A heartbeat has no effect.
     **rows(set(), "SUBSCRIBE UPDATE MESSAGE", "/api/v1/executor "),
-    "/api/v1/executor HEARTBEAT": None,
-    # Not asked here: they pass the same check of the caller (executor_caller_check).
-    **rows(None, "RegisterExecutorMessage ReregisterExecutorMessage StatusUpdateMessage ExecutorToFrameworkMessage", "/mesos.internal."),
+    "/api/v1/executor HEARTBEAT": ALL,
+    **rows(set(), "RegisterExecutorMessage ReregisterExecutorMessage StatusUpdateMessage ExecutorToFrameworkMessage", "/mesos.internal."),
 }
+
+# What a lock in place adds, as test_locking.py tries it. At the locksmith, /meseta/lock gives the authority's key.
+WHILE_WAITING = {"/meseta/locking": ALL}
+AFTER_LOCK = {"/meseta/lock": ADMIN}
+LOCKSMITH = {**AFTER_LOCK, **{name: who for name, who in MASTER.items()
+                              if isinstance(name, str) and name.startswith("/meseta/") and name not in ("/meseta/link", "/meseta/leader")}}
 
 POSTED = {"/meseta/join": {}, "/meseta/logout": {}, "/meseta/renew": {}, "/meseta/authority/replace": {"certificate": "none"},
           "/meseta/pass": {"user": "bob", "request": "none"}}
@@ -144,3 +149,14 @@ COMMANDS = {
     "task kill": (OWNER, "TASK --yes"), "framework teardown": (ADMIN, "FRAMEWORK --yes"),
     "agent drain": (ADMIN, "AGENT --now"), "agent gone": (ADMIN, "AGENT --yes"),
 }
+
+# The other programs that ask a daemon, in the same form. ROOTS_TASK asks for the user root.
+PROGRAMS = {
+    "mesos-execute": (MEMBERS, "--name=executed --command=true"),
+    "mesos-execute --checkpoint": (ADMIN, "ROOTS_TASK"),
+    "mesos-mpirun": (MEMBERS, "-n 1 --cpus=0.1 --mem=32MB --mpi=mpich /bin/true"),
+    "mesos-resolve": (ALL, "MASTERS"),
+}
+# The daemons, what they start, and the programs of the other tables.
+NO_CLIENTS = ("master agent marathon door local containerizer executor default-executor docker-executor fetcher gpus http-check image "
+              "logrotate-logger network tcp-connect slurm-node slurm")

@@ -2,6 +2,7 @@
 """A running cluster is locked in place, by hand. tests/machines/test_locking_page.py does it with systemd."""
 
 import base64
+import concurrent.futures
 import json
 import os
 import signal
@@ -12,11 +13,13 @@ import pytest
 
 import harness
 import pods
+import ranks_table
 import released
+import rights
 import zookeeper
 from bridged import HERE, PymesosScheduler
 from group import CALM, Masters, Services
-from harness import BIN, find_port, is_running, make_task, wait_for
+from harness import BIN, find_port, find_token, is_running, make_task, wait_for
 from marathon_service import Marathon
 from secure import UIDS, Machine
 from test_group_life import read_pid
@@ -47,6 +50,7 @@ class Operator:
     def __init__(self, secure, environment=None):
         self.secure, self.environment = secure, environment or {}
         self.locksmith_port = find_port()
+        self.locksmith = types.SimpleNamespace(address="127.0.0.1:%d" % self.locksmith_port)
 
     def run(self, *words, machine=None):
         done = self.secure.run("admin", "mesos", *words, machine=machine, environment=self.environment, timeout=120)
@@ -63,8 +67,7 @@ class Operator:
         return text
 
     def ask_locksmith(self, what, body):
-        locksmith = types.SimpleNamespace(address="127.0.0.1:%d" % self.locksmith_port)
-        return self.secure.request("admin", "POST", "/meseta/" + what, body, to=locksmith)
+        return self.secure.request("admin", "POST", "/meseta/" + what, body, to=self.locksmith)
 
     def token(self, kind):
         return self.do("cluster", "token", kind).split()[0]
@@ -131,6 +134,32 @@ def check_closed(secure, *daemons):
         assert secure.request("stranger", "GET", path, to=daemon).status == 401
         # An agent takes plain connections of its own machine, for executors.
         assert secure.request_plainly(UIDS["eve"], daemon.address, "GET", path).status in (401, 426)
+
+
+def list_new_routes(daemon, process):
+    """Those that ranks_table.py lacks for a cluster that was secure from its start."""
+    known = ranks_table.MASTER if process == "master" else ranks_table.AGENT
+    return rights.list_names(types.SimpleNamespace(daemon=lambda _: daemon), process) - set(known)
+
+
+def check_rights(secure, daemon, table, token, posted=None):
+    """Tries the rows as each rank, with a task's token, and with a login of the masters' file."""
+    askers = {"admin": ("ada", None), "member": ("ann", None), "viewer": ("vic", None), "agent": ("agent", None),
+              "task": ("stranger", "Bearer " + token), "stranger": ("stranger", None), "file": ("stranger", "ops:o")}
+    posted = {**ranks_table.POSTED, **(posted or {})}
+
+    def is_right(name, asker):
+        who, login = askers[asker]
+        answer = secure.request(who, "POST" if name in posted else "GET", name, posted.get(name), to=daemon, login=login)
+        return answer.status < 500 and (answer.status in (401, 403)) != (asker in table[name] or table[name] == ranks_table.ALL)
+
+    # A wrong login is answered after a second.
+    asks = [(name, asker) for name in table for asker in askers]
+    wrong = [ask for ask in asks if askers[ask[1]][1] is None and not is_right(*ask)]
+    slow = [ask for ask in asks if askers[ask[1]][1] is not None]
+    with concurrent.futures.ThreadPoolExecutor(len(slow)) as pool:
+        wrong += [ask for ask, right in zip(slow, pool.map(lambda ask: is_right(*ask), slow), strict=True) if not right]
+    assert not wrong
 
 
 def list_agents(ask):
@@ -270,9 +299,19 @@ def test_logins_rules_and_tls_of_before(cluster, secure, certificates, speak_tls
     operator.wait_obstacle("the reservation of 'agent:m1' for the role 'prod'")
     allow_agents({"type": "ANY"}, ["agent:m1"])
     master.send_signal(signal.SIGHUP)
+    operator.do("user", "add", "ada", "--role=admin")
+    operator.do("user", "add", "vic", "--role=viewer")
     operator.wait_ready()
+    token = find_token(service.get("/v2/apps/web/tasks")["tasks"][0]["id"])
+    assert list_new_routes(master, "master") == list_new_routes(agent, "agent") == set(ranks_table.WHILE_WAITING)
+    for daemon in master, agent, service:
+        check_rights(secure, daemon, ranks_table.WHILE_WAITING, token)
+    check_rights(secure, operator.locksmith, ranks_table.LOCKSMITH, token)
 
     text = operator.lock()
+    assert list_new_routes(master, "master") == set(ranks_table.AFTER_LOCK) and not list_new_routes(agent, "agent")
+    for posted in {}, {"/meseta/lock": {}}:
+        check_rights(secure, master, ranks_table.AFTER_LOCK, token, posted)
     assert "have not come back" not in text and "still log in as 'ops'" in text
     assert "running" in operator.do("task", "list") and "admin" in operator.fail("user", "add", "bob")
     os.remove(os.path.join(secure.home("admin"), ".mesos", "config.toml"))
@@ -304,7 +343,7 @@ def test_the_check_foresees_what_would_break(cluster, secure, certificates, spea
     hidden = {"view_frameworks": [{"principals": {"type": "ANY"}, "users": {"values": ["root"]}},
                                   {"principals": {"type": "ANY"}, "users": {"type": "NONE"}}]}
     master = cluster.start_master(environment=tls, registry="replicated_log", acls=json.dumps(hidden))
-    agent = cluster.start_agent(environment=tls, http_credentials=logins, **QUICK)
+    agent = cluster.start_agent(environment=tls, http_credentials=logins, switch_user=False, **QUICK)
     service = Marathon(cluster, master, http_credentials="ann:x", failover_timeout=599, http_tls="optional").start(tls)
     service.environment = tls
     operator = Operator(secure, certificates.client())
@@ -322,12 +361,14 @@ def test_the_check_foresees_what_would_break(cluster, secure, certificates, spea
     launch(cluster.scheduler(master, checkpoint=True), make_task(data=encode(json.dumps({"evidence": cluster.directory})), executor={
         "executor_id": {"value": "wary"},
         "command": {"value": "exec %s %s/surviving_executor.py tls" % (sys.executable, HERE), "environment": {"variables": own}}}))
+    assert "--no-switch_user" not in ask(agent)
+    launch(cluster.schedulers[-1], make_task({"value": "sleep 600", "user": "web"}, task_id="webs"))
     said += operator.fail("cluster", "lock", "--check")
     restart(master, advertise_port=find_port())
     said += "The master: " + ask(master)
     expected = ["The stray: It would become the member " + service.address, "The master: It would become the member " + master.address,
                 service.address + ": 'ann' is an account", "): 'ann' is an account", "--failover_timeout of 600",
-                stray_id + " (disconnected)", "The executor 'wary'"]
+                stray_id + " (disconnected)", "The executor 'wary'", "refuse further tasks of the user 'web'"]
     assert [text for text in expected if text not in said] == [], said
     assert said.count("would become") == 2
 

@@ -273,6 +273,33 @@ def test_no_member_runs_as_the_owner_of_the_keys(world):
     agent.stop()
 
 
+def test_a_framework_with_a_named_login(world):
+    secure = world.secure
+    login = "spark:" + secure.mesos("admin", "logins", "add", "spark", "--user=bob", "-q").strip()
+
+    def find():
+        return next(one for one in world.master.state()["frameworks"] if one["id"] == scheduler.framework_id)
+
+    with secure.acting_as("stranger"):
+        world.frameworks["spark"] = scheduler = secure.cluster.scheduler(world.master, login=login, user="bob")
+        world.launch("spark", make_task("id -un; exec sleep 1000", task_id="sparks"),
+                     make_task({"value": "true", "user": "ann"}, task_id="as-ann"))
+        assert "another user's account" in scheduler.wait_end("as-ann")["message"]
+        scheduler.wait_update("sparks", "TASK_RUNNING")
+        output = "/files/download?path=%s/stdout" % world.sandbox("spark", "sparks")
+        wait_for(lambda: "bob\n" in world.master.get("/agent/" + world.agent_id + output, login=login).text, what="its output")
+        wait_for(lambda: "only the named logins of viewers" in world.agent.get(output, login=login).text, what="the agent's refusal")
+    assert (find()["principal"], scheduler.framework_id[-4:]) == ("spark", ".bob")
+
+    secure.mesos("admin", "logins", "remove", "spark")
+    wait_for(lambda: not find()["connected"], what="the end of its stream")
+    again = {"type": "SUBSCRIBE", "framework_id": {"value": scheduler.framework_id},
+             "subscribe": {"framework_info": {**scheduler.framework, "id": {"value": scheduler.framework_id}}}}
+    assert secure.request("stranger", "POST", "/api/v1/scheduler", again, login=login).status == 401
+    assert [task["state"] for task in find()["tasks"]] == ["TASK_RUNNING"]
+    secure.mesos("admin", "framework", "teardown", scheduler.framework_id, "--yes")
+
+
 def test_a_change_of_her_account_ends_no_task(world):
     """Her framework has no failover timeout."""
     secure, scheduler = world.secure, world.frameworks["shown"]

@@ -7,15 +7,17 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 
 import pytest
 
+import old_wire
 import ranks_table
 import rights
 import rights_agent
 import rights_master
-from harness import ROOT, Response, Stream, find_port, login_headers, open_connection, run_cluster
+from harness import ROOT, Response, Stream, find_port, login_headers, make_task, open_connection, run_cluster
 from rights_world import call, get
 from secure import UIDS, run_secure
 from test_ranks import LABEL, SECRET, World
@@ -68,12 +70,34 @@ def call_as_framework(kind):
     return ask
 
 
+def name_executor(world, subscribes):
+    """One of bob's that has not subscribed yet, or one that has."""
+    return {"executor_id": {"value": "hidden-exec" if subscribes else "hidden-task"},
+            "framework_id": {"value": world.frameworks["hidden"].framework_id}}
+
+
 def call_as_executor(kind):
     """From a socket of ann's, since the agent believes a local process of root."""
     def ask(world, login, _):
-        body = {"type": kind, "executor_id": {"value": "hidden-exec"}, "framework_id": {"value": world.frameworks["hidden"].framework_id},
-                kind.lower(): rights_agent.ExecutorCall.CONTENT[kind]}
+        body = {"type": kind, **name_executor(world, kind == "SUBSCRIBE")}
+        if kind != "HEARTBEAT":
+            body[kind.lower()] = rights_agent.ExecutorCall.CONTENT[kind]
         return world.secure.request_plainly(UIDS["ann"], world.agent.address, "POST", "/api/v1/executor", body, login=login)
+    return ask
+
+
+def send_as_driver(path):
+    """The same for an executor on libmesos."""
+    def ask(world, login, _):
+        short = path.rpartition(".")[2]
+        content, agent_id = name_executor(world, "egister" in short), {"value": world.agent_id}
+        if short == "ExecutorToFrameworkMessage":
+            content.update(slave_id=agent_id, data="eA==")
+        elif short == "StatusUpdateMessage":
+            status = rights_agent.ExecutorCall.CONTENT["UPDATE"]["status"]
+            content = {"update": {**content, "slave_id": agent_id, "timestamp": 1, "uuid": status["uuid"], "status": status}}
+        return world.secure.request_plainly(UIDS["ann"], world.agent.address, "POST", "/slave(1)" + path, old_wire.encode(short, **content),
+                                            login=login, headers={"Libprocess-From": "executor(1)@" + world.master.address})
     return ask
 
 
@@ -96,6 +120,8 @@ def find_ask(row):
         return subscribe if kind == "SUBSCRIBE" else call_as_framework(kind)
     if path == "/api/v1/executor":
         return call_as_executor(kind)
+    if row.process == "agent" and path.startswith("/mesos.internal."):
+        return send_as_driver(path)
     if kind.startswith("LAUNCH_") and "launch_standalone_containers" not in row.rules:
         return launch_nested(kind)
     if row.name == "/dashboard/stream":
@@ -125,14 +151,62 @@ def is_refusal(answer, name):
     return answer.status in (401, 403) or "does not match principal" in answer.text
 
 
-# ---- the table ----
+# ---- programs ----
+
+# The Unix user and the machine.
+CALLERS = {"stranger": ("eve", "m1"), "task": ("ann", "a1"), "agent": ("admin", "a1"), "viewer": ("vic", "m1"), "member": ("ann", "m1"),
+           "owner": ("ann", "m1"), "admin": ("ada", "m1")}
+
+
+def run_command(secure, asker, words):
+    """Whether it succeeds, and what it prints. `mesos dashboard` succeeds when it has printed its link."""
+    who, machine = CALLERS[asker]
+    if words != ["mesos", "dashboard"]:
+        done = secure.run(who, *words, machine=secure[machine])
+        return done.returncode == 0, done.stdout + done.stderr
+    with secure.popen(who, *words, machine=secure[machine], stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+        printed = ""
+        while "http://" not in printed and (line := process.stdout.readline()):
+            printed += line
+        process.terminate()
+    return "http://" in printed, printed
+
+
+def check_commands(world, table, names):
+    wrong = []
+    for name, (allowed, words, *errors) in table.items():
+        for asker in CALLERS:
+            if asker == "owner" and "TASK" not in words.split() or asker == "agent" and allowed == ranks_table.ROOT:
+                continue
+            whose = "shown" if asker == "owner" else "hidden"
+            names.update(TASK=whose + "-task", FRAMEWORK=world.frameworks[whose].framework_id)
+            is_done, printed = run_command(world.secure, asker, name.split() + [names.get(word, word) for word in words.split()])
+            is_expected = any(re.search(error, printed) for error in errors)
+            if asker in allowed:
+                is_right = is_done or is_expected
+            else:
+                is_right = not is_done and (re.search(ranks_table.REFUSED, printed) if "admin" in allowed else is_expected)
+            if not is_right or asker != "admin" and (SECRET in printed or LABEL in printed):
+                wrong.append("%s, %s: %.600s" % (name, asker, printed))
+    assert not wrong, "\n".join(wrong)
+
+
+def test_every_other_program(world):
+    built = {path.stem.replace("_", "-") for path in pathlib.Path(ROOT, "src", "programs").glob("mesos_*.c")}
+    assert built == {name.split()[0] for name in ranks_table.PROGRAMS} | {"mesos-" + name for name in ranks_table.NO_CLIENTS.split()}
+    task = {**make_task({"value": "true", "user": "root"}, task_id="of-root"), "agent_id": {"value": ""}}
+    table = {name: row for name, row in ranks_table.PROGRAMS.items() if name != "mesos-mpirun" or shutil.which("mpiexec.mpich")}
+    check_commands(world, table, {"ROOTS_TASK": "--task=" + json.dumps(task), "MASTERS": ",".join([world.master.address] * 2)})
+
+
+# ---- routes and calls; frameworks hold the offers afterwards ----
 
 @pytest.mark.parametrize("process", ["master", "agent"])
 def test_every_route_and_call(world, process):
     table = ranks_table.MASTER if process == "master" else ranks_table.AGENT
     differing = rights.list_names(world, process) ^ {key for key in table if isinstance(key, str)}
     assert not differing, "only the %s or only ranks_table.py has %s" % (process, differing)
-    asks = [row for row in list_asks(process, table) if row[1] is not None]
+    asks = list(list_asks(process, table))
     wrong = []
 
     def check(asker, name, allowed, ask):
@@ -150,25 +224,6 @@ def test_every_route_and_call(world, process):
 
 # ---- commands; the last ones end the agent ----
 
-# The Unix user and the machine.
-CALLERS = {"stranger": ("eve", "m1"), "task": ("ann", "a1"), "agent": ("admin", "a1"), "viewer": ("vic", "m1"), "member": ("ann", "m1"),
-           "owner": ("ann", "m1"), "admin": ("ada", "m1")}
-
-
-def run_command(secure, asker, words):
-    """Whether it succeeds, and what it prints. `mesos dashboard` succeeds when it has printed its link."""
-    who, machine = CALLERS[asker]
-    if words != ["dashboard"]:
-        done = secure.run(who, "mesos", *words, machine=secure[machine])
-        return done.returncode == 0, done.stdout + done.stderr
-    with secure.popen(who, "mesos", *words, machine=secure[machine], stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
-        printed = ""
-        while "http://" not in printed and (line := process.stdout.readline()):
-            printed += line
-        process.terminate()
-    return "http://" in printed, printed
-
-
 def test_every_command(world):
     secure = world.secure
     with open(os.path.join(ROOT, "docs", "cli.md"), encoding="utf-8") as file:
@@ -183,19 +238,4 @@ def test_every_command(world):
     names = {"AGENT": world.agent_id, "MASTER": world.master.address, "NOWHERE": "127.0.0.1:%d" % find_port(), "BACKUP": backup,
              "FOLDER": secure["m1"].folder, "WORK_DIR": world.master.flags["work_dir"], "TOKEN": secure.token("agent"),
              "ACLS": str(acls)}
-    wrong = []
-    for name, (allowed, words, *errors) in ranks_table.COMMANDS.items():
-        for asker in CALLERS:
-            if asker == "owner" and "TASK" not in words or asker == "agent" and allowed == ranks_table.ROOT:
-                continue
-            whose = "shown" if asker == "owner" else "hidden"
-            names.update(TASK=whose + "-task", FRAMEWORK=world.frameworks[whose].framework_id)
-            is_done, printed = run_command(secure, asker, name.split() + [names.get(word, word) for word in words.split()])
-            is_expected = any(re.search(error, printed) for error in errors)
-            if asker in allowed:
-                is_right = is_done or is_expected
-            else:
-                is_right = not is_done and (re.search(ranks_table.REFUSED, printed) if "admin" in allowed else is_expected)
-            if not is_right or asker != "admin" and (SECRET in printed or LABEL in printed):
-                wrong.append("%s, %s: %.600s" % (name, asker, printed))
-    assert not wrong, "\n".join(wrong)
+    check_commands(world, {"mesos " + name: row for name, row in ranks_table.COMMANDS.items()}, names)

@@ -2,11 +2,12 @@
 """Who may use which route and command of mesos-marathon in a secure cluster (docs/people.md).
 
 A row names those who are let in. `ada` is an admin, `bob` the member whose work it is, `ann` another member, and `vic` a viewer.
-Bob's secrets contain HUSH. tests/unit/marathon/test_members.c has the core's rules in detail.
+Bob's secrets contain HUSH. tests/unit/marathon/test_rights.c has a row for each verb and method below the core's routes.
 """
 
 import contextlib
 import http.client
+import itertools
 import json
 import os
 import re
@@ -146,6 +147,18 @@ def test_routes(secure):
     routes = [line.split()[0] for line in secure.service.ask("GET", "/help").text.splitlines()]
     tried = {max((route for route in routes if re.match(re.escape(route) + r"($|[/?])", path)), key=len) for _, path, _, _ in rows}
     assert tried == set(routes)
+    # Those without a rank are refused by the route alone, whatever its verb.
+    open_routes = ("/package", "/dns-query", "/members/link")
+    for who in "agent", "task", "stranger":
+        context = secure.context("stranger" if who == "task" else who)
+        with contextlib.closing(http.client.HTTPSConnection(secure.service.address, timeout=15 * PATIENCE, context=context)) as connection:
+            for route, method in itertools.product(routes, ("GET", "POST", "PUT", "PATCH", "DELETE")):
+                connection.request(method, route, None, {"Authorization": "Bearer " + token} if who == "task" else {})
+                answer = connection.getresponse()
+                answer.read()
+                if answer.status not in (401, 403, 405) and route not in open_routes:
+                    wrong.append((who, method, route, answer.status))
+    assert not wrong, "\n".join(map(str, wrong))
 
 
 def test_events_and_shells(secure):
@@ -276,6 +289,16 @@ def test_a_job_holds_no_password_and_submits_jobs(secure):
     wait_for(lambda: ask(secure, "stranger", "GET", "/ping", login="ci:" + secret).status == 200, what="the login")
     script = "ended $(submit -o out --wrap=env); cat out; mesos job submit --cpus=0.01 --wait -- sh -c 'env >out'; cat out"
     printed = shell(secure, "ann", script, MARATHON_HTTP_CREDENTIALS="ci:" + secret)
+    assert printed.count("USER=ann\n") >= 2 and secret not in printed
+    # So it is from a machine outside the cluster, as docs/people.md sets it up.
+    outside = {"MESOS_MEMBERSHIP": "", "MESOS_MASTER": "https://" + secure.leader.address, "MARATHON_HTTP_CREDENTIALS": "ci:" + secret}
+    settings = {"agent.ssl_ca_file": secure["m1"].path("ca.pem"), "master.principal": "ci", "master.secret": secret}
+    for key, value in settings.items():
+        secure.mesos("ann", "config", key, value)
+    try:
+        printed = shell(secure, "ann", "rm out; " + script, **outside)
+    finally:
+        os.remove(os.path.join(secure.home("ann"), ".mesos", "config.toml"))
     assert printed.count("USER=ann\n") >= 2 and secret not in printed
 
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A browser in a secure cluster, by the link of `mesos dashboard`."""
 
+import functools
 import http.server
 import threading
 
@@ -111,3 +112,31 @@ def test_a_member_uses_both_sites(cluster, secure, pages):
         page.masters.append(daemon.address)
         page.open("https://%s/" % daemon.address)
         page.wait("location.host == '%s' && document.body.innerText.includes('run `mesos dashboard`')" % daemon.address)
+
+
+def test_the_pages_keep_bobs_secrets(cluster, secure, pages):
+    people = ("bob", "ann", "vic")
+    secure.start(services=True, people=people)
+    app = {"id": "/bobs", "cmd": "echo HUSH; exec sleep 1000", "env": {"A": "HUSH"}, "labels": {"b": "HUSH"}, "cpus": 0.1, "mem": 32,
+           "portDefinitions": []}
+    wait_for(lambda: secure.request("bob", "POST", "/v2/apps", app, to=secure.service).status in (201, 409), 60, "the app")
+    task, = wait_for(lambda: [one for one in secure.service.get("/v2/apps/bobs/tasks")["tasks"] if one["state"] == "TASK_RUNNING"], 60,
+                     "its task")
+    framework = "/frameworks/" + secure.service.get("/v2/info")["frameworkId"]
+    output = "/agents/%s/file?path=%s/executors/%s/runs/latest/stdout" % (task["slaveId"], framework, task["id"])
+    # The master's site is 0, and the service's 1. Then come the view, and what each of the people sees there.
+    views = [(0, "%s/tasks/%s" % (framework, task["id"]), "HUSH", "is not here", task["host"]),
+             (0, output, "HUSH", "may only", "a viewer"),
+             (1, "/apps/bobs", "echo HUSH", task["host"], task["host"]),
+             (1, output, "HUSH", "may only", "a viewer")]
+    for who in people:
+        dashboard = Dashboard(cluster, functools.partial(secure.popen, who))
+        page = pages(dashboard, "/")
+        page.expected += GONE
+        page.open(dashboard.link)
+        wait_live(page, who)
+        page.masters.append(page.run("document.querySelector('#other-site').host"))
+        for site, view, *texts in views:
+            page.open("http://%s/#%s" % (page.masters[site], view))
+            page.wait_text(texts[people.index(who)], "document.querySelector('main')", 30)
+            assert who == "bob" or "HUSH" not in page.run("document.documentElement.outerHTML"), view
