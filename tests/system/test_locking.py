@@ -5,6 +5,7 @@ import base64
 import concurrent.futures
 import json
 import os
+import re
 import signal
 import sys
 import types
@@ -34,6 +35,7 @@ def restart(daemon, **flags):
     daemon.programs = BIN
     daemon.flags.update(flags)
     if isinstance(daemon, Marathon):
+        daemon.flags = {name: value for name, value in daemon.flags.items() if value is not None}
         daemon.process.terminate()
         daemon.process.wait()
         daemon.launch(getattr(daemon, "environment", None))
@@ -160,6 +162,11 @@ def check_rights(secure, daemon, table, token, posted=None):
     with concurrent.futures.ThreadPoolExecutor(len(slow)) as pool:
         wrong += [ask for ask, right in zip(slow, pool.map(lambda ask: is_right(*ask), slow), strict=True) if not right]
     assert not wrong
+
+
+def read_logins(text):
+    """What `lock` says of each login that stays."""
+    return dict(re.findall(r"(?m)^  '(.*)'\n((?:    .*\n)+)", text))
 
 
 def list_agents(ask):
@@ -290,6 +297,9 @@ def test_logins_rules_and_tls_of_before(cluster, secure, certificates, speak_tls
     for key, value in ("principal", "ops"), ("secret", "o"):
         operator.do("config", "master." + key, value)
     operator.do("user", "add", "ann")
+    operator.do("user", "add", "ops")
+    operator.wait_obstacle("'ops' is an account")
+    operator.do("user", "remove", "ops")  # so its password goes on counting
     operator.wait_obstacle("'ann' is an account")
     write("logins", logins)
     master.send_signal(signal.SIGHUP)
@@ -312,7 +322,20 @@ def test_logins_rules_and_tls_of_before(cluster, secure, certificates, speak_tls
     assert list_new_routes(master, "master") == set(ranks_table.AFTER_LOCK) and not list_new_routes(agent, "agent")
     for posted in {}, {"/meseta/lock": {}}:
         check_rights(secure, master, ranks_table.AFTER_LOCK, token, posted)
+    check_rights(secure, service, ranks_table.AFTER_LOCK, token)
     assert "have not come back" not in text and "still log in as 'ops'" in text
+    for part in text.split("The lock leaves these logins")[1:]:  # before the lock, and after it
+        logins_named = read_logins(part)
+        assert sorted(logins_named) == ["agent", "marathon", "ops", "web"], text
+        assert "tasks as root" in logins_named["agent"] and "apps as root" in logins_named["web"]
+        assert [name for name, said in logins_named.items() if "disk of the agent" in said] == ["agent"]
+        assert [name for name, said in logins_named.items() if "principal of the framework" in said] == ["marathon"]
+    assert text.count("The lock leaves these logins") == 2 and "not safe" in text
+    assert secure.request("stranger", "GET", "/meseta/lock", to=service, login="web:w").status == 403
+    assert secure.request("stranger", "GET", "/meseta/lock?logins=true", to=master, login="ops:o").status == 403
+    write("logins", logins.replace("agent a\n", ""))
+    master.send_signal(signal.SIGHUP)
+    wait_for(lambda: sorted(read_logins(operator.do("cluster", "lock", "--check"))) == ["marathon", "ops", "web"], 30, "the reload")
     assert "running" in operator.do("task", "list") and "admin" in operator.fail("user", "add", "bob")
     os.remove(os.path.join(secure.home("admin"), ".mesos", "config.toml"))
     operator.do("user", "add", "bob")
@@ -385,6 +408,7 @@ def test_the_way_back(cluster, secure):
     m1, a1 = operator.enter("m1", master), operator.enter("a1", agent=agent)
     assert "first machine" in operator.fail("cluster", "lock", machine=a1)
     assert "--undo" in operator.fail("cluster", "leave", "--yes", machine=a1)
+    assert "--undo" in operator.fail("cluster", "init", "--in-place", *m1.flags(), machine=m1)
 
     cluster.wait_registered(agent, master, 30)
     launch(cluster.scheduler(master), make_task("sleep 600", task_id="frail"))
@@ -414,6 +438,56 @@ def test_the_way_back(cluster, secure):
         restart(daemon, membership=None)
     cluster.wait_registered(agent, master, 30)
     assert is_running(pid) and [task["state"] for task in master.get("/tasks").json()["tasks"]] == ["TASK_RUNNING"]
+
+
+def test_the_first_master_is_lost_in_the_lock(cluster, secure):
+    masters = Masters(cluster, election_timeout=CALM)
+    first, second, third = masters.members
+    agent = cluster.start_agent(masters.wait_leader(), master_flag=masters.list, **QUICK)
+    service = Marathon(cluster, second, master_flag=masters.list).start()
+    service.change("POST", "/v2/apps", {"id": "web", "cmd": sleeper(cluster.directory, "app"), "cpus": 0.1, "mem": 32}, 201)
+    pid = read_pid(cluster.path("app"))
+    operator = Operator(secure)
+
+    def enter(*places):
+        for place in places:
+            operator.enter(*place)
+            masters.wait_whole()
+        operator.wait_ready()
+
+    enter(("m1", first), ("m2", second, service), ("m3", third), ("a1", None, None, agent))
+    for settings in {"is_closing": True}, {"is_locking": False}:
+        assert operator.ask_locksmith("settings", settings).status == 200
+    m2 = secure["m2"]
+    wait_for(lambda: not any(machine.roster().get("is_locking") for machine in secure.machines), 30, "the lock")
+    secure["m1"].door.kill()
+    first.kill()
+
+    def lacks_only_the_first():
+        text = operator.fail("cluster", "lock", "--check", machine=m2)
+        return "lost for good" in text and text.count("open") == 1
+    wait_for(lacks_only_the_first, 60, "a locked cluster without an authority")
+
+    # The steps of docs/locking.md.
+    for machine in secure.machines[1:]:
+        machine.door.stop()
+        os.rename(machine.folder, machine.folder + ".old")
+    secure.machines.clear()
+    restart(second, membership=None)
+    restart(third, membership=None)
+    restart(agent, membership=None)
+    restart(service, membership=None, leave_group="true")
+    masters.members.remove(first)
+    cluster.wait_registered(agent, masters.wait_leader(), 60)
+    secure.mesos("admin", "group", "remove", first.address, machine=m2, environment={"MESOS_MEMBERSHIP": "", "MESOS_MASTER": masters.list})
+    restart(service, leave_group=None)
+    enter(("m2", second, service), ("m3", third), ("a1", None, None, agent))
+    assert "not safe" not in operator.lock()
+    assert is_running(pid) and read_pid(cluster.path("app")) == pid and "running" in operator.do("task", "list")
+
+    # The agent of a removed machine was locked, so it leaves the cluster locked.
+    operator.do("machine", "remove", "a1", "--yes")
+    assert "The cluster is locked" in operator.do("cluster", "lock", "--check")
 
 
 @pytest.fixture

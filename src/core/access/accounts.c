@@ -93,7 +93,8 @@ static void remove_laptop(struct access *a, const Meseta__Access__Laptop *laptop
     access_delete(a, ACCESS_LAPTOPS, laptop->key);
 }
 
-// The name stays listed. Otherwise only the ACLs would limit its passes and frameworks.
+// The name stays listed. Otherwise only the ACLs would limit its passes and frameworks. Before a
+// lock in place it has no frameworks, and the name may be needed for a login of a file.
 int access_remove_account(struct access *a, const char *name, bool is_login, int64_t now,
                           struct error *err)
 {
@@ -110,6 +111,10 @@ int access_remove_account(struct access *a, const char *name, bool is_login, int
             remove_laptop(a, laptop, now);
     }
     access_withdraw_tokens_of(a, name);
+    if (access_cluster(a)->is_locking) {
+        access_delete(a, ACCESS_ACCOUNTS, name);
+        return 0;
+    }
     Meseta__Roster__Roster__Account account = MESETA__ROSTER__ROSTER__ACCOUNT__INIT;
     account.name = former->name;
     account.role = (char *)"none";

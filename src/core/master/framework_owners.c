@@ -181,9 +181,11 @@ int master_check_framework_is_hers(const struct master *m, const Mesos__V1__Fram
     const struct framework *f = map_get(&m->frameworks, id);
     bool has_her_ending = ends_in(id, info->user);
     if (f != NULL ? !is_same_account(f->info, info) : !has_her_ending)
-        return error_set(err, -EACCES,
-                         "Framework %s is not of the member '%s'. Subscribe without an id", id,
-                         info->principal);
+        return error_set(
+            err, -EACCES,
+            "Framework %s is not of the member '%s'. An admin can subscribe it, and its "
+            "tasks keep running. For a new framework, subscribe without an id",
+            id, info->principal);
     if (f != NULL && f->privilege != NULL)
         return error_set(err, -EACCES,
                          "Framework %s has had %s, so only an admin may end it, or subscribe it "

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agentd/locking.h"
 #include "agentd/v1/v1.h"
 #include "api/daemon_flags.h"
 #include "base/check.h"
@@ -590,7 +591,7 @@ static int start_link(struct agent_daemon *d, struct error *err)
     if (r < 0)
         return r;
     agent_link_set_agent(d->link, d->agent);
-    return own_login_new(d->env, "credential", d->flags->credential, agent_link_set_authorization,
+    return own_login_new(d->env, "credential", d->flags->credential, agent_locking_take_login,
                          d->link, &d->login, err);
 }
 

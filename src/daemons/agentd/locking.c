@@ -85,6 +85,12 @@ static void put_obstacles(void *ctx, struct buf *out)
     check_users(d->agent, out);
 }
 
+void agent_locking_take_login(void *link, const char *header)
+{
+    api_locking_note_own_login(header);
+    agent_link_set_authorization(link, header);
+}
+
 static bool leave(void *ctx)
 {
     struct agent_daemon *d = ctx;

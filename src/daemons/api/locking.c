@@ -6,7 +6,51 @@
 #include "api/locking.h"
 
 #include "api/gate.h"
+#include "api/router.h"
+#include "auth/credentials.h"
 #include "base/text.h"
+
+static char own_login[256]; // its principal
+
+void api_locking_note_own_login(const char *header)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct credential login;
+    if (credential_from_header(arena, header, &login))
+        text_format(own_login, sizeof(own_login), "%s", login.principal);
+}
+
+// The password of an account's name does not count.
+static void put_login(void *ctx, const char *name)
+{
+    const struct roster *roster = locking_roster() != NULL ? locking_roster() : membership_roster();
+    if (roster_find_standing(roster, name).rank == RANK_UNLISTED)
+        json_string(ctx, name);
+}
+
+static void put_logins(struct json_writer *w, const struct api_router *router)
+{
+    json_key(w, "logins");
+    json_array_open(w);
+    if (router->login != NULL)
+        login_walk(router->login, put_login, w);
+    json_array_close(w);
+}
+
+void api_locking_serve_logins(void *router, struct http_request *r)
+{
+    AUTO_BUF struct buf out = BUF_INIT;
+    struct json_writer w;
+    if (roster_find_standing(membership_roster(), api_principal(r)->name).rank != RANK_ADMIN) {
+        http_respond_text(r, 403, "Only an admin may list the logins");
+        return;
+    }
+    json_begin(&w, &out);
+    json_object_open(&w);
+    put_logins(&w, router);
+    json_object_close(&w);
+    api_respond_json(r, &out);
+}
 
 static void check_logins(const struct api_router *router, struct buf *out)
 {
@@ -16,7 +60,7 @@ static void check_logins(const struct api_router *router, struct buf *out)
         if (api_router_secret(router, name, &(bool){false}) != NULL)
             buf_printf(out,
                        "'%s' is an account, so its password here would stop counting. Take it out "
-                       "of this daemon's logins once nobody needs it\n",
+                       "of this daemon's logins once nobody needs it, or remove the account\n",
                        name);
     }
 }
@@ -39,6 +83,8 @@ static void serve_readiness(void *ctx, struct http_request *r)
     json_key_u64(&w, "version", roster_message(locking_roster())->version);
     json_key_string(&w, "machine", locking_machine_name());
     json_key_string(&w, "obstacles", obstacles.size > 0 ? obstacles.data : "");
+    json_key_string(&w, "own_login", own_login);
+    put_logins(&w, ctx);
     json_object_close(&w);
     api_respond_json(r, &out);
 }

@@ -9,6 +9,10 @@
 
 // If this daemon waits, it gives it that part and the route LOCKING_READY_PATH.
 void api_locking_add(struct api_router *router, const struct locking_part *part);
+// An agent's `Authorization` header of its --credential. The route names its principal.
+void api_locking_note_own_login(const char *header);
+// After the lock: tells an admin which logins of the daemon's file still count.
+void api_locking_serve_logins(void *router, struct http_request *r);
 // The master's machine that has this address, by any of its names. With `of_service`, the port is
 // that of its service. NULL: the roster has none.
 const Meseta__Roster__Roster__Master *api_locking_find_machine(const char *address,

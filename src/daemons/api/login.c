@@ -454,6 +454,15 @@ const char *login_secret(const struct login *login, const char *principal, bool 
     return user != NULL ? user->secret : NULL;
 }
 
+void login_walk(const struct login *login, void (*visit)(void *ctx, const char *name), void *ctx)
+{
+    MAP_FOREACH (&login->by_name, entry) {
+        const struct user *user = entry->value;
+        if (!user->is_hashed || !credential_is_disabled(user->secret))
+            visit(ctx, user->name);
+    }
+}
+
 // Accepts a client that logged in earlier by other means, such as CRAM-MD5.
 static bool take_principal(const struct login *login, struct http_request *r, enum api_realm realm,
                            const struct principal **ret_principal)

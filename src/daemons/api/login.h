@@ -26,6 +26,8 @@ struct login *login_free(struct login *login);
 bool login_is_closed(const struct login *login, enum api_realm realm);
 // See api_router_secret.
 const char *login_secret(const struct login *login, const char *principal, bool *ret_is_hashed);
+// Visits the names of the file, except for disabled ones.
+void login_walk(const struct login *login, void (*visit)(void *ctx, const char *name), void *ctx);
 // A parsed file of credentials; any thread may read one. A zeroed struct is an empty file.
 struct login_file {
     struct arena *arena;

@@ -57,8 +57,10 @@ static void check_services(const struct master *m, struct buf *out)
     if (count > joined)
         buf_printf(out,
                    "A mesos-marathon has not joined, and would stay open. Only one group of "
-                   "services can, on the masters' machines. Their frameworks are %s. If one is "
-                   "gone for good, `mesos framework teardown` ends it and its tasks\n",
+                   "services can, on the masters' machines. Their frameworks are %s. If its "
+                   "machine has joined without it, run `mesos cluster lock --undo` there, and let "
+                   "it join again while the service runs. That ends no task. Only for a service "
+                   "that is gone for good, run `mesos framework teardown`, which ends its tasks\n",
                    list.data);
 }
 
@@ -281,7 +283,20 @@ static void put_frameworks(struct json_writer *w, const struct master *m, const 
     json_object_close(w);
 }
 
-// An agent that is registered here has shown its certificate, so it is closed.
+static void put_principals(struct json_writer *w, const struct master *m)
+{
+    json_key(w, "principals");
+    json_object_open(w);
+    MAP_FOREACH (&m->frameworks, entry) {
+        const struct framework *f = entry->value;
+        if (f->info->principal != NULL)
+            json_key_string(w, f->id, f->info->principal);
+    }
+    json_object_close(w);
+}
+
+// An agent that is registered here has shown its certificate, so it is closed. So is an unreachable
+// one that has an owner, since it was registered once.
 static void put_absentees(struct json_writer *w, const struct master *m, struct instant now)
 {
     json_key(w, "awaited_agents");
@@ -292,7 +307,8 @@ static void put_absentees(struct json_writer *w, const struct master *m, struct 
     json_key(w, "unreachable_agents");
     json_object_open(w);
     MAP_FOREACH (&m->unreachable, entry)
-        put_absent(w, entry->key, ((const struct unreachable_agent *)entry->value)->hostname);
+        if (master_agent_owner(m, entry->key) == NULL)
+            put_absent(w, entry->key, ((const struct unreachable_agent *)entry->value)->hostname);
     json_object_close(w);
     put_frameworks(w, m, "services", true);
     put_frameworks(w, m, "frameworks", false);
@@ -304,6 +320,11 @@ static void put_absentees(struct json_writer *w, const struct master *m, struct 
 static void serve_lock(void *ctx, struct http_request *r)
 {
     struct master_access *s = ctx;
+    if (api_is_get(r) && http_query(r, "logins") != NULL) { // also at a standby
+        if (master_require_admin(r))
+            api_locking_serve_logins(s->server->router, r);
+        return;
+    }
     if (!master_require_recovery(s->server, r) || !master_require_admin(r))
         return;
     if (!api_is_get(r) && access_cluster(s->core) == NULL && !take_records(s, r))
@@ -313,6 +334,7 @@ static void serve_lock(void *ctx, struct http_request *r)
     json_begin(&w, &out);
     json_object_open(&w);
     json_key_bool(&w, "has_authority", access_cluster(s->core) != NULL);
+    put_principals(&w, s->server->core);
     put_absentees(&w, s->server->core, env_now(s->server->env));
     json_object_close(&w);
     access_respond(s, r, &out);
@@ -342,7 +364,7 @@ void access_locking_open(struct master_access *s)
     if (locking_own_address() != NULL) {
         api_router_add(router, of_locksmith, s);
         api_router_set_check(router, admit_at_locksmith, s);
-    } else if (s->is_in_place) {
+    } else if (s->is_in_place || roster_message(membership_roster())->was_open) {
         api_router_add(router, of_master, s);
     }
 }

@@ -23,15 +23,17 @@ int64_t access_now(const struct master_access *s)
 
 static const char no_authority[] =
     "The registry has no authority, so nobody can join or renew: restore a backup of it, or let "
-    "the master lead on which 'mesos cluster init' has run. After --in-place, run 'mesos "
-    "cluster lock' there";
+    "the master lead on which 'mesos cluster init' has run";
+static const char no_authority_yet[] =
+    "The registry has no authority until 'mesos cluster lock' has ended, so nobody can join or get "
+    "a pass. Run it on the first master. If that is lost for good, see docs/locking.md";
 
 bool access_require_leader(struct master_access *s, struct http_request *r)
 {
     if (!master_require_recovery(s->server, r))
         return false;
     if (access_cluster(s->core) == NULL)
-        http_respond_text(r, 503, "%s", no_authority);
+        http_respond_text(r, 503, "%s", s->is_in_place ? no_authority_yet : no_authority);
     return access_cluster(s->core) != NULL;
 }
 
@@ -347,7 +349,7 @@ void master_access_begin(struct master_server *server)
         return;
     if (access_cluster(s->core) == NULL && s->founding == NULL) {
         if (s->is_in_place)
-            log_warning("The registry has no authority until `mesos cluster lock` has ended");
+            log_warning("%s", no_authority_yet);
         else
             log_error("%s", no_authority);
         return;

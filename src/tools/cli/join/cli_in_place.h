@@ -5,6 +5,7 @@
 
 #pragma once
 
+#include "base/map.h"
 #include "cli/join/cli_join.h"
 #include "net/locking.h"
 
@@ -38,13 +39,31 @@ int in_place_ask_locksmith(struct cli *cli, const char *folder, struct cli_reque
 
 int lock_undo(struct cli *cli, const char *folder, struct error *err);
 
+// ---- the logins that stay (cli_lock_logins.c); `logins` has their names as keys ----
+
+enum lock_place {
+    LOCK_AT_MASTER,
+    LOCK_AT_SERVICE,
+    LOCK_AT_AGENT,
+    LOCK_HELD_BY_AGENT,
+    LOCK_USED_BY_FRAMEWORK,
+    LOCK_PLACE_COUNT,
+};
+void lock_logins_add(struct cli *cli, struct map *logins, const char *name, enum lock_place place,
+                     const char *where);
+// Adds those that a daemon has named. `answer` may be NULL.
+void lock_logins_take(struct cli *cli, struct map *logins, const struct cli_answer *answer,
+                      enum lock_place place, const char *where);
+void lock_logins_forget(struct map *logins, enum lock_place place);
+bool lock_logins_tell(struct cli *cli, const struct map *logins); // false: none counts anywhere
+
 // ---- before the lock (cli_lock_check.c) ----
 
 // Appends a line to `obstacles` for each thing that the lock would miss or break, and one to
 // `notes` for each that it would shut out without a loss. It asks the locksmith and all daemons.
-// With `is_closing`, the masters first pause their offers.
+// With `is_closing`, the masters first pause their offers. `logins` is filled anew.
 int lock_check(struct cli *cli, const char *folder, bool is_closing, struct buf *obstacles,
-               struct buf *notes, struct error *err);
+               struct buf *notes, struct map *logins, struct error *err);
 int lock_set_closing(struct cli *cli, const char *folder, bool is_closing, struct error *err);
 // The locksmith's newest roster.
 int lock_fetch_roster(struct cli *cli, const char *folder, struct roster **ret_roster,

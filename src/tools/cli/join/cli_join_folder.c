@@ -46,18 +46,24 @@ int join_folder_check(const char *path, const char *authority, struct error *err
         return 0;
     if (r < 0)
         return error_set(err, CLI_ERROR_FAILED, "%s. Nothing was changed", why.text);
+    bool is_waiting = roster_message(roster)->is_locking;
     if (membership_has_removal(path)) {
         roster_free(roster);
-        return error_set(err, CLI_ERROR_FAILED, MEMBERSHIP_REMOVED_TEXT);
+        return error_set(err, CLI_ERROR_FAILED, "%s",
+                         is_waiting ? "This machine was removed. First run `mesos cluster lock "
+                                      "--undo`, which ends no task"
+                                    : MEMBERSHIP_REMOVED_TEXT);
     }
     const char *which = authority == NULL                  ? "a"
                         : has_authority(roster, authority) ? "this"
                                                            : "another";
+    const char *way = is_waiting ? "`mesos cluster lock --undo` first, which ends no task"
+                                 : "`mesos cluster leave` first, which ends this machine's tasks";
     r = error_set(err, CLI_ERROR_FAILED,
                   "This machine is already a member of %s cluster, which has a master at %s. "
                   "Nothing was changed. `mesos cluster start` starts its daemons. To begin anew, "
-                  "run `mesos cluster leave` first",
-                  which, roster_message(roster)->masters[0]->address);
+                  "run %s",
+                  which, roster_message(roster)->masters[0]->address, way);
     roster_free(roster);
     return r;
 }

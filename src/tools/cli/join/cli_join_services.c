@@ -123,6 +123,13 @@ static size_t count_voters(struct cli *cli, const struct address *member, struct
     return votes && json_tree_is_true(view, "has_quorum") ? count : 0;
 }
 
+// Services that had --peers before a lock in place do not follow the roster.
+static bool must_be_added(const char *program, const struct error *why)
+{
+    return text_is_equal(program, "mesos-marathon") &&
+           strstr(why->text, "Add this member to that group") != NULL;
+}
+
 int join_await_vote(struct cli *cli, const char *program, const char *host, uint16_t port,
                     size_t *ret_voters, struct error *err)
 {
@@ -133,11 +140,18 @@ int join_await_vote(struct cli *cli, const char *program, const char *host, uint
     for (double began = cli_now(); (*ret_voters = count_voters(cli, &member, &why)) == 0;) {
         if (membership_has_removal(MEMBERSHIP_OF_PACKAGE))
             return error_set(err, CLI_ERROR_FAILED, MEMBERSHIP_REMOVED_TEXT);
+        if (cli_now() - began > VOTE_S && must_be_added(program, &why))
+            return error_set(err, CLI_ERROR_UNREACHABLE,
+                             "This machine has joined, but the other services have not added its "
+                             "mesos-marathon. If they run with --peers, run `mesos group add "
+                             "--marathon %s:%u` on another master, and then `mesos cluster start` "
+                             "here. Otherwise their mesos-door must run",
+                             host, port);
         if (cli_now() - began > VOTE_S)
             return error_set(err, CLI_ERROR_UNREACHABLE,
                              "%s has no vote in its group: %s. The other masters must reach %s:%u, "
                              "and their mesos-door must run. If that address is wrong, run `mesos "
-                             "cluster leave`, and join again",
+                             "cluster leave`, which ends this machine's tasks, and join again",
                              program, why.text, host, port);
         usleep(PAUSE_US);
     }

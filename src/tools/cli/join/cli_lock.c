@@ -24,6 +24,7 @@ struct lock {
     struct roster *roster;
     struct tls_trust *trust; // with the master's key
     double wait_s;
+    struct map logins; // see lock_logins_add
 };
 
 static bool has_file(const struct lock *l, const char *name)
@@ -82,7 +83,7 @@ static int require_no_obstacle(struct lock *l, bool is_closing, struct buf *note
                                struct error *err)
 {
     AUTO_BUF struct buf obstacles = BUF_INIT;
-    int r = lock_check(l->cli, l->folder, is_closing, &obstacles, notes, err);
+    int r = lock_check(l->cli, l->folder, is_closing, &obstacles, notes, &l->logins, err);
     if (r != 0 || obstacles.size == 0)
         return r;
     print_lines(l->cli, "In the way of the lock:", &obstacles);
@@ -119,8 +120,10 @@ static int turn_key(struct lock *l, struct error *err)
         return r;
     print_lines(cli,
                 "These frameworks will keep their tasks, but be shut out until they come back with "
-                "their ids,\nby TLS or through a door (docs/locking.md):",
+                "their ids,\nby TLS or through a door. One without a principal must run as an "
+                "admin then.\nName its user, or its next tasks may run as root (docs/locking.md):",
                 &notes);
+    lock_logins_tell(cli, &l->logins);
     if (cli_has_flag(cli, "check")) {
         cli_say(cli, "The cluster is still open, and ready for `mesos cluster lock`.");
         return 1;
@@ -171,13 +174,24 @@ struct report {
 };
 
 // Only a daemon with --membership in force has a key that the roster lists.
-static void look_at(struct lock *l, const char *what, const char *listed, struct report *report)
+static void look_at(struct lock *l, enum lock_place place, const char *listed,
+                    struct report *report)
 {
     struct cli_answer answer;
     struct error why;
-    const struct cli_request request = {.method = "GET", .target = "/version"};
-    if (listed == NULL || ask_member(l, listed, request, &answer, &why) == 0)
+    const struct cli_request request = {.method = "GET", .target = LOCKING_PATH "?logins=true"};
+    const char *what = place == LOCK_AT_MASTER ? "master" : "service";
+    if (listed == NULL)
         return;
+    if (ask_member(l, listed, request, &answer, &why) == 0) {
+        lock_logins_take(l->cli, &l->logins, &answer, place, listed);
+        if (answer.status != 200)
+            buf_printf(&report->open,
+                       "The %s %s does not list its logins (status %d). See its log\n", what,
+                       listed, answer.status);
+        report->may_improve = report->may_improve || answer.status != 200;
+        return;
+    }
     buf_printf(&report->open,
                "The %s %s is open, or down. Its mesos-door must run, and it needs --membership\n",
                what, listed);
@@ -188,7 +202,7 @@ static void note_absentees(const struct json_tree *json, struct report *report)
 {
     if (!json_tree_is_true(json, "has_authority"))
         buf_puts(&report->open, "The registry has no authority. Run `mesos cluster lock` on the "
-                                "first machine\n");
+                                "first machine. If that is lost for good, see docs/locking.md\n");
     JSON_TREE_FOREACH (json_tree_get(json, "awaited_agents"), agent) {
         buf_printf(&report->open,
                    "The agent %s (%s) has not come back, and may be open. It must have joined with "
@@ -224,13 +238,20 @@ static int look_around(struct lock *l, struct report *report, struct error *err)
     buf_clear(&report->open);
     buf_clear(&report->frameworks);
     report->may_improve = false;
+    // What the agents have said before the lock stays, since nothing asks them again.
+    lock_logins_forget(&l->logins, LOCK_AT_MASTER);
+    lock_logins_forget(&l->logins, LOCK_AT_SERVICE);
+    lock_logins_forget(&l->logins, LOCK_USED_BY_FRAMEWORK);
     for (size_t i = 0; i < roster->n_masters; i++) {
-        look_at(l, "master", roster->masters[i]->address, report);
-        look_at(l, "service", roster->masters[i]->service, report);
+        look_at(l, LOCK_AT_MASTER, roster->masters[i]->address, report);
+        look_at(l, LOCK_AT_SERVICE, roster->masters[i]->service, report);
     }
     int r = ask_leader(l, NULL, &json, err);
-    if (r == 0)
+    if (r == 0) {
         note_absentees(json, report);
+        JSON_TREE_FOREACH (json_tree_get(json, "principals"), one)
+            lock_logins_add(l->cli, &l->logins, one->text, LOCK_USED_BY_FRAMEWORK, one->key);
+    }
     if (r != CLI_ERROR_UNREACHABLE)
         return r;
     buf_puts(&report->open, "No locked master leads, so all agents may be open\n");
@@ -248,6 +269,7 @@ static int tell_report(struct lock *l, struct error *err)
         if (r != 0 || !report.may_improve || cli_now() - began >= l->wait_s)
             break;
     }
+    bool has_logins = r == 0 && lock_logins_tell(cli, &l->logins);
     if (r == 0) {
         print_lines(cli,
                     "These frameworks have not come back. Their tasks go on:", &report.frameworks);
@@ -260,6 +282,8 @@ static int tell_report(struct lock *l, struct error *err)
     if (r == 0)
         cli_say(cli, "The cluster is locked: each master, service and agent takes only TLS, and "
                      "needs a login.");
+    if (r == 0 && has_logins)
+        cli_say(cli, "But it is not safe from anybody who knows one of the logins above.");
     if (r == 0 && cli->config.principal != NULL)
         cli_say(cli,
                 "Your other commands still log in as '%s', which is no admin. Take that login "
@@ -325,5 +349,6 @@ int cli_cluster_lock(struct cli *cli, struct error *err)
         r = run(&l, err);
     tls_trust_release(l.trust);
     roster_free(l.roster);
+    map_free(&l.logins);
     return r;
 }

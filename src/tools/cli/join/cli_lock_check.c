@@ -19,6 +19,7 @@ struct check {
     struct cli *cli;
     const Meseta__Roster__Roster *roster;
     struct buf *obstacles;
+    struct map *logins;
     bool has_laggard; // a door may yet bring the roster
     agent_record **agents;
     const char **machines; // of the agents
@@ -80,7 +81,7 @@ static const char *judge(struct check *c, const char *who, const struct cli_answ
     return arena_strdup(arena, json_tree_text(json, "machine"));
 }
 
-static void check_daemon(struct check *c, const char *what, const char *listed)
+static void check_daemon(struct check *c, enum lock_place place, const char *listed)
 {
     struct address address;
     struct cli_answer answer;
@@ -90,6 +91,9 @@ static void check_daemon(struct check *c, const char *what, const char *listed)
     int r = address_parse(listed, 0, &address, &why);
     if (r == 0)
         r = in_place_ask_open(c->cli, &address, LOCKING_READY_PATH, &answer, &why);
+    if (r == 0)
+        lock_logins_take(c->cli, c->logins, &answer, place, listed);
+    const char *what = place == LOCK_AT_MASTER ? "master" : "service";
     judge(c, arena_printf(c->cli->arena, "The %s %s", what, listed), r == 0 ? &answer : NULL,
           r == 0 ? NULL : why.text);
 }
@@ -105,6 +109,8 @@ static bool on_agent(void *ctx, size_t index, const struct cli_answer *answer)
 {
     struct check *c = ctx;
     c->machines[index] = judge(c, name_agent(c->cli, c->agents[index]), answer, NULL);
+    lock_logins_take(c->cli, c->logins, answer, LOCK_AT_AGENT,
+                     c->agents[index]->agent_info->hostname);
     return true;
 }
 
@@ -169,6 +175,7 @@ static int note_frameworks(struct check *c, struct buf *notes, struct error *err
     int r = cli_master_frameworks(c->cli, &all, err);
     for (size_t i = 0; r == 0 && i < all->n_frameworks; i++) {
         const Mesos__V1__FrameworkInfo *info = all->frameworks[i]->framework_info;
+        lock_logins_add(c->cli, c->logins, info->principal, LOCK_USED_BY_FRAMEWORK, info->name);
         if (!framework_is_service(info))
             buf_printf(notes, "%s (%s)\n", info->name, info->id->value);
     }
@@ -181,8 +188,8 @@ static int note_frameworks(struct check *c, struct buf *notes, struct error *err
 static int check_cluster(struct check *c, struct buf *notes, struct error *err)
 {
     for (size_t i = 0; i < c->roster->n_masters; i++) {
-        check_daemon(c, "master", c->roster->masters[i]->address);
-        check_daemon(c, "service", c->roster->masters[i]->service);
+        check_daemon(c, LOCK_AT_MASTER, c->roster->masters[i]->address);
+        check_daemon(c, LOCK_AT_SERVICE, c->roster->masters[i]->service);
     }
     int r = check_agents(c, err);
     if (r == 0)
@@ -202,7 +209,7 @@ int lock_set_closing(struct cli *cli, const char *folder, bool is_closing, struc
 }
 
 int lock_check(struct cli *cli, const char *folder, bool is_closing, struct buf *obstacles,
-               struct buf *notes, struct error *err)
+               struct buf *notes, struct map *logins, struct error *err)
 {
     struct roster *roster;
     // This gives the roster a new version. It goes the same way as the lock will.
@@ -214,12 +221,15 @@ int lock_check(struct cli *cli, const char *folder, bool is_closing, struct buf 
     AUTO_FREE char *masters = membership_list_masters(roster);
     cli->master = arena_strdup(cli->arena, masters);
     cli->master_source = "the locksmith";
-    struct check c = {.cli = cli, .roster = roster_message(roster), .obstacles = obstacles};
+    struct check c = {
+        .cli = cli, .roster = roster_message(roster), .obstacles = obstacles, .logins = logins};
     double began = cli_now();
     do {
         usleep(PAUSE_US);
         buf_clear(obstacles);
         buf_clear(notes);
+        for (int place = 0; place < LOCK_PLACE_COUNT; place++)
+            lock_logins_forget(logins, (enum lock_place)place);
         c.has_laggard = false;
         r = check_cluster(&c, notes, err);
     } while (r == 0 && c.has_laggard && cli_now() - began < DOORS_S);
