@@ -179,13 +179,21 @@ void master_unreachable_give_up(struct master *m, struct unreachable_agent *u, c
     master_orders_review_soon(m);
 }
 
-static const char *newcomer_key(struct master *m, const char *address, const char *machine)
+// The machine's key proves that the new agent has taken the place of a former one.
+static void stop_awaiting(const struct agent *a, const char *machine)
 {
-    return machine != NULL ? arena_printf(m->scratch, "%s %s", machine, address) : address;
+    struct master *m = a->master;
+    MAP_FOREACH (&m->recovered, entry) {
+        struct recovered_agent *r = entry->value;
+        if (r->info->port != a->info->port || strcmp(r->info->hostname, a->info->hostname) != 0)
+            continue;
+        if (text_is_equal(master_agent_owner(m, r->id), machine))
+            master_recovered_mark_unreachable(r, "its machine has a new agent at its address");
+    }
 }
 
 // The registry has no IP address of a recovered agent, and two machines may have the same host
-// name. So such an agent still gets its time to return.
+// name. So in an open cluster such an agent still gets its time to return.
 void master_absent_replace(const struct agent *a)
 {
     struct master *m = a->master;
@@ -198,15 +206,17 @@ void master_absent_replace(const struct agent *a)
         if (u != NULL && !map_has(&m->writing, u->id) && !master_owner_is_other(m, u->id, machine))
             master_unreachable_give_up(m, u, AGENT_REPLACED_TEXT);
     }
-    if (m->recovered.count > 0)
-        map_put(&m->newcomers, newcomer_key(m, addresses[1], machine), m);
+    if (machine != NULL)
+        stop_awaiting(a, machine);
+    else if (m->recovered.count > 0)
+        map_put(&m->newcomers, addresses[1], m);
 }
 
 bool master_recovered_is_replaced(const struct recovered_agent *r)
 {
     struct master *m = r->master;
     const char *address = host_address(m, r->info->hostname, r->info->port);
-    return map_has(&m->newcomers, newcomer_key(m, address, master_agent_owner(m, r->id)));
+    return master_agent_owner(m, r->id) == NULL && map_has(&m->newcomers, address);
 }
 
 // ---- forgetting ----

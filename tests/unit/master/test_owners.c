@@ -110,6 +110,32 @@ static void test_nobody_awaits_the_agent_of_a_removed_machine(void **state)
     world_end(&w);
 }
 
+static void test_nobody_awaits_a_machines_former_agent(void **state)
+{
+    (void)state;
+    struct world w;
+    world_begin(&w, NULL);
+    const char *former = register_as(&w, "a1")->agent_id, *other = register_as(&w, "a2")->agent_id;
+    world_fail_over(&w);
+    // A second agent of the machine, on another port, proves nothing.
+    struct end *second = connect_as(&w, "a1");
+    end_send(&w, second,
+             "{\"type\":\"REGISTER\",\"register\":{\"agent\":{\"info\":{\"port\":5052,\"hostname\":"
+             "\"h\",\"resources\":%s},\"version\":\"1.11.0\",\"pid\":\"slave(1)@10.0.0.1:5052\"}}}",
+             amount(&w, "cpus:1;mem:64"));
+    assert_non_null(end_next(second, TO_AGENT(REGISTERED)));
+    world_settle(&w);
+    assert_true(map_has(&w.master->recovered, former));
+    register_as(&w, "a1");
+    world_settle(&w);
+    assert_true(map_has(&w.master->unreachable, former));
+    assert_true(map_has(&w.master->recovered, other));
+    world_fail_over(&w);
+    assert_true(map_has(&w.master->unreachable, former));
+    assert_true(may_return_as(&w, "a1", former));
+    world_end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -117,6 +143,7 @@ int main(void)
         cmocka_unit_test(test_an_id_from_before_the_lock_gets_an_owner),
         cmocka_unit_test(test_only_its_own_machine_replaces_an_agent),
         cmocka_unit_test(test_nobody_awaits_the_agent_of_a_removed_machine),
+        cmocka_unit_test(test_nobody_awaits_a_machines_former_agent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
