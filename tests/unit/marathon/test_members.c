@@ -347,6 +347,56 @@ static void test_only_a_change_makes_an_admins_app_hers(void **state)
     close_cluster(&w);
 }
 
+static void test_she_stops_and_starts_what_an_admin_gave(void **state)
+{
+    (void)state;
+    // What the app has, and how many instances she may start after a stop.
+    static const struct {
+        const char *more;
+        int most;
+    } rows[] = {
+        {"'container':{'volumes':[{'containerPath':'d','persistent':{'size':1}}]}", 2},
+        {"'container':{'volumes':[{'containerPath':'d','hostPath':'/etc'}]}", 1},
+        {"'container':{'docker':{'image':'i'}}", 1},
+        {"'labels':{'HAPROXY_GROUP':'x'}", 1},
+    };
+    static const char path[] = "/v2/apps/g/a?force=true";
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct world w;
+        world_open_as(&w, 4, "apps", "cpus:4;mem:4096;disk:1000;ports:[31000-31099]");
+        set_roster(&w, "member");
+        w.options.roster = roster;
+        world_crash(&w);
+        const char *whole = FORMAT(
+            &w,
+            "{'id':'/g/a','user':'ann','cmd':'x','cpus':0.1,'instances':2,'portDefinitions':[],%s}",
+            rows[i].more);
+        as(&w, "zoe", "POST", "/v2/apps", whole, 201, "");
+        world_pass(&w, 10);
+        as(&w, "ann", "PUT", "/v2/apps/g/a?force=true&partialUpdate=false", whole, 200, "");
+        as(&w, "ann", "POST", "/v2/apps/g/a/restart?force=true", "", 200, "");
+        as(&w, "ann", "DELETE", FORMAT(&w, "/v2/deployments/%s", w.answer.deployment), "", 200, "");
+        as(&w, "ann", "PUT", path, "{'cmd':'y'}", 403, "may not ask for");
+        as(&w, "ann", "PUT", path, "{'instances':1,'env':{'A':'a'}}", 403, "may not ask for");
+        as(&w, "ann", "PUT", path, "{'instances':3}", 403, "above 2");
+        as(&w, "ann", "PUT", "/v2/groups/g?force=true", "{'scaleBy':2}", 403, "above 2");
+        as(&w, "bob", "PUT", path, "{'instances':0}", 403, "belongs to 'ann'");
+        world_pass(&w, 10);
+        as(&w, "ann", "PUT", path, "{'instances':0}", 200, "");
+        world_pass(&w, 10);
+        assert_int_equal(world_count(&w, NULL), 0);
+        as(&w, "ann", "PUT", path, FORMAT(&w, "{'instances':%d}", rows[i].most + 1), 403, "above");
+        as(&w, "ann", "PUT", path, FORMAT(&w, "{'instances':%d}", rows[i].most), 200, "");
+        world_pass(&w, 10);
+        assert_int_equal(world_count(&w, NULL), rows[i].most);
+        // What an admin has deleted does not come back while its tasks end.
+        w.ends_slowly = true;
+        as(&w, "zoe", "DELETE", path, "", 200, "");
+        as(&w, "ann", "PUT", path, whole, 403, "may not ask for");
+        close_cluster(&w);
+    }
+}
+
 static void test_ids_and_names(void **state)
 {
     struct world w;
@@ -477,6 +527,7 @@ int main(void)
         cmocka_unit_test(test_what_an_admin_has_made),
         cmocka_unit_test(test_what_she_starts_again_is_hers),
         cmocka_unit_test(test_only_a_change_makes_an_admins_app_hers),
+        cmocka_unit_test(test_she_stops_and_starts_what_an_admin_gave),
         cmocka_unit_test(test_ids_and_names),
         cmocka_unit_test(test_nothing_starts_as_a_logins_former_user),
         cmocka_unit_test(test_no_run_keeps_a_password),

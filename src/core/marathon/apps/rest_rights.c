@@ -7,6 +7,7 @@
 
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
+#include "marathon/instances/reservation.h"
 #include "marathon/names/names.h"
 
 bool rights_check_app(struct rest_call *c, const struct app *app)
@@ -105,6 +106,52 @@ static bool check_new_id(struct rest_call *c, struct taken *taken, const struct 
 
 // ---- changes ----
 
+// Whether `next` is the member's app as it stands, but for the number and the maker's label.
+static bool is_as_it_stands(struct rest_call *c, const struct app *app, const Marathon__App *next)
+{
+    if (app == NULL || !text_is_equal(definition_user(next), app_user(app)))
+        return false;
+    Marathon__App a = *definition_copy(c->arena, app->current.definition), b = *next;
+    member_sign(c, &a.user, &a.labels, &a.n_labels);
+    member_sign(c, &b.user, &b.labels, &b.n_labels);
+    return plan_is_scaling_only(&a, &b);
+}
+
+static const char *find_foreign_measure(struct rest_call *c, const Marathon__App *definition)
+{
+    const char *measured = WIRE_GET(definition->autoscale, app);
+    const struct app *other = measured != NULL ? deployed_find(c->marathon, measured) : NULL;
+    return other != NULL && !asker_reads(c, app_user(other)) ? measured : NULL;
+}
+
+// Her app may have more than she can ask for: from an admin, or from before the cluster was locked.
+// She may stop it and start it again. A further instance would get those privileges anew.
+static bool check_number(struct rest_call *c, const struct app *app, const Marathon__App *next)
+{
+    size_t most = app->current.spec.instances > 0 ? app->current.spec.instances : 1;
+    if (reservation_count(app) > most)
+        most = reservation_count(app);
+    if (next->instances <= (int64_t)most)
+        return true;
+    const char *found = find_foreign_measure(c, next) != NULL ? "`autoscale` by another user's app"
+                                                              : member_find_forbidden(c, next);
+    return found == NULL ||
+           asker_refuse(c, "scale '%s' above %zu, since it has %s", app->id, most, found);
+}
+
+static bool check_definition(struct rest_call *c, const char *id, const Marathon__App *next)
+{
+    const struct app *app = app_find(c->marathon, id);
+    if (!asker_is_member(c))
+        return true;
+    if (is_as_it_stands(c, app, next))
+        return check_number(c, app, next);
+    const char *measured = find_foreign_measure(c, next);
+    if (measured != NULL)
+        return asker_refuse(c, "scale by '%s', which is another user's", measured);
+    return member_check(c, next);
+}
+
 // An app keeps its maker while its definition stays, but for the number. A rollback to an admin's
 // version is a change too. Any request takes an app over from a removed login of her user.
 static void sign_if_changed(struct rest_call *c, const struct change *change)
@@ -132,11 +179,7 @@ static bool check_change(struct rest_call *c, struct taken *taken, const struct 
         return true;
     if (app == NULL && !check_new_id(c, taken, change))
         return false;
-    const char *measured = WIRE_GET(change->definition->autoscale, app);
-    const struct app *other = measured != NULL ? deployed_find(c->marathon, measured) : NULL;
-    if (other != NULL && !asker_reads(c, app_user(other)))
-        return asker_refuse(c, "scale by '%s', which is another user's", measured);
-    if (!member_check(c, change->definition))
+    if (!check_definition(c, change->id, change->definition))
         return false;
     if (asker_is_member(c) && !change->is_scaling)
         sign_if_changed(c, change);
@@ -182,7 +225,7 @@ bool rights_check_rollback(struct rest_call *c, const struct deployment *d)
 {
     for (size_t i = 0; asker_is_member(c) && i < d->changed_count; i++) {
         const Marathon__App *before = app_parse(d->changed[i].before, c->arena);
-        if (before != NULL && !member_check(c, before))
+        if (before != NULL && !check_definition(c, d->changed[i].id, before))
             return false;
     }
     return true;

@@ -107,13 +107,19 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
     return privileges_find_in_task(task, c->request->user);
 }
 
-bool member_check(struct rest_call *c, const Marathon__App *definition)
+const char *member_find_forbidden(struct rest_call *c, const Marathon__App *definition)
 {
     struct version version = {0};
     if (!asker_is_member(c))
-        return true;
+        return NULL;
     version_define(&version, definition);
     const char *found = find_forbidden(c, &version);
     version_clear(&version);
+    return found;
+}
+
+bool member_check(struct rest_call *c, const Marathon__App *definition)
+{
+    const char *found = member_find_forbidden(c, definition);
     return found == NULL || asker_refuse(c, "ask for %s", found);
 }

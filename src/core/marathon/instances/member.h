@@ -11,9 +11,11 @@
 const char *app_user(const struct app *app); // as definition_user
 bool app_is_barred(const struct app *app);   // its maker's account may start no work any more
 
-// These two do nothing unless a member asks.
+// These do nothing unless a member asks.
 // Makes her the user of a definition that names none, and names her in its labels.
 void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***labels,
                  size_t *label_count);
 // Returns false after it has answered 403. `definition` is normalized.
 bool member_check(struct rest_call *c, const Marathon__App *definition);
+// Returns what that would refuse, or NULL. It does not answer.
+const char *member_find_forbidden(struct rest_call *c, const Marathon__App *definition);

@@ -170,6 +170,14 @@ int64_t reservation_made_at(const struct instance *i)
     return i->reservation != NULL ? i->reservation->since : INT64_MAX;
 }
 
+size_t reservation_count(const struct app *app)
+{
+    size_t count = 0;
+    for (const struct list *at = app->reservations.next; at != &app->reservations; at = at->next)
+        count++;
+    return count;
+}
+
 bool reservation_holds_data(const struct app *app)
 {
     LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r)

@@ -28,6 +28,7 @@ const char *reservation_find_difference(const struct app *app, const Marathon__A
 // Call when a deleted app is created again before it is gone. Its old reservations are given up,
 // unless the new definition needs the same resources.
 void reservation_wipe_unfit(struct app *app, const Marathon__App *definition);
+size_t reservation_count(const struct app *app);    // with those that have no instance
 bool reservation_holds_data(const struct app *app); // some task was launched on its volumes
 // Returns the id of the agent on which the instance's volumes may hold data, or NULL.
 const char *reservation_agent_with_data(const struct instance *i);
