@@ -653,6 +653,7 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
     agent_address_start(d);
     agent_identity_note(d);
     agent_disks_check(d);
+    agent_privacy_start(d);
     agent_sandbox_sweep(d);
     agent_readiness_start(d);
     agent_images_start(d);

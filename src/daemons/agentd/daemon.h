@@ -230,6 +230,9 @@ double agent_disk_used(const struct statvfs *fs);
 // Runs `disk_timer`: tells the core how full the work directory's disk is.
 void agent_disk_watch(struct timer *timer, struct instant now);
 
+// ---- privacy.c ----
+void agent_privacy_start(struct agent_daemon *daemon); // once the core has recovered
+
 // ---- disks.c ----
 void agent_disks_check(struct agent_daemon *daemon); // once the core has recovered
 // Both count the content of destroyed volumes too.

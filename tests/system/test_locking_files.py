@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What becomes of a person's files and apps from before a lock in place."""
+
+import glob
+import os
+
+from harness import is_running, wait_for
+from marathon_service import Marathon
+from test_group_life import read_pid
+from test_locking import QUICK, Operator, restart, sleeper
+
+
+def mode_of(path):
+    return os.stat(path).st_mode & 0o777
+
+
+def test_a_volume_of_before_is_its_owners(cluster, secure):
+    pids = secure.home("ann")
+    master = cluster.start_master(registry="replicated_log", prefix=secure.prefix)
+    agent = cluster.start_agent(prefix=secure.prefix, **QUICK)
+    service = Marathon(cluster, master, mesos_role="apps", prefix=secure.prefix).start()
+    work_dir, volumes = agent.flags["work_dir"], {}
+    for name, user, first in ("db", "ann", "true"), ("open", "ann", "chmod 777 data/"), ("roots", "root", "chown ann data/"):
+        service.change("POST", "/v2/apps", {
+            "id": name, "user": user, "cpus": 0.1, "mem": 32, "cmd": "%s; echo SECRET >>data/x; %s" % (first, sleeper(pids, name)),
+            "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 1}}]}}, 201)
+        read_pid(os.path.join(pids, name))
+        volumes[name], = glob.glob("%s/volumes/roles/apps/%s*" % (work_dir, name))
+    pid = read_pid(os.path.join(pids, "db"))
+    sandboxes = glob.glob(work_dir + "/slaves/*/frameworks/*/executors/*/runs/latest")
+    operator = Operator(secure)
+    operator.enter("m1", master, service, agent)
+    operator.do("user", "add", "ann")
+    operator.wait_ready()
+    assert secure.run("bob", "cat", volumes["db"] + "/x").stdout == "SECRET\n"
+
+    operator.lock()
+    wait_for(lambda: os.path.exists(work_dir + "/meta/closed"), 30, "the closing")
+    assert secure.run("bob", "cat", volumes["db"] + "/x").stdout == ""
+    assert {name: mode_of(path) for name, path in volumes.items()} == {"db": 0o700, "open": 0o777, "roots": 0o755}
+    assert [mode_of(path) for path in sandboxes] == [0o700] * 3
+    assert is_running(pid)
+
+    # She may open it again, and may stop and start her app.
+    os.chmod(volumes["db"], 0o755)
+    restart(agent)
+    for number in "0", "1":
+        done = secure.run("ann", "mesos", "app", "scale", "db", number, timeout=120)
+        assert done.returncode == 0, done.stderr
+        wait_for(lambda: not is_running(pid), 30, "the task's end")
+    wait_for(lambda: secure.run("bob", "cat", volumes["db"] + "/x").stdout == "SECRET\n" * 2, 60, "the second task")
