@@ -70,6 +70,7 @@ refuse_zeroed_files() { # paths
 
 refuse_broken_links "${settings[@]/#/$root/etc/default/}" "$root"/etc/mesos{,/zk,/masters} "${folders[@]}"
 [ "$role" = slave ] || refuse_broken_links "$root/etc/mesos/user"
+[ "$role" = slave ] || refuse_zeroed_files "$root/etc/mesos/user"
 refuse_zeroed_files "${settings[@]/#/$root/etc/default/}" "$root"/etc/mesos/{zk,masters}
 for folder in "${folders[@]}"; do
     refuse_zeroed_files "$folder"/* "$folder"/{attributes,resources}/*

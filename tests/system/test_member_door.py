@@ -164,6 +164,16 @@ class TestOneMaster:
             assert made.status == 201 and "X-Marathon-Leader" not in made.headers
             assert any(b"deployment_success" in line for line in lines)
 
+    def test_marathons_python_client(self, door):
+        """Debian's python3-marathon refuses an answer with a member that it does not know."""
+        python = "/usr/bin/python3"
+        if subprocess.run([python, "-c", "import marathon"], capture_output=True, check=False).returncode != 0:
+            pytest.skip("Debian's python3-marathon is not installed")
+        script = "import sys, marathon; print(marathon.MarathonClient(sys.argv[1]).get_info().marathon_config.features)"
+        done = subprocess.run([python, "-c", script, "http://" + door.service_address], capture_output=True, text=True,
+                              timeout=60 * PATIENCE, check=False)
+        assert "secure_cluster" in done.stdout, done.stderr
+
     def test_a_removed_machine_says_so(self, secure, door):
         machine = secure.join("agent")
         machine.start_door()

@@ -599,7 +599,7 @@ def test_a_shared_list_of_logins_does_not_set_up_an_agent(etc):
 
 
 @pytest.mark.parametrize("daemon, name", [("master", "default/mesos-master"), ("master", "mesos-master/firewall_rules"),
-                                          ("slave", "mesos-slave/attributes/os.Version")])
+                                          ("master", "mesos/user"), ("slave", "mesos-slave/attributes/os.Version")])
 def test_a_zeroed_file_stops_the_start(etc, daemon, name):
     path = etc.write("etc/" + name, "\0" * 40)
     process = etc.start(daemon)

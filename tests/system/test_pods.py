@@ -245,6 +245,7 @@ def test_a_task_in_a_user_namespace_of_its_own_stays(cluster, master, flags):
     log = pathlib.Path(pods.sandbox(agent, executor), "stderr")
     harness.wait_for(lambda: log.read_text().count("user namespace of its own") > 5 if flags else len((folder / "checked").read_text()) > 5,
                      30, log.read_text)
+    harness.wait_for(lambda: len(list(folder.glob("containers/check-*"))) < 3, what="the removal of the checks")
     scheduler.kill(id_of(task))
     assert scheduler.wait_end(id_of(task))["state"] == "TASK_KILLED"
     pods.wait_gone(agent, executor)

@@ -57,6 +57,27 @@ def test_what_a_package_needs(secure):
     wait_for(lambda: os.path.exists(answer) and os.path.getsize(answer) > 0, 30, "the task's answer")
     assert "Name a user." in secure.run("admin", "mesos", "package", "update", "asker", "--catalogue=" + catalogue, "--set=user=").stderr
 
+    # A stopped installation from before the lock has no user.
+    def write_store(**more):
+        user = {"type": "text", "help": "Who.", "fixed": True, **more}
+        write(catalogue, "store", {"name": "store", "title": "It stores", "description": "Data.", "notes": "", "options": {"user": user}},
+              {"apps": [{"id": "one", "cmd": "sleep 1000", "user": "${user}", "instances": 0}]})
+
+    def change_store(verb, *words):
+        return secure.run("admin", "mesos", "package", verb, "store", "--catalogue=" + catalogue, *words)
+
+    write_store()
+    assert change_store("install").returncode == 0
+    shutil.rmtree(os.path.join(catalogue, "store"))
+    write_store(secure="Name a user.")
+    done = change_store("update")
+    assert done.returncode == 0 and "only a new installation" in done.stderr, done.stderr
+    done = change_store("install")
+    assert done.returncode != 0 and "--with-data" in done.stderr and "--set user=root" in done.stderr, done.stderr
+    assert "and is root" in change_store("install", "--set=user=eve").stderr
+    done = change_store("install", "--set=user=root")
+    assert done.returncode == 0, done.stderr
+
 
 @pytest.mark.soak
 @needs_library

@@ -297,9 +297,13 @@ def test_a_job_holds_no_password_and_submits_jobs(secure):
         secure.mesos("ann", "config", key, value)
     try:
         printed = shell(secure, "ann", "rm out; " + script, **outside)
+        secure.mesos("ann", "config", "agent.ssl", "true")
+        named = shell(secure, "ann", "rm out; ended $(submit -o out --wrap=env); cat out",
+                      MESOS_SLURM_SERVICE=secure.service.address, **outside)
     finally:
         os.remove(os.path.join(secure.home("ann"), ".mesos", "config.toml"))
     assert printed.count("USER=ann\n") >= 2 and secret not in printed
+    assert "USER=ann\n" in named and secret not in named
 
 
 def test_nothing_starts_for_a_removed_member(secure):

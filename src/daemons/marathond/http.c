@@ -308,8 +308,6 @@ static void info(void *ctx, struct http_request *r)
     JSON_KEY_BOOL(&w, "elected", server->leads);
     put_text(&w, "leader", server_leader(server, leader, sizeof(leader)) ? leader : NULL);
     put_text(&w, "frameworkId", id[0] != '\0' ? id : NULL);
-    if (api_router_roster(server->router) != NULL)
-        JSON_KEY_BOOL(&w, "secure", true);
     JSON_KEY(&w, "marathon_config");
     put_config(flags, server->hostname, &w);
     DOC_OPEN_OBJECT(&w, "zookeeper_config");

@@ -497,6 +497,11 @@ static void put_run(struct job *job, const char *name, const struct words *spec)
 int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *name,
                  const char *command, struct words *spec, int64_t *ret_number, struct error *err)
 {
+    // The service decides whether the job gets the password. This waits for it, and starts TLS.
+    bool has_login = words_get(&s->environment, CLI_SERVICE_VARIABLE) != NULL;
+    int r = has_login ? slurm_ask(s, "/v1/runs?id=0", NULL, NULL, err) : 0;
+    if (r != 0)
+        return r;
     const struct slurm_options *o = &s->options;
     const char *partition = slurm_option(o, "partition");
     struct job job = {.s = s,
@@ -513,7 +518,7 @@ int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *n
         return error_errno(err, -errno, "getcwd failed");
     if (words_get(spec, "cwd") == NULL)
         words_addf(spec, "cwd=%s", here);
-    int r = put_array(&job, spec, err);
+    r = put_array(&job, spec, err);
     if (r == 0)
         r = put_dependency(&job, err);
     if (r == 0)

@@ -147,6 +147,14 @@ static void respond_end(struct api_v1_request *q, const char *container_id,
     api_v1_respond(q, body);
 }
 
+// An executor removes no check whose launch was refused, and tries again at each interval.
+static void remove_refused(struct agent_daemon *d, const char *container_id)
+{
+    AUTO_FREE char *sandbox = NULL;
+    if (containerizer_remove(d->containerizer, container_id, &sandbox, NULL) == 0)
+        agent_sandbox_remove_container(d, sandbox, container_id, NULL, NULL);
+}
+
 void agent_v1_container_terminated(struct agent_daemon *d, const char *container_id,
                                    const struct container_termination *termination)
 {
@@ -157,12 +165,17 @@ void agent_v1_container_terminated(struct agent_daemon *d, const char *container
         termination->message != NULL ? termination->message : "Container destroyed while launching";
     // This refusal says nothing of a task's health. After 503, an executor counts no failed check.
     bool is_guarded = text_ends_with(why, ORDER_GUARD_TEXT);
-    while (waiters != NULL && (q = take(&waiters->launches, &is_session)) != NULL)
-        http_respond_text(q->http, is_session && is_guarded ? 503 : 400, "%s", why);
+    bool is_refused_session = false;
+    while (waiters != NULL && (q = take(&waiters->launches, &is_session)) != NULL) {
+        is_refused_session = is_session && is_guarded;
+        http_respond_text(q->http, is_refused_session ? 503 : 400, "%s", why);
+    }
     while (waiters != NULL && (q = take(&waiters->waits, &is_session)) != NULL)
         respond_end(q, container_id, termination);
     while (waiters != NULL && (q = take(&waiters->removals, &is_session)) != NULL)
         remove_now(q, container_id);
+    if (is_refused_session)
+        remove_refused(d, container_id);
     drop_if_empty(d, container_id);
 }
 

@@ -181,7 +181,8 @@ int join_go_on_alone(struct cli *cli, const struct member_machine *m, struct err
         r = join_services_run(cli, "start-alone", m, err);
     if (r == 0 && (r = join_await_vote(cli, "mesos-master", m->address, m->port, &voters, err)) < 0)
         return cli_wrap(err, r,
-                        "If this master has its former group.db, use `mesos group recover`");
+                        "If this master has its former group.db, use `mesos group recover`, "
+                        "and then `mesos cluster start`");
     if (r != 0)
         return r;
     r = remove_others(cli, m, err);

@@ -11,6 +11,7 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "cli/packages/cli_packages.h"
+#include "cli/service/cli_features.h"
 #include "replica/follow/master_list.h"
 
 // ---- changing ----
@@ -112,14 +113,6 @@ static const char *find_master(struct cli *cli)
                                   : NULL;
 }
 
-static bool has_feature(const struct json_tree *info, const char *name)
-{
-    JSON_TREE_FOREACH (json_tree_get(json_tree_get(info, "marathon_config"), "features"), feature)
-        if (feature->type == JSON_TREE_TEXT && strcmp(feature->text, name) == 0)
-            return true;
-    return false;
-}
-
 // Returns true if the package uses an option that was not set. An option with a default of the
 // package's own stays as it is, if the service tells its tasks where things are.
 static bool lacks_place(struct cli *cli, const struct package *package,
@@ -130,7 +123,7 @@ static bool lacks_place(struct cli *cli, const struct package *package,
         return false;
     return !json_tree_has(package_option(package, name), "default") ||
            (cli_app_ask(cli, "GET", "/v2/info", NULL, &info, NULL) == 0 &&
-            !has_feature(info, "package_contact"));
+            !cli_app_has_feature(info, "package_contact"));
 }
 
 // Fills in the options "service" and "master", where a package lacks them.
@@ -260,6 +253,16 @@ int cli_package_add_others(struct cli *cli, const struct json_tree *installed,
 
 // ---- options ----
 
+// Returns the user that the service gives to an app without one.
+static const char *find_default_user(struct cli *cli)
+{
+    struct json_tree *info;
+    const char *user = "";
+    if (cli_app_ask(cli, "GET", "/v2/info", NULL, &info, NULL) == 0)
+        user = json_tree_text(json_tree_get(info, "marathon_config"), "mesos_user");
+    return user[0] != '\0' ? cli_clean(cli->arena, user) : "root";
+}
+
 // Carries over earlier options that were not set again, and refuses a change of a fixed one.
 // Options that the package has lost are dropped.
 int cli_package_keep_options(struct cli *cli, const struct package *package,
@@ -271,10 +274,15 @@ int cli_package_keep_options(struct cli *cli, const struct package *package,
         const struct json_tree *value = json_tree_get(before, one->key);
         if (value->type == JSON_TREE_NULL)
             value = json_tree_get(option, "default");
-        if (json_tree_is_true(option, "fixed") && !json_tree_is_equal(one, value))
-            return error_set(err, CLI_ERROR_USAGE,
-                             "Option '%s' cannot be changed after the installation, and is %s",
-                             one->key, cli_package_value_text(cli, value));
+        if (!json_tree_is_true(option, "fixed"))
+            continue;
+        if (value->type == JSON_TREE_NULL && strcmp(one->key, "user") == 0)
+            value = cli_text_tree(cli, find_default_user(cli));
+        if (!json_tree_is_equal(one, value))
+            return error_set(
+                err, CLI_ERROR_USAGE,
+                "Option '%s' cannot be changed after the installation, and is %s", one->key,
+                value->type == JSON_TREE_NULL ? "not set" : cli_package_value_text(cli, value));
     }
     JSON_TREE_FOREACH (before, one) {
         if (json_tree_find(given, one->key) != NULL)
@@ -297,10 +305,25 @@ int cli_package_read_options(struct cli *cli, const struct package *package,
     return 0;
 }
 
-// A secure cluster needs the options that have "secure". An installation that exists cannot get a
-// fixed one, so that is only a warning.
+static int refuse_left_data(struct cli *cli, const struct package *package, const char *option,
+                            struct error *err)
+{
+    const char *or_else = "";
+    if (strcmp(option, "user") == 0)
+        or_else = arena_printf(cli->arena, ". To run it as before anyway, add --set user=%s",
+                               find_default_user(cli));
+    return error_set(err, CLI_ERROR_USAGE,
+                     "In a secure cluster, %s needs the option '%s', and its data were made "
+                     "without it. Install another one by --set id=/NAME, or first delete the data "
+                     "by `mesos package uninstall --with-data`%s",
+                     package->name, option, or_else);
+}
+
+// A secure cluster needs the options that have "secure". An installation cannot get a fixed one
+// later, so its update only warns.
 static int check_secure(struct cli *cli, const struct package *package,
-                        const struct json_tree *given, bool exists, struct error *err)
+                        const struct json_tree *given, enum cli_package_past past,
+                        struct error *err)
 {
     AUTO_BUF struct buf lacks = BUF_INIT;
     struct json_tree *info = NULL;
@@ -312,10 +335,12 @@ static int check_secure(struct cli *cli, const struct package *package,
         int r = info == NULL ? cli_app_ask(cli, "GET", "/v2/info", NULL, &info, err) : 0;
         if (r != 0)
             return cli_has_flag(cli, "dry-run") ? 0 : r; // a dry run needs no service
-        if (!has_feature(info, "secure_cluster"))
+        if (!cli_app_has_feature(info, "secure_cluster"))
             return 0;
         const char *advice = cli_clean(cli->arena, json_tree_text(option, "secure"));
-        if (exists && json_tree_is_true(option, "fixed"))
+        if (past == CLI_PACKAGE_LEFT_DATA && json_tree_is_true(option, "fixed"))
+            return refuse_left_data(cli, package, option->key, err);
+        if (past == CLI_PACKAGE_INSTALLED && json_tree_is_true(option, "fixed"))
             fprintf(
                 stderr,
                 "Warning: %s lacks the option '%s', which only a new installation can get. %s\n",
@@ -330,9 +355,10 @@ static int check_secure(struct cli *cli, const struct package *package,
 }
 
 int cli_package_fill_group(struct cli *cli, const struct package *package, struct json_tree *given,
-                           bool exists, struct json_tree **ret_group, struct error *err)
+                           enum cli_package_past past, struct json_tree **ret_group,
+                           struct error *err)
 {
-    int r = check_secure(cli, package, given, exists, err);
+    int r = check_secure(cli, package, given, past, err);
     if (r != 0)
         return r;
     add_places(cli, package, given);
@@ -459,7 +485,8 @@ int cli_package_install(struct cli *cli, struct error *err)
             ? cli_package_keep_options(cli, &package, json_tree_get(left, "options"), given, err)
             : 0;
     if (r == 0)
-        r = cli_package_fill_group(cli, &package, given, goes_on, &group, err);
+        r = cli_package_fill_group(cli, &package, given,
+                                   goes_on ? CLI_PACKAGE_LEFT_DATA : CLI_PACKAGE_NEW, &group, err);
     if (r == 0 && goes_on)
         r = cli_package_add_others(cli, left, group, &has_others, err);
     if (r != 0)

@@ -305,7 +305,8 @@ static int prepare_update(struct cli *cli, struct update *u, struct error *err)
         r = cli_package_keep_options(cli, &u->package, json_tree_get(u->installed, "options"),
                                      u->given, err);
     if (r == 0)
-        r = cli_package_fill_group(cli, &u->package, u->given, true, &u->group, err);
+        r = cli_package_fill_group(cli, &u->package, u->given, CLI_PACKAGE_INSTALLED, &u->group,
+                                   err);
     if (r == 0)
         r = cli_app_ask(cli, "GET", "/v2/apps", NULL, &json, err);
     if (r != 0)

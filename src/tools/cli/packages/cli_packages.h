@@ -35,10 +35,12 @@ int cli_package_read_options(struct cli *cli, const struct package *package,
 int cli_package_keep_options(struct cli *cli, const struct package *package,
                              const struct json_tree *before, struct json_tree *given,
                              struct error *err);
+enum cli_package_past { CLI_PACKAGE_NEW, CLI_PACKAGE_LEFT_DATA, CLI_PACKAGE_INSTALLED };
 // Completes `given` with addresses and random values, and builds the group. It refuses options that
-// do not suffice in a secure cluster. `exists`: the package is installed, or has left data.
+// do not suffice in a secure cluster.
 int cli_package_fill_group(struct cli *cli, const struct package *package, struct json_tree *given,
-                           bool exists, struct json_tree **ret_group, struct error *err);
+                           enum cli_package_past past, struct json_tree **ret_group,
+                           struct error *err);
 struct json_tree *cli_package_new_group(struct cli *cli, const char *id); // an empty one
 // Copies other people's apps and pods from the installation's group into `group`.
 int cli_package_add_others(struct cli *cli, const struct json_tree *installed,

@@ -14,6 +14,7 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
+#include "cli/service/cli_features.h"
 #include "net/membership_client.h"
 #include "net/tls.h"
 
@@ -160,6 +161,14 @@ void cli_app_log_in(struct cli *cli, struct cli_request *request)
     request->secret = colon != NULL ? colon + 1 : cli->config.service_secret;
 }
 
+bool cli_app_has_feature(const struct json_tree *info, const char *name)
+{
+    JSON_TREE_FOREACH (json_tree_get(json_tree_get(info, "marathon_config"), "features"), feature)
+        if (feature->type == JSON_TREE_TEXT && strcmp(feature->text, name) == 0)
+            return true;
+    return false;
+}
+
 bool cli_app_withholds(struct cli *cli, const char *pair)
 {
     const struct address *address;
@@ -175,9 +184,12 @@ bool cli_app_withholds(struct cli *cli, const char *pair)
     if (!address->is_tls && (tls == NULL || !tls->enabled))
         return false; // a secure service takes only TLS
     struct json_tree *info;
-    if (r != 0 || cli_app_ask(cli, "GET", "/v2/info", NULL, &info, &ignored) != 0)
-        return true;
-    return json_tree_is_true(info, "secure");
+    if (r == 0 && cli_app_ask(cli, "GET", "/v2/info", NULL, &info, &ignored) == 0)
+        return cli_app_has_feature(info, "secure_cluster");
+    fputs("Warning: The job does not get " CLI_SERVICE_VARIABLE
+          ", since the service has not said whether the cluster is a secure one\n",
+          stderr);
+    return true;
 }
 
 int cli_app_ask(struct cli *cli, const char *method, const char *target, const char *body,
