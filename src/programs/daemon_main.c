@@ -20,6 +20,7 @@
 #include "env/service.h"
 #include "first_process.h"
 #include "net/locking.h"
+#include "net/tls.h"
 #include "replica/replica.h"
 
 // Kept bytes pass the exec in a memory file. This variable has its descriptor.
@@ -218,6 +219,7 @@ int daemon_main(const struct daemon_program *program, int parsed, struct error *
         fprintf(stderr, "%s%s\n\nSee '%s --help'\n", error_priority(), err->text, program->name);
         return EXIT_FAILURE;
     }
+    tls_skip_clean_up();
     flags_hide_secrets(program->tables, program->table_count, argc, argv);
     take_kept_bytes();
     fd_fill_standard(O_RDWR);

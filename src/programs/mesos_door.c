@@ -3,7 +3,6 @@
 // mesos-door runs on each member machine of a secure cluster. SIGTERM and SIGINT end it.
 
 #include <errno.h>
-#include <openssl/crypto.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
@@ -19,6 +18,7 @@
 #include "door/door.h"
 #include "env/become.h"
 #include "net/membership.h"
+#include "net/tls.h"
 
 enum { NO_GROUP = 65534 };
 
@@ -118,9 +118,7 @@ int main(int argc, char *argv[])
 {
     struct flags flags = {0};
     struct error err = {0};
-    // A thread may still sign at exit, so OpenSSL must not clean up then. Its first use decides
-    // that, and the door reads its keys before it begins with TLS.
-    OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+    tls_skip_clean_up();
     service_take_variables();
     int r = flags_parse(&table, 1, &flags, argc, argv, environ, "MESOS_", NULL, &err);
     if (r == FLAGS_HELP || r == FLAGS_VERSION) {

@@ -217,11 +217,15 @@ static int set_protocols(const struct tls_settings *s, SSL_CTX *context, struct 
     return 0;
 }
 
+void tls_skip_clean_up(void)
+{
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+}
+
 int tls_make_bare_context(const struct tls_settings *settings, SSL_CTX **ret_context,
                           struct error *err)
 {
-    // Threads may still use OpenSSL at exit, so it must not clean up then.
-    OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
+    tls_skip_clean_up();
     ERR_clear_error();
     SSL_CTX *context = SSL_CTX_new(TLS_method());
     if (context == NULL)

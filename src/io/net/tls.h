@@ -76,6 +76,8 @@ void tls_on_reloaded(void (*run)(void *ctx), void *ctx);
 struct buf;
 void tls_put_pin(struct buf *out);
 void tls_stop(void); // call it when no connection is left
+// Threads may still use OpenSSL at exit, so it must not clean up then. Its first use decides that.
+void tls_skip_clean_up(void);
 
 // For client programs: reads the environment and starts TLS, once. Thread-safe. `is_wanted`: a URL
 // says https://, which turns on TLS and certificate checks unless the environment says otherwise.
