@@ -356,9 +356,12 @@ static void test_she_stops_and_starts_what_an_admin_gave(void **state)
         int most;
     } rows[] = {
         {"'container':{'volumes':[{'containerPath':'d','persistent':{'size':1}}]}", 2},
-        {"'container':{'volumes':[{'containerPath':'d','hostPath':'/etc'}]}", 1},
-        {"'container':{'docker':{'image':'i'}}", 1},
-        {"'labels':{'HAPROXY_GROUP':'x'}", 1},
+        {"'container':{'volumes':[{'containerPath':'d','hostPath':'/etc'}]}", 0},
+        {"'container':{'volumes':[{'containerPath':'d','persistent':{'size':1}},"
+         "{'containerPath':'e','hostPath':'/etc','mode':'RO'}]}",
+         0},
+        {"'container':{'docker':{'image':'i'}}", 0},
+        {"'labels':{'HAPROXY_GROUP':'x'}", 0},
     };
     static const char path[] = "/v2/apps/g/a?force=true";
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {

@@ -125,16 +125,21 @@ static const char *find_foreign_measure(struct rest_call *c, const Marathon__App
 }
 
 // Her app may have more than she can ask for: from an admin, or from before the cluster was locked.
-// She may stop it and start it again. A further instance would get those privileges anew.
+// She may scale it down. A further instance would get those privileges anew, and an admin may have
+// stopped the app because of them. A volume that is there already gives her nothing new.
 static bool check_number(struct rest_call *c, const struct app *app, const Marathon__App *next)
 {
-    size_t most = app->current.spec.instances > 0 ? app->current.spec.instances : 1;
-    if (reservation_count(app) > most)
-        most = reservation_count(app);
+    size_t most = app->current.spec.instances;
     if (next->instances <= (int64_t)most)
         return true;
-    const char *found = find_foreign_measure(c, next) != NULL ? "`autoscale` by another user's app"
-                                                              : member_find_forbidden(c, next);
+    const char *found = find_foreign_measure(c, next) != NULL
+                            ? "`autoscale` by another user's app"
+                            : member_find_forbidden(c, next, true);
+    if (found == NULL) {
+        if (reservation_count(app) > most)
+            most = reservation_count(app);
+        found = member_find_forbidden(c, next, next->instances <= (int64_t)most);
+    }
     return found == NULL ||
            asker_refuse(c, "scale '%s' above %zu, since it has %s", app->id, most, found);
 }

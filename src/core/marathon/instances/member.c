@@ -86,7 +86,8 @@ static const char *find_label(const Mesos__V1__TaskInfo *task)
 // ---- the definition ----
 
 // Returns what the member may not ask for, or NULL.
-static const char *find_forbidden(struct rest_call *c, const struct version *version)
+static const char *find_forbidden(struct rest_call *c, const struct version *version,
+                                  bool allows_volumes)
 {
     const Marathon__App *app = version->definition;
     if (version->spec.is_pod)
@@ -99,7 +100,7 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
         return "another user's account";
     if (strcmp(version->spec.role, c->marathon->options.role) != 0)
         return "another role than the service's";
-    if (version->spec.volume_count > 0)
+    if (version->spec.volume_count > 0 && !allows_volumes)
         return "a persistent volume, which the service reserves in its own name";
     WIRE_FOREACH (app, health_checks, one)
         if (app_health_kind(one) == NULL && one->has_port)
@@ -107,19 +108,20 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
     return privileges_find_in_task(task, c->request->user);
 }
 
-const char *member_find_forbidden(struct rest_call *c, const Marathon__App *definition)
+const char *member_find_forbidden(struct rest_call *c, const Marathon__App *definition,
+                                  bool allows_volumes)
 {
     struct version version = {0};
     if (!asker_is_member(c))
         return NULL;
     version_define(&version, definition);
-    const char *found = find_forbidden(c, &version);
+    const char *found = find_forbidden(c, &version, allows_volumes);
     version_clear(&version);
     return found;
 }
 
 bool member_check(struct rest_call *c, const Marathon__App *definition)
 {
-    const char *found = member_find_forbidden(c, definition);
+    const char *found = member_find_forbidden(c, definition, false);
     return found == NULL || asker_refuse(c, "ask for %s", found);
 }
