@@ -179,6 +179,11 @@ void master_unreachable_give_up(struct master *m, struct unreachable_agent *u, c
     master_orders_review_soon(m);
 }
 
+static const char *newcomer_key(struct master *m, const char *address, const char *machine)
+{
+    return machine != NULL ? arena_printf(m->scratch, "%s %s", machine, address) : address;
+}
+
 // The machine's key proves that the new agent has taken the place of a former one.
 static void stop_awaiting(const struct agent *a, const char *machine)
 {
@@ -206,17 +211,17 @@ void master_absent_replace(const struct agent *a)
         if (u != NULL && !map_has(&m->writing, u->id) && !master_owner_is_other(m, u->id, machine))
             master_unreachable_give_up(m, u, AGENT_REPLACED_TEXT);
     }
+    if (m->recovered.count > 0)
+        map_put(&m->newcomers, newcomer_key(m, addresses[1], machine), m);
     if (machine != NULL)
         stop_awaiting(a, machine);
-    else if (m->recovered.count > 0)
-        map_put(&m->newcomers, addresses[1], m);
 }
 
 bool master_recovered_is_replaced(const struct recovered_agent *r)
 {
     struct master *m = r->master;
     const char *address = host_address(m, r->info->hostname, r->info->port);
-    return master_agent_owner(m, r->id) == NULL && map_has(&m->newcomers, address);
+    return map_has(&m->newcomers, newcomer_key(m, address, master_agent_owner(m, r->id)));
 }
 
 // ---- forgetting ----

@@ -128,11 +128,12 @@ static void test_nobody_awaits_a_machines_former_agent(void **state)
     assert_true(map_has(&w.master->recovered, former));
     register_as(&w, "a1");
     world_settle(&w);
-    assert_true(map_has(&w.master->unreachable, former));
+    assert_false(map_has(&w.master->recovered, former));
+    assert_false(map_has(&w.master->unreachable, former));
     assert_true(map_has(&w.master->recovered, other));
     world_fail_over(&w);
-    assert_true(map_has(&w.master->unreachable, former));
-    assert_true(may_return_as(&w, "a1", former));
+    assert_false(map_has(&w.master->recovered, former));
+    assert_false(map_has(&w.master->unreachable, former));
     world_end(&w);
 }
 
