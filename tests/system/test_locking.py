@@ -8,6 +8,7 @@ import os
 import re
 import signal
 import sys
+import time
 import types
 
 import pytest
@@ -489,6 +490,16 @@ def test_the_first_master_is_lost_in_the_lock(cluster, secure):
     operator.do("machine", "remove", "a1", "--yes")
     assert "The cluster is locked" in operator.do("cluster", "lock", "--check")
 
+    # A leader lists its logins without its lease too.
+    leader = next(m for m in masters.members if secure.request("admin", "GET", "/meseta/lock", to=m).status == 200)
+    follower, = masters.others(leader)
+    follower.send_signal(signal.SIGSTOP)
+    try:
+        time.sleep(1)  # the lease is shorter
+        assert secure.request("admin", "GET", "/meseta/lock?logins=true", to=leader).status == 200
+    finally:
+        follower.send_signal(signal.SIGCONT)
+
 
 @pytest.fixture
 def zk():
@@ -534,7 +545,7 @@ def test_the_way_on_with_zookeeper(zk, cluster, secure):
 
     m2.start_door()
     wait_for(lambda: "is open, or down" not in operator.fail("cluster", "lock", "--check"), 60, "both masters")
-    wait_for(lambda: "has no authority" in operator.fail("cluster", "lock", "--check"), 60, "a locked leader")
+    wait_for(lambda: "has no authority. If the lock had ended" in operator.fail("cluster", "lock", "--check"), 60, "a locked leader")
     assert "cannot be opened again" in operator.fail("cluster", "lock", "--undo", "--yes", machine=a1)
     leader = next(m for m in masters if secure.request("admin", "GET", "/meseta/lock", to=m).status == 200)
     for records in "", [1], {"access/cluster": "!"}, {"access/cluster": "AAAA"}, {"agents/x": ""}, {}:

@@ -20,14 +20,15 @@ def test_a_volume_of_before_is_its_owners(cluster, secure):
     agent = cluster.start_agent(prefix=secure.prefix, **QUICK)
     service = Marathon(cluster, master, mesos_role="apps", prefix=secure.prefix).start()
     work_dir, volumes = agent.flags["work_dir"], {}
-    for name, user, first in ("db", "ann", "true"), ("open", "ann", "chmod 777 data/"), ("roots", "root", "chown ann data/"):
+    for name, user, first in ("db", "ann", "true"), ("open", "ann", "chmod 777 data/; chmod 755 ."), ("roots", "root", "chown ann data/"):
         service.change("POST", "/v2/apps", {
             "id": name, "user": user, "cpus": 0.1, "mem": 32, "cmd": "%s; echo SECRET >>data/x; %s" % (first, sleeper(pids, name)),
             "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 1}}]}}, 201)
         read_pid(os.path.join(pids, name))
         volumes[name], = glob.glob("%s/volumes/roles/apps/%s*" % (work_dir, name))
     pid = read_pid(os.path.join(pids, "db"))
-    sandboxes = glob.glob(work_dir + "/slaves/*/frameworks/*/executors/*/runs/latest")
+    sandboxes = {name: glob.glob("%s/slaves/*/frameworks/*/executors/%s*/runs/latest" % (work_dir, name))[0] for name in volumes}
+    assert service.get("/v2/info")["marathon_config"]["mesos_user"] == "root"
     operator = Operator(secure)
     operator.enter("m1", master, service, agent)
     operator.do("user", "add", "ann")
@@ -38,7 +39,7 @@ def test_a_volume_of_before_is_its_owners(cluster, secure):
     wait_for(lambda: os.path.exists(work_dir + "/meta/closed"), 30, "the closing")
     assert secure.run("bob", "cat", volumes["db"] + "/x").stdout == ""
     assert {name: mode_of(path) for name, path in volumes.items()} == {"db": 0o700, "open": 0o777, "roots": 0o755}
-    assert [mode_of(path) for path in sandboxes] == [0o700] * 3
+    assert {name: mode_of(path) for name, path in sandboxes.items()} == {"db": 0o700, "open": 0o755, "roots": 0o750}
     assert is_running(pid)
 
     # She may open it again, and may stop and start her app.

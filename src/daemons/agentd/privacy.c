@@ -45,7 +45,16 @@ static void fail(struct closing *c, const char *path)
 static void close_sandbox(struct closing *c, const char *path)
 {
     AUTO_CLOSE int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0 || fchmod(fd, 0700) < 0)
+    struct stat there;
+    if (fd < 0 || fstat(fd, &there) < 0) {
+        fail(c, path);
+        return;
+    }
+    if (there.st_uid == 0)
+        return; // its task may go on as another user
+    if ((there.st_mode & 0777) != 0750)
+        return; // a launch gave that mode, so its owner has chosen this one
+    if (fchmod(fd, 0700) < 0)
         fail(c, path);
 }
 

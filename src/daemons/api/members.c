@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/locking.h"
 #include "net/membership.h"
 #include "replica/follow/master_list.h"
 #include "replica/member/member.h"
@@ -107,20 +108,23 @@ static void hold(struct api_members *m, struct http_request *r)
 }
 
 // These describe the process, and are needed most when the group is in trouble.
-static bool never_waits(const char *path)
+static bool never_waits(struct http_request *r)
 {
+    const char *path = api_route_of(r)->path;
     static const char *const paths[] = {"/members", MEMBER_LINK_PATH, LEADER_PATH,
                                         "/health",  "/ping",          "/version"};
     for (size_t i = 0; i < ARRAY_COUNT(paths); i++)
         if (strcmp(path, paths[i]) == 0)
             return true;
+    if (strcmp(path, LOCKING_PATH) == 0)
+        return api_is_get(r) && http_query(r, "logins") != NULL;
     return text_starts_with(path, "/metrics");
 }
 
 bool api_members_admit(void *ctx, struct http_request *r)
 {
     struct api_members *m = ctx;
-    if (m->member == NULL || !member_must_wait(m->member) || never_waits(api_route_of(r)->path))
+    if (m->member == NULL || !member_must_wait(m->member) || never_waits(r))
         return true;
     hold(m, r);
     return false;

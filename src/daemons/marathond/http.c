@@ -246,9 +246,9 @@ static void put_text(struct json_writer *w, const char *key, const char *value)
         json_null(w);
 }
 
-static void put_config(const struct marathon_flags *flags, const char *hostname,
-                       struct json_writer *w)
+static void put_config(const struct marathon_server *server, struct json_writer *w)
 {
+    const struct marathon_flags *flags = server->flags;
     AUTO_FREE char *master = mem_strdup(flags->master);
     flags_hide_password(master);
     json_object_open(w);
@@ -260,10 +260,10 @@ static void put_config(const struct marathon_flags *flags, const char *hostname,
     JSON_KEY_I64(w, "local_port_min", flags->local_port_min);
     JSON_KEY_I64(w, "local_port_max", flags->local_port_max);
     put_text(w, "executor", "//cmd");
-    put_text(w, "hostname", hostname);
+    put_text(w, "hostname", server->hostname);
     put_text(w, "webui_url", flags->webui_url);
     put_text(w, "mesos_role", flags->mesos_role);
-    put_text(w, "mesos_user", flags->mesos_user);
+    put_text(w, "mesos_user", server->user);
     JSON_KEY_I64(w, "task_launch_timeout", flags->task_launch_timeout);
     JSON_KEY_I64(w, "reconciliation_interval", flags->reconciliation_interval);
     JSON_KEY_I64(w, "decline_offer_duration", flags->decline_offer_duration);
@@ -309,7 +309,7 @@ static void info(void *ctx, struct http_request *r)
     put_text(&w, "leader", server_leader(server, leader, sizeof(leader)) ? leader : NULL);
     put_text(&w, "frameworkId", id[0] != '\0' ? id : NULL);
     JSON_KEY(&w, "marathon_config");
-    put_config(flags, server->hostname, &w);
+    put_config(server, &w);
     DOC_OPEN_OBJECT(&w, "zookeeper_config");
     put_text(&w, "zk", zk);
     JSON_KEY_I64(&w, "zk_timeout", flags->zk_timeout);

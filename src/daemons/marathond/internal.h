@@ -35,6 +35,7 @@ struct marathon_server {
     uint32_t magic;
     struct env *env;
     const struct marathon_flags *flags;
+    char user[256]; // of apps that name none; set with `core`
     struct replica *replica;
     struct store *store; // the replica's
     struct marathon *core;

@@ -26,7 +26,8 @@ static const char no_authority[] =
     "the master lead on which 'mesos cluster init' has run";
 static const char no_authority_yet[] =
     "The registry has no authority until 'mesos cluster lock' has ended, so nobody can join or get "
-    "a pass. Run it on the first master. If that is lost for good, see docs/locking.md";
+    "a pass. Run it on the first master. If that is lost for good, see docs/locking.md. If the "
+    "lock had ended, restore a backup from after it";
 
 bool access_require_leader(struct master_access *s, struct http_request *r)
 {

@@ -201,7 +201,8 @@ static void look_at(struct lock *l, enum lock_place place, const char *listed,
 static void note_absentees(const struct json_tree *json, struct report *report)
 {
     if (!json_tree_is_true(json, "has_authority"))
-        buf_puts(&report->open, "The registry has no authority. Run `mesos cluster lock` on the "
+        buf_puts(&report->open, "The registry has no authority. If the lock had ended, restore a "
+                                "backup from after it. Otherwise run `mesos cluster lock` on the "
                                 "first machine. If that is lost for good, see docs/locking.md\n");
     JSON_TREE_FOREACH (json_tree_get(json, "awaited_agents"), agent) {
         buf_printf(&report->open,
