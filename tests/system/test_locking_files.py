@@ -3,6 +3,7 @@
 
 import glob
 import os
+import tarfile
 
 from harness import is_running, wait_for
 from marathon_service import Marathon
@@ -20,9 +21,17 @@ def test_a_volume_of_before_is_its_owners(cluster, secure):
     agent = cluster.start_agent(prefix=secure.prefix, **QUICK)
     service = Marathon(cluster, master, mesos_role="apps", prefix=secure.prefix).start()
     work_dir, volumes = agent.flags["work_dir"], {}
-    for name, user, first in ("db", "ann", "true"), ("open", "ann", "chmod 777 data/; chmod 755 ."), ("roots", "root", "chown ann data/"):
+    # Its entry "./" has a mode that would open the sandbox.
+    archive = os.path.join(pids, "app.tar")
+    with tarfile.open(archive, "w") as tar:
+        top = tarfile.TarInfo("./")
+        top.type, top.mode = tarfile.DIRTYPE, 0o755
+        tar.addfile(top)
+    os.chmod(archive, 0o644)
+    for name, user, first in ("db", "ann", "true"), ("open", "ann", "chmod 777 data/"), ("roots", "root", "chown ann data/"):
         service.change("POST", "/v2/apps", {
             "id": name, "user": user, "cpus": 0.1, "mem": 32, "cmd": "%s; echo SECRET >>data/x; %s" % (first, sleeper(pids, name)),
+            "fetch": [{"uri": archive}],
             "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 1}}]}}, 201)
         read_pid(os.path.join(pids, name))
         volumes[name], = glob.glob("%s/volumes/roles/apps/%s*" % (work_dir, name))
@@ -39,7 +48,8 @@ def test_a_volume_of_before_is_its_owners(cluster, secure):
     wait_for(lambda: os.path.exists(work_dir + "/meta/closed"), 30, "the closing")
     assert secure.run("bob", "cat", volumes["db"] + "/x").stdout == ""
     assert {name: mode_of(path) for name, path in volumes.items()} == {"db": 0o700, "open": 0o777, "roots": 0o755}
-    assert {name: mode_of(path) for name, path in sandboxes.items()} == {"db": 0o700, "open": 0o755, "roots": 0o750}
+    assert {name: mode_of(path) for name, path in sandboxes.items()} == {"db": 0o700, "open": 0o700, "roots": 0o755}
+    wait_for(lambda: "All users can enter 1 of root's sandboxes" in agent.read_log(), 30, "the warning")
     assert is_running(pid)
 
     # She may open it again, and may stop and start her app.
@@ -50,3 +60,5 @@ def test_a_volume_of_before_is_its_owners(cluster, secure):
         assert done.returncode == 0, done.stderr
         wait_for(lambda: not is_running(pid), 30, "the task's end")
     wait_for(lambda: secure.run("bob", "cat", volumes["db"] + "/x").stdout == "SECRET\n" * 2, 60, "the second task")
+    runs = glob.glob(work_dir + "/slaves/*/frameworks/*/executors/db*/runs/latest")
+    assert [mode_of(path) for path in runs] == [0o700] * 2

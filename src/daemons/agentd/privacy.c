@@ -28,6 +28,8 @@ struct closing {
     struct agent_place *places;
     size_t place_count;
     struct map spared; // paths of volumes, as keys
+    size_t open_count; // root's sandboxes that all users can enter
+    const char *first_open;
     size_t failures;
     struct error err; // the last one
 };
@@ -50,10 +52,11 @@ static void close_sandbox(struct closing *c, const char *path)
         fail(c, path);
         return;
     }
-    if (there.st_uid == 0)
+    if (there.st_uid == 0) {
+        if ((there.st_mode & S_IXOTH) != 0 && c->open_count++ == 0)
+            c->first_open = arena_strdup(c->arena, path);
         return; // its task may go on as another user
-    if ((there.st_mode & 0777) != 0750)
-        return; // a launch gave that mode, so its owner has chosen this one
+    }
     if (fchmod(fd, 0700) < 0)
         fail(c, path);
 }
@@ -154,6 +157,10 @@ static void closing_free(struct env_work *work)
 static void on_closed(struct env_work *work)
 {
     const struct closing *c = CONTAINER_OF(work, struct closing, work);
+    if (c->open_count > 0)
+        log_warning("All users can enter %zu of root's sandboxes, such as '%s'. Close them with "
+                    "`chmod o-rx`, unless their tasks go on as another user",
+                    c->open_count, c->first_open);
     if (c->failures > 0)
         log_error("Other users may still read sandboxes or volumes from before this cluster was "
                   "secure. The agent's next start tries again. The last of %zu errors: %s",
