@@ -184,16 +184,17 @@ static const char *newcomer_key(struct master *m, const char *address, const cha
     return machine != NULL ? arena_printf(m->scratch, "%s %s", machine, address) : address;
 }
 
-// The machine's key proves that the new agent has taken the place of a former one.
+// The machine's key proves that the new agent has taken the place of a former one. One with another
+// host name may still run at another IP address of that machine, so it only turns unreachable.
 static void stop_awaiting(const struct agent *a, const char *machine)
 {
     struct master *m = a->master;
     MAP_FOREACH (&m->recovered, entry) {
         struct recovered_agent *r = entry->value;
-        if (r->info->port != a->info->port || strcmp(r->info->hostname, a->info->hostname) != 0)
+        if (r->info->port != a->info->port)
             continue;
         if (text_is_equal(master_agent_owner(m, r->id), machine))
-            master_recovered_mark_unreachable(r, "its machine has a new agent at its address");
+            master_recovered_mark_unreachable(r, "its machine has a new agent at its port");
     }
 }
 

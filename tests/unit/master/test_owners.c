@@ -137,6 +137,27 @@ static void test_nobody_awaits_a_machines_former_agent(void **state)
     world_end(&w);
 }
 
+static void test_a_former_agent_with_another_host_name_is_unreachable(void **state)
+{
+    (void)state;
+    struct world w;
+    world_begin(&w, NULL);
+    const char *former = register_as(&w, "a1")->agent_id, *other = register_as(&w, "a2")->agent_id;
+    world_fail_over(&w);
+    struct end *renamed = connect_as(&w, "a1");
+    end_send(&w, renamed,
+             "{\"type\":\"REGISTER\",\"register\":{\"agent\":{\"info\":{\"hostname\":\"new\","
+             "\"resources\":%s},\"version\":\"1.11.0\",\"pid\":\"slave(1)@10.0.0.2:5051\"}}}",
+             amount(&w, "cpus:1;mem:64"));
+    assert_non_null(end_next(renamed, TO_AGENT(REGISTERED)));
+    world_settle(&w);
+    assert_true(map_has(&w.master->unreachable, former));
+    assert_true(map_has(&w.master->recovered, other));
+    assert_true(may_return_as(&w, "a1", former));
+    assert_true(map_has(&w.master->agents, renamed->agent_id));
+    world_end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -145,6 +166,7 @@ int main(void)
         cmocka_unit_test(test_only_its_own_machine_replaces_an_agent),
         cmocka_unit_test(test_nobody_awaits_the_agent_of_a_removed_machine),
         cmocka_unit_test(test_nobody_awaits_a_machines_former_agent),
+        cmocka_unit_test(test_a_former_agent_with_another_host_name_is_unreachable),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
