@@ -488,7 +488,8 @@ def test_the_first_master_is_lost_in_the_lock(cluster, secure):
 
     # The agent of a removed machine was locked, so it leaves the cluster locked.
     operator.do("machine", "remove", "a1", "--yes")
-    assert "The cluster is locked" in operator.do("cluster", "lock", "--check")
+    text = operator.do("cluster", "lock", "--check")
+    assert "The cluster is locked" in text and "has not asked the agents" in text
 
     # A leader lists its logins without its lease too.
     leader = next(m for m in masters.members if secure.request("admin", "GET", "/meseta/lock", to=m).status == 200)

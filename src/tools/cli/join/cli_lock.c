@@ -260,7 +260,7 @@ static int look_around(struct lock *l, struct report *report, struct error *err)
     return 0;
 }
 
-static int tell_report(struct lock *l, struct error *err)
+static int tell_report(struct lock *l, bool has_asked_agents, struct error *err)
 {
     struct cli *cli = l->cli;
     struct report report = {0};
@@ -278,13 +278,16 @@ static int tell_report(struct lock *l, struct error *err)
     }
     if (r == 0 && report.open.size > 0)
         r = error_set(err, CLI_ERROR_FAILED,
-                      "The cluster is only partly locked. Mend what is named above, and type the "
-                      "command again");
+                      "The cluster is only partly locked, or a daemon is down. Mend what is named "
+                      "above, and type the command again");
     if (r == 0)
         cli_say(cli, "The cluster is locked: each master, service and agent takes only TLS, and "
                      "needs a login.");
     if (r == 0 && has_logins)
         cli_say(cli, "But it is not safe from anybody who knows one of the logins above.");
+    if (r == 0 && !has_asked_agents)
+        cli_say(cli, "This command has not asked the agents. A login in an agent's "
+                     "--http_credentials still counts there.");
     if (r == 0 && cli->config.principal != NULL)
         cli_say(cli,
                 "Your other commands still log in as '%s', which is no admin. Take that login "
@@ -325,12 +328,13 @@ static int run(struct lock *l, struct error *err)
                           : membership_read_roster(l->folder, &l->roster, err);
     if (r == 0)
         r = membership_read_trust(l->folder, l->roster, TLS_KIND_MASTER, &l->trust, err);
-    if (r == 0 && roster_message(l->roster)->is_locking)
+    bool is_open = r == 0 && roster_message(l->roster)->is_locking;
+    if (is_open)
         r = turn_key(l, err);
     if (r == 0 && has_locksmith && !cli_has_flag(l->cli, "check"))
         r = hand_over(l, err);
     if (r == 0)
-        r = tell_report(l, err);
+        r = tell_report(l, is_open, err);
     return r > 0 ? 0 : r;
 }
 

@@ -17,9 +17,12 @@ struct former_login {
 static const struct {
     const char *noun, *before, *after;
 } wording[LOCK_PLACE_COUNT] = {
-    [LOCK_AT_MASTER] = {"master", "It counts at", ", and can run tasks as root on every agent."},
-    [LOCK_AT_SERVICE] = {"service", "It counts at", ", and can run apps as root on every agent."},
-    [LOCK_AT_AGENT] = {"agent", "It counts at", ", and can run commands as root there."},
+    [LOCK_AT_MASTER] = {"master", "It counts at",
+                        ", and can run tasks as root on every agent, unless ACLs forbid it."},
+    [LOCK_AT_SERVICE] = {"service", "It counts at",
+                         ", and can run apps as root on every agent, unless ACLs forbid it."},
+    [LOCK_AT_AGENT] = {"agent", "It counts at",
+                       ", and can run commands as root there, unless ACLs forbid it."},
     [LOCK_HELD_BY_AGENT] = {"agent", "It lies on the disk of",
                             ". Agents do not need it after the lock."},
     [LOCK_USED_BY_FRAMEWORK] = {"framework", "It is the principal of",
