@@ -30,6 +30,6 @@ marathon_sources += files('runs/indices.c', 'runs/rest_runs.c', 'runs/run.c', 'r
   'runs/run_owner.c', 'runs/run_place.c', 'runs/run_queue.c', 'runs/run_show.c', 'runs/run_store.c', 'runs/run_task.c', 'runs/run_wait.c')
 marathon_sources += files('instances/age.c', 'apps/apps_restore.c', 'jobs/job_restore.c', 'runs/run_restore.c', 'restore.c')
 marathon_sources += files('definition/maker.c', 'state/asker.c', 'state/outline.c', 'instances/member.c', 'apps/rest_rights.c')
-marathon_sources += files('adopt.c', 'marathon.c', 'rest_query.c', 'roles.c', 'routes.c', 'store.c')
+marathon_sources += files('adopt.c', 'marathon.c', 'principal.c', 'rest_query.c', 'roles.c', 'routes.c', 'store.c')
 marathon_lib = static_library('meseta-marathon', marathon_sources, marathon_shapes[0], include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])
 marathon_dep = declare_dependency(link_with: marathon_lib, include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])

@@ -94,6 +94,7 @@ static const struct stored_kind *const kinds[] = {
     &stored_format,      // format
     &stored_framework,   // framework: its id
     &stored_cluster,     // cluster: the id of the cluster that the framework is in
+    &stored_principal,   // principal: the framework's, in a secure cluster
     &stored_app,         // app/ID: an app or a pod
     &stored_version,     // version/ID/MILLISECONDS: the app as it was then
     &stored_failure,     // failure/ID: the app's last failure, as the API shows it

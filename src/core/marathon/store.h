@@ -6,7 +6,7 @@
 
 #include "marathon/state/stored.h"
 
-extern const struct stored_kind stored_cluster, stored_framework;
+extern const struct stored_kind stored_cluster, stored_framework, stored_principal;
 
 void marathon_write(struct marathon *m); // writes what marathon_keep has marked
 // Loads the items, or begins a new store if there are none. Returns -EBADMSG for a damaged one.

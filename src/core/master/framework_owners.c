@@ -218,7 +218,9 @@ void master_framework_take_account(struct framework *f, const Mesos__V1__Framewo
     Mesos__V1__FrameworkInfo next = *f->info;
     wire_unpin(&next.base);
     next.principal = info->principal;
-    if (!f->recovered && is_same_name(f->info->principal, info->principal)) {
+    // Services may differ in their settings. Only an admin gets here with another principal.
+    bool is_service = framework_is_service(f->info) && !master_framework_is_unsettled(f);
+    if (is_service || (!f->recovered && is_same_name(f->info->principal, info->principal))) {
         if (!text_is_equal(f->info->principal, info->principal))
             set_account(f, &next);
         return;

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "env/machine.h"
 #include "marathon/adopt.h"
+#include "marathon/principal.h"
 #include "marathond/internal.h"
 #include "model/contact.h"
 #include "model/framework.h"
@@ -45,6 +46,7 @@ static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
         server->is_lost = false;
         log_info("Subscribed as framework %s", event->subscribed->framework_id->value);
         join_cluster(server);
+        marathon_keep_principal(server->core);
         const Mesos__V1__MasterInfo *master = event->subscribed->master_info;
         if (master != NULL && master->hostname != NULL)
             snprintf(server->master_name, sizeof(server->master_name), "%s:%u", master->hostname,
@@ -106,6 +108,10 @@ static void on_disconnected(void *ctx, const struct error *why)
         map_clear(&server->refused_roles);
         subscribe_with_roles(server, false);
     }
+    if (server->uses_key && !server->is_lost) { // the next master may take the login
+        server->uses_key = false;
+        server->is_refused = true;
+    }
     if (!server->is_lost)
         log_warning("Not connected to the master, which is tried until it answers: %s", why->text);
     server->is_lost = true;
@@ -126,6 +132,45 @@ static void give_way(struct marathon_server *server)
     server->is_displaced = true;
 }
 
+static bool is_secure(const struct marathon_server *server)
+{
+    return api_router_roster(server->router) != NULL;
+}
+
+static bool has_login(const struct marathon_server *server)
+{
+    return server->flags->secret != NULL && !server->uses_key;
+}
+
+// A master may lack the login, or know the framework by another principal. The machine's key is an
+// admin's, who may name the principal. The ACLs go by that principal all the same.
+static void subscribe_by_key(struct marathon_server *server, const char *why)
+{
+    log_warning("The master refuses the login '%s', so the service tries its machine's key. Each "
+                "master's --credentials should have that login: %s",
+                server->flags->principal, why);
+    marathon_disconnected(server->core, env_now(server->env));
+    server->uses_key = server->is_refused = true;
+    server_touch(server);
+}
+
+static void log_refusal(const struct marathon_server *server, const char *why)
+{
+    const char *principal = marathon_principal(server->core);
+    log_error("The master refuses this framework: %s", why);
+    if (!is_secure(server))
+        return;
+    if (ranks_is_limited(server, principal))
+        log_error("Its principal '%s' is an account, and no admin. Restart all services with "
+                  "another --mesos_authentication_principal",
+                  principal);
+    else if (strstr(why, "Not authorized") != NULL)
+        log_error("Its principal is '%s'. Restart all services with a "
+                  "--mesos_authentication_principal that register_frameworks in the master's "
+                  "--acls allows for their --mesos_role, or change that rule at all masters",
+                  principal != NULL ? principal : "");
+}
+
 static void on_refused(void *ctx, const struct error *why)
 {
     struct marathon_server *server = ctx;
@@ -141,7 +186,11 @@ static void on_refused(void *ctx, const struct error *why)
     }
     if (strstr(why->text, "has been removed") == NULL ||
         marathon_framework_id(server->core)[0] == '\0') {
-        log_error("The master refuses this framework: %s", why->text);
+        if (is_secure(server) && has_login(server)) {
+            subscribe_by_key(server, why->text);
+            return;
+        }
+        log_refusal(server, why->text);
         server_give_up(server);
         return;
     }
@@ -268,7 +317,7 @@ static Mesos__V1__FrameworkInfo *make_framework(const struct marathon_server *se
     info->failover_timeout = (double)flags->failover_timeout;
     info->checkpoint = flags->checkpoint && !flags->disable_checkpoint;
     info->hostname = arena_strdup(arena, server->hostname);
-    info->principal = arena_strdup(arena, flags->principal);
+    info->principal = arena_strdup(arena, marathon_principal(server->core));
     info->webui_url = flags->webui_url != NULL
                           ? arena_strdup(arena, flags->webui_url)
                           : arena_printf(arena, "%s://%s:%u", server_scheme(server),
@@ -372,8 +421,8 @@ int framework_connect(struct marathon_server *server, struct error *err)
         .to_move = "restart mesos-marathon with --cluster_id=",
         .content = CONTENT_PROTOBUF,
         .framework_info = make_framework(server, id, roles, role_count, arena),
-        .principal = server->flags->secret != NULL ? server->flags->principal : NULL,
-        .secret = server->flags->secret,
+        .principal = has_login(server) ? server->flags->principal : NULL,
+        .secret = has_login(server) ? server->flags->secret : NULL,
     };
     return scheduler_new(server->env, &options, &callbacks, server, &server->scheduler, err);
 }

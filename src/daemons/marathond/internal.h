@@ -83,6 +83,7 @@ struct marathon_server {
     bool is_lost;           // the master is unreachable, which has been logged
     bool is_displaced;      // another service has our framework id
     bool failed;            // the program ends with this turn
+    bool uses_key;          // the master has refused the login, so the machine's key counts
     bool is_refused;        // the master refused the subscription; subscribe again
     struct instant started; // for metrics
     char hostname[HOST_SIZE];

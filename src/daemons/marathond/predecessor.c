@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/adopt.h"
+#include "marathon/principal.h"
 #include "marathond/internal.h"
 #include "model/framework.h"
 #include "net/http_ask.h"
@@ -100,7 +101,7 @@ static const char *find_obstacle(const struct marathon_server *server,
         return "that framework is connected. Stop its service first";
     if (strcmp(one->framework_info->name, server->flags->framework_name) != 0)
         return "that framework has another name. Restart with that as --framework_name";
-    if (!text_is_equal(one->framework_info->principal, server->flags->principal))
+    if (!text_is_equal(one->framework_info->principal, marathon_principal(server->core)))
         return "that framework has another principal. Restart with the "
                "--mesos_authentication_principal that it had";
     // A takeover restarts this service's own tasks. Only tasks that run twice justify that.

@@ -61,7 +61,7 @@ static const char *make_target(struct http_request *r, const char *view)
 const char *sandbox_login(const struct marathon_server *server, struct arena *arena)
 {
     const struct marathon_flags *flags = server->flags;
-    if (flags->secret == NULL)
+    if (flags->secret == NULL || server->uses_key)
         return NULL;
     AUTO_FREE char *header = credential_make_header(flags->principal, flags->secret);
     return arena_strdup(arena, header);

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "masterd/internal.h"
+#include "model/framework.h"
 #include "model/validate.h"
 #include "net/goodbye.h"
 #include "net/http_origin.h"
@@ -171,7 +172,8 @@ static int check_principal(const struct master_server *server, struct http_reque
         other = principal; // she was an admin when she subscribed
     // The core would take a login of a file for an admin.
     if (f != NULL && rank == RANK_UNLISTED && acls_has_roster(acls) &&
-        master_framework_is_unsettled(f) && text_is_equal(principal, other))
+        (master_framework_is_unsettled(f) || framework_is_service(f->info)) &&
+        text_is_equal(principal, other))
         other = f->info->principal;
     if (!text_is_equal(principal, other))
         return error_set(err, -EINVAL,

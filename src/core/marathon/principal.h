@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The principal of the service's framework. A secure cluster stores it, because a service that
+// joins later may lack the flag, and a new master knows it only by an agent's word.
+
+#pragma once
+
+struct marathon;
+
+// That of the options, or else the stored one. NULL: none.
+const char *marathon_principal(const struct marathon *m);
+// Stores it in a secure cluster. Call this once the master has accepted it.
+void marathon_keep_principal(struct marathon *m);
