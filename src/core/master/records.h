@@ -411,7 +411,7 @@ struct master {
     struct map unreachable;             // id -> struct unreachable_agent
     struct map unreachable_at;          // pid, else "hostname:port" -> struct unreachable_agent
     size_t unreachable_asked;           // the sum of all unreachable agents' `asked`
-    struct map newcomers;     // "hostname:port" of new agents, while there are recovered ones
+    struct map newcomers;     // "[machine ]hostname:port" of new agents, while some are recovered
     struct map gone;          // id -> int64_t *: since when, wall clock
     struct map marking_gone;  // ids of agents that are being marked gone
     struct map deactivations; // agent id -> struct deactivation
