@@ -16,6 +16,8 @@
 #include "marathond/internal.h"
 #include "model/contact.h"
 #include "model/framework.h"
+#include "model/site_label.h"
+#include "net/membership.h"
 #include "wire/wire.h"
 
 #define REPEAT_MIN_NS NS_PER_S // before refused calls are repeated; it doubles
@@ -287,6 +289,52 @@ static void add_label(Mesos__V1__Labels *labels, const char *key, char *value, s
     labels->labels[labels->n_labels++] = label;
 }
 
+// Further services may run beside the one that each master's machine has.
+static bool is_on_rosters_port(const struct marathon_server *server, struct arena *arena)
+{
+    if (membership_roster() == NULL)
+        return false;
+    const Meseta__Roster__Roster *roster = roster_message(membership_roster());
+    const char *port = arena_printf(arena, ":%u", (unsigned)marathon_server_port(server));
+    for (size_t i = 0; i < roster->n_masters; i++)
+        if (roster->masters[i]->service != NULL &&
+            text_is_equal(strrchr(roster->masters[i]->service, ':'), port))
+            return true;
+    return false;
+}
+
+static void add_settings_label(Mesos__V1__Labels *labels, const struct marathon_server *server,
+                               struct arena *arena)
+{
+    const struct marathon_flags *flags = server->flags;
+    const struct {
+        const char *name, *value, *usual;
+        bool shows_value;
+    } settings[] = {
+        {"framework_name", flags->framework_name, "marathon", true},
+        {"mesos_role", flags->mesos_role, "*", true},
+        {"mesos_user", flags->mesos_user, NULL, true},
+        {"mesos_authentication_principal", flags->principal, NULL, true},
+        {"mesos_authentication_secret", flags->secret_file == NULL ? flags->secret : NULL, NULL,
+         false},
+        {"mesos_authentication_secret_file", flags->secret_file, NULL, false},
+        {"http_credentials", flags->http_credentials, NULL, false},
+        {"http_users", flags->http_users, NULL, false},
+        {"http_writers", flags->http_writers, NULL, false},
+    };
+    AUTO_BUF struct buf lines = BUF_INIT;
+    for (size_t i = 0; i < ARRAY_COUNT(settings); i++) {
+        if (settings[i].value == NULL || text_is_equal(settings[i].value, settings[i].usual))
+            continue;
+        buf_printf(&lines, "mesos-marathon --%s", settings[i].name);
+        if (settings[i].shows_value)
+            buf_printf(&lines, "=%s", settings[i].value);
+        buf_puts(&lines, "\n");
+    }
+    if (lines.size > 0 && is_on_rosters_port(server, arena))
+        add_label(labels, FRAMEWORK_SETTINGS_LABEL, arena_strdup(arena, lines.data), arena);
+}
+
 const char *framework_user(const struct marathon_flags *flags)
 {
     uid_t starter = machine_has_left_root() ? 0 : geteuid();
@@ -323,9 +371,10 @@ static Mesos__V1__FrameworkInfo *make_framework(const struct marathon_server *se
                           : arena_printf(arena, "%s://%s:%u", server_scheme(server),
                                          server->hostname, (unsigned)marathon_server_port(server));
     info->labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
-    info->labels->labels = arena_calloc(arena, 2, sizeof(*info->labels->labels));
+    info->labels->labels = arena_calloc(arena, 3, sizeof(*info->labels->labels));
     add_label(info->labels, FRAMEWORK_SERVICE_LABEL, predecessor_name_state(server, arena), arena);
     add_label(info->labels, CONTACT_FRAMEWORK, packages_contact(server, arena), arena);
+    add_settings_label(info->labels, server, arena);
     info->roles = roles;
     info->n_roles = role_count;
     info->capabilities =

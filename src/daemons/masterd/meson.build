@@ -3,6 +3,7 @@ masterd_sources = files(
   'driver_login.c', 'drivers.c', 'flags.c', 'leader.c', 'link.c', 'maintenance.c', 'operations.c', 'owners.c', 'places.c',
   'proxy.c', 'quota.c', 'registry.c', 'scheduler.c', 'server.c', 'v1.c', 'whitelist.c',
   'access/admin.c', 'access/issue.c', 'access/jobs.c', 'access/locking.c', 'access/masters.c', 'access/roster.c', 'access/seats.c', 'access/shell.c',
+  'access/site.c',
   'move/import.c', 'move/move.c', 'move/old_agents.c', 'move/recall.c', 'move/standby.c',
   'usage/ended.c', 'usage/usage.c',
   'views/allocator.c', 'views/answers.c', 'views/metrics.c', 'views/page.c', 'views/role_tree.c', 'views/roles.c',

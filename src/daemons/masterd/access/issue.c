@@ -216,6 +216,8 @@ static void serve_join(void *ctx, struct http_request *r)
         return;
     }
     bool is_valid = strcmp(access_token_state(s->core, token, access_now(s)), "valid") == 0;
+    if (is_valid && text_is_equal(token->kind, "master") && !access_require_settings(s, r))
+        return;
     struct issue *issue = begin_issue(s, r, !is_valid, &join->base);
     if (issue == NULL)
         return;

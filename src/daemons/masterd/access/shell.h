@@ -119,6 +119,12 @@ bool access_has_seat(const struct master_access *s, const char *address); // in 
 void access_tend_seats(struct master_access *s); // adds a new master to the group; once a second
 void access_seats_free(struct master_access *s);
 
+// ---- site.c ----
+
+// For the request of a new master. If its "settings" lack some of the site's, it responds with 412
+// and their list, and returns false. A request without that key passes.
+bool access_require_settings(struct master_access *s, struct http_request *r);
+
 // ---- masters.c ----
 
 void access_tend_authority(struct master_access *s); // replaces an old one

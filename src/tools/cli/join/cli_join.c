@@ -37,6 +37,7 @@ struct plan {
     struct member_machine machine;
     const char *hosts[PKI_HOSTS_MAX]; // for its certificates; the first is machine.address
     size_t host_count;
+    const char *settings; // of a new master, for the leader to check; NULL: no check
 };
 
 // ---- the plan ----
@@ -422,6 +423,18 @@ int join_read_token(const struct cli *cli, bool is_for_person, struct join_token
     return r;
 }
 
+// In place, the daemons are the cluster's already. With --no-start, no settings are known.
+static int list_settings(struct cli *cli, struct plan *plan, struct error *err)
+{
+    if (plan->machine.kind != MEMBER_KIND_MASTER || cli_has_flag(cli, "ignore-settings") ||
+        cli_has_flag(cli, "in-place"))
+        return 0;
+    plan->settings = "";
+    if (cli_has_flag(cli, "no-start"))
+        return 0;
+    return join_services_find(cli, "list-settings", &plan->machine, &plan->settings, err);
+}
+
 static int put_request(const struct plan *plan, const struct join_folder *folder,
                        const struct join_token *token, struct buf *out, struct error *err)
 {
@@ -434,6 +447,8 @@ static int put_request(const struct plan *plan, const struct join_folder *folder
         json_key_u64(&w, "port", plan->machine.port);
         json_key_u64(&w, "service_port", plan->machine.service_port);
     }
+    if (plan->settings != NULL)
+        json_key_string(&w, "settings", plan->settings);
     json_key(&w, "hosts");
     json_array_open(&w);
     for (size_t i = 0; i < plan->host_count; i++)
@@ -503,6 +518,8 @@ int cli_cluster_join(struct cli *cli, struct error *err)
         r = make_plan(cli, &token, &plan, err);
     if (r == 0)
         r = check_services(cli, &plan, err);
+    if (r == 0)
+        r = list_settings(cli, &plan, err);
     if (r == 0)
         r = confirm_address(cli, &plan.machine, err);
     if (r == 0)

@@ -57,7 +57,7 @@ static inline const char *join_name_token_maker(bool is_for_person)
 // exit status CLI_FAILED if the script has printed why it fails.
 int join_services_run(struct cli *cli, const char *step, const struct member_machine *machine,
                       struct error *err);
-// The same for a step that prints a path.
+// The same for a step that prints a path, or another text of that size.
 int join_services_find(struct cli *cli, const char *step, const struct member_machine *machine,
                        const char **ret_path, struct error *err);
 bool join_has_services(const char *folder); // whether that script has set its daemons up

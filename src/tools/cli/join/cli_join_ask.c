@@ -5,6 +5,7 @@
 // the authority that has the fingerprint.
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -136,6 +137,23 @@ struct asking {
     bool may_be_admitted;
 };
 
+static int refuse_settings(const char *lacked, bool is_no_start, struct error *err)
+{
+    fprintf(stderr, "mesos: Each master of this cluster needs these settings: %s\n", lacked);
+    if (is_no_start)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "With --no-start, this command cannot see whether this machine has them. "
+                         "Copy them and the files that they name from a present master into the "
+                         "flags of your daemons. Then type the command again with "
+                         "--ignore-settings. Nothing was changed");
+    return error_set(err, CLI_ERROR_FAILED,
+                     "This machine lacks them, so they would not hold while it leads. Copy them "
+                     "and the files that they name from a present master: look in "
+                     "/etc/mesos-master, /etc/mesos-marathon and /etc/default/mesos*. Then type "
+                     "the command again. To join without them, give --ignore-settings. Nothing was "
+                     "changed");
+}
+
 static int ask_one(struct cli *cli, const struct join_token *token, const struct address *master,
                    struct asking *a, struct error *err)
 {
@@ -163,6 +181,8 @@ static int ask_one(struct cli *cli, const struct join_token *token, const struct
         error_set(err, CLI_ERROR_UNREACHABLE, "No master can admit this machine now: %s", text);
         return TRY_LATER;
     }
+    if (reply.status == 412 && token->kind == MEMBER_KIND_MASTER)
+        return refuse_settings(text, cli_has_flag(cli, "no-start"), err);
     if (reply.status != 200)
         return error_set(err, reply.status == 403 ? CLI_ERROR_DENIED : CLI_ERROR_FAILED, "%s",
                          text);

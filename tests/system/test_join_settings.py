@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A new master needs the site's settings, such as its ACLs (docs/cluster.md, "Before a master joins")."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+
+import pytest
+
+from harness import ROOT, wait_for
+from secure import Machine, run_secure
+from test_cluster_join import refusal
+from test_secure_admin import secret_of
+
+secure = pytest.fixture(run_secure)
+NEEDED = ["mesos-master --acls", "mesos-marathon --mesos_role=svc", "mesos-marathon --http_credentials"]
+
+
+def list_settings(folder):
+    """What packaging/cluster-services says of a machine that has NEEDED. The wrapper reads below `folder`."""
+    wrapper = '#!/bin/bash\nexec bash "%s/packaging/mesos-init-wrapper" --root="%s" "$@"' % (ROOT, folder)
+    for path, text in (("etc/mesos-master/acls", "{}"), ("etc/default/mesos-marathon", "MARATHON_MESOS_ROLE=svc"),
+                       ("etc/mesos-marathon/http_credentials", "web:hush"), ("bin/mesos-init-wrapper", wrapper)):
+        (folder / path).parent.mkdir(parents=True, exist_ok=True)
+        (folder / path).write_text(text + "\n")
+    (folder / "bin/mesos-init-wrapper").chmod(0o755)
+    (folder / "libexec/mesos").mkdir(parents=True)
+    script = shutil.copy(os.path.join(ROOT, "packaging/cluster-services"), folder / "libexec/mesos")
+    return subprocess.check_output(["bash", script, "list-settings", "master"], text=True)
+
+
+def test_a_master_that_lacks_them_is_refused(secure, cluster):
+    secure.start(agents=0, people=(), services=True, master_flags={"acls": "{}"},
+                 service_flags={"mesos_role": "svc", "http_credentials": "web:hush"})
+    wait_for(lambda: secure.leader.state()["frameworks"], what="the service's framework")
+    machine, token = Machine(secure, "m2"), secure.token("master", "--uses=1")
+    text = refusal(secure, machine, "join", token)
+    assert ": %s\n" % ", ".join(NEEDED) in text and "--ignore-settings" in text
+
+    def ask(secret, settings):
+        body = {"secret": secret, "name": "m2", "requests": {}, "settings": settings}
+        return secure.request("stranger", "POST", "/meseta/join", body)
+
+    for secret in "wrong", secret_of(secure.token("agent")):
+        assert "acls" not in ask(secret, "").text
+    secret, own = secret_of(token), list_settings(pathlib.Path(cluster.path("machine")))
+    assert "hush" not in own
+    answer = ask(secret, own.replace("=svc", "=svc2"))
+    assert (answer.status, answer.text.strip()) == (412, NEEDED[1])
+    assert ask(secret, own).status == 403  # it has passed that check, but brings no keys
+
+    secure.join("agent")
+    secure.mesos("admin", "cluster", "join", token, *machine.flags(), "--ignore-settings")
