@@ -174,24 +174,12 @@ static const char *name_of(const struct item *item)
     return item->plain != NULL ? item->plain : item->output;
 }
 
-// An archive's entry "./" gives its mode to the sandbox. A private sandbox must stay private.
-static int extract(const struct job *job, int from_fd, struct error *err)
-{
-    struct stat before;
-    if (fstat(job->sandbox_fd, &before) < 0)
-        return error_errno(err, -errno, "Failed to read the sandbox's mode");
-    int code = fetch_extract(from_fd, err);
-    if ((before.st_mode & 0777) == 0700 && fchmod(job->sandbox_fd, 0700) < 0 && code == 0)
-        return error_errno(err, -errno, "Failed to close the sandbox again");
-    return code;
-}
-
 // Unpacks the item into the sandbox. `from_fd` must be at its start.
 static int unpack(const struct job *job, const struct item *item, enum fetch_kind kind, int from_fd,
                   struct error *err)
 {
     if (kind == FETCH_ARCHIVE) {
-        int code = extract(job, from_fd, err);
+        int code = fetch_extract(from_fd, err);
         return code < 0 ? error_wrap(err, code, "Failed to extract archive '%s' to '%s'",
                                      name_of(item), job->sandbox)
                         : 0;

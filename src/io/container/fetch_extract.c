@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <locale.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -78,9 +79,22 @@ static int check_entry(struct archive_entry *entry, struct error *err)
     return 1;
 }
 
+// The entry "./" would give its mode to the current directory.
+static int check_entry_in_private(struct archive_entry *entry, struct error *err)
+{
+    const char *path = archive_entry_pathname(entry);
+    if (path != NULL && path[strspn(path, "./")] == '\0' && strstr(path, "..") == NULL)
+        return 0;
+    return check_entry(entry, err);
+}
+
 // libarchive converts names to the locale's encoding and drops those that do not fit, so use UTF-8.
 int fetch_extract(int archive_fd, struct error *err)
 {
+    struct stat folder;
+    if (stat(".", &folder) < 0)
+        return error_errno(err, -errno, "Failed to read the directory's mode");
+    bool is_private = (folder.st_mode & 0777) == 0700;
     locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
     if (utf8 == (locale_t)0)
         utf8 = newlocale(LC_CTYPE_MASK, "en_US.UTF-8", (locale_t)0);
@@ -90,7 +104,8 @@ int fetch_extract(int archive_fd, struct error *err)
     archive_read_support_filter_all(reader);
     int flags = ARCHIVE_EXTRACT_TIME | ARCHIVE_EXTRACT_PERM | ARCHIVE_EXTRACT_SECURE_SYMLINKS |
                 ARCHIVE_EXTRACT_SECURE_NODOTDOT | ARCHIVE_EXTRACT_SECURE_NOABSOLUTEPATHS;
-    int code = fetch_unpack(reader, archive_fd, flags, "extract", check_entry, err);
+    int code = fetch_unpack(reader, archive_fd, flags, "extract",
+                            is_private ? check_entry_in_private : check_entry, err);
     if (utf8 != (locale_t)0) {
         uselocale(before);
         freelocale(utf8);

@@ -48,7 +48,7 @@ struct archive;
 struct archive_entry;
 int fetch_unpack(struct archive *reader, int fd, int flags, const char *verb,
                  int (*check)(struct archive_entry *entry, struct error *err), struct error *err);
-// Unpacks an archive into the current directory.
+// Unpacks an archive into the current directory. If that is private, it stays so.
 int fetch_extract(int archive_fd, struct error *err);
 // Unpacks a single compressed file.
 int fetch_gunzip(int from_fd, int to_fd, struct error *err);
