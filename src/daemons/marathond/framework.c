@@ -318,6 +318,7 @@ static void add_settings_label(Mesos__V1__Labels *labels, const struct marathon_
         {"mesos_authentication_secret", flags->secret_file == NULL ? flags->secret : NULL, NULL,
          false},
         {"mesos_authentication_secret_file", flags->secret_file, NULL, false},
+        {"group_credential", flags->group_credential, NULL, false},
         {"http_credentials", flags->http_credentials, NULL, false},
         {"http_users", flags->http_users, NULL, false},
         {"http_writers", flags->http_writers, NULL, false},

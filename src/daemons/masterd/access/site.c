@@ -11,7 +11,7 @@
 #include "model/site_label.h"
 #include "wire/json_tree.h"
 
-static const char *const rules[] = {"acls",  "credentials", "firewall_rules",
+static const char *const rules[] = {"acls",  "credentials", "group_credential", "firewall_rules",
                                     "roles", "rate_limits", "whitelist"};
 
 static void put_masters_settings(struct master_access *s, struct arena *arena, struct buf *out)
@@ -31,10 +31,13 @@ static void put_masters_settings(struct master_access *s, struct arena *arena, s
 static void put_services_settings(const struct master_access *s, struct buf *out)
 {
     MAP_FOREACH (&s->server->core->frameworks, entry) {
-        const Mesos__V1__FrameworkInfo *info = ((const struct framework *)entry->value)->info;
+        const struct framework *framework = entry->value;
+        const Mesos__V1__FrameworkInfo *info = framework->info;
         enum rank rank = roster_find_standing(membership_roster(), info->principal).rank;
         if (info->labels == NULL || (rank != RANK_ADMIN && rank != RANK_UNLISTED))
             continue; // a member can give her framework any label
+        if (strchr(framework->id, '.') != NULL)
+            continue; // the id ends in the account of a member, who may have been removed
         for (size_t i = 0; i < info->labels->n_labels; i++) {
             const Mesos__V1__Label *label = info->labels->labels[i];
             if (text_is_equal(label->key, FRAMEWORK_SETTINGS_LABEL) && label->value != NULL)
