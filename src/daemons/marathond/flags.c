@@ -556,6 +556,8 @@ static int check_place(const struct marathon_flags *f, struct error *err)
                          "With --disable_http, --peers needs --ssl_enabled, so that the members "
                          "can connect by TLS");
     struct replica_options options = marathon_flags_place(f);
+    if (f->daemon.membership != NULL && f->peers == NULL && f->zk == NULL)
+        options.credential = NULL; // it is for the peers that the roster will name
     int r = cluster_id_check_flag(f->cluster_id, err);
     return r < 0 ? r : replica_check(&options, err);
 }

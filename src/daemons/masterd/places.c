@@ -92,6 +92,8 @@ int master_place_check(const struct master_flags *flags, struct error *err)
         r = check_move(flags, options.is_in_memory, err);
     if (r == 0 && !options.is_in_memory)
         r = check_durable(flags, &options, err);
+    if (flags->daemon.membership != NULL && options.members == NULL && options.zk == NULL)
+        options.credential = NULL; // it is for the masters that the roster will name
     return r < 0 ? r : replica_check(&options, err);
 }
 
