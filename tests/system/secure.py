@@ -242,7 +242,7 @@ class Secure:
         first.start_master(**master_flags)
         self.masters.wait_leader()
         for _ in range(1, masters):
-            machine = self.join("master")
+            machine = self.join("master", None, "--ignore-settings")  # all get the same flags
             machine.start_door()
             machine.start_master(**master_flags)
             self.masters.wait_whole()
@@ -271,10 +271,10 @@ class Secure:
         """A new token for a "master" or an "agent"."""
         return next(word for word in self.mesos("admin", "cluster", "token", kind, *flags).split() if word.startswith("meseta1-"))
 
-    def join(self, kind, token=None):
+    def join(self, kind, token=None, *flags):
         """Makes the folder of a further machine, and starts nothing."""
         machine = Machine(self, "%s%d" % (kind[0], 1 + sum(other.name[0] == kind[0] for other in self.machines)))
-        self.mesos("admin", "cluster", "join", token or self.token(kind), *machine.flags(kind == "master"))
+        self.mesos("admin", "cluster", "join", token or self.token(kind), *machine.flags(kind == "master"), *flags)
         self.machines.append(machine)
         return machine
 

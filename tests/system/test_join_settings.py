@@ -63,5 +63,5 @@ def test_a_master_that_lacks_them_is_refused(secure, cluster):
     secure.mesos("admin", "cluster", "join", token, *machine.flags(), "--ignore-settings")
     secure.machines.append(machine)
     machine.start_door()
-    machine.start_master(group_credential=str(login))
+    machine.start_master(masters=None, group_credential=str(login))
     secure.masters.wait_whole()
