@@ -28,7 +28,7 @@ class Spoiler(Proxy):
 
     is_done = False
 
-    def _forward(self, one, other):
+    def _forward(self, one, other, is_clients):
         spoiler = self
 
         class Source:
@@ -42,7 +42,7 @@ class Spoiler(Proxy):
                 spoiler.is_done = True
                 return data.replace(b"\x0asleep 1000", b"\xff" * 11)
 
-        super()._forward(Source, other)
+        super()._forward(Source, other, is_clients)
 
 
 def test_the_service_gets_over_a_refusal(cluster, master, agent):

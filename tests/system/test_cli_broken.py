@@ -28,7 +28,7 @@ class CountingProxy(Proxy):
         self.wanted, self.loses_first, self.count = wanted, loses_first, 0
         super().__init__(target)
 
-    def _forward(self, one, other):
+    def _forward(self, one, other, is_clients):
         counts = self
 
         class Counted:
@@ -43,7 +43,7 @@ class CountingProxy(Proxy):
                     return b""
                 return data
 
-        super()._forward(Counted(), other)
+        super()._forward(Counted(), other, is_clients)
 
 
 @pytest.fixture

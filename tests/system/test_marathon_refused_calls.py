@@ -23,7 +23,7 @@ class Spoiler(Proxy):
         self.to_spoil, self.passed = 2, 0
         super().__init__(target)
 
-    def _forward(self, one, other):
+    def _forward(self, one, other, is_clients):
         spoiler = self
 
         class Source:
@@ -33,7 +33,7 @@ class Spoiler(Proxy):
             def recv(size):
                 return spoiler.spoil(one.recv(size))
 
-        super()._forward(Source if other.getpeername() == self.target else one, other)
+        super()._forward(Source if other.getpeername() == self.target else one, other, is_clients)
 
     def spoil(self, data):
         count = len(self.mark.findall(data))
