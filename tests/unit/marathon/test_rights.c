@@ -193,7 +193,9 @@ static void complain(const char *what, const char *method, const char *path, con
 static void try_row(struct world *w, const struct row *row, enum who who)
 {
     w->login = logins[who];
-    int status = world_ask(w, row->method, fill(w, row->path), requote(w, fill(w, row->body)));
+    const char *path = fill(w, row->path);
+    const char *body = requote(w, fill(w, row->body));
+    int status = world_ask(w, row->method, path, body);
     const char *text = w->answer.body.size > 0 ? w->answer.body.data : "";
     int error = who > row->who ? 403 : row->status;
     if (error != 0 ? status != error : status >= 300)
