@@ -159,6 +159,31 @@ def test_an_agents_passes(secure, connect):
     assert list(renewed.json()) == ["certificate"]
 
 
+def test_a_restore_ends_the_tokens_of_its_backup(secure):
+    secure.start(agents=0, people=("ann",))
+    master, backup = secure.leader, secure.cluster.path("backup.db")
+    withdrawn, used = secure.token("agent"), secure.token("agent", "--uses=1")
+    secure.mesos("admin", "group", "backup", backup)
+    assert ask_to_join(secure, used, "first", key="first.key").status == 200
+    for token in secure.request("admin", "GET", "/meseta/tokens").json()["tokens"]:
+        secure.mesos("admin", "cluster", "token", "--withdraw=" + token["id"])
+    master.stop()
+    said = secure.mesos("admin", "group", "restore", "--yes", "--work-dir=" + master.flags["work_dir"], backup)
+    master.start()
+    secure.masters.wait_leader()
+    for token in withdrawn, used:
+        answer = ask_to_join(secure, token, "second", key="second.key")
+        assert answer.status == 403 and "older than a restore" in answer.text
+    assert "Remove again the machines, people, laptops and logins" in said
+
+    # It happens once: a later token outlives a restart.
+    later = secure.token("agent")
+    master.stop()
+    master.start()
+    secure.masters.wait_leader()
+    assert ask_to_join(secure, later, "second", key="second.key").status == 200
+
+
 def test_a_machine_that_a_restore_has_forgotten(secure, connect):
     secure.start(agents=0, people=("ann",))
     master, backup = secure.leader, secure.cluster.path("backup.db")

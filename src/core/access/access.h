@@ -19,6 +19,7 @@
 #include "proto/access.pb-c.h"
 
 #define ACCESS_KEY_PREFIX "access/" // in the registry
+#define ACCESS_TOKEN_PREFIX ACCESS_KEY_PREFIX "tokens/"
 // The refusal of a renewal begins so only if the key's revocation is durable. A door takes it as
 // the proof that its machine was removed.
 #define ACCESS_REVOKED_TEXT "The cluster has revoked this key"

@@ -14,7 +14,7 @@ static const struct {
     [ACCESS_MACHINES] = {"access/machines/", &meseta__access__machine__descriptor, false},
     [ACCESS_ACCOUNTS] = {"access/accounts/", &meseta__roster__roster__account__descriptor, true},
     [ACCESS_LAPTOPS] = {"access/laptops/", &meseta__access__laptop__descriptor, false},
-    [ACCESS_TOKENS] = {"access/tokens/", &meseta__access__token__descriptor, false},
+    [ACCESS_TOKENS] = {ACCESS_TOKEN_PREFIX, &meseta__access__token__descriptor, false},
     [ACCESS_REVOKED] = {"access/revoked/", &meseta__roster__roster__revoked__descriptor, true},
 };
 

@@ -82,7 +82,7 @@ int access_find_token(const struct access *a, const char *hash,
     if (token == NULL)
         return error_set(err, -EACCES,
                          "This cluster does not know the token: it is wrong, of another cluster, "
-                         "or long expired; ask an admin for a new one");
+                         "older than a restore, or long expired; ask an admin for a new one");
     *ret_token = token;
     return 0;
 }

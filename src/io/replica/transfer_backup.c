@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What a daemon does with the file that it finds in its work_dir, which may be a backup. It refuses
-// a file that is not whole or not its own. It takes out of a backup what would end newer tasks.
+// a file that is not whole or not its own. It takes out of a backup what would end newer tasks,
+// and the tokens, which may have been used or withdrawn since.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "access/access.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -21,11 +23,15 @@
 // An empty Deactivation (proto/registry.proto) keeps the agent from offers, and kills nothing.
 static size_t disarm_registry(struct store_item *items, size_t count)
 {
-    size_t kept = 0, orders = 0;
+    size_t kept = 0, orders = 0, tokens = 0;
     for (size_t i = 0; i < count; i++) {
         struct store_item item = items[i];
         if (text_starts_with(item.key, "orders/")) {
             orders++;
+            continue;
+        }
+        if (text_starts_with(item.key, ACCESS_TOKEN_PREFIX)) {
+            tokens++;
             continue;
         }
         if (text_starts_with(item.key, "machines/")) {
@@ -46,6 +52,10 @@ static size_t disarm_registry(struct store_item *items, size_t count)
         log_warning(
             "%zu kills and teardowns waited for their agents in the backup. They are dropped",
             orders);
+    if (tokens > 0)
+        log_warning("The backup has %zu tokens. They are dropped, since they may have been used or "
+                    "withdrawn by now",
+                    tokens);
     return kept;
 }
 

@@ -13,6 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "access/access.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -96,6 +97,15 @@ static void describe(struct cli *cli, const struct backup *backup)
     cli_field(cli, "Checked",
               has_time(backup) ? "every record is as it was saved"
                                : "SQLite's pages are sound; the file has no checksum of the whole");
+    cli_flush();
+}
+
+static void warn_of_former_rights(void)
+{
+    cli_print("\nA restore ends all tokens, and brings back all other rights as they were in the "
+              "backup.\n"
+              "Remove again the machines, people, laptops and logins that you have removed since.\n"
+              "Repeat later changes of roles, secrets, vouching and the authority, too.\n");
     cli_flush();
 }
 
@@ -333,6 +343,8 @@ int cli_group_restore(struct cli *cli, struct error *err)
     int r = read_backup(cli, &t, &backup, err);
     if (r == 0 && cli->output != CLI_JSON)
         describe(cli, &backup);
+    if (r == 0 && cli->output != CLI_JSON && backup_find(&backup, ACCESS_KEY_PREFIX "cluster"))
+        warn_of_former_rights();
     if (r == 0 && t.work_dir != NULL)
         r = check_target(cli, &t, &backup, err);
     if (r == 0 && t.work_dir != NULL)
