@@ -519,6 +519,42 @@ static void test_a_login_travels_as_a_secret(void **state)
     world_close(&w);
 }
 
+// ---- after a restore of the registry ----
+
+static void set_forgotten(struct world *w, bool is_forgotten)
+{
+    for (size_t i = 0; i < w->agent_count; i++)
+        w->agents[i].is_forgotten = w->agents[i].is_inactive = is_forgotten;
+    world_crash(w);
+}
+
+static void test_a_job_waits_for_a_forgotten_agent(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    unsigned kept = submit(&w, "", ""), cancelled = submit(&w, "", "");
+    world_pass(&w, 2);
+    set_forgotten(&w, true);
+    world_pass(&w, 5);
+    w.loses_calls = true; // the kill reaches nobody
+    act(&w, arena_printf(w.arena, "%u", cancelled), "cancel", "");
+    world_turn(&w, 2);
+    w.loses_calls = false;
+    world_pass(&w, 120);
+    EXPECT(&w, cancelled, "X");
+    world_pass(&w, 720);
+    EXPECT(&w, kept, "R");
+    set_forgotten(&w, false);
+    world_pass(&w, 120);
+    EXPECT(&w, kept, "R");
+    assert_false(task_of(&w, kept, 0)->is_killed);
+
+    set_forgotten(&w, true);
+    world_pass(&w, 930);
+    EXPECT(&w, kept, "N");
+    close_cluster(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -536,6 +572,7 @@ int main(void)
         cmocka_unit_test(test_no_run_keeps_a_password),
         cmocka_unit_test(test_a_login_travels_as_a_secret),
         TWICE(test_nothing_starts_for_a_removed_member),
+        cmocka_unit_test(test_a_job_waits_for_a_forgotten_agent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

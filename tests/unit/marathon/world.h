@@ -52,7 +52,8 @@ struct world_agent {
     const char *role;       // that it was offered to last
     bool is_offered;
     bool is_away;
-    bool is_inactive; // disconnected or deactivated: it has no offers, and its tasks seem to run
+    bool is_forgotten; // the master does not know its tasks
+    bool is_inactive;  // disconnected or deactivated: it has no offers, and its tasks seem to run
     int64_t window_start, window_length; // of its maintenance, in ns; a length of 0: none
 };
 

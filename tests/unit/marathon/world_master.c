@@ -243,7 +243,8 @@ static void take_reconcile(struct world *w, const Mesos__V1__Scheduler__Call__Re
 {
     if (reconcile->n_tasks == 0) {
         for (size_t i = 0; i < w->task_count; i++)
-            if (!w->tasks[i].is_over && !w->agents[w->tasks[i].agent].is_away)
+            if (!w->tasks[i].is_over && !w->agents[w->tasks[i].agent].is_away &&
+                !w->agents[w->tasks[i].agent].is_forgotten)
                 send_status(w, &w->tasks[i], w->tasks[i].id, w->tasks[i].state, NULL);
         return;
     }
@@ -251,6 +252,7 @@ static void take_reconcile(struct world *w, const Mesos__V1__Scheduler__Call__Re
         const char *id = reconcile->tasks[i]->task_id->value;
         const struct world_task *task = master_find_task(w, id);
         Mesos__V1__TaskState state = task == NULL || (task->is_over && !w->is_exact) ? TASK(GONE)
+                                     : w->agents[task->agent].is_forgotten           ? TASK(UNKNOWN)
                                      : w->agents[task->agent].is_away ? TASK(UNREACHABLE)
                                                                       : task->state;
         const bool is_healthy = true;

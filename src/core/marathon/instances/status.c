@@ -171,13 +171,20 @@ static void reconcile_soon(struct marathon *m)
         timer_set(&m->timers, &m->reconciler->timer, m->now.mono + ASK_AGAIN_NS);
 }
 
+// After a restore, a secure cluster refuses a newer agent until an admin lets it join again.
+static bool may_be_forgotten(const struct marathon *m, const struct instance *i)
+{
+    return m->options.roster != NULL && i->app->owner->has_progress && !i->is_stopping;
+}
+
 // Handles TASK_UNKNOWN. A new master may not know the agent yet, so wait a while. A task that never
 // reported any state was never launched, and ends at once.
 static void miss_task(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (i->unknown_since == 0)
         i->unknown_since = m->now.mono;
-    if (i->state == INSTANCE_PROVISIONED || m->now.mono - i->unknown_since >= UNKNOWN_MAX_NS)
+    int64_t patience_ns = may_be_forgotten(m, i) ? LATE_MAX_NS : UNKNOWN_MAX_NS;
+    if (i->state == INSTANCE_PROVISIONED || m->now.mono - i->unknown_since >= patience_ns)
         i->app->owner->take_end(i, status);
     else
         reconcile_soon(m);

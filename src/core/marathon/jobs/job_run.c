@@ -470,6 +470,7 @@ static void complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task
 
 const struct owner jobs_owner = {
     .instance_kind = &stored_instance,
+    .has_progress = true,
     .find = find_app,
     .settle = settle,
     .place = place,

@@ -67,6 +67,7 @@ static char *name_program(const struct app *app)
 const struct owner runs_owner = {
     .instance_kind = &stored_run_task,
     .extends_grace = true,
+    .has_progress = true,
     .complete_task = run_complete_task,
     .take_state = run_note_state,
     .take_end = run_take_end,
