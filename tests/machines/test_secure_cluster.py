@@ -135,9 +135,11 @@ def test_the_five_commands_and_the_death_of_a_machine(lab, record_property):
     roster = json.loads(host.check("cat " + path))
     host.write(path, json.dumps({**roster, "masters": [one for one in roster["masters"] if one["name"] == host.name]}))
     assert "mesos group restore" in refusal(host, "start --alone --yes")
-    host.check("""mesos group restore --yes --work-dir=/var/lib/mesos registry.db
-        mesos group restore --yes --marathon --work-dir=/var/lib/mesos-marathon marathon.db""")
-    assert other.name + " still answers" in refusal(host, "start --alone --yes")
+    host.check("mesos group restore --yes --work-dir=/var/lib/mesos registry.db")
+    assert "would begin without apps and jobs" in refusal(host, "start --alone --yes")
+    host.check("mesos group restore --yes --marathon --work-dir=/var/lib/mesos-marathon marathon.db")
+    said = refusal(host, "start --alone --yes")
+    assert other.name + " still answers" in said and "without apps and jobs" not in said
 
     # All masters are lost. The copy of the folder may also be newer, and list one that the backup lacks.
     other.cut_power()

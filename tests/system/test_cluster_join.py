@@ -95,7 +95,12 @@ def test_a_member_refuses_both_commands(secure):
     secure.mesos("admin", "cluster", "init", *other.flags())
     assert "already a member of a cluster" in refusal(secure, other, "init")
     assert "already a member of another cluster" in refusal(secure, other, "join", token)
-    assert "already a member of this cluster" in refusal(secure, secure.join("agent", token), "join", token)
+    assert "this is a master" in secure.run("admin", "mesos", "cluster", "join", "--again", token, machine=other).stderr
+    agent = secure.join("agent", token)
+    assert "already a member of this cluster" in refusal(secure, agent, "join", token)
+    shutil.copy(other.path("roster.json"), agent.path("roster.json"))
+    done = secure.run("admin", "mesos", "cluster", "join", "--again", token, machine=agent)
+    assert "knows no master of the token's cluster" in done.stderr
 
 
 def test_bad_flags_change_nothing(secure):
@@ -219,6 +224,7 @@ def test_a_master_removes_itself_or_stays(secure):
     for machine in removed, forced:
         secure.mesos("admin", "machine", "remove", machine.name, "--yes")
     done = leave(secure, removed, "--yes")
-    assert done.returncode == 0 and "remove" not in done.stdout.replace(removed.folder, ""), done.stderr
+    assert done.returncode == 0 and "accepts its keys" not in done.stdout, done.stderr
+    assert "If `mesos machine list` still shows m2" in done.stdout  # it cannot tell a removal from a restore
     secure.wait_for_roster()
     assert [master["name"] for master in secure["m1"].roster()["masters"]] == ["m1"]

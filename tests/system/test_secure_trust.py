@@ -2,6 +2,7 @@
 """What a secure cluster stops trusting, and when: dropped authorities, ended vouching, and keys that it does not list."""
 
 import contextlib
+import glob
 import http.client
 import json
 import os
@@ -184,15 +185,60 @@ def test_a_restore_ends_the_tokens_of_its_backup(secure):
     assert ask_to_join(secure, later, "second", key="second.key").status == 200
 
 
+@pytest.mark.parametrize("has_new_authority", [False, True])
+def test_a_forgotten_agent_joins_again_with_its_job(secure, has_new_authority):
+    secure.start(agents=0, services=True, people=("ann",))
+    master, backup = secure.leader, secure.cluster.path("backup.db")
+    secure.mesos("admin", "group", "backup", backup)
+    a1 = secure.join("agent")
+    a1.start_door()
+    a1.start_agent()
+    secure.mesos("ann", "job", "submit", "--", "sh", "-c", "touch began; until test -e go; do sleep 0.1; done")
+    wait_for(lambda: os.path.exists(secure.home("ann") + "/began"), 30, "the job")
+    agents = secure.mesos("admin", "agent", "list", "-q")
+    master.stop()
+    assert "join --again" in secure.mesos("admin", "group", "restore", "--yes", "--work-dir=" + master.flags["work_dir"], backup)
+    master.start()
+    secure.masters.wait_leader()
+    if has_new_authority:
+        secure.mesos("admin", "cluster", "authority", "replace", "--now")
+        wait_renewed(secure)
+
+    def join(token, *flags):
+        return secure.run("admin", "mesos", "cluster", "join", token, *flags, machine=a1)
+    assert "add --again" in join(secure.token("agent")).stderr
+    assert "a token for agents" in join(secure.token("master"), "--again").stderr
+    assert "leave --name out" in join(secure.token("agent"), "--again", "--name=other").stderr
+    used = secure.token("agent", "--uses=1")
+    assert ask_to_join(secure, used, "other").status == 200
+    assert "used up" in join(used, "--again").stderr
+    assert secure.mesos("admin", "agent", "list", "-q") == ""
+    for _ in range(2):
+        done = join(secure.token("agent"), "--again")
+        assert done.returncode == 0, done.stderr
+    wait_for(lambda: secure.mesos("admin", "agent", "list", "-q") == agents, 60, a1.door.read_log)
+    open(secure.home("ann") + "/go", "w", encoding="utf-8").close()
+    wait_for(lambda: secure.request("ann", "GET", "/v1/runs/1", to=secure.service).json()["state"] == "COMPLETED", 30, "its end")
+
+
 def test_a_machine_that_a_restore_has_forgotten(secure, connect):
     secure.start(agents=0, people=("ann",))
     master, backup = secure.leader, secure.cluster.path("backup.db")
     assert "also needs a copy of one master's /var/lib/mesos-member" in secure.mesos("admin", "group", "backup", backup)
     old, late = secure.join("agent"), secure.join("master")
+    secure.wait_for_roster()
     master.stop()
-    secure.mesos("admin", "group", "restore", "--yes", "--work-dir=" + master.flags["work_dir"], backup)
+    restore = ["group", "restore", "--yes", "--work-dir=" + master.flags["work_dir"], backup]
+    for machine in secure["m1"], late:
+        refused = secure.run("admin", "mesos", *restore, machine=machine)
+        assert refused.returncode != 0 and "The backup lacks these masters: m2." in refused.stderr
+    assert "lacks these masters: m2" in secure.mesos("admin", "group", "restore", "--check", backup)
+    assert not glob.glob(master.flags["work_dir"] + "/before-restore-*")
+    secure.mesos("admin", *restore, "--forget-masters")
     master.start()
     secure.masters.wait_leader()
+    refused = secure.run("admin", "mesos", "cluster", "join", "--again", secure.token("agent"), machine=late)
+    assert refused.returncode != 0 and "this is a master" in refused.stderr
     assert ask_to_join(secure, secure.token("agent", "--vouch"), old.name, key="new.key").status == 200
     context = secure.context("agent", old)
     for answer in (connect(context)("/meseta/link", headers=UPGRADE), connect(context)("/meseta/roster"),
@@ -212,6 +258,8 @@ def test_a_machine_that_a_restore_has_forgotten(secure, connect):
     assert secure.mesos("admin", "machine", "list", "-q").split() == ["m1", old.name]
     late.start_door()
     wait_for(lambda: os.path.exists(late.path("removed")), 30, late.door.read_log)
+    secure["m1"].start_door()
+    wait_for(lambda: "authority replace --now" in secure.mesos("admin", "group", "restore", "--check", backup), 30, "the new roster")
 
 
 def test_a_sites_authority_must_allow_the_machines_hosts(secure):

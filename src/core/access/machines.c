@@ -305,7 +305,8 @@ static int refuse_unlisted(struct error *err)
 {
     return error_set(err, -EACCES,
                      "The cluster does not list this key. It was removed, or the leader has an "
-                     "older registry. If that lasts, join again with a new token from an admin");
+                     "older registry. If that lasts, an agent needs 'mesos cluster join --again' "
+                     "with a new token");
 }
 
 int access_find_holder(const struct access *a, const char *principal, const char *key,

@@ -13,13 +13,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "access/access.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_backup.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
+#include "cli/join/cli_join.h"
 #include "replica/backup.h"
 #include "store/backend.h"
 #include "wire/json_tree.h"
@@ -97,15 +97,6 @@ static void describe(struct cli *cli, const struct backup *backup)
     cli_field(cli, "Checked",
               has_time(backup) ? "every record is as it was saved"
                                : "SQLite's pages are sound; the file has no checksum of the whole");
-    cli_flush();
-}
-
-static void warn_of_former_rights(void)
-{
-    cli_print("\nA restore ends all tokens, and brings back all other rights as they were in the "
-              "backup.\n"
-              "Remove again the machines, people, laptops and logins that you have removed since.\n"
-              "Repeat later changes of roles, secrets, vouching and the authority, too.\n");
     cli_flush();
 }
 
@@ -343,10 +334,10 @@ int cli_group_restore(struct cli *cli, struct error *err)
     int r = read_backup(cli, &t, &backup, err);
     if (r == 0 && cli->output != CLI_JSON)
         describe(cli, &backup);
-    if (r == 0 && cli->output != CLI_JSON && backup_find(&backup, ACCESS_KEY_PREFIX "cluster"))
-        warn_of_former_rights();
     if (r == 0 && t.work_dir != NULL)
         r = check_target(cli, &t, &backup, err);
+    if (r == 0)
+        r = join_check_restore(cli, &backup, err);
     if (r == 0 && t.work_dir != NULL)
         r = check_group_stopped(cli, &t, &backup, err);
     if (r == 0 && !is_check)

@@ -18,7 +18,7 @@ command_lib = static_library('meseta-command', files(
   'access/cli_tokens.c',
   'join/cli_join.c', 'join/cli_join_alone.c', 'join/cli_join_ask.c',
   'join/cli_join_folder.c', 'join/cli_join_services.c', 'join/cli_leave.c',
-  'join/founding.c',
+  'join/founding.c', 'join/cli_join_again.c', 'join/cli_restore_members.c',
   'join/cli_login.c',
   'join/cli_in_place.c', 'join/cli_lock.c', 'join/cli_lock_check.c', 'join/cli_lock_undo.c',
   'join/cli_lock_logins.c',

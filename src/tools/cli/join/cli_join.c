@@ -34,10 +34,7 @@ enum { FURTHER_MASTERS = 2 }; // for the token that `init` prints
 // What the flags and the machine say, before anything is changed.
 struct plan {
     const char *folder;
-    struct member_machine machine;
-    const char *hosts[PKI_HOSTS_MAX]; // for its certificates; the first is machine.address
-    size_t host_count;
-    const char *settings; // of a new master, for the leader to check; NULL: no check
+    struct join_request request; // without the keys
 };
 
 // ---- the plan ----
@@ -69,11 +66,11 @@ static bool is_host(const char *text)
 
 static void add_host(struct cli *cli, struct plan *plan, const char *host)
 {
-    for (size_t i = 0; i < plan->host_count; i++)
-        if (text_is_equal_nocase(plan->hosts[i], host))
+    for (size_t i = 0; i < plan->request.host_count; i++)
+        if (text_is_equal_nocase(plan->request.hosts[i], host))
             return;
-    if (is_host(host) && plan->host_count < PKI_HOSTS_MAX)
-        plan->hosts[plan->host_count++] = arena_strdup(cli->arena, host);
+    if (is_host(host) && plan->request.host_count < PKI_HOSTS_MAX)
+        plan->request.hosts[plan->request.host_count++] = arena_strdup(cli->arena, host);
 }
 
 // The others get an IP address, since they may be unable to resolve this machine's name.
@@ -96,7 +93,7 @@ static int find_addresses(struct cli *cli, const char *peers, struct plan *plan,
 
 static int find_names(struct cli *cli, const char *peers, struct plan *plan, struct error *err)
 {
-    struct member_machine *m = &plan->machine;
+    struct member_machine *m = &plan->request.machine;
     const char *address = cli_flag_value(cli, "address"), *name = cli_flag_value(cli, "name");
     if (address != NULL && !is_host(address))
         return error_set(err, CLI_ERROR_USAGE,
@@ -126,7 +123,7 @@ static int find_names(struct cli *cli, const char *peers, struct plan *plan, str
     add_host(cli, plan, "localhost");
     add_host(cli, plan, "127.0.0.1");
     text_format(m->name, sizeof(m->name), "%s", name);
-    text_format(m->address, sizeof(m->address), "%s", plan->hosts[0]);
+    text_format(m->address, sizeof(m->address), "%s", plan->request.hosts[0]);
     return 0;
 }
 
@@ -134,7 +131,7 @@ static int find_names(struct cli *cli, const char *peers, struct plan *plan, str
 static int make_plan(struct cli *cli, const struct join_token *token, struct plan *plan,
                      struct error *err)
 {
-    struct member_machine *m = &plan->machine;
+    struct member_machine *m = &plan->request.machine;
     plan->folder = join_folder_find(cli);
     m->kind = token != NULL ? token->kind : MEMBER_KIND_MASTER;
     if (m->kind == MEMBER_KIND_MASTER) {
@@ -152,7 +149,7 @@ static int make_plan(struct cli *cli, const struct join_token *token, struct pla
         r = join_folder_check_mode(plan->folder, err);
     if (r == 0)
         r = find_names(cli, token != NULL ? token->masters : NULL, plan, err);
-    return r < 0 ? r : in_place_adapt(cli, m, plan->hosts, &plan->host_count, err);
+    return r < 0 ? r : in_place_adapt(cli, m, plan->request.hosts, &plan->request.host_count, err);
 }
 
 static bool is_own_address(const char *host)
@@ -198,7 +195,7 @@ static int check_services(struct cli *cli, const struct plan *plan, struct error
         return 0;
     int r = require_usual_folder(plan->folder, err);
     const char *step = cli_has_flag(cli, "in-place") ? "check-in-place" : "check";
-    return r != 0 ? r : join_services_run(cli, step, &plan->machine, err);
+    return r != 0 ? r : join_services_run(cli, step, &plan->request.machine, err);
 }
 
 static void tell_margin(const struct cli *cli, size_t voters)
@@ -232,7 +229,7 @@ static int start_and_tell(struct cli *cli, const struct member_machine *m, const
 
 static int finish(struct cli *cli, const struct plan *plan, const char *what, struct error *err)
 {
-    const struct member_machine *m = &plan->machine;
+    const struct member_machine *m = &plan->request.machine;
     if (!m->address_is_given && host_is_loopback(m->address))
         fputs("mesos: This machine has no network address, so no other machine can reach it\n",
               stderr);
@@ -303,11 +300,11 @@ static int read_founding_flags(struct cli *cli, struct founding_options *o, stru
 static int found(const struct plan *plan, const struct join_folder *folder,
                  struct founding_options *options, bool *is_begun, struct error *err)
 {
-    options->name = plan->machine.name;
-    options->hosts = plan->hosts;
-    options->host_count = plan->host_count;
-    options->port = plan->machine.port;
-    options->service_port = plan->machine.service_port;
+    options->name = plan->request.machine.name;
+    options->hosts = plan->request.hosts;
+    options->host_count = plan->request.host_count;
+    options->port = plan->request.machine.port;
+    options->service_port = plan->request.machine.service_port;
     options->master_key = folder->keys[MEMBER_KIND_MASTER];
     options->agent_key = folder->keys[MEMBER_KIND_AGENT];
     options->now = (int64_t)cli_now();
@@ -320,7 +317,8 @@ static int found(const struct plan *plan, const struct join_folder *folder,
         [MEMBER_KIND_MASTER] = founding.master_certificate,
         [MEMBER_KIND_AGENT] = founding.agent_certificate,
     };
-    r = join_folder_fill(folder, &plan->machine, certificates, founding.json, founding.roster, err);
+    r = join_folder_fill(folder, &plan->request.machine, certificates, founding.json,
+                         founding.roster, err);
     founding_free(&founding);
     return r;
 }
@@ -335,7 +333,7 @@ static int make_first_folder(struct cli *cli, const struct plan *plan, struct er
     bool is_begun = false;
     r = join_folder_open(&folder, plan->folder, MEMBER_KIND_MASTER, err);
     if (r == 0)
-        r = in_place_note(cli, &folder, &plan->machine, NULL, err);
+        r = in_place_note(cli, &folder, &plan->request.machine, NULL, err);
     if (r == 0)
         r = found(plan, &folder, &options, &is_begun, err);
     join_folder_close(&folder, !is_begun);
@@ -383,7 +381,7 @@ int cli_cluster_init(struct cli *cli, struct error *err)
     if (r == 0)
         r = check_services(cli, &plan, err);
     if (r == 0)
-        r = confirm_address(cli, &plan.machine, err);
+        r = confirm_address(cli, &plan.request.machine, err);
     if (r == 0)
         r = make_first_folder(cli, &plan, err);
     if (r == 0)
@@ -426,48 +424,14 @@ int join_read_token(const struct cli *cli, bool is_for_person, struct join_token
 // In place, the daemons are the cluster's already. With --no-start, no settings are known.
 static int list_settings(struct cli *cli, struct plan *plan, struct error *err)
 {
-    if (plan->machine.kind != MEMBER_KIND_MASTER || cli_has_flag(cli, "ignore-settings") ||
+    if (plan->request.machine.kind != MEMBER_KIND_MASTER || cli_has_flag(cli, "ignore-settings") ||
         cli_has_flag(cli, "in-place"))
         return 0;
-    plan->settings = "";
+    plan->request.settings = "";
     if (cli_has_flag(cli, "no-start"))
         return 0;
-    return join_services_find(cli, "list-settings", &plan->machine, &plan->settings, err);
-}
-
-static int put_request(const struct plan *plan, const struct join_folder *folder,
-                       const struct join_token *token, struct buf *out, struct error *err)
-{
-    struct json_writer w;
-    json_begin(&w, out);
-    json_object_open(&w);
-    json_key_string(&w, "secret", token->secret);
-    json_key_string(&w, "name", plan->machine.name);
-    if (plan->machine.kind == MEMBER_KIND_MASTER) {
-        json_key_u64(&w, "port", plan->machine.port);
-        json_key_u64(&w, "service_port", plan->machine.service_port);
-    }
-    if (plan->settings != NULL)
-        json_key_string(&w, "settings", plan->settings);
-    json_key(&w, "hosts");
-    json_array_open(&w);
-    for (size_t i = 0; i < plan->host_count; i++)
-        json_string(&w, plan->hosts[i]);
-    json_array_close(&w);
-    json_key(&w, "requests");
-    json_object_open(&w);
-    for (enum member_kind kind = 0; kind < MEMBER_KIND_PERSON; kind++) {
-        if (folder->keys[kind] == NULL)
-            continue;
-        AUTO_FREE char *request = NULL;
-        int r = pki_make_request(folder->keys[kind], plan->hosts, plan->host_count, &request, err);
-        if (r < 0)
-            return r;
-        json_key_string(&w, member_kind_name(kind), request);
-    }
-    json_object_close(&w);
-    json_object_close(&w);
-    return 0;
+    return join_services_find(cli, "list-settings", &plan->request.machine, &plan->request.settings,
+                              err);
 }
 
 static int take_admission(struct cli *cli, const struct plan *plan,
@@ -482,27 +446,26 @@ static int take_admission(struct cli *cli, const struct plan *plan,
         if (folder->keys[kind] != NULL && pki_read_certificate(certificates[kind], &facts, err) < 0)
             return cli_wrap(err, CLI_ERROR_FAILED, "The master has sent a bad certificate");
     }
-    return join_folder_fill(folder, &plan->machine, certificates, NULL,
+    return join_folder_fill(folder, &plan->request.machine, certificates, NULL,
                             cli_json_text(cli, json_tree_get(answer, "roster")), err);
 }
 
 static int make_further_folder(struct cli *cli, const struct plan *plan,
                                const struct join_token *token, struct error *err)
 {
-    int r = join_find_master(cli, token, err);
+    int r = join_find_master(cli, token, NULL, err);
     if (r < 0)
         return r;
     struct join_folder folder;
     struct json_tree *answer = NULL;
-    AUTO_BUF struct buf request = BUF_INIT;
     bool may_be_admitted = false;
     r = join_folder_open(&folder, plan->folder, token->kind, err);
+    struct join_request request = plan->request;
+    memcpy(request.keys, folder.keys, sizeof(request.keys));
     if (r == 0)
-        r = put_request(plan, &folder, token, &request, err);
+        r = join_ask_for_machine(cli, token, &request, &answer, &may_be_admitted, err);
     if (r == 0)
-        r = join_ask(cli, token, request.data, &answer, &may_be_admitted, err);
-    if (r == 0)
-        r = in_place_note(cli, &folder, &plan->machine, token, err);
+        r = in_place_note(cli, &folder, &plan->request.machine, token, err);
     if (r == 0)
         r = take_admission(cli, plan, &folder, answer, err);
     join_folder_close(&folder, !may_be_admitted);
@@ -514,6 +477,8 @@ int cli_cluster_join(struct cli *cli, struct error *err)
     struct join_token token;
     struct plan plan = {0};
     int r = join_read_token(cli, false, &token, err);
+    if (r == 0 && cli_has_flag(cli, "again"))
+        return join_again(cli, &token, err);
     if (r == 0)
         r = make_plan(cli, &token, &plan, err);
     if (r == 0)
@@ -521,7 +486,7 @@ int cli_cluster_join(struct cli *cli, struct error *err)
     if (r == 0)
         r = list_settings(cli, &plan, err);
     if (r == 0)
-        r = confirm_address(cli, &plan.machine, err);
+        r = confirm_address(cli, &plan.request.machine, err);
     if (r == 0)
         r = make_further_folder(cli, &plan, &token, err);
     if (r != 0)

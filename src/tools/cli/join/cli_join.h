@@ -76,11 +76,35 @@ int join_act_as_machine(struct cli *cli, const char *folder, struct error *err);
 // Has this master lead alone, and removes the others. join_services_start does the rest.
 int join_go_on_alone(struct cli *cli, const struct member_machine *machine, struct error *err);
 
+// ---- a restore of the registry (cli_restore_members.c, cli_join_again.c) ----
+
+struct access;
+struct backup;
+int join_read_members(const struct backup *backup, struct access *access, struct error *err);
+// Refuses a backup that lacks a master of this machine's roster. Says what else the restore undoes.
+int join_check_restore(struct cli *cli, const struct backup *backup, struct error *err);
+// Has the cluster list this agent machine again. It changes nothing on the machine.
+int join_again(struct cli *cli, const struct join_token *token, struct error *err);
+
 // ---- the masters (cli_join_ask.c) ----
 
 // Finds a master that fits the token, and checks the clock and the token's end. It sends nothing.
-int join_find_master(struct cli *cli, const struct join_token *token, struct error *err);
+// `ret_cluster` gets its /meseta/authority, as told before any check. It may be NULL.
+int join_find_master(struct cli *cli, const struct join_token *token,
+                     struct json_tree **ret_cluster, struct error *err);
 // Sends `body` to /meseta/join of the leader. `may_be_admitted` is set even after an error: a
 // master may have got the request, and its answer is lost.
 int join_ask(struct cli *cli, const struct join_token *token, const char *body,
              struct json_tree **ret_answer, bool *may_be_admitted, struct error *err);
+
+struct join_request {
+    struct member_machine machine;
+    const char *hosts[PKI_HOSTS_MAX]; // for its certificates; the first is machine.address
+    size_t host_count;
+    const char *settings;                // of a new master, for the leader to check; NULL: no check
+    const char *keys[MEMBER_KIND_COUNT]; // those of the machine's kinds
+};
+// The same as join_ask, with the body for a machine.
+int join_ask_for_machine(struct cli *cli, const struct join_token *token,
+                         const struct join_request *request, struct json_tree **ret_answer,
+                         bool *may_be_admitted, struct error *err);

@@ -82,11 +82,8 @@ static int check_backup(struct cli *cli, struct others *others, const char *path
     struct backup backup;
     struct access *access = access_new();
     int r = backup_read_file(path, cli->arena, &backup, err);
-    for (size_t i = 0; r == 0 && i < backup.content.count; i++) {
-        const struct store_item *item = &backup.content.items[i];
-        if (text_starts_with(item->key, ACCESS_KEY_PREFIX))
-            r = access_load(access, item->key, item->value, item->size, err);
-    }
+    if (r == 0)
+        r = join_read_members(&backup, access, err);
     if (r != 0)
         r = cli_wrap(err, CLI_ERROR_FAILED, "Cannot read the backup %s", path);
     MAP_FOREACH (access_table(access, ACCESS_MACHINES), entry) {

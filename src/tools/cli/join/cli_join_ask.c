@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "base/text.h"
 #include "cli/join/cli_in_place.h"
 #include "replica/follow/master_list.h"
@@ -80,7 +81,8 @@ static int check_times(struct cli *cli, const struct join_token *token, const ch
 
 // Returns TRY_... with an error text if this is no master of the token's cluster.
 static int recognize(struct cli *cli, const struct join_token *token, const struct address *master,
-                     struct tls_trust_options *ret_master, struct error *err)
+                     struct tls_trust_options *ret_master, struct json_tree **ret_cluster,
+                     struct error *err)
 {
     char name[ADDRESS_TEXT_SIZE];
     struct cli_answer reply;
@@ -125,6 +127,7 @@ static int recognize(struct cli *cli, const struct join_token *token, const stru
                  name);
         return may_renew ? TRY_SOON : TRY_ANOTHER;
     }
+    *ret_cluster = answer;
     return 0;
 }
 
@@ -133,7 +136,7 @@ static int recognize(struct cli *cli, const struct join_token *token, const stru
 struct asking {
     const char *body; // NULL: only recognize a master
     struct master_list masters;
-    struct json_tree *answer;
+    struct json_tree *cluster, *answer;
     bool may_be_admitted;
 };
 
@@ -158,7 +161,7 @@ static int ask_one(struct cli *cli, const struct join_token *token, const struct
                    struct asking *a, struct error *err)
 {
     struct tls_trust_options whom;
-    int r = recognize(cli, token, master, &whom, err);
+    int r = recognize(cli, token, master, &whom, &a->cluster, err);
     if (r != 0 || a->body == NULL)
         return r;
     struct cli_answer reply;
@@ -215,10 +218,14 @@ static int ask_all(struct cli *cli, const struct join_token *token, struct askin
     }
 }
 
-int join_find_master(struct cli *cli, const struct join_token *token, struct error *err)
+int join_find_master(struct cli *cli, const struct join_token *token,
+                     struct json_tree **ret_cluster, struct error *err)
 {
     struct asking a = {0};
-    return ask_all(cli, token, &a, err);
+    int r = ask_all(cli, token, &a, err);
+    if (r == 0 && ret_cluster != NULL)
+        *ret_cluster = a.cluster;
+    return r;
 }
 
 int join_ask(struct cli *cli, const struct join_token *token, const char *body,
@@ -230,4 +237,48 @@ int join_ask(struct cli *cli, const struct join_token *token, const char *body,
     if (r == 0)
         *ret_answer = a.answer;
     return r;
+}
+
+static int put_request(const struct join_request *wish, const struct join_token *token,
+                       struct buf *out, struct error *err)
+{
+    struct json_writer w;
+    json_begin(&w, out);
+    json_object_open(&w);
+    json_key_string(&w, "secret", token->secret);
+    json_key_string(&w, "name", wish->machine.name);
+    if (wish->machine.kind == MEMBER_KIND_MASTER) {
+        json_key_u64(&w, "port", wish->machine.port);
+        json_key_u64(&w, "service_port", wish->machine.service_port);
+    }
+    if (wish->settings != NULL)
+        json_key_string(&w, "settings", wish->settings);
+    json_key(&w, "hosts");
+    json_array_open(&w);
+    for (size_t i = 0; i < wish->host_count; i++)
+        json_string(&w, wish->hosts[i]);
+    json_array_close(&w);
+    json_key(&w, "requests");
+    json_object_open(&w);
+    for (enum member_kind kind = 0; kind < MEMBER_KIND_PERSON; kind++) {
+        if (wish->keys[kind] == NULL)
+            continue;
+        AUTO_FREE char *request = NULL;
+        int r = pki_make_request(wish->keys[kind], wish->hosts, wish->host_count, &request, err);
+        if (r < 0)
+            return r;
+        json_key_string(&w, member_kind_name(kind), request);
+    }
+    json_object_close(&w);
+    json_object_close(&w);
+    return 0;
+}
+
+int join_ask_for_machine(struct cli *cli, const struct join_token *token,
+                         const struct join_request *request, struct json_tree **ret_answer,
+                         bool *may_be_admitted, struct error *err)
+{
+    AUTO_BUF struct buf body = BUF_INIT;
+    int r = put_request(request, token, &body, err);
+    return r < 0 ? r : join_ask(cli, token, body.data, ret_answer, may_be_admitted, err);
 }

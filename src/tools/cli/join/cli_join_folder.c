@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -59,6 +60,12 @@ int join_folder_check(const char *path, const char *authority, struct error *err
                                                            : "another";
     const char *way = is_waiting ? "`mesos cluster lock --undo` first, which ends no task"
                                  : "`mesos cluster leave` first, which ends this machine's tasks";
+    struct member_machine machine;
+    if (authority != NULL && !is_waiting && membership_read_machine(path, &machine, NULL) == 0 &&
+        machine.kind == MEMBER_KIND_AGENT)
+        fputs(
+            "mesos: If a restore has forgotten this machine, add --again, which keeps its tasks\n",
+            stderr);
     r = error_set(err, CLI_ERROR_FAILED,
                   "This machine is already a member of %s cluster, which has a master at %s. "
                   "Nothing was changed. `mesos cluster start` starts its daemons. To begin anew, "

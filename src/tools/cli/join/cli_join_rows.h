@@ -53,6 +53,8 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
              "refusal changes nothing. The command ends when the machine's daemons take part.", \
      .words = {OPTIONAL("TOKEN", CLI_TEXT)}, \
      .flags = {{0, "token-file", "FILE", "Read the token from this file.", NULL, CLI_FILE}, \
+               {0, "again", NULL, "A restore has forgotten this agent machine: join with its keys, " \
+                                  "and keep its tasks.", NULL, 0}, \
                {0, "ignore-settings", NULL, "Join as a master without a check that this machine has " \
                                             "the cluster's ACLs, logins and like settings.", NULL, 0}, \
                CLI_MEMBER_FLAGS}, \

@@ -19,9 +19,10 @@
 
 // What the cluster needs, so that it forgets this machine.
 enum duty {
-    DUTY_NONE,    // it has forgotten, or it ends with this machine
-    DUTY_REMOVE,  // this command asks for the removal
-    DUTY_OF_ADMIN // this machine cannot ask
+    DUTY_NONE,     // it has forgotten, or it ends with this machine
+    DUTY_REMOVE,   // this command asks for the removal
+    DUTY_OF_ADMIN, // this machine cannot ask
+    DUTY_UNKNOWN,  // the cluster refuses its key, but a restore may have left its name listed
 };
 
 struct leaving {
@@ -104,7 +105,7 @@ static int ask_cluster(struct cli *cli, struct leaving *l, struct error *err)
     }
     bool was_removed = r == CLI_ERROR_DENIED && cli->status == 401;
     if (l->is_last_master || was_removed) {
-        l->duty = DUTY_NONE;
+        l->duty = was_removed ? DUTY_UNKNOWN : DUTY_NONE;
         return 0;
     }
     if (r == 0)
@@ -164,6 +165,9 @@ static void tell(const struct cli *cli, const struct leaving *l)
         cli_say(cli, "Stop its daemons, and give them new work directories before it joins again.");
     if (l->duty == DUTY_OF_ADMIN)
         cli_say(cli, "The cluster accepts its keys until an admin runs: mesos machine remove %s",
+                l->machine.name);
+    if (l->duty == DUTY_UNKNOWN)
+        cli_say(cli, "If `mesos machine list` still shows %s, an admin must remove it.",
                 l->machine.name);
 }
 

@@ -69,7 +69,7 @@ static const char *judge(struct check *c, const char *who, const struct cli_answ
     if (json_tree_integer(json, "version") < (int64_t)c->roster->version) {
         buf_printf(c->obstacles,
                    "%s would not hear of the lock. Its mesos-door must run, and reach the "
-                   "locksmith\n",
+                   "locksmith. After a crash of this machine, that takes a minute\n",
                    who);
         c->has_laggard = true;
         return NULL;

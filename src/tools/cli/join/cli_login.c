@@ -196,7 +196,7 @@ int cli_login(struct cli *cli, struct error *err)
     if (r == 0)
         r = refuse_second_login(cli, login.folder, err);
     if (r == 0)
-        r = join_find_master(cli, &login.token, err);
+        r = join_find_master(cli, &login.token, NULL, err);
     if (r == 0)
         r = fill_folder(cli, &login, err);
     if (r < 0)
