@@ -140,6 +140,9 @@ def test_the_five_commands_and_the_death_of_a_machine(lab, record_property):
     host.check("mesos group restore --yes --marathon --work-dir=/var/lib/mesos-marathon marathon.db")
     said = refusal(host, "start --alone --yes")
     assert other.name + " still answers" in said and "without apps and jobs" not in said
+    other.check("systemctl stop mesos-master")
+    other.wait("curl -sk https://localhost:8080/ping -o /dev/null")
+    assert "may have newer jobs" in refusal(host, "start --alone --yes")
 
     # All masters are lost. The copy of the folder may also be newer, and list one that the backup lacks.
     other.cut_power()

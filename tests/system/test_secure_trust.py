@@ -229,9 +229,10 @@ def test_a_machine_that_a_restore_has_forgotten(secure, connect):
     secure.wait_for_roster()
     master.stop()
     restore = ["group", "restore", "--yes", "--work-dir=" + master.flags["work_dir"], backup]
-    for machine in secure["m1"], late:
-        refused = secure.run("admin", "mesos", *restore, machine=machine)
-        assert refused.returncode != 0 and "The backup lacks these masters: m2." in refused.stderr
+    refused = secure.run("admin", "mesos", *restore)
+    assert refused.returncode != 0 and "The backup lacks these masters: m2." in refused.stderr
+    refused = secure.run("admin", "mesos", *restore, "--forget-masters", machine=late)
+    assert refused.returncode != 0 and "lacks this machine's master, m2" in refused.stderr
     assert "lacks these masters: m2" in secure.mesos("admin", "group", "restore", "--check", backup)
     assert not glob.glob(master.flags["work_dir"] + "/before-restore-*")
     secure.mesos("admin", *restore, "--forget-masters")

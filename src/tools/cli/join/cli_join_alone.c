@@ -49,18 +49,25 @@ struct others {
 };
 
 static int check_is_off(struct cli *cli, struct others *others, const char *name,
-                        const char *address, struct error *err)
+                        const char *address, const char *service, struct error *err)
 {
     if (text_is_equal(name, others->own_name) || map_has(&others->tried, address))
         return 0;
     map_put(&others->tried, arena_strdup(cli->arena, address), others);
     buf_printf(&others->names, "%s%s", others->names.size > 0 ? ", " : "", name);
-    if (!takes_connections(cli, address))
-        return 0;
-    return error_set(err, CLI_ERROR_FAILED,
-                     "The master %s still answers at %s. --alone is only for the loss of all "
-                     "masters: leave it out, or stop that master. Nothing was changed",
-                     name, address);
+    if (takes_connections(cli, address))
+        return error_set(err, CLI_ERROR_FAILED,
+                         "The master %s still answers at %s. --alone is only for the loss of all "
+                         "masters: leave it out, or stop that master. Nothing was changed",
+                         name, address);
+    if (service != NULL && takes_connections(cli, service))
+        return error_set(
+            err, CLI_ERROR_FAILED,
+            "The service of %s still answers at %s, and may have newer jobs than this machine. "
+            "Run `mesos group backup --marathon FILE`, stop all services, and restore that file "
+            "here. Nothing was changed",
+            name, service);
+    return 0;
 }
 
 static int check_folder(struct cli *cli, struct others *others, struct error *err)
@@ -71,7 +78,7 @@ static int check_folder(struct cli *cli, struct others *others, struct error *er
         return r;
     for (size_t i = 0; r == 0 && i < roster_message(roster)->n_masters; i++) {
         const Meseta__Roster__Roster__Master *other = roster_message(roster)->masters[i];
-        r = check_is_off(cli, others, other->name, other->address, err);
+        r = check_is_off(cli, others, other->name, other->address, other->service, err);
     }
     roster_free(roster);
     return r;
@@ -89,7 +96,7 @@ static int check_backup(struct cli *cli, struct others *others, const char *path
     MAP_FOREACH (access_table(access, ACCESS_MACHINES), entry) {
         const Meseta__Access__Machine *other = entry->value;
         if (r == 0 && other->address != NULL)
-            r = check_is_off(cli, others, other->name, other->address, err);
+            r = check_is_off(cli, others, other->name, other->address, other->service, err);
     }
     access_free(access);
     return r;

@@ -19,6 +19,34 @@ int join_read_members(const struct backup *backup, struct access *access, struct
     return r;
 }
 
+static bool has_master(const struct access *access, const Meseta__Roster__Roster__Master *master)
+{
+    const Meseta__Access__Machine *saved =
+        map_get(access_table(access, ACCESS_MACHINES), master->name);
+    return saved != NULL && saved->master != NULL &&
+           text_is_equal(saved->master->fingerprint, master->key);
+}
+
+// This master could not lead the restored registry, whatever is done with the others.
+static int check_own_master(const char *folder, const struct roster *roster,
+                            const struct access *access, struct error *err)
+{
+    struct member_machine own;
+    if (membership_read_machine(folder, &own, NULL) < 0)
+        return 0;
+    for (size_t i = 0; i < roster_message(roster)->n_masters; i++) {
+        const Meseta__Roster__Roster__Master *master = roster_message(roster)->masters[i];
+        if (text_is_equal(master->name, own.name) && !has_master(access, master))
+            return error_set(
+                err, CLI_ERROR_FAILED,
+                "The backup lacks this machine's master, %s. Take a newer backup. If there is "
+                "none, "
+                "restore only on a master that was there before, as \"Backups\" in cluster.md says",
+                own.name);
+    }
+    return 0;
+}
+
 static void add_name(struct buf *names, const char *name)
 {
     buf_printf(names, "%s%s", names->size > 0 ? ", " : "", name);
@@ -35,9 +63,7 @@ static void compare(const struct roster *roster, const struct access *access, st
     const struct map *machines = access_table(access, ACCESS_MACHINES);
     for (size_t i = 0; i < roster_message(roster)->n_masters; i++) {
         const Meseta__Roster__Roster__Master *master = roster_message(roster)->masters[i];
-        const Meseta__Access__Machine *saved = map_get(machines, master->name);
-        if (saved == NULL || saved->master == NULL ||
-            !text_is_equal(saved->master->fingerprint, master->key))
+        if (!has_master(access, master))
             add_name(&c->forgotten, master->name);
     }
     MAP_FOREACH (machines, entry) {
@@ -66,9 +92,12 @@ static void warn(struct cli *cli, const struct access *access, const struct chan
             "master\n"
             "was removed, run `mesos cluster authority replace --now` right after the restore.\n");
     if (c->forgotten.size > 0)
-        cli_print("The backup lacks these masters: %s\n", cli_clean(cli->arena, c->forgotten.data));
+        cli_print("The backup lacks these masters: %s. So restore it on one master only,\n"
+                  "and start that with `mesos cluster start --alone`.\n",
+                  cli_clean(cli->arena, c->forgotten.data));
     cli_print("\nMachines in the backup: %zu. An agent that has joined since is forgotten.\n"
-              "Run `mesos cluster join --again TOKEN` on it within 15 minutes, or its jobs fail.\n",
+              "Run `mesos cluster join --again TOKEN` on it within 15 minutes, or its jobs fail.\n"
+              "If it has vouched for its users, make that token with --vouch.\n",
               access_table(access, ACCESS_MACHINES)->count);
     cli_flush();
 }
@@ -87,7 +116,10 @@ int join_check_restore(struct cli *cli, const struct backup *backup, struct erro
         r = cli_wrap(err, CLI_ERROR_FAILED, "The backup's members cannot be read");
     if (r == 0 && membership_read_roster(join_folder_find(cli), &roster, NULL) == 0)
         compare(roster, access, &c);
-    if (c.forgotten.size > 0 && !cli_has_flag(cli, "forget-masters") && !cli_has_flag(cli, "check"))
+    bool is_at_stake = c.forgotten.size > 0 && !cli_has_flag(cli, "check");
+    if (is_at_stake)
+        r = check_own_master(join_folder_find(cli), roster, access, err);
+    if (r == 0 && is_at_stake && !cli_has_flag(cli, "forget-masters"))
         r = error_set(err, CLI_ERROR_FAILED,
                       "The backup lacks these masters: %.100s. The group would lose them, and with "
                       "them their tasks. Take a newer backup. If there is none, or they are lost "
