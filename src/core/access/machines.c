@@ -305,8 +305,8 @@ static int refuse_unlisted(struct error *err)
 {
     return error_set(err, -EACCES,
                      "The cluster does not list this key. It was removed, or the leader has an "
-                     "older registry. If that lasts, an agent needs 'mesos cluster join --again' "
-                     "with a new token");
+                     "older registry. If that lasts, join again with a new token from an admin; on "
+                     "an agent, add --again");
 }
 
 int access_find_holder(const struct access *a, const char *principal, const char *key,

@@ -351,11 +351,13 @@ int cli_group_restore(struct cli *cli, struct error *err)
         put_json(&backup, !is_check, kept);
     } else if (!is_check) {
         cli_field(cli, "Former files", kept);
-        cli_print(
-            "\nThe backup is in %s, and counts from the daemon's next start.\n"
-            "In a group, nothing is restored unless you 1. stop ALL members, 2. restore on each, "
-            "3. only then start them.\n",
-            t.work_dir);
+        cli_print("\nThe backup is in %s, and counts from the daemon's next start.\n", t.work_dir);
+        if (cli_has_flag(cli, "forget-masters"))
+            cli_print("Restore the service too, and then run `mesos cluster start --alone`.\n");
+        else
+            cli_print("In a group, nothing is restored unless you 1. stop ALL members, 2. restore "
+                      "on each, "
+                      "3. only then start them.\n");
     }
     return 0;
 }

@@ -3,6 +3,8 @@
 // What the restore of a secure cluster's registry means for its members. `mesos group restore` asks
 // this before it changes anything.
 
+#include <stdio.h>
+
 #include "access/access.h"
 #include "base/text.h"
 #include "cli/join/cli_join.h"
@@ -92,8 +94,8 @@ static void warn(struct cli *cli, const struct access *access, const struct chan
             "master\n"
             "was removed, run `mesos cluster authority replace --now` right after the restore.\n");
     if (c->forgotten.size > 0)
-        cli_print("The backup lacks these masters: %s. So restore it on one master only,\n"
-                  "and start that with `mesos cluster start --alone`.\n",
+        cli_print("The backup lacks these masters: %s. Take a newer one if you can.\n"
+                  "Otherwise see \"Backups\" in cluster.md.\n",
                   cli_clean(cli->arena, c->forgotten.data));
     cli_print("\nMachines in the backup: %zu. An agent that has joined since is forgotten.\n"
               "Run `mesos cluster join --again TOKEN` on it within 15 minutes, or its jobs fail.\n"
@@ -102,19 +104,31 @@ static void warn(struct cli *cli, const struct access *access, const struct chan
     cli_flush();
 }
 
+// A machine that only looks at a backup need not be a member.
+static struct roster *read_own_roster(struct cli *cli)
+{
+    struct roster *roster = NULL;
+    struct error why;
+    if (membership_read_roster(join_folder_find(cli), &roster, &why) < 0 &&
+        !cli_has_flag(cli, "check"))
+        fprintf(stderr, "mesos: The backup's masters are not checked: %s\n",
+                cli_clean(cli->arena, why.text));
+    return roster;
+}
+
 int join_check_restore(struct cli *cli, const struct backup *backup, struct error *err)
 {
     if (backup_find(backup, ACCESS_KEY_PREFIX "cluster") == NULL)
         return 0;
     struct changes c = {.forgotten = BUF_INIT, .returning = BUF_INIT};
     struct access *access = access_new();
-    struct roster *roster = NULL;
     int r = join_read_members(backup, access, err);
     if (r == 0)
         r = access_loaded(access, err);
     if (r != 0)
         r = cli_wrap(err, CLI_ERROR_FAILED, "The backup's members cannot be read");
-    if (r == 0 && membership_read_roster(join_folder_find(cli), &roster, NULL) == 0)
+    struct roster *roster = r == 0 ? read_own_roster(cli) : NULL;
+    if (roster != NULL)
         compare(roster, access, &c);
     bool is_at_stake = c.forgotten.size > 0 && !cli_has_flag(cli, "check");
     if (is_at_stake)
