@@ -214,6 +214,41 @@ static void test_a_cancel_reaches_a_task_that_returns_late(void **state)
     story_end(&s);
 }
 
+// The agent is back, and the service has yet to hear of its task.
+static void release_too_early(struct story *s, void **state, unsigned nodes)
+{
+    struct world *w = begin(s, state, nodes);
+    change(s, "POST", "/v1/runs",
+           arena_printf(w->arena, "{'hold':true,'nodes':%u,'run':{'cmd':'x','cpus':0.1}}", nodes),
+           201);
+    story_save(s);
+    change(s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    for (unsigned i = 0; i < nodes; i++)
+        w->agents[i].is_away = true;
+    story_restore(s);
+    for (unsigned i = 0; i < nodes; i++)
+        w->agents[i].is_away = false;
+    change(s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    story_pass(s, 30);
+    assert_int_equal(w->refused_ids, nodes);
+    assert_int_equal(w->task_count, nodes);
+    assert_int_equal(count_killed(w), 0);
+}
+
+static void test_an_early_release_kills_no_task(void **state)
+{
+    struct story s;
+    release_too_early(&s, state, 1);
+    assert_string_equal(show_elements(&s), "R");
+    finish_newest(&s);
+    assert_string_equal(show_elements(&s), "C");
+    story_end(&s);
+
+    release_too_early(&s, state, 2);
+    assert_string_equal(show_elements(&s), "H");
+    story_end(&s);
+}
+
 // ---- jobs ----
 
 static void test_a_newer_run_of_a_job_is_active(void **state)
@@ -332,6 +367,7 @@ int main(void)
         WITH_BOTH(test_a_requeued_element_that_has_failed_is_held),
         WITH_BOTH(test_nothing_starts_over_unlisted_ranks),
         WITH(backup, test_a_cancel_reaches_a_task_that_returns_late),
+        WITH_BOTH(test_an_early_release_kills_no_task),
         WITH_BOTH(test_a_newer_run_of_a_job_is_active),
         WITH_BOTH(test_a_retry_of_a_job_goes_on),
         WITH_BOTH(test_a_retry_of_a_job_has_succeeded),

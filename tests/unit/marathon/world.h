@@ -71,7 +71,8 @@ struct world {
     const char *resources; // that each of them has
     struct world_task *tasks;
     size_t task_count;
-    char **roles; // that the core is subscribed with; offers are for one after another
+    size_t refused_ids; // launches with the id of a task that still runs
+    char **roles;       // that the core is subscribed with; offers are for one after another
     size_t role_count, next_role;
     struct map refused; // "a0/role": declined, and nothing came to it since
     bool loses_calls;   // what the core asks for does not arrive

@@ -154,6 +154,18 @@ static void finish(struct world *w, struct world_task *task, Mesos__V1__TaskStat
 static void launch(struct world *w, unsigned agent, const Mesos__V1__TaskInfo *info)
 {
     AUTO_RESOURCES struct resources *used = NULL;
+    const struct world_task *twin = text_starts_with(info->task_id->value, "Run.")
+                                        ? master_find_task(w, info->task_id->value)
+                                        : NULL;
+    if (twin != NULL && !twin->is_over && !w->agents[twin->agent].is_away) {
+        const struct world_task refused = {.agent = agent,
+                                           .message = "Task has duplicate ID",
+                                           .reason =
+                                               MESOS__V1__TASK_STATUS__REASON__REASON_TASK_INVALID};
+        w->refused_ids++;
+        send_status(w, &refused, twin->id, TASK(ERROR), NULL);
+        return;
+    }
     assert_true(w->task_count < WORLD_TASKS_MAX);
     struct world_task *task = &w->tasks[w->task_count++];
     *task = (struct world_task){

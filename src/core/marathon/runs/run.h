@@ -256,6 +256,9 @@ bool run_requeue(struct run *run, uint32_t position, bool is_held);
 bool run_signal(struct run *run, uint32_t position, const char *order);
 
 // ---- run_restore.c ----
+// If the master has refused the launch since it has a task of that id, takes the launch back and
+// returns true. The instance is then freed.
+bool run_undo_twin(struct instance *i, const Mesos__V1__TaskStatus *status);
 bool run_has_launched(const struct marathon *m, const char *task_id); // a run that is stored has
 bool run_has_task(const struct run *run, const char *task_id, uint32_t *ret_position); // by its id
 

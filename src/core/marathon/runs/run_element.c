@@ -248,6 +248,8 @@ void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (status->state == TASK(FAILED) && status_has_reason(status, REASON(RECONCILIATION)))
         return; // this lacks the exit code, and the update that has it is still to come
+    if (run_undo_twin(i, status))
+        return;
     status_note_end(i, status);
     struct run *run = run_of(i->app);
     struct element *e = run_change(run, i->position);

@@ -203,6 +203,29 @@ static void reopen(struct run *run, uint32_t position)
     run_set_state(run, position, ELEMENT_PENDING);
 }
 
+static bool is_refused_as_twin(const Mesos__V1__TaskStatus *status)
+{
+    if (status->state != TASK(ERROR) || status->message == NULL)
+        return false;
+    return text_starts_with(status->message, "Task has duplicate ID") ||
+           text_starts_with(status->message, "Task reuses the ID of an unreachable task");
+}
+
+// The master's task is newer than the state. If the launch counted, that task would be given up.
+bool run_undo_twin(struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (!is_refused_as_twin(status))
+        return false;
+    struct run *run = run_of(i->app);
+    uint32_t position = i->position;
+    if (run_element(run, position)->state != ELEMENT_RUNNING)
+        return false; // a user has ended the element meanwhile
+    run_change(run, position)->launches = i->incarnation - 1;
+    reopen(run, position);
+    age_want_list(run->marathon, true);
+    return true;
+}
+
 // The list does not tell whether all ranks of an element are there, so those stay held.
 struct app *runs_find_newer(struct marathon *m, const char *task_id)
 {

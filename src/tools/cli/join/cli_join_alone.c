@@ -57,7 +57,7 @@ static int check_is_off(struct cli *cli, struct others *others, const char *name
     buf_printf(&others->names, "%s%s", others->names.size > 0 ? ", " : "", name);
     if (takes_connections(cli, address))
         return error_set(err, CLI_ERROR_FAILED,
-                         "The master %s still answers at %s. --alone is only for the loss of all "
+                         "The master %s still answers at %s. --alone would remove all other "
                          "masters: leave it out, or stop that master. Nothing was changed",
                          name, address);
     if (service != NULL && takes_connections(cli, service))
