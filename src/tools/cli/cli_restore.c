@@ -352,7 +352,7 @@ int cli_group_restore(struct cli *cli, struct error *err)
     } else if (!is_check) {
         cli_field(cli, "Former files", kept);
         cli_print("\nThe backup is in %s, and counts from the daemon's next start.\n", t.work_dir);
-        if (cli_has_flag(cli, "forget-masters"))
+        if (!is_service && cli_has_flag(cli, "forget-masters"))
             cli_print("Restore the service too, and then run `mesos cluster start --alone`.\n");
         else
             cli_print("In a group, nothing is restored unless you 1. stop ALL members, 2. restore "

@@ -37,8 +37,8 @@ struct owner {
     void (*complete_task)(const struct launch *launch, Mesos__V1__TaskInfo *task,
                           struct arena *arena);
     void (*take_state)(struct instance *i); // its state has changed
-    // Required: the task has ended. Calls status_note_end, unless it waits for a better status. May
-    // free the instance.
+    // Required: the task has ended. Calls status_note_end, unless it waits for a better status or
+    // takes the launch back. May free the instance.
     void (*take_end)(struct instance *i, const Mesos__V1__TaskStatus *status);
     // For an owner whose tasks finish, and have few attempts. Returns a name that the app shares
     // with others that probably run the same program. The caller frees it.

@@ -220,8 +220,15 @@ bool run_undo_twin(struct instance *i, const Mesos__V1__TaskStatus *status)
     uint32_t position = i->position;
     if (run_element(run, position)->state != ELEMENT_RUNNING)
         return false; // a user has ended the element meanwhile
-    run_change(run, position)->launches = i->incarnation - 1;
+    log_warning("Task %s is newer than the stored state, so its element is held",
+                status->task_id->value);
+    uint32_t launches = i->incarnation - 1, attempt = run_element(run, position)->attempt;
     reopen(run, position);
+    struct element *e = run_change(run, position);
+    e->launches = launches;
+    e->attempt = attempt;
+    e->started_at = 0;
+    run_set_note(run, &e->place, NULL);
     age_want_list(run->marathon, true);
     return true;
 }

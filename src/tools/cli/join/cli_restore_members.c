@@ -99,7 +99,7 @@ static void warn(struct cli *cli, const struct access *access, const struct chan
                   cli_clean(cli->arena, c->forgotten.data));
     cli_print("\nMachines in the backup: %zu. An agent that has joined since is forgotten.\n"
               "Run `mesos cluster join --again TOKEN` on it within 15 minutes, or its jobs fail.\n"
-              "If it has vouched for its users, make that token with --vouch.\n",
+              "If it has vouched for its users, run `mesos machine vouch` for it too.\n",
               access_table(access, ACCESS_MACHINES)->count);
     cli_flush();
 }
