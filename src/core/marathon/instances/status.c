@@ -184,7 +184,10 @@ static void miss_task(struct marathon *m, struct instance *i, const Mesos__V1__T
     if (i->unknown_since == 0)
         i->unknown_since = m->now.mono;
     int64_t patience_ns = may_be_forgotten(m, i) ? LATE_MAX_NS : UNKNOWN_MAX_NS;
-    if (i->state == INSTANCE_PROVISIONED || m->now.mono - i->unknown_since >= patience_ns)
+    bool is_overdue = m->now.mono - i->unknown_since >= patience_ns;
+    if (is_overdue)
+        blame_forget_agent(m, i->agent_id); // no work should wait for it
+    if (is_overdue || i->state == INSTANCE_PROVISIONED)
         i->app->owner->take_end(i, status);
     else
         reconcile_soon(m);
