@@ -183,6 +183,7 @@ static struct newer_task describe(struct listing *l, struct app *app, const stru
     const struct json_tree *agent = map_get(&l->agents, json_tree_text(task, "slave_id"));
     struct newer_task newer = {.id = json_tree_text(task, "id"),
                                .volume_id = find_volume_id(task),
+                               .user = doc_filled(json_tree_text(task, "user")),
                                .started_at = find_start(l->m, task),
                                .record = adopt_describe(app, task, agent, l->arena)};
     id_of_task(l->arena, newer.id, &newer.instance_id);
@@ -208,10 +209,11 @@ static bool reclaim_job_run(struct listing *l, const struct json_tree *task)
     if (draft == NULL)
         return false;
     const struct newer_task newer = describe(l, draft, task);
-    if (newer.record != NULL)
+    bool fits = newer.record != NULL && !inherit_is_foreign(draft, &newer);
+    if (fits)
         jobs_reclaim(draft, &newer);
     app_free(draft);
-    return newer.record != NULL;
+    return fits;
 }
 
 static bool reclaim_work(struct listing *l, const struct json_tree *task)

@@ -41,7 +41,10 @@ static void put_task(const struct story *s, size_t at, struct buf *out)
             buf_printf(out, "%s\"%s\"", out->data[out->size - 1] != '[' ? "," : "",
                        disk->persistence->id);
     }
-    buf_puts(out, "]}");
+    buf_puts(out, "]");
+    if (task->info->command != NULL && task->info->command->user != NULL)
+        buf_printf(out, ",\"user\":\"%s\"", task->info->command->user);
+    buf_puts(out, "}");
 }
 
 static void put_resources(struct buf *out, Mesos__V1__Resource **list, size_t count)

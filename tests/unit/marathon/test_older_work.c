@@ -2,6 +2,7 @@
 //
 // An older copy of the state repeats no run or job, and gives no number twice.
 
+#include "auth/roster.h"
 #include "older_stories.h"
 
 #define RETRIED "{'cmd':'x','cpus':0.1,'mem':32,'disk':0,'restart':{'policy':'ON_FAILURE'}}"
@@ -355,6 +356,56 @@ static void test_a_running_job_starts_no_follower_again(void **state)
     story_end(&s);
 }
 
+// ---- in a secure cluster ----
+
+static void define_both(struct story *s, const char *user)
+{
+    const char *member = user != NULL ? arena_printf(s->w.arena, ",'user':'%s'", user) : "";
+    change(s, "POST", "/v2/apps",
+           arena_printf(s->w.arena, "{'id':'x','cmd':'x','cpus':0.1%s}", member), 201);
+    change(s, "POST", "/v1/jobs",
+           arena_printf(s->w.arena, "{'id':'j','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0%s}}",
+                        member),
+           201);
+}
+
+static void test_an_id_gives_no_task_of_another_user(void **state)
+{
+    static const char text[] = "{\"version\":1,\"authorities\":[\"x\"],\"masters\":[{\"name\":"
+                               "\"m\",\"key\":\"k\",\"address\":\"m:1\"}]}";
+    static const char *const users[][2] = {
+        {"bob", "ann"}, {"bob", NULL}, {NULL, "bob"}, {"bob", "bob"}, {NULL, NULL}};
+    struct roster *roster;
+    assert_int_equal(roster_parse(text, strlen(text), &roster, NULL), 0);
+    for (size_t i = 0; i < ARRAY_COUNT(users); i++) {
+        struct story s;
+        struct world *w = begin(&s, state, 1);
+        bool is_same = text_is_equal(users[i][0], users[i][1]);
+        w->options.roster = roster;
+        story_restart(&s);
+        define_both(&s, users[i][0]);
+        story_save(&s);
+        change(&s, "DELETE", "/v2/apps/x?force=true", NULL, 200);
+        change(&s, "DELETE", "/v1/jobs/j", NULL, 200);
+        define_both(&s, users[i][1]);
+        change(&s, "POST", "/v1/jobs/j/runs", NULL, 201);
+        const struct world_task *of_app = &w->tasks[1], *of_job = &w->tasks[2];
+        story_restore(&s);
+        story_pass(&s, 15);
+        assert_int_equal(is_listed(&s, of_app), is_same);
+        assert_int_equal(w->task_count, is_same ? 3 : 4);
+        assert_int_equal(strstr(show(&s, "/v1/jobs/j/runs"), of_job->id) != NULL, is_same);
+        change(&s, "POST", "/v2/apps/x/restart?force=true", NULL, 200);
+        change(&s, "DELETE", "/v2/apps/x?force=true", NULL, 200);
+        change(&s, "DELETE", "/v1/jobs/j?stopCurrentJobRuns=true", NULL, 200);
+        story_pass(&s, 15);
+        assert_int_equal(of_app->is_killed, is_same);
+        assert_int_equal(of_job->is_killed, is_same);
+        story_end(&s);
+    }
+    roster_free(roster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -373,6 +424,7 @@ int main(void)
         WITH_BOTH(test_a_retry_of_a_job_has_succeeded),
         WITH_BOTH(test_a_job_does_not_run_again),
         WITH_BOTH(test_a_running_job_starts_no_follower_again),
+        WITH(backup, test_an_id_gives_no_task_of_another_user),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -119,6 +119,8 @@ static enum inherited_kind reclaim(struct app *app, const struct newer_task *tas
     const struct changed_app *change = deployed(app)->change;
     int64_t changed_at =
         app->is_removed && change != NULL ? change->deployment->version : app->current.time;
+    if (inherit_is_foreign(app, task))
+        return INHERITED_FOREIGN;
     if (changed_at > task->started_at)
         return INHERITED_OUTDATED;
     if (app->is_removed || task->record == NULL)

@@ -245,6 +245,14 @@ static void warn_of_past(struct rest_call *c, const struct app *app)
                   "their data. A restart of the app ends this warning",
                   app->id);
     warn_of_strays(c, app);
+    AUTO_BUF struct buf foreign = BUF_INIT;
+    inherit_put_foreign(app, &foreign);
+    if (foreign.size > 0)
+        rest_warn(c,
+                  "%s: tasks of another user have had this id since the restored state, and run "
+                  "unlisted: %.500s. "
+                  "That user or an admin ends them with `mesos task kill`",
+                  app->id, foreign.data);
     inherit_put_spared(app, &spared);
     if (spared.size > 0 && reservation_is_displaced(app))
         rest_warn(c,

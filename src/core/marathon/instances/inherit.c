@@ -8,6 +8,7 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
 #include "marathon/instances/instances.h"
+#include "marathon/instances/member.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation_parts.h"
 #include "model/task_state.h"
@@ -450,7 +451,29 @@ void inherit_note_answered(struct marathon *m)
 
 static bool is_spared(const struct inherited_task *task)
 {
-    return !task->is_killed && task->kind != INHERITED_NEW && task->kind != INHERITED_OUTDATED;
+    if (task->is_killed || task->kind == INHERITED_FOREIGN)
+        return false;
+    return task->kind != INHERITED_NEW && task->kind != INHERITED_OUTDATED;
+}
+
+// Only admins have pods, and each container may have another user.
+bool inherit_is_foreign(const struct app *app, const struct newer_task *task)
+{
+    if (app->marathon->options.roster == NULL || app->current.spec.is_pod)
+        return false;
+    return !text_is_equal(app_user(app), task->user);
+}
+
+void inherit_put_foreign(const struct app *app, struct buf *out)
+{
+    const struct map *tasks = tasks_of(app->marathon, app->id);
+    if (tasks == NULL)
+        return;
+    MAP_FOREACH (tasks, entry) {
+        const struct inherited_task *task = entry->value;
+        if (task->kind == INHERITED_FOREIGN && !task->is_killed)
+            buf_printf(out, "%s%s", out->size > 0 ? ", " : "", entry->key);
+    }
 }
 
 size_t inherit_put_orphans(const struct marathon *m, struct buf *out)
@@ -579,10 +602,18 @@ bool inherit_keep_only(struct app *app, size_t needed)
     return has_spared;
 }
 
+static size_t count_foreign(const struct map *tasks)
+{
+    size_t count = 0;
+    MAP_FOREACH (tasks, entry)
+        count += ((const struct inherited_task *)entry->value)->kind == INHERITED_FOREIGN;
+    return count;
+}
+
 static size_t count_instances(const struct app *app, const struct map *tasks)
 {
     if (!app->current.spec.is_pod)
-        return tasks->count;
+        return tasks->count - count_foreign(tasks);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct map instances = MAP_INIT;
     MAP_FOREACH (tasks, entry) {

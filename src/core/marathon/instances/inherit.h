@@ -19,15 +19,21 @@ enum inherited_kind {
     INHERITED_SURPLUS,  // its app has enough instances
     INHERITED_UNFIT,    // it cannot become an instance
     INHERITED_OUTDATED, // its app was defined after it had started, so it is to be replaced
+    INHERITED_FOREIGN,  // it is another user's, so no change of the app counts or ends it
 };
 
 // A task of the master's list that the state lacks.
 struct newer_task {
     const char *id, *instance_id;
     const char *volume_id;          // of one of its volumes; NULL: the master names none
+    const char *user;               // NULL: the framework's
     int64_t started_at;             // ms
     const struct json_tree *record; // for instance_read; NULL: it does not fit the app's definition
 };
+
+// In a secure cluster, an id may have passed to another user since the state was saved.
+bool inherit_is_foreign(const struct app *app, const struct newer_task *task);
+void inherit_put_foreign(const struct app *app, struct buf *out); // the ids of such tasks
 
 // ---- the framework ----
 void inherit_begin(struct marathon *m); // it has been taken over
