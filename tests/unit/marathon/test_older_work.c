@@ -403,6 +403,24 @@ static void test_an_id_gives_no_task_of_another_user(void **state)
         assert_int_equal(of_job->is_killed, is_same);
         story_end(&s);
     }
+
+    // Once the app has that user again, it replaces the task.
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    w->options.roster = roster;
+    story_restart(&s);
+    define_both(&s, "bob");
+    story_save(&s);
+    change(&s, "PUT", "/v2/apps/x?force=true", "{'user':'ann'}", 200);
+    story_pass(&s, 15);
+    story_restore(&s);
+    story_pass(&s, 15);
+    assert_int_equal(world_count(w, "/x"), 2);
+    change(&s, "PUT", "/v2/apps/x?force=true", "{'user':'ann'}", 200);
+    story_pass(&s, 30);
+    assert_true(w->tasks[1].is_killed);
+    assert_int_equal(world_count(w, "/x"), 1);
+    story_end(&s);
     roster_free(roster);
 }
 

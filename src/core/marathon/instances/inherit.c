@@ -461,7 +461,8 @@ bool inherit_is_foreign(const struct app *app, const struct newer_task *task)
 {
     if (app->marathon->options.roster == NULL || app->current.spec.is_pod)
         return false;
-    return !text_is_equal(app_user(app), task->user);
+    const char *own = app_user(app), *usual = app->marathon->options.user;
+    return !text_is_equal(own != NULL ? own : usual, task->user != NULL ? task->user : usual);
 }
 
 void inherit_put_foreign(const struct app *app, struct buf *out)
@@ -521,8 +522,15 @@ void inherit_review(struct app *app, bool is_changing)
         return;
     MAP_FOREACH (tasks, entry) {
         struct inherited_task *task = entry->value;
+        if (task->kind == INHERITED_FOREIGN && task->version != version_of(app)) {
+            task->kind = INHERITED_NEW; // the app may have its user by now
+            age_want_list(app->marathon, true);
+        }
         if (!is_spared(task))
             continue;
+        if (task->kind == INHERITED_UNSEEN && app->marathon->options.roster != NULL &&
+            app_user(app) != NULL)
+            continue; // only the list tells whose it is
         if (is_changing && task->version != version_of(app)) {
             task->kind = INHERITED_OUTDATED;
             task->is_released = true;

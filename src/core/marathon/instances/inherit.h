@@ -19,7 +19,7 @@ enum inherited_kind {
     INHERITED_SURPLUS,  // its app has enough instances
     INHERITED_UNFIT,    // it cannot become an instance
     INHERITED_OUTDATED, // its app was defined after it had started, so it is to be replaced
-    INHERITED_FOREIGN,  // it is another user's, so no change of the app counts or ends it
+    INHERITED_FOREIGN,  // it is another user's, so the app neither counts nor ends it
 };
 
 // A task of the master's list that the state lacks.
