@@ -12,6 +12,7 @@ marathon_sources += files('instances/app.c', 'instances/environment.c', 'instanc
   'instances/pod_tasks.c', 'instances/queue.c', 'instances/readiness.c', 'instances/refusal.c', 'instances/reservation.c',
   'instances/reservation_found.c',
   'instances/reservation_kept.c',
+  'instances/reservation_user.c',
   'instances/reservation_make.c', 'instances/reservation_offered.c', 'instances/room.c', 'instances/status.c', 'instances/task.c',
   'instances/task_checks.c', 'instances/unused.c', 'instances/versions.c', 'instances/yield.c')
 marathon_sources += files('instances/delay_store.c', 'instances/health_store.c')

@@ -69,6 +69,11 @@ static const char *find_volume_id(const struct json_tree *task)
     return first != NULL ? first->text : NULL;
 }
 
+static const char *find_user(const struct json_tree *task)
+{
+    return doc_filled(json_tree_text(task, "user"));
+}
+
 // Returns NULL for a task of a run or a job, or of an app that is not defined.
 static struct app *find_app(struct listing *l, const struct json_tree *task)
 {
@@ -183,7 +188,7 @@ static struct newer_task describe(struct listing *l, struct app *app, const stru
     const struct json_tree *agent = map_get(&l->agents, json_tree_text(task, "slave_id"));
     struct newer_task newer = {.id = json_tree_text(task, "id"),
                                .volume_id = find_volume_id(task),
-                               .user = doc_filled(json_tree_text(task, "user")),
+                               .user = find_user(task),
                                .started_at = find_start(l->m, task),
                                .record = adopt_describe(app, task, agent, l->arena)};
     id_of_task(l->arena, newer.id, &newer.instance_id);
@@ -276,6 +281,7 @@ static void note_start(struct marathon *m, const struct json_tree *task)
     if (!is_live(task))
         return;
     inherit_note_start(m, json_tree_text(task, "id"), find_start(m, task));
+    reservations_note_task_user(m, find_volume_id(task), find_user(task));
     reservations_take_live_task(m, json_tree_text(task, "id"), find_start(m, task));
 }
 
@@ -304,6 +310,7 @@ static void take_list(struct listing *l, const struct json_tree *tasks,
     runs_settle(m);
     if (l->is_whole)
         reservations_take_agents(m, agents);
+    reservations_forget_task_users(m);
     JSON_TREE_FOREACH (tasks, task)
         if (has_held_volume(l, task))
             take_newer(l, task);

@@ -169,6 +169,22 @@ static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
     }
 }
 
+static void warn_of_withheld(struct rest_call *c, const struct app *app)
+{
+    AUTO_BUF struct buf ids = BUF_INIT;
+    if (reservations_put_withheld(app, &ids) == 0)
+        return;
+    reservations_look_again(c->marathon); // for a later request
+    if (reservation_has_untried_stray(app))
+        return; // it may get them in a moment, and a deletion would then destroy them
+    rest_warn(c,
+              "%s: it does not get volumes with its id that are not known to be its user's. They "
+              "are kept: %s. To get them back, an admin deletes the app, and defines it with their "
+              "paths and their 'user', or without a 'user' if that is unknown. The deletion "
+              "destroys only the app's own volumes",
+              app->id, ids.data);
+}
+
 // Without an app, it warns of the volumes whose app is not defined.
 static void warn_of_strays(struct rest_call *c, const struct app *app)
 {
@@ -182,8 +198,9 @@ static void warn_of_strays(struct rest_call *c, const struct app *app)
     if (app == NULL)
         rest_warn(c,
                   "Reservations with volumes are kept, and no app claims them, %zu in all: %s. An "
-                  "app that is defined with them gets them back, and its deletion destroys them",
-                  count, ids.data);
+                  "app that is defined with them%s gets them back, and its deletion destroys them",
+                  count, ids.data,
+                  c->marathon->options.roster != NULL ? " and with their user" : "");
     else
         rest_warn(c,
                   "%s: it does not get the data of its former volumes, unless it is defined with "
@@ -245,6 +262,7 @@ static void warn_of_past(struct rest_call *c, const struct app *app)
                   "their data. A restart of the app ends this warning",
                   app->id);
     warn_of_strays(c, app);
+    warn_of_withheld(c, app);
     AUTO_BUF struct buf foreign = BUF_INIT;
     inherit_put_foreign(app, &foreign);
     if (foreign.size > 0)

@@ -684,7 +684,8 @@ size_t inherit_room(const struct app *app)
 static bool has_strays(const struct app *app)
 {
     AUTO_BUF struct buf ids = BUF_INIT;
-    return reservations_put_strays(app->marathon, app, &ids) > 0;
+    return reservations_put_strays(app->marathon, app, &ids) > 0 ||
+           reservations_put_withheld(app, &ids) > 0;
 }
 
 // Whether a user wants more instances than the app has volumes, with those of its unlisted tasks.

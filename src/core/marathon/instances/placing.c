@@ -205,6 +205,19 @@ static int32_t *kept_ports(const struct spec *spec, Mesos__V1__Resource *const *
     return ports;
 }
 
+// Gives the reservation to the version's user. The launch follows when it is offered again. Returns
+// false if there is nothing to do.
+static bool pass_home(struct placing *p, struct reservation *r, struct offer *o,
+                      Mesos__V1__Resource **kept, size_t count)
+{
+    Mesos__V1__Offer__Operation *operations[RESERVATION_OPERATIONS];
+    size_t made = reservation_pass(r, p->version, kept, count, o->arena, operations);
+    for (size_t at = 0; at < made; at++)
+        offer_add_operation(o, operations[at]);
+    o->is_converted = o->is_converted || made > 0;
+    return made > 0;
+}
+
 // Launches the instance on its reservation. Returns false if that is not on offer.
 static bool launch_at_home(struct placing *p, struct instance *i)
 {
@@ -212,6 +225,8 @@ static bool launch_at_home(struct placing *p, struct instance *i)
         Mesos__V1__Resource **kept;
         p->looks++;
         size_t count = reservation_find(i->reservation, o->offer, o->arena, &kept);
+        if (count > 0 && pass_home(p, i->reservation, o, kept, count))
+            return true;
         AUTO_RESOURCES struct resources *found = NULL;
         if (count == 0 || !reservation_is_whole(&p->version->spec, kept, count) ||
             resources_from_proto(kept, count, &found, NULL) < 0)

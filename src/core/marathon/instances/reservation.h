@@ -12,7 +12,8 @@
 // gone. Its id is remembered beyond that (freed.h), so a crash between any two steps leaks nothing.
 // Only a reservation that was given up is destroyed. One that the state does not know is kept for
 // its app, because the state may have been lost (inherit.h) or be an older copy. What an older
-// copy has given up is kept too (reservation_kept.c).
+// copy has given up is kept too (reservation_kept.c). In a secure cluster, no app gets one of
+// another user that way (reservation_user.c).
 
 #pragma once
 
@@ -26,7 +27,7 @@ void reservation_abandon(struct instance *i);
 // Names what `definition` would change of the app's reserved resources. Returns NULL if nothing.
 const char *reservation_find_difference(const struct app *app, const Marathon__App *definition);
 // Call when a deleted app is created again before it is gone. Its old reservations are given up,
-// unless the new definition needs the same resources.
+// unless the new definition needs the same resources, and in a secure cluster has the same user.
 void reservation_wipe_unfit(struct app *app, const Marathon__App *definition);
 size_t reservation_count(const struct app *app);    // with those that have no instance
 bool reservation_holds_data(const struct app *app); // some task was launched on its volumes
@@ -64,6 +65,13 @@ void reservations_note_answer(struct marathon *m);  // call when a list has been
 // Appends the ids of the first few reservations that are kept and unclaimed, and returns how many
 // there are. They bear the id of that app, or of none that is known if it is NULL.
 size_t reservations_put_strays(const struct marathon *m, const struct app *app, struct buf *out);
+// Likewise for those that the app does not get, since they may be another user's. Names their
+// users.
+size_t reservations_put_withheld(const struct app *app, struct buf *out);
+void reservations_name_users(struct marathon *m); // those that have none get their apps'
+// The user of a live task tells whose its volumes are, if their labels do not. Both may be NULL.
+void reservations_note_task_user(struct marathon *m, const char *volume_id, const char *user);
+void reservations_forget_task_users(struct marathon *m);
 // Returns whether one of the app's has not been compared with its present definition yet.
 bool reservation_has_untried_stray(const struct app *app);
 void reservations_look_again(struct marathon *m); // asks the master, at most once a minute

@@ -181,11 +181,15 @@ void reservations_take_agents(struct marathon *m, const struct json_tree *agents
             continue;
         const Mesos__V1__Offer *offer = read_reserved(agent, arena);
         map_put(&reserved, offer->agent_id->value, (void *)(uintptr_t)offer);
+        reservations_check_users(m, offer);
         take_agent(m, agent, offer, &seen, arena);
     }
-    MAP_FOREACH (&m->reservations->strays, entry)
-        if (reserved.count > 0 && !map_has(&seen, entry->key))
-            map_remove(&m->reservations->strays, entry->key);
+    MAP_FOREACH (&m->reservations->strays, entry) {
+        if (reserved.count == 0 || map_has(&seen, entry->key))
+            continue;
+        mem_free(map_remove(&m->reservations->withheld, entry->key));
+        map_remove(&m->reservations->strays, entry->key);
+    }
     MAP_FOREACH (&m->reservations->by_id, entry) {
         struct reservation *r = entry->value;
         const Mesos__V1__Offer *offer = map_get(&reserved, r->agent_id);
@@ -311,6 +315,9 @@ void reservations_note_holders(struct marathon *m)
     MAP_FOREACH (&m->reservations->by_id, entry) {
         struct reservation *r = entry->value;
         r->was_held = r->holder != NULL;
+        r->is_unchecked = m->options.roster != NULL;
+        if (r->is_unchecked)
+            marathon_keep(m, &stored_reservation, r->id);
     }
 }
 

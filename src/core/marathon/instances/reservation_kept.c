@@ -45,6 +45,7 @@ static void note_order(struct marathon *m, const char *label)
 void reservations_resume(struct marathon *m)
 {
     struct reservations *all = m->reservations;
+    reservations_name_users(m);
     MAP_FOREACH (&all->freed, entry)
         note_order(m, entry->key);
     MAP_FOREACH (&all->by_id, entry)
@@ -212,7 +213,8 @@ void reservation_note_stray(struct marathon *m, const char *label, const char *h
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const char *app_id = id_of_label(arena, label);
     const struct app *app = app_id != NULL ? fleet_find_app(m, app_id) : NULL;
-    if (map_put(&m->reservations->strays, label, mark_of(app)) == NULL)
+    bool is_new = map_put(&m->reservations->strays, label, mark_of(app)) == NULL;
+    if (is_new && !map_has(&m->reservations->withheld, label))
         log_warning("The reservation %s on %s may hold data, and no app claims it. It is kept "
                     "until its app is defined again, or until you destroy it at the master",
                     label, host);
@@ -227,8 +229,24 @@ size_t reservations_put_strays(const struct marathon *m, const struct app *app, 
             continue;
         const char *app_id = id_of_label(arena, entry->key);
         const struct app *own = app_id != NULL ? fleet_find_app(m, app_id) : NULL;
+        if (own != NULL && map_has(&m->reservations->withheld, entry->key))
+            continue;
         if (own == app && ++count <= NAMED_MAX)
             buf_printf(out, "%s%s", count > 1 ? ", " : "", entry->key);
+    }
+    return count;
+}
+
+size_t reservations_put_withheld(const struct app *app, struct buf *out)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    size_t count = 0;
+    MAP_FOREACH (&app->marathon->reservations->withheld, entry) {
+        const char *user = entry->value;
+        if (!text_is_equal(id_of_label(arena, entry->key), app->id) || ++count > NAMED_MAX)
+            continue;
+        buf_printf(out, "%s%s (%s)", count > 1 ? ", " : "", entry->key,
+                   user[0] != '\0' ? arena_printf(arena, "of '%s'", user) : "user unknown");
     }
     return count;
 }

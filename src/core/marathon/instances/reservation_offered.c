@@ -16,8 +16,7 @@
 
 // ---- what is offered ----
 
-// Returns the value of a reservation's label, or NULL.
-static const char *label_of(const Mesos__V1__Resource *resource, const char *key)
+const char *reservation_find_label(const Mesos__V1__Resource *resource, const char *key)
 {
     const Mesos__V1__Resource__ReservationInfo *info =
         resource->n_reservations > 0 ? resource->reservations[resource->n_reservations - 1]
@@ -31,19 +30,19 @@ static const char *label_of(const Mesos__V1__Resource *resource, const char *key
 
 bool reservation_has(const Mesos__V1__Resource *resource)
 {
-    return label_of(resource, TASK_LABEL) != NULL;
+    return reservation_find_label(resource, TASK_LABEL) != NULL;
 }
 
-// Returns the reservation's id if this service made it, and NULL otherwise. A copy of the state
-// from before the first reservation has no `reserver`, so the framework's own id counts too.
-static const char *own_label(const struct marathon *m, const Mesos__V1__Resource *resource)
+// A copy of the state from before the first reservation has no `reserver`, so the framework's own
+// id counts too.
+const char *reservation_own_label(const struct marathon *m, const Mesos__V1__Resource *resource)
 {
-    const char *framework = label_of(resource, FRAMEWORK_LABEL);
+    const char *framework = reservation_find_label(resource, FRAMEWORK_LABEL);
     if (framework == NULL)
         return NULL;
     bool is_own = text_is_equal(framework, m->reservations->reserver) ||
                   text_is_equal(framework, m->framework_id);
-    return is_own ? label_of(resource, TASK_LABEL) : NULL;
+    return is_own ? reservation_find_label(resource, TASK_LABEL) : NULL;
 }
 
 static bool is_volume(const Mesos__V1__Resource *resource)
@@ -69,7 +68,7 @@ size_t reservation_find(const struct reservation *r, const Mesos__V1__Offer *off
     if (strcmp(offer->agent_id->value, r->agent_id) != 0)
         return 0;
     for (size_t i = 0; i < offer->n_resources; i++) {
-        const char *label = own_label(r->marathon, offer->resources[i]);
+        const char *label = reservation_own_label(r->marathon, offer->resources[i]);
         if (label == NULL || strcmp(label, r->id) != 0)
             continue;
         found[count] = WIRE_COPY(arena, Mesos__V1__Resource, offer->resources[i]);
@@ -105,7 +104,7 @@ bool reservation_measure(const struct marathon *m, const Mesos__V1__Offer *offer
     memset(ret_amounts, 0, AMOUNT_COUNT * sizeof(*ret_amounts));
     for (size_t i = 0; i < offer->n_resources; i++) {
         Mesos__V1__Resource *one = offer->resources[i];
-        if (!text_is_equal(own_label(m, one), label))
+        if (!text_is_equal(reservation_own_label(m, one), label))
             continue;
         is_there = true;
         ret_amounts[AMOUNT_CPUS] += sum_of(&one, 1, "cpus");
@@ -120,7 +119,7 @@ bool reservation_measure(const struct marathon *m, const Mesos__V1__Offer *offer
 
 const char *reservation_of_volume(const struct marathon *m, const Mesos__V1__Resource *resource)
 {
-    return is_volume(resource) ? own_label(m, resource) : NULL;
+    return is_volume(resource) ? reservation_own_label(m, resource) : NULL;
 }
 
 // ---- freeing ----
@@ -147,7 +146,7 @@ void reservation_follow(struct reservation *r, const char *agent_id)
 static void follow_agent(struct marathon *m, const Mesos__V1__Offer *offer)
 {
     for (size_t i = 0; i < offer->n_resources; i++) {
-        const char *label = own_label(m, offer->resources[i]);
+        const char *label = reservation_own_label(m, offer->resources[i]);
         struct reservation *r = label != NULL ? map_get(&m->reservations->by_id, label) : NULL;
         if (r != NULL && r->app != NULL && has_volume(r, offer->resources[i]))
             reservation_follow(r, offer->agent_id->value);
@@ -168,7 +167,7 @@ static const Mesos__V1__Resource *find_volume(const struct marathon *m,
 {
     for (size_t i = 0; i < offer->n_resources; i++) {
         const Mesos__V1__Resource *one = offer->resources[i];
-        if (is_volume(one) && text_is_equal(own_label(m, one), label) &&
+        if (is_volume(one) && text_is_equal(reservation_own_label(m, one), label) &&
             one->disk->volume != NULL && is_at(one->disk->volume->container_path, path))
             return one;
     }
@@ -214,7 +213,9 @@ static void inherit(struct marathon *m, const Mesos__V1__Offer *offer, const cha
 {
     const char *app_id = id_of_label(arena, label);
     struct app *app = app_id != NULL ? fleet_find_app(m, app_id) : NULL;
-    if (app == NULL || app->is_removed || app->current.spec.volume_count == 0)
+    if (app == NULL || app->is_removed)
+        return;
+    if (reservation_is_withheld_from(app, offer, label) || app->current.spec.volume_count == 0)
         return;
     for (size_t i = 0; i < app->current.spec.volume_count; i++)
         if (find_volume(m, offer, label, app->current.spec.volumes[i].path) == NULL)
@@ -227,6 +228,7 @@ static void inherit(struct marathon *m, const Mesos__V1__Offer *offer, const cha
     r->agent_id = mem_strdup(offer->agent_id->value);
     r->since = marathon_now_ms(m);
     add_volumes(r, offer);
+    reservation_take_user(r, offer);
     list_prepend(&app->reservations, &r->in_app);
     reservation_use(r);
     if (m->inheritance != NULL && app->owner->note_inherited != NULL)
@@ -288,9 +290,10 @@ size_t reservation_sweep(struct marathon *m, const Mesos__V1__Offer *offer, stru
     Mesos__V1__Offer__Operation__Destroy *destroy = NULL;
     Mesos__V1__Offer__Operation__Unreserve *unreserve = NULL;
     size_t count = 0;
+    reservations_check_users(m, offer);
     follow_agent(m, offer);
     for (size_t i = 0; i < offer->n_resources; i++) {
-        const char *label = own_label(m, offer->resources[i]);
+        const char *label = reservation_own_label(m, offer->resources[i]);
         if (label == NULL || is_kept(m, offer, label, arena))
             continue;
         if (unreserve == NULL) {

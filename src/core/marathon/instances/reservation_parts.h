@@ -9,8 +9,10 @@
 
 #define FRAMEWORK_LABEL "marathon_framework_id"
 #define TASK_LABEL "marathon_task_id"
+#define USER_LABEL "meseta_user" // in a secure cluster: for whom it was made
+#define PASS_LABEL "meseta_pass" // "<number>:<user>", if it has passed to another user since
 
-enum { RESERVATION_OPERATIONS = 2 }; // to create one, or to free those of an offer
+enum { RESERVATION_OPERATIONS = 2 }; // to create or pass one, or to free those of an offer
 
 enum amount { AMOUNT_CPUS, AMOUNT_MEM, AMOUNT_DISK, AMOUNT_GPUS, AMOUNT_VOLUMES, AMOUNT_COUNT };
 
@@ -42,6 +44,11 @@ struct reservation {
     bool was_held;     // an instance had it in the state that this process has restored
     bool is_confirmed; // a list has shown it in use by a task from before this process
     bool is_missing;   // it is older than a restore, and that list shows its agent without it
+    // In a secure cluster (reservation_user.c).
+    char *user;        // NULL: not known
+    int64_t passes;    // how often it has passed to another user
+    bool is_passing;   // no offer has shown the last of those yet
+    bool is_unchecked; // it is older than a restore, and the master has not shown its labels since
 };
 
 struct reservations {
@@ -52,6 +59,8 @@ struct reservations {
     int64_t looked_at;     // monotonic: when the master was last asked for them; 0: never
     char *reserver;        // the framework id in their labels; NULL: none yet
     bool asks_no_feedback; // an agent has refused operation feedback
+    struct map withheld;   // id of a stray that is kept from its app -> its user; "": not known
+    struct map task_users; // id of a volume -> the user of its live task, while a list is read
     // What tells whether the loaded state's orders to destroy are void (reservation_kept.c).
     bool has_loaded_orders;
     int64_t loaded_version;      // its last change
@@ -78,6 +87,9 @@ void reservation_use(struct reservation *r); // call when a task is launched on 
 void reservation_leave(struct instance *i);
 
 // ---- reservation_offered.c ----
+const char *reservation_find_label(const Mesos__V1__Resource *resource, const char *key); // or NULL
+// Returns the reservation's id if this service made it, and NULL otherwise.
+const char *reservation_own_label(const struct marathon *m, const Mesos__V1__Resource *resource);
 // Returns whether the resource is reserved for one instance, by this or any other Marathon.
 bool reservation_has(const Mesos__V1__Resource *resource);
 // Copies the reservation's resources from the offer into the arena, and returns their number.
@@ -116,7 +128,24 @@ size_t reservation_count_resumable(const struct app *app);
 bool reservation_hold_order(struct marathon *m, const char *label, const char *agent_id);
 void reservation_note_stray(struct marathon *m, const char *label, const char *host);
 
+// ---- reservation_user.c; in an open cluster, these do nothing ----
+const char *reservation_user_for(const struct marathon *m, const Marathon__App *definition);
+// Returns whether the app must not get a reservation that the state lacks, and notes that.
+bool reservation_is_withheld_from(const struct app *app, const Mesos__V1__Offer *offer,
+                                  const char *label);
+void reservation_take_user(struct reservation *r, const Mesos__V1__Offer *offer); // of a found one
+// Forgets the stored reservations that have passed to another user since the state was saved.
+void reservations_check_users(struct marathon *m, const Mesos__V1__Offer *offer);
+// Builds the operations that must precede a launch of that version, and returns their number.
+// `kept` is what reservation_find has found.
+size_t reservation_pass(struct reservation *r, const struct version *version,
+                        Mesos__V1__Resource **kept, size_t count, struct arena *arena,
+                        Mesos__V1__Offer__Operation *ret_operations[RESERVATION_OPERATIONS]);
+
 // ---- reservation_make.c ----
+// Returns a RESERVE of one more scalar, with the reservation's present labels.
+Mesos__V1__Offer__Operation *reservation_reserve_part(const struct reservation *r, const char *name,
+                                                      double amount, struct arena *arena);
 // Chooses a disk from the offer for each PATH or MOUNT volume. The entries for root volumes are
 // NULL. Returns false if some volume finds no disk.
 bool reservation_find_disks(const struct spec *spec, const Mesos__V1__Offer *offer,

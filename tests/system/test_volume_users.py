@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A real master and agent let a volume pass to another user, and keep the label that tells so.
+
+tests/unit/marathon/test_volume_users.c has the rules.
+"""
+
+import pathlib
+import shutil
+
+import pytest
+
+from harness import wait_for
+from secure import run_secure
+
+secure = pytest.fixture(run_secure, name="secure")
+
+APP = {"id": "/db", "cpus": 0.1, "mem": 32, "cmd": "id -un >> data/$(id -un); exec sleep 1000", "portDefinitions": [],
+       "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}]}}
+
+
+def test_a_restore_does_not_take_a_passed_volume_back(secure):
+    # The agent has no memory to spare.
+    secure.start(services=True, master_flags={"allocation_interval": "50ms"}, service_flags={"mesos_role": "svc"},
+                 agent_flags={"resources": "cpus:1;mem:32;disk:100"})
+    service, work_dir, copy = secure.service, secure.service.flags["work_dir"], secure.cluster.path("copy")
+    volumes = pathlib.Path(secure.agent.flags["work_dir"], "volumes", "roles", "svc")
+
+    def read_logs():
+        return ["".join(path.read_text() for path in sorted(volume.iterdir())) for volume in volumes.glob("*")]
+
+    def as_ann(method):
+        return secure.request("ann", method, "/v2/apps/db?force=true", to=service)
+
+    service.change("POST", "/v2/apps", {**APP, "user": "ann"}, 201)
+    wait_for(lambda: read_logs() == ["ann\n"], 30, "ann's task")
+    service.kill()
+    shutil.copytree(work_dir, copy)
+    service.start()
+    service.change("PUT", "/v2/apps/db", {"user": "bob"})
+    wait_for(lambda: read_logs() == ["ann\nbob\n"], 30, "bob's task")
+    service.change("PUT", "/v2/apps/db", {"instances": 0})
+
+    service.kill()
+    shutil.rmtree(work_dir)
+    shutil.move(copy, work_dir)
+    service.start()
+    wait_for(lambda: "(of 'bob')" in as_ann("GET").text, 30, "the warning")
+    assert as_ann("DELETE").status == 200
+    wait_for(lambda: as_ann("GET").status == 404 and not service.get("/v2/deployments"), 30, "the deletion")
+    service.change("POST", "/v2/apps", {**APP, "user": "bob"}, 201)
+    wait_for(lambda: read_logs() == ["ann\nbob\nbob\n"], 30, "bob's next task")
+
+    service.change("DELETE", "/v2/apps/db")
+    wait_for(lambda: not secure.leader.get("/slaves").json()["slaves"][0]["reserved_resources"], 30, "the end of the reservation")

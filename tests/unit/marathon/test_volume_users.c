@@ -1,0 +1,294 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// In a secure cluster, no app gets or destroys a volume of another user after a lost or restored
+// state. ann and bob are members.
+
+#include <string.h>
+
+#include "auth/roster.h"
+#include "volume_stories.h"
+#include "wire/wire.h"
+
+static struct roster *roster;
+
+// ---- steps of a story ----
+
+static void lock(struct story *s)
+{
+    s->w.options.roster = roster;
+    story_restart(s);
+    story_pass(s, 2);
+}
+
+static struct world *begin_secure(struct story *s, bool is_backup)
+{
+    story_begin(s, is_backup, 1);
+    lock(s);
+    return &s->w;
+}
+
+static void define_for(struct story *s, const char *user)
+{
+    const char *body =
+        user != NULL ? arena_printf(s->w.arena, "{'user':'%s',%s", user, &DB[1]) : DB;
+    change(s, "POST", "/v2/apps", body, 201);
+}
+
+static void give_to(struct story *s, const char *user)
+{
+    change(s, "PUT", "/v2/apps/db?force=true", arena_printf(s->w.arena, "{'user':'%s'}", user),
+           200);
+}
+
+static void stop(struct story *s)
+{
+    change(s, "PUT", "/v2/apps/db?force=true", "{'instances':0}", 200);
+}
+
+static void delete_app(struct story *s)
+{
+    change(s, "DELETE", "/v2/apps/db?force=true", NULL, 200);
+}
+
+// Returns all that no task uses, as JSON.
+static const char *show_idle(struct world *w)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    Mesos__V1__Resource **left;
+    size_t count =
+        resources_to_proto(w->agents[0].left, w->arena, RESOURCES_OLD_FORM, false, &left);
+    for (size_t i = 0; i < count; i++)
+        wire_json_encode(&left[i]->base, &text);
+    return arena_strdup(w->arena, text.data);
+}
+
+static bool is_idle(struct world *w, const char *volume)
+{
+    return strstr(show_idle(w), volume) != NULL;
+}
+
+static void expect_warning(struct world *w, const char *words)
+{
+    world_get(w, "/v2/apps/db");
+    if (strstr(w->answer.body.data, words) == NULL)
+        fail_msg("no '%s' in %s", words, w->answer.body.data);
+}
+
+// The volume outlasts a wipe and a deletion, and an app of its user then gets it and destroys it.
+static void expect_kept_for(struct story *s, const char *volume, const char *user)
+{
+    struct world *w = &s->w;
+    story_pass(s, 90);
+    assert_true(is_idle(w, volume));
+    expect_warning(w, user != NULL ? arena_printf(w->arena, "(of '%s')", user) : "(user unknown)");
+    change(s, "DELETE", "/v2/apps/db/tasks?wipe=true", NULL, 200);
+    assert_true(is_idle(w, volume));
+    delete_app(s);
+    assert_true(is_idle(w, volume));
+    define_for(s, user);
+    assert_string_equal(live_volume(w), volume);
+    delete_app(s);
+    assert_null(strstr(show_idle(w), "marathon_task_id"));
+    story_end(s);
+}
+
+// ---- volumes that the state lacks ----
+
+static void test_an_id_gives_no_volume_of_another_user(void **state)
+{
+    static const char *const users[][2] = {{"ann", "bob"}, {"ann", NULL}, {NULL, "bob"}};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(users); i++) {
+        struct story s;
+        struct world *w = begin_secure(&s, true);
+        define_for(&s, users[i][0]);
+        story_save(&s);
+        delete_app(&s);
+        define_for(&s, users[i][1]);
+        const char *volume = live_volume(w);
+        stop(&s);
+        story_restore(&s);
+        expect_kept_for(&s, volume, users[i][1] != NULL ? users[i][1] : w->options.user);
+    }
+}
+
+static void test_a_deletion_spares_the_volume_of_a_running_task(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = begin_secure(&s, true);
+    define_for(&s, "ann");
+    story_save(&s);
+    delete_app(&s);
+    define_for(&s, "bob");
+    const char *volume = live_volume(w);
+    story_restore(&s);
+    expect_warning(w, "(of 'bob')");
+    delete_app(&s);
+    world_end_task(w, world_task(w, "/db", 0), TASK(KILLED));
+    story_pass(&s, 90);
+    assert_true(is_idle(w, volume));
+    story_end(&s);
+}
+
+static void test_an_app_that_is_created_again_gets_no_volume_of_the_former_user(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = begin_secure(&s, true);
+    define_for(&s, "ann");
+    const char *volume = live_volume(w);
+    struct world_task *task = world_task(w, "/db", 0);
+    w->ends_slowly = true;
+    assert_int_equal(world_ask(w, "DELETE", "/v2/apps/db", NULL), 200);
+    story_pass(&s, 1);
+    change(&s, "PUT", "/v2/apps/db?force=true", arena_printf(w->arena, "{'user':'bob',%s", &DB[1]),
+           201);
+    world_end_task(w, task, TASK(KILLED));
+    story_pass(&s, 60);
+    assert_string_not_equal(live_volume(w), volume);
+    story_end(&s);
+}
+
+// ---- volumes that have passed to another user ----
+
+static const char *pass_after_backup(struct story *s)
+{
+    const char *volume = live_volume(&s->w);
+    story_save(s);
+    give_to(s, "bob");
+    assert_string_equal(live_volume(&s->w), volume);
+    stop(s);
+    return volume;
+}
+
+static void test_a_volume_that_has_passed_since_the_backup(void **state)
+{
+    (void)state;
+    for (unsigned round = 0; round < 3; round++) {
+        struct story s;
+        story_begin(&s, round != 1, 1);
+        if (round < 2)
+            lock(&s);
+        define_for(&s, "ann");
+        lock(&s);
+        const char *volume = pass_after_backup(&s);
+        story_restore(&s);
+        expect_kept_for(&s, volume, "bob");
+    }
+}
+
+static void test_a_passed_volume_after_a_loss(void **state)
+{
+    (void)state;
+    struct story s;
+    begin_secure(&s, true);
+    define_for(&s, "ann");
+    const char *volume = pass_after_backup(&s);
+    story_lose_state(&s);
+    define_for(&s, "ann");
+    expect_kept_for(&s, volume, "bob");
+}
+
+static void test_a_deletion_while_the_agent_is_away(void **state)
+{
+    (void)state;
+    for (int64_t hours = 0; hours <= 25; hours += 25) {
+        struct story s;
+        struct world *w = begin_secure(&s, true);
+        define_for(&s, "ann");
+        const char *volume = live_volume(w);
+        stop(&s);
+        story_save(&s);
+        change(&s, "PUT", "/v2/apps/db", "{'user':'bob','instances':1}", 200);
+        stop(&s);
+        s.is_refused = true;
+        world_lose_agent(w, 0);
+        story_restore(&s);
+        delete_app(&s);
+        w->now.wall += hours * 3600 * NS_PER_S;
+        w->now.mono += hours * 3600 * NS_PER_S;
+        story_pass(&s, 5);
+        world_rename_agent(w, 0);
+        change(&s, "POST", "/v2/apps", "{'id':'asks-for-offers','cmd':'x'}", 201);
+        assert_true(is_idle(w, volume));
+        story_end(&s);
+    }
+}
+
+static void test_a_volume_passes_to_and_fro(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = begin_secure(&s, true);
+    define_for(&s, "ann");
+    const char *volume = live_volume(w);
+    story_save(&s);
+    give_to(&s, "bob");
+    give_to(&s, "ann");
+    stop(&s);
+    story_restore(&s);
+    story_pass(&s, 90);
+    assert_string_equal(live_volume(w), volume);
+    give_to(&s, "bob");
+    assert_string_equal(live_volume(w), volume);
+    delete_app(&s);
+    assert_null(strstr(show_idle(w), "marathon_task_id"));
+    story_end(&s);
+}
+
+// ---- volumes that name no user ----
+
+static void test_only_an_admin_gets_a_volume_of_an_unknown_user(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    define_for(&s, "bob");
+    const char *volume = live_volume(w);
+    stop(&s);
+    assert_null(strstr(show_idle(w), "meseta")); // an open cluster adds no label
+    lock(&s);
+    story_lose_state(&s);
+    define_for(&s, "ann");
+    expect_kept_for(&s, volume, NULL);
+}
+
+static void test_a_live_task_tells_the_user(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    define_for(&s, "ann");
+    const char *volume = live_volume(w);
+    lock(&s);
+    story_lose_state(&s);
+    define_for(&s, "ann");
+    assert_string_equal(live_volume(w), volume);
+    assert_int_equal(w->task_count, 2);
+    story_end(&s);
+}
+
+int main(void)
+{
+    static const char text[] =
+        "{\"version\":1,\"authorities\":[\"x\"],\"masters\":[{\"name\":\"m\",\"key\":\"k\","
+        "\"address\":\"m:1\"}],\"accounts\":[{\"name\":\"ann\",\"role\":\"member\"},{\"name\":"
+        "\"bob\",\"role\":\"member\"}]}";
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_an_id_gives_no_volume_of_another_user),
+        cmocka_unit_test(test_a_deletion_spares_the_volume_of_a_running_task),
+        cmocka_unit_test(test_an_app_that_is_created_again_gets_no_volume_of_the_former_user),
+        cmocka_unit_test(test_a_volume_that_has_passed_since_the_backup),
+        cmocka_unit_test(test_a_passed_volume_after_a_loss),
+        cmocka_unit_test(test_a_deletion_while_the_agent_is_away),
+        cmocka_unit_test(test_a_volume_passes_to_and_fro),
+        cmocka_unit_test(test_only_an_admin_gets_a_volume_of_an_unknown_user),
+        cmocka_unit_test(test_a_live_task_tells_the_user),
+    };
+    if (roster_parse(text, strlen(text), &roster, NULL) < 0)
+        return 1;
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    roster_free(roster);
+    return failed;
+}
