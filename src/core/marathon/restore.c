@@ -210,7 +210,8 @@ static bool reclaim_element(struct listing *l, const struct json_tree *task)
 // Returns false if the task cannot become the instance of a job's run.
 static bool reclaim_job_run(struct listing *l, const struct json_tree *task)
 {
-    struct app *draft = jobs_draft_newer(l->m, json_tree_text(task, "id"), is_live(task));
+    struct app *draft = jobs_draft_newer(l->m, json_tree_text(task, "id"),
+                                         doc_filled(json_tree_text(task, "role")), is_live(task));
     if (draft == NULL)
         return false;
     const struct newer_task newer = describe(l, draft, task);
@@ -280,7 +281,7 @@ static void note_start(struct marathon *m, const struct json_tree *task)
     reservations_take_task(m, json_tree_text(task, "id"), find_start(m, task));
     if (!is_live(task))
         return;
-    inherit_note_start(m, json_tree_text(task, "id"), find_start(m, task));
+    inherit_note_start(m, json_tree_text(task, "id"), find_start(m, task), find_user(task));
     reservations_note_task_user(m, find_volume_id(task), find_user(task));
     reservations_take_live_task(m, json_tree_text(task, "id"), find_start(m, task));
 }

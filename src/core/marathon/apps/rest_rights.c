@@ -93,7 +93,10 @@ static bool check_new_id(struct rest_call *c, struct taken *taken, const struct 
     if (map_put(&taken->tops, top_of(c->arena, id), taken) == NULL && !rights_check_group(c, id))
         return false;
     if (asker_is_member(c) && inherit_has_tasks(c->marathon, id))
-        return asker_refuse(c, "use the id '%s', under which tasks of a lost state run", id);
+        return asker_refuse(c,
+                            "use the id '%s', under which tasks of a lost state run, until their "
+                            "user has ended them with `mesos task kill`",
+                            id);
     const struct app *other = find_namesake(c, taken, id);
     if (other == NULL || text_is_equal(app_user(other), definition_user(change->definition)))
         return true;

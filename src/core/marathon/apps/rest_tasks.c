@@ -289,6 +289,12 @@ static void end_given(struct rest_call *c)
         const struct instance *i = find_task(c->marathon, one->text);
         if (!asker_may_change(c, i != NULL ? app_user(i->app) : c->request->user, one->text))
             return;
+        if (asker_is_member(c) && inherit_is_unlisted(c->marathon, one->text)) {
+            asker_refuse(
+                c, "end the unlisted task %s here, but only her own ones with `mesos task kill`",
+                one->text);
+            return;
+        }
         if (selection.is_wiping && inherit_is_unlisted(c->marathon, one->text)) {
             marathon_answer_error(c->answer, 409,
                                   "Task %s runs unlisted, so a wipe does not reach it. End "
@@ -303,7 +309,7 @@ static void end_given(struct rest_call *c)
         struct instance *i = find_task(c->marathon, one->text);
         if (i != NULL && !i->is_stopping && map_put(&seen, i->id, i) == NULL)
             selection.instances[selection.count++] = i;
-        else if (i == NULL && !asker_is_member(c))
+        else if (i == NULL)
             inherit_kill(c->marathon, one->text);
     }
     map_free(&seen);

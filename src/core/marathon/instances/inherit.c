@@ -28,6 +28,7 @@ struct inherited_task {
     enum inherited_kind kind;
     int64_t version;    // of its app, when its kind was found; -1: the app was removed
     int64_t started_at; // ms; 0: not known
+    char *user;         // if that is known; NULL: the framework's
     bool is_killed;
     bool is_released;  // it was spared, and a user has changed its app since
     bool awaits_list;  // the master is asked which volumes it uses
@@ -85,8 +86,7 @@ static bool is_taking_over(const struct marathon *m)
     return m->inheritance != NULL && m->inheritance->has_tasks;
 }
 
-// Whether agents may still return with tasks and volumes that the state lacks.
-static bool is_early(const struct marathon *m)
+bool inherit_is_early(const struct marathon *m)
 {
     if (is_taking_over(m))
         return m->now.mono - m->unlisted->subscribed_at < RETURN_NS;
@@ -120,6 +120,7 @@ const struct stored_kind stored_inheritance = {
 static void free_task(struct inherited_task *task)
 {
     mem_free(task->agent_id);
+    mem_free(task->user);
     mem_free(task);
 }
 
@@ -265,13 +266,13 @@ bool inherit_reconcile(struct marathon *m)
         }
         count += ((struct map *)app->value)->count;
     }
-    if (is_taking_over(m) && !is_early(m) && count == 0) {
+    if (is_taking_over(m) && !inherit_is_early(m) && count == 0) {
         m->inheritance->has_tasks = false;
         marathon_keep(m, &stored_inheritance, "");
     }
-    if (is_early(m) && m->reservations->by_id.count > 0)
+    if (inherit_is_early(m) && m->reservations->by_id.count > 0)
         reservations_look_again(m); // an agent may have returned with idle volumes
-    return is_early(m) || misses_one;
+    return inherit_is_early(m) || misses_one;
 }
 
 // The stored instance that has launched this task since the state was saved, or NULL.
@@ -380,11 +381,14 @@ bool inherit_is_new(const struct marathon *m, const char *task_id)
     return task != NULL && needs_lookup(task);
 }
 
-void inherit_note_start(struct marathon *m, const char *task_id, int64_t started_at)
+void inherit_note_start(struct marathon *m, const char *task_id, int64_t started_at,
+                        const char *user)
 {
     struct inherited_task *task = find_task(m, task_id);
-    if (task != NULL && task->started_at == 0)
-        task->started_at = started_at;
+    if (task == NULL || task->started_at != 0)
+        return;
+    task->started_at = started_at;
+    task->user = mem_strdup(user);
 }
 
 int64_t inherit_find_last_start(const struct app *app)
@@ -415,7 +419,11 @@ void inherit_set_kind(struct marathon *m, const char *task_id, enum inherited_ki
         queue_want_offers(m);
         return;
     }
-    if (task->version == 0 && kind != INHERITED_OUTDATED)
+    if (task->version == 0 && kind == INHERITED_FOREIGN)
+        log_warning("Task %s is of another user than its restored app. It keeps running, but is "
+                    "not listed. `mesos task kill` ends it",
+                    task_id);
+    else if (task->version == 0 && kind != INHERITED_OUTDATED)
         log_warning("Task %s is newer than the stored state. It keeps running, but is not listed. "
                     "POST /v2/tasks/delete ends it",
                     task_id);
@@ -481,10 +489,11 @@ size_t inherit_put_orphans(const struct marathon *m, struct buf *out)
 {
     size_t count = 0;
     MAP_FOREACH (&m->unlisted->apps, app) {
-        if (fleet_find_app(m, app->key) != NULL)
-            continue;
+        bool has_app = fleet_find_app(m, app->key) != NULL;
         MAP_FOREACH ((struct map *)app->value, entry) {
             const struct inherited_task *task = entry->value;
+            if (has_app && task->kind != INHERITED_FOREIGN)
+                continue;
             if (!task->is_killed && task->kind != INHERITED_NEW && ++count <= NAMED_MAX)
                 buf_printf(out, "%s%s", count > 1 ? ", " : "", entry->key);
         }
@@ -515,6 +524,16 @@ void inherit_count_on(const struct marathon *m, const char *agent_id, struct map
     }
 }
 
+// Whether a list has shown that the app would replace a task of another user.
+static bool has_turned_foreign(const struct app *app, const struct inherited_task *task)
+{
+    if (task->is_killed || task->started_at == 0)
+        return false;
+    if (task->kind == INHERITED_FOREIGN || task->kind == INHERITED_NEW)
+        return false;
+    return inherit_is_foreign(app, &(struct newer_task){.user = task->user});
+}
+
 void inherit_review(struct app *app, bool is_changing)
 {
     struct map *tasks = tasks_of(app->marathon, app->id);
@@ -525,6 +544,10 @@ void inherit_review(struct app *app, bool is_changing)
         if (task->kind == INHERITED_FOREIGN && task->version != version_of(app)) {
             task->kind = INHERITED_NEW; // the app may have its user by now
             age_want_list(app->marathon, true);
+        }
+        if (has_turned_foreign(app, task)) {
+            task->kind = INHERITED_FOREIGN;
+            task->version = version_of(app);
         }
         if (!is_spared(task))
             continue;
@@ -708,7 +731,7 @@ bool inherit_may_reserve(struct app *app)
     const struct map *tasks = tasks_of(m, app->id);
     if (tasks != NULL && !is_growing(app, tasks))
         return false;
-    if (app->volumes_due_at == 0 && (is_early(m) || has_strays(app)))
+    if (app->volumes_due_at == 0 && (inherit_is_early(m) || has_strays(app)))
         app->volumes_due_at = m->now.mono + VOLUME_NS;
     if (m->now.mono < app->volumes_due_at)
         revive_at(m->unlisted, app->volumes_due_at);

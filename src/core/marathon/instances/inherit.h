@@ -37,6 +37,8 @@ void inherit_put_foreign(const struct app *app, struct buf *out); // the ids of 
 
 // ---- the framework ----
 void inherit_begin(struct marathon *m); // it has been taken over
+bool inherit_is_early(
+    const struct marathon *m); // agents may still return with what the state lacks
 void inherit_subscribed(struct marathon *m);
 void inherit_forget_tasks(struct marathon *m); // the master has ended them all
 
@@ -46,7 +48,9 @@ bool inherit_has_tasks(const struct marathon *m, const char *app_id);
 const struct map *inherit_get_tasks(const struct marathon *m, const char *key);
 // Adds a live task of the master's list that the state has not launched, unless it is there.
 void inherit_add_listed(struct marathon *m, const char *task_id, const char *agent_id);
-void inherit_note_start(struct marathon *m, const char *task_id, int64_t started_at); // ms
+// `started_at` is in ms, and `user` is as in struct newer_task.
+void inherit_note_start(struct marathon *m, const char *task_id, int64_t started_at,
+                        const char *user);
 int64_t inherit_find_last_start(const struct app *app); // of its inherited tasks; 0: none is known
 bool inherit_has_outdated(const struct app *app);       // that are not being killed yet
 bool inherit_is_unlisted(const struct marathon *m, const char *task_id);
@@ -57,7 +61,7 @@ void inherit_note_answered(struct marathon *m); // no question for a whole list 
 void inherit_kill(struct marathon *m, const char *task_id); // does nothing for other tasks
 // Appends the ids of the app's tasks that stay until a user acts, with commas between them.
 void inherit_put_spared(const struct app *app, struct buf *out);
-// Likewise the first few of those that have no app. Returns how many there are.
+// Likewise the first few of those that have no app, or another user's. Returns how many there are.
 size_t inherit_put_orphans(const struct marathon *m, struct buf *out);
 // Counts the tasks on that agent that are not being killed: an app's id -> their number.
 void inherit_count_on(const struct marathon *m, const char *agent_id, struct map *counts);

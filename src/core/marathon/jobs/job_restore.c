@@ -135,7 +135,8 @@ static bool is_newer(const struct job_run *run, const char *task_id, bool is_liv
     return i != NULL && i->app == run->app && incarnation > i->incarnation;
 }
 
-struct app *jobs_draft_newer(struct marathon *m, const char *task_id, bool is_live)
+struct app *jobs_draft_newer(struct marathon *m, const char *task_id, const char *role,
+                             bool is_live)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct problems problems = {.arena = arena};
@@ -147,11 +148,13 @@ struct app *jobs_draft_newer(struct marathon *m, const char *task_id, bool is_li
         return NULL;
     const struct app *own = run != NULL ? run->app : NULL;
     const char *id = job_run_app_id(named.job, named.id, arena);
-    const Marathon__App *definition =
-        own != NULL ? own->current.definition
-                    : job_app_read(m, &problems, named.job->definition, id, NULL);
+    Marathon__App *definition = own != NULL
+                                    ? definition_copy(arena, own->current.definition)
+                                    : job_app_read(m, &problems, named.job->definition, id, NULL);
     if (definition == NULL)
         return NULL;
+    if (own == NULL && role != NULL)
+        definition->role = TEXT(role); // --mesos_role may have been another one
     struct app *draft = app_new(m, id, &jobs_owner, NULL);
     draft->current.time = draft->current.configured_at =
         own != NULL ? own->current.time : named.created_at;

@@ -21,7 +21,9 @@ bool jobs_exist(const struct marathon *m);
 void jobs_restore(struct marathon *m);
 bool jobs_lack_task(const struct marathon *m, const char *task_id); // it is of a run that is newer
 // Returns a draft of the app whose instance the task may become, or NULL. The caller frees it.
-struct app *jobs_draft_newer(struct marathon *m, const char *task_id, bool is_live);
+// `role` is the task's, or NULL.
+struct app *jobs_draft_newer(struct marathon *m, const char *task_id, const char *role,
+                             bool is_live);
 void jobs_reclaim(const struct app *draft, const struct newer_task *task);
 
 // ---- the API ----
