@@ -15,6 +15,7 @@ import cli as command_line
 from group import CALM, Masters, Services
 from harness import PATIENCE, ROOT, wait_for
 from marathon_service import Marathon
+from slurm_cluster import SlurmCluster
 
 SMALL = {"cpus": 0.1, "mem": 16}
 SLEEP = {"cmd": "exec sleep 1000", **SMALL}
@@ -323,6 +324,19 @@ def test_a_restored_service_repeats_and_kills_nothing(cluster, master, agent, is
     wait_for(lambda: states() == ["COMPLETED"] * 3, 30)
     assert submit(hold=True) > number
     assert running(master) == before and starts.read_text("ascii").split() == ["1", "2", "3"]
+
+
+def test_commands_tell_of_a_job_that_a_restore_holds(cluster):
+    slurm = SlurmCluster(cluster, 1)
+    paths = {"/root": cluster.directory, "/var/lib/mesos-marathon": slurm.service.flags["work_dir"]}
+    number = slurm.shell("sbatch --parsable --hold --wrap=true").strip()
+    paste(cluster, slurm.master, "group backup --marathon /root", paths)
+    slurm.service.kill()
+    paste(cluster, slurm.master, "group restore --yes --marathon", paths)
+    slurm.service.start()
+    wait_for(lambda: slurm.shell("squeue -h -o %r") == "JobHeldRestore\n", 30, "the reason")
+    done = command_line.Cli(cluster, slurm.master).run(["job", "release", number])
+    assert done.returncode == 0 and b"first tasks may still return" in done.stderr
 
 
 def test_two_databases_on_an_agent_get_their_newer_tasks_back(cluster, master, agent):

@@ -293,6 +293,8 @@ static const char *reason_of(const struct slurm_job *job)
         {"Held", "JobHeldUser"},  {"MaxRunning", "JobArrayTaskLimit"}, {"RetryDelay", "BeginTime"},
         {"TIMEOUT", "TimeLimit"}, {"OUT_OF_MEMORY", "OutOfMemory"},    {"NODE_FAIL", "NodeDown"}};
     const char *reason = json_tree_text(job->element, "reason");
+    if (json_tree_is_true(job->element, "heldByRestore"))
+        return "JobHeldRestore";
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
         if (strcmp(rows[i][0], reason) == 0 || strcmp(rows[i][0], job->state) == 0)
             return rows[i][1];

@@ -42,6 +42,8 @@ static void put_task(const struct story *s, size_t at, struct buf *out)
                        disk->persistence->id);
     }
     buf_puts(out, "]");
+    if (s->role != NULL)
+        buf_printf(out, ",\"role\":\"%s\"", s->role);
     if (task->info->command != NULL && task->info->command->user != NULL)
         buf_printf(out, ",\"user\":\"%s\"", task->info->command->user);
     buf_puts(out, "}");

@@ -17,6 +17,7 @@ struct story {
     bool is_mesos;    // its list does not name the tasks' volumes
     bool is_slow;     // it does not answer a question for the whole list
     size_t forgotten; // the master's list lacks so many of the first tasks, once they have ended
+    const char *role; // that the list gives each task; NULL: none
     struct map copy;
     int64_t started_at[STORY_TASKS_MAX]; // wall
 };

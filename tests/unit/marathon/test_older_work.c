@@ -356,7 +356,56 @@ static void test_a_running_job_starts_no_follower_again(void **state)
     story_end(&s);
 }
 
+static void test_a_newer_run_in_another_role_is_active(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/jobs", "{'id':'j','run':" RETRIED "}", 201);
+    story_save(&s);
+    change(&s, "POST", "/v1/jobs/j/runs", NULL, 201);
+    s.role = "former";
+    story_restore(&s);
+    story_restart(&s);
+    story_pass(&s, 3);
+    assert_non_null(strstr(show(&s, "/v1/jobs/j/runs"), w->tasks[0].id));
+    change(&s, "DELETE", "/v1/jobs/j?stopCurrentJobRuns=true", NULL, 200);
+    assert_true(w->tasks[0].is_killed);
+    story_end(&s);
+}
+
+static void test_an_early_release_warns(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", ARRAY, 201);
+    story_save(&s);
+    story_restore(&s);
+    assert_non_null(strstr(show(&s, "/v1/runs?embed=elements"), "\"heldByRestore\":true"));
+    ask(&s, "POST", "/v1/runs/1/actions/release", "{'indices':'1'}", 200);
+    assert_non_null(w->answer.warning);
+    assert_non_null(strstr(w->answer.warning, "may still return"));
+    ask(&s, "POST", "/v1/runs/1/actions/hold", "{'indices':'1'}", 200);
+    ask(&s, "POST", "/v1/runs/1/actions/release", "{'indices':'1'}", 200);
+    assert_null(w->answer.warning);
+    story_pass(&s, 900);
+    ask(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    assert_null(w->answer.warning);
+    ask(&s, "POST", "/v1/runs/1/actions/hold", NULL, 200);
+    assert_null(strstr(show(&s, "/v1/runs?embed=elements"), "heldByRestore"));
+    story_end(&s);
+}
+
 // ---- in a secure cluster ----
+
+static struct roster *make_roster(void)
+{
+    static const char text[] =
+        "{\"version\":1,\"authorities\":[\"x\"],\"masters\":[{\"name\":\"m\",\"key\":\"k\","
+        "\"address\":\"m:1\"}],\"accounts\":[{\"name\":\"bob\",\"role\":\"member\"}]}";
+    struct roster *roster;
+    assert_int_equal(roster_parse(text, strlen(text), &roster, NULL), 0);
+    return roster;
+}
 
 static void define_both(struct story *s, const char *user)
 {
@@ -371,12 +420,9 @@ static void define_both(struct story *s, const char *user)
 
 static void test_an_id_gives_no_task_of_another_user(void **state)
 {
-    static const char text[] = "{\"version\":1,\"authorities\":[\"x\"],\"masters\":[{\"name\":"
-                               "\"m\",\"key\":\"k\",\"address\":\"m:1\"}]}";
     static const char *const users[][2] = {
         {"bob", "ann"}, {"bob", NULL}, {NULL, "bob"}, {"bob", "bob"}, {NULL, NULL}};
-    struct roster *roster;
-    assert_int_equal(roster_parse(text, strlen(text), &roster, NULL), 0);
+    struct roster *roster = make_roster();
     for (size_t i = 0; i < ARRAY_COUNT(users); i++) {
         struct story s;
         struct world *w = begin(&s, state, 1);
@@ -392,8 +438,9 @@ static void test_an_id_gives_no_task_of_another_user(void **state)
         const struct world_task *of_app = &w->tasks[1], *of_job = &w->tasks[2];
         story_restore(&s);
         story_pass(&s, 15);
-        assert_int_equal(is_listed(&s, of_app), is_same);
+        assert_int_equal(strstr(show(&s, "/v2/apps/x/tasks"), of_app->id) != NULL, is_same);
         assert_int_equal(w->task_count, is_same ? 3 : 4);
+        assert_int_equal(strstr(show(&s, "/v2/apps"), of_app->id) == NULL, is_same);
         assert_int_equal(strstr(show(&s, "/v1/jobs/j/runs"), of_job->id) != NULL, is_same);
         change(&s, "POST", "/v2/apps/x/restart?force=true", NULL, 200);
         change(&s, "DELETE", "/v2/apps/x?force=true", NULL, 200);
@@ -424,6 +471,58 @@ static void test_an_id_gives_no_task_of_another_user(void **state)
     roster_free(roster);
 }
 
+// Leaves an unlisted task of bob, whose app /x the state lacks.
+static struct world *lose_bobs_app(struct story *s, struct roster *roster, bool has_backup)
+{
+    struct world *w = story_begin(s, true, 1);
+    w->options.roster = roster;
+    story_restart(s);
+    story_save(s);
+    define_both(s, "bob");
+    if (has_backup)
+        story_restore(s);
+    else
+        story_lose_state(s);
+    story_pass(s, 15);
+    return w;
+}
+
+static void test_a_new_app_ends_no_task_of_another_user(void **state)
+{
+    static const char *const users[] = {"ann", NULL, "bob"};
+    struct roster *roster = make_roster();
+    for (size_t i = 0; i < ARRAY_COUNT(users); i++) {
+        struct story s;
+        struct world *w = lose_bobs_app(&s, roster, *(const bool *)*state);
+        bool is_same = text_is_equal(users[i], "bob");
+        define_both(&s, users[i]);
+        story_pass(&s, 30);
+        assert_int_equal(w->tasks[0].is_killed, is_same);
+        assert_int_equal(w->task_count, 2);
+        assert_int_equal(strstr(show(&s, "/v2/apps/x"), "tasks of another user") == NULL, is_same);
+        story_end(&s);
+    }
+    roster_free(roster);
+}
+
+static void test_a_member_is_told_how_to_end_an_unlisted_task(void **state)
+{
+    static const char *const paths[] = {"/v2/tasks/delete", "/v2/tasks/delete?scale=true",
+                                        "/v2/tasks/delete?wipe=true"};
+    struct story s;
+    struct roster *roster = make_roster();
+    struct world *w = lose_bobs_app(&s, roster, *(const bool *)*state);
+    w->login = "bob";
+    ask(&s, "POST", "/v2/apps", "{'id':'x','cmd':'x'}", 403);
+    assert_non_null(strstr(w->answer.body.data, "mesos task kill"));
+    for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
+        ask(&s, "POST", paths[i], arena_printf(w->arena, "{'ids':['%s']}", w->tasks[0].id), 403);
+        assert_non_null(strstr(w->answer.body.data, "mesos task kill"));
+    }
+    story_end(&s);
+    roster_free(roster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -442,7 +541,11 @@ int main(void)
         WITH_BOTH(test_a_retry_of_a_job_has_succeeded),
         WITH_BOTH(test_a_job_does_not_run_again),
         WITH_BOTH(test_a_running_job_starts_no_follower_again),
+        WITH_BOTH(test_a_newer_run_in_another_role_is_active),
+        WITH(backup, test_an_early_release_warns),
         WITH(backup, test_an_id_gives_no_task_of_another_user),
+        WITH_BOTH(test_a_new_app_ends_no_task_of_another_user),
+        WITH(backup, test_a_member_is_told_how_to_end_an_unlisted_task),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -517,7 +517,7 @@ static void act(struct rest_call *c, const struct span *span, enum verb verb)
     struct action action = {.verb = verb};
     struct indices indices = {0};
     struct json_writer w;
-    size_t changed = 0;
+    size_t changed = 0, undoubted = 0;
     if (!may_change(c, run)) {
         marathon_answer_error(c->answer, 403, "Run %llu belongs to '%s'",
                               (unsigned long long)run->number, run->user);
@@ -538,10 +538,21 @@ static void act(struct rest_call *c, const struct span *span, enum verb verb)
         indices_free(&indices);
         return;
     }
-    for (uint32_t at = span->begin, unused; at < span->end; at++)
-        if (indices.count == 0 || indices_find(&indices, indices_at(&run->indices, at), &unused))
-            changed += apply(&action, run, at);
+    for (uint32_t at = span->begin, unused; at < span->end; at++) {
+        if (indices.count > 0 && !indices_find(&indices, indices_at(&run->indices, at), &unused))
+            continue;
+        bool was_doubted = element_is_held_by_restore(run_element(run, at));
+        bool is_changed = apply(&action, run, at);
+        changed += is_changed;
+        undoubted += is_changed && was_doubted;
+    }
     indices_free(&indices);
+    if (verb == VERB_RELEASE && undoubted > 0 && inherit_is_early(c->marathon))
+        rest_warn(c,
+                  "The state was restored less than 15 minutes ago, and that held %zu of these "
+                  "elements. Their first tasks may still return with an agent, and are killed if "
+                  "the element has started again by then",
+                  undoubted);
     runs_settle(c->marathon);
     rest_open_object(c, &w);
     JSON_KEY_U64(&w, "changed", changed);

@@ -256,6 +256,7 @@ bool run_requeue(struct run *run, uint32_t position, bool is_held);
 bool run_signal(struct run *run, uint32_t position, const char *order);
 
 // ---- run_restore.c ----
+bool element_is_held_by_restore(const struct element *e);
 // If the master has refused the launch since it has a task of that id, takes the launch back and
 // returns true. The instance is then freed.
 bool run_undo_twin(struct instance *i, const Mesos__V1__TaskStatus *status);

@@ -93,6 +93,12 @@ void runs_skip_numbers(struct marathon *m, const char *task_id)
 
 // ---- doubts ----
 
+bool element_is_held_by_restore(const struct element *e)
+{
+    return e->state == ELEMENT_PENDING && (e->flags & ELEMENT_IS_DOUBTED) &&
+           (e->flags & ELEMENT_IS_HELD);
+}
+
 static size_t doubt(struct run *run)
 {
     size_t held = 0;
@@ -126,7 +132,7 @@ void runs_restore(struct marathon *m, int64_t backup_at)
     skip_to(m, all->last_number + INDICES_COUNT_MAX + (uint64_t)age_ms / MS_PER_NUMBER);
     if (held > 0)
         log_warning("%zu elements of runs are held, because they may have run after the backup. "
-                    "`mesos job release NUMBER` starts those of a run",
+                    "Once all agents are back, `mesos job release NUMBER` starts those of a run",
                     held);
 }
 
