@@ -329,12 +329,14 @@ def test_a_restored_service_repeats_and_kills_nothing(cluster, master, agent, is
 def test_commands_tell_of_a_job_that_a_restore_holds(cluster):
     slurm = SlurmCluster(cluster, 1)
     paths = {"/root": cluster.directory, "/var/lib/mesos-marathon": slurm.service.flags["work_dir"]}
-    number = slurm.shell("sbatch --parsable --hold --wrap=true").strip()
+    held = slurm.shell("sbatch --parsable --hold --wrap=true").strip()
+    number = slurm.shell(f"sbatch --parsable --dependency=afterok:{held} --wrap=true").strip()
     paste(cluster, slurm.master, "group backup --marathon /root", paths)
     slurm.service.kill()
     paste(cluster, slurm.master, "group restore --yes --marathon", paths)
     slurm.service.start()
-    wait_for(lambda: slurm.shell("squeue -h -o %r") == "JobHeldRestore\n", 30, "the reason")
+    wait_for(lambda: slurm.shell("squeue -h -o %r -j " + number) == "JobHeldRestore\n", 30, "the reason")
+    assert slurm.shell("squeue -h -o %r -j " + held) == "JobHeldUser\n"
     done = command_line.Cli(cluster, slurm.master).run(["job", "release", number])
     assert done.returncode == 0 and b"first tasks may still return" in done.stderr
 

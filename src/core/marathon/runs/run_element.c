@@ -385,7 +385,7 @@ bool run_hold(struct run *run, uint32_t position, bool is_held)
         ((now->flags & ELEMENT_IS_HELD) != 0) == is_held)
         return false;
     struct element *e = run_change(run, position);
-    e->flags = (e->flags ^ ELEMENT_IS_HELD) & (uint8_t)~ELEMENT_IS_DOUBTED;
+    e->flags = (e->flags ^ ELEMENT_IS_HELD) & (uint8_t)~(ELEMENT_IS_DOUBTED | ELEMENT_WAS_HELD);
     run_refresh(run, position);
     return true;
 }

@@ -107,6 +107,8 @@ static size_t doubt(struct run *run)
         if (element_has_ended(now))
             continue;
         struct element *e = run_change(run, position);
+        if ((e->flags & ELEMENT_IS_HELD) && !(e->flags & ELEMENT_IS_DOUBTED))
+            e->flags |= ELEMENT_WAS_HELD;
         e->flags |= ELEMENT_IS_DOUBTED;
         if (e->state != ELEMENT_PENDING)
             continue;
