@@ -395,6 +395,26 @@ static void test_an_early_release_warns(void **state)
     story_end(&s);
 }
 
+static void test_a_restore_hides_no_hold_of_a_user(void **state)
+{
+    struct story s;
+    begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", ARRAY, 201);
+    change(&s, "POST", "/v1/runs/1/actions/hold", NULL, 200);
+    for (int round = 0; round < 2; round++) {
+        story_save(&s);
+        story_restore(&s);
+        story_restart(&s);
+        assert_string_equal(show_elements(&s), "RHHH");
+        assert_null(strstr(show(&s, "/v1/runs?embed=elements"), "heldByRestore"));
+    }
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    story_save(&s);
+    story_restore(&s);
+    assert_non_null(strstr(show(&s, "/v1/runs?embed=elements"), "heldByRestore"));
+    story_end(&s);
+}
+
 // ---- in a secure cluster ----
 
 static struct roster *make_roster(void)
@@ -505,6 +525,31 @@ static void test_a_new_app_ends_no_task_of_another_user(void **state)
     roster_free(roster);
 }
 
+static void test_a_new_app_ends_no_late_task_of_another_user(void **state)
+{
+    static const char *const users[] = {"ann", NULL, "bob"};
+    struct roster *roster = make_roster();
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(users); i++) {
+        struct story s;
+        struct world *w = story_begin(&s, true, 1);
+        w->options.roster = roster;
+        story_restart(&s);
+        define_both(&s, "bob");
+        w->task_count = 0; // the master learns of the task only when its agent returns
+        story_lose_state(&s);
+        story_pass(&s, 15);
+        w->loses_calls = true;
+        define_both(&s, users[i]);
+        w->loses_calls = false;
+        w->task_count = 1;
+        story_pass(&s, 120);
+        assert_int_equal(w->tasks[0].is_killed, text_is_equal(users[i], "bob"));
+        story_end(&s);
+    }
+    roster_free(roster);
+}
+
 static void test_a_member_is_told_how_to_end_an_unlisted_task(void **state)
 {
     static const char *const paths[] = {"/v2/tasks/delete", "/v2/tasks/delete?scale=true",
@@ -545,6 +590,8 @@ int main(void)
         WITH(backup, test_an_early_release_warns),
         WITH(backup, test_an_id_gives_no_task_of_another_user),
         WITH_BOTH(test_a_new_app_ends_no_task_of_another_user),
+        WITH(backup, test_a_new_app_ends_no_late_task_of_another_user),
+        WITH(backup, test_a_restore_hides_no_hold_of_a_user),
         WITH(backup, test_a_member_is_told_how_to_end_an_unlisted_task),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -28,7 +28,8 @@ struct inherited_task {
     enum inherited_kind kind;
     int64_t version;    // of its app, when its kind was found; -1: the app was removed
     int64_t started_at; // ms; 0: not known
-    char *user;         // if that is known; NULL: the framework's
+    char *user;         // NULL: the framework's
+    bool has_user;      // a list has shown it, so `user` is known
     bool is_killed;
     bool is_released;  // it was spared, and a user has changed its app since
     bool awaits_list;  // the master is asked which volumes it uses
@@ -322,6 +323,14 @@ static bool needs_lookup(const struct inherited_task *task)
     return !task->is_killed && (task->kind == INHERITED_NEW || task->kind == INHERITED_UNSEEN);
 }
 
+// In a secure cluster, only the list tells whether an app may replace the task.
+static bool lacks_user(const struct marathon *m, const struct inherited_task *task)
+{
+    if (m->options.roster == NULL || m->effects.list_tasks == NULL)
+        return false;
+    return task->kind == INHERITED_OUTDATED && !task->has_user && !task->is_released;
+}
+
 bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -350,7 +359,7 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
     // An agent may repeat an old update of a task whose end the master has told already.
     if (task == NULL)
         task = add_task(m, app_id, task_id, status->agent_id->value, status->has_uuid);
-    if (needs_lookup(task) && !is_looked_up)
+    if ((needs_lookup(task) || lacks_user(m, task)) && !is_looked_up)
         age_want_list(m, true);
     task->missed = 0;
     if (task->is_killed && status->state != MESOS__V1__TASK_STATE__TASK_KILLING)
@@ -387,8 +396,13 @@ void inherit_note_start(struct marathon *m, const char *task_id, int64_t started
     struct inherited_task *task = find_task(m, task_id);
     if (task == NULL || task->started_at != 0)
         return;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    if (lacks_user(m, task))
+        touch(m, find_key(m, task_id, arena));
     task->started_at = started_at;
+    mem_free(task->user);
     task->user = mem_strdup(user);
+    task->has_user = true;
 }
 
 int64_t inherit_find_last_start(const struct app *app)
@@ -527,7 +541,7 @@ void inherit_count_on(const struct marathon *m, const char *agent_id, struct map
 // Whether a list has shown that the app would replace a task of another user.
 static bool has_turned_foreign(const struct app *app, const struct inherited_task *task)
 {
-    if (task->is_killed || task->started_at == 0)
+    if (task->is_killed || !task->has_user)
         return false;
     if (task->kind == INHERITED_FOREIGN || task->kind == INHERITED_NEW)
         return false;
@@ -620,6 +634,8 @@ bool inherit_keep_only(struct app *app, size_t needed)
     MAP_FOREACH (tasks, entry) {
         struct inherited_task *task = entry->value;
         if (task->kind != INHERITED_OUTDATED || task->is_killed)
+            continue;
+        if (lacks_user(app->marathon, task))
             continue;
         if (must_stay_for_volumes(app, task))
             continue;
