@@ -104,6 +104,7 @@ static const struct stored_kind *const kinds[] = {
     &stored_instance,    // instance/ID: of an app, a pod or a job's run
     &stored_reservation, // reservation/ID: an instance's resources and persistent volumes
     &stored_reserver,    // reserver: the framework id in the labels of reservations
+    &stored_seen_user,   // seen-user/ID: who had a task on a stray reservation without labels
     &stored_deployment,  // deployment/ID
     &stored_past,        // past/MILLISECONDS: what a change replaced
     &stored_newest,      // newest: no new version is this one, or an earlier one

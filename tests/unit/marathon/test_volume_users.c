@@ -269,6 +269,88 @@ static void test_a_live_task_tells_the_user(void **state)
     story_end(&s);
 }
 
+static void test_the_user_of_an_ended_task_still_counts(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    define_for(&s, NULL);
+    story_save(&s);
+    delete_app(&s);
+    define_for(&s, "bob");
+    const char *volume = live_volume(w);
+    lock(&s);
+    story_restore(&s);
+    expect_warning(w, "(of 'bob')");
+    expect_warning(w, "save their data first");
+    world_end_task(w, world_task(w, "/db", 0), TASK(KILLED));
+    story_pass(&s, 90);
+    story_restart(&s);
+    expect_kept_for(&s, volume, "bob");
+}
+
+static void test_the_next_launch_labels_a_volume(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    define_for(&s, "ann");
+    const char *volume = live_volume(w);
+    lock(&s);
+    change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
+    stop(&s);
+    story_lose_state(&s);
+    define_for(&s, "ann");
+    assert_string_equal(live_volume(w), volume);
+    story_end(&s);
+}
+
+// ---- passes that fail ----
+
+#define OPERATION(NAME) MESOS__V1__OFFER__OPERATION__TYPE__##NAME
+
+static void test_a_refused_label_stops_no_launch(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    define_for(&s, "ann");
+    const char *volume = live_volume(w);
+    lock(&s);
+    w->drops[0] = OPERATION(RESERVE);
+    w->drops[1] = OPERATION(UNRESERVE);
+    change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
+    assert_string_equal(live_volume(w), volume);
+    assert_int_equal(w->task_count, 2);
+    story_end(&s);
+}
+
+static void test_a_cut_pass_warns_and_waits_for_memory(void **state)
+{
+    (void)state;
+    struct story s;
+    AUTO_RESOURCES struct resources *taken = NULL;
+    struct world *w = begin_secure(&s, true);
+    define_for(&s, "ann");
+    const char *volume = live_volume(w);
+    w->drops[0] = OPERATION(RESERVE);
+    give_to(&s, "bob");
+    assert_int_equal(world_count(w, "/db"), 0);
+    assert_int_equal(resources_parse("mem:1", "*", &taken, NULL), 0);
+    size_t megabytes = 0;
+    for (; resources_contains(w->agents[0].left, taken); megabytes++)
+        resources_subtract(w->agents[0].left, taken);
+    w->drops[0] = OPERATION(UNKNOWN);
+    story_pass(&s, 10); // the master fails the test at a RESERVE of what it lacks
+    expect_warning(w, "have not passed to 'bob'");
+    while (megabytes-- > 0)
+        resources_add(w->agents[0].left, taken);
+    story_restart(&s);
+    story_pass(&s, 30);
+    assert_string_equal(live_volume(w), volume);
+    story_end(&s);
+}
+
 int main(void)
 {
     static const char text[] =
@@ -285,6 +367,10 @@ int main(void)
         cmocka_unit_test(test_a_volume_passes_to_and_fro),
         cmocka_unit_test(test_only_an_admin_gets_a_volume_of_an_unknown_user),
         cmocka_unit_test(test_a_live_task_tells_the_user),
+        cmocka_unit_test(test_the_user_of_an_ended_task_still_counts),
+        cmocka_unit_test(test_the_next_launch_labels_a_volume),
+        cmocka_unit_test(test_a_refused_label_stops_no_launch),
+        cmocka_unit_test(test_a_cut_pass_warns_and_waits_for_memory),
     };
     if (roster_parse(text, strlen(text), &roster, NULL) < 0)
         return 1;

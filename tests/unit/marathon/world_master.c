@@ -185,6 +185,10 @@ static void operate(struct world *w, unsigned agent, Mesos__V1__Offer__Operation
 {
     AUTO_CONVERSIONS struct conversions conversions = CONVERSIONS_INIT;
     const char *why = NULL;
+    if (operation->type == w->drops[0] || operation->type == w->drops[1]) {
+        note_change(w, agent);
+        return;
+    }
     assert_int_equal(operation_upgrade(operation, w->arena, NULL), 0);
     conversions_get(operation, &conversions);
     if (conversions_apply(&conversions, w->agents[agent].left, w->arena, &why) < 0)

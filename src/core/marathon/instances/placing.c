@@ -205,17 +205,28 @@ static int32_t *kept_ports(const struct spec *spec, Mesos__V1__Resource *const *
     return ports;
 }
 
-// Gives the reservation to the version's user. The launch follows when it is offered again. Returns
-// false if there is nothing to do.
-static bool pass_home(struct placing *p, struct reservation *r, struct offer *o,
-                      Mesos__V1__Resource **kept, size_t count)
+// Takes what a pass lacks from the offer's unreserved resources.
+static bool take_missing(const struct spec *spec, struct offer *o, double amount)
 {
-    Mesos__V1__Offer__Operation *operations[RESERVATION_OPERATIONS];
-    size_t made = reservation_pass(r, p->version, kept, count, o->arena, operations);
-    for (size_t at = 0; at < made; at++)
-        offer_add_operation(o, operations[at]);
-    o->is_converted = o->is_converted || made > 0;
-    return made > 0;
+    AUTO_BUF struct buf text = BUF_INIT;
+    AUTO_RESOURCES struct resources *wanted = NULL;
+    put_amount(&text, spec->mem > 0 ? "mem" : "cpus", amount);
+    if (resources_parse(text.data, "*", &wanted, NULL) != 0 || !resources_contains(o->left, wanted))
+        return false;
+    resources_subtract(o->left, wanted);
+    return true;
+}
+
+// The launch follows when the reservation is offered again. Returns false if the instance has to
+// wait: a repeated pass may fail again, so it does not ask for the next offer at once.
+static bool pass_home(struct placing *p, struct offer *o, const struct pass *pass)
+{
+    if (pass->missing > 0 && !take_missing(&p->version->spec, o, pass->missing))
+        return false;
+    for (size_t at = 0; at < pass->count; at++)
+        offer_add_operation(o, pass->operations[at]);
+    o->is_converted = o->is_converted || !pass->is_repeated;
+    return !pass->is_repeated;
 }
 
 // Launches the instance on its reservation. Returns false if that is not on offer.
@@ -225,10 +236,13 @@ static bool launch_at_home(struct placing *p, struct instance *i)
         Mesos__V1__Resource **kept;
         p->looks++;
         size_t count = reservation_find(i->reservation, o->offer, o->arena, &kept);
-        if (count > 0 && pass_home(p, i->reservation, o, kept, count))
-            return true;
+        if (count == 0)
+            continue;
+        struct pass pass = reservation_pass(i->reservation, p->version, kept, count, o->arena);
+        if (pass.count > 0)
+            return pass_home(p, o, &pass);
         AUTO_RESOURCES struct resources *found = NULL;
-        if (count == 0 || !reservation_is_whole(&p->version->spec, kept, count) ||
+        if (!reservation_is_whole(&p->version->spec, kept, count) ||
             resources_from_proto(kept, count, &found, NULL) < 0)
             continue;
         instance_clear_task(i);

@@ -212,6 +212,9 @@ void reservations_free(struct marathon *m)
     MAP_FOREACH (&all->withheld, entry)
         mem_free(entry->value);
     map_free(&all->withheld);
+    MAP_FOREACH (&all->seen_users, entry)
+        mem_free(entry->value);
+    map_free(&all->seen_users);
     map_free(&all->loaded_instances);
     map_free(&all->loaded_orders);
     map_free(&all->doomed_apps);

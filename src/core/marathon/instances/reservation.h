@@ -68,6 +68,8 @@ size_t reservations_put_strays(const struct marathon *m, const struct app *app, 
 // Likewise for those that the app does not get, since they may be another user's. Names their
 // users.
 size_t reservations_put_withheld(const struct app *app, struct buf *out);
+// Returns the user to whom its volumes must pass before it starts, or NULL.
+const char *reservation_find_awaited_user(const struct instance *i);
 void reservations_name_users(struct marathon *m); // those that have none get their apps'
 // The user of a live task tells whose its volumes are, if their labels do not. Both may be NULL.
 void reservations_note_task_user(struct marathon *m, const char *volume_id, const char *user);

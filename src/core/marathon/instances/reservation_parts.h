@@ -48,6 +48,7 @@ struct reservation {
     char *user;        // NULL: not known
     int64_t passes;    // how often it has passed to another user
     bool is_passing;   // no offer has shown the last of those yet
+    bool has_tried;    // this process has asked the master for that pass
     bool is_unchecked; // it is older than a restore, and the master has not shown its labels since
 };
 
@@ -61,6 +62,7 @@ struct reservations {
     bool asks_no_feedback; // an agent has refused operation feedback
     struct map withheld;   // id of a stray that is kept from its app -> its user; "": not known
     struct map task_users; // id of a volume -> the user of its live task, while a list is read
+    struct map seen_users; // id of a stray without labels -> the user of the task that it had
     // What tells whether the loaded state's orders to destroy are void (reservation_kept.c).
     bool has_loaded_orders;
     int64_t loaded_version;      // its last change
@@ -134,13 +136,18 @@ const char *reservation_user_for(const struct marathon *m, const Marathon__App *
 bool reservation_is_withheld_from(const struct app *app, const Mesos__V1__Offer *offer,
                                   const char *label);
 void reservation_take_user(struct reservation *r, const Mesos__V1__Offer *offer); // of a found one
+void reservation_forget_seen_user(struct marathon *m, const char *label);
 // Forgets the stored reservations that have passed to another user since the state was saved.
 void reservations_check_users(struct marathon *m, const Mesos__V1__Offer *offer);
-// Builds the operations that must precede a launch of that version, and returns their number.
-// `kept` is what reservation_find has found.
-size_t reservation_pass(struct reservation *r, const struct version *version,
-                        Mesos__V1__Resource **kept, size_t count, struct arena *arena,
-                        Mesos__V1__Offer__Operation *ret_operations[RESERVATION_OPERATIONS]);
+struct pass {
+    size_t count; // 0: none is needed
+    Mesos__V1__Offer__Operation *operations[RESERVATION_OPERATIONS];
+    double missing; // what they need beyond the reservation: memory, or CPUs if the app has none
+    bool is_repeated;
+};
+// Returns what must precede a launch of that version. `kept` is what reservation_find has found.
+struct pass reservation_pass(struct reservation *r, const struct version *version,
+                             Mesos__V1__Resource **kept, size_t count, struct arena *arena);
 
 // ---- reservation_make.c ----
 // Returns a RESERVE of one more scalar, with the reservation's present labels.

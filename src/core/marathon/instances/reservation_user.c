@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "marathon/definition/maker.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/freed.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/member.h"
 #include "marathon/instances/queue.h"
@@ -75,6 +76,49 @@ void reservations_forget_task_users(struct marathon *m)
     map_free(&m->reservations->task_users);
 }
 
+// A list names a task's volume only while the task lives. So that task's user is stored.
+static void note_seen_user(struct marathon *m, const Mesos__V1__Resource *resource)
+{
+    struct reservations *all = m->reservations;
+    const char *label = reservation_of_volume(m, resource);
+    if (label == NULL || freed_has(m, label) ||
+        reservation_find_label(resource, USER_LABEL) != NULL)
+        return;
+    const char *user = map_get(&all->task_users, resource->disk->persistence->id);
+    if (user == NULL || text_is_equal(user, map_get(&all->seen_users, label)))
+        return;
+    mem_free(map_put(&all->seen_users, label, mem_strdup(user)));
+    marathon_keep(m, &stored_seen_user, label);
+}
+
+void reservation_forget_seen_user(struct marathon *m, const char *label)
+{
+    AUTO_FREE char *user = map_remove(&m->reservations->seen_users, label);
+    if (user != NULL)
+        marathon_keep(m, &stored_seen_user, label);
+}
+
+static char *write_seen_user(const struct marathon *m, const char *id)
+{
+    return mem_strdup(map_get(&m->reservations->seen_users, id));
+}
+
+static int read_seen_user(struct marathon *m, const struct stored_record *record, struct error *err)
+{
+    (void)err;
+    char *user = mem_strndup(record->bytes, record->size);
+    mem_free(map_put(&m->reservations->seen_users, record->id, user));
+    return 0;
+}
+
+const struct stored_kind stored_seen_user = {
+    .prefix = "seen-user",
+    .id = STORED_BY_NAME,
+    .is_text = true,
+    .write = write_seen_user,
+    .read = read_seen_user,
+};
+
 // Its name is NULL if the resource has no such label.
 static struct told_user read_pass(const Mesos__V1__Resource *resource)
 {
@@ -102,9 +146,9 @@ static struct told_user read_user(const struct marathon *m, const Mesos__V1__Off
             told = pass;
         if (told.name == NULL)
             told.name = reservation_find_label(one, USER_LABEL);
-        if (told.name == NULL && reservation_of_volume(m, one) != NULL)
-            told.name = map_get(&m->reservations->task_users, one->disk->persistence->id);
     }
+    if (told.name == NULL)
+        told.name = map_get(&m->reservations->seen_users, label);
     return told;
 }
 
@@ -144,6 +188,7 @@ void reservation_take_user(struct reservation *r, const Mesos__V1__Offer *offer)
 {
     if (is_secure(r->marathon))
         set_user(r, user_of(r->app), read_user(r->marathon, offer, r->id).passes);
+    reservation_forget_seen_user(r->marathon, r->id);
 }
 
 // It is forgotten, and not given up. So its instance gets other volumes, and no order reaches it.
@@ -166,7 +211,7 @@ static void take_pass(struct reservation *r, struct told_user pass, const char *
     if (!is_known && (r->app == NULL || !text_is_equal(pass.name, user_of(r->app)))) {
         disown(r, pass.name, host);
     } else if (!is_known || r->is_passing || pass.passes > r->passes) {
-        r->is_passing = false;
+        r->is_passing = r->has_tried = false;
         set_user(r, pass.name, pass.passes);
     }
 }
@@ -176,8 +221,10 @@ void reservations_check_users(struct marathon *m, const Mesos__V1__Offer *offer)
     for (size_t i = 0; is_secure(m) && i < offer->n_resources; i++) {
         const char *label = reservation_own_label(m, offer->resources[i]);
         struct reservation *r = label != NULL ? map_get(&m->reservations->by_id, label) : NULL;
-        if (r == NULL)
+        if (r == NULL) {
+            note_seen_user(m, offer->resources[i]);
             continue;
+        }
         if (r->is_unchecked)
             marathon_keep(m, &stored_reservation, r->id);
         r->is_unchecked = false;
@@ -187,25 +234,82 @@ void reservations_check_users(struct marathon *m, const Mesos__V1__Offer *offer)
 
 // ---- a pass ----
 
-size_t reservation_pass(struct reservation *r, const struct version *version,
-                        Mesos__V1__Resource **kept, size_t count, struct arena *arena,
-                        Mesos__V1__Offer__Operation *ret_operations[RESERVATION_OPERATIONS])
+static const char *find_labelled_user(Mesos__V1__Resource **kept, size_t count)
+{
+    struct told_user told = {0};
+    for (size_t i = 0; i < count; i++) {
+        struct told_user pass = read_pass(kept[i]);
+        if (pass.passes > told.passes)
+            told = pass;
+        if (told.name == NULL)
+            told.name = reservation_find_label(kept[i], USER_LABEL);
+    }
+    return told.name;
+}
+
+// The master may refuse to free what another principal has reserved.
+static bool is_of_own_principal(const struct marathon *m, const Mesos__V1__Resource *part)
+{
+    const Mesos__V1__Resource__ReservationInfo *info =
+        part->n_reservations > 0 ? part->reservations[part->n_reservations - 1] : part->reservation;
+    return text_is_equal(info->principal, m->options.principal);
+}
+
+// Whether a whole reservation needs a pass. One that names nobody gets a single try, so that a
+// refusal does not stop an app that ran without the label.
+static bool needs_pass(const struct reservation *r, const char *user, Mesos__V1__Resource **kept,
+                       size_t count)
+{
+    const char *labelled = find_labelled_user(kept, count);
+    if (!text_is_equal(user, r->user))
+        return true;
+    if (labelled != NULL)
+        return r->is_passing || !text_is_equal(user, labelled);
+    if (r->has_tried)
+        return false;
+    return r->is_passing || is_of_own_principal(r->marathon, kept[0]);
+}
+
+static void end_refused_pass(struct reservation *r)
+{
+    log_warning("The master has not labelled the reservation %s with its user '%s'. It is used "
+                "without that label",
+                r->id, r->user);
+    r->is_passing = false;
+    marathon_keep(r->marathon, &stored_reservation, r->id);
+}
+
+static void begin_pass(struct reservation *r, const char *user)
+{
+    log_info("The reservation %s gets the label of the user '%s'", r->id, user);
+    r->is_passing = true;
+    r->has_tried = false;
+    set_user(r, user, r->passes + 1);
+}
+
+struct pass reservation_pass(struct reservation *r, const struct version *version,
+                             Mesos__V1__Resource **kept, size_t count, struct arena *arena)
 {
     const struct spec *spec = &version->spec;
     const char *user = reservation_user_for(r->marathon, version->definition);
-    if (user == NULL || (text_is_equal(user, r->user) && !r->is_passing))
-        return 0;
-    // A pass that was cut short may have left the reservation without that part.
-    if (!r->is_passing && !reservation_is_whole(spec, kept, count))
-        return 0;
     const char *name = spec->mem > 0 ? "mem" : "cpus";
     double needed = spec->mem > 0 ? spec->mem : spec->cpus, had = 0;
-    if (needed <= 0)
-        return 0; // no part can bear the label
-    if (!text_is_equal(user, r->user)) {
-        r->is_passing = true;
-        set_user(r, user, r->passes + 1);
+    struct pass pass = {0};
+    if (user == NULL || needed <= 0)
+        return pass; // no part can bear the label
+    // A pass that was cut short may have left the reservation without that part.
+    bool is_whole = reservation_is_whole(spec, kept, count);
+    if (!is_whole && !r->is_passing)
+        return pass;
+    if (is_whole && !needs_pass(r, user, kept, count)) {
+        if (r->is_passing)
+            end_refused_pass(r);
+        return pass;
     }
+    if (!r->is_passing || !text_is_equal(user, r->user))
+        begin_pass(r, user);
+    pass.is_repeated = r->has_tried;
+    r->has_tried = true;
     Mesos__V1__Offer__Operation *unreserve =
         reservation_new_operation(MESOS__V1__OFFER__OPERATION__TYPE__UNRESERVE, arena);
     Mesos__V1__Offer__Operation__Unreserve *former = unreserve->unreserve = WIRE_NEW(
@@ -217,9 +321,15 @@ size_t reservation_pass(struct reservation *r, const struct version *version,
         former->resources[former->n_resources++] = kept[i];
         had += kept[i]->scalar->value;
     }
-    size_t made = 0;
     if (former->n_resources > 0)
-        ret_operations[made++] = unreserve;
-    ret_operations[made++] = reservation_reserve_part(r, name, had > needed ? had : needed, arena);
-    return made;
+        pass.operations[pass.count++] = unreserve;
+    pass.missing = had < needed ? needed - had : 0;
+    pass.operations[pass.count++] = reservation_reserve_part(r, name, had + pass.missing, arena);
+    return pass;
+}
+
+const char *reservation_find_awaited_user(const struct instance *i)
+{
+    const struct reservation *r = i->reservation;
+    return r != NULL && r->is_passing && i->state == INSTANCE_SCHEDULED ? r->user : NULL;
 }
