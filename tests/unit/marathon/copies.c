@@ -72,9 +72,11 @@ static const char *list_agents(struct world *w)
     for (size_t at = 0; at < w->agent_count; at++) {
         const struct world_agent *a = &w->agents[at];
         Mesos__V1__Resource **left;
+        if (a->is_away)
+            continue;
         size_t count = resources_to_proto(a->left, w->arena, RESOURCES_OLD_FORM, false, &left);
         buf_printf(&out, "%s{\"id\":\"%s\",\"hostname\":\"%s\",\"used_resources_full\":[",
-                   at > 0 ? "," : "", a->name, a->name);
+                   out.size > 1 ? "," : "", a->name, a->name);
         put_used(w, at, &out);
         buf_puts(&out, "],\"reserved_resources_full\":{\"eng\":[");
         put_used(w, at, &out);

@@ -412,6 +412,8 @@ static void test_a_restore_hides_no_hold_of_a_user(void **state)
     story_save(&s);
     story_restore(&s);
     assert_non_null(strstr(show(&s, "/v1/runs?embed=elements"), "heldByRestore"));
+    change(&s, "POST", "/v1/runs/1/actions/hold", NULL, 200);
+    assert_null(strstr(show(&s, "/v1/runs?embed=elements"), "heldByRestore"));
     story_end(&s);
 }
 
@@ -550,6 +552,51 @@ static void test_a_new_app_ends_no_late_task_of_another_user(void **state)
     roster_free(roster);
 }
 
+// Leaves a task of bob under the id of the restored app /x, which has no user.
+static struct world *restore_over_bobs_app(struct story *s, struct roster *roster, bool has_list)
+{
+    struct world *w = story_begin(s, true, 1);
+    w->options.roster = roster;
+    story_restart(s);
+    define_both(s, NULL);
+    story_save(s);
+    change(s, "PUT", "/v2/apps/x?force=true", "{'user':'bob'}", 200);
+    story_pass(s, 15);
+    s->is_refused = !has_list;
+    story_restore(s);
+    story_pass(s, 130);
+    return w;
+}
+
+static void test_no_task_of_an_unknown_user_is_replaced(void **state)
+{
+    struct roster *roster = make_roster();
+    struct story s;
+    struct world *w = restore_over_bobs_app(&s, roster, false);
+    (void)state;
+    change(&s, "POST", "/v2/apps/x/restart?force=true", NULL, 200);
+    story_pass(&s, 60);
+    assert_false(w->tasks[1].is_killed);
+    story_end(&s);
+    roster_free(roster);
+}
+
+static void test_a_task_of_another_user_delays_no_launch(void **state)
+{
+    struct roster *roster = make_roster();
+    struct story s;
+    struct world *w = restore_over_bobs_app(&s, roster, true);
+    (void)state;
+    s.is_slow = true;
+    change(&s, "PUT", "/v2/apps/x?force=true", "{'instances':2}", 200);
+    story_pass(&s, 2);
+    s.is_slow = false;
+    story_pass(&s, 5);
+    assert_int_equal(world_count(w, "/x"), 3);
+    story_end(&s);
+    roster_free(roster);
+}
+
 static void test_a_member_is_told_how_to_end_an_unlisted_task(void **state)
 {
     static const char *const paths[] = {"/v2/tasks/delete", "/v2/tasks/delete?scale=true",
@@ -591,6 +638,8 @@ int main(void)
         WITH(backup, test_an_id_gives_no_task_of_another_user),
         WITH_BOTH(test_a_new_app_ends_no_task_of_another_user),
         WITH(backup, test_a_new_app_ends_no_late_task_of_another_user),
+        WITH(backup, test_no_task_of_an_unknown_user_is_replaced),
+        WITH(backup, test_a_task_of_another_user_delays_no_launch),
         WITH(backup, test_a_restore_hides_no_hold_of_a_user),
         WITH(backup, test_a_member_is_told_how_to_end_an_unlisted_task),
     };

@@ -289,19 +289,32 @@ static void test_the_user_of_an_ended_task_still_counts(void **state)
     expect_kept_for(&s, volume, "bob");
 }
 
-static void test_the_next_launch_labels_a_volume(void **state)
+static void test_that_user_counts_while_its_agent_is_away(void **state)
 {
     (void)state;
     struct story s;
-    struct world *w = story_begin(&s, true, 1);
-    define_for(&s, "ann");
+    struct world *w = story_begin(&s, true, 2);
+    world_lose_agent(w, 1);
+    define_for(&s, NULL);
+    story_save(&s);
+    delete_app(&s);
+    define_for(&s, "bob");
     const char *volume = live_volume(w);
     lock(&s);
-    change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
-    stop(&s);
-    story_lose_state(&s);
-    define_for(&s, "ann");
-    assert_string_equal(live_volume(w), volume);
+    story_restore(&s);
+    expect_warning(w, "(of 'bob')");
+    world_end_task(w, world_task(w, "/db", 0), TASK(KILLED));
+    world_lose_agent(w, 0);
+    world_return_agent(w, 1);
+    for (int i = 0; i < 3; i++) {
+        story_pass(&s, 70);
+        world_get(w, "/v2/apps/db"); // asks the master for its agents
+    }
+    world_return_agent(w, 0);
+    change(&s, "PUT", "/v2/apps/db?force=true", "{'instances':2}", 200);
+    story_pass(&s, 130);
+    delete_app(&s);
+    assert_true(is_idle(w, volume));
     story_end(&s);
 }
 
@@ -309,7 +322,7 @@ static void test_the_next_launch_labels_a_volume(void **state)
 
 #define OPERATION(NAME) MESOS__V1__OFFER__OPERATION__TYPE__##NAME
 
-static void test_a_refused_label_stops_no_launch(void **state)
+static void test_a_lock_changes_no_reservation(void **state)
 {
     (void)state;
     struct story s;
@@ -318,10 +331,49 @@ static void test_a_refused_label_stops_no_launch(void **state)
     const char *volume = live_volume(w);
     lock(&s);
     w->drops[0] = OPERATION(RESERVE);
-    w->drops[1] = OPERATION(UNRESERVE);
     change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
     assert_string_equal(live_volume(w), volume);
     assert_int_equal(w->task_count, 2);
+    story_end(&s);
+}
+
+static void test_no_task_starts_before_its_pass(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    define_for(&s, "ann");
+    const char *volume = live_volume(w);
+    lock(&s);
+    story_save(&s);
+    w->drops[0] = OPERATION(RESERVE);
+    w->drops[1] = OPERATION(UNRESERVE);
+    give_to(&s, "bob");
+    assert_int_equal(world_count(w, "/db"), 0);
+    w->drops[0] = w->drops[1] = OPERATION(UNKNOWN);
+    story_pass(&s, 130);
+    assert_string_equal(live_volume(w), volume);
+    stop(&s);
+    story_restore(&s);
+    expect_kept_for(&s, volume, "bob");
+}
+
+static void test_a_refused_release_of_memory_costs_one_part(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = begin_secure(&s, true);
+    define_for(&s, "ann");
+    w->drops[0] = OPERATION(UNRESERVE);
+    give_to(&s, "bob");
+    w->drops[0] = OPERATION(UNKNOWN);
+    give_to(&s, "ann");
+    const Mesos__V1__TaskInfo *info = world_task(w, "/db", 0)->info;
+    double memory = 0;
+    for (size_t i = 0; i < info->n_resources; i++)
+        if (strcmp(info->resources[i]->name, "mem") == 0)
+            memory += info->resources[i]->scalar->value;
+    assert_int_equal((int)memory, 128);
     story_end(&s);
 }
 
@@ -368,8 +420,10 @@ int main(void)
         cmocka_unit_test(test_only_an_admin_gets_a_volume_of_an_unknown_user),
         cmocka_unit_test(test_a_live_task_tells_the_user),
         cmocka_unit_test(test_the_user_of_an_ended_task_still_counts),
-        cmocka_unit_test(test_the_next_launch_labels_a_volume),
-        cmocka_unit_test(test_a_refused_label_stops_no_launch),
+        cmocka_unit_test(test_that_user_counts_while_its_agent_is_away),
+        cmocka_unit_test(test_a_lock_changes_no_reservation),
+        cmocka_unit_test(test_no_task_starts_before_its_pass),
+        cmocka_unit_test(test_a_refused_release_of_memory_costs_one_part),
         cmocka_unit_test(test_a_cut_pass_warns_and_waits_for_memory),
     };
     if (roster_parse(text, strlen(text), &roster, NULL) < 0)

@@ -441,6 +441,8 @@ void inherit_set_kind(struct marathon *m, const char *task_id, enum inherited_ki
         log_warning("Task %s is newer than the stored state. It keeps running, but is not listed. "
                     "POST /v2/tasks/delete ends it",
                     task_id);
+    if (kind == INHERITED_FOREIGN)
+        queue_want_offers(m); // it has counted as an instance so far
     task->kind = kind;
     task->version = version_of(fleet_find_app(m, key));
     touch(m, key);
@@ -562,11 +564,12 @@ void inherit_review(struct app *app, bool is_changing)
         if (has_turned_foreign(app, task)) {
             task->kind = INHERITED_FOREIGN;
             task->version = version_of(app);
+            queue_want_offers(app->marathon);
         }
         if (!is_spared(task))
             continue;
         if (task->kind == INHERITED_UNSEEN && app->marathon->options.roster != NULL &&
-            app_user(app) != NULL)
+            !task->has_user)
             continue; // only the list tells whose it is
         if (is_changing && task->version != version_of(app)) {
             task->kind = INHERITED_OUTDATED;

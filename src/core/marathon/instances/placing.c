@@ -219,8 +219,12 @@ static bool take_missing(const struct spec *spec, struct offer *o, double amount
 
 // The launch follows when the reservation is offered again. Returns false if the instance has to
 // wait: a repeated pass may fail again, so it does not ask for the next offer at once.
-static bool pass_home(struct placing *p, struct offer *o, const struct pass *pass)
+static bool pass_home(struct placing *p, struct offer *o, const struct pass *pass, const char *role)
 {
+    const Mesos__V1__Resource__AllocationInfo *allocation = o->offer->allocation_info;
+    // An offer to a role below has the reservation too, and the master would only free its memory.
+    if (allocation != NULL && allocation->role != NULL && !text_is_equal(allocation->role, role))
+        return false;
     if (pass->missing > 0 && !take_missing(&p->version->spec, o, pass->missing))
         return false;
     for (size_t at = 0; at < pass->count; at++)
@@ -240,7 +244,7 @@ static bool launch_at_home(struct placing *p, struct instance *i)
             continue;
         struct pass pass = reservation_pass(i->reservation, p->version, kept, count, o->arena);
         if (pass.count > 0)
-            return pass_home(p, o, &pass);
+            return pass_home(p, o, &pass, i->reservation->role);
         AUTO_RESOURCES struct resources *found = NULL;
         if (!reservation_is_whole(&p->version->spec, kept, count) ||
             resources_from_proto(kept, count, &found, NULL) < 0)

@@ -188,7 +188,6 @@ void reservations_take_agents(struct marathon *m, const struct json_tree *agents
         if (reserved.count == 0 || map_has(&seen, entry->key))
             continue;
         mem_free(map_remove(&m->reservations->withheld, entry->key));
-        reservation_forget_seen_user(m, entry->key);
         map_remove(&m->reservations->strays, entry->key);
     }
     MAP_FOREACH (&m->reservations->by_id, entry) {

@@ -136,7 +136,6 @@ const char *reservation_user_for(const struct marathon *m, const Marathon__App *
 bool reservation_is_withheld_from(const struct app *app, const Mesos__V1__Offer *offer,
                                   const char *label);
 void reservation_take_user(struct reservation *r, const Mesos__V1__Offer *offer); // of a found one
-void reservation_forget_seen_user(struct marathon *m, const char *label);
 // Forgets the stored reservations that have passed to another user since the state was saved.
 void reservations_check_users(struct marathon *m, const Mesos__V1__Offer *offer);
 struct pass {

@@ -76,7 +76,8 @@ void reservations_forget_task_users(struct marathon *m)
     map_free(&m->reservations->task_users);
 }
 
-// A list names a task's volume only while the task lives. So that task's user is stored.
+// A list names a task's volume only while the task lives. So that task's user is stored, until an
+// app gets the volume. A list that lacks the volume proves nothing: its agent may be away.
 static void note_seen_user(struct marathon *m, const Mesos__V1__Resource *resource)
 {
     struct reservations *all = m->reservations;
@@ -91,7 +92,7 @@ static void note_seen_user(struct marathon *m, const Mesos__V1__Resource *resour
     marathon_keep(m, &stored_seen_user, label);
 }
 
-void reservation_forget_seen_user(struct marathon *m, const char *label)
+static void forget_seen_user(struct marathon *m, const char *label)
 {
     AUTO_FREE char *user = map_remove(&m->reservations->seen_users, label);
     if (user != NULL)
@@ -133,20 +134,23 @@ static struct told_user read_pass(const Mesos__V1__Resource *resource)
     return (struct told_user){.name = colon + 1, .passes = (int64_t)number};
 }
 
+// The last pass counts, and without one the user for whom the reservation was made.
+static void read_part(const Mesos__V1__Resource *part, struct told_user *told)
+{
+    struct told_user pass = read_pass(part);
+    if (pass.passes > told->passes)
+        *told = pass;
+    if (told->name == NULL)
+        told->name = reservation_find_label(part, USER_LABEL);
+}
+
 static struct told_user read_user(const struct marathon *m, const Mesos__V1__Offer *offer,
                                   const char *label)
 {
     struct told_user told = {0};
-    for (size_t i = 0; i < offer->n_resources; i++) {
-        const Mesos__V1__Resource *one = offer->resources[i];
-        if (!text_is_equal(reservation_own_label(m, one), label))
-            continue;
-        struct told_user pass = read_pass(one);
-        if (pass.passes > told.passes)
-            told = pass;
-        if (told.name == NULL)
-            told.name = reservation_find_label(one, USER_LABEL);
-    }
+    for (size_t i = 0; i < offer->n_resources; i++)
+        if (text_is_equal(reservation_own_label(m, offer->resources[i]), label))
+            read_part(offer->resources[i], &told);
     if (told.name == NULL)
         told.name = map_get(&m->reservations->seen_users, label);
     return told;
@@ -188,7 +192,7 @@ void reservation_take_user(struct reservation *r, const Mesos__V1__Offer *offer)
 {
     if (is_secure(r->marathon))
         set_user(r, user_of(r->app), read_user(r->marathon, offer, r->id).passes);
-    reservation_forget_seen_user(r->marathon, r->id);
+    forget_seen_user(r->marathon, r->id);
 }
 
 // It is forgotten, and not given up. So its instance gets other volumes, and no order reaches it.
@@ -234,49 +238,16 @@ void reservations_check_users(struct marathon *m, const Mesos__V1__Offer *offer)
 
 // ---- a pass ----
 
-static const char *find_labelled_user(Mesos__V1__Resource **kept, size_t count)
-{
-    struct told_user told = {0};
-    for (size_t i = 0; i < count; i++) {
-        struct told_user pass = read_pass(kept[i]);
-        if (pass.passes > told.passes)
-            told = pass;
-        if (told.name == NULL)
-            told.name = reservation_find_label(kept[i], USER_LABEL);
-    }
-    return told.name;
-}
-
-// The master may refuse to free what another principal has reserved.
-static bool is_of_own_principal(const struct marathon *m, const Mesos__V1__Resource *part)
-{
-    const Mesos__V1__Resource__ReservationInfo *info =
-        part->n_reservations > 0 ? part->reservations[part->n_reservations - 1] : part->reservation;
-    return text_is_equal(info->principal, m->options.principal);
-}
-
-// Whether a whole reservation needs a pass. One that names nobody gets a single try, so that a
-// refusal does not stop an app that ran without the label.
+// A reservation that names nobody is left as it is while its user stays.
 static bool needs_pass(const struct reservation *r, const char *user, Mesos__V1__Resource **kept,
                        size_t count)
 {
-    const char *labelled = find_labelled_user(kept, count);
-    if (!text_is_equal(user, r->user))
+    struct told_user told = {0};
+    for (size_t i = 0; i < count; i++)
+        read_part(kept[i], &told);
+    if (r->is_passing || !text_is_equal(user, r->user))
         return true;
-    if (labelled != NULL)
-        return r->is_passing || !text_is_equal(user, labelled);
-    if (r->has_tried)
-        return false;
-    return r->is_passing || is_of_own_principal(r->marathon, kept[0]);
-}
-
-static void end_refused_pass(struct reservation *r)
-{
-    log_warning("The master has not labelled the reservation %s with its user '%s'. It is used "
-                "without that label",
-                r->id, r->user);
-    r->is_passing = false;
-    marathon_keep(r->marathon, &stored_reservation, r->id);
+    return told.name != NULL && !text_is_equal(user, told.name);
 }
 
 static void begin_pass(struct reservation *r, const char *user)
@@ -298,14 +269,10 @@ struct pass reservation_pass(struct reservation *r, const struct version *versio
     if (user == NULL || needed <= 0)
         return pass; // no part can bear the label
     // A pass that was cut short may have left the reservation without that part.
-    bool is_whole = reservation_is_whole(spec, kept, count);
-    if (!is_whole && !r->is_passing)
+    if (!reservation_is_whole(spec, kept, count) && !r->is_passing)
         return pass;
-    if (is_whole && !needs_pass(r, user, kept, count)) {
-        if (r->is_passing)
-            end_refused_pass(r);
+    if (!needs_pass(r, user, kept, count))
         return pass;
-    }
     if (!r->is_passing || !text_is_equal(user, r->user))
         begin_pass(r, user);
     pass.is_repeated = r->has_tried;
@@ -324,7 +291,9 @@ struct pass reservation_pass(struct reservation *r, const struct version *versio
     if (former->n_resources > 0)
         pass.operations[pass.count++] = unreserve;
     pass.missing = had < needed ? needed - had : 0;
-    pass.operations[pass.count++] = reservation_reserve_part(r, name, had + pass.missing, arena);
+    // A found one keeps its surplus, since its app's definition may be corrected yet.
+    double amount = r->is_found ? had + pass.missing : needed;
+    pass.operations[pass.count++] = reservation_reserve_part(r, name, amount, arena);
     return pass;
 }
 

@@ -50,7 +50,7 @@ enum {
     ELEMENT_IS_IMPOSSIBLE = 16, // it was cancelled for its conditions
     ELEMENT_WAS_KILLED = 32,    // it was cancelled past the service, as by an operator
     ELEMENT_IS_DOUBTED = 64, // it may have run since a backup, so it is held whenever it is pending
-    ELEMENT_WAS_HELD = 128,  // if it is doubted: a user had held it before
+    ELEMENT_WAS_HELD = 128,  // if it is doubted: a user holds it too
 };
 
 // A text that many elements share.

@@ -381,6 +381,10 @@ bool run_hold(struct run *run, uint32_t position, bool is_held)
 {
     const struct element *now = run_element(run, position);
     bool returns = now->state == ELEMENT_COMPLETING && now->fate == ELEMENT_PENDING;
+    if (is_held && element_is_held_by_restore(now) && !(now->flags & ELEMENT_WAS_HELD)) {
+        run_change(run, position)->flags |= ELEMENT_WAS_HELD;
+        return true;
+    }
     if ((now->state != ELEMENT_PENDING && !returns) ||
         ((now->flags & ELEMENT_IS_HELD) != 0) == is_held)
         return false;
