@@ -577,6 +577,7 @@ static void test_no_task_of_an_unknown_user_is_replaced(void **state)
     change(&s, "POST", "/v2/apps/x/restart?force=true", NULL, 200);
     story_pass(&s, 60);
     assert_false(w->tasks[1].is_killed);
+    assert_non_null(strstr(show(&s, "/v2/apps/x"), "mesos task kill"));
     story_end(&s);
     roster_free(roster);
 }

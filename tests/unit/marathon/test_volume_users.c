@@ -377,6 +377,44 @@ static void test_a_refused_release_of_memory_costs_one_part(void **state)
     story_end(&s);
 }
 
+static void test_a_cut_pass_keeps_what_was_found(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = begin_secure(&s, true);
+    change(&s, "POST", "/v2/apps", arena_printf(w->arena, "{'user':'ann','mem':256,%s", &DB[1]),
+           201);
+    const char *volume = live_volume(w);
+    story_lose_state(&s);
+    define_for(&s, "ann");
+    w->drops[0] = OPERATION(RESERVE);
+    give_to(&s, "bob");
+    w->drops[0] = OPERATION(UNKNOWN);
+    story_pass(&s, 130);
+    change(&s, "PUT", "/v2/apps/db?force=true", "{'mem':256}", 200);
+    assert_string_equal(live_volume(w), volume);
+    story_end(&s);
+}
+
+static void test_a_pass_waits_for_an_offer_to_its_role(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = begin_secure(&s, true);
+    define_for(&s, "ann");
+    const char *volume = live_volume(w);
+    w->options.role = "eng/below";
+    story_restart(&s);
+    story_pass(&s, 5);
+    change(&s, "POST", "/v2/apps", "{'id':'waits','cmd':'x','cpus':99}", 201);
+    for (int round = 0; round < 4; round++) {
+        w->next_role += (size_t)round;
+        give_to(&s, round % 2 == 0 ? "bob" : "ann");
+        assert_string_equal(live_volume(w), volume);
+    }
+    story_end(&s);
+}
+
 static void test_a_cut_pass_warns_and_waits_for_memory(void **state)
 {
     (void)state;
@@ -424,6 +462,8 @@ int main(void)
         cmocka_unit_test(test_a_lock_changes_no_reservation),
         cmocka_unit_test(test_no_task_starts_before_its_pass),
         cmocka_unit_test(test_a_refused_release_of_memory_costs_one_part),
+        cmocka_unit_test(test_a_cut_pass_keeps_what_was_found),
+        cmocka_unit_test(test_a_pass_waits_for_an_offer_to_its_role),
         cmocka_unit_test(test_a_cut_pass_warns_and_waits_for_memory),
     };
     if (roster_parse(text, strlen(text), &roster, NULL) < 0)

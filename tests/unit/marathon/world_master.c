@@ -190,6 +190,11 @@ static void operate(struct world *w, unsigned agent, Mesos__V1__Offer__Operation
         return;
     }
     assert_int_equal(operation_upgrade(operation, w->arena, NULL), 0);
+    for (size_t i = 0; operation->reserve != NULL && i < operation->reserve->n_resources; i++) {
+        const Mesos__V1__Resource *part = operation->reserve->resources[i];
+        assert_string_equal(part->reservations[part->n_reservations - 1]->role,
+                            w->agents[agent].role);
+    }
     conversions_get(operation, &conversions);
     if (conversions_apply(&conversions, w->agents[agent].left, w->arena, &why) < 0)
         fail_msg("%s", why);

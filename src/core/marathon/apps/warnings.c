@@ -196,8 +196,8 @@ static void warn_of_withheld(struct rest_call *c, const struct app *app)
         return; // it may get them in a moment, and a deletion would then destroy them
     rest_warn(c,
               "%s: it does not get volumes with its id that are not known to be its user's. They "
-              "are kept: %s. To get them back, delete the app, and define it with their paths and "
-              "their 'user', or as an admin without a 'user' if that is unknown. The deletion "
+              "are kept: %s. To get them back, an admin deletes the app, and defines it with their "
+              "paths and their 'user', or without a 'user' if that is unknown. The deletion "
               "destroys the app's own volumes, so save their data first",
               app->id, ids.data);
 }
@@ -297,13 +297,17 @@ static void warn_of_past(struct rest_call *c, const struct app *app)
                   "data. To go on with the stand-in's, end those tasks by POST /v2/tasks/delete. "
                   "Both ways keep all volumes",
                   app->id, spared.data);
+    else if (inherit_has_unknown_user(app))
+        rest_warn(c,
+                  "%s: tasks that are newer than the restored state run unlisted: %.500s. The "
+                  "master has not told their user, so no change of the app replaces them. If this "
+                  "lasts, end them with `mesos task kill`",
+                  app->id, spared.data);
     else if (spared.size > 0)
         rest_warn(c,
                   "%s: tasks that are newer than the restored state run unlisted: %.500s. A change "
-                  "or a restart of the app replaces them%s%s",
+                  "or a restart of the app replaces them%s",
                   app->id, spared.data,
-                  c->marathon->options.roster != NULL ? ", once the master has told their user"
-                                                      : "",
                   app->scheduled_count > 0 ? ". As many of its instances wait until then" : "");
     else if (inherit_has_outdated(app))
         rest_warn(c,

@@ -328,7 +328,7 @@ static bool lacks_user(const struct marathon *m, const struct inherited_task *ta
 {
     if (m->options.roster == NULL || m->effects.list_tasks == NULL)
         return false;
-    return task->kind == INHERITED_OUTDATED && !task->has_user && !task->is_released;
+    return task->kind == INHERITED_OUTDATED && !task->has_user;
 }
 
 bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status)
@@ -517,6 +517,24 @@ size_t inherit_put_orphans(const struct marathon *m, struct buf *out)
     return count;
 }
 
+// Only the list tells whose a task is.
+static bool is_of_unknown_user(const struct app *app, const struct inherited_task *task)
+{
+    return task->kind == INHERITED_UNSEEN && app->marathon->options.roster != NULL &&
+           !task->has_user;
+}
+
+bool inherit_has_unknown_user(const struct app *app)
+{
+    const struct map *tasks = tasks_of(app->marathon, app->id);
+    if (tasks == NULL)
+        return false;
+    MAP_FOREACH (tasks, entry)
+        if (is_spared(entry->value) && is_of_unknown_user(app, entry->value))
+            return true;
+    return false;
+}
+
 void inherit_put_spared(const struct app *app, struct buf *out)
 {
     const struct map *tasks = tasks_of(app->marathon, app->id);
@@ -568,9 +586,8 @@ void inherit_review(struct app *app, bool is_changing)
         }
         if (!is_spared(task))
             continue;
-        if (task->kind == INHERITED_UNSEEN && app->marathon->options.roster != NULL &&
-            !task->has_user)
-            continue; // only the list tells whose it is
+        if (is_of_unknown_user(app, task))
+            continue;
         if (is_changing && task->version != version_of(app)) {
             task->kind = INHERITED_OUTDATED;
             task->is_released = true;

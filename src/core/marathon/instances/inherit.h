@@ -61,7 +61,8 @@ void inherit_note_answered(struct marathon *m); // no question for a whole list 
 void inherit_kill(struct marathon *m, const char *task_id); // does nothing for other tasks
 // Appends the ids of the app's tasks that stay until a user acts, with commas between them.
 void inherit_put_spared(const struct app *app, struct buf *out);
-// Likewise the first few of those that have no app, or another user's. Returns how many there are.
+bool inherit_has_unknown_user(const struct app *app); // one of those: no change replaces it
+// Appends the first few tasks that have no app, or another user's. Returns how many there are.
 size_t inherit_put_orphans(const struct marathon *m, struct buf *out);
 // Counts the tasks on that agent that are not being killed: an app's id -> their number.
 void inherit_count_on(const struct marathon *m, const char *agent_id, struct map *counts);

@@ -19,6 +19,7 @@
 #include "marathon/instances/member.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation_parts.h"
+#include "model/value.h"
 
 static bool is_secure(const struct marathon *m)
 {
@@ -290,9 +291,10 @@ struct pass reservation_pass(struct reservation *r, const struct version *versio
     }
     if (former->n_resources > 0)
         pass.operations[pass.count++] = unreserve;
-    pass.missing = had < needed ? needed - had : 0;
     // A found one keeps its surplus, since its app's definition may be corrected yet.
-    double amount = r->is_found ? had + pass.missing : needed;
+    double found = scalar_to_double(r->amounts[spec->mem > 0 ? AMOUNT_MEM : AMOUNT_CPUS]);
+    double amount = r->is_found && found > needed ? found : needed;
+    pass.missing = had < amount ? amount - had : 0;
     pass.operations[pass.count++] = reservation_reserve_part(r, name, amount, arena);
     return pass;
 }
