@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A real master and agent let a volume pass to another user, and keep the label that tells so.
+"""A real master and agent keep the label that tells whose a volume is.
 
 tests/unit/marathon/test_volume_users.c has the rules.
 """
@@ -18,8 +18,7 @@ APP = {"id": "/db", "cpus": 0.1, "mem": 32, "cmd": "id -un >> data/$(id -un); ex
        "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}]}}
 
 
-def test_a_restore_does_not_take_a_passed_volume_back(secure):
-    # The agent has no memory to spare.
+def test_a_restore_gives_no_volume_of_another_user(secure):
     secure.start(services=True, master_flags={"allocation_interval": "50ms"}, service_flags={"mesos_role": "svc"},
                  agent_flags={"resources": "cpus:1;mem:32;disk:100"})
     service, work_dir, copy = secure.service, secure.service.flags["work_dir"], secure.cluster.path("copy")
@@ -27,6 +26,9 @@ def test_a_restore_does_not_take_a_passed_volume_back(secure):
 
     def read_logs():
         return ["".join(path.read_text() for path in sorted(volume.iterdir())) for volume in volumes.glob("*")]
+
+    def reserved():
+        return secure.leader.get("/slaves").json()["slaves"][0]["reserved_resources"]
 
     def as_ann(method):
         return secure.request("ann", method, "/v2/apps/db?force=true", to=service)
@@ -36,8 +38,11 @@ def test_a_restore_does_not_take_a_passed_volume_back(secure):
     service.kill()
     shutil.copytree(work_dir, copy)
     service.start()
-    service.change("PUT", "/v2/apps/db", {"user": "bob"})
-    wait_for(lambda: read_logs() == ["ann\nbob\n"], 30, "bob's task")
+    service.change("PUT", "/v2/apps/db", {"user": "bob"}, 422)
+    service.change("DELETE", "/v2/apps/db")
+    wait_for(lambda: not reserved(), 30, "the end of ann's reservation")
+    service.change("POST", "/v2/apps", {**APP, "user": "bob"}, 201)
+    wait_for(lambda: read_logs() == ["bob\n"], 30, "bob's task")
     service.change("PUT", "/v2/apps/db", {"instances": 0})
 
     service.kill()
@@ -48,7 +53,7 @@ def test_a_restore_does_not_take_a_passed_volume_back(secure):
     assert as_ann("DELETE").status == 200
     wait_for(lambda: as_ann("GET").status == 404 and not service.get("/v2/deployments"), 30, "the deletion")
     service.change("POST", "/v2/apps", {**APP, "user": "bob"}, 201)
-    wait_for(lambda: read_logs() == ["ann\nbob\nbob\n"], 30, "bob's next task")
+    wait_for(lambda: read_logs() == ["bob\nbob\n"], 30, "bob's next task")
 
     service.change("DELETE", "/v2/apps/db")
-    wait_for(lambda: not secure.leader.get("/slaves").json()["slaves"][0]["reserved_resources"], 30, "the end of the reservation")
+    wait_for(lambda: not reserved(), 30, "the end of the reservation")

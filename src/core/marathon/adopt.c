@@ -592,7 +592,6 @@ static void adopt(struct adopting *a, struct instant now)
     }
     MAP_FOREACH (&a->agents, entry)
         adopt_reservations(a, entry->value);
-    reservations_name_users(a->m);
     check_holders(a);
 }
 

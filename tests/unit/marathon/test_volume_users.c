@@ -34,10 +34,10 @@ static void define_for(struct story *s, const char *user)
     change(s, "POST", "/v2/apps", body, 201);
 }
 
-static void give_to(struct story *s, const char *user)
+static void give_to(struct story *s, const char *user, int status)
 {
     change(s, "PUT", "/v2/apps/db?force=true", arena_printf(s->w.arena, "{'user':'%s'}", user),
-           200);
+           status);
 }
 
 static void stop(struct story *s)
@@ -75,12 +75,12 @@ static void expect_warning(struct world *w, const char *words)
 }
 
 // The volume outlasts a wipe and a deletion, and an app of its user then gets it and destroys it.
-static void expect_kept_for(struct story *s, const char *volume, const char *user)
+static void expect_kept_for(struct story *s, const char *volume, const char *user, const char *told)
 {
     struct world *w = &s->w;
     story_pass(s, 90);
     assert_true(is_idle(w, volume));
-    expect_warning(w, user != NULL ? arena_printf(w->arena, "(of '%s')", user) : "(user unknown)");
+    expect_warning(w, told);
     change(s, "DELETE", "/v2/apps/db/tasks?wipe=true", NULL, 200);
     assert_true(is_idle(w, volume));
     delete_app(s);
@@ -108,7 +108,8 @@ static void test_an_id_gives_no_volume_of_another_user(void **state)
         const char *volume = live_volume(w);
         stop(&s);
         story_restore(&s);
-        expect_kept_for(&s, volume, users[i][1] != NULL ? users[i][1] : w->options.user);
+        expect_kept_for(&s, volume, users[i][1],
+                        users[i][1] != NULL ? "(of 'bob')" : "(of an app without a 'user')");
     }
 }
 
@@ -150,91 +151,77 @@ static void test_an_app_that_is_created_again_gets_no_volume_of_the_former_user(
     story_end(&s);
 }
 
-// ---- volumes that have passed to another user ----
+// ---- an app with volumes keeps its user ----
 
-static const char *pass_after_backup(struct story *s)
-{
-    const char *volume = live_volume(&s->w);
-    story_save(s);
-    give_to(s, "bob");
-    assert_string_equal(live_volume(&s->w), volume);
-    stop(s);
-    return volume;
-}
-
-static void test_a_volume_that_has_passed_since_the_backup(void **state)
+static void test_the_user_cannot_change(void **state)
 {
     (void)state;
-    for (unsigned round = 0; round < 3; round++) {
+    for (int is_old = 0; is_old < 2; is_old++) {
         struct story s;
-        story_begin(&s, round != 1, 1);
-        if (round < 2)
+        struct world *w = story_begin(&s, true, 1);
+        if (!is_old)
             lock(&s);
         define_for(&s, "ann");
-        lock(&s);
-        const char *volume = pass_after_backup(&s);
-        story_restore(&s);
-        expect_kept_for(&s, volume, "bob");
-    }
-}
-
-static void test_a_passed_volume_after_a_loss(void **state)
-{
-    (void)state;
-    struct story s;
-    begin_secure(&s, true);
-    define_for(&s, "ann");
-    const char *volume = pass_after_backup(&s);
-    story_lose_state(&s);
-    define_for(&s, "ann");
-    expect_kept_for(&s, volume, "bob");
-}
-
-static void test_a_deletion_while_the_agent_is_away(void **state)
-{
-    (void)state;
-    for (int64_t hours = 0; hours <= 25; hours += 25) {
-        struct story s;
-        struct world *w = begin_secure(&s, true);
-        define_for(&s, "ann");
         const char *volume = live_volume(w);
+        lock(&s);
+        give_to(&s, "bob", 422);
+        assert_non_null(strstr(w->answer.body.data, "its 'user' cannot change"));
         stop(&s);
-        story_save(&s);
-        change(&s, "PUT", "/v2/apps/db", "{'user':'bob','instances':1}", 200);
-        stop(&s);
-        s.is_refused = true;
-        world_lose_agent(w, 0);
-        story_restore(&s);
-        delete_app(&s);
-        w->now.wall += hours * 3600 * NS_PER_S;
-        w->now.mono += hours * 3600 * NS_PER_S;
-        story_pass(&s, 5);
-        world_rename_agent(w, 0);
-        change(&s, "POST", "/v2/apps", "{'id':'asks-for-offers','cmd':'x'}", 201);
-        assert_true(is_idle(w, volume));
+        give_to(&s, "root", 422);
+        change(&s, "PUT", "/v2/groups?force=true", "{'apps':[" DB "]}", 422);
+        change(&s, "PUT", "/v2/apps/db?force=true", "{'user':'ann','instances':1}", 200);
+        assert_string_equal(live_volume(w), volume);
         story_end(&s);
     }
 }
 
-static void test_a_volume_passes_to_and_fro(void **state)
+static void test_no_rollback_brings_a_former_user_back(void **state)
 {
     (void)state;
     struct story s;
     struct world *w = begin_secure(&s, true);
+    change(&s, "POST", "/v2/apps", arena_printf(w->arena, "{'user':'ann','instances':0,%s", &DB[1]),
+           201);
+    const char *version = arena_strdup(
+        w->arena, json_tree_text(json_tree_get(world_get(w, "/v2/apps/db"), "app"), "version"));
+    change(&s, "PUT", "/v2/apps/db",
+           "{'user':'bob','instances':2,'constraints':[['hostname','UNIQUE']]}", 200);
+    const char *volume = live_volume(w);
+    const char *deployment =
+        arena_strdup(w->arena, json_tree_text(world_get(w, "/v2/deployments")->first, "id"));
+    change(&s, "DELETE", arena_printf(w->arena, "/v2/deployments/%s", deployment), NULL, 422);
+    change(&s, "PUT", "/v2/apps/db?force=true", arena_printf(w->arena, "{'version':'%s'}", version),
+           422);
+    assert_string_equal(live_volume(w), volume);
+    story_end(&s);
+}
+
+static void test_an_open_cluster_lets_the_user_change(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
     define_for(&s, "ann");
     const char *volume = live_volume(w);
-    story_save(&s);
-    give_to(&s, "bob");
-    give_to(&s, "ann");
-    stop(&s);
-    story_restore(&s);
-    story_pass(&s, 90);
+    give_to(&s, "bob", 200);
     assert_string_equal(live_volume(w), volume);
-    give_to(&s, "bob");
-    assert_string_equal(live_volume(w), volume);
-    delete_app(&s);
-    assert_null(strstr(show_idle(w), "marathon_task_id"));
     story_end(&s);
+}
+
+static void test_another_mesos_user_changes_no_label(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = begin_secure(&s, true);
+    w->options.user = "bob";
+    story_restart(&s);
+    define_for(&s, NULL);
+    const char *volume = live_volume(w);
+    stop(&s);
+    w->options.user = "root";
+    story_lose_state(&s);
+    define_for(&s, "bob");
+    expect_kept_for(&s, volume, NULL, "(of an app without a 'user')");
 }
 
 // ---- volumes that name no user ----
@@ -251,7 +238,7 @@ static void test_only_an_admin_gets_a_volume_of_an_unknown_user(void **state)
     lock(&s);
     story_lose_state(&s);
     define_for(&s, "ann");
-    expect_kept_for(&s, volume, NULL);
+    expect_kept_for(&s, volume, NULL, "(user unknown)");
 }
 
 static void test_a_live_task_tells_the_user(void **state)
@@ -286,7 +273,7 @@ static void test_the_user_of_an_ended_task_still_counts(void **state)
     world_end_task(w, world_task(w, "/db", 0), TASK(KILLED));
     story_pass(&s, 90);
     story_restart(&s);
-    expect_kept_for(&s, volume, "bob");
+    expect_kept_for(&s, volume, "bob", "(of 'bob')");
 }
 
 static void test_that_user_counts_while_its_agent_is_away(void **state)
@@ -318,129 +305,6 @@ static void test_that_user_counts_while_its_agent_is_away(void **state)
     story_end(&s);
 }
 
-// ---- passes that fail ----
-
-#define OPERATION(NAME) MESOS__V1__OFFER__OPERATION__TYPE__##NAME
-
-static void test_a_lock_changes_no_reservation(void **state)
-{
-    (void)state;
-    struct story s;
-    struct world *w = story_begin(&s, true, 1);
-    define_for(&s, "ann");
-    const char *volume = live_volume(w);
-    lock(&s);
-    w->drops[0] = OPERATION(RESERVE);
-    change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
-    assert_string_equal(live_volume(w), volume);
-    assert_int_equal(w->task_count, 2);
-    story_end(&s);
-}
-
-static void test_no_task_starts_before_its_pass(void **state)
-{
-    (void)state;
-    struct story s;
-    struct world *w = story_begin(&s, true, 1);
-    define_for(&s, "ann");
-    const char *volume = live_volume(w);
-    lock(&s);
-    story_save(&s);
-    w->drops[0] = OPERATION(RESERVE);
-    w->drops[1] = OPERATION(UNRESERVE);
-    give_to(&s, "bob");
-    assert_int_equal(world_count(w, "/db"), 0);
-    w->drops[0] = w->drops[1] = OPERATION(UNKNOWN);
-    story_pass(&s, 130);
-    assert_string_equal(live_volume(w), volume);
-    stop(&s);
-    story_restore(&s);
-    expect_kept_for(&s, volume, "bob");
-}
-
-static void test_a_refused_release_of_memory_costs_one_part(void **state)
-{
-    (void)state;
-    struct story s;
-    struct world *w = begin_secure(&s, true);
-    define_for(&s, "ann");
-    w->drops[0] = OPERATION(UNRESERVE);
-    give_to(&s, "bob");
-    w->drops[0] = OPERATION(UNKNOWN);
-    give_to(&s, "ann");
-    const Mesos__V1__TaskInfo *info = world_task(w, "/db", 0)->info;
-    double memory = 0;
-    for (size_t i = 0; i < info->n_resources; i++)
-        if (strcmp(info->resources[i]->name, "mem") == 0)
-            memory += info->resources[i]->scalar->value;
-    assert_int_equal((int)memory, 128);
-    story_end(&s);
-}
-
-static void test_a_cut_pass_keeps_what_was_found(void **state)
-{
-    (void)state;
-    struct story s;
-    struct world *w = begin_secure(&s, true);
-    change(&s, "POST", "/v2/apps", arena_printf(w->arena, "{'user':'ann','mem':256,%s", &DB[1]),
-           201);
-    const char *volume = live_volume(w);
-    story_lose_state(&s);
-    define_for(&s, "ann");
-    w->drops[0] = OPERATION(RESERVE);
-    give_to(&s, "bob");
-    w->drops[0] = OPERATION(UNKNOWN);
-    story_pass(&s, 130);
-    change(&s, "PUT", "/v2/apps/db?force=true", "{'mem':256}", 200);
-    assert_string_equal(live_volume(w), volume);
-    story_end(&s);
-}
-
-static void test_a_pass_waits_for_an_offer_to_its_role(void **state)
-{
-    (void)state;
-    struct story s;
-    struct world *w = begin_secure(&s, true);
-    define_for(&s, "ann");
-    const char *volume = live_volume(w);
-    w->options.role = "eng/below";
-    story_restart(&s);
-    story_pass(&s, 5);
-    change(&s, "POST", "/v2/apps", "{'id':'waits','cmd':'x','cpus':99}", 201);
-    for (int round = 0; round < 4; round++) {
-        w->next_role += (size_t)round;
-        give_to(&s, round % 2 == 0 ? "bob" : "ann");
-        assert_string_equal(live_volume(w), volume);
-    }
-    story_end(&s);
-}
-
-static void test_a_cut_pass_warns_and_waits_for_memory(void **state)
-{
-    (void)state;
-    struct story s;
-    AUTO_RESOURCES struct resources *taken = NULL;
-    struct world *w = begin_secure(&s, true);
-    define_for(&s, "ann");
-    const char *volume = live_volume(w);
-    w->drops[0] = OPERATION(RESERVE);
-    give_to(&s, "bob");
-    assert_int_equal(world_count(w, "/db"), 0);
-    assert_int_equal(resources_parse("mem:1", "*", &taken, NULL), 0);
-    size_t megabytes = 0;
-    for (; resources_contains(w->agents[0].left, taken); megabytes++)
-        resources_subtract(w->agents[0].left, taken);
-    w->drops[0] = OPERATION(UNKNOWN);
-    story_pass(&s, 10); // the master fails the test at a RESERVE of what it lacks
-    expect_warning(w, "have not passed to 'bob'");
-    while (megabytes-- > 0)
-        resources_add(w->agents[0].left, taken);
-    story_restart(&s);
-    story_pass(&s, 30);
-    assert_string_equal(live_volume(w), volume);
-    story_end(&s);
-}
-
 int main(void)
 {
     static const char text[] =
@@ -451,20 +315,14 @@ int main(void)
         cmocka_unit_test(test_an_id_gives_no_volume_of_another_user),
         cmocka_unit_test(test_a_deletion_spares_the_volume_of_a_running_task),
         cmocka_unit_test(test_an_app_that_is_created_again_gets_no_volume_of_the_former_user),
-        cmocka_unit_test(test_a_volume_that_has_passed_since_the_backup),
-        cmocka_unit_test(test_a_passed_volume_after_a_loss),
-        cmocka_unit_test(test_a_deletion_while_the_agent_is_away),
-        cmocka_unit_test(test_a_volume_passes_to_and_fro),
+        cmocka_unit_test(test_the_user_cannot_change),
+        cmocka_unit_test(test_no_rollback_brings_a_former_user_back),
+        cmocka_unit_test(test_an_open_cluster_lets_the_user_change),
+        cmocka_unit_test(test_another_mesos_user_changes_no_label),
         cmocka_unit_test(test_only_an_admin_gets_a_volume_of_an_unknown_user),
         cmocka_unit_test(test_a_live_task_tells_the_user),
         cmocka_unit_test(test_the_user_of_an_ended_task_still_counts),
         cmocka_unit_test(test_that_user_counts_while_its_agent_is_away),
-        cmocka_unit_test(test_a_lock_changes_no_reservation),
-        cmocka_unit_test(test_no_task_starts_before_its_pass),
-        cmocka_unit_test(test_a_refused_release_of_memory_costs_one_part),
-        cmocka_unit_test(test_a_cut_pass_keeps_what_was_found),
-        cmocka_unit_test(test_a_pass_waits_for_an_offer_to_its_role),
-        cmocka_unit_test(test_a_cut_pass_warns_and_waits_for_memory),
     };
     if (roster_parse(text, strlen(text), &roster, NULL) < 0)
         return 1;

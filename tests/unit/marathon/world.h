@@ -74,10 +74,9 @@ struct world {
     size_t refused_ids; // launches with the id of a task that still runs
     char **roles;       // that the core is subscribed with; offers are for one after another
     size_t role_count, next_role;
-    struct map refused;                         // "a0/role": declined, and nothing came to it since
-    bool loses_calls;                           // what the core asks for does not arrive
-    Mesos__V1__Offer__Operation__Type drops[2]; // operations that have no effect
-    bool tells_health; // answers to a reconciliation say that the task is healthy
+    struct map refused; // "a0/role": declined, and nothing came to it since
+    bool loses_calls;   // what the core asks for does not arrive
+    bool tells_health;  // answers to a reconciliation say that the task is healthy
     // As a real master: an end is told until it is acknowledged, and answers have their reason.
     bool is_exact;
     bool is_answering; // a reconciliation

@@ -185,16 +185,7 @@ static void operate(struct world *w, unsigned agent, Mesos__V1__Offer__Operation
 {
     AUTO_CONVERSIONS struct conversions conversions = CONVERSIONS_INIT;
     const char *why = NULL;
-    if (operation->type == w->drops[0] || operation->type == w->drops[1]) {
-        note_change(w, agent);
-        return;
-    }
     assert_int_equal(operation_upgrade(operation, w->arena, NULL), 0);
-    for (size_t i = 0; operation->reserve != NULL && i < operation->reserve->n_resources; i++) {
-        const Mesos__V1__Resource *part = operation->reserve->resources[i];
-        assert_string_equal(part->reservations[part->n_reservations - 1]->role,
-                            w->agents[agent].role);
-    }
     conversions_get(operation, &conversions);
     if (conversions_apply(&conversions, w->agents[agent].left, w->arena, &why) < 0)
         fail_msg("%s", why);

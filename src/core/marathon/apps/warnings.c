@@ -169,23 +169,6 @@ static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
     }
 }
 
-static void warn_of_pass(struct rest_call *c, const struct app *app)
-{
-    if (app->current.spec.volume_count == 0)
-        return;
-    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
-        const char *user = reservation_find_awaited_user(i);
-        if (user == NULL)
-            continue;
-        rest_warn(c,
-                  "%s: an instance waits, because its volumes have not passed to '%s' yet. For "
-                  "that, its memory is reserved anew. If this lasts, look in the master's log for "
-                  "a refusal, and check that the agent has that memory free",
-                  app->id, user);
-        return;
-    }
-}
-
 static void warn_of_withheld(struct rest_call *c, const struct app *app)
 {
     AUTO_BUF struct buf ids = BUF_INIT;
@@ -279,7 +262,6 @@ static void warn_of_past(struct rest_call *c, const struct app *app)
                   "their data. A restart of the app ends this warning",
                   app->id);
     warn_of_strays(c, app);
-    warn_of_pass(c, app);
     warn_of_withheld(c, app);
     AUTO_BUF struct buf foreign = BUF_INIT;
     inherit_put_foreign(app, &foreign);

@@ -205,34 +205,6 @@ static int32_t *kept_ports(const struct spec *spec, Mesos__V1__Resource *const *
     return ports;
 }
 
-// Takes what a pass lacks from the offer's unreserved resources.
-static bool take_missing(const struct spec *spec, struct offer *o, double amount)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    AUTO_RESOURCES struct resources *wanted = NULL;
-    put_amount(&text, spec->mem > 0 ? "mem" : "cpus", amount);
-    if (resources_parse(text.data, "*", &wanted, NULL) != 0 || !resources_contains(o->left, wanted))
-        return false;
-    resources_subtract(o->left, wanted);
-    return true;
-}
-
-// The launch follows when the reservation is offered again. Returns false if the instance has to
-// wait: a repeated pass may fail again, so it does not ask for the next offer at once.
-static bool pass_home(struct placing *p, struct offer *o, const struct pass *pass, const char *role)
-{
-    const Mesos__V1__Resource__AllocationInfo *allocation = o->offer->allocation_info;
-    // An offer to a role below has the reservation too, and the master would only free its memory.
-    if (allocation != NULL && allocation->role != NULL && !text_is_equal(allocation->role, role))
-        return false;
-    if (pass->missing > 0 && !take_missing(&p->version->spec, o, pass->missing))
-        return false;
-    for (size_t at = 0; at < pass->count; at++)
-        offer_add_operation(o, pass->operations[at]);
-    o->is_converted = o->is_converted || !pass->is_repeated;
-    return !pass->is_repeated;
-}
-
 // Launches the instance on its reservation. Returns false if that is not on offer.
 static bool launch_at_home(struct placing *p, struct instance *i)
 {
@@ -240,13 +212,8 @@ static bool launch_at_home(struct placing *p, struct instance *i)
         Mesos__V1__Resource **kept;
         p->looks++;
         size_t count = reservation_find(i->reservation, o->offer, o->arena, &kept);
-        if (count == 0)
-            continue;
-        struct pass pass = reservation_pass(i->reservation, p->version, kept, count, o->arena);
-        if (pass.count > 0)
-            return pass_home(p, o, &pass, i->reservation->role);
         AUTO_RESOURCES struct resources *found = NULL;
-        if (!reservation_is_whole(&p->version->spec, kept, count) ||
+        if (count == 0 || !reservation_is_whole(&p->version->spec, kept, count) ||
             resources_from_proto(kept, count, &found, NULL) < 0)
             continue;
         instance_clear_task(i);

@@ -48,7 +48,6 @@ void reservation_free(struct reservation *r)
     doc_free_texts(r->values, r->value_count);
     mem_free(r->volumes);
     mem_free(r->role);
-    mem_free(r->user);
     mem_free(r->agent_id);
     mem_free(r->id);
     mem_free(r);
@@ -86,8 +85,7 @@ static void on_timer(struct timer *timer, struct instant now)
     struct reservation *r = CONTAINER_OF(timer, struct reservation, timer);
     r->marathon->now = now;
     if (r->app == NULL) {
-        if (!r->is_unchecked) // or it may be another user's by now
-            freed_add(r->marathon, r->id);
+        freed_add(r->marathon, r->id);
         reservation_free(r); // it was freed, or its agent is gone
     } else {
         app_touch(r->app);
@@ -319,6 +317,8 @@ const char *reservation_find_difference(const struct app *app, const Marathon__A
 {
     if (list_is_empty(&app->reservations))
         return NULL;
+    if (reservation_changes_user(app, definition))
+        return "'user'";
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct spec spec;
     spec_read(arena, definition, &spec);
@@ -329,10 +329,7 @@ const char *reservation_find_difference(const struct app *app, const Marathon__A
 
 void reservation_wipe_unfit(struct app *app, const Marathon__App *definition)
 {
-    const struct marathon *m = app->marathon;
-    bool has_same_user = text_is_equal(reservation_user_for(m, app->current.definition),
-                                       reservation_user_for(m, definition));
-    if (!has_same_user || reservation_find_difference(app, definition) != NULL)
+    if (reservation_find_difference(app, definition) != NULL)
         reservation_wipe_all(app);
 }
 
@@ -358,13 +355,6 @@ static char *write_reservation(const struct marathon *m, const char *id)
     JSON_KEY_I64(&w, "since", r->since);
     if (r->left_in != 0)
         JSON_KEY_I64(&w, "left", r->left_in);
-    DOC_KEY_OPTIONAL(&w, "user", r->user);
-    if (r->passes != 0)
-        JSON_KEY_I64(&w, "passes", r->passes);
-    if (r->is_passing)
-        JSON_KEY_BOOL(&w, "passing", true);
-    if (r->is_unchecked)
-        JSON_KEY_BOOL(&w, "unchecked", true);
     if (r->is_found) {
         json_key(&w, "found");
         json_object_open(&w);
@@ -397,10 +387,6 @@ void reservation_restore(struct marathon *m, const char *id, const struct json_t
     r->is_used = json_tree_is_true(stored, "used");
     r->since = json_tree_integer(stored, "since");
     r->left_in = json_tree_integer(stored, "left");
-    r->user = mem_strdup(doc_filled(json_tree_text(stored, "user")));
-    r->passes = json_tree_integer(stored, "passes");
-    r->is_passing = json_tree_is_true(stored, "passing");
-    r->is_unchecked = json_tree_is_true(stored, "unchecked");
     r->is_found = json_tree_has(stored, "found");
     for (size_t i = 0; i < AMOUNT_COUNT; i++)
         r->amounts[i] = json_tree_integer(json_tree_get(stored, "found"), amount_keys[i]);

@@ -26,6 +26,8 @@ void reservation_wipe_all(struct app *app);
 void reservation_abandon(struct instance *i);
 // Names what `definition` would change of the app's reserved resources. Returns NULL if nothing.
 const char *reservation_find_difference(const struct app *app, const Marathon__App *definition);
+// In a secure cluster, an app with reservations keeps its user.
+bool reservation_changes_user(const struct app *app, const Marathon__App *definition);
 // Call when a deleted app is created again before it is gone. Its old reservations are given up,
 // unless the new definition needs the same resources, and in a secure cluster has the same user.
 void reservation_wipe_unfit(struct app *app, const Marathon__App *definition);
@@ -68,9 +70,6 @@ size_t reservations_put_strays(const struct marathon *m, const struct app *app, 
 // Likewise for those that the app does not get, since they may be another user's. Names their
 // users.
 size_t reservations_put_withheld(const struct app *app, struct buf *out);
-// Returns the user to whom its volumes must pass before it starts, or NULL.
-const char *reservation_find_awaited_user(const struct instance *i);
-void reservations_name_users(struct marathon *m); // those that have none get their apps'
 // The user of a live task tells whose its volumes are, if their labels do not. Both may be NULL.
 void reservations_note_task_user(struct marathon *m, const char *volume_id, const char *user);
 void reservations_forget_task_users(struct marathon *m);

@@ -181,7 +181,7 @@ void reservations_take_agents(struct marathon *m, const struct json_tree *agents
             continue;
         const Mesos__V1__Offer *offer = read_reserved(agent, arena);
         map_put(&reserved, offer->agent_id->value, (void *)(uintptr_t)offer);
-        reservations_check_users(m, offer);
+        reservations_note_seen_users(m, offer);
         take_agent(m, agent, offer, &seen, arena);
     }
     MAP_FOREACH (&m->reservations->strays, entry) {
@@ -315,9 +315,6 @@ void reservations_note_holders(struct marathon *m)
     MAP_FOREACH (&m->reservations->by_id, entry) {
         struct reservation *r = entry->value;
         r->was_held = r->holder != NULL;
-        r->is_unchecked = m->options.roster != NULL;
-        if (r->is_unchecked)
-            marathon_keep(m, &stored_reservation, r->id);
     }
 }
 

@@ -45,7 +45,6 @@ static void note_order(struct marathon *m, const char *label)
 void reservations_resume(struct marathon *m)
 {
     struct reservations *all = m->reservations;
-    reservations_name_users(m);
     MAP_FOREACH (&all->freed, entry)
         note_order(m, entry->key);
     MAP_FOREACH (&all->by_id, entry)
@@ -246,7 +245,7 @@ size_t reservations_put_withheld(const struct app *app, struct buf *out)
         if (!text_is_equal(id_of_label(arena, entry->key), app->id) || ++count > NAMED_MAX)
             continue;
         buf_printf(out, "%s%s (%s)", count > 1 ? ", " : "", entry->key,
-                   user[0] != '\0' ? arena_printf(arena, "of '%s'", user) : "user unknown");
+                   reservation_tell_user(user, arena));
     }
     return count;
 }

@@ -101,11 +101,9 @@ static Mesos__V1__Resource__ReservationInfo *make_info(const struct reservation 
     info->labels->labels = arena_calloc(arena, 3, sizeof(*info->labels->labels));
     task_add_label(info->labels, FRAMEWORK_LABEL, r->marathon->reservations->reserver, arena);
     task_add_label(info->labels, TASK_LABEL, arena_strdup(arena, r->id), arena);
-    if (r->passes > 0)
-        task_add_label(info->labels, PASS_LABEL,
-                       arena_printf(arena, "%lld:%s", (long long)r->passes, r->user), arena);
-    else if (r->user != NULL)
-        task_add_label(info->labels, USER_LABEL, arena_strdup(arena, r->user), arena);
+    const char *user = reservation_user_of(r->app);
+    if (user != NULL)
+        task_add_label(info->labels, USER_LABEL, arena_strdup(arena, user), arena);
     return info;
 }
 
@@ -137,29 +135,17 @@ static Mesos__V1__Resource *make_volume(const struct reservation *r, const struc
     return volume;
 }
 
-static Mesos__V1__Resource *make_part(const struct reservation *r, const char *name, double amount,
-                                      struct arena *arena)
+static Mesos__V1__Resource *make_root_disk(const struct reservation *r, double size,
+                                           struct arena *arena)
 {
-    Mesos__V1__Resource *part = WIRE_NEW(arena, Mesos__V1__Resource, mesos__v1__resource);
-    part->name = arena_strdup(arena, name);
-    part->type = MESOS__V1__VALUE__TYPE__SCALAR;
-    part->scalar = WIRE_NEW(arena, Mesos__V1__Value__Scalar, mesos__v1__value__scalar);
-    part->scalar->value = amount;
-    part->role = arena_strdup(arena, r->role);
-    part->reservation = make_info(r, arena);
-    return part;
-}
-
-Mesos__V1__Offer__Operation *reservation_reserve_part(const struct reservation *r, const char *name,
-                                                      double amount, struct arena *arena)
-{
-    Mesos__V1__Offer__Operation *operation =
-        reservation_new_operation(MESOS__V1__OFFER__OPERATION__TYPE__RESERVE, arena);
-    Mesos__V1__Offer__Operation__Reserve *reserve = operation->reserve =
-        WIRE_NEW(arena, Mesos__V1__Offer__Operation__Reserve, mesos__v1__offer__operation__reserve);
-    reserve->resources = arena_calloc(arena, 1, sizeof(*reserve->resources));
-    reserve->resources[reserve->n_resources++] = make_part(r, name, amount, arena);
-    return operation;
+    Mesos__V1__Resource *disk = WIRE_NEW(arena, Mesos__V1__Resource, mesos__v1__resource);
+    disk->name = arena_strdup(arena, "disk");
+    disk->type = MESOS__V1__VALUE__TYPE__SCALAR;
+    disk->scalar = WIRE_NEW(arena, Mesos__V1__Value__Scalar, mesos__v1__value__scalar);
+    disk->scalar->value = size;
+    disk->role = arena_strdup(arena, r->role);
+    disk->reservation = make_info(r, arena);
+    return disk;
 }
 
 static void name_volumes(struct reservation *r, const struct spec *spec, struct arena *arena)
@@ -204,7 +190,6 @@ void reservation_make(struct instance *i, const struct spec *spec, const Mesos__
     r->app = i->app;
     r->holder = i;
     r->role = mem_strdup(spec->role);
-    r->user = mem_strdup(reservation_user_for(m, i->app->current.definition));
     r->agent_id = mem_strdup(offer->agent_id->value);
     r->since = marathon_now_ms(m);
     name_volumes(r, spec, arena);
@@ -243,7 +228,7 @@ void reservation_make(struct instance *i, const struct spec *spec, const Mesos__
     for (size_t at = 0; at < spec->volume_count; at++)
         create->create->volumes[create->create->n_volumes++] = make_volume(
             r, &r->volumes[at],
-            disks[at] != NULL ? disks[at] : make_part(r, "disk", spec->volumes[at].size, arena),
+            disks[at] != NULL ? disks[at] : make_root_disk(r, spec->volumes[at].size, arena),
             arena);
     if (!m->reservations->asks_no_feedback) {
         reserve->id = make_operation_id(r->id, RESERVE_MARK, arena);

@@ -228,7 +228,7 @@ static void inherit(struct marathon *m, const Mesos__V1__Offer *offer, const cha
     r->agent_id = mem_strdup(offer->agent_id->value);
     r->since = marathon_now_ms(m);
     add_volumes(r, offer);
-    reservation_take_user(r, offer);
+    reservation_forget_seen_user(m, label);
     list_prepend(&app->reservations, &r->in_app);
     reservation_use(r);
     if (m->inheritance != NULL && app->owner->note_inherited != NULL)
@@ -290,7 +290,6 @@ size_t reservation_sweep(struct marathon *m, const Mesos__V1__Offer *offer, stru
     Mesos__V1__Offer__Operation__Destroy *destroy = NULL;
     Mesos__V1__Offer__Operation__Unreserve *unreserve = NULL;
     size_t count = 0;
-    reservations_check_users(m, offer);
     follow_agent(m, offer);
     for (size_t i = 0; i < offer->n_resources; i++) {
         const char *label = reservation_own_label(m, offer->resources[i]);

@@ -10,9 +10,9 @@
 #define FRAMEWORK_LABEL "marathon_framework_id"
 #define TASK_LABEL "marathon_task_id"
 #define USER_LABEL "meseta_user" // in a secure cluster: for whom it was made
-#define PASS_LABEL "meseta_pass" // "<number>:<user>", if it has passed to another user since
+#define NO_USER "-"              // its value for an app without a `user`
 
-enum { RESERVATION_OPERATIONS = 2 }; // to create or pass one, or to free those of an offer
+enum { RESERVATION_OPERATIONS = 2 }; // to create one, or to free those of an offer
 
 enum amount { AMOUNT_CPUS, AMOUNT_MEM, AMOUNT_DISK, AMOUNT_GPUS, AMOUNT_VOLUMES, AMOUNT_COUNT };
 
@@ -44,12 +44,6 @@ struct reservation {
     bool was_held;     // an instance had it in the state that this process has restored
     bool is_confirmed; // a list has shown it in use by a task from before this process
     bool is_missing;   // it is older than a restore, and that list shows its agent without it
-    // In a secure cluster (reservation_user.c).
-    char *user;        // NULL: not known
-    int64_t passes;    // how often it has passed to another user
-    bool is_passing;   // no offer has shown the last of those yet
-    bool has_tried;    // this process has asked the master for that pass
-    bool is_unchecked; // it is older than a restore, and the master has not shown its labels since
 };
 
 struct reservations {
@@ -131,27 +125,16 @@ bool reservation_hold_order(struct marathon *m, const char *label, const char *a
 void reservation_note_stray(struct marathon *m, const char *label, const char *host);
 
 // ---- reservation_user.c; in an open cluster, these do nothing ----
-const char *reservation_user_for(const struct marathon *m, const Marathon__App *definition);
+const char *reservation_user_of(const struct app *app); // as in USER_LABEL; NULL: no label
+const char *reservation_tell_user(const char *user, struct arena *arena); // "": not known
 // Returns whether the app must not get a reservation that the state lacks, and notes that.
 bool reservation_is_withheld_from(const struct app *app, const Mesos__V1__Offer *offer,
                                   const char *label);
-void reservation_take_user(struct reservation *r, const Mesos__V1__Offer *offer); // of a found one
-// Forgets the stored reservations that have passed to another user since the state was saved.
-void reservations_check_users(struct marathon *m, const Mesos__V1__Offer *offer);
-struct pass {
-    size_t count; // 0: none is needed
-    Mesos__V1__Offer__Operation *operations[RESERVATION_OPERATIONS];
-    double missing; // what they need beyond the reservation: memory, or CPUs if the app has none
-    bool is_repeated;
-};
-// Returns what must precede a launch of that version. `kept` is what reservation_find has found.
-struct pass reservation_pass(struct reservation *r, const struct version *version,
-                             Mesos__V1__Resource **kept, size_t count, struct arena *arena);
+void reservation_forget_seen_user(struct marathon *m, const char *label); // an app has got it
+// Stores the users of the live tasks on the offer's volumes that have neither a label nor a record.
+void reservations_note_seen_users(struct marathon *m, const Mesos__V1__Offer *offer);
 
 // ---- reservation_make.c ----
-// Returns a RESERVE of one more scalar, with the reservation's present labels.
-Mesos__V1__Offer__Operation *reservation_reserve_part(const struct reservation *r, const char *name,
-                                                      double amount, struct arena *arena);
 // Chooses a disk from the offer for each PATH or MOUNT volume. The entries for root volumes are
 // NULL. Returns false if some volume finds no disk.
 bool reservation_find_disks(const struct spec *spec, const Mesos__V1__Offer *offer,
