@@ -196,6 +196,21 @@ static void test_no_rollback_brings_a_former_user_back(void **state)
     story_end(&s);
 }
 
+static void test_the_usual_user_may_be_named(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = begin_secure(&s, true);
+    define_for(&s, NULL);
+    const char *volume = live_volume(w);
+    give_to(&s, w->options.user, 200);
+    stop(&s);
+    story_lose_state(&s);
+    define_for(&s, w->options.user);
+    assert_string_equal(live_volume(w), volume);
+    story_end(&s);
+}
+
 static void test_an_open_cluster_lets_the_user_change(void **state)
 {
     (void)state;
@@ -218,7 +233,6 @@ static void test_another_mesos_user_changes_no_label(void **state)
     define_for(&s, NULL);
     const char *volume = live_volume(w);
     stop(&s);
-    w->options.user = "root";
     story_lose_state(&s);
     define_for(&s, "bob");
     expect_kept_for(&s, volume, NULL, "(of an app without a 'user')");
@@ -253,6 +267,47 @@ static void test_a_live_task_tells_the_user(void **state)
     define_for(&s, "ann");
     assert_string_equal(live_volume(w), volume);
     assert_int_equal(w->task_count, 2);
+    story_end(&s);
+}
+
+static void test_a_pod_gets_its_volume_whoever_runs_in_it(void **state)
+{
+    static const char pod[] =
+        "{'id':'/db','user':'ann','volumes':[{'name':'data','persistent':{'size':100}}],"
+        "'containers':[{'name':'c','exec':{'command':{'shell':'x'}},"
+        "'resources':{'cpus':0.1,'mem':32},'volumeMounts':[{'name':'data','mountPath':'data'}]}]}";
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/pods", pod, 201);
+    lock(&s);
+    story_lose_state(&s);
+    change(&s, "POST", "/v2/pods", pod, 201);
+    story_pass(&s, 90);
+    assert_int_equal(w->task_count, 2);
+    assert_null(strstr(show_idle(w), "persistence"));
+    story_end(&s);
+}
+
+static void test_the_id_of_a_kept_volume_is_not_given_again(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = begin_secure(&s, false);
+    world_lose_agent(w, 0);
+    define_for(&s, "ann");
+    story_save(&s);
+    change(&s, "PUT", "/v2/apps/db?force=true", "{'user':'bob'}", 200);
+    world_return_agent(w, 0);
+    story_pass(&s, 30);
+    const char *volume = live_volume(w);
+    stop(&s);
+    s.forgotten = w->task_count;
+    story_restore(&s);
+    story_pass(&s, 130);
+    assert_true(is_idle(w, volume));
+    delete_app(&s);
+    assert_true(is_idle(w, volume));
     story_end(&s);
 }
 
@@ -317,6 +372,9 @@ int main(void)
         cmocka_unit_test(test_an_app_that_is_created_again_gets_no_volume_of_the_former_user),
         cmocka_unit_test(test_the_user_cannot_change),
         cmocka_unit_test(test_no_rollback_brings_a_former_user_back),
+        cmocka_unit_test(test_the_usual_user_may_be_named),
+        cmocka_unit_test(test_a_pod_gets_its_volume_whoever_runs_in_it),
+        cmocka_unit_test(test_the_id_of_a_kept_volume_is_not_given_again),
         cmocka_unit_test(test_an_open_cluster_lets_the_user_change),
         cmocka_unit_test(test_another_mesos_user_changes_no_label),
         cmocka_unit_test(test_only_an_admin_gets_a_volume_of_an_unknown_user),

@@ -31,10 +31,27 @@ const char *reservation_user_of(const struct app *app)
     return user_for(app->marathon, app->current.definition);
 }
 
+// Whether an app of that user is an admin's, and may run as one without a `user` does.
+static bool is_usual(const struct marathon *m, const char *user)
+{
+    if (text_is_equal(user, NO_USER))
+        return true;
+    if (roster_find_member_by_user(m->options.roster, user) != NULL)
+        return false;
+    return text_is_equal(user, "root") || text_is_equal(user, m->options.user);
+}
+
+static bool is_same_user(const struct marathon *m, const char *a, const char *b)
+{
+    return text_is_equal(a, b) || (is_usual(m, a) && is_usual(m, b));
+}
+
 bool reservation_changes_user(const struct app *app, const Marathon__App *definition)
 {
-    return !list_is_empty(&app->reservations) &&
-           !text_is_equal(reservation_user_of(app), user_for(app->marathon, definition));
+    const struct marathon *m = app->marathon;
+    if (!is_secure(m) || list_is_empty(&app->reservations))
+        return false;
+    return !is_same_user(m, reservation_user_of(app), user_for(m, definition));
 }
 
 // ---- what the master tells ----
@@ -105,14 +122,17 @@ const struct stored_kind stored_seen_user = {
 };
 
 // Returns NULL if the user is not known.
-static const char *read_user(const struct marathon *m, const Mesos__V1__Offer *offer,
+static const char *read_user(const struct app *app, const Mesos__V1__Offer *offer,
                              const char *label)
 {
+    const struct marathon *m = app->marathon;
     for (size_t i = 0; i < offer->n_resources; i++) {
         const char *user = reservation_find_label(offer->resources[i], USER_LABEL);
         if (user != NULL && text_is_equal(reservation_own_label(m, offer->resources[i]), label))
             return user;
     }
+    if (app->current.spec.is_pod)
+        return NULL; // only admins have pods, and each container may have another user
     return map_get(&m->reservations->seen_users, label);
 }
 
@@ -144,9 +164,9 @@ bool reservation_is_withheld_from(const struct app *app, const Mesos__V1__Offer 
     struct marathon *m = app->marathon;
     if (!is_secure(m))
         return false;
-    const char *user = read_user(m, offer, label);
+    const char *user = read_user(app, offer, label);
     bool is_own = user != NULL
-                      ? text_is_equal(user, reservation_user_of(app))
+                      ? is_same_user(m, user, reservation_user_of(app))
                       : roster_find_member_by_user(m->options.roster, app_user(app)) == NULL;
     if (is_own)
         mem_free(map_remove(&m->reservations->withheld, label));
