@@ -125,6 +125,10 @@ def test_people_and_named_logins(secure):
     secure.mesos("ada", "logins", "remove", "ci")
     assert secure.request("stranger", "GET", "/meseta/whoami", login="ci:" + secret).status == 401
 
+    secure.mesos("ada", "logins", "add", "hers", "--user=zoe")
+    assert "`mesos logins remove hers`" in secure.run("ada", "mesos", "user", "remove", "zoe").stderr
+    secure.mesos("ada", "user", "add", "zoe")
+
     laptop = ask_to_join(secure, secure.mesos("ada", "user", "token", "ann"), "thinkpad", "person").json()
     assert subject_of(secure, laptop["certificates"]["person"]).startswith("subject=CN=ann,OU=person,serialNumber=")
     renewal = {"request": make_request(secure, "thinkpad.key")}

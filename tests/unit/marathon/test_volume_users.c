@@ -231,6 +231,7 @@ static void test_another_mesos_user_changes_no_label(void **state)
     w->options.user = "bob";
     story_restart(&s);
     define_for(&s, NULL);
+    expect_warning(w, "is the account of the member 'bob'");
     const char *volume = live_volume(w);
     stop(&s);
     story_lose_state(&s);

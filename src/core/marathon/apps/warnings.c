@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "auth/roster.h"
 #include "marathon/apps/group.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/rest_change.h"
@@ -169,6 +170,20 @@ static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
     }
 }
 
+static void warn_of_usual_user(struct rest_call *c, const struct app *app)
+{
+    const struct roster *roster = c->marathon->options.roster;
+    const char *usual = c->marathon->options.user;
+    if (roster == NULL || app->current.spec.volume_count == 0 ||
+        definition_user(app->current.definition) != NULL)
+        return;
+    if (roster_find_member_by_user(roster, usual) != NULL)
+        rest_warn(c,
+                  "%s: --mesos_user is the account of the member '%s', who can therefore read and "
+                  "change its volumes. Give that flag an account that no person or login uses",
+                  app->id, usual);
+}
+
 static void warn_of_withheld(struct rest_call *c, const struct app *app)
 {
     AUTO_BUF struct buf ids = BUF_INIT;
@@ -263,6 +278,7 @@ static void warn_of_past(struct rest_call *c, const struct app *app)
                   app->id);
     warn_of_strays(c, app);
     warn_of_withheld(c, app);
+    warn_of_usual_user(c, app);
     AUTO_BUF struct buf foreign = BUF_INIT;
     inherit_put_foreign(app, &foreign);
     if (foreign.size > 0)

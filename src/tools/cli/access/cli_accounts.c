@@ -200,14 +200,30 @@ static int run_logins_add(struct cli *cli, struct error *err)
 
 // ---- removing ----
 
+static void warn_of_logins(struct cli *cli, const struct json_tree *accounts, const char *user)
+{
+    cli_flush();
+    JSON_TREE_FOREACH (select_accounts(cli, accounts, true), login) {
+        const char *name = cli_clean(cli->arena, json_tree_text(login, "name"));
+        if (strcmp(json_tree_text(login, "user"), user) == 0)
+            fprintf(stderr,
+                    "mesos: the login '%s' still counts, and has the Unix account '%s'. "
+                    "`mesos logins remove %s` ends it\n",
+                    name, user, name);
+    }
+}
+
 static int run_user_remove(struct cli *cli, struct error *err)
 {
     const char *name = cli->words[0], *laptop = cli_flag_value(cli, "laptop");
     const char *target = cli_access_query(cli, path, "name", name);
-    struct json_tree *json;
+    struct json_tree *json, *accounts;
     if (laptop != NULL)
         target = cli_access_query(cli, target, "laptop", laptop);
-    int r = cli_access_ask(cli, "DELETE", target, NULL, &json, err);
+    // An admin who removes herself could not ask afterwards.
+    int r = cli_access_ask(cli, "GET", path, NULL, &accounts, err);
+    if (r == 0)
+        r = cli_access_ask(cli, "DELETE", target, NULL, &json, err);
     if (r != 0)
         return r;
     cli_access_await_roster(cli);
@@ -217,6 +233,8 @@ static int run_user_remove(struct cli *cli, struct error *err)
         cli_done(cli, "name", name, "removed",
                  "Removed the user %s. Work that was submitted goes on until an admin stops it.",
                  name);
+    if (laptop == NULL)
+        warn_of_logins(cli, accounts, name);
     return 0;
 }
 
