@@ -201,12 +201,15 @@ static void test_the_usual_user_may_be_named(void **state)
     (void)state;
     struct story s;
     struct world *w = begin_secure(&s, true);
+    w->options.user = "svc";
+    story_restart(&s);
     define_for(&s, NULL);
     const char *volume = live_volume(w);
-    give_to(&s, w->options.user, 200);
+    give_to(&s, "root", 200);
+    give_to(&s, "svc", 200);
     stop(&s);
     story_lose_state(&s);
-    define_for(&s, w->options.user);
+    define_for(&s, "svc");
     assert_string_equal(live_volume(w), volume);
     story_end(&s);
 }
@@ -233,7 +236,9 @@ static void test_another_mesos_user_changes_no_label(void **state)
     define_for(&s, NULL);
     expect_warning(w, "is the account of the member 'bob'");
     const char *volume = live_volume(w);
+    give_to(&s, "root", 422);
     stop(&s);
+    w->options.user = "root";
     story_lose_state(&s);
     define_for(&s, "bob");
     expect_kept_for(&s, volume, NULL, "(of an app without a 'user')");
@@ -271,12 +276,31 @@ static void test_a_live_task_tells_the_user(void **state)
     story_end(&s);
 }
 
+static const char pod[] =
+    "{'id':'/db','user':'ann','volumes':[{'name':'data','persistent':{'size':100}}],"
+    "'containers':[{'name':'c','exec':{'command':{'shell':'x'}},"
+    "'resources':{'cpus':0.1,'mem':32},'volumeMounts':[{'name':'data','mountPath':'data'}]}]}";
+
+static void test_a_pod_gets_no_volume_of_a_members_app(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    define_for(&s, "bob");
+    const char *volume = live_volume(w);
+    lock(&s);
+    story_lose_state(&s);
+    story_pass(&s, 30);
+    world_end_task(w, world_task(w, "/db", 0), TASK(KILLED));
+    change(&s, "POST", "/v2/pods", pod, 201);
+    story_pass(&s, 90);
+    change(&s, "DELETE", "/v2/pods/db?force=true", NULL, 202);
+    assert_true(is_idle(w, volume));
+    story_end(&s);
+}
+
 static void test_a_pod_gets_its_volume_whoever_runs_in_it(void **state)
 {
-    static const char pod[] =
-        "{'id':'/db','user':'ann','volumes':[{'name':'data','persistent':{'size':100}}],"
-        "'containers':[{'name':'c','exec':{'command':{'shell':'x'}},"
-        "'resources':{'cpus':0.1,'mem':32},'volumeMounts':[{'name':'data','mountPath':'data'}]}]}";
     (void)state;
     struct story s;
     struct world *w = story_begin(&s, true, 1);
@@ -294,8 +318,10 @@ static void test_the_id_of_a_kept_volume_is_not_given_again(void **state)
 {
     (void)state;
     struct story s;
-    struct world *w = begin_secure(&s, false);
+    struct world *w = story_begin(&s, false, 2);
+    lock(&s);
     world_lose_agent(w, 0);
+    world_lose_agent(w, 1);
     define_for(&s, "ann");
     story_save(&s);
     change(&s, "PUT", "/v2/apps/db?force=true", "{'user':'bob'}", 200);
@@ -304,8 +330,12 @@ static void test_the_id_of_a_kept_volume_is_not_given_again(void **state)
     const char *volume = live_volume(w);
     stop(&s);
     s.forgotten = w->task_count;
+    world_lose_agent(w, 0);
+    world_return_agent(w, 1);
     story_restore(&s);
     story_pass(&s, 130);
+    assert_string_not_equal(live_volume(w), volume);
+    world_return_agent(w, 0);
     assert_true(is_idle(w, volume));
     delete_app(&s);
     assert_true(is_idle(w, volume));
@@ -374,6 +404,7 @@ int main(void)
         cmocka_unit_test(test_the_user_cannot_change),
         cmocka_unit_test(test_no_rollback_brings_a_former_user_back),
         cmocka_unit_test(test_the_usual_user_may_be_named),
+        cmocka_unit_test(test_a_pod_gets_no_volume_of_a_members_app),
         cmocka_unit_test(test_a_pod_gets_its_volume_whoever_runs_in_it),
         cmocka_unit_test(test_the_id_of_a_kept_volume_is_not_given_again),
         cmocka_unit_test(test_an_open_cluster_lets_the_user_change),

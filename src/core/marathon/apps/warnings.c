@@ -177,11 +177,13 @@ static void warn_of_usual_user(struct rest_call *c, const struct app *app)
     if (roster == NULL || app->current.spec.volume_count == 0 ||
         definition_user(app->current.definition) != NULL)
         return;
-    if (roster_find_member_by_user(roster, usual) != NULL)
+    const Meseta__Roster__Roster__Account *member = roster_find_member_by_user(roster, usual);
+    if (member != NULL)
         rest_warn(c,
                   "%s: --mesos_user is the account of the member '%s', who can therefore read and "
-                  "change its volumes. Give that flag an account that no person or login uses",
-                  app->id, usual);
+                  "change its volumes. Give that flag an account that no person or login uses, by "
+                  "the steps under 'Whose a volume is' in docs/backup.md",
+                  app->id, member->name);
 }
 
 static void warn_of_withheld(struct rest_call *c, const struct app *app)

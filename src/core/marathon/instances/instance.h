@@ -45,6 +45,7 @@ struct instance {
     bool is_reclaimed;  // its task is newer than a restored state, so its definition is not known
     int64_t killed_at;  // ms since 1970: when the master was first asked
     int64_t due_at;     // ms: the task's deadline; 0: its grace period applies
+    bool is_loaded;     // it is from the stored state, which may be an older copy
     bool is_unanswered; // the master has not answered its reconciliation yet
     bool has_check;     // its task's definition has health checks
     bool is_unheard;    // some check has had no result since our start

@@ -45,6 +45,8 @@ static void note_order(struct marathon *m, const char *label)
 void reservations_resume(struct marathon *m)
 {
     struct reservations *all = m->reservations;
+    MAP_FOREACH (&m->fleet->instances, entry)
+        ((struct instance *)entry->value)->is_loaded = true;
     MAP_FOREACH (&all->freed, entry)
         note_order(m, entry->key);
     MAP_FOREACH (&all->by_id, entry)

@@ -183,8 +183,8 @@ void reservation_make(struct instance *i, const struct spec *spec, const Mesos__
     struct marathon *m = i->marathon;
     reservations_set_label(m, m->framework_id);
     // An instance that has had a task or a reservation may have left one with its id on some agent.
-    bool is_taken = i->incarnation > 0 || map_has(&m->reservations->by_id, i->id) ||
-                    freed_has(m, i->id) || map_has(&m->reservations->strays, i->id);
+    bool is_taken = i->incarnation > 0 || i->is_loaded || map_has(&m->reservations->by_id, i->id) ||
+                    freed_has(m, i->id);
     const char *id = is_taken ? instance_draw_id(i->app, arena) : i->id;
     struct reservation *r = reservation_new(m, id);
     r->app = i->app;

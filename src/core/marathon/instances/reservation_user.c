@@ -2,7 +2,9 @@
 //
 // Whose a reservation is, in a secure cluster. Its labels tell that, since the state may be lost or
 // older. Labels cannot change, and files keep their owner. So a reservation never passes to another
-// user: an app that has one keeps its `user`.
+// person: an app that has one keeps its `user`, apart from the names for the admins' account.
+
+#include <string.h>
 
 #include "auth/roster.h"
 #include "base/log.h"
@@ -35,7 +37,7 @@ const char *reservation_user_of(const struct app *app)
 static bool is_usual(const struct marathon *m, const char *user)
 {
     if (text_is_equal(user, NO_USER))
-        return true;
+        user = m->options.user;
     if (roster_find_member_by_user(m->options.roster, user) != NULL)
         return false;
     return text_is_equal(user, "root") || text_is_equal(user, m->options.user);
@@ -80,6 +82,9 @@ static void note_seen_user(struct marathon *m, const Mesos__V1__Resource *resour
         return;
     if (reservation_find_label(resource, USER_LABEL) != NULL)
         return;
+    const Mesos__V1__Volume *place = resource->disk->volume;
+    if (place != NULL && strchr(place->container_path, '/') != NULL)
+        return; // it is a pod's, and so the service's user's, whoever runs in the pod
     const char *user = map_get(&all->task_users, resource->disk->persistence->id);
     if (user == NULL || text_is_equal(user, map_get(&all->seen_users, label)))
         return;
@@ -122,17 +127,14 @@ const struct stored_kind stored_seen_user = {
 };
 
 // Returns NULL if the user is not known.
-static const char *read_user(const struct app *app, const Mesos__V1__Offer *offer,
+static const char *read_user(const struct marathon *m, const Mesos__V1__Offer *offer,
                              const char *label)
 {
-    const struct marathon *m = app->marathon;
     for (size_t i = 0; i < offer->n_resources; i++) {
         const char *user = reservation_find_label(offer->resources[i], USER_LABEL);
         if (user != NULL && text_is_equal(reservation_own_label(m, offer->resources[i]), label))
             return user;
     }
-    if (app->current.spec.is_pod)
-        return NULL; // only admins have pods, and each container may have another user
     return map_get(&m->reservations->seen_users, label);
 }
 
@@ -164,7 +166,7 @@ bool reservation_is_withheld_from(const struct app *app, const Mesos__V1__Offer 
     struct marathon *m = app->marathon;
     if (!is_secure(m))
         return false;
-    const char *user = read_user(app, offer, label);
+    const char *user = read_user(m, offer, label);
     bool is_own = user != NULL
                       ? is_same_user(m, user, reservation_user_of(app))
                       : roster_find_member_by_user(m->options.roster, app_user(app)) == NULL;

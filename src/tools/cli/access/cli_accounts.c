@@ -217,13 +217,14 @@ static int run_user_remove(struct cli *cli, struct error *err)
 {
     const char *name = cli->words[0], *laptop = cli_flag_value(cli, "laptop");
     const char *target = cli_access_query(cli, path, "name", name);
-    struct json_tree *json, *accounts;
+    struct json_tree *json, *accounts = NULL;
     if (laptop != NULL)
         target = cli_access_query(cli, target, "laptop", laptop);
     // An admin who removes herself could not ask afterwards.
-    int r = cli_access_ask(cli, "GET", path, NULL, &accounts, err);
-    if (r == 0)
-        r = cli_access_ask(cli, "DELETE", target, NULL, &json, err);
+    struct error ignored;
+    bool has_list =
+        laptop == NULL && cli_access_ask(cli, "GET", path, NULL, &accounts, &ignored) == 0;
+    int r = cli_access_ask(cli, "DELETE", target, NULL, &json, err);
     if (r != 0)
         return r;
     cli_access_await_roster(cli);
@@ -233,7 +234,7 @@ static int run_user_remove(struct cli *cli, struct error *err)
         cli_done(cli, "name", name, "removed",
                  "Removed the user %s. Work that was submitted goes on until an admin stops it.",
                  name);
-    if (laptop == NULL)
+    if (has_list)
         warn_of_logins(cli, accounts, name);
     return 0;
 }
