@@ -57,3 +57,21 @@ def test_a_restore_gives_no_volume_of_another_user(secure):
 
     service.change("DELETE", "/v2/apps/db")
     wait_for(lambda: not reserved(), 30, "the end of the reservation")
+
+
+def test_another_mesos_user_counts_at_once(secure):
+    secure.start(services=True, master_flags={"allocation_interval": "50ms"}, service_flags={"mesos_role": "svc", "mesos_user": "bob"},
+                 agent_flags={"resources": "cpus:1;mem:256;disk:100"})
+    service = secure.service
+    wait_for(lambda: [one["user"] for one in secure.leader.get("/frameworks").json()["frameworks"]] == ["bob"], 30, "the framework")
+    service.kill()
+    service.flags["mesos_user"] = "nobody"
+    service.start()
+    # The pod's folder lies beside its persistent volume.
+    service.change("POST", "/v2/pods", {
+        "id": "/news", "volumes": [{"name": "pages"}, {"name": "data", "persistent": {"size": 10}}],
+        "containers": [{"name": "writer", "resources": {"cpus": 0.1, "mem": 32},
+                        "exec": {"command": {"shell": "touch pages/f; echo $? $(id -un) >data/f; exec sleep 1000"}},
+                        "volumeMounts": [{"name": "pages", "mountPath": "pages"}, {"name": "data", "mountPath": "data"}]}]}, 201)
+    volumes = pathlib.Path(secure.agent.flags["work_dir"], "volumes", "roles", "svc")
+    assert wait_for(lambda: "".join(path.read_text() for path in volumes.glob("*/f")), 30, "the pod's task") == "0 nobody\n"

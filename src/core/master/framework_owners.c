@@ -221,7 +221,11 @@ void master_framework_take_account(struct framework *f, const Mesos__V1__Framewo
     // Services may differ in their settings. Only an admin gets here with another principal.
     bool is_service = framework_is_service(f->info) && !master_framework_is_unsettled(f);
     if (is_service || (!f->recovered && is_same_name(f->info->principal, info->principal))) {
-        if (!text_is_equal(f->info->principal, info->principal))
+        // An admin who takes --mesos_user from a person must not have to restart the master too.
+        if (is_service && framework_is_service(info) && master_member_user(f->master, info) == NULL)
+            next.user = info->user;
+        if (!text_is_equal(f->info->principal, info->principal) ||
+            strcmp(next.user, f->info->user) != 0)
             set_account(f, &next);
         return;
     }

@@ -264,8 +264,8 @@ static int prepare_source(struct container *container, const struct container_mo
     if (code < 0 || strcmp(path, ".") == 0)
         return code;
     code = container_make_way(sandbox_fd, path, false, &outer_fd, &name, err);
-    if (code == 0)
-        code = container_make_way(outer_fd, name, true, &fd, &none, err);
+    if (code == 0) // from the sandbox again, since the folder of a persistent volume is root's
+        code = container_make_way(sandbox_fd, path, true, &fd, &none, err);
     if (code < 0 && outer_fd >= 0 && faccessat(outer_fd, name, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
         return 0; // it is no directory
     if (code < 0 && mount->is_link && faccessat(sandbox_fd, path, F_OK, 0) == 0)
