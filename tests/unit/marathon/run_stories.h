@@ -64,7 +64,7 @@ static inline const char *letters(struct world *w, unsigned number)
         "R RUNNING",    "G COMPLETING", "C COMPLETED",     "F FAILED",
         "X CANCELLED",  "T TIMEOUT",    "M OUT_OF_MEMORY", "N NODE_FAIL",
         "r Resources",  "h Held",       "d Dependency",    "n DependencyNeverSatisfied",
-        "m MaxRunning", "w RetryDelay"};
+        "m MaxRunning", "w RetryDelay", "b BeginTime"};
     const struct json_tree *elements = elements_of(w, number);
     char *text = arena_calloc(w->arena, elements->count + 1, 1), *at = text;
     JSON_TREE_FOREACH (elements, one) {

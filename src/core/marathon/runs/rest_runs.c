@@ -117,6 +117,14 @@ static const char *choose_user(struct rest_call *c, Marathon__Submission *given)
     return user;
 }
 
+// Returns false after it has answered 403.
+static bool may_have_priority(struct rest_call *c, int64_t priority, int32_t priority_max)
+{
+    if (priority <= priority_max || c->request->rights == MARATHON_ADMIN)
+        return true;
+    return asker_refuse(c, "give this run a priority above %d", priority_max);
+}
+
 // Commands pass all their variables on. In a secure cluster a run needs no password.
 static void drop_password(struct rest_call *c, Marathon__Run *work)
 {
@@ -168,11 +176,17 @@ static void submit(struct rest_call *c)
     if (p.details == NULL)
         run_check(m, &p, given);
     const char *user = rest_refuse(c, &p) ? NULL : choose_user(c, given);
-    if (user == NULL)
+    if (user == NULL || !may_have_priority(c, given->priority, 0))
         return;
     if (m->options.roster != NULL)
         drop_password(c, given->run);
-    AUTO_FREE char *text = run_store(m, given, user, c->request->login);
+    const struct run_origin origin = {
+        .submitted_at = marathon_now_ms(m),
+        .user = user,
+        .owner = c->request->login,
+        .priority_max = c->request->rights == MARATHON_ADMIN ? (int32_t)given->priority : 0,
+    };
+    AUTO_FREE char *text = run_store(&origin, given);
     struct run *run =
         run_new(m, m->runs->last_number + 1, text, strlen(text), doc_parse(c->arena, text));
     if (!has_room(c, run->indices.count)) {
@@ -527,6 +541,10 @@ static void act(struct rest_call *c, const struct span *span, enum verb verb)
     if (verb == VERB_REQUEUE && asker_is_member(c) &&
         !member_check(c, run_sample_app(c->marathon, run_load_given(run, c->arena), c->arena)))
         return;
+    if (verb == VERB_REQUEUE && run->priority > 0 && c->request->rights != MARATHON_ADMIN) {
+        asker_refuse(c, "requeue a run with a priority above 0; lower it first");
+        return;
+    }
     if (verb == VERB_SIGNAL && !c->marathon->is_subscribed) {
         marathon_answer_error(c->answer, 503, "This service is not connected to a master");
         return;

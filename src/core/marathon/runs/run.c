@@ -235,6 +235,7 @@ static void deactivate(struct run *run)
     timer_cancel(&run->marathon->timers, &run->pause_timer);
     timer_cancel(&run->marathon->timers, &run->delay_timer);
     timer_cancel(&run->marathon->timers, &run->start_timer);
+    timer_cancel(&run->marathon->timers, &run->begin_timer);
 }
 
 // Whether no element of the page was ever launched, and all were cancelled together.
@@ -302,8 +303,8 @@ void run_free(struct run *run)
         free_page(run, run->pages[at]);
     list_remove(&run->touched);
     indices_free(&run->indices);
-    char *texts[] = {run->stored, run->shown, run->name, run->user,
-                     run->role,   run->owner, run->kind};
+    char *texts[] = {run->stored, run->shown, run->name,    run->user,        run->role,
+                     run->owner,  run->kind,  run->account, run->reservation, run->gpu_type};
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
         mem_free(texts[i]);
     mem_free(run->conditions);

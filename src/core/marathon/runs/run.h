@@ -100,13 +100,19 @@ struct run {
     char *stored; // the whole record, as JSON
     char *shown;  // the members that queries show, as JSON
     char *name, *user, *role;
-    char *owner;             // the login that submitted it; NULL: none
-    char *kind;              // equal for runs that fit the same offers
-    int64_t cpus, mem, gpus; // of a task, in thousandths
+    char *owner;                            // the login that submitted it; NULL: none
+    char *kind;                             // equal for runs that fit the same offers
+    int64_t cpus, mem, gpus;                // of a task, in thousandths
+    char *account, *reservation, *gpu_type; // NULL: none
+    int32_t priority;                       // higher first
+    int32_t priority_max;                   // that its user may set: 0, or what an admin has set
+    int64_t begin_at;                       // ms: no element starts earlier; 0: at any time
+    int64_t time_limit_s;                   // of an element; 0: none
     struct indices indices;
     uint32_t nodes, max_running;
     int64_t delay_ms; // before a retry
     bool is_picky;    // it has several nodes, or constraints that count its own tasks
+    bool requeues;    // an element starts again after NODE_FAIL
     bool needs_any, is_singleton, waits_for_ever, yields, ends_with_first;
     size_t condition_count;
     struct condition *conditions; // the first `each_count` have `is_each`
@@ -128,7 +134,7 @@ struct run {
     struct list followers, element_followers; // struct condition
     int64_t stuck_since;                      // monotonic: no offer has fitted since; 0: one has
     struct timer pause_timer;                 // while it is set, nothing is launched
-    struct timer delay_timer, start_timer;
+    struct timer delay_timer, start_timer, begin_timer;
     // These exist only while it has tasks, or is the next to be placed.
     struct arena *arena;
     const Marathon__Submission *given;
@@ -269,8 +275,14 @@ void run_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task, s
 bool run_is_pattern(const char *path); // whether all its % signs are known
 
 // ---- run_store.c ----
-char *run_store(const struct marathon *m, const Marathon__Submission *given, const char *user,
-                const char *owner); // the caller frees it
+// What a run's record has beside its definition. `struct run` explains the members.
+struct run_origin {
+    int64_t submitted_at;
+    const char *user, *owner;
+    int32_t priority_max;
+};
+// Returns the record, which the caller frees.
+char *run_store(const struct run_origin *origin, const Marathon__Submission *given);
 void run_keep(const struct run *run);
 void run_keep_page(const struct run *run, uint32_t page);
 

@@ -15,6 +15,7 @@ enum {
     FILES_MAX = 100,
     RETRIES_MAX = 10000,
     NAME_SIZE_MAX = 1024,
+    KEY_SIZE_MAX = 255,         // of an account, a reservation or a type of GPU
     WORD_SIZE_MAX = 127 * 1024, // Linux refuses an argument or a variable of 128 kB
 };
 
@@ -167,6 +168,20 @@ static void check_elements(struct marathon *m, struct problems *p, Marathon__Sub
     indices_free(&indices);
 }
 
+static void check_name(struct problems *p, const char *member, const char *text, size_t size_max)
+{
+    if (text != NULL && (text[0] == '\0' || strlen(text) > size_max))
+        problem_add_member(p, NULL, member, "must have 1 to %zu bytes", size_max);
+}
+
+static void check_names(struct problems *p, const Marathon__Submission *given)
+{
+    check_name(p, "name", given->name, NAME_SIZE_MAX);
+    check_name(p, "account", given->account, KEY_SIZE_MAX);
+    check_name(p, "reservation", given->reservation, KEY_SIZE_MAX);
+    check_name(p, "gpuType", given->gpu_type, KEY_SIZE_MAX);
+}
+
 bool run_check(struct marathon *m, struct problems *p, Marathon__Submission *given)
 {
     struct error err;
@@ -183,8 +198,9 @@ bool run_check(struct marathon *m, struct problems *p, Marathon__Submission *giv
         given->role = TEXT(m->options.role);
     if (validate_role(given->role, &err) < 0)
         problem_add_member(p, NULL, "role", "%s", err.text);
-    if (given->name[0] == '\0' || strlen(given->name) > NAME_SIZE_MAX)
-        problem_add_member(p, NULL, "name", "must have 1 to %d bytes", NAME_SIZE_MAX);
+    check_names(p, given);
+    if (given->gpu_type != NULL && given->run->gpus == 0)
+        problem_add_member(p, NULL, "gpuType", "needs 'run.gpus' of 1 or more");
     if (given->ports > 0 && given->run->n_networks > 0 &&
         !text_is_equal(given->run->networks[0]->mode, "host"))
         problem_add_member(p, NULL, "ports", "need the host's network");
@@ -274,10 +290,18 @@ struct run *run_new(struct marathon *m, uint64_t number, const char *stored, siz
         .cpus = scalar_from_double(given->run->cpus),
         .mem = scalar_from_double(given->run->mem),
         .gpus = scalar_from_double((double)given->run->gpus),
+        .account = mem_strdup(given->account),
+        .reservation = mem_strdup(given->reservation),
+        .gpu_type = mem_strdup(given->gpu_type),
+        .priority = (int32_t)given->priority,
+        .priority_max = (int32_t)json_tree_integer(json, "priorityMax"),
+        .begin_at = given->begin,
+        .time_limit_s = given->run->max_completion_time,
         .indices = indices,
         .nodes = (uint32_t)given->nodes,
         .max_running = given->has_max_running ? (uint32_t)given->max_running : UINT32_MAX,
         .delay_ms = (restart->has_delay_seconds ? restart->delay_seconds : 1) * 1000,
+        .requeues = given->requeue,
         .needs_any = given->after_any,
         .is_singleton = given->singleton,
         .waits_for_ever = strcmp(given->if_impossible, "wait") == 0,

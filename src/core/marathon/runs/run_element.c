@@ -17,6 +17,8 @@
 // A run keeps this many different messages, so that its elements stay small.
 enum { MESSAGES_MAX = 100, MESSAGE_SIZE_MAX = 500 };
 
+enum { REQUEUES_MAX = 5 }; // after NODE_FAIL, beyond the element's retries
+
 // Iterates over a ring of instances, from `first` on.
 #define RANKS_FOREACH(first, i)                                                                    \
     for (struct instance *i = (first); i != NULL;                                                  \
@@ -131,7 +133,11 @@ static bool is_failure(enum element_state fate)
 static bool may_retry(const struct run *run, const struct element *e, int64_t failures)
 {
     const Marathon__Restart *restart = run->given->run->restart;
-    if (strcmp(restart->policy, "ON_FAILURE") != 0)
+    bool has_policy = strcmp(restart->policy, "ON_FAILURE") == 0;
+    int64_t requeues_max = REQUEUES_MAX + (has_policy ? restart->retries : 0);
+    if (run->requeues && e->fate == ELEMENT_NODE_FAIL && failures <= requeues_max)
+        return true;
+    if (!has_policy)
         return false;
     if (restart->has_retries)
         return failures <= restart->retries;

@@ -19,6 +19,13 @@ char *run_show_fixed(const struct run *run, const Marathon__Submission *given)
     JSON_KEY_STRING(&w, "user", run->user);
     DOC_KEY_OPTIONAL(&w, "owner", run->owner);
     JSON_KEY_STRING(&w, "role", run->role);
+    DOC_KEY_OPTIONAL(&w, "account", run->account);
+    DOC_KEY_OPTIONAL(&w, "reservation", run->reservation);
+    JSON_KEY_I64(&w, "priority", run->priority);
+    if (run->begin_at != 0)
+        JSON_KEY_I64(&w, "begin", run->begin_at);
+    if (run->requeues)
+        JSON_KEY_BOOL(&w, "requeue", true);
     DOC_OPEN_OBJECT(&w, "labels");
     WIRE_FOREACH (given, labels, one)
         json_key_string(&w, one->key, one->value);
@@ -27,6 +34,7 @@ char *run_show_fixed(const struct run *run, const Marathon__Submission *given)
     JSON_KEY_DOUBLE(&w, "mem", work->mem);
     JSON_KEY_DOUBLE(&w, "disk", work->disk);
     JSON_KEY_I64(&w, "gpus", work->gpus);
+    DOC_KEY_OPTIONAL(&w, "gpuType", run->gpu_type);
     JSON_KEY_I64(&w, "nodes", given->nodes);
     if (work->has_max_completion_time)
         JSON_KEY_I64(&w, "timeLimit", work->max_completion_time);

@@ -3,7 +3,7 @@
 // The stored form of runs, in JSON. Earlier releases ignore all these keys.
 //
 //   batches                  {"last"}: the last number that was given out
-//   batch/NUMBER             {"submitted", "user", "owner", "definition"}; it never changes
+//   batch/NUMBER             {"submitted", "user", "owner", "priorityMax", "definition"}
 //   batch-page/NUMBER/PAGE   {"rows", "texts"}: 64 elements, once one of them has changed
 //   batch-task/ID            an instance, as instances/instance_store.c writes it
 //
@@ -73,15 +73,16 @@ void run_keep_page(const struct run *run, uint32_t page)
     marathon_keep(m, &stored_page, id);
 }
 
-char *run_store(const struct marathon *m, const Marathon__Submission *given, const char *user,
-                const char *owner)
+char *run_store(const struct run_origin *origin, const Marathon__Submission *given)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     doc_begin(&w, &text);
-    JSON_KEY_I64(&w, "submitted", marathon_now_ms(m));
-    JSON_KEY_STRING(&w, "user", user);
-    DOC_KEY_OPTIONAL(&w, "owner", owner);
+    JSON_KEY_I64(&w, "submitted", origin->submitted_at);
+    JSON_KEY_STRING(&w, "user", origin->user);
+    DOC_KEY_OPTIONAL(&w, "owner", origin->owner);
+    if (origin->priority_max != 0)
+        JSON_KEY_I64(&w, "priorityMax", origin->priority_max);
     JSON_KEY(&w, "definition");
     shape_put(&w, &shape_submission, given, SHAPE_STORED);
     json_object_close(&w);

@@ -2,7 +2,7 @@
 //
 // Decides what may start. An element is ready unless it is held, waits for a retry, or waits for
 // the same element of another run. A run is queued while it has a ready element, its other
-// conditions are true, and it is below its limit.
+// conditions are true, its time has come, and it is below its limit.
 //
 // Conditions are read from the parents' current state, so they need no stored state of their own.
 
@@ -11,7 +11,10 @@
 
 #define PAUSE_NS NS_PER_S
 
-enum { DELAY_STEP_MS = 100 }; // the least time between two looks at a run's retries
+enum {
+    DELAY_STEP_MS = 100,       // the least time between two looks at a run's retries
+    BEGIN_STEP_MS = 60 * 1000, // the most between two looks at its `begin`, as clocks are set
+};
 
 // ---- conditions ----
 
@@ -174,15 +177,38 @@ static bool is_barred(const struct run *run)
     return account_is_barred(run->marathon, run->owner, run->user);
 }
 
+static void on_begin_timer(struct timer *timer, struct instant now)
+{
+    struct run *run = CONTAINER_OF(timer, struct run, begin_timer);
+    run->marathon->now = now;
+    run_touch(run);
+}
+
+// Sets the timer, which runs exactly while the run waits for its `begin`.
+static void await_begin(struct run *run)
+{
+    struct marathon *m = run->marathon;
+    int64_t left_ms = run->begin_at - marathon_now_ms(m);
+    if (left_ms <= 0) {
+        timer_cancel(&m->timers, &run->begin_timer);
+        return;
+    }
+    left_ms = left_ms < BEGIN_STEP_MS ? left_ms : BEGIN_STEP_MS;
+    run->begin_timer.run = on_begin_timer;
+    timer_set(&m->timers, &run->begin_timer, time_add(m->now.mono, left_ms * NS_PER_MS));
+}
+
 void run_review(struct run *run)
 {
+    await_begin(run);
     run->verdict = judge_run(run);
     bool is_hopeless = run->verdict == VERDICT_NEVER && !run->waits_for_ever;
     for (uint32_t at = 0; is_hopeless && run->counts[ELEMENT_PENDING] > 0; at++)
         if (run_element(run, at)->state == ELEMENT_PENDING)
             give_up(run, at);
     bool is_ready = run->verdict == VERDICT_TRUE && run->ready_count > 0 &&
-                    run_running(run) < run->max_running && !timer_is_set(&run->pause_timer);
+                    run_running(run) < run->max_running && !timer_is_set(&run->pause_timer) &&
+                    !timer_is_set(&run->begin_timer);
     run_set_queued(run, is_ready && !is_barred(run));
     if (!run->in_queue.is_in)
         run->stuck_since = 0;
@@ -214,6 +240,8 @@ const char *run_reason(const struct run *run, uint32_t position)
         return "DependencyNeverSatisfied";
     if (own == VERDICT_OPEN || run->verdict == VERDICT_OPEN)
         return "Dependency";
+    if (timer_is_set(&run->begin_timer))
+        return "BeginTime";
     if (e->flags & ELEMENT_IS_DELAYED)
         return "RetryDelay";
     return run_running(run) >= run->max_running ? "MaxRunning" : "Resources";
