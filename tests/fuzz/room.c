@@ -2,15 +2,30 @@
 //
 // Any bytes as what a master tells of guarantees and of room: /roles, /metrics/snapshot and
 // GET_AGENTS, each with a NUL behind it. What comes of them makes sense; an error has a text.
+// The whole input is also read as its /slaves.
 
 #include <stdint.h>
 #include <string.h>
 
 #include "base/check.h"
-#include "marathon/instances/room.h"
+#include "marathon/instances/node_list.h"
 #include "texts.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void read_nodes(const char *text, size_t size)
+{
+    struct node_list *list = node_list_new();
+    struct error err = {0};
+    CHECK(node_list_read(list, text, size, &err) == 0 || err.text[0] != '\0');
+    for (size_t i = 0; i < list->count; i++) {
+        const struct node *node = node_copy(list->arena, &list->nodes[i]);
+        CHECK(node->id[0] != '\0' && node->pool_count > 0 && node->window_end >= 0);
+        for (size_t kind = 0; kind < ROOM_KINDS; kind++)
+            CHECK(node->pools[0].total.of[kind] >= 0 && node->foreign.of[kind] >= 0);
+    }
+    node_list_free(list);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -33,5 +48,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             CHECK(room->agents[i].free.of[kind] >= 0);
     }
     room_free(room);
+    read_nodes(size > 0 ? (const char *)data : "", size);
     return 0;
 }

@@ -16,6 +16,7 @@
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/member.h"
+#include "marathon/instances/nodes.h"
 #include "marathon/instances/offers.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation.h"
@@ -176,6 +177,7 @@ static void take_subscribed(struct marathon *m, const Mesos__V1__Scheduler__Even
     inherit_subscribed(m);
     age_note_subscribed(m);
     closings_take_subscribed(m);
+    nodes_note_subscribed(m);
     roles_repeat(m);
     offers_drop(m);
     struct event e;
@@ -223,8 +225,10 @@ void marathon_take_event(struct marathon *m, const Mesos__V1__Scheduler__Event *
         break;
     case MESOS__V1__SCHEDULER__EVENT__TYPE__FAILURE:
         if (event->failure != NULL && event->failure->agent_id != NULL &&
-            event->failure->executor_id == NULL)
+            event->failure->executor_id == NULL) {
             blame_forget_agent(m, event->failure->agent_id->value);
+            nodes_note_loss(m, event->failure->agent_id->value);
+        }
         break;
     default:
         break;
@@ -344,6 +348,7 @@ void marathon_step(struct marathon *m, struct instant now)
     runs_settle(m);
     roles_tell(m);
     queue_ask_for_offers(m, runs_wait(m));
+    nodes_follow(m, runs_wait(m));
     marathon_write(m);
     instances_end_step(m);
 }

@@ -64,6 +64,9 @@ struct marathon_effects {
     // Asks the master which agents take tasks. The shell must call marathon_take_agents. May be
     // NULL.
     void (*list_agents)(void *ctx);
+    // Asks the master for all agents (instances/node_list.h). The shell must call
+    // marathon_take_nodes. If this is NULL, the core knows only the agents that were offered.
+    void (*list_nodes)(void *ctx);
     // Adds to the environment of a task that is being launched. May be NULL.
     void (*add_variables)(void *ctx, Mesos__V1__Environment *environment, struct arena *arena);
     // Returns whether anybody listens to events. If not, most events are not built.
@@ -134,6 +137,9 @@ void marathon_take_tasks(struct marathon *m, const struct json_tree *tasks,
                          const struct json_tree *agents, struct instant now);
 // Takes the result of `list_agents`, or NULL if that failed. Only the room's agents are read.
 void marathon_take_agents(struct marathon *m, const struct room *room, struct instant now);
+// Takes the result of `list_nodes`, or NULL if that failed. The core frees the list.
+struct node_list;
+void marathon_take_nodes(struct marathon *m, struct node_list *list, struct instant now);
 // After the master has refused a call: the next step sends REVIVE or SUPPRESS, whichever is right.
 void marathon_repeat_demand(struct marathon *m);
 void marathon_repeat_reconciliation(struct marathon *m, struct instant now);
@@ -206,6 +212,10 @@ struct marathon_answer {
 // the APIs of jobs. Send the answer only after the step's write is durable. The caller frees it.
 void marathon_request(struct marathon *m, const struct marathon_request *request,
                       struct marathon_answer *answer, struct instant now);
+// Returns whether a request should first wait for marathon_take_nodes, and asks for that if need
+// be. Only its method and path are read.
+bool marathon_awaits_nodes(struct marathon *m, const struct marathon_request *request,
+                           struct instant now);
 // Lists the apps and pods that have a label with that prefix, and where their tasks listen.
 void marathon_show_endpoints(const struct marathon *m, const char *prefix,
                              struct marathon_answer *answer);

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "marathon/apps/apps.h"
 #include "marathon/instances/blame.h"
+#include "marathon/instances/nodes.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/rest_query.h"
 #include "marathon/runs/runs.h"
@@ -38,6 +39,7 @@ static const struct route {
     {"/v1/runs", rest_runs, NULL, FOR_OWNERS},
     {"/v0/scheduled-jobs", rest_jobs, NULL, FOR_OWNERS},
     {"/v1/scheduled-jobs", rest_jobs, NULL, FOR_OWNERS},
+    {"/v1/queue/nodes", rest_nodes, NULL, FOR_READERS},
     {"/v1/queue", rest_job_queue, NULL, FOR_READERS},
     {"/v1/scheduler", rest_chronos, NULL, FOR_OWNERS},
     {"/scheduler", rest_chronos, NULL, FOR_OWNERS},

@@ -169,6 +169,12 @@ static bool wants_text(const struct http_request *r)
 void http_serve(void *ctx, struct http_request *r)
 {
     struct marathon_server *server = ctx;
+    if (!server->leads || !server->recovered || !node_query_hold(server, r))
+        http_serve_now(server, r);
+}
+
+void http_serve_now(struct marathon_server *server, struct http_request *r)
+{
     const char *query = strchr(http_raw_target(r), '?');
     char peer[TRANSPORT_NAME_SIZE];
     bool is_looking = api_is_get(r) || strcmp(http_method(r), "HEAD") == 0;
@@ -640,6 +646,8 @@ const struct api_route marathon_routes[] = {
     {"/v0/scheduled-jobs", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Jobs together with schedules."},
     {"/v1/scheduled-jobs", ACTION_ANY_PRINCIPAL, NULL, http_serve, "The same."},
     {"/v1/queue", ACTION_ANY_PRINCIPAL, "GET,HEAD", http_serve, "Runs that wait for resources."},
+    {"/v1/queue/nodes", ACTION_ANY_PRINCIPAL, "GET,HEAD", http_serve,
+     "Not in Metronome. All agents, and what is allocated there."},
     {"/v1/scheduler", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Jobs, by the API of Chronos."},
     {"/scheduler", ACTION_ANY_PRINCIPAL, NULL, http_serve, "The same, as it was called before."},
     {"/leader", ACTION_ANY_PRINCIPAL, "GET,HEAD", leader, "Who leads."},

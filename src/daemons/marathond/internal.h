@@ -71,6 +71,8 @@ struct marathon_server {
     struct task_list *task_list;    // the query about tasks, while it is in flight
     bool lacks_task_list;           // that query fails, which has been logged
     struct look *listing;           // likewise, the query about agents
+    struct node_query *node_query;  // likewise, the query about all nodes
+    bool lacks_nodes;               // that query fails, which has been logged
     struct former_marathon *former; // --from_marathon, until the state is loaded; or NULL
     struct search *search;          // for the framework of a lost state; NULL: it is over
     struct name_server *names;      // NULL: DNS is off
@@ -126,6 +128,7 @@ bool http_is_ready(struct marathon_server *server, struct http_request *r);
 // Returns the path without the prefix "/marathon", which the router accepts as well.
 const char *http_own_path(const struct http_request *r);
 void http_serve(void *ctx, struct http_request *r); // passes the request to the core
+void http_serve_now(struct marathon_server *server, struct http_request *r); // one that was held
 void http_send_answer(struct marathon_server *server, struct held_answer *held); // and frees it
 void http_drop_answer(struct held_answer *held); // 503: the service is ending
 void http_put_off_answer(struct marathon_server *server, struct held_answer *held); // 503, too
@@ -158,6 +161,12 @@ void probe_free(struct marathon_server *server);
 void look_ask(void *ctx);         // for struct marathon_effects
 void look_list_agents(void *ctx); // likewise
 void look_free(struct marathon_server *server);
+
+// ---- nodes.c ----
+void node_query_ask(void *ctx); // for struct marathon_effects
+// Returns true if the request waits for a newer list. It then goes to http_serve_now.
+bool node_query_hold(struct marathon_server *server, struct http_request *r);
+void node_query_free(struct marathon_server *server);
 
 // ---- task_list.c ----
 void task_list_ask(void *ctx, bool is_whole); // for struct marathon_effects

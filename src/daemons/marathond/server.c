@@ -547,6 +547,7 @@ static struct marathon *make_core(struct marathon_server *server)
                                                     .probe = probe_send,
                                                     .list_tasks = task_list_ask,
                                                     .list_agents = look_list_agents,
+                                                    .list_nodes = node_query_ask,
                                                     .look = look_ask};
     const struct marathon_flags *flags = server->flags;
     struct marathon_options options;
@@ -647,6 +648,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     forward_free_all(server);
     name_server_free(server);
     look_free(server);
+    node_query_free(server);
     task_list_free(server);
     predecessor_free(server);
     former_free(server);

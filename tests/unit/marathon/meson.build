@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-marathon_world = static_library('test-marathon-world', 'world.c', 'world_master.c', 'copies.c', dependencies: [marathon_dep, cmocka_dep])
+marathon_world = static_library('test-marathon-world', 'world.c', 'world_master.c', 'world_nodes.c', 'copies.c', dependencies: [marathon_dep, cmocka_dep])
 test('marathon-definition',
   executable('test_marathon_definition', 'test_definition.c', c_args: '-DDEFINITIONS="' + meson.current_source_dir() / 'definitions.json' + '"',
     dependencies: [marathon_dep, cmocka_dep]),
   suite: 'unit')
 foreach name : ['autoscale', 'daemon', 'deployment', 'events', 'fields', 'forms', 'groups', 'health', 'history', 'jobs', 'lists', 'names', 'order', 'pods', 'random', 'runs', 'scaling', 'steps', 'troubles', 'volumes',
-                'leader', 'narrow', 'restore', 'trial', 'unique', 'yield']
+                'leader', 'narrow', 'nodes', 'restore', 'trial', 'unique', 'yield']
   test('marathon-' + name, executable('test_marathon_' + name, 'test_' + name + '.c', link_whole: marathon_world,
       dependencies: [marathon_dep, cmocka_dep]),
     suite: 'unit', timeout: 120)

@@ -118,6 +118,7 @@ static const struct row {
     {"PUT", "/v1/jobs/bobs/schedules/s", .who = OWNER, "{'cron':'* * * * *'}"},
     {"DELETE", "/v1/jobs/bobs/schedules/s", .who = OWNER},
     {"GET", "/v1/queue", .who = PEOPLE},
+    {"GET", "/v1/queue/nodes", .who = PEOPLE},
     CHRONOS("/v1/scheduler"),
     CHRONOS("/scheduler"),
 

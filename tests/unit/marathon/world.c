@@ -86,6 +86,14 @@ static void on_list_agents(void *ctx)
     w->owes_agents = true;
 }
 
+static void on_list_nodes(void *ctx)
+{
+    struct world *w = ctx;
+    assert_false(w->owes_nodes);
+    w->owes_nodes = true;
+    w->node_lists++;
+}
+
 static void on_roles(void *ctx, char **roles, size_t count)
 {
     struct world *w = ctx;
@@ -101,6 +109,7 @@ static const struct marathon_effects effects = {.set_roles = on_roles,
                                                 .publish = on_publish,
                                                 .is_heard = is_heard,
                                                 .probe = on_probe,
+                                                .list_nodes = on_list_nodes,
                                                 .look = on_look};
 
 // ---- turns ----
@@ -159,6 +168,8 @@ void world_turn(struct world *w, unsigned count)
             master_tell_room(w);
         if (w->owes_agents)
             master_tell_agents(w);
+        if (w->owes_nodes)
+            master_tell_nodes(w);
         if (w->wants_offers && w->is_connected)
             master_offer(w);
         step(w);
@@ -176,7 +187,7 @@ static struct marathon *make_core(struct world *w)
     struct marathon_effects chosen = effects;
     chosen.list_tasks = w->on_list;
     chosen.list_agents = w->lists_agents ? on_list_agents : NULL;
-    w->owes_agents = false;
+    w->owes_agents = w->owes_nodes = false;
     struct marathon *core = marathon_new(&w->options, &chosen, w);
     char file[ZONE_FILE_SIZE_MAX];
     size_t size = zone_file("CET-1CEST,M3.5.0,M10.5.0/3", file);
@@ -186,11 +197,18 @@ static struct marathon *make_core(struct world *w)
 
 void world_add_agent(struct world *w)
 {
+    world_add_agent_as(w, w->resources, NULL);
+}
+
+void world_add_agent_as(struct world *w, const char *resources, const char *attributes)
+{
     struct world_agent *agent = &w->agents[w->agent_count];
     w->wants_offers = true; // nothing of it was declined
     assert_true(w->agent_count < WORLD_AGENTS_MAX);
     snprintf(agent->name, sizeof(agent->name), "a%zu", w->agent_count++);
-    assert_int_equal(resources_parse(w->resources, "*", &agent->left, NULL), 0);
+    assert_int_equal(resources_parse(resources, "*", &agent->left, NULL), 0);
+    agent->foreign = resources_new();
+    agent->attributes = attributes;
 }
 
 void world_open(struct world *w, size_t agents)
@@ -220,8 +238,10 @@ void world_close(struct world *w)
     marathon_answer_free(&w->answer);
     for (size_t i = 0; i < ARRAY_COUNT(w->calls); i++)
         buf_free(&w->calls[i]);
-    for (size_t i = 0; i < w->agent_count; i++)
+    for (size_t i = 0; i < w->agent_count; i++) {
         resources_free(w->agents[i].left);
+        resources_free(w->agents[i].foreign);
+    }
     map_free(&w->stored);
     map_free(&w->unstored);
     map_free(&w->refused);
@@ -285,6 +305,8 @@ int world_ask(struct world *w, const char *method, const char *path, const char 
         request.user = standing.user;
     }
     marathon_answer_free(&w->answer);
+    if (marathon_awaits_nodes(w->core, &request, w->now))
+        master_tell_nodes(w);
     marathon_request(w->core, &request, &w->answer, w->now);
     w->json = json_tree_new(w->arena, JSON_TREE_NULL, NULL);
     if (w->answer.body.size > 0 && !w->answer.is_text)

@@ -52,8 +52,11 @@ struct world_agent {
     const char *role;       // that it was offered to last
     bool is_offered;
     bool is_away;
-    bool is_forgotten; // the master does not know its tasks
-    bool is_inactive;  // disconnected or deactivated: it has no offers, and its tasks seem to run
+    bool is_forgotten;   // the master does not know its tasks
+    bool is_inactive;    // disconnected or deactivated: it has no offers, and its tasks seem to run
+    bool is_deactivated; // the master's list says so; it has no offers
+    const char *attributes;              // like "gpu_type:a100;rack:2"; NULL: none
+    struct resources *foreign;           // what world_use has taken
     int64_t window_start, window_length; // of its maintenance, in ns; a length of 0: none
 };
 
@@ -97,6 +100,10 @@ struct world {
     bool is_cut_off;     // no health check of the service gets an answer
     bool lists_agents;   // the core can ask for the active agents, after its next start
     bool owes_agents;    // it has asked
+    bool owes_nodes;     // the core has asked for all agents; a turn answers
+    bool hides_nodes;    // the master refuses that
+    bool has_old_master; // it counts the service's own tasks there, and lists no lost agent
+    size_t node_lists;   // how often the core has asked
     size_t role_claims;  // what the master answers
     struct room_role claims[4];
     size_t events;
@@ -144,3 +151,5 @@ void world_set_health(struct world *w, struct world_task *task, bool is_healthy)
 void world_set_window(struct world *w, unsigned agent, int64_t in_s, int64_t length_s);
 // An agent that was not there before.
 void world_add_agent(struct world *w);
+// The same with other resources than the world's, and with attributes, which may be NULL.
+void world_add_agent_as(struct world *w, const char *resources, const char *attributes);

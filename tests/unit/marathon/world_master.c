@@ -8,6 +8,7 @@
 #include "../model/allocation.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "model/attributes.h"
 #include "model/operation.h"
 #include "model/task_state.h"
 #include "model/validate.h"
@@ -355,7 +356,7 @@ void master_offer(struct world *w)
     for (size_t i = 0; i < w->agent_count; i++) {
         struct world_agent *agent = &w->agents[i];
         AUTO_RESOURCES struct resources *offered = resources_allocatable_to(agent->left, role);
-        if (agent->is_offered || agent->is_away || agent->is_inactive ||
+        if (agent->is_offered || agent->is_away || agent->is_inactive || agent->is_deactivated ||
             resources_is_empty(offered) ||
             map_has(&w->refused, arena_printf(arena, "%s/%s", agent->name, role)))
             continue;
@@ -374,6 +375,8 @@ void master_offer(struct world *w)
             add_host(one, strchr(agent->name, '@') + 1, i, arena);
         if (w->has_racks)
             add_rack(one, agent->name, arena);
+        else if (agent->attributes != NULL)
+            attributes_parse(agent->attributes, arena, &one->attributes, &one->n_attributes, NULL);
         one->allocation_info = WIRE_NEW(arena, Mesos__V1__Resource__AllocationInfo,
                                         mesos__v1__resource__allocation_info);
         one->allocation_info->role = arena_strdup(arena, role);
@@ -470,10 +473,8 @@ void world_use(struct world *w, unsigned agent, const char *resources, bool is_g
 {
     AUTO_RESOURCES struct resources *used = NULL;
     assert_int_equal(resources_parse(resources, "*", &used, NULL), 0);
-    if (is_given_back)
-        resources_add(w->agents[agent].left, used);
-    else
-        resources_subtract(w->agents[agent].left, used);
+    resources_add(is_given_back ? w->agents[agent].left : w->agents[agent].foreign, used);
+    resources_subtract(is_given_back ? w->agents[agent].foreign : w->agents[agent].left, used);
     note_change(w, agent);
 }
 

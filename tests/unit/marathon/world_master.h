@@ -12,3 +12,4 @@ void master_offer(struct world *w);
 void master_move_tasks(struct world *w);
 void master_tell_room(struct world *w);
 void master_tell_agents(struct world *w);
+void master_tell_nodes(struct world *w); // world_nodes.c

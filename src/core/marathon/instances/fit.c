@@ -57,14 +57,18 @@ static bool names_domain(const struct spec *spec)
     return false;
 }
 
+bool placing_allows_region(const struct marathon *m, const struct spec *spec, const char *region)
+{
+    return region == NULL || m->region == NULL || strcmp(region, m->region) == 0 ||
+           names_domain(spec);
+}
+
 // ---- does it fit ----
 
 static bool is_allowed(const struct placing *p, const struct offer *o)
 {
     const struct spec *spec = &p->version->spec;
-    const char *region = find_zone(o->offer, true);
-    if (region != NULL && p->marathon->region != NULL && strcmp(region, p->marathon->region) != 0 &&
-        !names_domain(spec))
+    if (!placing_allows_region(p->marathon, spec, find_zone(o->offer, true)))
         return false;
     for (size_t i = 0; i < spec->constraint_count; i++)
         if (!constraint_allows(&spec->constraints[i], &p->tallies[i],

@@ -114,6 +114,14 @@ void unused_note(struct app *app, const Mesos__V1__Offer *offer, struct offer_te
                  enum why why);
 void unused_clear(struct app *app);
 
+// ---- nodes.c ----
+struct offer;
+void nodes_begin(struct marathon *m);
+void nodes_free(struct marathon *m);
+void nodes_count(struct instance *i);   // call when its state has changed
+void nodes_release(struct instance *i); // its task holds nothing any more
+void nodes_note_offer(struct marathon *m, const struct offer *o);
+
 // ---- age.c ----
 void age_begin(struct marathon *m);
 

@@ -84,6 +84,7 @@ void instance_restore(struct marathon *m, struct instance *i, enum instance_stat
     i->app->scheduled_count--;
     i->app->inactive_count += state == INSTANCE_INACTIVE;
     i->state = state;
+    nodes_count(i);
     if (i->has_check)
         health_recover(i);
     instance_set_timer(m, i);
@@ -93,6 +94,7 @@ void instance_restore(struct marathon *m, struct instance *i, enum instance_stat
 void instance_clear_task(struct instance *i)
 {
     freed_add_tasks(i);
+    nodes_release(i);
     i->has_ended = false;
     doc_free_texts(i->values, i->value_count);
     doc_free_texts(i->addresses, i->address_count);
@@ -180,6 +182,7 @@ void instance_set_state(struct marathon *m, struct instance *i, enum instance_st
         put_last(i);
     app->inactive_count += (state == INSTANCE_INACTIVE) - (i->state == INSTANCE_INACTIVE);
     i->state = state;
+    nodes_count(i);
     if (state == INSTANCE_SCHEDULED) {
         list_remove(&i->in_app);
         list_prepend(&app->instances, &i->in_app);

@@ -14,6 +14,7 @@
 #pragma once
 
 #include "marathon/instances/app.h"
+#include "marathon/instances/room.h"
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
 
@@ -31,6 +32,9 @@ enum health { HEALTH_UNKNOWN, HEALTH_GOOD, HEALTH_BAD };
 
 // Only instances that start during a deployment have to pass the readiness check.
 enum readiness { READINESS_NOT_ASKED, READINESS_PENDING, READINESS_SHOWN };
+
+// Whose an instance is, for what it holds of a node. The last kind has a reservation of its own.
+enum tenant { TENANT_RUN, TENANT_APP, TENANT_RESERVED, TENANT_KINDS };
 
 struct instance {
     char *id; // "shop_web.instance-<uuid>"
@@ -77,7 +81,10 @@ struct instance {
     struct pod_task *tasks;
     uint32_t position, rank; // for instances that start together: which set, and its place there
     struct list ranks;       // a ring of that set's instances, in the order of their ranks
-    struct timer timer;      // the timeout of the current state
+    struct tenancy *tenancy; // where nodes.c has counted the next two; NULL: nowhere
+    enum tenant tenant;
+    struct amounts held;
+    struct timer timer; // the timeout of the current state
     struct marathon *marathon;
 };
 

@@ -21,6 +21,7 @@ void instances_begin(struct marathon *m, const struct owner *const *owners)
     queue_begin(m);
     closings_begin(m);
     presence_begin(m);
+    nodes_begin(m);
     offers_begin(m);
     refusals_begin(m);
     reconciler_begin(m);
@@ -38,6 +39,7 @@ void instances_free(struct marathon *m)
     reservations_free(m);
     closings_free(m);
     presence_free(m);
+    nodes_free(m);
     inherit_free(m);
     blame_free(m);
     map_free(&m->fleet->instances);

@@ -113,6 +113,7 @@ void offers_take(struct marathon *m, const Mesos__V1__Scheduler__Event__Offers *
         resources_unallocate(o->left);
         find_ports(o);
         blame_note_offer(m, o);
+        nodes_note_offer(m, o);
         list_append(m->offers->is_in_round ? &m->offers->next : &m->offers->current, &o->link);
     }
 }

@@ -20,6 +20,7 @@ struct owner {
     bool shows_unused_offers; // the API shows the offers that its apps could not use
     bool extends_grace;       // a kill's deadline holds even beyond the definition's grace period
     bool has_progress;        // a task that is given up loses work, so its agent gets more time
+    bool is_planned;          // its tasks count as runs in nodes.h
 
     // ---- its apps ----
     struct app *(*find)(const struct marathon *m, const char *id); // also a removed one; or NULL

@@ -35,6 +35,8 @@ enum why placing_look(struct placing *p, struct offer *o); // why the offer does
 struct offer *placing_choose(struct placing *p);           // NULL: none fits
 // Counts an instance on the offer's agent, for the constraints.
 void placing_count(struct placing *p, struct offer *o);
+// An agent outside the master's region gets only what names a region or a zone.
+bool placing_allows_region(const struct marathon *m, const struct spec *spec, const char *region);
 
 // ---- placing.c ----
 // Places at most *room of the app's SCHEDULED instances, and lowers *room.

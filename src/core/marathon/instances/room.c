@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "marathon/definition/spec.h"
 #include "model/value.h"
 #include "proto/master.pb-c.h"
 #include "wire/json_tree.h"
@@ -14,12 +15,70 @@
 
 #define AMOUNT_MAX INT64_C(100000000000000) // low enough that sums do not overflow
 
-static const char *const names[ROOM_KINDS] = {"cpus", "mem", "disk", "gpus"};
+const char *const room_names[ROOM_KINDS] = {"cpus", "mem", "disk", "gpus"};
 
 static int64_t bounded(int64_t amount)
 {
     return amount < 0 ? 0 : amount < AMOUNT_MAX ? amount : AMOUNT_MAX;
 }
+
+// ---- amounts ----
+
+struct amounts amounts_read(const struct json_tree *json)
+{
+    struct amounts amounts;
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        amounts.of[i] = bounded(scalar_from_double(json_tree_number(json, room_names[i])));
+    return amounts;
+}
+
+struct amounts amounts_of_spec(const struct spec *spec)
+{
+    const double values[ROOM_KINDS] = {spec->cpus, spec->mem, spec->disk + spec->volume_disk,
+                                       spec->gpus};
+    struct amounts amounts;
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        amounts.of[i] = bounded(scalar_from_double(values[i]));
+    return amounts;
+}
+
+void amounts_add_named(struct amounts *to, const char *name, double value)
+{
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        if (strcmp(name, room_names[i]) == 0)
+            to->of[i] = bounded(to->of[i] + bounded(scalar_from_double(value)));
+}
+
+struct amounts amounts_sum(struct amounts a, struct amounts b)
+{
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        a.of[i] = bounded(a.of[i] + b.of[i]);
+    return a;
+}
+
+struct amounts amounts_rest(struct amounts a, struct amounts b)
+{
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        a.of[i] = bounded(a.of[i] - b.of[i]);
+    return a;
+}
+
+struct amounts amounts_least(struct amounts a, struct amounts b)
+{
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        a.of[i] = a.of[i] < b.of[i] ? a.of[i] : b.of[i];
+    return a;
+}
+
+bool amounts_are_zero(struct amounts a)
+{
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        if (a.of[i] != 0)
+            return false;
+    return true;
+}
+
+// ---- a room ----
 
 struct room *room_new(void)
 {
@@ -64,14 +123,6 @@ bool room_is_owed(const struct room *room, bool is_asking)
 
 // ---- GET /roles ----
 
-static struct amounts read_amounts(const struct json_tree *json)
-{
-    struct amounts amounts;
-    for (size_t i = 0; i < ROOM_KINDS; i++)
-        amounts.of[i] = bounded(scalar_from_double(json_tree_number(json, names[i])));
-    return amounts;
-}
-
 // Mesos before 1.9 does not report a quota's consumption. Such roles are skipped.
 int room_read_roles(struct room *room, const char *text, struct error *err)
 {
@@ -89,8 +140,8 @@ int room_read_roles(struct room *room, const char *text, struct error *err)
             continue;
         room->roles[room->role_count++] = (struct room_role){
             .name = json_tree_text(one, "name"),
-            .guarantee = read_amounts(json_tree_get(quota, "guarantee")),
-            .held = read_amounts(json_tree_get(quota, "consumed")),
+            .guarantee = amounts_read(json_tree_get(quota, "guarantee")),
+            .held = amounts_read(json_tree_get(quota, "consumed")),
         };
     }
     return 0;
@@ -168,7 +219,7 @@ static size_t find_kind(const Mesos__V1__Resource *one)
     if (one->scalar == NULL || one->revocable != NULL || is_reserved)
         return ROOM_KINDS;
     size_t kind = 0;
-    while (kind < ROOM_KINDS && strcmp(one->name, names[kind]) != 0)
+    while (kind < ROOM_KINDS && strcmp(one->name, room_names[kind]) != 0)
         kind++;
     return kind;
 }

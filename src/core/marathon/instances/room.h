@@ -19,6 +19,17 @@ struct amounts {
     int64_t of[ROOM_KINDS]; // thousandths
 };
 
+extern const char *const room_names[ROOM_KINDS];
+struct json_tree;
+struct spec;
+struct amounts amounts_read(const struct json_tree *json); // like {"cpus": 2.0, "mem": 128.0}
+struct amounts amounts_of_spec(const struct spec *spec);   // of one instance
+void amounts_add_named(struct amounts *to, const char *name, double value); // ignores other kinds
+struct amounts amounts_sum(struct amounts a, struct amounts b);
+struct amounts amounts_rest(struct amounts a, struct amounts b); // a - b, but not below 0
+struct amounts amounts_least(struct amounts a, struct amounts b);
+bool amounts_are_zero(struct amounts a);
+
 // A role with a guarantee. Its amounts include those of its subroles.
 struct room_role {
     const char *name;

@@ -68,6 +68,7 @@ const struct owner runs_owner = {
     .instance_kind = &stored_run_task,
     .extends_grace = true,
     .has_progress = true,
+    .is_planned = true,
     .complete_task = run_complete_task,
     .take_state = run_note_state,
     .take_end = run_take_end,

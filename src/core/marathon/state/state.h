@@ -50,6 +50,7 @@ struct marathon {
     struct yielding *yielding;         // instances/yield.c
     struct closings *closings;         // instances/closing.c
     struct presence *presence;         // instances/presence.c
+    struct nodes *nodes;               // instances/nodes.c
     struct names *names;               // names/names.c; NULL: DNS is off
     struct apps *apps;                 // apps/
     struct history *history;           // apps/history.c

@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/instances/node_list.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/timer.h"
+#include "model/attributes.h"
+#include "model/value.h"
+#include "wire/json_tree.h"
+
+struct node_list *node_list_new(void)
+{
+    struct arena *arena = arena_new(0, 0);
+    struct node_list *list = arena_zalloc(arena, sizeof(*list));
+    list->arena = arena;
+    return list;
+}
+
+struct node_list *node_list_free(struct node_list *list)
+{
+    if (list != NULL)
+        arena_free(list->arena);
+    return NULL;
+}
+
+// ---- attributes ----
+
+// Marathon writes lists without spaces.
+static const char *copy_value(struct arena *arena, const char *text)
+{
+    char *value = arena_strdup(arena, text), *to = value;
+    if (text[0] != '[' && text[0] != '{')
+        return value;
+    for (; *text != '\0'; text++)
+        if (*text != ' ')
+            *to++ = *text;
+    *to = '\0';
+    return value;
+}
+
+static void read_attributes(struct arena *arena, const struct json_tree *all, struct node *node)
+{
+    node->attributes = arena_calloc(arena, all->count + 1, sizeof(*node->attributes));
+    JSON_TREE_FOREACH (all, one) {
+        if (one->key == NULL || one->text == NULL)
+            continue;
+        AUTO_BUF struct buf number = BUF_INIT;
+        if (one->type == JSON_TREE_NUMBER)
+            scalar_put_text(scalar_from_double(strtod(one->text, NULL)), &number);
+        node->attributes[node->attribute_count++] = (struct node_attribute){
+            .name = arena_strdup(arena, one->key),
+            .value = copy_value(arena, number.size > 0 ? number.data : one->text),
+        };
+    }
+}
+
+// ---- resources ----
+
+static bool is_for_volumes(const struct json_tree *reservation)
+{
+    JSON_TREE_FOREACH (json_tree_get(json_tree_get(reservation, "labels"), "labels"), label)
+        if (strcmp(json_tree_text(label, "key"), "marathon_task_id") == 0)
+            return true;
+    return false;
+}
+
+// Returns the role whose tasks may use the resource, or NULL if it is not for just any task.
+static const char *find_role(const struct json_tree *resource)
+{
+    const struct json_tree *disk = json_tree_get(resource, "disk");
+    const struct json_tree *last = json_tree_get(resource, "reservations")->last;
+    if (json_tree_has(disk, "persistence") || json_tree_has(disk, "source"))
+        return NULL;
+    if (json_tree_has(resource, "revocable"))
+        return NULL;
+    if (last != NULL)
+        return is_for_volumes(last) ? NULL : json_tree_text(last, "role");
+    if (is_for_volumes(json_tree_get(resource, "reservation")))
+        return NULL;
+    return json_tree_has(resource, "role") ? json_tree_text(resource, "role") : "*";
+}
+
+static struct node_pool *find_pool(const struct node *node, const char *role)
+{
+    for (size_t i = 0; i < node->pool_count; i++)
+        if (strcmp(node->pools[i].role, role) == 0)
+            return &node->pools[i];
+    return NULL;
+}
+
+static void add_to_pools(struct node *node, const struct json_tree *resources, bool is_used)
+{
+    JSON_TREE_FOREACH (resources, one) {
+        const char *role = find_role(one);
+        struct node_pool *pool = role != NULL ? find_pool(node, role) : NULL;
+        if (pool != NULL)
+            amounts_add_named(is_used ? &pool->foreign : &pool->total, json_tree_text(one, "name"),
+                              json_tree_number(json_tree_get(one, "scalar"), "value"));
+    }
+}
+
+// A brief list has the full forms only where the sums would not tell all.
+static void read_resources(struct arena *arena, const struct json_tree *json, struct node *node)
+{
+    const struct json_tree *reserved = json_tree_get(json, "reserved_resources_full");
+    node->total = amounts_read(json_tree_get(json, "resources"));
+    node->foreign = amounts_read(json_tree_get(json, "used_resources"));
+    node->pools = arena_calloc(arena, reserved->count + 1, sizeof(*node->pools));
+    node->pools[node->pool_count++].role = "*";
+    if (!json_tree_has(json, "unreserved_resources_full")) {
+        node->pools[0].total = node->total;
+        node->pools[0].foreign = node->foreign;
+        return;
+    }
+    add_to_pools(node, json_tree_get(json, "unreserved_resources_full"), false);
+    JSON_TREE_FOREACH (reserved, role) {
+        if (role->key != NULL && find_pool(node, role->key) == NULL)
+            node->pools[node->pool_count++].role = arena_strdup(arena, role->key);
+        add_to_pools(node, role, false);
+    }
+    add_to_pools(node, json_tree_get(json, "used_resources_full"), true);
+}
+
+// ---- an agent ----
+
+static int64_t read_ms(const struct json_tree *json, const char *key)
+{
+    double ms = json_tree_number(json, key) * 1000;
+    return ms > 0 && ms < (double)NODE_NO_END ? (int64_t)ms : 0;
+}
+
+static void set_window(struct node *node, int64_t start_ns, const int64_t *length_ns)
+{
+    node->window_start = start_ns / NS_PER_MS;
+    node->window_end =
+        length_ns != NULL ? node->window_start + *length_ns / NS_PER_MS : NODE_NO_END;
+    if (node->window_end <= 0)
+        node->window_start = node->window_end = 0;
+}
+
+static void read_window(const struct json_tree *json, struct node *node)
+{
+    int64_t length = json_tree_integer(json_tree_get(json, "duration"), "nanoseconds");
+    if (json_tree_has(json, "start"))
+        set_window(node, json_tree_integer(json_tree_get(json, "start"), "nanoseconds"),
+                   json_tree_has(json, "duration") ? &length : NULL);
+}
+
+static void read_state(struct arena *arena, const struct json_tree *json, struct node *node)
+{
+    if (json_tree_has(json, "drain_info")) {
+        const char *state = json_tree_text(json_tree_get(json, "drain_info"), "state");
+        node->state = strcmp(state, "DRAINED") == 0 ? NODE_DRAINED : NODE_DRAINING;
+        node->reason = "Drained by an operator";
+        node->since = read_ms(json, "estimated_drain_start_time_seconds");
+    } else if (json_tree_is_true(json, "deactivated")) {
+        node->state = NODE_DEACTIVATED;
+        node->reason = "Deactivated by an operator";
+    } else if (json_tree_has(json, "obstacle")) {
+        node->state = NODE_DEACTIVATED;
+        node->reason = arena_strdup(arena, json_tree_text(json, "obstacle"));
+    } else if (!json_tree_is_true(json, "active")) {
+        node->state = NODE_UNREACHABLE;
+        node->reason = "Not responding";
+        node->since = read_ms(json, "unreachable_time");
+    }
+}
+
+static const char *read_place(struct arena *arena, const struct json_tree *json, const char *key)
+{
+    const struct json_tree *domain = json_tree_get(json_tree_get(json, "domain"), "fault_domain");
+    const struct json_tree *place = json_tree_get(domain, key);
+    return json_tree_has(place, "name") ? arena_strdup(arena, json_tree_text(place, "name")) : NULL;
+}
+
+// `pid` is like "slave(1)@10.0.0.1:5051".
+static const char *read_address(struct arena *arena, const char *pid)
+{
+    const char *at = strchr(pid, '@'), *end = at != NULL ? strrchr(at, ':') : NULL;
+    return end != NULL ? arena_strndup(arena, at + 1, (size_t)(end - at) - 1) : NULL;
+}
+
+static void read_agents(struct node_list *list, const struct json_tree *agents)
+{
+    struct arena *arena = list->arena;
+    JSON_TREE_FOREACH (agents, json) {
+        if (json_tree_text(json, "id")[0] == '\0')
+            continue;
+        struct node *node = &list->nodes[list->count++];
+        node->id = arena_strdup(arena, json_tree_text(json, "id"));
+        node->host = arena_strdup(arena, json_tree_text(json, "hostname"));
+        node->address = read_address(arena, json_tree_text(json, "pid"));
+        node->region = read_place(arena, json, "region");
+        node->zone = read_place(arena, json, "zone");
+        read_state(arena, json, node);
+        read_attributes(arena, json_tree_get(json, "attributes"), node);
+        read_resources(arena, json, node);
+        read_window(json_tree_get(json, "unavailability"), node);
+    }
+}
+
+int node_list_read(struct node_list *list, const char *text, size_t size, struct error *err)
+{
+    static const char *const keys[] = {"slaves", "recovered_slaves", "unreachable_slaves"};
+    AUTO_ARENA struct arena *scratch = arena_new(0, 0);
+    struct json_tree *json;
+    size_t count = 0;
+    int r = json_tree_read(scratch, text, size, &json, err);
+    if (r < 0)
+        return r;
+    if (json_tree_get(json, "slaves")->type != JSON_TREE_ARRAY)
+        return error_set(err, -EINVAL, "It has no agents");
+    for (size_t i = 0; i < ARRAY_COUNT(keys); i++)
+        count += json_tree_get(json, keys[i])->count;
+    list->nodes = arena_calloc(list->arena, count + 1, sizeof(*list->nodes));
+    list->is_brief = json_tree_has(json, "without_framework");
+    for (size_t i = 0; i < ARRAY_COUNT(keys); i++)
+        read_agents(list, json_tree_get(json, keys[i]));
+    return 0;
+}
+
+// ---- other ways to a node ----
+
+struct node *node_copy(struct arena *arena, const struct node *node)
+{
+    struct node *copy = arena_dup(arena, node, sizeof(*node));
+    const char **const texts[] = {&copy->id,     &copy->host, &copy->address,
+                                  &copy->region, &copy->zone, &copy->reason};
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
+        *texts[i] = arena_strdup(arena, *texts[i]);
+    copy->attributes = arena_calloc(arena, node->attribute_count + 1, sizeof(*copy->attributes));
+    for (size_t i = 0; i < node->attribute_count; i++) {
+        copy->attributes[i].name = arena_strdup(arena, node->attributes[i].name);
+        copy->attributes[i].value = arena_strdup(arena, node->attributes[i].value);
+    }
+    copy->pools = arena_calloc(arena, node->pool_count + 1, sizeof(*copy->pools));
+    for (size_t i = 0; i < node->pool_count; i++) {
+        copy->pools[i] = node->pools[i];
+        copy->pools[i].role = arena_strdup(arena, node->pools[i].role);
+    }
+    return copy;
+}
+
+struct node *node_of_offer(struct arena *arena, const Mesos__V1__Offer *offer)
+{
+    struct node *node = arena_zalloc(arena, sizeof(*node));
+    node->id = arena_strdup(arena, offer->agent_id->value);
+    node->host = arena_strdup(arena, offer->hostname);
+    if (offer->url != NULL)
+        node->address = arena_strdup(arena, offer->url->address->ip);
+    if (offer->domain != NULL && offer->domain->fault_domain != NULL) {
+        node->region = arena_strdup(arena, offer->domain->fault_domain->region->name);
+        node->zone = arena_strdup(arena, offer->domain->fault_domain->zone->name);
+    }
+    node->attributes = arena_calloc(arena, offer->n_attributes + 1, sizeof(*node->attributes));
+    for (size_t i = 0; i < offer->n_attributes; i++) {
+        AUTO_BUF struct buf text = BUF_INIT;
+        attribute_put_text(offer->attributes[i], &text);
+        node->attributes[node->attribute_count++] = (struct node_attribute){
+            .name = arena_strdup(arena, offer->attributes[i]->name),
+            .value = copy_value(arena, text.size > 0 ? text.data : ""),
+        };
+    }
+    node->pools = arena_zalloc(arena, sizeof(*node->pools));
+    node->pools[node->pool_count++].role = "*";
+    const Mesos__V1__Unavailability *window = offer->unavailability;
+    if (window != NULL)
+        set_window(node, window->start->nanoseconds,
+                   window->duration != NULL ? &window->duration->nanoseconds : NULL);
+    return node;
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The master's agents at one moment, parsed from its `GET /slaves`. This touches no state of the
+// core, so a worker thread may do it. nodes.h keeps the last list.
+
+#pragma once
+
+#include "marathon/instances/room.h"
+#include "proto/mesos.pb-c.h"
+
+#define NODE_GPU_TYPE "gpu_type" // the attribute that names the type of an agent's GPUs
+
+enum node_state {
+    NODE_ACTIVE,
+    NODE_DRAINING,    // its tasks are being ended or moved
+    NODE_DRAINED,     // that is done
+    NODE_DEACTIVATED, // its tasks run on, but it takes no new ones
+    NODE_UNREACHABLE, // also disconnected, or not yet back after a master's failover
+    NODE_STATES,
+};
+
+struct node_attribute {
+    const char *name, *value; // the value as constraints see it
+};
+
+// What is reserved for one role, or unreserved. Only what any task of that role may use counts.
+struct node_pool {
+    const char *role; // "*": unreserved
+    struct amounts total, foreign;
+};
+
+struct node {
+    const char *id, *host;
+    const char *address;       // its IP address; NULL: not known
+    const char *region, *zone; // NULL: none
+    enum node_state state;     // by the master; node_state_of also knows the service's drains
+    const char *reason;        // for that state; NULL while it is active
+    int64_t since;             // ms: in that state; 0: not known
+    size_t attribute_count;
+    struct node_attribute *attributes;
+    struct amounts total;   // all zero: not known
+    struct amounts foreign; // held by other frameworks
+    size_t pool_count;
+    struct node_pool *pools;
+    // Its maintenance window in ms. An end of 0 stands for none, and NODE_NO_END for an open end.
+    int64_t window_start, window_end;
+};
+#define NODE_NO_END (INT64_MAX / 1000000)
+
+struct node_list {
+    struct arena *arena; // of all its parts
+    size_t count;
+    struct node *nodes;
+    // The master has left this framework out of `foreign`, and has listed unreachable agents.
+    // Older masters do neither.
+    bool is_brief;
+};
+
+struct node_list *node_list_new(void);
+struct node_list *node_list_free(struct node_list *list); // NULL is fine; returns NULL
+// Returns -EINVAL for an unexpected response.
+int node_list_read(struct node_list *list, const char *text, size_t size, struct error *err);
+struct node *node_copy(struct arena *arena, const struct node *node);
+// Makes a node of what an offer tells. Its amounts are zero.
+struct node *node_of_offer(struct arena *arena, const Mesos__V1__Offer *offer);

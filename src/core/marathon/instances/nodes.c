@@ -1,0 +1,443 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/instances/nodes.h"
+
+#include <string.h>
+
+#include "marathon/instances/closing.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/offers.h"
+#include "marathon/instances/placing.h"
+
+// How old the list may get. A long list costs the master more, so it lasts longer.
+#define FOLLOW_NS (5 * NS_PER_S) // while it is needed
+#define FOLLOW_NS_PER_NODE (3 * NS_PER_MS)
+#define REQUEST_NS_PER_NODE (NS_PER_MS / 2) // for GET /v1/queue/nodes
+#define SUBMISSION_NS NS_PER_S              // on top of that
+#define REFUSED_NS (5 * NS_PER_S)           // after the master has not told it
+#define PATIENCE_NS (2 * NS_PER_S)          // a request waits for no question that is older
+
+enum { OFFERED_MAX = 100000 }; // nodes that are known only by offers
+
+// What the service's own tasks hold on one agent. It exists while there are any.
+struct tenancy {
+    size_t count;
+    struct amounts of[TENANT_KINDS];
+    char agent_id[];
+};
+
+struct nodes {
+    struct marathon *marathon;
+    struct node_list *list; // its arena also has the nodes that were added to it
+    struct map by_id;       // struct node
+    struct map tenancies;   // agent id -> struct tenancy
+    uint64_t version, digest;
+    bool is_known;
+    bool is_asked;
+    bool has_failed;     // the last question
+    bool is_outdated;    // an offer has shown that
+    int64_t asked_at;    // monotonic
+    int64_t answered_at; // monotonic; 0: never
+    struct timer timer;  // only makes a step due
+};
+
+static void on_timer(struct timer *timer, struct instant now)
+{
+    (void)timer;
+    (void)now;
+}
+
+void nodes_begin(struct marathon *m)
+{
+    m->nodes = arena_zalloc(m->arena, sizeof(*m->nodes));
+    *m->nodes = (struct nodes){.marathon = m, .list = node_list_new(), .timer.run = on_timer};
+}
+
+void nodes_free(struct marathon *m)
+{
+    MAP_FOREACH (&m->nodes->tenancies, entry)
+        mem_free(entry->value);
+    map_free(&m->nodes->tenancies);
+    map_free(&m->nodes->by_id);
+    node_list_free(m->nodes->list);
+}
+
+bool nodes_are_known(const struct marathon *m)
+{
+    return m->nodes->is_known;
+}
+
+const struct map *nodes_all(const struct marathon *m)
+{
+    return &m->nodes->by_id;
+}
+
+const struct node *nodes_find(const struct marathon *m, const char *agent_id)
+{
+    return map_get(&m->nodes->by_id, agent_id);
+}
+
+uint64_t nodes_version(const struct marathon *m)
+{
+    return m->nodes->version;
+}
+
+// ---- the service's own tasks ----
+
+static struct amounts held_by(const struct marathon *m, const char *agent_id, enum tenant kind)
+{
+    const struct tenancy *t = map_get(&m->nodes->tenancies, agent_id);
+    return t != NULL ? t->of[kind] : (struct amounts){0};
+}
+
+// The part that comes from the pools.
+static struct amounts held_plainly(const struct marathon *m, const char *agent_id)
+{
+    return amounts_sum(held_by(m, agent_id, TENANT_RUN), held_by(m, agent_id, TENANT_APP));
+}
+
+static struct amounts held_in_all(const struct marathon *m, const char *agent_id)
+{
+    return amounts_sum(held_plainly(m, agent_id), held_by(m, agent_id, TENANT_RESERVED));
+}
+
+void nodes_release(struct instance *i)
+{
+    struct tenancy *t = TAKE_PTR(i->tenancy);
+    if (t == NULL)
+        return;
+    t->of[i->tenant] = amounts_rest(t->of[i->tenant], i->held);
+    if (--t->count == 0)
+        mem_free(map_remove(&i->marathon->nodes->tenancies, t->agent_id));
+}
+
+void nodes_count(struct instance *i)
+{
+    struct map *all = &i->marathon->nodes->tenancies;
+    if (i->state == INSTANCE_SCHEDULED || i->state >= INSTANCE_UNREACHABLE || i->agent_id == NULL) {
+        nodes_release(i);
+        return;
+    }
+    if (i->tenancy != NULL)
+        return;
+    struct tenancy *t = map_get(all, i->agent_id);
+    if (t == NULL) {
+        size_t size = strlen(i->agent_id) + 1;
+        t = mem_zalloc(sizeof(*t) + size);
+        memcpy(t->agent_id, i->agent_id, size);
+        map_put(all, i->agent_id, t);
+    }
+    const struct spec *spec = &i->app->current.spec;
+    i->tenancy = t;
+    i->tenant = i->app->owner->is_planned ? TENANT_RUN : TENANT_APP;
+    if (spec->volume_count > 0)
+        i->tenant = TENANT_RESERVED;
+    i->held = amounts_of_spec(spec);
+    t->of[i->tenant] = amounts_sum(t->of[i->tenant], i->held);
+    t->count++;
+}
+
+// ---- a node ----
+
+enum node_state node_state_of(const struct marathon *m, const struct node *node)
+{
+    if (node->state == NODE_ACTIVE && closing_is_drained(m, node->id))
+        return NODE_DRAINING;
+    return node->state;
+}
+
+static bool is_open_to(const struct node_pool *pool, const char *role)
+{
+    return strcmp(pool->role, "*") == 0 || room_is_in(role, pool->role);
+}
+
+struct amounts node_most(const struct node *node, const char *role)
+{
+    struct amounts most = {0};
+    for (size_t i = 0; i < node->pool_count; i++)
+        if (is_open_to(&node->pools[i], role))
+            most = amounts_sum(most, node->pools[i].total);
+    return most;
+}
+
+struct amounts node_others(const struct marathon *m, const struct node *node, const char *role)
+{
+    struct amounts others = held_by(m, node->id, TENANT_APP);
+    for (size_t i = 0; i < node->pool_count; i++)
+        if (is_open_to(&node->pools[i], role))
+            others = amounts_sum(others, node->pools[i].foreign);
+    return amounts_least(others, node_most(node, role));
+}
+
+struct amounts node_by_runs(const struct marathon *m, const struct node *node)
+{
+    return held_by(m, node->id, TENANT_RUN);
+}
+
+struct amounts node_allocated(const struct marathon *m, const struct node *node)
+{
+    return amounts_least(amounts_sum(node->foreign, held_in_all(m, node->id)), node->total);
+}
+
+const char *node_value_of(const struct node *node, const char *field)
+{
+    if (strcmp(field, "@hostname") == 0)
+        return node->host;
+    if (strcmp(field, "@region") == 0)
+        return node->region;
+    if (strcmp(field, "@zone") == 0)
+        return node->zone;
+    for (size_t i = 0; i < node->attribute_count; i++)
+        if (strcmp(node->attributes[i].name, field) == 0)
+            return node->attributes[i].value;
+    return NULL;
+}
+
+bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec)
+{
+    if (!placing_allows_region(m, spec, node->region))
+        return false;
+    for (size_t i = 0; i < spec->constraint_count; i++) {
+        const struct constraint *c = &spec->constraints[i];
+        struct tally none = {0};
+        if (!constraint_allows(c, &none, node_value_of(node, c->field), spec->instances))
+            return false;
+    }
+    return true;
+}
+
+// ---- changes ----
+
+static uint64_t mix(uint64_t digest, const void *data, size_t size)
+{
+    return digest * UINT64_C(0x100000001b3) + map_hash(data, size);
+}
+
+// An agent that changes its host or its attributes keeps its id only if it adds to them.
+static uint64_t find_digest(const struct nodes *all)
+{
+    uint64_t sum = all->is_known;
+    MAP_FOREACH (&all->by_id, entry) {
+        const struct node *node = entry->value;
+        const int64_t numbers[] = {node->state, node->window_start, node->window_end,
+                                   (int64_t)node->attribute_count};
+        uint64_t digest = mix(mix(0, node->id, strlen(node->id)), numbers, sizeof(numbers));
+        for (size_t i = 0; i < node->pool_count; i++) {
+            digest = mix(digest, &node->pools[i].total, sizeof(struct amounts));
+            digest = mix(digest, &node->pools[i].foreign, sizeof(struct amounts));
+        }
+        sum += digest;
+    }
+    return sum;
+}
+
+static void note_change(struct nodes *all)
+{
+    all->version++;
+    all->digest = 0;
+    timer_set(&all->marathon->timers, &all->timer, all->marathon->now.mono);
+}
+
+// ---- offers ----
+
+void nodes_note_offer(struct marathon *m, const struct offer *o)
+{
+    struct nodes *all = m->nodes;
+    struct node *node = map_get(&all->by_id, o->offer->agent_id->value);
+    if (node == NULL && all->by_id.count >= all->list->count + OFFERED_MAX)
+        return;
+    if (node == NULL || node->state == NODE_UNREACHABLE) {
+        struct node *seen = node_of_offer(all->list->arena, o->offer);
+        if (node != NULL && node->total.of[ROOM_CPUS] > 0) {
+            seen->total = node->total;
+            seen->pools = node->pools;
+            seen->pool_count = node->pool_count;
+        }
+        node = seen;
+        map_put(&all->by_id, node->id, node);
+        all->is_outdated = true;
+        note_change(all);
+    }
+    if (node->state != NODE_ACTIVE) {
+        all->is_outdated = true;
+        return;
+    }
+    struct amounts offered = {0}, most = {0};
+    for (size_t kind = 0; kind < ROOM_KINDS; kind++)
+        offered.of[kind] = resources_scalar_of(o->left, room_names[kind], false);
+    for (size_t i = 0; i < node->pool_count; i++)
+        most = amounts_sum(most, node->pools[i].total);
+    // The end of a task may be told after its room is offered, so the two cannot be added.
+    struct amounts more = amounts_rest(offered, most);
+    if (!all->is_known)
+        more = amounts_sum(more, amounts_rest(held_plainly(m, node->id), amounts_sum(most, more)));
+    if (amounts_are_zero(more))
+        return;
+    node->pools[0].total = amounts_sum(node->pools[0].total, more);
+    node->total = amounts_sum(node->total, more);
+    note_change(all);
+}
+
+void nodes_note_loss(struct marathon *m, const char *agent_id)
+{
+    struct node *node = map_get(&m->nodes->by_id, agent_id);
+    if (node == NULL || node->state == NODE_UNREACHABLE)
+        return;
+    node->state = NODE_UNREACHABLE;
+    node->reason = "Not responding";
+    node->since = marathon_now_ms(m);
+    m->nodes->is_outdated = true;
+    note_change(m->nodes);
+}
+
+// ---- the master's list ----
+
+// An older master counts our own tasks, too. Those take reserved resources first.
+static void leave_out_own(const struct marathon *m, struct node *node)
+{
+    struct amounts own = held_plainly(m, node->id);
+    node->foreign = amounts_rest(node->foreign, held_in_all(m, node->id));
+    for (size_t i = node->pool_count; i-- > 0;) {
+        struct amounts part = amounts_least(own, node->pools[i].foreign);
+        node->pools[i].foreign = amounts_rest(node->pools[i].foreign, part);
+        own = amounts_rest(own, part);
+    }
+}
+
+// The master forgets the size of an agent that is away, and does not know since when one is
+// deactivated. Returns the node with what the last list knew.
+static struct node *complete(const struct marathon *m, struct node_list *list, struct node *node)
+{
+    const struct node *before = nodes_find(m, node->id);
+    if (before == NULL)
+        return node;
+    if (node->since == 0 && node->state != NODE_ACTIVE)
+        node->since = before->state == node->state ? before->since : marathon_now_ms(m);
+    if (node->state != NODE_UNREACHABLE || !amounts_are_zero(node->total))
+        return node;
+    struct node *kept = node_copy(list->arena, before);
+    kept->state = node->state;
+    kept->reason = node->reason;
+    kept->since = node->since;
+    kept->foreign = (struct amounts){0};
+    for (size_t i = 0; i < kept->pool_count; i++)
+        kept->pools[i].foreign = (struct amounts){0};
+    return kept;
+}
+
+static void adopt(struct marathon *m, struct node_list *list)
+{
+    struct nodes *all = m->nodes;
+    struct map by_id = MAP_INIT, hosts = MAP_INIT;
+    for (size_t i = 0; i < list->count; i++) {
+        struct node *node = complete(m, list, &list->nodes[i]);
+        bool is_away = node->state == NODE_UNREACHABLE && amounts_are_zero(list->nodes[i].total);
+        if (node->host[0] == '\0')
+            continue; // an earlier release has marked it unreachable
+        if (map_put(&hosts, node->host, node) != NULL && is_away)
+            continue; // those come last, so another agent has taken its place
+        if (!list->is_brief)
+            leave_out_own(m, node);
+        map_put(&by_id, node->id, node);
+    }
+    map_free(&hosts);
+    map_free(&all->by_id);
+    node_list_free(all->list);
+    all->by_id = by_id;
+    all->list = list;
+}
+
+// ACLs that hide the role "*" leave agents without any resources.
+static bool hides_sizes(const struct node_list *list)
+{
+    size_t active = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        if (!amounts_are_zero(list->nodes[i].total))
+            return false;
+        active += list->nodes[i].state == NODE_ACTIVE;
+    }
+    return active > 0;
+}
+
+void marathon_take_nodes(struct marathon *m, struct node_list *list, struct instant now)
+{
+    struct nodes *all = m->nodes;
+    m->now = now;
+    if (list != NULL && hides_sizes(list))
+        list = node_list_free(list);
+    all->is_asked = false;
+    all->answered_at = now.mono;
+    all->has_failed = list == NULL;
+    all->is_known = list != NULL;
+    if (list != NULL)
+        adopt(m, list);
+    uint64_t digest = find_digest(all);
+    if (digest != all->digest)
+        all->version++;
+    all->digest = digest;
+    timer_set(&m->timers, &all->timer, now.mono);
+}
+
+// ---- asking ----
+
+static bool can_ask(const struct marathon *m)
+{
+    return m->effects.list_nodes != NULL && m->is_subscribed;
+}
+
+// Returns when a list that may last so long is too old.
+static int64_t find_end(const struct nodes *all, int64_t lasts_ns)
+{
+    if (all->answered_at == 0)
+        return INT64_MIN;
+    return all->answered_at + (all->has_failed ? REFUSED_NS : lasts_ns);
+}
+
+static void ask(struct marathon *m)
+{
+    struct nodes *all = m->nodes;
+    all->is_asked = true;
+    all->is_outdated = false;
+    all->asked_at = m->now.mono;
+    m->effects.list_nodes(m->ctx);
+}
+
+void nodes_follow(struct marathon *m, bool is_needed)
+{
+    struct nodes *all = m->nodes;
+    if (!is_needed || all->is_asked || !can_ask(m))
+        return;
+    int64_t count = (int64_t)all->by_id.count, lasts_ns = count * FOLLOW_NS_PER_NODE;
+    if (all->is_outdated)
+        lasts_ns = count * REQUEST_NS_PER_NODE + SUBMISSION_NS;
+    else if (lasts_ns < FOLLOW_NS)
+        lasts_ns = FOLLOW_NS;
+    int64_t end = find_end(all, lasts_ns);
+    if (m->now.mono >= end)
+        ask(m);
+    else if (!timer_is_set(&all->timer) || all->timer.deadline > end)
+        timer_set(&m->timers, &all->timer, end);
+}
+
+void nodes_note_subscribed(struct marathon *m)
+{
+    m->nodes->answered_at = 0;
+}
+
+bool marathon_awaits_nodes(struct marathon *m, const struct marathon_request *request,
+                           struct instant now)
+{
+    struct nodes *all = m->nodes;
+    int64_t lasts_ns = (int64_t)all->by_id.count * REQUEST_NS_PER_NODE;
+    m->now = now;
+    if (text_starts_with(request->path, "/v1/runs") && strcmp(request->method, "POST") == 0 &&
+        strstr(request->path, "/actions/") == NULL)
+        lasts_ns += SUBMISSION_NS;
+    else if (!text_starts_with(request->path, "/v1/queue/"))
+        return false;
+    if (!can_ask(m) || now.mono < find_end(all, lasts_ns))
+        return false;
+    if (!all->is_asked)
+        ask(m);
+    return now.mono - all->asked_at < PATIENCE_NS;
+}

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// All agents of the cluster, also those that are not on offer: for planning, and for
+// GET /v1/queue/nodes. Nothing of this is stored.
+//
+// The service asks the master for the list while runs wait, and when a request needs it. So what
+// the master tells may be some seconds old: states, windows, and what other frameworks hold. What
+// the service's own tasks hold is always up to date. An agent that the list lacks is added by its
+// first offer.
+//
+// If the master does not tell, the list is not *known*. It then has the agents that were offered,
+// and their amounts are lower bounds.
+//
+// A pointer to a node is valid until the core's next input. Amounts are thousandths.
+
+#pragma once
+
+#include "marathon/instances/app.h"
+#include "marathon/instances/node_list.h"
+#include "marathon/state/rest.h"
+
+// ---- the list ----
+// Returns whether the list is the master's. If not, never conclude that something cannot fit.
+bool nodes_are_known(const struct marathon *m);
+const struct map *nodes_all(const struct marathon *m);                         // id -> struct node
+const struct node *nodes_find(const struct marathon *m, const char *agent_id); // or NULL
+// Grows when the list has changed in what a plan depends on. A step follows each such change. The
+// service's own launches and ends do not count.
+uint64_t nodes_version(const struct marathon *m);
+// Call in each step. While the list is needed, it is renewed every few seconds.
+void nodes_follow(struct marathon *m, bool is_needed);
+void nodes_note_subscribed(struct marathon *m);
+void nodes_note_loss(struct marathon *m, const char *agent_id); // the master has given it up
+
+// ---- a node ----
+enum node_state node_state_of(const struct marathon *m, const struct node *node);
+// What it could give to tasks of that role if it were empty.
+struct amounts node_most(const struct node *node, const char *role);
+// How much of that is held by others than runs: by other frameworks, apps and scheduled jobs.
+struct amounts node_others(const struct marathon *m, const struct node *node, const char *role);
+struct amounts node_by_runs(const struct marathon *m, const struct node *node);
+struct amounts node_allocated(const struct marathon *m, const struct node *node); // by anybody
+// Returns the node's value for a constraint's field, or NULL.
+const char *node_value_of(const struct node *node, const char *field);
+// Returns whether the spec's constraints and the rule for regions allow its first instance there.
+// For further ones, call constraint_allows with node_value_of and a tally.
+bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec);
+
+// ---- nodes_show.c ----
+void rest_nodes(struct rest_call *c);

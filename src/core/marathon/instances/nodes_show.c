@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// GET /v1/queue/nodes. All ranks see all of it, as at the master.
+
+#include "marathon/definition/doc.h"
+#include "marathon/instances/closing.h"
+#include "marathon/instances/nodes.h"
+#include "model/value.h"
+
+#define PATH "/v1/queue/nodes"
+
+static void show_amounts(struct json_writer *w, const char *key, struct amounts amounts)
+{
+    json_key(w, key);
+    json_object_open(w);
+    for (size_t kind = 0; kind < ROOM_KINDS; kind++) {
+        json_key(w, room_names[kind]);
+        if (amounts.of[kind] % 1000 == 0)
+            json_i64(w, amounts.of[kind] / 1000);
+        else
+            json_double(w, scalar_to_double(amounts.of[kind]));
+    }
+    json_object_close(w);
+}
+
+static void show_state(const struct marathon *m, const struct node *node, struct json_writer *w)
+{
+    static const char *const names[NODE_STATES] = {"active", "draining", "drained", "deactivated",
+                                                   "unreachable"};
+    enum node_state state = node_state_of(m, node);
+    bool is_own_drain = state != node->state;
+    int64_t since = is_own_drain ? closing_since(m, node->id) : node->since;
+    JSON_KEY_STRING(w, "state", names[state]);
+    DOC_KEY_OPTIONAL(w, "reason", is_own_drain ? "Drained by an operator" : node->reason);
+    if (since != 0)
+        JSON_KEY_I64(w, "since", since);
+}
+
+static void show_node(const struct marathon *m, const struct node *node, struct json_writer *w)
+{
+    json_object_open(w);
+    JSON_KEY_STRING(w, "id", node->id);
+    JSON_KEY_STRING(w, "host", node->host);
+    DOC_KEY_OPTIONAL(w, "address", node->address);
+    DOC_OPEN_OBJECT(w, "attributes");
+    for (size_t i = 0; i < node->attribute_count; i++)
+        json_key_string(w, node->attributes[i].name, node->attributes[i].value);
+    json_object_close(w);
+    show_state(m, node, w);
+    show_amounts(w, "total", node->total);
+    show_amounts(w, "allocated", node_allocated(m, node));
+    show_amounts(w, "byRuns", node_by_runs(m, node));
+    DOC_KEY_OPTIONAL(w, "gpuType", node_value_of(node, NODE_GPU_TYPE));
+    if (node->window_end != 0) {
+        DOC_OPEN_OBJECT(w, "unavailability");
+        JSON_KEY_I64(w, "start", node->window_start);
+        if (node->window_end != NODE_NO_END)
+            JSON_KEY_I64(w, "end", node->window_end);
+        json_object_close(w);
+    }
+    json_object_close(w);
+}
+
+void rest_nodes(struct rest_call *c)
+{
+    const struct marathon *m = c->marathon;
+    const char *tail = c->request->path + strlen(PATH);
+    struct json_writer w;
+    if (tail[0] != '\0' && strcmp(tail, "/") != 0) {
+        rest_refuse_path(c);
+        return;
+    }
+    if (!rest_is_get(c)) {
+        rest_refuse_method(c, "GET");
+        return;
+    }
+    rest_open_object(c, &w);
+    JSON_KEY_BOOL(&w, "complete", nodes_are_known(m));
+    DOC_OPEN_ARRAY(&w, "nodes");
+    MAP_FOREACH (nodes_all(m), entry)
+        show_node(m, entry->value, &w);
+    json_array_close(&w);
+    json_object_close(&w);
+}

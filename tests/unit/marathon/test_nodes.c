@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The list of nodes: what it shows, and when the master is asked for it.
+
+#include "marathon/apps/apps.h"
+#include "marathon/instances/nodes.h"
+#include "run_stories.h"
+
+#define NODES "/v1/queue/nodes"
+
+static void expect_nodes(struct world *w, const char *nodes)
+{
+    turn(w, 1);
+    expect_at(w, NODES, FORMAT(w, "{'nodes':[%s]}", nodes));
+}
+
+static int64_t others(struct world *w, const char *agent, const char *role)
+{
+    return node_others(w->core, nodes_find(w->core, agent), role).of[ROOM_CPUS];
+}
+
+// ---- what it shows ----
+
+static void test_it_tells_who_holds_what(void **state)
+{
+    for (int is_old = 0; is_old < 2; is_old++) {
+        struct world w;
+        open_world(&w, 1, state);
+        w.has_old_master = is_old;
+        world_use(&w, 0, "cpus:0.5;mem:100", false);
+        assert_int_equal(post(&w, "/v2/apps", "{'id':'/web','cmd':'x','cpus':1,'mem':200}"), 201);
+        submit(&w, ",'cpus':2,'mem':400", "");
+        turn(&w, 5);
+        expect_nodes(&w, "{'id':'a0','host':'a0','state':'active','reason':null,'since':null,"
+                         "'total':{'cpus':4,'mem':4096,'disk':1000,'gpus':0},"
+                         "'allocated':{'cpus':3.5,'mem':700},'byRuns':{'cpus':2,'mem':400}}");
+        assert_int_equal(others(&w, "a0", "*"), 1500);
+        exit_task(&w, &w.tasks[w.task_count - 1], 0); // apps are placed first
+        world_store(&w);                              // the master is not asked again
+        const struct node *node = nodes_find(w.core, "a0");
+        assert_int_equal(node_by_runs(w.core, node).of[ROOM_CPUS], 0);
+        assert_int_equal(node_allocated(w.core, node).of[ROOM_CPUS], 1500);
+        world_close(&w);
+    }
+}
+
+static void test_a_role_gets_its_own_and_its_parents_reservations(void **state)
+{
+    struct world w;
+    open_world(&w, 0, state);
+    world_add_agent_as(&w, "cpus:1;cpus(lab):2;cpus(lab/a):4;cpus(web):8;mem:100", NULL);
+    world_use(&w, 0, "cpus(web):3;cpus(lab):1", false);
+    expect_nodes(&w, "{'total':{'cpus':15},'allocated':{'cpus':4}}");
+    const struct node *node = nodes_find(w.core, "a0");
+    assert_int_equal(node_most(node, "*").of[ROOM_CPUS], 1000);
+    assert_int_equal(node_most(node, "lab").of[ROOM_CPUS], 3000);
+    assert_int_equal(node_most(node, "lab/a").of[ROOM_CPUS], 7000);
+    assert_int_equal(others(&w, "a0", "*"), 0);
+    assert_int_equal(others(&w, "a0", "lab/a"), 1000);
+    world_close(&w);
+}
+
+static void test_what_is_kept_for_a_volume_is_not_for_runs(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open_as(&w, 1, "lab", "cpus:4;mem:4096;disk:1000;ports:[31000-31099]");
+    assert_int_equal(post(&w, "/v2/apps",
+                          "{'id':'/db','cmd':'x','cpus':1,'container':{'type':'MESOS','volumes':"
+                          "[{'containerPath':'d','mode':'RW','persistent':{'size':10}}]}}"),
+                     201);
+    world_pass(&w, 2);
+    expect_at(&w, NODES, "{'nodes':[{'total':{'cpus':4},'allocated':{'cpus':1}}]}");
+    assert_int_equal(node_most(nodes_find(w.core, "a0"), "lab").of[ROOM_CPUS], 3000);
+    assert_int_equal(others(&w, "a0", "lab"), 0);
+    world_close(&w);
+}
+
+static void test_states_and_windows(void **state)
+{
+    struct world w;
+    open_world(&w, 4, state);
+    expect_nodes(&w, "{},{},{},{}");
+    w.agents[0].is_deactivated = true;
+    world_set_window(&w, 1, 3600, 60);
+    long long start = w.now.wall / NS_PER_MS + 3600000;
+    assert_int_equal(world_ask(&w, "PUT", "/v2/drains/a2", NULL), 200);
+    world_lose_agent(&w, 3);
+    const char *all = FORMAT(&w,
+                             "{'state':'deactivated','since':%lld},"
+                             "{'state':'active','unavailability':{'start':%lld,'end':%lld}},"
+                             "{'state':'draining','reason':'Drained by an operator'},"
+                             "{'state':'unreachable','reason':'Not responding','total':{'cpus':4}}",
+                             start - 3600000 + 100, start, start + 60000);
+    expect_nodes(&w, all);
+    expect_nodes(&w, all); // `since` stays
+    text_format(w.agents[0].name, sizeof(w.agents[0].name), "new@a3");
+    expect_nodes(&w, "{'host':'a3'},{'host':'a1'},{'host':'a2'}");
+    world_close(&w);
+}
+
+static void test_constraints_are_tried_without_an_offer(void **state)
+{
+    static const struct {
+        const char *constraint;
+        bool suits;
+    } rows[] = {
+        {"'gpu_type','IS','a100'", true}, {"'gpu_type','IS','t4'", false},
+        {"'rack','IS','2'", true},        {"'set','CLUSTER','{a,b}'", true},
+        {"'hostname','UNIQUE'", true},    {"'hostname','UNLIKE','a.'", false},
+        {"'none','GROUP_BY'", false},     {"'none','UNLIKE','x'", true},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct world w;
+        open_world(&w, 0, state);
+        world_add_agent_as(&w, w.resources, "gpu_type:a100;rack:2;set:{a,b}");
+        expect_nodes(&w, "{'gpuType':'a100','attributes':{'rack':'2','set':'{a,b}'}}");
+        const char *app =
+            FORMAT(&w, "{'id':'/x','cmd':'x','constraints':[[%s]]}", rows[i].constraint);
+        assert_int_equal(post(&w, "/v2/apps", app), 201);
+        const struct spec *spec = &((struct app *)map_get(apps_all(w.core), "/x"))->current.spec;
+        assert_int_equal(node_suits(w.core, nodes_find(w.core, "a0"), spec), rows[i].suits);
+        turn(&w, 5);
+        assert_int_equal(world_count(&w, NULL), rows[i].suits);
+        world_close(&w);
+    }
+}
+
+// ---- when it asks ----
+
+static void test_the_master_is_asked_only_while_runs_wait(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    assert_int_equal(post(&w, "/v2/apps", "{'id':'/web','cmd':'x','cpus':100}"), 201);
+    world_pass(&w, 30);
+    assert_int_equal(w.node_lists, 0);
+    submit(&w, ",'cpus':4", ",'array':'1-2'");
+    assert_true(nodes_are_known(w.core));
+    world_pass(&w, 1);
+    uint64_t version = nodes_version(w.core);
+    world_pass(&w, 20);
+    assert_in_range(w.node_lists, 4, 6);
+    assert_int_equal(nodes_version(w.core), version);
+    world_set_window(&w, 0, 7200, 60);
+    world_pass(&w, 6);
+    assert_int_equal(nodes_version(w.core), version + 1);
+    end(&w, 1, 0);
+    size_t count = w.node_lists;
+    world_pass(&w, 30);
+    assert_int_equal(w.node_lists, count);
+    world_close(&w);
+}
+
+static void test_an_offer_adds_its_agent_at_once(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    submit(&w, ",'cpus':16", "");
+    world_pass(&w, 2);
+    uint64_t version = nodes_version(w.core);
+    world_add_agent_as(&w, "cpus:8;mem:100", NULL);
+    world_turn(&w, 1);
+    assert_true(nodes_version(w.core) > version);
+    assert_int_equal(node_most(nodes_find(w.core, "a1"), "*").of[ROOM_CPUS], 8000);
+    world_close(&w);
+}
+
+static void test_offers_stand_in_for_a_list_that_is_refused(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    w.hides_nodes = true;
+    submit(&w, ",'cpus':3", "");
+    turn(&w, 3);
+    EXPECT(&w, 1, "R");
+    expect_at(
+        &w, NODES,
+        "{'complete':false,'nodes':[{'total':{'cpus':4},'byRuns':{'cpus':3}},{'host':'a1'}]}");
+    w.hides_nodes = false;
+    world_pass(&w, 6);
+    expect_at(&w, NODES, "{'complete':true}");
+    world_close(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TWICE(test_it_tells_who_holds_what),
+        cmocka_unit_test(test_a_role_gets_its_own_and_its_parents_reservations),
+        cmocka_unit_test(test_what_is_kept_for_a_volume_is_not_for_runs),
+        cmocka_unit_test(test_states_and_windows),
+        cmocka_unit_test(test_constraints_are_tried_without_an_offer),
+        cmocka_unit_test(test_the_master_is_asked_only_while_runs_wait),
+        cmocka_unit_test(test_an_offer_adds_its_agent_at_once),
+        cmocka_unit_test(test_offers_stand_in_for_a_list_that_is_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
