@@ -372,6 +372,19 @@ static void launch(struct one_task *t)
         start(t);
 }
 
+// Measures as for the last update, but adds the processes that still live.
+static void report_use(struct one_task *t)
+{
+    struct task_use reaped = measure();
+    struct task_process_use living = task_process_measure();
+    AUTO_FREE char *answer = mem_printf(
+        TASK_MESSAGE_USE " %.0f %" PRId64 " %" PRId64,
+        (double)reaped.cpu_seconds * 1000 + (double)living.cpu_ms, living.mem_kib,
+        reaped.mem_mb * 1024 > (float)living.max_mem_kib ? (int64_t)(reaped.mem_mb * 1024)
+                                                         : living.max_mem_kib);
+    (void)executor_message(t->client, answer, strlen(answer), NULL); // the framework asks again
+}
+
 // model/task_message.h lists the messages. Others are ignored, as by Mesos' executor.
 static void take_message(struct one_task *t, const ProtobufCBinaryData *data)
 {
@@ -380,6 +393,8 @@ static void take_message(struct one_task *t, const ProtobufCBinaryData *data)
     if (t->phase == TASK_WAITS && data->len == strlen(TASK_MESSAGE_START) &&
         memcmp(data->data, TASK_MESSAGE_START, data->len) == 0)
         start(t);
+    if (task_message_read(data->data, data->len, TASK_MESSAGE_USE, NULL, 0))
+        report_use(t);
     if (t->phase != TASK_RUNS || !task_signal_read(data->data, data->len, &signal))
         return;
     log_info("Sending signal %d to %s %d", signal.number,

@@ -3,14 +3,19 @@
 #include "one_task.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/fd.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "model/framework.h"
+#include "model/task_message.h"
 #include "model/task_state.h"
 #include "model/validate.h"
 #include "wire/wire.h"
@@ -113,12 +118,14 @@ static void on_unhealthy(void *ctx)
     kill_by_policy(t, NULL);
 }
 
+// ---- the time limit ----
+
 static void run_completion(struct timer *timer, struct instant now)
 {
     (void)now;
     struct one_task *t = CONTAINER_OF(timer, struct one_task, completion_timer);
     AUTO_BUF struct buf text = BUF_INIT;
-    text_put_duration(&text, (int64_t)t->task->max_completion_time->nanoseconds);
+    text_put_duration(&text, t->limit_ns);
     log_info("Killing task %s which exceeded its maximum completion time of %s",
              t->task->task_id->value, text.data);
     t->is_out_of_time = true;
@@ -126,10 +133,51 @@ static void run_completion(struct timer *timer, struct instant now)
     t->ops->end_at_once(t);
 }
 
+static void set_completion_timer(struct one_task *t)
+{
+    int64_t left_ns = t->limit_ns - (env_now(t->env).mono - t->started_at);
+    if (t->limit_ns > 0 && t->started_at != 0)
+        env_timer_set(t->env, &t->completion_timer, left_ns > 0 ? left_ns : 0);
+    else
+        env_timer_cancel(t->env, &t->completion_timer);
+}
+
 void one_task_note_start(struct one_task *t)
 {
-    if (t->task->max_completion_time != NULL && t->task->max_completion_time->nanoseconds > 0)
-        env_timer_set(t->env, &t->completion_timer, t->task->max_completion_time->nanoseconds);
+    t->started_at = env_now(t->env).mono;
+    set_completion_timer(t);
+}
+
+// The executor may have more rights than the task, so it writes only to a file that it has made.
+static void tell_task_of_limit(int64_t seconds)
+{
+    const char *sandbox = getenv("MESOS_SANDBOX");
+    AUTO_FREE char *path = mem_printf("%s/" TASK_LIMIT_FILE, sandbox != NULL ? sandbox : ".");
+    (void)unlink(path);
+    AUTO_CLOSE int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    if (fd < 0 || dprintf(fd, "%lld\n", (long long)seconds) < 0)
+        log_warning("Cannot write %s: %s", path, strerror(errno));
+}
+
+// Returns whether the message is about the limit.
+static bool take_limit(struct one_task *t, const ProtobufCBinaryData *data)
+{
+    int64_t seconds;
+    bool is_new = task_message_read(data->data, data->len, TASK_MESSAGE_LIMIT, &seconds, 1);
+    if (!is_new && !task_message_read(data->data, data->len, TASK_MESSAGE_LIMIT, NULL, 0))
+        return false;
+    if ((t->phase != TASK_WAITS && t->phase != TASK_RUNS) || t->is_killed || t->is_out_of_time)
+        return true;
+    if (is_new && time_from_s(seconds) != t->limit_ns) {
+        log_info("The time limit is now %lld s (0: none)", (long long)seconds);
+        t->limit_ns = time_from_s(seconds);
+        set_completion_timer(t);
+        tell_task_of_limit(seconds);
+    }
+    AUTO_FREE char *answer =
+        mem_printf(TASK_MESSAGE_LIMIT " %lld", (long long)(t->limit_ns / NS_PER_S));
+    (void)executor_message(t->client, answer, strlen(answer), NULL); // the framework asks again
+    return true;
 }
 
 // ---- checks ----
@@ -177,6 +225,8 @@ static void launch(struct one_task *t, const Mesos__V1__TaskInfo *task)
         return;
     }
     t->task = WIRE_COPY(t->arena, Mesos__V1__TaskInfo, task);
+    if (task->max_completion_time != NULL)
+        t->limit_ns = task->max_completion_time->nanoseconds;
     struct error err = {0};
     if (check_task(t, &err) == 0) {
         t->ops->launch(t);
@@ -254,7 +304,9 @@ static void on_event(void *ctx, const Mesos__V1__Executor__Event *event)
         log_error("Error: %s", event->error != NULL ? event->error->message : "");
         break;
     case MESOS__V1__EXECUTOR__EVENT__TYPE__MESSAGE:
-        if (event->message != NULL && t->ops->take_message != NULL)
+        if (event->message == NULL || take_limit(t, &event->message->data))
+            break;
+        if (t->ops->take_message != NULL)
             t->ops->take_message(t, &event->message->data);
         break;
     default: // HEARTBEAT needs no action; other types are from newer agents

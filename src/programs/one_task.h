@@ -52,6 +52,8 @@ struct one_task {
     bool is_agent_gone;
     struct task_use used;       // set before the terminal update, if it is known
     struct task_checks *checks; // NULL: it has none
+    int64_t limit_ns;   // max_completion_time, or what a message has replaced it by; 0: none
+    int64_t started_at; // monotonic: the limit counts from here; 0: not yet
     struct timer completion_timer;
     struct timer acknowledgement_timer;
 };

@@ -32,6 +32,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct map stored = MAP_INIT;
     check_indices(text);
     CHECK(!task_signal_read(data, size, &signal) || (signal.number > 0 && signal.number <= 64));
+    int64_t numbers[3];
+    CHECK(!task_message_read(data, size, TASK_MESSAGE_USE, numbers, 3) || numbers[2] >= 0);
     struct marathon *core = start(&stored);
     CHECK(ask(core, "POST", "/v1/runs", first, strlen(first), NULL) == 201);
     for (size_t i = 0; i < ARRAY_COUNT(targets); i++)

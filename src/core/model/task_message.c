@@ -8,10 +8,11 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
 
-enum { SIGNAL_MAX = 64, REAL_TIME_FIRST = 34 };
+enum { SIGNAL_MAX = 64, REAL_TIME_FIRST = 34, DIGITS_MAX = 15 };
 
 static const struct {
     int number;
@@ -73,6 +74,31 @@ bool task_signal_read(const void *data, size_t size, struct task_signal *ret_sig
     ret_signal->is_for_all = strcmp(target, "all") == 0;
     return ret_signal->number > 0 && ret_signal->number <= SIGNAL_MAX && strlen(text) == size &&
            strcmp(task_signal_write(ret_signal, again), text) == 0;
+}
+
+bool task_message_read(const void *data, size_t size, const char *word, int64_t *ret_numbers,
+                       size_t count)
+{
+    const char *text = data;
+    int64_t numbers[TASK_MESSAGE_NUMBERS_MAX] = {0};
+    size_t at = strlen(word);
+    CHECK(count <= TASK_MESSAGE_NUMBERS_MAX);
+    if (size < at || memcmp(text, word, at) != 0)
+        return false;
+    for (size_t i = 0; i < count; i++) {
+        if (at == size || text[at] != ' ')
+            return false;
+        size_t first = ++at;
+        for (; at < size && at - first < DIGITS_MAX && text[at] >= '0' && text[at] <= '9'; at++)
+            numbers[i] = numbers[i] * 10 + (text[at] - '0');
+        if (at == first)
+            return false;
+    }
+    if (at != size)
+        return false;
+    for (size_t i = 0; i < count; i++)
+        ret_numbers[i] = numbers[i];
+    return true;
 }
 
 int signal_of_name(const char *name)

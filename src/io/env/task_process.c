@@ -22,7 +22,7 @@
 #include "base/mem.h"
 
 enum { STAT_SIZE_MAX = 4096, STOP_ROUNDS_MAX = 8, STOP_WAIT_MS = 1000, WRAPPER_WAIT_MS = 250 };
-enum { LOOKS_MAX = 50 };
+enum { LOOKS_MAX = 50, STATUS_SIZE_MAX = 1 << 20 };
 #define TERM_BIT (1UL << (SIGTERM - 1))
 
 struct process {
@@ -30,6 +30,7 @@ struct process {
     pid_t parent;
     pid_t group;
     pid_t session;
+    int64_t cpu_ticks; // with those of the children that it has reaped
     char state;
     bool has_threads;  // more than one
     bool handles_term; // SIGTERM has a handler
@@ -70,18 +71,21 @@ static bool read_process(pid_t pid, struct process *ret)
     char state;
     int parent, group, session, threads;
     unsigned long blocked, ignored, caught;
-    // Fields 3 to 6, 20, and 32 to 34 of proc_pid_stat(5).
+    long long ticks[4];
+    // Fields 3 to 6, 14 to 17, 20, and 32 to 34 of proc_pid_stat(5).
     if (end == NULL ||
         sscanf(end + 1,
-               " %c %d %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d"
+               " %c %d %d %d %*s %*s %*s %*s %*s %*s %*s %lld %lld %lld %lld %*s %*s %d"
                " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %lu %lu %lu",
-               &state, &parent, &group, &session, &threads, &blocked, &ignored, &caught) != 8)
+               &state, &parent, &group, &session, &ticks[0], &ticks[1], &ticks[2], &ticks[3],
+               &threads, &blocked, &ignored, &caught) != 12)
         return false;
     *ret = (struct process){
         .pid = pid,
         .parent = parent,
         .group = group,
         .session = session,
+        .cpu_ticks = ticks[0] + ticks[1] + ticks[2] + ticks[3],
         .is_timeout = strstr(data, " (timeout) ") != NULL,
         .state = state,
         .has_threads = threads > 1,
@@ -162,6 +166,41 @@ static void processes_free(struct processes *all)
     mem_free(all->items);
     mem_free(all->living);
     *all = (struct processes){0};
+}
+
+// `key` begins with a newline, which the kernel escapes in a process's name.
+static int64_t find_kib(const char *status, const char *key)
+{
+    const char *at = strstr(status, key);
+    return at != NULL ? strtoll(at + strlen(key), NULL, 10) : 0;
+}
+
+static void add_memory(pid_t pid, struct task_process_use *use)
+{
+    char path[64];
+    snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
+    AUTO_FREE char *status = NULL;
+    size_t size;
+    if (file_read(path, STATUS_SIZE_MAX, &status, &size, NULL) < 0)
+        return;
+    int64_t peak_kib = find_kib(status, "\nVmHWM:");
+    use->mem_kib += find_kib(status, "\nVmRSS:");
+    use->max_mem_kib = peak_kib > use->max_mem_kib ? peak_kib : use->max_mem_kib;
+}
+
+struct task_process_use task_process_measure(void)
+{
+    struct task_process_use use = {0};
+    struct processes all = {0};
+    int64_t ticks = 0;
+    scan(&all);
+    for (size_t i = 0; i < all.count; i++)
+        ticks += all.items[i].is_descendant ? all.items[i].cpu_ticks : 0;
+    for (size_t i = 0; i < all.living_count; i++)
+        add_memory(all.living[i].pid, &use);
+    processes_free(&all);
+    use.cpu_ms = ticks * 1000 / sysconf(_SC_CLK_TCK);
+    return use;
 }
 
 static bool is_among(pid_t pid, const pid_t *pids, size_t count)

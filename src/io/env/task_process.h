@@ -7,6 +7,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 #include "base/error.h"
@@ -19,6 +20,15 @@ void task_process_reap_orphans(const pid_t *keep, size_t count);
 
 // True while this process has any child, ended or not.
 bool task_process_has_children(void);
+
+struct task_process_use {
+    int64_t cpu_ms;      // with that of the children that they have reaped
+    int64_t mem_kib;     // resident now, summed
+    int64_t max_mem_kib; // the highest peak of any of them
+};
+
+// Measures the descendants that have not been reaped.
+struct task_process_use task_process_measure(void);
 
 // Sends `signal` to every living descendant, and returns how many got it. No script sees a child
 // end by SIGTERM or SIGKILL before it has the signal itself. That may take a second. *ret_refused
