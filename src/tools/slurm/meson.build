@@ -10,5 +10,6 @@ slurm_deps = [slurm_node_dep, command_dep, mpirun_dep]
 slurm_lib = static_library('meseta-slurm',
   files('filters.c', 'job_options.c', 'jobs.c', 'main.c', 'options.c', 'sacct.c', 'sbatch.c', 'scancel.c', 'scontrol.c', 'sinfo.c', 'squeue.c',
     'srun.c', 'srun_tasks.c', 'submit.c'),
+  files('cluster.c'),
   include_directories: inc, dependencies: slurm_deps)
 slurm_dep = declare_dependency(link_with: slurm_lib, include_directories: inc, dependencies: slurm_deps)

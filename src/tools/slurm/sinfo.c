@@ -19,68 +19,6 @@
 #define FORMAT_SUMMARY "%9P %.5a %.10l %.16F %N"
 #define FORMAT_LONG "%10N %.5D %.9P %.11T %4c %.7m %.8d %f"
 
-typedef Mesos__V1__Master__Response__GetAgents__Agent agent_message;
-
-static struct words read_attribute(struct arena *arena, const agent_message *agent,
-                                   const char *name)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    WIRE_FOREACH (agent->agent_info, attributes, one)
-        if (strcmp(one->name, name) == 0 && text.size == 0)
-            attribute_put_text(one, &text);
-    return words_split(arena, text.data, ',');
-}
-
-static struct slurm_node make_node(struct arena *arena, const agent_message *agent)
-{
-    Mesos__V1__Resource *const *total = agent->total_resources, *const *used =
-                                                                    agent->allocated_resources;
-    size_t totals = agent->n_total_resources, useds = agent->n_allocated_resources;
-    double used_cpus = cli_scalar(used, useds, "cpus");
-    struct address address = {0};
-    cli_agent_address(agent, &address, NULL);
-    struct slurm_node node = {
-        .name = agent->agent_info->hostname,
-        .address = arena_strdup(arena, address.host),
-        .partitions = read_attribute(arena, agent, "partition"),
-        .features = read_attribute(arena, agent, "features"),
-        .cpus = (int64_t)cli_scalar(total, totals, "cpus"),
-        .memory = (int64_t)cli_scalar(total, totals, "mem"),
-        .gpus = (int64_t)cli_scalar(total, totals, "gpus"),
-        .disk = (int64_t)cli_scalar(total, totals, "disk"),
-        .used_memory = (int64_t)cli_scalar(used, useds, "mem"),
-    };
-    node.used_cpus = used_cpus < (double)node.cpus ? (int64_t)(used_cpus + 0.999) : node.cpus;
-    node.state = agent->drain_info != NULL || agent->deactivated ? "drained"
-                 : !agent->active                                ? "down"
-                 : used_cpus == 0                                ? "idle"
-                 : node.used_cpus < node.cpus                    ? "mixed"
-                                                                 : "allocated";
-    if (!words_has(&node.partitions, SLURM_PARTITION))
-        words_add(&node.partitions, SLURM_PARTITION);
-    return node;
-}
-
-static int compare_nodes(const void *a, const void *b)
-{
-    return strverscmp(((const struct slurm_node *)a)->name, ((const struct slurm_node *)b)->name);
-}
-
-int slurm_get_nodes(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_count,
-                    struct error *err)
-{
-    agent_message **agents;
-    int r = cli_master_agents(&s->cli, &agents, ret_count, err);
-    if (r != 0)
-        return r;
-    struct slurm_node *nodes = arena_calloc(s->arena, *ret_count + 1, sizeof(*nodes));
-    for (size_t i = 0; i < *ret_count; i++)
-        nodes[i] = make_node(s->arena, agents[i]);
-    qsort(nodes, *ret_count, sizeof(*nodes), compare_nodes);
-    *ret_nodes = nodes;
-    return 0;
-}
-
 // ---- the table ----
 
 static const struct slurm_field fields[] = {
@@ -114,7 +52,11 @@ static const char *counts_text(struct arena *arena, const int64_t n[3])
 
 static const char *short_state(const char *state)
 {
-    return state[0] == 'm' ? "mix" : state[0] == 'a' ? "alloc" : state[1] == 'r' ? "drain" : state;
+    return state[1] == 'i'                  ? "mix"
+           : state[0] == 'a'                ? "alloc"
+           : strcmp(state, "draining") == 0 ? "drng"
+           : state[1] == 'r'                ? "drain"
+                                            : state;
 }
 
 static const char *value_of(const void *ctx, int what)

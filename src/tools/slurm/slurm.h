@@ -161,16 +161,28 @@ enum slurm_what {
 const char *slurm_job_value(const void *job, int what);                 // "" if there is none
 const char *slurm_label(const struct json_tree *run, const char *name); // of sbatch; "" if none
 
-// ---- nodes (sinfo.c) ----
+// ---- nodes (cluster.c) ----
 
 struct slurm_node {
-    const char *name, *address, *state; // "idle", "mixed", "allocated", "drained" or "down"
+    const char *name, *address;
+    // "idle", "mixed", "allocated", "maint", "draining", "drained" or "down".
+    const char *state;
+    bool is_down, is_closed; // the second: draining or drained
+    bool is_in_maintenance;  // its window has begun
+    const char *reason;      // why it is down or closed; else NULL
+    int64_t since;           // seconds since 1970: in that state; 0: not known
     struct words partitions, features;
-    int64_t cpus, memory, gpus, disk, used_cpus, used_memory;
+    const char *gpu_type;             // NULL: it names none
+    int64_t cpus, memory, gpus, disk; // all 0 if it is down and its size is not known
+    int64_t used_cpus, used_memory, used_gpus;
 };
-// The master's agents, sorted by name.
+// All agents, sorted by name. This asks the master only if the service cannot tell.
 int slurm_get_nodes(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_count,
                     struct error *err);
+// The names of their partitions; the default comes first.
+struct words slurm_list_partitions(struct arena *arena, const struct slurm_node *nodes,
+                                   size_t count);
+const char *slurm_text_gres(struct arena *arena, const char *type, int64_t count); // "gpu:a100:2"
 
 // ---- submitting (job_options.c, submit.c) ----
 

@@ -218,7 +218,7 @@ int node_list_read(struct node_list *list, const char *text, size_t size, struct
     for (size_t i = 0; i < ARRAY_COUNT(keys); i++)
         count += json_tree_get(json, keys[i])->count;
     list->nodes = arena_calloc(list->arena, count + 1, sizeof(*list->nodes));
-    list->is_brief = json_tree_has(json, "without_framework");
+    list->is_without_own = json_tree_has(json, "without_framework");
     for (size_t i = 0; i < ARRAY_COUNT(keys); i++)
         read_agents(list, json_tree_get(json, keys[i]));
     return 0;

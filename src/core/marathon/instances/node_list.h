@@ -51,9 +51,9 @@ struct node_list {
     struct arena *arena; // of all its parts
     size_t count;
     struct node *nodes;
-    // The master has left this framework out of `foreign`, and has listed unreachable agents.
-    // Older masters do neither.
-    bool is_brief;
+    // The master has left this framework out of `foreign`. An older one does not, nor one whose
+    // ACLs hide the framework from its own principal.
+    bool is_without_own;
 };
 
 struct node_list *node_list_new(void);

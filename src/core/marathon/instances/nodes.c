@@ -336,7 +336,7 @@ static void adopt(struct marathon *m, struct node_list *list)
             continue; // an earlier release has marked it unreachable
         if (map_put(&hosts, node->host, node) != NULL && is_away)
             continue; // those come last, so another agent has taken its place
-        if (!list->is_brief)
+        if (!list->is_without_own)
             leave_out_own(m, node);
         map_put(&by_id, node->id, node);
     }

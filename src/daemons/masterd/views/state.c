@@ -377,6 +377,64 @@ static const struct answer_kind slaves_kind = {
     .free = free_shown,
 };
 
+// ?brief=true is for schedulers that plan ahead. `framework_id` is left out of what is used.
+static void *begin_brief(struct master_server *server, const char *parameter)
+{
+    struct shown *shown = begin_shown(server, parameter);
+    if (parameter[0] != '\0' && master_sees_framework_id(server->core, shown->who, parameter))
+        shown->framework_id = mem_strdup(parameter);
+    return shown;
+}
+
+static void visit_brief(void *made, enum master_record kind, void *record)
+{
+    struct shown *shown = made;
+    if (kind != RECORD_AGENT) {
+        visit_recovered(shown, record);
+        return;
+    }
+    const struct agent *a = record;
+    const struct agent_use *use =
+        shown->framework_id != NULL ? map_get(&a->uses, shown->framework_id) : NULL;
+    AUTO_RESOURCES struct resources *rest = use != NULL ? resources_copy(a->used) : NULL;
+    if (use != NULL)
+        resources_subtract(rest, use->used);
+    struct json_writer w = rope_put_begin(&shown->agents);
+    master_v0_put_brief_agent(&w, shown->texts, a, use != NULL ? rest : a->used);
+    rope_put_end(&shown->agents);
+}
+
+// Unreachable agents are in no snapshot, so they are as of now.
+static struct http_blob *finish_brief(void *made)
+{
+    struct shown *shown = made;
+    AUTO_ROPE struct rope out = {0};
+    struct json_writer w;
+    put_text(&out, "{");
+    put_agents(&out, shown);
+    put_text(&out, ",\"unreachable_slaves\":");
+    json_begin(&w, &out.buf);
+    json_array_open(&w);
+    MAP_FOREACH (&shown->server->core->unreachable, entry)
+        master_v0_put_unreachable_agent(&w, entry->value);
+    json_array_close(&w);
+    if (shown->framework_id != NULL) {
+        put_text(&out, ",\"without_framework\":");
+        json_begin(&w, &out.buf);
+        json_string(&w, shown->framework_id);
+    }
+    put_text(&out, "}");
+    return rope_take(&out);
+}
+
+static const struct answer_kind brief_kind = {
+    .records = OF_AGENTS,
+    .begin = begin_brief,
+    .visit = visit_brief,
+    .finish = finish_brief,
+    .free = free_shown,
+};
+
 // A single agent needs no walk, and is sent in this turn.
 static void respond_slave(struct master_server *server, struct http_request *r, const char *id)
 {
@@ -400,9 +458,11 @@ static void slaves(void *ctx, struct http_request *r)
     struct master_server *server = ctx;
     if (!master_require_leader(server, r))
         return;
-    const char *id = http_query(r, "slave_id");
+    const char *id = http_query(r, "slave_id"), *without = http_query(r, "without_framework");
     if (id != NULL)
         respond_slave(server, r, id);
+    else if (text_is_equal(http_query(r, "brief"), "true"))
+        master_answers_respond(server, r, &brief_kind, without != NULL ? without : "");
     else
         master_answers_respond(server, r, &slaves_kind, "");
 }
@@ -451,7 +511,9 @@ static void frameworks(void *ctx, struct http_request *r)
 
 const struct api_route master_state_routes[] = {
     {"/state", ACTION_LOOK, NULL, state, "All that the master knows."},
-    {"/slaves", ACTION_LOOK, NULL, slaves, "Agents; ?slave_id= for one."},
+    {"/slaves", ACTION_LOOK, NULL, slaves, 
+     "Agents; ?slave_id= for one. ?brief=true shows less of each, and unreachable ones too; "
+     "with it, ?without_framework=ID leaves out what that framework uses."},
     {"/frameworks", ACTION_LOOK, NULL, frameworks, "Frameworks; ?framework_id= for one."},
     {0},
 };

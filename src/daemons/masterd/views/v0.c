@@ -270,6 +270,47 @@ void master_v0_put_agent_members(struct json_writer *w, struct v0_texts *texts,
         put_full(w, texts, a, unreserved, arena);
 }
 
+void master_v0_put_brief_agent(struct json_writer *w, struct v0_texts *texts, const struct agent *a,
+                               const struct resources *used)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    json_object_open(w);
+    put_agent_info_members(w, a->info);
+    JSON_KEY_STRING(w, "pid", a->pid);
+    JSON_KEY_BOOL(w, "active", a->active);
+    if (master_agent_is_deactivated(a))
+        JSON_KEY_BOOL(w, "deactivated", true);
+    else if (a->obstacle != NULL)
+        JSON_KEY_STRING(w, "obstacle", a->obstacle);
+    put_drain(w, a, arena);
+    JSON_KEY(w, "resources");
+    put_text(w, v0_texts_resources(texts, a->total));
+    JSON_KEY(w, "used_resources");
+    put_text(w, v0_texts_resources(texts, used));
+    if (!resources_are_simple(a->total)) {
+        AUTO_RESOURCES struct resources *unreserved = resources_unreserved(a->total);
+        JSON_KEY(w, "reserved_resources_full");
+        put_reserved(w, a->total, arena, true);
+        JSON_KEY(w, "unreserved_resources_full");
+        put_text(w, v0_texts_resources_full(texts, unreserved));
+        JSON_KEY(w, "used_resources_full");
+        put_text(w, v0_texts_resources_full(texts, used));
+    }
+    json_object_close(w);
+}
+
+void master_v0_put_unreachable_agent(struct json_writer *w, const struct unreachable_agent *u)
+{
+    json_object_open(w);
+    JSON_KEY_STRING(w, "id", u->id);
+    if (u->hostname != NULL)
+        JSON_KEY_STRING(w, "hostname", u->hostname);
+    if (u->pid != NULL)
+        JSON_KEY_STRING(w, "pid", u->pid);
+    JSON_KEY_DOUBLE(w, "unreachable_time", master_v0_seconds(u->since_ns));
+    json_object_close(w);
+}
+
 void master_v0_put_recovered_agent(struct json_writer *w, const struct recovered_agent *r)
 {
     json_object_open(w);

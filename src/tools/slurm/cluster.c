@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The cluster's agents as Slurm's nodes and partitions. An agent is in the partition "batch", and
+// in those that its attribute `partition` lists.
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "model/attributes.h"
+#include "slurm/slurm.h"
+#include "wire/shape.h"
+
+// ---- a node ----
+
+// A set is written as "{a,b}".
+static struct words split_attribute(struct arena *arena, const char *text)
+{
+    if (text[0] == '{' && text_ends_with(text, "}"))
+        text = arena_strndup(arena, text + 1, strlen(text) - 2);
+    return words_split(arena, text, ',');
+}
+
+static void complete(struct slurm_node *node, double used_cpus)
+{
+    node->used_cpus = used_cpus < (double)node->cpus ? (int64_t)ceil(used_cpus) : node->cpus;
+    if (!words_has(&node->partitions, SLURM_PARTITION))
+        words_add(&node->partitions, SLURM_PARTITION);
+    if (node->is_down)
+        node->state = "down";
+    else if (node->is_closed)
+        node->state = used_cpus > 0 ? "draining" : "drained";
+    else if (used_cpus == 0)
+        node->state = node->is_in_maintenance ? "maint" : "idle";
+    else
+        node->state = node->used_cpus < node->cpus ? "mixed" : "allocated";
+}
+
+static struct slurm_node read_node(const struct slurm *s, const struct json_tree *json)
+{
+    const struct json_tree *attributes = json_tree_get(json, "attributes");
+    const struct json_tree *total = json_tree_get(json, "total");
+    const struct json_tree *used = json_tree_get(json, "allocated");
+    const struct json_tree *window = json_tree_get(json, "unavailability");
+    const char *state = json_tree_text(json, "state");
+    struct slurm_node node = {
+        .name = json_tree_text(json, "host"),
+        .address = json_tree_text(json, json_tree_has(json, "address") ? "address" : "host"),
+        .reason = json_tree_get(json, "reason")->text,
+        .since = json_tree_integer(json, "since") / 1000,
+        .partitions = split_attribute(s->arena, json_tree_text(attributes, "partition")),
+        .features = split_attribute(s->arena, json_tree_text(attributes, "features")),
+        .gpu_type = json_tree_get(json, "gpuType")->text,
+        .cpus = (int64_t)json_tree_number(total, "cpus"),
+        .memory = (int64_t)json_tree_number(total, "mem"),
+        .gpus = (int64_t)json_tree_number(total, "gpus"),
+        .disk = (int64_t)json_tree_number(total, "disk"),
+        .used_memory = (int64_t)json_tree_number(used, "mem"),
+        .used_gpus = (int64_t)json_tree_number(used, "gpus"),
+        .is_down = strcmp(state, "unreachable") == 0,
+    };
+    node.is_closed = !node.is_down && strcmp(state, "active") != 0;
+    if (json_tree_has(window, "start") && s->now >= json_tree_integer(window, "start") / 1000)
+        node.is_in_maintenance =
+            !json_tree_has(window, "end") || s->now < json_tree_integer(window, "end") / 1000;
+    complete(&node, json_tree_number(used, "cpus"));
+    return node;
+}
+
+// ---- a service of an earlier release has no list, so the master tells ----
+
+typedef Mesos__V1__Master__Response__GetAgents__Agent agent_message;
+
+static const char *read_attribute(struct arena *arena, const agent_message *agent, const char *name)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    WIRE_FOREACH (agent->agent_info, attributes, one)
+        if (strcmp(one->name, name) == 0 && text.size == 0)
+            attribute_put_text(one, &text);
+    return text.size > 0 ? arena_strdup(arena, text.data) : "";
+}
+
+static struct slurm_node read_agent(struct arena *arena, const agent_message *agent)
+{
+    Mesos__V1__Resource *const *total = agent->total_resources;
+    Mesos__V1__Resource *const *used = agent->allocated_resources;
+    size_t total_count = agent->n_total_resources, used_count = agent->n_allocated_resources;
+    const char *gpu_type = read_attribute(arena, agent, "gpu_type");
+    struct address address = {0};
+    cli_agent_address(agent, &address, NULL);
+    struct slurm_node node = {
+        .name = agent->agent_info->hostname,
+        .address = arena_strdup(arena, address.host),
+        .partitions = split_attribute(arena, read_attribute(arena, agent, "partition")),
+        .features = split_attribute(arena, read_attribute(arena, agent, "features")),
+        .gpu_type = gpu_type[0] != '\0' ? gpu_type : NULL,
+        .cpus = (int64_t)cli_scalar(total, total_count, "cpus"),
+        .memory = (int64_t)cli_scalar(total, total_count, "mem"),
+        .gpus = (int64_t)cli_scalar(total, total_count, "gpus"),
+        .disk = (int64_t)cli_scalar(total, total_count, "disk"),
+        .used_memory = (int64_t)cli_scalar(used, used_count, "mem"),
+        .used_gpus = (int64_t)cli_scalar(used, used_count, "gpus"),
+        .is_closed = agent->drain_info != NULL || agent->deactivated,
+    };
+    node.is_down = !node.is_closed && !agent->active;
+    if (agent->drain_info != NULL)
+        node.reason = "Drained by an operator";
+    else if (agent->deactivated)
+        node.reason = "Deactivated by an operator";
+    else if (node.is_down)
+        node.reason = "Not responding";
+    complete(&node, cli_scalar(used, used_count, "cpus"));
+    return node;
+}
+
+static int ask_master(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_count,
+                      struct error *err)
+{
+    agent_message **agents;
+    int r = cli_master_agents(&s->cli, &agents, ret_count, err);
+    if (r != 0)
+        return r;
+    *ret_nodes = arena_calloc(s->arena, *ret_count + 1, sizeof(**ret_nodes));
+    for (size_t i = 0; i < *ret_count; i++)
+        (*ret_nodes)[i] = read_agent(s->arena, agents[i]);
+    return 0;
+}
+
+// ---- all of them ----
+
+static int compare_nodes(const void *a, const void *b)
+{
+    return strverscmp(((const struct slurm_node *)a)->name, ((const struct slurm_node *)b)->name);
+}
+
+int slurm_get_nodes(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_count,
+                    struct error *err)
+{
+    struct json_tree *answer = NULL;
+    struct slurm_node *nodes = NULL;
+    size_t count = 0;
+    int r = slurm_ask(s, "/v1/queue/nodes", NULL, &answer, err);
+    if (r != 0 && r != CLI_ERROR_NOT_FOUND)
+        return r;
+    // An earlier service takes the path for /v1/queue. One that the master tells nothing knows
+    // only the agents that it was offered, so the user's own login may see more.
+    bool has_list = r == 0 && json_tree_has(answer, "nodes");
+    if (!has_list || !json_tree_is_true(answer, "complete")) {
+        r = ask_master(s, &nodes, &count, err);
+        if (r != 0 && !has_list)
+            return r;
+    }
+    if (nodes == NULL) {
+        if (r != 0)
+            slurm_say(s, "warning: the master does not list its agents, so some may be missing");
+        const struct json_tree *list = json_tree_get(answer, "nodes");
+        nodes = arena_calloc(s->arena, list->count + 1, sizeof(*nodes));
+        count = 0;
+        JSON_TREE_FOREACH (list, one)
+            nodes[count++] = read_node(s, one);
+    }
+    qsort(nodes, count, sizeof(*nodes), compare_nodes);
+    *ret_nodes = nodes;
+    *ret_count = count;
+    return 0;
+}
+
+struct words slurm_list_partitions(struct arena *arena, const struct slurm_node *nodes,
+                                   size_t count)
+{
+    struct words names = {.arena = arena};
+    words_add(&names, SLURM_PARTITION);
+    for (size_t i = 0; i < count; i++)
+        WORDS_FOREACH (&nodes[i].partitions, one)
+            if (!words_has(&names, one))
+                words_add(&names, one);
+    return names;
+}
+
+const char *slurm_text_gres(struct arena *arena, const char *type, int64_t count)
+{
+    if (type == NULL)
+        return arena_printf(arena, "gpu:%" PRId64, count);
+    return arena_printf(arena, "gpu:%s:%" PRId64, type, count);
+}
