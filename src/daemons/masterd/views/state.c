@@ -511,7 +511,7 @@ static void frameworks(void *ctx, struct http_request *r)
 
 const struct api_route master_state_routes[] = {
     {"/state", ACTION_LOOK, NULL, state, "All that the master knows."},
-    {"/slaves", ACTION_LOOK, NULL, slaves, 
+    {"/slaves", ACTION_LOOK, NULL, slaves,
      "Agents; ?slave_id= for one. ?brief=true shows less of each, and unreachable ones too; "
      "with it, ?without_framework=ID leaves out what that framework uses."},
     {"/frameworks", ACTION_LOOK, NULL, frameworks, "Frameworks; ?framework_id= for one."},
