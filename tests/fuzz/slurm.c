@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "slurm/slurm.h"
+#include "slurm/views.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -49,6 +49,24 @@ static void try_columns(struct arena *arena, const char *text, enum slurm_style 
         slurm_columns_put(&columns, value_of, text, &out);
 }
 
+static void try_order(const char *text)
+{
+    static const struct slurm_field fields[] = {{"JobID", .letter = 'i'}, {.name = "Name"}, {0}};
+    struct slurm_order order;
+    if (slurm_order_parse(text, fields, &order, NULL) == 0)
+        CHECK(order.count <= SLURM_SORT_KEYS_MAX && strspn(text, "i,+-") == strlen(text));
+}
+
+static void try_settings(struct arena *arena, const char *text)
+{
+    struct words given = words_split(arena, text, ' '), settings;
+    if (slurm_settings_parse(&given, "JobId TimeLimit", &settings, NULL) < 0)
+        return;
+    size_t count = (size_t)(words_get(&settings, "JobId") != NULL) +
+                   (size_t)(words_get(&settings, "TimeLimit") != NULL);
+    CHECK(count == settings.count);
+}
+
 static void try_link(const uint8_t *data, size_t size)
 {
     struct slurm_link link;
@@ -85,6 +103,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     try_columns(arena, text, SLURM_LETTERS);
     try_columns(arena, text, SLURM_NAMES);
     try_columns(arena, text, SLURM_SACCT);
+    try_order(text);
+    try_settings(arena, text);
     try_link(data, size);
     if (slurm_parse_id(arena, text, &id) && id.indices != NULL)
         CHECK(slurm_parse_indices(id.indices, 0, &indices) && indices.min <= indices.max);

@@ -182,9 +182,9 @@ def test_events_and_shells(secure):
 COMMANDS = [
     *[(words, PEOPLE) for words in ("mesos app list", "mesos app info /c{n}", "mesos job list", "mesos job info c{n}",
                                     "mesos job runs c{n}", "mesos job wait {done}", "squeue", "sacct -a", "sinfo",
-                                    "scontrol show job {run}")],
-    # These ask nobody.
-    *[(words, ANYBODY) for words in ("mesos package describe tiny --catalogue={folder}", "sacctmgr list account", "sshare")],
+                                    "scontrol show job {run}", "scontrol show partition", "scontrol show reservation", "sprio",
+                                    "sacctmgr list account", "sshare", "seff {done}", "sstat -j {done}")],
+    ("mesos package describe tiny --catalogue={folder}", ANYBODY),  # it asks nobody
     ("mesos agent rests", PEOPLE),
     ("mesos app deploy {folder}/app{n}.json --force", OWNER),
     ("mesos app rollback /c{n} --force", OWNER),

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Programs that speak to Slurm, from PyPI and unmodified, on three agents. What each does is in slurm_clients/."""
+"""Programs that speak to Slurm, from PyPI or Debian and unmodified, on three agents. What each does is in slurm_clients/."""
 
 import os
 
@@ -27,6 +27,7 @@ CLIENTS = {
     "pysqa": ("python $FROM/with_pysqa.py", "['running', 'pending']\nNone\n"),
     "psij": ("python $FROM/with_psij.py", "['COMPLETED', 'FAILED', 'CANCELED'] ['n1', 'n2', 'n3']\n"),
     "qtoolkit": ("python $FROM/with_qtoolkit.py", "[('qtoolkit', 102400, 1200)]\nSUCCESSFUL\n"),
+    "batchtools": ("Rscript $FROM/with_batchtools.R", "4 9\n3 4\nTRUE TRUE 0\n"),
 }
 
 pytestmark = [pytest.mark.root, pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")]

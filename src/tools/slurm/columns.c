@@ -24,6 +24,14 @@ static int take_width(const char **at, int if_none)
     return (int)(is_right ? width : -width);
 }
 
+static const struct slurm_field *find_letter(const struct slurm_field *fields, char letter)
+{
+    for (const struct slurm_field *one = fields; one->name != NULL; one++)
+        if (letter != '\0' && one->letter == letter)
+            return one;
+    return NULL;
+}
+
 static int parse_letters(struct arena *arena, const char *at, const struct slurm_field *fields,
                          struct slurm_columns *columns, struct error *err)
 {
@@ -36,9 +44,7 @@ static int parse_letters(struct arena *arena, const char *at, const struct slurm
         } else if (*at == '%') {
             at++;
             column->width = take_width(&at, 0);
-            for (const struct slurm_field *one = fields; one->name != NULL; one++)
-                if (*at != '\0' && one->letter == *at)
-                    column->field = one;
+            column->field = find_letter(fields, *at);
             if (column->field == NULL)
                 return error_set(err, -EINVAL, "Invalid format specification: %%%.1s", at);
             at++;
@@ -86,10 +92,32 @@ static int parse_name(const char *part, bool is_sacct, const struct slurm_field 
     return *at == '\0' ? 0 : error_set(err, -EINVAL, "Invalid field requested: \"%s\"", part);
 }
 
+// Writes out "%all", and the field ALL of sacct.
+static const char *expand_all(struct arena *arena, const char *text, enum slurm_style style,
+                              const struct slurm_field *fields)
+{
+    struct words all = {.arena = arena};
+    if (style == SLURM_LETTERS && strcasecmp(text, "%all") == 0) {
+        for (const char *at = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"; *at != '\0';
+             at++)
+            if (find_letter(fields, *at) != NULL)
+                words_addf(&all, "%%%c", *at);
+        return words_join(&all, "|");
+    }
+    if (style != SLURM_SACCT || strncasecmp(text, "all", 3) != 0)
+        return text;
+    if (text[3] != '\0' && (text[3] != '%' || strchr(text, ',') != NULL))
+        return text;
+    for (const struct slurm_field *one = fields; one->name != NULL; one++)
+        words_addf(&all, "%s%s", one->name, text + 3);
+    return words_join(&all, ",");
+}
+
 int slurm_columns_parse(struct arena *arena, const char *text, enum slurm_style style,
                         const struct slurm_field *fields, struct slurm_columns *ret_columns,
                         struct error *err)
 {
+    text = expand_all(arena, text, style, fields);
     struct slurm_columns columns = {
         .items = arena_calloc(arena, strlen(text) + 1, sizeof(*columns.items)),
         .marks_cuts = style == SLURM_SACCT,
@@ -150,7 +178,8 @@ void slurm_columns_put(const struct slurm_columns *columns, slurm_value_fn *valu
         const struct slurm_column *column = &columns->items[i];
         const struct slurm_field *field = column->field;
         if (field != NULL && value != NULL)
-            put_cell(value(ctx, field->what), column->width, columns->marks_cuts, out);
+            put_cell(field->fixed != NULL ? field->fixed : value(ctx, field->what), column->width,
+                     columns->marks_cuts, out);
         else if (field != NULL)
             put_cell(field->title != NULL ? field->title : field->name, column->width, false, out);
         buf_puts(out, column->suffix);

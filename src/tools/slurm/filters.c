@@ -12,7 +12,7 @@
 static bool is_filter(const struct slurm_option *option)
 {
     return option->kind == SLURM_LIST && strcasecmp(option->name, "format") != 0 &&
-           strcmp(option->name, "clusters") != 0;
+           strcmp(option->name, "fields") != 0 && strcmp(option->name, "clusters") != 0;
 }
 
 static bool is_on(const char *value)

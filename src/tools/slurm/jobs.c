@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Queries the service's runs (docs/runs-api.md), and shows their elements as Slurm's jobs.
+// Queries the service's runs (docs/runs-api.md), and visits their elements as Slurm's jobs.
 
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <math.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -19,16 +19,17 @@ enum { PATIENCE_S = 9, PAUSE_US = 500000, IDS_MAX = 200 };
 
 // The service has the first nine.
 static const char *const states[][2] = {
-    {"PENDING", "PD"},   {"RUNNING", "R"},    {"COMPLETING", "CG"},  {"COMPLETED", "CD"},
-    {"FAILED", "F"},     {"CANCELLED", "CA"}, {"TIMEOUT", "TO"},     {"OUT_OF_MEMORY", "OOM"},
-    {"NODE_FAIL", "NF"}, {"SUSPENDED", "S"},  {"CONFIGURING", "CF"}, {"PREEMPTED", "PR"},
-    {"DEADLINE", "DL"},  {"BOOT_FAIL", "BF"}, {"REQUEUED", "RQ"},    {"STOPPED", "ST"},
-    {"RESIZING", "RS"},  {"REVOKED", "RV"},   {"SPECIAL_EXIT", "SE"}};
+    {"PENDING", "PD"},     {"RUNNING", "R"},       {"COMPLETING", "CG"},   {"COMPLETED", "CD"},
+    {"FAILED", "F"},       {"CANCELLED", "CA"},    {"TIMEOUT", "TO"},      {"OUT_OF_MEMORY", "OOM"},
+    {"NODE_FAIL", "NF"},   {"SUSPENDED", "S"},     {"CONFIGURING", "CF"},  {"PREEMPTED", "PR"},
+    {"DEADLINE", "DL"},    {"BOOT_FAIL", "BF"},    {"REQUEUED", "RQ"},     {"STOPPED", "ST"},
+    {"RESIZING", "RS"},    {"REVOKED", "RV"},      {"SPECIAL_EXIT", "SE"}, {"RESV_DEL_HOLD", "RD"},
+    {"REQUEUE_FED", "RF"}, {"REQUEUE_HOLD", "RH"}, {"SIGNALING", "SI"},    {"STAGE_OUT", "SO"}};
 enum { STATES_OF_SERVICE = 9 };
 
 // ---- calls ----
 
-static int ask_once(struct slurm *s, const char *target, const char *body,
+static int ask_once(struct slurm *s, const char *method, const char *target, const char *body,
                     struct json_tree **ret_json, struct error *err)
 {
     const struct address *service;
@@ -40,25 +41,39 @@ static int ask_once(struct slurm *s, const char *target, const char *body,
                          "No framework called 'marathon' is active: start mesos-marathon, or set "
                          "MESOS_SLURM_SERVICE to its address");
     if (r == 0)
-        r = cli_app_ask(&s->cli, body != NULL ? "POST" : "GET", target, body, ret_json, err);
+        r = cli_app_ask(&s->cli, method, target, body, ret_json, err);
     return r < 0 && s->cli.status == 503 ? CLI_ERROR_UNREACHABLE : r;
+}
+
+static int get_patiently(struct slurm *s, const char *target, struct json_tree **ret_json,
+                         struct error *err)
+{
+    double deadline = cli_now() + PATIENCE_S;
+    int r;
+    while ((r = ask_once(s, "GET", target, NULL, ret_json, err)) == CLI_ERROR_UNREACHABLE &&
+           cli_now() < deadline) {
+        s->cli.has_leader = false;
+        usleep(PAUSE_US);
+    }
+    return r;
+}
+
+int slurm_change(struct slurm *s, const char *method, const char *target,
+                 const struct json_tree *body, struct json_tree **ret_json, struct error *err)
+{
+    // Before a change, a question waits for the service.
+    int r = get_patiently(s, "/v1/runs?id=0", NULL, err);
+    if (r != 0)
+        return r;
+    return ask_once(s, method, target, body != NULL ? cli_json_text(&s->cli, body) : NULL, ret_json,
+                    err);
 }
 
 int slurm_ask(struct slurm *s, const char *target, const struct json_tree *body,
               struct json_tree **ret_json, struct error *err)
 {
-    // Before a change, a question waits for the service.
-    const char *question = body != NULL ? "/v1/runs?id=0" : target;
-    double deadline = cli_now() + PATIENCE_S;
-    int r;
-    while ((r = ask_once(s, question, NULL, body != NULL ? NULL : ret_json, err)) ==
-               CLI_ERROR_UNREACHABLE &&
-           cli_now() < deadline) {
-        s->cli.has_leader = false;
-        usleep(PAUSE_US);
-    }
-    return r == 0 && body != NULL ? ask_once(s, target, cli_json_text(&s->cli, body), ret_json, err)
-                                  : r;
+    return body != NULL ? slurm_change(s, "POST", target, body, ret_json, err)
+                        : get_patiently(s, target, ret_json, err);
 }
 
 int slurm_get_run(struct slurm *s, int64_t number, struct json_tree **ret_run, struct error *err)
@@ -88,6 +103,27 @@ int slurm_act(struct slurm *s, const struct slurm_id *id, const char *action,
     return r != 0 ? r : (int)json_tree_integer(answer, "changed");
 }
 
+int slurm_resolve_conditions(struct slurm *s, struct json_tree *definition, struct error *err)
+{
+    JSON_TREE_FOREACH (json_tree_get(definition, "after"), one) {
+        struct json_tree *run;
+        int64_t number = json_tree_integer(one, "run");
+        int r = slurm_get_run(s, number, &run, err);
+        if (r == CLI_ERROR_NOT_FOUND)
+            return error_set(err, r, "Job dependency problem: no job %" PRId64, number);
+        if (r != 0)
+            return r;
+        const struct json_tree *element = json_tree_get(run, "elements")->first;
+        if (json_tree_integer(run, "number") == number || element == NULL)
+            continue;
+        json_tree_set(one, "run",
+                      json_tree_new_integer(s->arena, json_tree_integer(run, "number")));
+        json_tree_set(one, "index",
+                      json_tree_new_integer(s->arena, json_tree_integer(element, "index")));
+    }
+    return 0;
+}
+
 // ---- queries ----
 
 bool slurm_is_active(const char *state)
@@ -105,6 +141,32 @@ static size_t find_state(const char *name)
     return i;
 }
 
+const char *slurm_short_state(const char *state)
+{
+    return find_state(state) < ARRAY_COUNT(states) ? states[find_state(state)][1] : state;
+}
+
+struct words slurm_states_of_service(const struct words *wanted)
+{
+    struct words known = {.arena = wanted->arena};
+    WORDS_FOREACH (wanted, state)
+        if (find_state(state) < STATES_OF_SERVICE || strcmp(state, "active") == 0)
+            words_add(&known, state);
+    return known;
+}
+
+static int read_unit(const struct slurm_options *o, char *ret_unit, struct error *err)
+{
+    const char *text = slurm_option(o, "units");
+    if (text != NULL && (strlen(text) != 1 || strchr("KMGTPkmgtp", text[0]) == NULL))
+        return error_set(err, -EINVAL, "Invalid --units '%s': give K, M, G, T or P", text);
+    if (text != NULL)
+        *ret_unit = (char)toupper((unsigned char)text[0]);
+    else if (slurm_has(o, "noconvert"))
+        *ret_unit = SLURM_AS_KEPT;
+    return 0;
+}
+
 int slurm_query_make(struct slurm *s, const char *states_option, struct slurm_query *ret_query,
                      struct error *err)
 {
@@ -116,6 +178,7 @@ int slurm_query_make(struct slurm *s, const char *states_option, struct slurm_qu
                                 .accounts = slurm_option_list(o, "account"),
                                 .qoses = slurm_option_list(o, "qos"),
                                 .wckeys = slurm_option_list(o, "wckey"),
+                                .reservations = slurm_option_list(o, "reservation"),
                                 .states = {.arena = s->arena}};
     if (slurm_has(o, "me"))
         words_add(&query.users, s->user);
@@ -130,6 +193,8 @@ int slurm_query_make(struct slurm *s, const char *states_option, struct slurm_qu
         words_add(&query.states, states[find_state(name)][0]);
     }
     int r = slurm_hosts_parse(s->arena, slurm_option(o, "nodelist"), &query.hosts, err);
+    if (r == 0)
+        r = read_unit(o, &query.unit, err);
     *ret_query = query;
     return r;
 }
@@ -140,11 +205,21 @@ struct walk {
     struct slurm_id *ids;
     slurm_job_fn *visit;
     void *ctx;
+    bool has_elements;
 };
 
 static bool allows(const struct words *list, const char *value)
 {
     return list->count == 0 || words_has(list, value);
+}
+
+static bool is_wanted_run(const struct slurm_query *q, const struct slurm_job *job)
+{
+    return allows(&q->partitions, slurm_job_value(job, JOB_PARTITION)) &&
+           allows(&q->qoses, slurm_job_value(job, JOB_QOS)) &&
+           allows(&q->wckeys, slurm_job_value(job, JOB_WCKEY)) &&
+           allows(&q->reservations, slurm_job_value(job, JOB_RESERVATION)) &&
+           allows(&q->accounts, slurm_job_value(job, JOB_ACCOUNT));
 }
 
 static bool is_wanted(const struct walk *w, const struct slurm_job *job)
@@ -166,29 +241,52 @@ static bool is_wanted(const struct walk *w, const struct slurm_job *job)
         has_host = has_host || words_has(&q->hosts, host->text);
     return has_id && has_host && (job->ended == 0 || job->ended >= q->since) &&
            (allows(&q->states, job->state) ||
-            (words_has(&q->states, "active") && slurm_is_active(job->state))) &&
-           allows(&q->partitions, slurm_job_value(job, JOB_PARTITION)) &&
-           allows(&q->qoses, slurm_job_value(job, JOB_QOS)) &&
-           allows(&q->wckeys, slurm_job_value(job, JOB_WCKEY)) &&
-           allows(&q->accounts, slurm_job_value(job, JOB_ACCOUNT));
+            (words_has(&q->states, "active") && slurm_is_active(job->state)));
+}
+
+// The service has the sum of the processor time, and the most memory of one node.
+static void read_use(struct slurm_job *job)
+{
+    const struct json_tree *element = job->element, *first = json_tree_get(element, "hosts")->first;
+    bool is_alone = slurm_job_nodes(job) == 1 && first != NULL;
+    job->cpu = job->memory = (struct slurm_measure){.sum = -1, .most = -1, .least = -1};
+    if (job->ended != 0 && json_tree_has(element, "cpuSeconds")) {
+        double seconds = job->cpu.sum = json_tree_number(element, "cpuSeconds");
+        if (is_alone)
+            job->cpu = (struct slurm_measure){seconds, seconds, seconds, first->text, first->text};
+    }
+    if (job->ended != 0 && json_tree_has(element, "maxMem")) {
+        double size = job->memory.most = json_tree_number(element, "maxMem");
+        if (is_alone)
+            job->memory = (struct slurm_measure){size, size, size, first->text, first->text};
+    }
 }
 
 static int visit_run(const struct walk *w, const struct json_tree *run, struct error *err)
 {
+    static const struct json_tree nothing = {.type = JSON_TREE_NULL};
+    const struct slurm_job whole = {.arena = w->s->cli.arena,
+                                    .run = run,
+                                    .element = &nothing,
+                                    .now = (int64_t)cli_now(),
+                                    .number = json_tree_integer(run, "number"),
+                                    .index = -1,
+                                    .state = json_tree_text(run, "state"),
+                                    .unit = w->query->unit};
+    if (!is_wanted_run(w->query, &whole))
+        return 0;
+    if (!w->has_elements)
+        return w->visit(w->ctx, &whole, err);
     JSON_TREE_FOREACH (json_tree_get(run, "elements"), element) {
-        struct slurm_job job = {
-            .arena = w->s->cli.arena,
-            .run = run,
-            .element = element,
-            .now = (int64_t)cli_now(),
-            .number = json_tree_integer(run, "number"),
-            .index = json_tree_has(run, "array") ? json_tree_integer(element, "index") : -1,
-            .state = json_tree_text(element, "state"),
-            .started = json_tree_integer(element, "started") / 1000,
-            .ended = json_tree_integer(element, "ended") / 1000,
-        };
-        if (strcmp(job.state, "PENDING") == 0) // it may have run before
-            job.started = job.ended = 0;
+        struct slurm_job job = whole;
+        job.element = element;
+        job.index = json_tree_has(run, "array") ? json_tree_integer(element, "index") : -1;
+        job.state = json_tree_text(element, "state");
+        if (strcmp(job.state, "PENDING") != 0) { // else the times are those of an earlier attempt
+            job.started = json_tree_integer(element, "started") / 1000;
+            job.ended = json_tree_integer(element, "ended") / 1000;
+        }
+        read_use(&job);
         int r = is_wanted(w, &job) ? w->visit(w->ctx, &job, err) : 0;
         if (r != 0)
             return r;
@@ -210,15 +308,14 @@ static int walk_pages(const struct walk *w, const struct words *ids, struct erro
     struct slurm *s = w->s;
     const struct slurm_query *q = w->query;
     AUTO_BUF struct buf target = BUF_INIT;
-    buf_puts(&target, "/v1/runs?embed=elements&limit=5000");
+    buf_printf(&target, "/v1/runs?limit=5000%s", w->has_elements ? "&embed=elements" : "");
     if (ids->count > 0)
         buf_printf(&target, "&id=%s", words_join(ids, ","));
     put_parameters(&target, "user", &q->users);
     put_parameters(&target, "name", &q->names);
-    struct words known = {.arena = s->arena};
-    WORDS_FOREACH (&q->states, state)
-        if (find_state(state) < STATES_OF_SERVICE || strcmp(state, "active") == 0)
-            words_add(&known, state);
+    struct words known = slurm_states_of_service(&q->states);
+    if (known.count == 0 && q->states.count > 0) // an absent service is still an error
+        return slurm_ask(s, "/v1/runs?id=0", NULL, NULL, err);
     if (known.count > 0)
         buf_printf(&target, "&state=%s", words_join(&known, ","));
     if (q->since > 0)
@@ -243,8 +340,8 @@ static int walk_pages(const struct walk *w, const struct words *ids, struct erro
     return r;
 }
 
-int slurm_walk(struct slurm *s, const struct slurm_query *query, slurm_job_fn *visit, void *ctx,
-               struct error *err)
+static int walk_ids(struct slurm *s, const struct slurm_query *query, bool has_elements,
+                    slurm_job_fn *visit, void *ctx, struct error *err)
 {
     struct slurm_query part = *query;
     struct slurm_id *all = arena_calloc(s->arena, query->ids.count + 1, sizeof(*all));
@@ -262,242 +359,20 @@ int slurm_walk(struct slurm *s, const struct slurm_query *query, slurm_job_fn *v
             words_addf(&ids, "%" PRId64 "%s%s", id->number, is_one ? "_" : "",
                        is_one ? id->indices : "");
         }
-        r = walk_pages(&(struct walk){s, &part, all + done, visit, ctx}, &ids, err);
+        r = walk_pages(&(struct walk){s, &part, all + done, visit, ctx, has_elements}, &ids, err);
         done += part.ids.count;
     } while (r == 0 && done < query->ids.count);
     return r;
 }
 
-// ---- what is shown of a job ----
-
-const char *slurm_label(const struct json_tree *run, const char *name)
+int slurm_walk(struct slurm *s, const struct slurm_query *query, slurm_job_fn *visit, void *ctx,
+               struct error *err)
 {
-    char key[64];
-    text_format(key, sizeof(key), "slurm.%s", name);
-    return json_tree_text(json_tree_get(run, "labels"), key);
+    return walk_ids(s, query, true, visit, ctx, err);
 }
 
-static const char *either(const char *text, const char *if_empty)
+int slurm_walk_runs(struct slurm *s, const struct slurm_query *query, slurm_job_fn *visit,
+                    void *ctx, struct error *err)
 {
-    return text[0] != '\0' ? text : if_empty;
-}
-
-static const char *number_text(const struct slurm_job *job, int64_t number)
-{
-    return arena_printf(job->arena, "%" PRId64, number);
-}
-
-static const char *reason_of(const struct slurm_job *job)
-{
-    static const char *const rows[][2] = {
-        {"Held", "JobHeldUser"},  {"MaxRunning", "JobArrayTaskLimit"}, {"RetryDelay", "BeginTime"},
-        {"TIMEOUT", "TimeLimit"}, {"OUT_OF_MEMORY", "OutOfMemory"},    {"NODE_FAIL", "NodeDown"}};
-    const char *reason = json_tree_text(job->element, "reason");
-    if (json_tree_is_true(job->element, "heldByRestore"))
-        return "JobHeldRestore";
-    for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
-        if (strcmp(rows[i][0], reason) == 0 || strcmp(rows[i][0], job->state) == 0)
-            return rows[i][1];
-    if (strcmp(job->state, "FAILED") != 0)
-        return either(reason, "None");
-    int64_t signal = json_tree_integer(job->element, "signal");
-    bool has_run = signal != 0 ? signal != SLURM_LAUNCH_FAILURE
-                               : json_tree_integer(job->element, "exitCode") != 0;
-    return has_run ? "NonZeroExitCode" : "JobLaunchFailure";
-}
-
-static const char *exit_of(const struct slurm_job *job)
-{
-    int64_t code = json_tree_integer(job->element, "exitCode");
-    int64_t signal = json_tree_integer(job->element, "signal");
-    bool is_failed = strcmp(job->state, "FAILED") == 0;
-    if (strcmp(job->state, "OUT_OF_MEMORY") == 0)
-        return "0:125";
-    if (slurm_is_active(job->state) || (!is_failed && !job->is_step))
-        return "0:0";
-    return arena_printf(job->arena, "%" PRId64 ":%" PRId64, code,
-                        is_failed && code == 0 && signal == 0 ? SLURM_LAUNCH_FAILURE : signal);
-}
-
-static const char *hosts_of(const struct slurm_job *job, bool only_first)
-{
-    struct words hosts = {.arena = job->arena};
-    JSON_TREE_FOREACH (json_tree_get(job->element, "hosts"), host)
-        if (job->started != 0 && (hosts.count == 0 || !only_first))
-            words_add(&hosts, host->text);
-    return slurm_hosts_fold(&hosts);
-}
-
-static const char *path_of(const struct slurm_job *job, const char *label)
-{
-    const struct json_tree *run = job->run;
-    struct words values = {.arena = job->arena};
-    words_addf(&values, "A=%" PRId64, job->number);
-    words_addf(&values, "a=%" PRId64, job->index >= 0 ? job->index : 4294967294);
-    words_addf(&values, "j=%" PRId64, json_tree_integer(job->element, "number"));
-    words_addf(&values, "J=%s", words_get(&values, "j"));
-    words_addf(&values, "x=%s", json_tree_text(run, "name"));
-    words_addf(&values, "u=%s", json_tree_text(run, "user"));
-    const char *path =
-        slurm_expand(&values, either(slurm_label(run, label), json_tree_text(run, label)));
-    return path[0] == '/' || path[0] == '\0'
-               ? path
-               : arena_printf(job->arena, "%s/%s", slurm_job_value(job, JOB_WORK_DIR), path);
-}
-
-static const char *time_value(const struct slurm_job *job, enum slurm_what what, int64_t cpus)
-{
-    struct arena *arena = job->arena;
-    int64_t limit = json_tree_integer(job->run, "timeLimit");
-    int64_t used = job->started == 0 ? 0 : (job->ended != 0 ? job->ended : job->now) - job->started;
-    used = used > 0 ? used : 0; // the clocks may differ
-    switch (what) {
-    case JOB_LIMIT:
-    case JOB_LIMIT_FULL:
-    case JOB_LEFT:
-        return limit == 0 ? "UNLIMITED"
-                          : slurm_text_span(arena, what == JOB_LEFT ? limit - used : limit,
-                                            what == JOB_LIMIT_FULL);
-    case JOB_USED:
-    case JOB_USED_FULL:
-        return slurm_text_span(arena, used, what == JOB_USED_FULL);
-    case JOB_USED_RAW:
-        return number_text(job, used);
-    case JOB_CPU_TIME:
-        return slurm_text_span(arena, used * cpus, true);
-    case JOB_CPU_TIME_RAW:
-        return number_text(job, used * cpus);
-    case JOB_SUBMITTED:
-        return slurm_text_time(arena, json_tree_integer(job->run, "submitted") / 1000, "Unknown");
-    case JOB_STARTED:
-    case JOB_STARTED_OR_NA:
-        return slurm_text_time(arena, job->started, what == JOB_STARTED ? "Unknown" : "N/A");
-    case JOB_ENDED:
-        return slurm_text_time(arena, job->ended, "Unknown");
-    default:
-        return job->ended == 0 && job->started != 0
-                   ? slurm_text_time(arena, limit > 0 ? job->started + limit : 0, "NONE")
-                   : slurm_text_time(arena, job->ended, "N/A");
-    }
-}
-
-static const char *size_value(const struct slurm_job *job, enum slurm_what what)
-{
-    const struct json_tree *run = job->run;
-    int64_t nodes =
-        job->is_step || !json_tree_has(run, "nodes") ? 1 : json_tree_integer(run, "nodes");
-    int64_t cpus = (int64_t)ceil(json_tree_number(run, "cpus"));
-    int64_t memory = (int64_t)ceil(json_tree_number(run, "mem"));
-    int64_t gpus = json_tree_integer(run, "gpus");
-    switch (what) {
-    case JOB_NODES:
-        return number_text(job, nodes);
-    case JOB_CPUS:
-        return number_text(job, nodes * cpus);
-    case JOB_NODE_CPUS:
-        return number_text(job, cpus);
-    case JOB_NODE_MEMORY:
-        return slurm_text_memory(job->arena, memory);
-    case JOB_MEMORY:
-        return slurm_text_memory(job->arena, nodes * memory);
-    case JOB_GRES:
-        return gpus > 0 ? arena_printf(job->arena, "gres:gpu:%" PRId64, gpus) : "N/A";
-    case JOB_TRES:
-        return arena_printf(job->arena, "cpu=%" PRId64 "%s%s,mem=%s,node=%" PRId64, nodes * cpus,
-                            gpus > 0 ? ",gres/gpu=" : "",
-                            gpus > 0 ? number_text(job, nodes * gpus) : "",
-                            slurm_text_memory(job->arena, nodes * memory), nodes);
-    default:
-        return time_value(job, what, nodes * cpus);
-    }
-}
-
-static const char *id_value(const struct slurm_job *job, enum slurm_what what)
-{
-    const char *step = job->is_step ? ".batch" : "";
-    const char *index = job->indices != NULL ? job->indices : number_text(job, job->index);
-    if (what == JOB_INDEX)
-        return job->index >= 0 ? index : "N/A";
-    if (what == JOB_ARRAY)
-        return number_text(job, job->number);
-    if (what == JOB_NUMBER || job->index < 0)
-        return arena_printf(job->arena, "%" PRId64 "%s", json_tree_integer(job->element, "number"),
-                            step);
-    return arena_printf(job->arena,
-                        job->indices != NULL ? "%" PRId64 "_[%s]%s" : "%" PRId64 "_%s%s",
-                        job->number, index, step);
-}
-
-static const char *state_value(const struct slurm_job *job, enum slurm_what what)
-{
-    const char *by = json_tree_text(job->element, "cancelledBy");
-    if (what == JOB_STATE_SHORT && find_state(job->state) < ARRAY_COUNT(states))
-        return states[find_state(job->state)][1];
-    if (job->is_step && strcmp(job->state, "TIMEOUT") == 0)
-        return "CANCELLED";
-    if (what == JOB_STATE_BY && !job->is_step && by[0] != '\0' &&
-        strcmp(job->state, "CANCELLED") == 0)
-        return arena_printf(job->arena, "CANCELLED by %s",
-                            either(slurm_uid_of(job->arena, by), by));
-    return job->state;
-}
-
-const char *slurm_job_value(const void *ctx, int what)
-{
-    static const char *const labels[][2] = {[JOB_TASKS] = {"tasks", "1"},
-                                            [JOB_CPUS_PER_TASK] = {"cpus-per-task", "1"},
-                                            [JOB_PARTITION] = {"partition", SLURM_PARTITION},
-                                            [JOB_ACCOUNT] = {"account", ""},
-                                            [JOB_COMMAND] = {"command", ""},
-                                            [JOB_COMMENT] = {"comment", ""},
-                                            [JOB_QOS] = {"qos", "normal"},
-                                            [JOB_WCKEY] = {"wckey", ""},
-                                            [JOB_DEPENDENCY] = {"dependency", ""},
-                                            [JOB_FEATURES] = {"constraint", ""},
-                                            [JOB_NOT_KEPT] = {"", ""}};
-    const struct slurm_job *job = ctx;
-    const struct json_tree *run = job->run;
-    if (job->is_step &&
-        (what == JOB_PARTITION || what == JOB_USER || what == JOB_UID || what == JOB_REASON ||
-         what == JOB_LIMIT_FULL || what == JOB_MEMORY || what == JOB_COMMENT))
-        return "";
-    if (labels[what][0] != NULL)
-        return either(slurm_label(run, labels[what][0]), labels[what][1]);
-    switch (what) {
-    case JOB_ID ... JOB_INDEX:
-        return id_value(job, what);
-    case JOB_NAME:
-        return job->is_step ? "batch" : json_tree_text(run, "name");
-    case JOB_USER:
-        return json_tree_text(run, "user");
-    case JOB_UID:
-        return slurm_uid_of(job->arena, json_tree_text(run, "user"));
-    case JOB_CLUSTER:
-        return SLURM_CLUSTER;
-    case JOB_STATE ... JOB_STATE_BY:
-        return state_value(job, what);
-    case JOB_REASON:
-        return reason_of(job);
-    case JOB_HOSTS_OR_REASON:
-        return strcmp(job->state, "PENDING") == 0 || strcmp(reason_of(job), "None") != 0
-                   ? arena_printf(job->arena, "(%s)", reason_of(job))
-                   : hosts_of(job, false);
-    case JOB_EXIT:
-        return exit_of(job);
-    case JOB_HOSTS:
-        return hosts_of(job, false);
-    case JOB_HOSTS_ASSIGNED:
-        return either(hosts_of(job, job->is_step), "None assigned");
-    case JOB_FIRST_HOST:
-        return either(hosts_of(job, true), "n/a");
-    case JOB_RESTARTS:
-        return number_text(job, json_tree_integer(job->element, "attempt"));
-    case JOB_WORK_DIR:
-        return either(slurm_label(run, "chdir"), json_tree_text(run, "workDir"));
-    case JOB_STDOUT:
-    case JOB_STDERR:
-        return path_of(job, what == JOB_STDOUT ? "stdout" : "stderr");
-    default:
-        return size_value(job, what);
-    }
+    return walk_ids(s, query, false, visit, ctx, err);
 }

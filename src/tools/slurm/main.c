@@ -14,7 +14,6 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "env/machine.h"
 #include "slurm/slurm.h"
 
@@ -67,45 +66,6 @@ const char *slurm_uid_of(struct arena *arena, const char *user)
     const struct passwd *entry = getpwnam(user);
     return entry != NULL ? arena_printf(arena, "%u", (unsigned)entry->pw_uid) : "";
 }
-
-// ---- sacctmgr and sshare: any account may be named, so their lists are empty ----
-
-static int run_sacctmgr(struct slurm *s, struct error *err)
-{
-    const char *verb = s->options.words.count > 0 ? s->options.words.items[0] : "";
-    if (!text_is_equal_nocase(verb, "list") && !text_is_equal_nocase(verb, "show"))
-        return error_set(err, -EINVAL,
-                         "Meseta keeps no accounts, so only 'list' and 'show' work. "
-                         "`mesos quota` and `mesos weight` share the cluster out");
-    if (!slurm_has(&s->options, "noheader"))
-        slurm_say(s, "Meseta keeps no accounts; a job may name any");
-    return 0;
-}
-
-static int run_sshare(struct slurm *s, struct error *err)
-{
-    (void)err;
-    if (!slurm_has(&s->options, "noheader"))
-        slurm_say(s, "Meseta keeps no accounts; `mesos role list` shows the shares of roles");
-    return 0;
-}
-
-#define EMPTY "changes nothing in an empty list"
-static const struct slurm_option account_options[] = {
-    {"noheader", 'n', SLURM_SWITCH, .help = "do not say why the list is empty"},
-    {"parsable", 'p', SLURM_SWITCH, .help = EMPTY},
-    {"parsable2", 'P', SLURM_SWITCH, .help = EMPTY},
-    {"associations", 's', SLURM_SWITCH, EMPTY, .only = "sacctmgr"},
-    {"immediate", 'i', SLURM_SWITCH, EMPTY, .only = "sacctmgr"},
-    {"all", 'a', SLURM_SWITCH, EMPTY, .only = "sshare"},
-    {"Users", 'U', SLURM_SWITCH, EMPTY, .only = "sshare"},
-    {"users", 'u', SLURM_LIST, EMPTY, .only = "sshare"},
-    {"format", 'o', SLURM_LIST, EMPTY, .only = "sshare"},
-    {0},
-};
-static const struct slurm_command sacctmgr = {"sacctmgr", "list ENTITY ...", account_options,
-                                              .run = run_sacctmgr};
-static const struct slurm_command sshare = {"sshare", "", account_options, .run = run_sshare};
 
 // ---- the run ----
 
@@ -166,8 +126,9 @@ static int run(struct slurm *s, const struct slurm_command *command)
 int slurm_main(int argc, char **argv)
 {
     static const struct slurm_command *const commands[] = {
-        &slurm_sacct, &sacctmgr,     &slurm_sbatch, &slurm_scancel, &slurm_scontrol,
-        &slurm_sinfo, &slurm_squeue, &slurm_srun,   &sshare};
+        &slurm_sacct,    &slurm_sacctmgr, &slurm_sbatch, &slurm_scancel,
+        &slurm_scontrol, &slurm_sinfo,    &slurm_squeue, &slurm_srun,
+        &slurm_sshare,   &slurm_seff,     &slurm_sprio,  &slurm_sstat};
     const struct slurm_command *command = NULL;
     for (size_t i = 0; i < ARRAY_COUNT(commands) && argc > 0; i++)
         if (strcmp(basename(argv[0]), commands[i]->name) == 0)

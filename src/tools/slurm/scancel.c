@@ -9,9 +9,29 @@
 
 #include "slurm/slurm.h"
 
-static int send_signal(struct slurm *s, const struct slurm_id *id, int signal, struct error *err)
+// What is done to each job.
+struct order {
+    int signal;          // 0: cancel
+    struct words states; // only to elements in these; none: to all
+};
+
+static struct json_tree *make_body(struct slurm *s, const struct order *order)
 {
-    struct json_tree *run, *body = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);
+    struct arena *arena = s->cli.arena;
+    struct json_tree *body = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
+    struct json_tree *states = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    WORDS_FOREACH (&order->states, state)
+        json_tree_add(states, json_tree_new(arena, JSON_TREE_TEXT, state));
+    if (states->count > 0)
+        json_tree_set(body, "states", states);
+    return body;
+}
+
+static int send_signal(struct slurm *s, const struct slurm_id *id, const struct order *order,
+                       struct error *err)
+{
+    struct json_tree *run, *body = make_body(s, order);
+    int signal = order->signal;
     int r = slurm_get_run(s, id->number, &run, err);
     if (r != 0)
         return r;
@@ -21,31 +41,33 @@ static int send_signal(struct slurm *s, const struct slurm_id *id, int signal, s
                                    : SLURM_TO_STEPS;
     // Other runs have no mesos-slurm-node that could pass the signal on.
     if (slurm_label(run, "tasks")[0] != '\0') {
-        json_tree_set(body, "value",
-                      json_tree_new_integer(s->arena, signal + (int)target * SLURM_TARGET_UNIT));
+        json_tree_set(
+            body, "value",
+            json_tree_new_integer(s->cli.arena, signal + (int)target * SLURM_TARGET_UNIT));
         signal = SLURM_CARRIER;
     } else if (target == SLURM_TO_ALL) {
-        json_tree_set(body, "to", json_tree_new(s->arena, JSON_TREE_TEXT, "all"));
+        json_tree_set(body, "to", json_tree_new(s->cli.arena, JSON_TREE_TEXT, "all"));
     }
-    json_tree_set(body, "signal", json_tree_new_integer(s->arena, signal));
+    json_tree_set(body, "signal", json_tree_new_integer(s->cli.arena, signal));
     return slurm_act(s, id, "signal", body, err);
 }
 
 // Returns 1 if the job may not be changed. A job that has ended or never existed is no error.
-static int cancel(struct slurm *s, const char *word, const struct slurm_id *id, int signal,
-                  struct error *err)
+static int cancel(struct slurm *s, const char *word, const struct slurm_id *id,
+                  const struct order *order, struct error *err)
 {
+    int signal = order->signal;
     bool is_verbose = slurm_has(&s->options, "verbose");
     bool ends = signal == 0 || (signal == SIGKILL && !slurm_has(&s->options, "batch"));
     if (is_verbose && ends)
         slurm_say(s, "Terminating job %s", word);
     else if (is_verbose)
         slurm_say(s, "Signal %d to job %s", signal, word);
-    struct json_tree *body = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);
-    json_tree_set(body, "by", json_tree_new(s->arena, JSON_TREE_TEXT, s->user));
+    struct json_tree *body = make_body(s, order);
+    json_tree_set(body, "by", json_tree_new(s->cli.arena, JSON_TREE_TEXT, s->user));
     int r = ends ? slurm_act(s, id, "cancel", body, err) : 0;
     if (r >= 0 && signal != 0) {
-        int signalled = send_signal(s, id, signal, err);
+        int signalled = send_signal(s, id, order, err);
         r = signalled != 0 ? signalled : r;
     }
     if (r == CLI_ERROR_UNREACHABLE)
@@ -57,7 +79,7 @@ static int cancel(struct slurm *s, const char *word, const struct slurm_id *id, 
     return is_refused;
 }
 
-// The jobs that filters select. The elements of an array are cancelled by one call.
+// The jobs on some hosts. The elements of an array are cancelled by one call.
 struct chosen {
     struct words ids;
     struct buf indices;
@@ -97,24 +119,77 @@ static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
     return 0;
 }
 
-static int choose(struct slurm *s, struct words *ids, struct error *err)
+// Only launched elements have hosts, so this does not read those that wait.
+static int choose_by_hosts(struct slurm *s, struct slurm_query *q, struct words *ids,
+                           struct error *err)
+{
+    struct chosen c = {.ids = {.arena = s->arena}};
+    struct words wanted = q->states;
+    q->states = (struct words){.arena = s->arena};
+    if (words_has(&wanted, "active") || words_has(&wanted, "RUNNING"))
+        words_add(&q->states, "RUNNING");
+    if (words_has(&wanted, "active") || words_has(&wanted, "COMPLETING"))
+        words_add(&q->states, "COMPLETING");
+    q->ids = *ids;
+    int r = q->states.count > 0 ? slurm_walk(s, q, on_job, &c, err) : 0;
+    end_run(&c);
+    *ids = c.ids;
+    return r;
+}
+
+static int on_run(void *ctx, const struct slurm_job *job, struct error *err)
+{
+    (void)err;
+    words_addf(ctx, "%" PRId64, job->number);
+    return 0;
+}
+
+// Reads no elements, of which there may be millions. The service applies the filter of states.
+static int choose_runs(struct slurm *s, struct slurm_query *q, struct words *ids, struct error *err)
+{
+    struct words chosen = {.arena = s->arena};
+    int r = ids->count == 0 ? slurm_walk_runs(s, q, on_run, &chosen, err) : 0;
+    for (size_t i = 0; i < ids->count && r == 0; i++) {
+        struct words found = {.arena = s->arena};
+        q->ids = words_split(s->arena, ids->items[i], ',');
+        r = slurm_walk_runs(s, q, on_run, &found, err);
+        if (found.count > 0)
+            words_add(&chosen, ids->items[i]);
+    }
+    *ids = chosen;
+    return r;
+}
+
+// The newest job comes first. Otherwise a job could start when the one before it has been
+// cancelled.
+static void reverse(struct words *ids)
+{
+    for (size_t i = 0; i < ids->count / 2; i++) {
+        const char *id = ids->items[i];
+        ids->items[i] = ids->items[ids->count - 1 - i];
+        ids->items[ids->count - 1 - i] = id;
+    }
+}
+
+static int choose(struct slurm *s, struct words *ids, struct order *order, struct error *err)
 {
     struct slurm_query q;
     int r = slurm_query_make(s, "state", &q, err);
     size_t filters = q.users.count + q.names.count + q.partitions.count + q.accounts.count +
-                     q.hosts.count + q.states.count + q.qoses.count + q.wckeys.count;
+                     q.hosts.count + q.states.count + q.qoses.count + q.wckeys.count +
+                     q.reservations.count;
     if (r == 0 && filters + ids->count == 0)
         return error_set(err, -EINVAL, "No job identification provided");
     if (r != 0 || filters == 0)
         return r;
-    q.ids = *ids;
     q.since = s->now;
     if (q.states.count == 0)
         words_add(&q.states, "active");
-    struct chosen c = {.ids = {.arena = s->arena}};
-    r = slurm_walk(s, &q, on_job, &c, err);
-    end_run(&c);
-    *ids = c.ids;
+    order->states = slurm_states_of_service(&q.states);
+    bool has_ids = ids->count > 0;
+    r = q.hosts.count > 0 ? choose_by_hosts(s, &q, ids, err) : choose_runs(s, &q, ids, err);
+    if (!has_ids)
+        reverse(ids);
     return r;
 }
 
@@ -130,8 +205,9 @@ static bool names_others_too(const struct slurm *s)
 static int run(struct slurm *s, struct error *err)
 {
     const char *name = slurm_option(&s->options, "signal");
-    int signal = 0, status = 0;
-    if (name != NULL && !slurm_parse_signal(name, &signal))
+    struct order order = {0};
+    int status = 0;
+    if (name != NULL && !slurm_parse_signal(name, &order.signal))
         return error_set(err, -EINVAL, "Unknown job signal: %s", name);
     struct slurm_id id;
     struct words ids = words_split(s->arena, words_join(&s->options.words, ","), ',');
@@ -146,10 +222,13 @@ static int run(struct slurm *s, struct error *err)
             return error_set(err, -EINVAL, "%s: a single step cannot be named; signal its srun",
                              word);
     }
-    int r = choose(s, &ids, err);
+    int r = choose(s, &ids, &order, err);
     for (size_t i = 0; i < ids.count && r >= 0; i++) {
-        slurm_parse_id(s->arena, ids.items[i], &id);
-        r = cancel(s, ids.items[i], &id, signal, err);
+        AUTO_ARENA struct arena *page = arena_new(0, 0);
+        s->cli.arena = page;
+        slurm_parse_id(page, ids.items[i], &id);
+        r = cancel(s, ids.items[i], &id, &order, err);
+        s->cli.arena = s->arena;
         status |= r > 0;
     }
     return r < 0 ? r : status;
@@ -172,6 +251,7 @@ static const struct slurm_option options[] = {
      .variable = "SCANCEL_QOS"},
     {"quiet", 'Q', SLURM_SWITCH,
      .help = "say nothing of jobs that have ended, as without --verbose"},
+    {"reservation", 'R', SLURM_LIST, .help = "only jobs of these reservations"},
     {"signal", 's', SLURM_VALUE, .help = "send this signal to the steps instead of cancelling"},
     {"state", 't', SLURM_LIST, .help = "only jobs in these states", .variable = "SCANCEL_STATE"},
     {"user", 'u', SLURM_LIST, .help = "only jobs of these users", .variable = "SCANCEL_USER"},

@@ -1,91 +1,114 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// scontrol: shows jobs, nodes and settings as Key=value; holds, releases and requeues jobs.
+// scontrol: shows jobs, nodes, partitions and settings as Key=value; holds, releases and requeues
+// jobs. Its other verbs are in the files scontrol_*.c.
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/mem.h"
-#include "slurm/slurm.h"
+#include "slurm/views.h"
 
 enum { ARRAY_SIZE_MAX = 1000001 };
 
+// ---- jobs ----
+
 struct listing {
-    bool is_one_line;
+    struct slurm *s;
     size_t count;
 };
 
-// Clients split such a line at its blanks, so values have none there.
-static void print_pair(const struct listing *l, struct arena *arena, const char *before,
-                       const char *key, const char *value)
+static const char *job_value(const struct slurm_job *job, enum slurm_what what)
 {
-    char *shown = arena_strdup(arena, cli_clean(arena, value[0] != '\0' ? value : "(null)"));
-    for (char *at = shown; l->is_one_line && (at = strchr(at, ' ')) != NULL;)
-        *at = '_';
-    cli_print("%s%s=%s", before[0] != '\n' ? before : l->is_one_line ? " " : "\n   ", key, shown);
+    const char *value = slurm_job_value(job, what);
+    bool is_expected = what == JOB_START_EXPECTED || what == JOB_END_EXPECTED;
+    if (what == JOB_UID || what == JOB_GID)
+        return arena_printf(job->arena, "%s(%s)",
+                            slurm_job_value(job, what == JOB_UID ? JOB_USER : JOB_GROUP), value);
+    if (is_expected && (strcmp(value, "N/A") == 0 || strcmp(value, "NONE") == 0))
+        return "Unknown";
+    return value;
+}
+
+// These are left out if they have no value.
+static bool is_optional(enum slurm_what what)
+{
+    return what == JOB_THROTTLE || what == JOB_WCKEY || what == JOB_RESERVATION;
 }
 
 static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
 {
     static const struct {
-        const char *before, *key;
+        const char *key;
         enum slurm_what what;
     } rows[] = {
-        {"", "JobId", JOB_NUMBER},
-        {" ", "ArrayJobId", JOB_ARRAY},
-        {" ", "ArrayTaskId", JOB_INDEX},
-        {" ", "JobName", JOB_NAME},
-        {"\n", "UserId", JOB_UID},
-        {"\n", "Account", JOB_ACCOUNT},
-        {" ", "QOS", JOB_QOS},
-        {"\n", "JobState", JOB_STATE},
-        {" ", "Reason", JOB_REASON},
-        {" ", "Dependency", JOB_DEPENDENCY},
-        {"\n", "Restarts", JOB_RESTARTS},
-        {" ", "ExitCode", JOB_EXIT},
-        {"\n", "RunTime", JOB_USED_FULL},
-        {" ", "TimeLimit", JOB_LIMIT_FULL},
-        {"\n", "SubmitTime", JOB_SUBMITTED},
-        {"\n", "StartTime", JOB_STARTED},
-        {" ", "EndTime", JOB_ENDED},
-        {"\n", "Partition", JOB_PARTITION},
-        {"\n", "NodeList", JOB_HOSTS},
-        {"\n", "BatchHost", JOB_FIRST_HOST},
-        {"\n", "NumNodes", JOB_NODES},
-        {" ", "NumCPUs", JOB_CPUS},
-        {" ", "NumTasks", JOB_TASKS},
-        {" ", "CPUs/Task", JOB_CPUS_PER_TASK},
-        {"\n", "TRES", JOB_TRES},
-        {"\n", "MinCPUsNode", JOB_NODE_CPUS},
-        {" ", "MinMemoryNode", JOB_NODE_MEMORY},
-        {"\n", "Features", JOB_FEATURES},
-        {"\n", "Command", JOB_COMMAND},
-        {"\n", "WorkDir", JOB_WORK_DIR},
-        {"\n", "Comment", JOB_COMMENT},
-        {"\n", "StdErr", JOB_STDERR},
-        {"\n", "StdOut", JOB_STDOUT},
+        {"JobId", JOB_NUMBER},
+        {"ArrayJobId", JOB_ARRAY},
+        {"ArrayTaskId", JOB_INDEX},
+        {"ArrayTaskThrottle", JOB_THROTTLE},
+        {"JobName", JOB_NAME},
+        {"\nUserId", JOB_UID},
+        {"GroupId", JOB_GID},
+        {"\nPriority", JOB_PRIORITY},
+        {"Nice", JOB_NICE},
+        {"Account", JOB_ACCOUNT},
+        {"QOS", JOB_QOS},
+        {"WCKey", JOB_WCKEY},
+        {"\nJobState", JOB_STATE},
+        {"Reason", JOB_REASON},
+        {"Dependency", JOB_DEPENDENCY},
+        {"\nRequeue", JOB_REQUEUE},
+        {"Restarts", JOB_RESTARTS},
+        {"ExitCode", JOB_EXIT},
+        {"\nRunTime", JOB_USED_FULL},
+        {"TimeLimit", JOB_LIMIT_FULL},
+        {"\nSubmitTime", JOB_SUBMITTED},
+        {"EligibleTime", JOB_ELIGIBLE},
+        {"\nStartTime", JOB_START_EXPECTED},
+        {"EndTime", JOB_END_EXPECTED},
+        {"\nPartition", JOB_PARTITION},
+        {"\nReqNodeList", JOB_WANTED_HOSTS},
+        {"ExcNodeList", JOB_EXCLUDED_HOSTS},
+        {"\nNodeList", JOB_HOSTS},
+        {"\nBatchHost", JOB_FIRST_HOST},
+        {"\nNumNodes", JOB_NODES},
+        {"NumCPUs", JOB_CPUS},
+        {"NumTasks", JOB_TASKS},
+        {"CPUs/Task", JOB_CPUS_PER_TASK},
+        {"\nTRES", JOB_TRES},
+        {"\nMinCPUsNode", JOB_NODE_CPUS},
+        {"MinMemoryNode", JOB_NODE_MEMORY},
+        {"MinTmpDiskNode", JOB_DISK},
+        {"\nFeatures", JOB_FEATURES},
+        {"\nReservation", JOB_RESERVATION},
+        {"\nCommand", JOB_COMMAND},
+        {"\nWorkDir", JOB_WORK_DIR},
+        {"\nComment", JOB_COMMENT},
+        {"\nStdErr", JOB_STDERR},
+        {"\nStdOut", JOB_STDOUT},
     };
     (void)err;
     struct listing *l = ctx;
+    struct words pairs = {.arena = job->arena};
     l->count++;
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
-        enum slurm_what what = rows[i].what;
-        const char *value = slurm_job_value(job, what);
-        if (what == JOB_UID)
-            value = arena_printf(job->arena, "%s(%s)", slurm_job_value(job, JOB_USER), value);
-        if (job->index >= 0 || (what != JOB_ARRAY && what != JOB_INDEX))
-            print_pair(l, job->arena, rows[i].before, rows[i].key, value);
+        const char *value = job_value(job, rows[i].what);
+        if (job->index < 0 && (rows[i].what == JOB_ARRAY || rows[i].what == JOB_INDEX))
+            continue;
+        if (!is_optional(rows[i].what) || value[0] != '\0')
+            words_addf(&pairs, "%s=%s", rows[i].key, value);
     }
-    cli_print(l->is_one_line ? "\n" : "\n\n");
+    if (json_tree_integer(job->run, "gpus") > 0)
+        words_addf(&pairs, "\nTresPerNode=%s", slurm_job_value(job, JOB_GRES));
+    slurm_print_record(l->s, &pairs);
     return 0;
 }
 
 static int show_jobs(struct slurm *s, const char *ids, struct error *err)
 {
-    struct listing l = {.is_one_line = slurm_has(&s->options, "oneliner")};
+    struct listing l = {.s = s};
     struct slurm_query query = {.ids = words_split(s->arena, ids, ','),
                                 .since = ids != NULL ? 0 : s->now - SLURM_MIN_JOB_AGE_S};
     int r = slurm_walk(s, &query, on_job, &l, err);
@@ -98,38 +121,119 @@ static int show_jobs(struct slurm *s, const char *ids, struct error *err)
     return ids != NULL;
 }
 
+// ---- nodes and partitions ----
+
+static const char *tres_text(struct arena *arena, int64_t cpus, int64_t memory, int64_t gpus)
+{
+    const char *text =
+        arena_printf(arena, "cpu=%" PRId64 ",mem=%s", cpus, slurm_text_memory(arena, memory));
+    return gpus > 0 ? arena_printf(arena, "%s,gres/gpu=%" PRId64, text, gpus) : text;
+}
+
+static void print_node(struct slurm *s, const struct slurm_node *node)
+{
+    struct arena *arena = s->arena;
+    struct words pairs = {.arena = arena};
+    char *state = arena_strdup(arena, node->state);
+    for (char *at = state; *at != '\0'; at++)
+        *at += 'A' - 'a';
+    words_addf(&pairs, "NodeName=%s", node->name);
+    words_addf(&pairs, "NodeAddr=%s", node->address);
+    words_addf(&pairs, "State=%s", state);
+    words_addf(&pairs, "\nCPUAlloc=%" PRId64, node->used_cpus);
+    words_addf(&pairs, "CPUTot=%" PRId64, node->cpus);
+    words_addf(&pairs, "\nRealMemory=%" PRId64, node->memory);
+    words_addf(&pairs, "AllocMem=%" PRId64, node->used_memory);
+    words_addf(&pairs, "TmpDisk=%" PRId64, node->disk);
+    words_addf(&pairs, "\nGres=%s",
+               node->gpus > 0 ? slurm_text_gres(arena, node->gpu_type, node->gpus) : "");
+    words_addf(&pairs, "\nCfgTRES=%s", tres_text(arena, node->cpus, node->memory, node->gpus));
+    words_addf(&pairs, "\nAllocTRES=%s",
+               tres_text(arena, node->used_cpus, node->used_memory, node->used_gpus));
+    if (node->reason != NULL)
+        words_addf(&pairs, "\nReason=%s", node->reason);
+    words_addf(&pairs, "\nAvailableFeatures=%s", words_join(&node->features, ","));
+    words_addf(&pairs, "\nPartitions=%s", words_join(&node->partitions, ","));
+    slurm_print_record(s, &pairs);
+}
+
 static int show_nodes(struct slurm *s, const char *list, struct error *err)
 {
-    struct listing l = {.is_one_line = slurm_has(&s->options, "oneliner")};
     struct slurm_node *nodes;
     struct words names;
-    size_t count;
+    size_t count, shown = 0;
     int r = slurm_hosts_parse(s->arena, list, &names, err);
     if (r == 0)
         r = slurm_get_nodes(s, &nodes, &count, err);
     if (r != 0)
         return r;
-    const char *gap = l.is_one_line ? " " : "\n   ";
     for (const struct slurm_node *node = nodes; node < nodes + count; node++) {
         if (list != NULL && !words_has(&names, node->name))
             continue;
-        l.count++;
-        char *state = arena_strdup(s->arena, node->state);
-        for (char *at = state; *at != '\0'; at++)
-            *at += 'A' - 'a';
-        print_pair(&l, s->arena, "", "NodeName", node->name);
-        print_pair(&l, s->arena, " ", "NodeAddr", node->address);
-        print_pair(&l, s->arena, " ", "State", state);
-        cli_print("%sCPUAlloc=%" PRId64 " CPUTot=%" PRId64 "%sRealMemory=%" PRId64
-                  " AllocMem=%" PRId64,
-                  gap, node->used_cpus, node->cpus, gap, node->memory, node->used_memory);
-        print_pair(&l, s->arena, "\n", "Gres",
-                   node->gpus > 0 ? arena_printf(s->arena, "gpu:%" PRId64, node->gpus) : "");
-        print_pair(&l, s->arena, "\n", "AvailableFeatures", words_join(&node->features, ","));
-        print_pair(&l, s->arena, "\n", "Partitions", words_join(&node->partitions, ","));
-        cli_print(l.is_one_line ? "\n" : "\n\n");
+        shown++;
+        print_node(s, node);
     }
-    return list != NULL && l.count == 0 ? error_set(err, -ENOENT, "Node %s not found", list) : 0;
+    return list != NULL && shown == 0 ? error_set(err, -ENOENT, "Node %s not found", list) : 0;
+}
+
+// Blanks separate the pairs of `text`.
+static void add_pairs(struct words *pairs, const char *text)
+{
+    struct words more = words_split(pairs->arena, text, ' ');
+    WORDS_FOREACH (&more, pair)
+        words_add(pairs, pair);
+}
+
+// A partition is only a set of nodes. It has no rules of its own.
+static void print_partition(struct slurm *s, const char *name, const struct slurm_node *nodes,
+                            size_t count)
+{
+    struct words pairs = {.arena = s->arena}, hosts = {.arena = s->arena};
+    int64_t cpus = 0, memory = 0, gpus = 0;
+    for (const struct slurm_node *node = nodes; node < nodes + count; node++) {
+        if (!words_has(&node->partitions, name))
+            continue;
+        words_add(&hosts, node->name);
+        cpus += node->cpus;
+        memory += node->memory;
+        gpus += node->gpus;
+    }
+    words_addf(&pairs, "PartitionName=%s", name);
+    add_pairs(&pairs, "\nAllowGroups=ALL AllowAccounts=ALL AllowQos=ALL \nAllocNodes=ALL");
+    words_addf(&pairs, "Default=%s", strcmp(name, SLURM_PARTITION) == 0 ? "YES" : "NO");
+    add_pairs(
+        &pairs,
+        "QoS=N/A \nDefaultTime=NONE DisableRootJobs=NO ExclusiveUser=NO GraceTime=0 Hidden=NO "
+        "\nMaxNodes=UNLIMITED MaxTime=UNLIMITED MinNodes=0 LLN=NO MaxCPUsPerNode=UNLIMITED");
+    words_addf(&pairs, "\nNodes=%s", slurm_hosts_fold(&hosts));
+    add_pairs(&pairs,
+              "\nPriorityJobFactor=1 PriorityTier=1 RootOnly=NO ReqResv=NO OverSubscribe=NO "
+              "\nOverTimeLimit=NONE PreemptMode=OFF \nState=UP");
+    words_addf(&pairs, "TotalCPUs=%" PRId64, cpus);
+    words_addf(&pairs, "TotalNodes=%zu", hosts.count);
+    add_pairs(&pairs, "SelectTypeParameters=NONE \nJobDefaults=");
+    words_addf(&pairs, "\nDefMemPerCPU=%d", SLURM_MEM_PER_CPU_MB);
+    words_add(&pairs, "MaxMemPerNode=UNLIMITED");
+    words_addf(&pairs, "\nTRES=%s,node=%zu", tres_text(s->arena, cpus, memory, gpus), hosts.count);
+    slurm_print_record(s, &pairs);
+}
+
+static int show_partitions(struct slurm *s, const char *name, struct error *err)
+{
+    struct slurm_node *nodes;
+    size_t count;
+    int r = slurm_get_nodes(s, &nodes, &count, err);
+    if (r != 0)
+        return r;
+    struct words names = slurm_list_partitions(s->arena, nodes, count);
+    if (name != NULL && !words_has(&names, name)) {
+        cli_print("Partition %s not found\n", cli_clean(s->arena, name));
+        return 1;
+    }
+    WORDS_FOREACH (&names, one)
+        if (name == NULL || strcmp(name, one) == 0)
+            print_partition(s, one, nodes, count);
+    return 0;
 }
 
 static int show_hosts(struct slurm *s, const char *list, bool folds, struct error *err)
@@ -143,11 +247,7 @@ static int show_hosts(struct slurm *s, const char *list, bool folds, struct erro
     return r;
 }
 
-// A word may be cut short.
-static bool is(const char *word, const char *name)
-{
-    return strlen(word) >= 3 && strncasecmp(word, name, strlen(word)) == 0;
-}
+// ---- the verbs ----
 
 static int show(struct slurm *s, const char *entity, const char *which, struct error *err)
 {
@@ -156,13 +256,21 @@ static int show(struct slurm *s, const char *entity, const char *which, struct e
         which = equals + 1;
         entity = arena_strndup(s->arena, entity, (size_t)(equals - entity));
     }
-    if (is(entity, "jobs") || is(entity, "jobid"))
+    if (slurm_is(entity, "jobs") || slurm_is(entity, "jobid"))
         return show_jobs(s, which, err);
-    if (is(entity, "nodes"))
+    if (slurm_is(entity, "nodes") || slurm_is(entity, "nodename"))
         return show_nodes(s, which, err);
-    if (is(entity, "hostnames") || is(entity, "hostlist"))
-        return show_hosts(s, which, !is(entity, "hostnames"), err);
-    if (!is(entity, "config"))
+    if (slurm_is(entity, "partitions") || slurm_is(entity, "partitionname"))
+        return show_partitions(s, which, err);
+    if (slurm_is(entity, "reservations") || slurm_is(entity, "reservationname"))
+        return slurm_show_reservations(s, which, err);
+    if (slurm_is(entity, "licenses")) {
+        cli_print("No licenses configured in Slurm.\n");
+        return 0;
+    }
+    if (slurm_is(entity, "hostnames") || slurm_is(entity, "hostlist"))
+        return show_hosts(s, which, !slurm_is(entity, "hostnames"), err);
+    if (!slurm_is(entity, "config"))
         return error_set(err, -EINVAL, "invalid entity:%s for keyword:show", entity);
     cli_print("Configuration data as of %s\n"
               "ClusterName             = " SLURM_CLUSTER "\n"
@@ -196,12 +304,50 @@ static int change(struct slurm *s, const char *verb, const char *word, struct er
     return r < 0 ? error_wrap(err, r, "%s of job %s", verb, word) : 0;
 }
 
+// Whether a word, such as "job" or "JobId=17", names that kind of thing.
+static bool names(const struct words *words, const char *key)
+{
+    WORDS_FOREACH (words, word)
+        if (slurm_is(arena_strndup(words->arena, word, strcspn(word, "=")), key))
+            return true;
+    return false;
+}
+
+// `verb` is "update", "create" or "delete".
+static int edit(struct slurm *s, const char *verb, struct error *err)
+{
+    const struct words *words = &s->options.words;
+    struct words given = {.arena = s->arena};
+    bool creates = slurm_is(verb, "create");
+    for (size_t i = 1; i < words->count; i++)
+        if (!creates || !slurm_is(words->items[i], "reservation"))
+            words_add(&given, words->items[i]);
+    if (slurm_is(verb, "update") && (names(words, "JobId") || names(words, "JobName")))
+        return slurm_update_jobs(s, &given, err);
+    if (names(words, "ReservationName") && slurm_is(verb, "delete"))
+        return slurm_delete_reservation(s, &given, err);
+    if (names(words, "ReservationName"))
+        return slurm_put_reservation(s, &given, creates, err);
+    return error_set(
+        err, -EINVAL,
+        "%s needs JobId=JOB or ReservationName=NAME. For a node, use `mesos agent drain` "
+        "and `mesos agent reactivate`. Partitions follow from the agents' attributes",
+        verb);
+}
+
 static int run(struct slurm *s, struct error *err)
 {
     const struct words *words = &s->options.words;
     const char *verb = words->count > 0 ? words->items[0] : "";
-    if (is(verb, "show") && words->count >= 2 && words->count <= 3)
+    if (slurm_is(verb, "show") && words->count >= 2 && words->count <= 3)
         return show(s, words->items[1], words->items[2], err);
+    if (slurm_is(verb, "update") || slurm_is(verb, "create") || slurm_is(verb, "delete"))
+        return edit(s, verb, err);
+    if (strcmp(verb, "suspend") == 0 || strcmp(verb, "resume") == 0)
+        return error_set(
+            err, -EINVAL,
+            "A job cannot be suspended. `scancel --full -s STOP` and `-s CONT` pause it, "
+            "but it keeps its resources, and its time runs on");
     if (strcmp(verb, "ping") == 0) {
         int r = slurm_ask(s, "/v1/runs?id=0", NULL, NULL, err);
         cli_print("Slurmctld(primary) at " SLURM_CLUSTER " is %s\n", r == 0 ? "UP" : "DOWN");
@@ -226,11 +372,16 @@ static const struct slurm_option options[] = {
     {"all", 'a', SLURM_SWITCH, .help = "all partitions, as always"},
     {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER, .variable = "SLURM_CLUSTERS"},
     {"details", 'd', SLURM_SWITCH, .help = NULL},
-    {"oneliner", 'o', SLURM_SWITCH, .help = "one line for each job or node"},
+    {"oneliner", 'o', SLURM_SWITCH, .help = "one line for each record"},
     {0},
 };
 const struct slurm_command slurm_scontrol = {
     "scontrol",
-    "COMMAND\n\n  show job [JOB] | node [NODES] | hostnames [NODES] | hostlist NODES | config\n"
-    "  hold | release | requeue | requeuehold JOB ...\n  ping",
+    "COMMAND\n\n  show job [JOB] | node [NODES] | partition [NAME] | reservation [NAME] | "
+    "licenses\n"
+    "  show hostnames [NODES] | hostlist NODES | config\n"
+    "  hold | release | requeue | requeuehold JOB ...\n"
+    "  update JobId=JOB KEY=VALUE ...; a wrong key gets the list of keys\n"
+    "  create | update ReservationName=NAME StartTime=TIME Duration=SPAN Nodes=NODES Users=LIST\n"
+    "  delete ReservationName=NAME\n  ping",
     options, .if_away = "slurm_load_jobs error", .run = run};

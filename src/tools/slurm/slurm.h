@@ -44,6 +44,8 @@ struct slurm_command {
 };
 extern const struct slurm_command slurm_sacct, slurm_sbatch, slurm_scancel, slurm_scontrol,
     slurm_sinfo, slurm_squeue, slurm_srun;
+extern const struct slurm_command slurm_sacctmgr, slurm_seff, slurm_sprio, slurm_sshare,
+    slurm_sstat;
 
 // ---- main.c ----
 
@@ -64,6 +66,15 @@ const char *slurm_uid_of(struct arena *arena, const char *user); // "" if unknow
 // returns CLI_ERROR_UNREACHABLE. Only a GET is ever sent twice. `ret_json` may be NULL.
 int slurm_ask(struct slurm *s, const char *target, const struct json_tree *body,
               struct json_tree **ret_json, struct error *err);
+// The same for a change by any method. `body` may be NULL.
+int slurm_change(struct slurm *s, const char *method, const char *target,
+                 const struct json_tree *body, struct json_tree **ret_json, struct error *err);
+
+// What a job has used, over its nodes. A negative amount is unknown, and so is a NULL host.
+struct slurm_measure {
+    double sum, most, least;
+    const char *most_host, *least_host;
+};
 
 // An element of a run.
 struct slurm_job {
@@ -72,38 +83,52 @@ struct slurm_job {
     int64_t now;
     int64_t number, index; // the run's number; the index is -1 unless it is an array
     const char *state;
-    int64_t started, ended; // 0: not yet
-    const char *indices;    // if it stands for several pending elements, or NULL
-    bool is_step;           // it stands for its step "batch"
+    int64_t started, ended;           // 0: not yet
+    const char *indices;              // if it stands for several pending elements, or NULL
+    bool is_step;                     // it stands for its step "batch"
+    char unit;                        // of its query
+    struct slurm_measure cpu, memory; // seconds; megabytes
 };
 
 struct slurm_query {
     struct words ids; // as users write them
     struct words users, names, partitions, accounts, hosts;
-    struct words qoses, wckeys;
+    struct words qoses, wckeys, reservations;
     struct words states;  // long names; "active" stands for those that have not ended
     int64_t since, until; // the job had not ended before `since`, and was submitted by `until`
+    char unit; // in which memory is shown: one of "KMGTP", SLURM_AS_KEPT, or 0 for a fitting one
 };
+enum { SLURM_AS_KEPT = '=' };
 // Adds the filters of a command's variables to its options. Returns 1 after a warning if a filter
 // is empty, since that selects nothing. With `is_strict`, that is an error.
 int slurm_read_filters(struct slurm *s, bool is_strict, struct error *err);
 // Makes a query from those of the options --jobs, --user, --me, --name, --partition, --account,
-// --qos, --wckey and --nodelist that were given, and from the option that `states` names.
+// --qos, --wckey, --reservation, --nodelist, --units and --noconvert that were given, and from the
+// option that `states` names.
 int slurm_query_make(struct slurm *s, const char *states, struct slurm_query *ret_query,
                      struct error *err);
 // Visits the jobs in the order of their numbers. A result other than 0 ends the walk.
 typedef int slurm_job_fn(void *ctx, const struct slurm_job *job, struct error *err);
 int slurm_walk(struct slurm *s, const struct slurm_query *query, slurm_job_fn *visit, void *ctx,
                struct error *err);
+// Visits each run once, as a job without an element. It cannot select by hosts or indices.
+int slurm_walk_runs(struct slurm *s, const struct slurm_query *query, slurm_job_fn *visit,
+                    void *ctx, struct error *err);
 bool slurm_is_active(const char *state);
+const char *slurm_short_state(const char *state);
+// Those of the states that can occur here.
+struct words slurm_states_of_service(const struct words *wanted);
 // Applies an action to the job that `id` names. Returns the number of changed elements, or
 // CLI_ERROR_NOT_FOUND. `body` may be NULL.
 int slurm_act(struct slurm *s, const struct slurm_id *id, const char *action,
               struct json_tree *body, struct error *err);
 // Gets the run that a number names, with at most one element.
 int slurm_get_run(struct slurm *s, int64_t number, struct json_tree **ret_run, struct error *err);
+// Checks that the jobs in `after` exist. An element's own number becomes its run and its index.
+int slurm_resolve_conditions(struct slurm *s, struct json_tree *definition, struct error *err);
 
-// What the commands can show of a job.
+// ---- what the commands can show of a job (job_values.c) ----
+
 enum slurm_what {
     JOB_ID,
     JOB_NUMBER,
@@ -112,6 +137,8 @@ enum slurm_what {
     JOB_NAME,
     JOB_USER,
     JOB_UID,
+    JOB_GROUP,
+    JOB_GID,
     JOB_CLUSTER,
     JOB_STATE,
     JOB_STATE_SHORT,
@@ -119,6 +146,13 @@ enum slurm_what {
     JOB_REASON,
     JOB_HOSTS_OR_REASON,
     JOB_EXIT,
+    JOB_PLACE,
+    JOB_PRIORITY,
+    JOB_PRIORITY_FRACTION,
+    JOB_NICE,
+    JOB_REQUEUE,
+    JOB_THROTTLE,
+    JOB_RESERVATION,
     JOB_HOSTS,
     JOB_HOSTS_ASSIGNED,
     JOB_FIRST_HOST,
@@ -129,11 +163,13 @@ enum slurm_what {
     JOB_NODE_CPUS,
     JOB_NODE_MEMORY,
     JOB_MEMORY,
+    JOB_DISK,
     JOB_GRES,
     JOB_TRES,
     JOB_RESTARTS,
     JOB_LIMIT,
     JOB_LIMIT_FULL,
+    JOB_LIMIT_MINUTES,
     JOB_LEFT,
     JOB_USED,
     JOB_USED_FULL,
@@ -143,8 +179,22 @@ enum slurm_what {
     JOB_SUBMITTED,
     JOB_STARTED,
     JOB_ENDED,
-    JOB_STARTED_OR_NA,
+    JOB_START_EXPECTED,
     JOB_END_EXPECTED,
+    JOB_ELIGIBLE,
+    JOB_WAITED,
+    JOB_PENDING_SECONDS,
+    JOB_TOTAL_CPU,
+    JOB_AVERAGE_CPU,
+    JOB_LEAST_CPU,
+    JOB_LEAST_CPU_HOST,
+    JOB_AVERAGE_RSS,
+    JOB_MOST_RSS,
+    JOB_MOST_RSS_HOST,
+    JOB_TOTAL_USE,
+    JOB_AVERAGE_USE,
+    JOB_MOST_USE,
+    JOB_LEAST_USE,
     JOB_WORK_DIR,
     JOB_STDOUT,
     JOB_STDERR,
@@ -156,10 +206,15 @@ enum slurm_what {
     JOB_WCKEY,
     JOB_DEPENDENCY,
     JOB_FEATURES,
+    JOB_WANTED_HOSTS,
+    JOB_EXCLUDED_HOSTS,
     JOB_NOT_KEPT,
 };
 const char *slurm_job_value(const void *job, int what);                 // "" if there is none
 const char *slurm_label(const struct json_tree *run, const char *name); // of sbatch; "" if none
+// For the spans and sizes of squeue, whose texts do not sort. Returns false for other values.
+bool slurm_job_amount(const struct slurm_job *job, int what, double *ret_amount);
+int64_t slurm_job_nodes(const struct slurm_job *job);
 
 // ---- nodes (cluster.c) ----
 

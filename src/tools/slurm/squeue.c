@@ -6,11 +6,15 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
+#include <unistd.h>
 
-#include "slurm/slurm.h"
+#include "slurm/views.h"
 
 #define FORMAT "%.18i %.9P %.8j %.8u %.2t %.10M %.6D %R"
 #define FORMAT_LONG "%.18i %.9P %.8j %.8u %.8T %.10M %.9l %.6D %R"
+#define FORMAT_START "%.18i %.9P %.8j %.8u %.2t %.19S %.6D %20Y %R"
+#define ORDER "P,t,-p"
 
 static const struct slurm_field fields[] = {
     {"JobArrayID", 'i', "JOBID", .what = JOB_ID},
@@ -41,7 +45,7 @@ static const struct slurm_field fields[] = {
     {"TimeLeft", 'L', "TIME_LEFT", .what = JOB_LEFT},
     {"TimeUsed", 'M', "TIME", .what = JOB_USED},
     {"SubmitTime", 'V', "SUBMIT_TIME", .what = JOB_SUBMITTED},
-    {"StartTime", 'S', "START_TIME", .what = JOB_STARTED_OR_NA},
+    {"StartTime", 'S', "START_TIME", .what = JOB_START_EXPECTED},
     {"EndTime", 'e', "END_TIME", .what = JOB_END_EXPECTED},
     {"WorkDir", 'Z', "WORK_DIR", .what = JOB_WORK_DIR},
     {"StdOut", 0, "STDOUT", .what = JOB_STDOUT},
@@ -54,14 +58,87 @@ static const struct slurm_field fields[] = {
     {"WCKey", 'w', "WCKEY", .what = JOB_WCKEY},
     {"Dependency", 'E', "DEPENDENCY", .what = JOB_DEPENDENCY},
     {"Feature", 'f', "FEATURES", .what = JOB_FEATURES},
+    {"Gres", 0, "TRES_PER_NODE", .what = JOB_GRES},
+    {"Tres", 0, "TRES_ALLOC", .what = JOB_TRES},
+    {"GroupName", 'g', "GROUP", .what = JOB_GROUP},
+    {"GroupID", 'G', "GROUP", .what = JOB_GID},
+    {"Priority", 'p', "PRIORITY", .what = JOB_PRIORITY_FRACTION},
+    {"PriorityLong", 'Q', "PRIORITY", .what = JOB_PRIORITY},
+    {"Place", 0, "PLACE", .what = JOB_PLACE},
+    {"Nice", 'y', "NICE", .what = JOB_NICE},
+    {"Requeue", 0, "REQUEUE", .what = JOB_REQUEUE},
+    {"Reservation", 'v', "RESERVATION", .what = JOB_RESERVATION},
+    {"MinTmpDisk", 'd', "MIN_TMP_DISK", .what = JOB_DISK},
+    {"MaxCPUs", 0, "MAX_CPUS", .what = JOB_CPUS},
+    {"MaxNodes", 0, "MAX_NODES", .what = JOB_NODES},
+    {"EligibleTime", 0, "ELIGIBLE_TIME", .what = JOB_ELIGIBLE},
+    {"AccrueTime", 0, "ACCRUE_TIME", .what = JOB_ELIGIBLE},
+    {"PendingTime", 0, "PENDING_TIME", .what = JOB_PENDING_SECONDS},
+    {"ReqNodes", 'n', "REQ_NODES", .what = JOB_WANTED_HOSTS},
+    {"ExcNodes", 'x', "EXC_NODES", .what = JOB_EXCLUDED_HOSTS},
+    // Meseta has none of these, or does not keep them.
+    {"SelectJobInfo", 's', "", .what = JOB_NOT_KEPT, .fixed = ""},
+    {"Admin_Comment", 0, "ADMIN_COMMENT", .what = JOB_NOT_KEPT, .fixed = "(null)"},
+    {"AllocNodes", 0, "ALLOC_NODES", .what = JOB_NOT_KEPT, .fixed = "(null)"},
+    {"AllocSID", 0, "ALLOC_SID", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"AssocID", 0, "ASSOC_ID", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"BoardsPerNode", 0, "BOARDS_PER_NODE", .what = JOB_NOT_KEPT, .fixed = "0"},
+    {"BurstBuffer", 0, "BURST_BUFFER", .what = JOB_NOT_KEPT, .fixed = "(null)"},
+    {"BurstBufferState", 0, "BURST_BUFFER_STATE", .what = JOB_NOT_KEPT, .fixed = "(null)"},
+    {"ClusterFeature", 0, "CLUSTER_FEATURES", .what = JOB_NOT_KEPT, .fixed = "(null)"},
+    {"Container", 0, "CONTAINER", .what = JOB_NOT_KEPT, .fixed = "(null)"},
+    {"Contiguous", 'O', "CONTIGUOUS", .what = JOB_NOT_KEPT, .fixed = "0"},
+    {"Cores", 'I', "CORES_PER_SOCKET", .what = JOB_NOT_KEPT, .fixed = "*"},
+    {"CoreSpec", 'X', "CORE_SPEC", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"Cpus-Per-Tres", 0, "CPUS_PER_TRES", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"Deadline", 0, "DEADLINE", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"DelayBoot", 0, "DELAY_BOOT", .what = JOB_NOT_KEPT, .fixed = "0:00"},
+    {"DerivedEC", 0, "DERIVED_EC", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"HetJobID", 0, "HET_JOB_ID", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"HetJobIDSet", 0, "HET_JOB_ID_SET", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"HetJobOffset", 0, "HET_JOB_OFFSET", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"LastSchedEval", 0, "LAST_SCHED_EVAL", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"Licenses", 'W', "LICENSES", .what = JOB_NOT_KEPT, .fixed = "(null)"},
+    {"MCSLabel", 0, "MCSLABEL", .what = JOB_NOT_KEPT, .fixed = "(null)"},
+    {"Mem-Per-Tres", 0, "MEM_PER_TRES", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"MinTime", 0, "TIME_MIN", .what = JOB_NOT_KEPT, .fixed = "0:00"},
+    {"Network", 0, "NETWORK", .what = JOB_NOT_KEPT, .fixed = "(null)"},
+    {"NTPerBoard", 0, "NTASKS_PER_BOARD", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"NTPerCore", 0, "NTASKS_PER_CORE", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"NTPerNode", 0, "NTASKS_PER_NODE", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"NTPerSocket", 0, "NTASKS_PER_SOCKET", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"OverSubscribe", 'h', "OVER_SUBSCRIBE", .what = JOB_NOT_KEPT, .fixed = "OK"},
+    {"PreemptTime", 0, "PREEMPT_TIME", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"Prefer", 0, "PREFER", .what = JOB_NOT_KEPT, .fixed = "(null)"},
+    {"Profile", 0, "PROFILE", .what = JOB_NOT_KEPT, .fixed = "NotSet"},
+    {"Reboot", 0, "REBOOT", .what = JOB_NOT_KEPT, .fixed = "0"},
+    {"ResizeTime", 0, "RESIZE_TIME", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"SchedNodes", 'Y', "SCHEDNODES", .what = JOB_NOT_KEPT, .fixed = "(null)"},
+    {"SCT", 'z', "S:C:T", .what = JOB_NOT_KEPT, .fixed = "*:*:*"},
+    {"Sockets", 'H', "SOCKETS_PER_NODE", .what = JOB_NOT_KEPT, .fixed = "*"},
+    {"StdIn", 0, "STDIN", .what = JOB_NOT_KEPT, .fixed = "(null)"},
+    {"System_Comment", 0, "SYSTEM_COMMENT", .what = JOB_NOT_KEPT, .fixed = "(null)"},
+    {"Threads", 'J', "THREADS_PER_CORE", .what = JOB_NOT_KEPT, .fixed = "*"},
+    {"Tres-Bind", 0, "TRES_BIND", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"Tres-Freq", 0, "TRES_FREQ", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"Tres-Per-Job", 0, "TRES_PER_JOB", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"Tres-Per-Socket", 0, "TRES_PER_SOCKET", .what = JOB_NOT_KEPT, .fixed = "N/A"},
+    {"Tres-Per-Task", 0, "TRES_PER_TASK", .what = JOB_NOT_KEPT, .fixed = "N/A"},
     {0},
+};
+
+// What the options say.
+struct view {
+    struct slurm_query query;
+    struct slurm_columns columns;
+    struct slurm_order order;
+    bool folds;
 };
 
 struct listing {
     struct arena *arena;
-    struct slurm_columns columns;
-    bool needs_header, folds;
-    size_t count;
+    struct slurm_rows rows;
+    bool folds;
     // The pending elements of one array that wait for the same reason. They make one line.
     struct slurm_job first;
     struct words ranges;
@@ -71,17 +148,9 @@ struct listing {
 static const char *value_of(const void *job, int what)
 {
     const char *value = slurm_job_value(job, what);
-    return value[0] != '\0' || what == JOB_HOSTS || what == JOB_HOSTS_OR_REASON ? value : "(null)";
-}
-
-// The header waits for the service's answer, so that an error never looks like an empty queue.
-static void print(struct listing *l, const struct slurm_job *job)
-{
-    if (l->needs_header)
-        slurm_print_line(&l->columns, NULL, NULL);
-    l->needs_header = false;
-    if (job != NULL)
-        slurm_print_line(&l->columns, value_of, job);
+    bool is_list = what == JOB_HOSTS || what == JOB_HOSTS_OR_REASON || what == JOB_WANTED_HOSTS ||
+                   what == JOB_EXCLUDED_HOSTS;
+    return value[0] != '\0' || is_list ? value : "(null)";
 }
 
 static void end_range(struct listing *l)
@@ -100,23 +169,29 @@ static void print_folded(struct listing *l)
         l->first.indices = words_join(&l->ranges, ",");
         if (limit > 0)
             l->first.indices = arena_printf(l->arena, "%s%%%" PRId64, l->first.indices, limit);
-        print(l, &l->first);
+        slurm_rows_add(&l->rows, &l->first, value_of, &l->first);
     }
     l->first.run = NULL;
     l->ranges = (struct words){.arena = l->arena};
+}
+
+// An array's first element may wait for resources, and the others behind it.
+static const char *reason_to_fold(const struct slurm_job *job)
+{
+    const char *reason = json_tree_text(job->element, "reason");
+    return strcmp(reason, "Priority") == 0 ? "Resources" : reason;
 }
 
 static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
 {
     (void)err;
     struct listing *l = ctx;
-    l->count++;
     if (!l->folds || job->index < 0 || strcmp(job->state, "PENDING") != 0) {
-        print(l, job);
+        slurm_rows_add(&l->rows, job, value_of, job);
         return 0;
     }
     if (l->first.run != NULL && l->first.number == job->number &&
-        strcmp(slurm_job_value(&l->first, JOB_REASON), slurm_job_value(job, JOB_REASON)) == 0) {
+        strcmp(reason_to_fold(&l->first), reason_to_fold(job)) == 0) {
         if (job->index != l->last + 1) {
             end_range(l);
             l->start = job->index;
@@ -147,34 +222,70 @@ static int on_any(void *ctx, const struct slurm_job *job, struct error *err)
     return 1;
 }
 
-static int run(struct slurm *s, struct error *err)
+static int read_columns(struct slurm *s, struct view *v, struct error *err)
 {
     const struct slurm_options *o = &s->options;
     const char *names = slurm_option(o, "Format"), *format = slurm_option(o, "format");
+    v->folds = names == NULL && format == NULL && !slurm_has(o, "array");
+    if (format == NULL && slurm_has(o, "start"))
+        format = FORMAT_START;
+    if (format == NULL && slurm_has(o, "long"))
+        format = FORMAT_LONG;
+    if (format == NULL)
+        format = words_get(&s->environment, "SQUEUE_FORMAT");
+    if (names == NULL && format == NULL)
+        names = words_get(&s->environment, "SQUEUE_FORMAT2");
+    if (names != NULL)
+        return slurm_columns_parse(s->arena, names, SLURM_NAMES, fields, &v->columns, err);
+    return slurm_columns_parse(s->arena, format != NULL ? format : FORMAT, SLURM_LETTERS, fields,
+                               &v->columns, err);
+}
+
+static int read_view(struct slurm *s, struct view *v, struct error *err)
+{
+    const struct slurm_options *o = &s->options;
+    const char *order = slurm_option(o, "sort"), *jobs = slurm_option(o, "jobs");
+    // Slurm would show all jobs for `-j $EMPTY -o ...`.
+    if (jobs != NULL && jobs[0] == '-')
+        return error_set(err, -EINVAL, "--jobs needs job ids, not '%s'. Leave it out for all jobs",
+                         jobs);
     if (o->words.count > 0)
         return error_set(err, -EINVAL, "Unrecognized option: %s", o->words.items[0]);
-    struct listing l = {.arena = s->arena,
-                        .needs_header = !slurm_has(o, "noheader"),
-                        .folds = names == NULL && format == NULL && !slurm_has(o, "array")};
-    if (format == NULL)
-        format = slurm_has(o, "long") ? FORMAT_LONG : words_get(&s->environment, "SQUEUE_FORMAT");
-    struct slurm_query query;
-    int r =
-        slurm_columns_parse(s->arena,
-                            names != NULL    ? names
-                            : format != NULL ? format
-                                             : FORMAT,
-                            names != NULL ? SLURM_NAMES : SLURM_LETTERS, fields, &l.columns, err);
+    if (order == NULL)
+        order = slurm_has(o, "start") ? "S,-p" : ORDER;
+    int r = read_columns(s, v, err);
     if (r == 0)
-        r = slurm_query_make(s, "states", &query, err);
-    if (r != 0)
-        return r;
-    if (!slurm_has(o, "states"))
-        words_add(&query.states, "active");
-    query.since = s->now - SLURM_MIN_JOB_AGE_S;
-    r = slurm_walk(s, &query, on_job, &l, err);
+        r = slurm_order_parse(order, fields, &v->order, err);
+    if (r == 0)
+        r = slurm_query_make(s, "states", &v->query, err);
+    if (r == 0 && !slurm_has(o, "states"))
+        words_add(&v->query.states, slurm_has(o, "start") ? "PENDING" : "active");
+    return r;
+}
+
+static void print_date(void)
+{
+    struct tm parts;
+    char text[64];
+    if (localtime_r(&(time_t){time(NULL)}, &parts) != NULL &&
+        strftime(text, sizeof(text), "%a %b %d %H:%M:%S %Y", &parts) > 0)
+        cli_print("%s\n", text);
+}
+
+// Prints nothing before the service has answered, so that an error never looks like an empty queue.
+static int list(struct slurm *s, const struct view *v, struct error *err)
+{
+    const struct slurm_options *o = &s->options;
+    struct listing l = {.arena = s->arena,
+                        .rows = {.arena = s->arena, .columns = &v->columns, .order = &v->order},
+                        .folds = v->folds};
+    struct slurm_query query = v->query;
+    query.since = (int64_t)cli_now() - SLURM_MIN_JOB_AGE_S;
+    query.states.arena = s->arena;
+    int r = slurm_walk(s, &query, on_job, &l, err);
+    print_folded(&l);
     // Only a single id has to be known. Clients name an id twice to avoid this error.
-    if (r == 0 && l.count == 0 && query.ids.count == 1) {
+    if (r == 0 && l.rows.count == 0 && query.ids.count == 1) {
         r = slurm_walk(s, &(struct slurm_query){.ids = query.ids, .since = query.since}, on_any,
                        NULL, err);
         if (r == 0) {
@@ -184,9 +295,35 @@ static int run(struct slurm *s, struct error *err)
     }
     if (r < 0)
         return r;
-    print_folded(&l);
-    print(&l, NULL);
+    if (!slurm_has(o, "noheader") && (slurm_has(o, "long") || slurm_has(o, "iterate")))
+        print_date();
+    if (!slurm_has(o, "noheader"))
+        slurm_print_line(&v->columns, NULL, NULL);
+    slurm_rows_print(&l.rows);
     return 0;
+}
+
+static int run(struct slurm *s, struct error *err)
+{
+    const char *interval = slurm_option(&s->options, "iterate");
+    int64_t seconds = 0;
+    if (interval != NULL && (!slurm_parse_number(interval, &seconds) || seconds == 0))
+        return error_set(err, -EINVAL, "--iterate needs a number of seconds, not '%s'", interval);
+    struct view v;
+    int r = read_view(s, &v, err);
+    struct arena *lasting = s->arena;
+    while (r == 0) {
+        AUTO_ARENA struct arena *round = arena_new(0, 0);
+        s->arena = s->cli.arena = round;
+        r = list(s, &v, err);
+        s->arena = s->cli.arena = lasting;
+        if (r != 0 || seconds == 0)
+            break;
+        cli_print("\n");
+        cli_flush();
+        sleep((unsigned)seconds);
+    }
+    return r;
 }
 
 static const struct slurm_option options[] = {
@@ -197,17 +334,25 @@ static const struct slurm_option options[] = {
     {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER, .variable = "SLURM_CLUSTERS"},
     {"format", 'o', SLURM_VALUE, .help = "the columns, as in \"%.18i %t\""},
     {"Format", 'O', SLURM_LIST, .help = "the columns, as in JobID:.18,State"},
+    {"hide", 0, SLURM_SWITCH, .help = "no hidden partitions; there are none"},
+    {"iterate", 'i', SLURM_VALUE, .help = "show it again after so many seconds, for ever"},
     {"jobs", 'j', SLURM_LIST, .help = "only these jobs"},
+    {"local", 0, SLURM_SWITCH, .help = "only this cluster, as always"},
     {"long", 'l', SLURM_SWITCH, .help = "more columns"},
     {"me", 0, SLURM_SWITCH, .help = "only your own jobs"},
     {"name", 'n', SLURM_LIST, .help = "only jobs with these names", .variable = "SQUEUE_NAMES"},
+    {"noconvert", 0, SLURM_SWITCH, .help = "memory in megabytes"},
     {"nodelist", 'w', SLURM_LIST, .help = "only jobs on these nodes"},
     {"noheader", 'h', SLURM_SWITCH, .help = "no header"},
     {"partition", 'p', SLURM_LIST, .help = "only jobs in these partitions",
      .variable = "SQUEUE_PARTITION"},
+    {"priority", 'P', SLURM_SWITCH, .help = "the priority counts across partitions, as always"},
     {"qos", 'q', SLURM_LIST, .help = "only jobs with these qualities of service",
      .variable = "SQUEUE_QOS"},
-    {"sort", 'S', SLURM_VALUE, .help = NULL},
+    {"reservation", 'R', SLURM_LIST, .help = "only jobs of these reservations"},
+    {"sort", 'S', SLURM_VALUE, .help = "the order, by letters of --format; default: " ORDER,
+     .variable = "SQUEUE_SORT"},
+    {"start", 0, SLURM_SWITCH, .help = "pending jobs, and when they will probably start"},
     {"states", 't', SLURM_LIST, .help = "only jobs in these states, or all",
      .variable = "SQUEUE_STATES"},
     {"user", 'u', SLURM_LIST, .help = "only jobs of these users", .variable = "SQUEUE_USERS"},

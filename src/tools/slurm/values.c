@@ -112,7 +112,7 @@ bool slurm_parse_time(const char *text, int64_t now, int64_t *ret_time)
 {
     static const char *const forms[] = {
         "%Y-%m-%dT%H:%M:%S", "%Y-%m-%dT%H:%M", "%Y-%m-%d", "%H:%M:%S", "%H:%M",
-        "%m/%d/%y",          "%m/%d",          "today",    "midnight"};
+        "%m/%d/%y",          "%m/%d",          "%m%d%y",   "today",    "midnight"};
     int64_t offset;
     if (strncasecmp(text, "now", 3) == 0 && parse_offset(text + 3, &offset)) {
         *ret_time = now + offset;

@@ -104,6 +104,7 @@ struct slurm_field {
     const char *title; // NULL: the name
     int width;         // sacct's default; negative is left-aligned
     int what;          // the command's own number for it
+    const char *fixed; // what Slurm shows where it has no such thing; NULL: the field has values
 };
 
 struct slurm_column {

@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// scontrol's reservations: show, create, update and delete. They hold whole nodes.
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "slurm/views.h"
+
+#define KEYS "ReservationName StartTime EndTime Duration Nodes Users Accounts"
+#define ROOT "/v1/queue/reservations"
+
+static struct words words_of(struct arena *arena, const struct json_tree *object, const char *key)
+{
+    struct words list = {.arena = arena};
+    JSON_TREE_FOREACH (json_tree_get(object, key), one)
+        words_add(&list, one->text);
+    return list;
+}
+
+// A service of an earlier release has none.
+static int get_all(struct slurm *s, const struct json_tree **ret_all, struct error *err)
+{
+    struct json_tree *answer = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);
+    int r = slurm_ask(s, ROOT, NULL, &answer, err);
+    if (r != 0 && r != CLI_ERROR_NOT_FOUND)
+        return r;
+    *ret_all = json_tree_get(answer, "reservations");
+    return 0;
+}
+
+static const struct json_tree *find(const struct json_tree *all, const char *name)
+{
+    JSON_TREE_FOREACH (all, one)
+        if (strcmp(json_tree_text(one, "name"), name) == 0)
+            return one;
+    return NULL;
+}
+
+static const char *target_of(struct arena *arena, const char *name)
+{
+    AUTO_BUF struct buf target = BUF_INIT;
+    buf_puts(&target, ROOT "/");
+    text_percent_encode(&target, name);
+    return arena_strdup(arena, target.data);
+}
+
+// ---- showing ----
+
+static void print(struct slurm *s, const struct json_tree *one, const struct slurm_node *nodes,
+                  size_t count)
+{
+    struct arena *arena = s->arena;
+    struct words pairs = {.arena = arena}, hosts = words_of(arena, one, "hosts");
+    struct words users = words_of(arena, one, "users"), accounts = words_of(arena, one, "accounts");
+    int64_t start = json_tree_integer(one, "start") / 1000,
+            end = json_tree_integer(one, "end") / 1000;
+    int64_t cpus = 0;
+    for (size_t i = 0; i < count; i++)
+        cpus += words_has(&hosts, nodes[i].name) ? nodes[i].cpus : 0;
+    words_addf(&pairs, "ReservationName=%s", json_tree_text(one, "name"));
+    words_addf(&pairs, "StartTime=%s", slurm_text_time(arena, start, "Unknown"));
+    words_addf(&pairs, "EndTime=%s", slurm_text_time(arena, end, "Unknown"));
+    words_addf(&pairs, "Duration=%s", slurm_text_span(arena, end - start, true));
+    words_addf(&pairs, "\nNodes=%s", slurm_hosts_fold(&hosts));
+    words_addf(&pairs, "NodeCnt=%zu", hosts.count);
+    words_addf(&pairs, "CoreCnt=%" PRId64, cpus);
+    words_add(&pairs, "Features=");
+    words_add(&pairs, "PartitionName=");
+    words_add(&pairs, "Flags=SPEC_NODES");
+    words_addf(&pairs, "\nTRES=cpu=%" PRId64, cpus);
+    words_addf(&pairs, "\nUsers=%s", words_join(&users, ","));
+    words_add(&pairs, "Groups=");
+    words_addf(&pairs, "Accounts=%s", words_join(&accounts, ","));
+    words_add(&pairs, "Licenses=");
+    words_addf(&pairs, "State=%s", start <= s->now && s->now < end ? "ACTIVE" : "INACTIVE");
+    slurm_print_record(s, &pairs);
+}
+
+int slurm_show_reservations(struct slurm *s, const char *name, struct error *err)
+{
+    const struct json_tree *all;
+    struct slurm_node *nodes;
+    size_t count;
+    int r = get_all(s, &all, err);
+    if (r != 0)
+        return r;
+    if (name != NULL && find(all, name) == NULL) {
+        cli_print("Reservation %s not found\n", cli_clean(s->arena, name));
+        return 1;
+    }
+    if (all->count == 0) {
+        cli_print("No reservations in the system\n");
+        return 0;
+    }
+    r = slurm_get_nodes(s, &nodes, &count, err);
+    JSON_TREE_FOREACH (all, one)
+        if (r == 0 && (name == NULL || strcmp(json_tree_text(one, "name"), name) == 0))
+            print(s, one, nodes, count);
+    return r;
+}
+
+// ---- changing ----
+
+static void set_list(struct json_tree *body, const char *key, const struct words *list)
+{
+    struct json_tree *array = json_tree_new(list->arena, JSON_TREE_ARRAY, NULL);
+    WORDS_FOREACH (list, word)
+        json_tree_add(array, json_tree_new(list->arena, JSON_TREE_TEXT, word));
+    json_tree_set(body, key, array);
+}
+
+// "ann,bob" replaces the former list, "+ann,bob" adds to it, and "-ann,bob" takes from it.
+static int put_list(struct slurm *s, const char *text, const struct json_tree *former,
+                    const char *key, struct json_tree *body, struct error *err)
+{
+    struct words before = words_of(s->arena, former, key), after = {.arena = s->arena}, given;
+    text = text != NULL ? text : "+";
+    bool adds = text[0] == '+', takes = text[0] == '-';
+    int r = 0;
+    if (strcmp(key, "hosts") == 0)
+        r = slurm_hosts_parse(s->arena, text + (adds || takes), &given, err);
+    else
+        given = words_split(s->arena, text + (adds || takes), ',');
+    if (r != 0)
+        return r;
+    WORDS_FOREACH (&given, word)
+        if (takes && !words_has(&before, word))
+            return error_set(err, -EINVAL, "'%s' is not among its %s, and a list cannot exclude",
+                             word, key);
+    WORDS_FOREACH (&before, word)
+        if ((adds || takes) && !words_has(&given, word))
+            words_add(&after, word);
+    WORDS_FOREACH (&given, word)
+        if (!takes)
+            words_add(&after, word);
+    set_list(body, key, &after);
+    return 0;
+}
+
+// Writes out ALL, and refuses names that no node has.
+static int check_hosts(struct slurm *s, const char **text, struct error *err)
+{
+    struct words all = {.arena = s->arena}, given;
+    struct slurm_node *nodes;
+    size_t count;
+    if (*text == NULL || **text == '-')
+        return 0;
+    int r = slurm_get_nodes(s, &nodes, &count, err);
+    if (r != 0)
+        return r;
+    for (size_t i = 0; i < count; i++)
+        if (all.count == 0 || strcmp(all.items[all.count - 1], nodes[i].name) != 0)
+            words_add(&all, nodes[i].name);
+    if (text_is_equal_nocase(*text, "ALL"))
+        *text = words_join(&all, ",");
+    r = slurm_hosts_parse(s->arena, *text + (**text == '+'), &given, err);
+    for (size_t i = 0; r == 0 && i < given.count; i++)
+        if (!words_has(&all, given.items[i]))
+            return error_set(err, -EINVAL, "Invalid node name specified: %s", given.items[i]);
+    return r;
+}
+
+// A new start keeps the duration, unless that or the end is given too.
+static int put_times(struct slurm *s, const struct words *settings, const struct json_tree *former,
+                     struct json_tree *body, struct error *err)
+{
+    enum { UNLIMITED_S = 365 * 86400 }; // as in Slurm
+    const char *start_text = words_get(settings, "StartTime"),
+               *end_text = words_get(settings, "EndTime");
+    const char *duration_text = words_get(settings, "Duration");
+    int64_t start = json_tree_integer(former, "start") / 1000, end;
+    int64_t duration = json_tree_integer(former, "end") / 1000 - start;
+    if (start_text != NULL && !slurm_parse_time(start_text, s->now, &start))
+        return error_set(err, -EINVAL, "Invalid StartTime value: '%s'", start_text);
+    if (end_text != NULL && duration_text != NULL)
+        return error_set(err, -EINVAL, "Give EndTime or Duration, not both");
+    if (duration_text != NULL &&
+        (!slurm_parse_limit(duration_text, &duration) || strcmp(duration_text, "0") == 0))
+        return error_set(err, -EINVAL, "Invalid Duration value: '%s'", duration_text);
+    if (start == 0 || (duration == 0 && end_text == NULL && duration_text == NULL))
+        return error_set(err, -EINVAL, "A reservation needs StartTime, and EndTime or Duration");
+    end = start + (duration > 0 ? duration : UNLIMITED_S);
+    if (end_text != NULL && !slurm_parse_time(end_text, s->now, &end))
+        return error_set(err, -EINVAL, "Invalid EndTime value: '%s'", end_text);
+    json_tree_set(body, "start", json_tree_new_integer(s->arena, start * 1000));
+    json_tree_set(body, "end", json_tree_new_integer(s->arena, end * 1000));
+    return 0;
+}
+
+static int make_body(struct slurm *s, const struct words *settings, const struct json_tree *former,
+                     struct json_tree *body, struct error *err)
+{
+    const char *hosts = words_get(settings, "Nodes");
+    int r = put_times(s, settings, former, body, err);
+    if (r == 0)
+        r = check_hosts(s, &hosts, err);
+    if (r == 0)
+        r = put_list(s, hosts, former, "hosts", body, err);
+    if (r == 0)
+        r = put_list(s, words_get(settings, "Users"), former, "users", body, err);
+    if (r == 0)
+        r = put_list(s, words_get(settings, "Accounts"), former, "accounts", body, err);
+    if (r == 0 && json_tree_get(body, "hosts")->count == 0)
+        return error_set(err, -EINVAL, "A reservation needs Nodes: a list of them, or ALL");
+    return r;
+}
+
+// As in Slurm: its first user or account, and a number.
+static const char *make_name(struct arena *arena, const struct json_tree *all,
+                             const struct json_tree *body)
+{
+    const struct json_tree *first = json_tree_get(body, "users")->first;
+    first = first != NULL ? first : json_tree_get(body, "accounts")->first;
+    for (size_t number = 1;; number++) {
+        const char *name =
+            arena_printf(arena, "%s_%zu", first != NULL ? first->text : "reservation", number);
+        if (find(all, name) == NULL)
+            return name;
+    }
+}
+
+int slurm_put_reservation(struct slurm *s, const struct words *given, bool is_new,
+                          struct error *err)
+{
+    struct json_tree *body = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);
+    const struct json_tree *all;
+    struct words settings;
+    int r = slurm_settings_parse(given, KEYS, &settings, err);
+    if (r == 0)
+        r = get_all(s, &all, err);
+    if (r != 0)
+        return r;
+    const char *name = words_get(&settings, "ReservationName");
+    const struct json_tree *former = name != NULL ? find(all, name) : NULL;
+    if (is_new && former != NULL)
+        return error_set(err, -EEXIST, "Duplicate reservation name: %s", name);
+    if (!is_new && former == NULL)
+        return error_set(err, -ENOENT, "Requested reservation is invalid: %s",
+                         name != NULL ? name : "it has no name");
+    r = make_body(s, &settings, is_new ? json_tree_new(s->arena, JSON_TREE_OBJECT, NULL) : former,
+                  body, err);
+    if (r != 0)
+        return r;
+    if (name == NULL || name[0] == '\0')
+        name = make_name(s->arena, all, body);
+    r = slurm_change(s, "PUT", target_of(s->arena, name), body, NULL, err);
+    if (r == 0 && is_new)
+        cli_print("Reservation created: %s\n", cli_clean(s->arena, name));
+    else if (r == 0)
+        cli_print("Reservation updated.\n");
+    return r;
+}
+
+int slurm_delete_reservation(struct slurm *s, const struct words *given, struct error *err)
+{
+    struct words settings;
+    int r = slurm_settings_parse(given, "ReservationName", &settings, err);
+    if (r != 0)
+        return r;
+    const char *name = words_get(&settings, "ReservationName");
+    if (name == NULL || name[0] == '\0')
+        return error_set(err, -EINVAL, "Name the reservation, as in ReservationName=course");
+    r = slurm_change(s, "DELETE", target_of(s->arena, name), NULL, NULL, err);
+    return r == CLI_ERROR_NOT_FOUND
+               ? error_set(err, r, "Requested reservation is invalid: %s", name)
+               : r;
+}

@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// scontrol update: changes jobs that wait or run. The service decides who may change what.
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "slurm/views.h"
+
+#define KEYS                                                                                       \
+    "JobId JobName Name Account ArrayTaskThrottle Comment Dependency EligibleTime Nice Priority "  \
+    "Requeue ReservationName StartTime TimeLimit WCKey"
+
+struct update {
+    struct slurm *s;
+    const struct json_tree *run;
+    struct json_tree *body;
+    const char *action; // that follows the update, or NULL
+};
+
+static void set_number(struct update *u, const char *field, int64_t number)
+{
+    json_tree_set(u->body, field, json_tree_new_integer(u->s->arena, number));
+}
+
+// For 0, this takes the field's value away.
+static void set_or_clear(struct update *u, const char *field, int64_t number)
+{
+    if (number != 0)
+        set_number(u, field, number);
+    else
+        json_tree_set(u->body, field, json_tree_new(u->s->arena, JSON_TREE_NULL, NULL));
+}
+
+static struct json_tree *text_or_null(struct arena *arena, const char *text)
+{
+    return text[0] != '\0' ? json_tree_new(arena, JSON_TREE_TEXT, cli_clean(arena, text))
+                           : json_tree_new(arena, JSON_TREE_NULL, NULL);
+}
+
+// Each of these returns -EINVAL without a text for a malformed value.
+typedef int setter_fn(struct update *u, const char *field, const char *value, struct error *err);
+
+static int set_text(struct update *u, const char *field, const char *value, struct error *err)
+{
+    (void)err;
+    json_tree_set(u->body, field, text_or_null(u->s->arena, value));
+    return 0;
+}
+
+static int set_label(struct update *u, const char *name, const char *value, struct error *err)
+{
+    (void)err;
+    struct arena *arena = u->s->arena;
+    if (!json_tree_has(u->body, "labels"))
+        json_tree_set(u->body, "labels", json_tree_copy(arena, json_tree_get(u->run, "labels")));
+    struct json_tree *labels = json_tree_find(u->body, "labels");
+    const char *key = arena_printf(arena, "slurm.%s", name);
+    if (value[0] != '\0')
+        json_tree_set(labels, key, text_or_null(arena, value));
+    else
+        json_tree_remove(labels, key);
+    return 0;
+}
+
+static int set_account(struct update *u, const char *field, const char *value, struct error *err)
+{
+    if (slurm_label(u->run, field)[0] != '\0')
+        set_label(u, field, value, err);
+    return set_text(u, field, value, err);
+}
+
+static int set_count(struct update *u, const char *field, const char *value, struct error *err)
+{
+    (void)err;
+    int64_t count;
+    if (!slurm_parse_number(value, &count))
+        return -EINVAL;
+    set_or_clear(u, field, count);
+    return 0;
+}
+
+static int set_switch(struct update *u, const char *field, const char *value, struct error *err)
+{
+    (void)err;
+    if (strcmp(value, "0") != 0 && strcmp(value, "1") != 0)
+        return -EINVAL;
+    json_tree_set(u->body, field, json_tree_new_bool(u->s->arena, value[0] == '1'));
+    return 0;
+}
+
+static int set_nice(struct update *u, const char *field, const char *value, struct error *err)
+{
+    (void)err;
+    int64_t size;
+    if (!slurm_parse_number(value + (value[0] == '-' || value[0] == '+'), &size))
+        return -EINVAL;
+    set_number(u, field, value[0] == '-' ? size : -size);
+    return 0;
+}
+
+// As in Slurm, the priority 0 holds a job, and any other releases it.
+static int set_priority(struct update *u, const char *field, const char *value, struct error *err)
+{
+    int64_t priority;
+    if (!slurm_parse_number(value, &priority))
+        return -EINVAL;
+    if (json_tree_has(u->body, field))
+        return error_set(err, -EINVAL, "Give Nice or Priority, not both");
+    if (priority > 0)
+        set_number(u, field, priority);
+    u->action = priority > 0 ? "release" : "hold";
+    return 0;
+}
+
+static int set_begin(struct update *u, const char *field, const char *value, struct error *err)
+{
+    (void)err;
+    int64_t time;
+    if (!slurm_parse_time(value, u->s->now, &time))
+        return -EINVAL;
+    set_or_clear(u, field, time > u->s->now ? time * 1000 : 0);
+    return 0;
+}
+
+static int set_limit(struct update *u, const char *field, const char *value, struct error *err)
+{
+    int64_t seconds, former = json_tree_integer(u->run, field);
+    bool is_step = (value[0] == '+' || value[0] == '-') && strcmp(value, "-1") != 0;
+    if (!slurm_parse_limit(value + is_step, &seconds))
+        return -EINVAL;
+    if (is_step && former == 0)
+        return error_set(err, -EINVAL, "It has no time limit to add to or take from");
+    if (is_step)
+        seconds = value[0] == '+' ? former + seconds : former - seconds;
+    if (is_step && seconds <= 0)
+        return error_set(err, -EINVAL, "Its time limit is only %s",
+                         slurm_text_span(u->s->arena, former, true));
+    set_or_clear(u, field, seconds);
+    return 0;
+}
+
+static int set_dependency(struct update *u, const char *field, const char *value, struct error *err)
+{
+    value = strcmp(value, "0") == 0 ? "" : value;
+    if (json_tree_is_true(u->run, "singleton"))
+        json_tree_set(u->body, "singleton", json_tree_new_bool(u->s->arena, false));
+    int r = slurm_parse_dependency(u->s->arena, value, u->body, err);
+    if (r == 0)
+        r = slurm_resolve_conditions(u->s, u->body, err);
+    return r == 0 ? set_label(u, field, value, err) : r;
+}
+
+static int make_body(struct update *u, const struct words *settings, struct error *err)
+{
+    static const struct {
+        const char *key, *field;
+        setter_fn *set;
+    } rows[] = {
+        {"Account", "account", set_account},
+        {"ArrayTaskThrottle", "maxRunning", set_count},
+        {"Comment", "comment", set_label},
+        {"Dependency", "dependency", set_dependency},
+        {"EligibleTime", "begin", set_begin},
+        {"JobName", "name", set_text},
+        {"Name", "name", set_text},
+        {"Nice", "priority", set_nice},
+        {"Priority", "priority", set_priority},
+        {"Requeue", "requeue", set_switch},
+        {"ReservationName", "reservation", set_text},
+        {"StartTime", "begin", set_begin},
+        {"TimeLimit", "timeLimit", set_limit},
+        {"WCKey", "wckey", set_label},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        const char *value = words_get(settings, rows[i].key);
+        err->text[0] = '\0';
+        int r = value != NULL ? rows[i].set(u, rows[i].field, value, err) : 0;
+        if (r != 0 && err->text[0] == '\0')
+            return error_set(err, r, "Invalid %s value: '%s'", rows[i].key, value);
+        if (r != 0)
+            return r;
+    }
+    return 0;
+}
+
+static int update_job(struct slurm *s, const char *word, const struct words *settings,
+                      struct error *err)
+{
+    struct slurm_id id;
+    struct json_tree *run;
+    if (!slurm_parse_id(s->arena, word, &id) || id.step != NULL)
+        return error_set(err, -EINVAL, "Invalid job id specified");
+    int r = slurm_get_run(s, id.number, &run, err);
+    if (r != 0)
+        return r;
+    int64_t number = json_tree_integer(run, "number");
+    if (id.indices != NULL || id.number != number)
+        return error_set(err, -EINVAL, "Only a whole array can be updated: give JobId=%" PRId64,
+                         number);
+    if (!slurm_is_active(json_tree_text(run, "state")))
+        return error_set(err, -EALREADY, "Job has already finished");
+    struct update u = {.s = s, .run = run, .body = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL)};
+    r = make_body(&u, settings, err);
+    if (r == 0 && u.body->count > 0) {
+        r = slurm_act(s, &id, "update", u.body, err);
+        if (r == CLI_ERROR_NOT_FOUND)
+            return error_set(err, r, "The service is of an earlier release, which updates no jobs");
+    }
+    if (r >= 0 && u.action != NULL)
+        r = slurm_act(s, &id, u.action, NULL, err);
+    return r < 0 ? r : 0;
+}
+
+int slurm_update_jobs(struct slurm *s, const struct words *given, struct error *err)
+{
+    struct words settings;
+    int r = slurm_settings_parse(given, KEYS, &settings, err);
+    if (r != 0)
+        return r;
+    struct words ids = words_split(s->arena, words_get(&settings, "JobId"), ',');
+    if (ids.count == 0)
+        return error_set(err, -EINVAL, "Name the jobs to update, as in JobId=17");
+    if (settings.count == 1)
+        return error_set(err, -EINVAL, "No changes specified");
+    int status = 0;
+    WORDS_FOREACH (&ids, id) {
+        r = update_job(s, id, &settings, err);
+        if (r == CLI_ERROR_UNREACHABLE)
+            return r;
+        if (r < 0) {
+            slurm_say(s, "error: update of job %s: %s", id, err->text);
+            status = 1;
+        }
+    }
+    return status;
+}
