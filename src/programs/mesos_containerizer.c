@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -330,6 +331,16 @@ static bool asks_for_guard(const struct order_record *record)
     return size < record->size && record->data[size + 1] == ORDER_GUARD;
 }
 
+// If the processors have gone offline, the task runs on the others.
+static void take_processors(const struct order_record *record)
+{
+    cpu_set_t set;
+    CPU_ZERO(&set);
+    for (size_t i = 0; i < record->size / sizeof(int64_t); i++)
+        CPU_SET((size_t)number_of(record, i), &set);
+    (void)sched_setaffinity(0, sizeof(set), &set);
+}
+
 // Cgroups, networks and images are acted on as they are met; the rest is collected.
 static void take_record(struct plan *plan, const struct order_record *record)
 {
@@ -358,6 +369,9 @@ static void take_record(struct plan *plan, const struct order_record *record)
     case ORDER_SUPERVISE:
         plan->is_supervised = true;
         plan->supervision.ends_with_agent = number_of(record, 0) == 0;
+        return;
+    case ORDER_PROCESSORS:
+        take_processors(record);
         return;
     case ORDER_OOM_SCORE:
         plan->oom_score = record->data;

@@ -127,6 +127,9 @@ static const struct flag rows[] = {
               "The ContainerInfo of tasks and executors that come without one, as JSON: say "
               "{\"type\":\"MESOS\",\"volumes\":[{\"host_path\":\"tmp\",\"container_path\":\"/tmp\","
               "\"mode\":\"RW\"}]} for a /tmp of their own (with filesystem/linux)."),
+    CONTAINER(pin_cpus, FLAG_BOOL, "true", 0,
+              "Not in Mesos. Submitted runs with whole cpus get processors of their own, as do "
+              "other command tasks with MESOS_PIN_CPUS=1."),
     CONTAINER(nvidia_gpu_devices, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
               "Which GPUs containers may have, by their numbers: 0,1 (with gpu/nvidia). Not "
               "given: all."),

@@ -120,6 +120,8 @@ static int set_resources(struct agent_daemon *d, Mesos__V1__AgentInfo *info, str
         resources_scalar(total, "gpus") > (int64_t)gpus * 1000) {
         r = error_set(err, -EINVAL, "there are only %zu gpus that containers may have", gpus);
     }
+    if (r == 0 && d->containerizer != NULL)
+        r = containerizer_set_size(d->containerizer, total, err);
     if (r < 0)
         return error_wrap(err, r, "Failed to determine agent resources");
     warn_of_names(total);

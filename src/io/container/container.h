@@ -119,8 +119,10 @@ struct container {
     struct list volume_wait, volume_uses; // isolators/docker_volume.c
     const gid_t *extra_gids;              // volume_gids.h
     size_t extra_gid_count;
-    uint32_t net_class; // isolators/cgroups_net_cls.c; 0: none
-    uint64_t gpus;      // isolators/gpu_nvidia.c: one bit per GPU
+    uint32_t net_class;  // isolators/cgroups_net_cls.c; 0: none
+    uint64_t gpus;       // isolators/gpu_numbers.c: one bit per GPU
+    bool is_pinned;      // isolators/linux_affinity.c: it holds processors
+    int64_t retry_since; // monotonic: the first isolation_retry; 0: none
 
     // Secrets (secrets.h).
     struct container_secret *secrets;
@@ -251,7 +253,8 @@ struct containerizer {
     struct seccomp_filters *seccomp;           // isolators/linux_seccomp.c
     struct net_classes *net_classes;           // isolators/cgroups_net_cls.c
     struct devices *devices;                   // isolators/devices.h
-    struct gpus *gpus;                         // isolators/gpu_nvidia.c
+    struct gpus *gpus;                         // isolators/gpus.h
+    struct processors *processors;             // isolators/linux_affinity.c
     struct driver_volumes *driver_volumes;     // isolators/docker_volume.c
     struct volume_gids *volume_gids;           // volume_gids.h
     struct capability_set effective, bounding; // isolators/linux_capabilities.c

@@ -93,6 +93,7 @@ struct containerizer_options {
     const char *xfs_project_range; // "[5000-10000]"
     bool xfs_kill_containers;
     uint64_t xfs_quota_headroom;
+    bool pin_cpus;                            // linux/affinity
     const char *nvidia_gpu_devices;           // gpu/nvidia: "0,1"; NULL: all
     const char *docker_volume_checkpoint_dir; // docker/volume; NULL: in runtime_dir
     bool docker_volume_chown;
@@ -286,7 +287,10 @@ bool containerizer_caps_cpus(const struct containerizer *c);
 // Whether --isolation names that isolator, or --container_limits has added it.
 bool containerizer_isolates(const struct containerizer *c, const char *isolator);
 
-size_t containerizer_gpu_count(const struct containerizer *c);
+size_t containerizer_gpu_count(const struct containerizer *c); // that gpu/nvidia has found
+// Tells it the agent's resources. Call it once, before any container is recovered or launched.
+int containerizer_set_size(struct containerizer *c, const struct resources *total,
+                           struct error *err);
 // Detects this machine's resources: cpus, mem (MB), disk (MB of work_dir) and ports 31000-32000. It
 // leaves some for the system, by Mesos' rules (src/slave/containerizer/containerizer.cpp).
 int containerizer_machine_resources(const char *work_dir, struct resources **ret_resources,

@@ -134,6 +134,32 @@ int isolation_check(struct container *container, struct error *err)
     return code < 0 ? code : ISOLATE(container, check, err);
 }
 
+static void on_retry_due(struct timer *timer, struct instant now)
+{
+    (void)now;
+    container_enqueue(CONTAINER_OF(timer, struct container, step_timer));
+}
+
+int isolation_retry(struct container *container, int64_t patience_ns)
+{
+    struct env *env = container->owner->env;
+    if (container->retry_since == 0)
+        container->retry_since = env_now(env).mono;
+    int64_t waited_ns = env_now(env).mono - container->retry_since;
+    if (waited_ns >= patience_ns)
+        return 0;
+    container->step_timer.run = on_retry_due;
+    env_timer_set(env, &container->step_timer, NS_PER_MS + waited_ns / 8);
+    return 1;
+}
+
+int containerizer_set_size(struct containerizer *c, const struct resources *total,
+                           struct error *err)
+{
+    affinity_begin(c, resources_scalar(total, "cpus"));
+    return gpus_count_plainly(c, resources_scalar(total, "gpus") / 1000, err);
+}
+
 static void list_enabled(struct isolation *isolation)
 {
     size_t count = 0;

@@ -82,8 +82,9 @@ enum order_tag {
     ORDER_SECCOMP,    // bytes: struct sock_filter, repeated
     ORDER_ROOT_TALLY, // texts: further members of struct contain_root
     ORDER_ROOT_PROJECT,
+    ORDER_PROCESSORS, // numbers: the processors to run on, for the supervisor too
 };
-_Static_assert(ORDER_ROOT_PROJECT == 51, "new tags go at the end");
+_Static_assert(ORDER_PROCESSORS == 52, "new tags go at the end");
 
 // The file of a namespace to join may be followed by a NUL and this letter. Root then refuses every
 // namespace that a task has made. Earlier helpers ignore the letter, but would refuse a new tag.

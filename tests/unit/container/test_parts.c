@@ -24,12 +24,14 @@
 #include "base/text.h"
 #include "container/cgroup_driver.h"
 #include "container/cgroup_mounts.h"
+#include "container/container.h"
 #include "container/containerizer.h"
 #include "container/docker/cgroup.h"
 #include "container/fetch_cache.h"
 #include "container/isolation.h"
 #include "container/lookup.h"
 #include "container/order_write.h"
+#include "container/processors.h"
 #include "container/uri.h"
 #include "env/program.h"
 
@@ -423,6 +425,28 @@ static void test_changes_of_a_place(void **state)
     env_free(change.env);
 }
 
+// Two packages of two cores of two threads, numbered as Linux does: the second threads come last.
+static void test_a_task_gets_whole_cores_of_one_package(void **state)
+{
+    static const struct {
+        size_t taker;
+        int number;
+    } takes[] = {{0, 0}, {1, 2}, {1, 3}, {0, 1}, {1, 6}, {1, 7}, {1, 4}, {2, 5}};
+    struct processor all[8];
+    struct container takers[3];
+    (void)state;
+    for (int i = 0; i < 8; i++)
+        all[i] = (struct processor){.number = i, .package = i / 2 % 2, .core = i % 2};
+    processors_sort(all, 8);
+    for (size_t i = 0; i < ARRAY_COUNT(takes); i++) {
+        struct processor *one = processors_choose(all, 8, &takers[takes[i].taker]);
+        assert_int_equal(one->number, takes[i].number);
+        one->holder = &takers[takes[i].taker];
+    }
+    all[0] = (struct processor){.is_out = true};
+    assert_null(processors_choose(all, 8, &takers[0]));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -439,6 +463,7 @@ int main(void)
         cmocka_unit_test(test_cache_checks_files),
         cmocka_unit_test(test_machine_resources),
         cmocka_unit_test(test_changes_of_a_place),
+        cmocka_unit_test(test_a_task_gets_whole_cores_of_one_package),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -223,7 +223,7 @@ static int limit_v2(const struct container *container, const struct device *gpus
 
 // ---- the isolator ----
 
-static bool is_limited(const struct container *container)
+bool container_limits_devices(const struct container *container)
 {
     const struct cgroup *cgroup = container_own_cgroup(container);
     return cgroup != NULL && cgroup_driver_has(cgroup->driver, CGROUP_DEVICES) &&
@@ -254,7 +254,7 @@ static int start(struct containerizer *c, struct error *err)
 int container_change_devices(struct container *container, struct error *err)
 {
     struct device own[GPU_DEVICES_MAX], others[GPU_DEVICES_MAX];
-    if (!is_limited(container))
+    if (!container_limits_devices(container))
         return 0;
     size_t count = gpus_devices(container, own);
     if (container->cgroup->driver->ops->version == 2)
@@ -267,7 +267,7 @@ int container_change_devices(struct container *container, struct error *err)
 static int enter(struct container *container, struct buf *order, struct error *err)
 {
     (void)order;
-    if (!is_limited(container))
+    if (!container_limits_devices(container))
         return 0;
     int code = container->cgroup->driver->ops->version == 1 ? limit_v1(container, err) : 0;
     return code < 0 ? code : container_change_devices(container, err);

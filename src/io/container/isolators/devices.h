@@ -34,6 +34,7 @@ struct devices {
 int devices_start(struct containerizer *c, struct error *err);
 void devices_stop(struct containerizer *c);
 struct container;
+bool container_limits_devices(const struct container *container); // by cgroups/devices
 // Updates a running container's allowed devices after its GPUs have changed.
 int container_change_devices(struct container *container, struct error *err);
 // Adds an order to create the device in the container's root.

@@ -5,9 +5,8 @@
 // or the variable NVIDIA_VISIBLE_DEVICES also gets the driver's files at /usr/local/nvidia.
 //
 // mesos-gpus lists the GPUs at start, in its own process because the driver's library may hang or
-// crash. A file per container records its GPUs, for a later agent.
+// crash. gpu_numbers.c assigns them.
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,18 +34,6 @@ struct driver_file {
     const char *path;
 };
 
-struct gpus {
-    struct arena *arena;
-    struct device all[GPUS_MAX];
-    size_t count;
-    uint64_t taken;          // one bit per GPU
-    struct device others[8]; // control devices that come with any GPU
-    size_t other_count;
-    struct driver_file *files;
-    size_t file_count;
-    char *folder; // holds each container's file
-};
-
 // ---- finding the GPUs ----
 
 // "gpu INDEX MINOR" or "file NAME PATH".
@@ -65,6 +52,7 @@ static int take_line(struct gpus *gpus, char *line, const bool *is_chosen, struc
         (is_chosen != NULL && !is_chosen[index]) || gpus->count == GPUS_MAX)
         return 0;
     const char *device = arena_printf(gpus->arena, "/dev/nvidia%u", minor);
+    gpus->numbers[gpus->count] = index;
     return device_find(device, DEVICE_READ | DEVICE_WRITE, &gpus->all[gpus->count++], err);
 }
 
@@ -156,16 +144,15 @@ static int read_choice(const char *text, bool is_chosen[GPUS_MAX], size_t *ret_c
 static int start(struct containerizer *c, struct error *err)
 {
     const char *text = c->options.nvidia_gpu_devices;
-    struct arena *arena = arena_new(0, 0);
-    struct gpus *gpus = c->gpus = arena_zalloc(arena, sizeof(*gpus));
-    gpus->arena = arena;
-    gpus->files = arena_calloc(arena, FILES_MAX, sizeof(gpus->files[0]));
-    gpus->folder = arena_printf(arena, "%s/gpus", c->options.runtime_dir);
+    int code = gpus_begin(c, err);
+    if (code < 0)
+        return code;
+    struct gpus *gpus = c->gpus;
+    gpus->has_devices = true;
+    gpus->files = arena_calloc(gpus->arena, FILES_MAX, sizeof(gpus->files[0]));
     bool is_chosen[GPUS_MAX] = {false};
     size_t chosen = 0;
-    int code = text != NULL ? read_choice(text, is_chosen, &chosen, err) : 0;
-    if (code == 0)
-        code = path_make_directories(gpus->folder, 0755, err);
+    code = text != NULL ? read_choice(text, is_chosen, &chosen, err) : 0;
     if (code == 0)
         code = find_gpus(c, text != NULL ? is_chosen : NULL, err);
     if (code == 0 && text != NULL && gpus->count != chosen) {
@@ -176,26 +163,19 @@ static int start(struct containerizer *c, struct error *err)
     return code;
 }
 
-static void stop(struct containerizer *c)
-{
-    if (c->gpus != NULL)
-        arena_free(c->gpus->arena);
-    c->gpus = NULL;
-}
-
 size_t containerizer_gpu_count(const struct containerizer *c)
 {
-    return c->gpus != NULL ? c->gpus->count : 0;
+    return c->gpus != NULL && c->gpus->has_devices ? c->gpus->count : 0;
 }
 
-// ---- assigning GPUs ----
+// ---- a container's devices ----
 
 size_t gpus_devices(const struct container *container, struct device ret_devices[GPU_DEVICES_MAX])
 {
     const struct gpus *gpus = container->owner->gpus;
     container = container_root(container);
     size_t count = 0;
-    for (size_t i = 0; gpus != NULL && i < gpus->count; i++)
+    for (size_t i = 0; i < containerizer_gpu_count(container->owner); i++)
         if ((container->gpus >> i & 1) != 0)
             ret_devices[count++] = gpus->all[i];
     for (size_t i = 0; count > 0 && i < gpus->other_count; i++)
@@ -207,107 +187,10 @@ size_t gpus_of_others(const struct container *container, struct device ret_devic
 {
     const struct gpus *gpus = container->owner->gpus;
     size_t count = 0;
-    for (size_t i = 0; gpus != NULL && i < gpus->count; i++)
+    for (size_t i = 0; i < containerizer_gpu_count(container->owner); i++)
         if ((container->gpus >> i & 1) == 0)
             ret_devices[count++] = gpus->all[i];
     return count;
-}
-
-static char *file_of(const struct container *container)
-{
-    return mem_printf("%s/%s", container->owner->gpus->folder, container->id);
-}
-
-static int write_down(const struct container *container, struct error *err)
-{
-    const struct gpus *gpus = container->owner->gpus;
-    AUTO_BUF struct buf text = BUF_INIT;
-    for (size_t i = 0; i < gpus->count; i++)
-        if ((container->gpus >> i & 1) != 0)
-            buf_printf(&text, "%lld\n", (long long)gpus->all[i].minor);
-    AUTO_FREE char *path = file_of(container);
-    return file_replace(path, text.size > 0 ? text.data : "", text.size, 0600, err);
-}
-
-static int update(struct container *container, struct error *err)
-{
-    struct gpus *gpus = container->owner->gpus;
-    int64_t wanted = container->spec->limits.gpus;
-    int64_t count = __builtin_popcountll(container->gpus);
-    uint64_t before = container->gpus;
-    if (container->parent != NULL || wanted == count)
-        return 0;
-    for (size_t i = 0; i < gpus->count && count != wanted; i++) {
-        uint64_t bit = UINT64_C(1) << i;
-        if (count < wanted && (gpus->taken & bit) == 0) {
-            container->gpus |= bit;
-            count++;
-        } else if (count > wanted && (container->gpus & bit) != 0) {
-            container->gpus &= ~bit;
-            count--;
-        }
-    }
-    if (count < wanted) {
-        container->gpus = before;
-        return error_set(err, -ENOSPC, "Requested %lld gpus but only %lld available",
-                         (long long)wanted, (long long)count);
-    }
-    gpus->taken = (gpus->taken & ~before) | container->gpus;
-    int code = write_down(container, err);
-    return code < 0 || container->state != CONTAINER_RUNNING
-               ? code
-               : container_change_devices(container, err);
-}
-
-static int recover(struct container *container, struct error *err)
-{
-    struct gpus *gpus = container->owner->gpus;
-    AUTO_FREE char *path = file_of(container);
-    AUTO_FREE char *text = NULL;
-    size_t size;
-    (void)err;
-    if (container->parent != NULL || file_read(path, 4096, &text, &size, NULL) < 0)
-        return 0;
-    for (const char *at = text; *at != '\0';) {
-        char *end;
-        long long minor = strtoll(at, &end, 10);
-        for (size_t i = 0; i < gpus->count && end != at; i++)
-            if (gpus->all[i].minor == minor)
-                container->gpus |= UINT64_C(1) << i;
-        at = end + (*end != '\0');
-    }
-    gpus->taken |= container->gpus;
-    return 0;
-}
-
-// Orphans keep their GPUs until they have ended.
-static void sweep(struct containerizer *c)
-{
-    DIR *stream = opendir(c->gpus->folder);
-    for (struct dirent *entry; stream != NULL && (entry = readdir(stream)) != NULL;) {
-        if (entry->d_name[0] == '.')
-            continue;
-        struct container *container = map_get(&c->containers, entry->d_name);
-        AUTO_FREE char *path = mem_printf("%s/%s", c->gpus->folder, entry->d_name);
-        if (container == NULL)
-            (void)unlink(path);
-        else if (container->gpus == 0)
-            (void)recover(container, NULL);
-    }
-    if (stream != NULL)
-        closedir(stream);
-}
-
-static void forget(struct container *container)
-{
-    if (container->gpus == 0)
-        return;
-    container->owner->gpus->taken &= ~container->gpus;
-    container->gpus = 0;
-    if (container->state == CONTAINER_DESTROYING) {
-        AUTO_FREE char *path = file_of(container);
-        (void)unlink(path);
-    }
 }
 
 // ---- in a container ----
@@ -358,10 +241,5 @@ const struct isolator isolator_gpu_nvidia = {
     .name = "gpu/nvidia",
     .needs = ISOLATOR_NEEDS_ROOT | ISOLATOR_NEEDS_CGROUPS | ISOLATOR_NEEDS_MOUNTS,
     .start = start,
-    .stop = stop,
     .enter = enter,
-    .update = update,
-    .recover = recover,
-    .sweep = sweep,
-    .forget = forget,
 };

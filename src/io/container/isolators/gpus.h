@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which GPUs a container has (isolators/gpu_nvidia.c).
+// The agent's GPUs. gpu_nvidia.c finds them and shows their devices. gpu_numbers.c decides which a
+// container has, also on an agent without gpu/nvidia.
 
 #pragma once
 
@@ -9,6 +10,24 @@
 
 enum { GPUS_MAX = 64, GPU_DEVICES_MAX = GPUS_MAX + 8 };
 
+struct gpus {
+    struct arena *arena;
+    bool has_devices; // gpu/nvidia has found them; else only `minor` is set, to the GPU's place
+    struct device all[GPUS_MAX];
+    unsigned numbers[GPUS_MAX]; // on the machine, as nvidia-smi counts them; they rise
+    size_t count;
+    uint64_t taken;          // one bit per GPU
+    struct device others[8]; // control devices that come with any GPU
+    size_t other_count;
+    struct driver_file *files;
+    size_t file_count;
+    char *folder; // holds each container's file
+};
+
+// ---- gpu_numbers.c ----
+int gpus_begin(struct containerizer *c, struct error *err); // makes c->gpus, with no GPU yet
+
+// ---- gpu_nvidia.c ----
 // Lists the devices of a container's GPUs and the driver's control devices, and returns their
 // number. A nested container has the GPUs of the outermost one.
 size_t gpus_devices(const struct container *container, struct device ret_devices[GPU_DEVICES_MAX]);

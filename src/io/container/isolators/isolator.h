@@ -10,12 +10,13 @@
 // All isolators, in the order in which their steps run, each with its line for --help. The name by
 // which --isolation selects one is in its struct.
 #define ISOLATORS(ROW)                                                                             \
+    ROW(linux_affinity, "Gives a job processors of its own, unless --no-pin_cpus (always on)")     \
     ROW(namespaces_pid, "A container sees only its own processes")                                 \
     ROW(namespaces_ipc, "A container has shared memory of its own")                                \
     ROW(cgroups_cpu, "Shares cpus by weight, and enforces cpu limits")                             \
     ROW(cgroups_mem, "Limits memory")                                                              \
     ROW(cgroups_pids, "Limits processes and threads to --cgroups_pids_max")                        \
-    ROW(cgroups_cpuset, "Makes a cpuset cgroup, for limits that you set")                          \
+    ROW(cgroups_cpuset, "Makes a cpuset cgroup, for a job's processors or your own limits")        \
     ROW(cgroups_blkio, "Measures disk reads and writes")                                           \
     ROW(cgroups_hugetlb, "Makes a hugetlb cgroup, for limits that you set")                        \
     ROW(cgroups_net_cls, "Marks outgoing packets with a class (cgroups v1)")                       \
@@ -34,6 +35,7 @@
     ROW(docker_volume, "Mounts volumes of Docker's volume drivers")                                \
     ROW(filesystem_linux, "Mounts host volumes, in a mount namespace")                             \
     ROW(gpu_nvidia, "Gives containers whole NVIDIA GPUs, by the resource 'gpus'")                  \
+    ROW(gpu_numbers, "Tells a task its GPUs, as by CUDA_VISIBLE_DEVICES (always on)")              \
     ROW(filesystem_posix, "Links persistent volumes into the sandbox (always on)")                 \
     ROW(environment_secret, "Passes secrets as environment variables (always on)")                 \
     ROW(volume_image, "Mounts another image as a volume (always on)")                              \
@@ -89,6 +91,14 @@ struct isolator {
     // The container is being freed; it has ended, or keeps running without this agent.
     void (*forget)(struct container *container);
 };
+
+// For `arrange`: has it called again in a moment, and returns 1. Returns 0 once the container has
+// waited that long.
+int isolation_retry(struct container *container, int64_t patience_ns);
+
+// For containerizer_set_size. The amounts are the agent's: thousandths of cpus, and whole GPUs.
+void affinity_begin(struct containerizer *c, int64_t cpus);
+int gpus_count_plainly(struct containerizer *c, int64_t count, struct error *err);
 
 #define ISOLATOR_DECLARE(name, help) extern const struct isolator isolator_##name;
 ISOLATORS(ISOLATOR_DECLARE)

@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Jobs get processors of their own. tests/unit/container/test_parts.c has the choice on larger machines."""
+
+import os
+
+import pytest
+
+from harness import make_task, scalar, wait_for
+from pods import id_of
+from test_container_info import output
+
+TWO = sorted(os.sched_getaffinity(0))[:2]
+pytestmark = [pytest.mark.root, pytest.mark.skipif(len(TWO) < 2, reason="it needs two processors")]
+
+FIRST, SECOND, BOTH = {TWO[0]}, {TWO[-1]}, set(TWO)
+TELL = "python3 -c 'import os; print(*os.sched_getaffinity(0))'; sleep 1000"
+WIDEN = "taskset -pc %d,%d $$ >/dev/null; " % (TWO[0], TWO[-1])
+
+
+@pytest.fixture(name="start_agent")
+def prepare_agents(cluster, master):
+    """They may use two processors. They lock them in a folder of this test, so the agents of other tests are no rivals."""
+    for number in TWO:
+        os.makedirs(cluster.path("cpu/cpu%d" % number))
+    prefix = ["taskset", "-c", "%d,%d" % tuple(TWO), "unshare", "--mount", "sh", "-c",
+              'mount --bind "$0" /sys/devices/system/cpu && exec "$@"', cluster.path("cpu")]
+    return lambda cpus=2, **flags: cluster.start_agent(master, prefix=prefix, resources="cpus:%d;mem:1024" % cpus, **flags)
+
+
+def run(cluster, agent, scheduler, cpus=1, asks="1", command=TELL):
+    """Starts a task there, and returns its id and its processors."""
+    task = make_task(command, resources=[scalar("cpus", cpus), scalar("mem", 64)])
+    task["command"]["environment"] = {"variables": [{"name": "MESOS_PIN_CPUS", "value": asks}]}
+    scheduler.launch(scheduler.take_offer(lambda offer: offer["url"]["address"]["port"] == agent.port), [task], refuse_seconds=0)
+    scheduler.wait_update(id_of(task), "TASK_RUNNING")
+    text = wait_for(lambda: output(cluster, agent, scheduler, id_of(task)), what="its processors")
+    return id_of(task), {int(word) for word in text.splitlines()[-1].split()}
+
+
+def end(scheduler, task_id):
+    scheduler.kill(task_id)
+    scheduler.wait_end(task_id)
+
+
+def test_each_job_has_its_own_across_a_restart(cluster, master, start_agent):
+    agent = start_agent()
+    scheduler = cluster.scheduler(master, checkpoint=True, failover_timeout=60)
+    first, seen = run(cluster, agent, scheduler)
+    assert seen == FIRST
+    agent.kill()
+    agent.restart()
+    cluster.wait_registered(agent, master)
+    assert run(cluster, agent, scheduler)[1] == SECOND
+    for cpus, asks, expected in [(1, "0", BOTH), (0.5, "1", BOTH), (1, "1", FIRST)]:
+        end(scheduler, first)
+        first, seen = run(cluster, agent, scheduler, cpus, asks)
+        assert seen == expected
+    scheduler.teardown()
+
+
+@pytest.mark.parametrize("flags", [{"cpus": 3}, {"cpus": 1}, {"pin_cpus": "false"}], ids=str)
+def test_some_agents_give_none(cluster, master, start_agent, flags):
+    agent = start_agent(**flags)
+    scheduler = cluster.scheduler(master)
+    assert run(cluster, agent, scheduler)[1] == BOTH
+    scheduler.teardown()
+
+
+def test_two_agents_of_a_machine_choose_different_ones(cluster, master, start_agent):
+    scheduler = cluster.scheduler(master)
+    for expected in (FIRST, SECOND, BOTH):
+        assert run(cluster, start_agent(), scheduler)[1] == expected
+    scheduler.teardown()
+
+
+@pytest.mark.cgroups
+def test_a_cpuset_keeps_the_job_there(cluster, master, start_agent):
+    agent = start_agent(launcher="linux", isolation="cgroups/cpuset")
+    scheduler = cluster.scheduler(master)
+    assert run(cluster, agent, scheduler, command=WIDEN + TELL)[1] == FIRST
+    scheduler.teardown()
