@@ -18,6 +18,7 @@ static void read_nodes(const char *text, size_t size)
     struct node_list *list = node_list_new();
     struct error err = {0};
     CHECK(node_list_read(list, text, size, &err) == 0 || err.text[0] != '\0');
+    node_list_read_flags(list, text, size);
     for (size_t i = 0; i < list->count; i++) {
         const struct node *node = node_copy(list->arena, &list->nodes[i]);
         CHECK(node->id[0] != '\0' && node->pool_count > 0 && node->window_end >= 0);

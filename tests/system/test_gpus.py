@@ -2,6 +2,7 @@
 """GPUs of NVIDIA for containers, with a driver's library that only says that there are two."""
 
 import os
+import pathlib
 import subprocess
 
 import pytest
@@ -10,7 +11,8 @@ import harness
 import imaged
 import registry as registries
 from harness import make_task, scalar, wait_for
-from pods import id_of
+from marathon_service import Marathon
+from pods import call, id_of
 from test_container_info import output, start
 
 pytestmark = [pytest.mark.root, pytest.mark.cgroups]
@@ -88,6 +90,55 @@ def test_a_gpu_for_each_container(cluster, master, start_agent):
     scheduler.teardown()
     wait_for(lambda: agent.get("/containers").json() == [], what="the containers to go")
     assert os.listdir(os.path.join(agent.flags["runtime_dir"], "gpus")) == []
+
+
+TELL = "echo $MESOS_GPUS/$CUDA_VISIBLE_DEVICES/$CUDA_DEVICE_ORDER/$GPU_DEVICE_ORDINAL; sleep 1000"
+
+
+@pytest.mark.parametrize("flags, expected", [
+    ({}, ["0/0/PCI_BUS_ID/", "1/0/PCI_BUS_ID/"]),
+    ({"isolation": "filesystem/linux,gpu/nvidia"}, ["0/0/PCI_BUS_ID/", "1/1/PCI_BUS_ID/"]),
+    ({"isolation": "posix/cpu", "resources": "gpus:2"}, ["0/0/PCI_BUS_ID/0", "1/1/PCI_BUS_ID/1"]),
+    ({"isolation": "posix/cpu", "resources": "gpus:8"}, ["///", "///"]),
+], ids=["with cgroups/devices", "without it", "without gpu/nvidia", "shared GPUs"])
+def test_a_task_is_told_its_gpus(cluster, master, start_agent, flags, expected):
+    agent = start_agent(**flags)
+    scheduler = cluster.scheduler(master, capabilities=[{"type": "GPU_RESOURCES"}], checkpoint=True, failover_timeout=60)
+    for text in expected:
+        task_id, _ = start(scheduler, TELL, **take_gpus(1))
+        assert wait_for(lambda: output(cluster, agent, scheduler, task_id), what="its variables").splitlines()[-1] == text
+        if text is expected[0]:
+            agent.kill()
+            agent.restart()
+            cluster.wait_registered(agent, master)
+    scheduler.teardown()
+
+
+def test_a_task_waits_for_the_gpus_of_one_that_has_ended(cluster, master, start_agent):
+    """A standalone container stands for one that outlives its task: the master has given its GPUs away."""
+    agent = start_agent()
+    scheduler = cluster.scheduler(master, capabilities=[{"type": "GPU_RESOURCES"}])
+    holder = {"value": "holder"}
+    command = {"value": "sleep 1000"}
+    assert call(agent, "LAUNCH_CONTAINER", container_id=holder, command=command, **take_gpus(2)).status == 200
+    task = make_task(TELL, **take_gpus(2))
+    scheduler.launch(scheduler.take_offer(), [task])
+    wait_for(lambda: agent.get("/state").json()["frameworks"], what="the launch")
+    assert call(agent, "KILL_CONTAINER", container_id=holder).status == 200
+    scheduler.wait_update(id_of(task), "TASK_RUNNING")
+    assert wait_for(lambda: output(cluster, agent, scheduler, id_of(task)), what="its variables").splitlines()[-1] == "0,1/0,1/PCI_BUS_ID/"
+    scheduler.teardown()
+
+
+def test_runs_get_an_agent_with_gpus_without_a_flag(cluster, master, start_agent):
+    start_agent(attributes="gpu_type:a100")
+    service = Marathon(cluster, master).launch()
+    wait_for(service.serves, what="mesos-marathon to serve")
+    for name, gpus, more in [("with", 2, {"gpuType": "a100"}), ("without", 0, {})]:
+        run = {"cmd": "echo ${CUDA_VISIBLE_DEVICES-unset}", "cpus": 0.1, "mem": 32, "gpus": gpus}
+        number = service.ask("POST", "/v1/runs", {"run": run, "stdout": cluster.path(name), **more}).json()["number"]
+        wait_for(lambda: service.get("/v1/runs/%d" % number)["state"] == "COMPLETED", 30, "the run")
+    assert [pathlib.Path(cluster.path(name)).read_text() for name in ("with", "without")] == ["0,1\n", "\n"]
 
 
 def test_gpus_in_images(cluster, master, start_agent):

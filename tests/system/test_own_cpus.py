@@ -31,7 +31,7 @@ def run(cluster, agent, scheduler, cpus=1, asks="1", command=TELL):
     """Starts a task there, and returns its id and its processors."""
     task = make_task(command, resources=[scalar("cpus", cpus), scalar("mem", 64)])
     task["command"]["environment"] = {"variables": [{"name": "MESOS_PIN_CPUS", "value": asks}]}
-    scheduler.launch(scheduler.take_offer(lambda offer: offer["url"]["address"]["port"] == agent.port), [task], refuse_seconds=0)
+    scheduler.launch(scheduler.take_offer(lambda offer: agent.address.endswith(":%d" % offer["url"]["address"]["port"])), [task])
     scheduler.wait_update(id_of(task), "TASK_RUNNING")
     text = wait_for(lambda: output(cluster, agent, scheduler, id_of(task)), what="its processors")
     return id_of(task), {int(word) for word in text.splitlines()[-1].split()}

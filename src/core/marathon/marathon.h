@@ -154,6 +154,8 @@ void marathon_hold_launches(struct marathon *m, bool is_held);
 
 // Returns the roles that the framework needs, sorted, in the arena.
 size_t marathon_roles(const struct marathon *m, struct arena *arena, char ***ret_roles);
+// Returns whether it needs the capability GPU_RESOURCES. `set_roles` follows a change.
+bool marathon_takes_gpus(const struct marathon *m);
 
 // ---- DNS: names/names.h answers the queries ----
 // Turns the names on. `domain` is in lower case. Returns -EINVAL if it and the framework's name

@@ -60,6 +60,8 @@ void roles_tell(struct marathon *m)
     CHECK(count > 0); // the service's own role is always there
     for (size_t i = 0; i < count; i++)
         buf_printf(&text, "%s\n", roles[i]);
+    if (marathon_takes_gpus(m))
+        buf_puts(&text, "with GPUs\n"); // no role has a space
     if (m->roles->told != NULL && strcmp(m->roles->told, text.data) == 0)
         return;
     bool is_first = m->roles->told == NULL;

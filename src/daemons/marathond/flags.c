@@ -128,7 +128,8 @@ static const struct flag rows[] = {
     ROW(env_vars_prefix, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Stands before HOST and PORT... in the environment of tasks."),
     ROW(enable_features, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "gpu_resources: apps may ask for GPUs. task_killing: tasks that are being ended are seen "
+        "gpu_resources: apps and scheduled jobs may ask for GPUs, and run on agents that have "
+        "some. Submitted runs need no flag. task_killing: tasks that are being ended are seen "
         "as such. external_volumes, secrets and vips are always there, and may be named. So may "
         "maintenance_mode, which is on by default. Several "
         "are separated by commas."),

@@ -355,7 +355,8 @@ static Mesos__V1__FrameworkInfo *make_framework(const struct marathon_server *se
         {MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__PARTITION_AWARE, true},
         {MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__REGION_AWARE, true},
         {MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__MULTI_ROLE, true},
-        {MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__GPU_RESOURCES, flags->has_gpus},
+        {MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__GPU_RESOURCES,
+         marathon_takes_gpus(server->core)},
         {MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__TASK_KILLING_STATE, flags->has_killing_state},
     };
     Mesos__V1__FrameworkInfo *info =

@@ -14,6 +14,7 @@
 struct node_query {
     struct query query;
     struct node_list *list;
+    bool has_agents; // the request under way is for the master's flags
     struct buf held; // struct http_request *, in the order of arrival
     struct timer timer;
 };
@@ -48,13 +49,25 @@ static void on_hold_over(struct timer *timer, struct instant now)
 
 static void parse(struct query *q, const char *text, size_t size, struct error *err)
 {
-    node_list_read(CONTAINER_OF(q, struct node_query, query)->list, text, size, err);
+    struct node_query *asked = CONTAINER_OF(q, struct node_query, query);
+    if (asked->has_agents)
+        node_list_read_flags(asked->list, text, size);
+    else
+        node_list_read(asked->list, text, size, err);
 }
 
 static void on_answer(struct query *q, const char *why)
 {
     struct node_query *asked = CONTAINER_OF(q, struct node_query, query);
     struct marathon_server *server = q->server;
+    if (asked->has_agents) {
+        why = NULL; // the list is good without the flags
+    } else if (why == NULL && asked->list->gpu_rule == GPU_RULE_UNKNOWN &&
+               node_list_has_gpus(asked->list)) {
+        asked->has_agents = true;
+        query_send(q, "GET /flags", "/flags", NULL);
+        return;
+    }
     server->node_query = NULL;
     bool is_refused = why != NULL && why[0] != '\0';
     if (is_refused && !server->lacks_nodes)

@@ -183,6 +183,130 @@ static void test_offers_stand_in_for_a_list_that_is_refused(void **state)
     world_close(&w);
 }
 
+// ---- agents with GPUs ----
+
+#define WITH_GPUS "cpus:4;mem:4096;gpus:2;ports:[31000-31099]"
+
+static void test_runs_get_agents_with_gpus_without_a_flag(void **state)
+{
+    for (int is_hidden = 0; is_hidden < 2; is_hidden++) {
+        struct world w;
+        open_world(&w, 0, state);
+        w.hides_nodes = is_hidden;
+        world_add_agent_as(&w, WITH_GPUS, NULL);
+        submit(&w, ",'gpus':2", "");
+        submit(&w, ",'cpus':0.5", "");
+        world_pass(&w, 1);
+        EXPECT(&w, 1, "R");
+        EXPECT(&w, 2, "R");
+        assert_null(world_variable(task_of(&w, 1, 0), "CUDA_VISIBLE_DEVICES")); // the agent's job
+        assert_string_equal(world_variable(task_of(&w, 2, 0), "CUDA_VISIBLE_DEVICES"), "");
+        assert_string_equal(world_variable(task_of(&w, 1, 0), "MESOS_PIN_CPUS"), "1");
+        assert_null(world_variable(task_of(&w, 2, 0), "MESOS_PIN_CPUS"));
+        world_crash(&w);
+        submit(&w, "", "");
+        world_pass(&w, 1);
+        assert_string_equal(world_variable(task_of(&w, 3, 0), "CUDA_VISIBLE_DEVICES"), "");
+        world_close(&w);
+    }
+}
+
+static void test_a_submitters_own_gpus_do_not_count(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    world_add_agent_as(&w, WITH_GPUS, NULL);
+    submit(&w, ",'gpus':1,'env':{'CUDA_VISIBLE_DEVICES':'7','MESOS_GPUS':'7'}", "");
+    submit(&w, ",'env':{'CUDA_VISIBLE_DEVICES':'7'}", "");
+    world_pass(&w, 1);
+    assert_null(world_variable(task_of(&w, 1, 0), "CUDA_VISIBLE_DEVICES"));
+    assert_null(world_variable(task_of(&w, 1, 0), "MESOS_GPUS"));
+    assert_string_equal(world_variable(task_of(&w, 2, 0), "CUDA_VISIBLE_DEVICES"), "7");
+    world_close(&w);
+}
+
+static void test_a_cluster_without_gpus_sees_no_new_capability(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    submit(&w, ",'gpus':1", "");
+    world_pass(&w, 10);
+    assert_false(w.takes_gpus);
+    world_add_agent_as(&w, WITH_GPUS, NULL);
+    world_pass(&w, 6);
+    EXPECT(&w, 1, "R");
+    world_close(&w);
+}
+
+static void test_runs_without_gpus_take_such_agents_last(void **state)
+{
+    struct world w;
+    open_world(&w, 0, state);
+    world_add_agent_as(&w, WITH_GPUS, NULL);
+    world_add_agent(&w);
+    world_add_agent(&w);
+    submit(&w, ",'cpus':0.5,'gpus':2", ""); // it has GPUs, though none is on offer
+    world_pass(&w, 1);
+    submit(&w, "", ",'nodes':2");
+    world_pass(&w, 2);
+    submit(&w, "", ",'array':'1-7'");
+    world_pass(&w, 1);
+    EXPECT(&w, 3, "RRRRRRR");
+    for (size_t i = 1; i < w.task_count; i++)
+        assert_int_equal(w.tasks[i].agent == 0, i + 1 == w.task_count);
+    world_close(&w);
+}
+
+static void test_a_run_gets_its_type_of_gpu(void **state)
+{
+    struct world w;
+    open_world(&w, 0, state);
+    world_add_agent_as(&w, WITH_GPUS, NULL);
+    world_add_agent_as(&w, WITH_GPUS, "gpu_type:t4");
+    world_add_agent_as(&w, WITH_GPUS, "gpu_type:a100");
+    submit(&w, ",'gpus':1", ",'gpuType':'a100','array':'1-3'");
+    submit(&w, ",'gpus':1", ",'gpuType':'t4'");
+    world_pass(&w, 1);
+    assert_int_equal(world_count(&w, NULL), 3);
+    assert_int_equal(task_of(&w, 1, 0)->agent, 2);
+    assert_int_equal(task_of(&w, 2, 0)->agent, 2);
+    assert_int_equal(task_of(&w, 4, 0)->agent, 1);
+    world_close(&w);
+}
+
+static void test_apps_get_such_agents_only_as_before(void **state)
+{
+    static const struct {
+        bool has_flag, is_shared, is_old, gets;
+    } rows[] = {
+        {.gets = false},
+        {.is_old = true, .gets = false},
+        {.has_flag = true, .gets = true},
+        {.is_shared = true, .gets = true},
+        {.is_shared = true, .is_old = true, .gets = true},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct world w;
+        open_world(&w, 1, state);
+        w.shares_gpus = rows[i].is_shared;
+        w.has_old_master = rows[i].is_old;
+        world_add_agent_as(&w, WITH_GPUS, NULL);
+        if (rows[i].has_flag)
+            allow_gpus(&w);
+        world_turn(&w, 1);
+        submit(&w, ",'gpus':2", "");
+        world_pass(&w, 1);
+        EXPECT(&w, 1, "R");
+        assert_int_equal(post(&w, "/v2/apps", "{'id':'/all','cmd':'x','scheduler':'daemon'}"), 201);
+        world_pass(&w, 3);
+        assert_int_equal(world_count(&w, "/all"), 1 + rows[i].gets);
+        assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
+        assert_int_equal(post(&w, "/v2/apps", "{'id':'/gpu','cmd':'x','gpus':1}"),
+                         rows[i].has_flag ? 201 : 422);
+        world_close(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -194,6 +318,12 @@ int main(void)
         cmocka_unit_test(test_the_master_is_asked_only_while_runs_wait),
         cmocka_unit_test(test_an_offer_adds_its_agent_at_once),
         cmocka_unit_test(test_offers_stand_in_for_a_list_that_is_refused),
+        cmocka_unit_test(test_runs_get_agents_with_gpus_without_a_flag),
+        cmocka_unit_test(test_a_submitters_own_gpus_do_not_count),
+        cmocka_unit_test(test_a_cluster_without_gpus_sees_no_new_capability),
+        cmocka_unit_test(test_runs_without_gpus_take_such_agents_last),
+        cmocka_unit_test(test_a_run_gets_its_type_of_gpu),
+        cmocka_unit_test(test_apps_get_such_agents_only_as_before),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

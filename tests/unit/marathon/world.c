@@ -99,6 +99,7 @@ static void on_roles(void *ctx, char **roles, size_t count)
     struct world *w = ctx;
     w->roles = arena_calloc(w->arena, count, sizeof(*w->roles));
     w->role_count = count;
+    w->takes_gpus = marathon_takes_gpus(w->core);
     for (size_t i = 0; i < count; i++)
         w->roles[i] = arena_strdup(w->arena, roles[i]);
 }
@@ -209,6 +210,7 @@ void world_add_agent_as(struct world *w, const char *resources, const char *attr
     assert_int_equal(resources_parse(resources, "*", &agent->left, NULL), 0);
     agent->foreign = resources_new();
     agent->attributes = attributes;
+    agent->has_gpus = resources_scalar(agent->left, "gpus") > 0;
 }
 
 void world_open(struct world *w, size_t agents)

@@ -53,8 +53,9 @@ struct world_agent {
     bool is_offered;
     bool is_away;
     bool is_forgotten;   // the master does not know its tasks
-    bool is_inactive;    // disconnected or deactivated: it has no offers, and its tasks seem to run
-    bool is_deactivated; // the master's list says so; it has no offers
+    bool is_inactive; // disconnected or deactivated: it has no offers, and its tasks seem to run
+    bool has_gpus;
+    bool is_deactivated;                 // the master's list says so; it has no offers
     const char *attributes;              // like "gpu_type:a100;rack:2"; NULL: none
     struct resources *foreign;           // what world_use has taken
     int64_t window_start, window_length; // of its maintenance, in ns; a length of 0: none
@@ -103,6 +104,8 @@ struct world {
     bool owes_nodes;     // the core has asked for all agents; a turn answers
     bool hides_nodes;    // the master refuses that
     bool has_old_master; // it counts the service's own tasks there, and lists no lost agent
+    bool shares_gpus;    // the master offers agents with GPUs to every framework
+    bool takes_gpus;     // the core has told it of the capability GPU_RESOURCES
     size_t node_lists;   // how often the core has asked
     size_t role_claims;  // what the master answers
     struct room_role claims[4];

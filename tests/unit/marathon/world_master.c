@@ -87,6 +87,7 @@ void world_connect(struct world *w)
         tell_window(w, &w->agents[i], false);
     map_clear(&w->refused);
     w->is_connected = w->wants_offers = true;
+    w->takes_gpus = marathon_takes_gpus(w->core);
     w->role_count = marathon_roles(w->core, w->arena, &w->roles);
 }
 
@@ -359,6 +360,8 @@ void master_offer(struct world *w)
         if (agent->is_offered || agent->is_away || agent->is_inactive || agent->is_deactivated ||
             resources_is_empty(offered) ||
             map_has(&w->refused, arena_printf(arena, "%s/%s", agent->name, role)))
+            continue;
+        if (agent->has_gpus && !w->takes_gpus && !w->shares_gpus)
             continue;
         agent->role = arena_strdup(w->arena, role);
         resources_allocate(offered, role);

@@ -139,10 +139,15 @@ void master_tell_nodes(struct world *world)
     put_agents(world, "slaves", false, &w);
     if (!world->has_old_master) {
         put_agents(world, "unreachable_slaves", true, &w);
+        JSON_KEY_BOOL(&w, "filter_gpu_resources", !world->shares_gpus);
         JSON_KEY_STRING(&w, "without_framework", "F");
     }
     json_object_close(&w);
     struct node_list *list = node_list_new();
     assert_int_equal(node_list_read(list, text.data, text.size, NULL), 0);
+    const char *flags = arena_printf(list->arena, "{\"flags\":{\"filter_gpu_resources\":\"%s\"}}",
+                                     world->shares_gpus ? "false" : "true");
+    if (world->has_old_master)
+        node_list_read_flags(list, flags, strlen(flags));
     marathon_take_nodes(world->core, list, world->now);
 }

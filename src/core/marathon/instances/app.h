@@ -23,7 +23,7 @@ enum why {
     WHY_DISK,
     WHY_GPUS,
     WHY_PORTS,
-    WHY_SCARCE,
+    WHY_SCARCE, // the agent has GPUs, and is offered only for runs (nodes.h)
     WHY_COUNT,
 };
 

@@ -168,6 +168,8 @@ static bool is_better(const struct placing *p, const struct offer *a, const stru
     enum suspicion y = find_doubt(p, b->offer->agent_id->value);
     if (x != y)
         return x < y;
+    if (placing_spares(p, a) != placing_spares(p, b))
+        return placing_spares(p, b);
     if (a->here != b->here)
         return a->here < b->here;
     return last_failure(p, a) < last_failure(p, b);

@@ -5,7 +5,9 @@
 
 #include "marathon/instances/blame_parts.h"
 #include "marathon/instances/closing.h"
+#include "marathon/instances/nodes.h"
 #include "marathon/instances/offer_parts.h"
+#include "marathon/instances/owner.h"
 #include "marathon/instances/placing.h"
 #include "marathon/instances/reservation_parts.h"
 #include "model/attributes.h"
@@ -118,6 +120,8 @@ static enum why find_reason(const struct placing *p, const struct offer *o)
     const Mesos__V1__Resource__AllocationInfo *allocation = o->offer->allocation_info;
     if (allocation != NULL && allocation->role != NULL && strcmp(allocation->role, spec->role) != 0)
         return WHY_ROLE;
+    if (o->has_gpus && !p->app->owner->is_planned && nodes_are_closed_to_apps(p->marathon))
+        return WHY_SCARCE;
     if ((spec->is_daemon && o->here > 0) || !is_allowed(p, o))
         return WHY_CONSTRAINT;
     if (!spec->is_daemon && closing_forbids(p->marathon, o->offer))
@@ -155,13 +159,25 @@ enum why placing_look(struct placing *p, struct offer *o)
     return o->why;
 }
 
+bool placing_spares(const struct placing *p, const struct offer *o)
+{
+    return o->has_gpus && p->app->owner->is_planned && p->version->spec.gpus == 0;
+}
+
+static bool is_better(const struct placing *p, const struct offer *a, const struct offer *b)
+{
+    if (placing_spares(p, a) != placing_spares(p, b))
+        return placing_spares(p, b);
+    return a->here < b->here;
+}
+
 struct offer *placing_choose(struct placing *p)
 {
     struct offer *best = NULL;
     if (blame_has_doubts(p))
         return blame_choose(p);
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o)
-        if (!o->is_claimed && (best == NULL || o->here < best->here) &&
+        if (!o->is_claimed && (best == NULL || is_better(p, o, best)) &&
             placing_look(p, o) == WHY_NOT)
             best = o;
     return best;

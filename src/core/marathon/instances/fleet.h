@@ -118,9 +118,9 @@ void unused_clear(struct app *app);
 struct offer;
 void nodes_begin(struct marathon *m);
 void nodes_free(struct marathon *m);
-void nodes_count(struct instance *i);   // call when its state has changed
-void nodes_release(struct instance *i); // its task holds nothing any more
-void nodes_note_offer(struct marathon *m, const struct offer *o);
+void nodes_count(struct instance *i);                       // call when its state has changed
+void nodes_release(struct instance *i);                     // its task holds nothing any more
+void nodes_note_offer(struct marathon *m, struct offer *o); // and sets its `has_gpus`
 
 // ---- age.c ----
 void age_begin(struct marathon *m);

@@ -204,6 +204,14 @@ static void read_agents(struct node_list *list, const struct json_tree *agents)
     }
 }
 
+// A flag's value is a text, and the list's a boolean.
+static void read_gpu_rule(struct node_list *list, const struct json_tree *json)
+{
+    const char *value = json_tree_get(json, "filter_gpu_resources")->text;
+    if (value != NULL)
+        list->gpu_rule = strcmp(value, "false") == 0 ? GPU_RULE_OPEN : GPU_RULE_KEPT;
+}
+
 int node_list_read(struct node_list *list, const char *text, size_t size, struct error *err)
 {
     static const char *const keys[] = {"slaves", "recovered_slaves", "unreachable_slaves"};
@@ -219,9 +227,26 @@ int node_list_read(struct node_list *list, const char *text, size_t size, struct
         count += json_tree_get(json, keys[i])->count;
     list->nodes = arena_calloc(list->arena, count + 1, sizeof(*list->nodes));
     list->is_without_own = json_tree_has(json, "without_framework");
+    read_gpu_rule(list, json);
     for (size_t i = 0; i < ARRAY_COUNT(keys); i++)
         read_agents(list, json_tree_get(json, keys[i]));
     return 0;
+}
+
+void node_list_read_flags(struct node_list *list, const char *text, size_t size)
+{
+    AUTO_ARENA struct arena *scratch = arena_new(0, 0);
+    struct json_tree *json;
+    if (json_tree_read(scratch, text, size, &json, NULL) == 0)
+        read_gpu_rule(list, json_tree_get(json, "flags"));
+}
+
+bool node_list_has_gpus(const struct node_list *list)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (list->nodes[i].total.of[ROOM_GPUS] > 0)
+            return true;
+    return false;
 }
 
 // ---- other ways to a node ----

@@ -54,12 +54,17 @@ struct node_list {
     // The master has left this framework out of `foreign`. An older one does not, nor one whose
     // ACLs hide the framework from its own principal.
     bool is_without_own;
+    // Whether the master offers agents with GPUs only to frameworks that ask for them.
+    enum { GPU_RULE_UNKNOWN, GPU_RULE_KEPT, GPU_RULE_OPEN } gpu_rule;
 };
 
 struct node_list *node_list_new(void);
 struct node_list *node_list_free(struct node_list *list); // NULL is fine; returns NULL
 // Returns -EINVAL for an unexpected response.
 int node_list_read(struct node_list *list, const char *text, size_t size, struct error *err);
+bool node_list_has_gpus(const struct node_list *list);
+// An older master tells `gpu_rule` only at `GET /flags`. An unexpected response changes nothing.
+void node_list_read_flags(struct node_list *list, const char *text, size_t size);
 struct node *node_copy(struct arena *arena, const struct node *node);
 // Makes a node of what an offer tells. Its amounts are zero.
 struct node *node_of_offer(struct arena *arena, const Mesos__V1__Offer *offer);

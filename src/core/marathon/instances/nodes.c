@@ -33,6 +33,9 @@ struct nodes {
     struct map tenancies;   // agent id -> struct tenancy
     uint64_t version, digest;
     bool is_known;
+    bool may_have_gpus;  // by the master's last answer
+    bool takes_gpus;     // for runs; it stays until the service ends
+    bool is_open_to_all; // the master offers agents with GPUs to every framework
     bool is_asked;
     bool has_failed;     // the last question
     bool is_outdated;    // an offer has shown that
@@ -206,6 +209,43 @@ bool node_suits(const struct marathon *m, const struct node *node, const struct 
     return true;
 }
 
+// ---- agents with GPUs ----
+
+bool marathon_takes_gpus(const struct marathon *m)
+{
+    return m->options.has_gpus || m->nodes->takes_gpus;
+}
+
+bool nodes_are_closed_to_apps(const struct marathon *m)
+{
+    return m->nodes->takes_gpus && !m->nodes->is_open_to_all;
+}
+
+bool nodes_has_gpus(const struct marathon *m, const char *agent_id)
+{
+    const struct node *node = nodes_find(m, agent_id);
+    if (node != NULL && node->total.of[ROOM_GPUS] > 0)
+        return true;
+    return !m->nodes->is_known && held_in_all(m, agent_id).of[ROOM_GPUS] > 0;
+}
+
+static void note_gpus(struct nodes *all, const struct node_list *list)
+{
+    all->may_have_gpus = list == NULL || node_list_has_gpus(list);
+    if (list != NULL && list->gpu_rule != GPU_RULE_UNKNOWN)
+        all->is_open_to_all = list->gpu_rule == GPU_RULE_OPEN;
+}
+
+static void take_gpus(struct marathon *m)
+{
+    if (marathon_takes_gpus(m))
+        return;
+    if (!m->nodes->may_have_gpus && m->effects.list_nodes != NULL)
+        return;
+    m->nodes->takes_gpus = true;
+    m->may_have_other_roles = true; // the capability is told with them
+}
+
 // ---- changes ----
 
 static uint64_t mix(uint64_t digest, const void *data, size_t size)
@@ -240,7 +280,7 @@ static void note_change(struct nodes *all)
 
 // ---- offers ----
 
-void nodes_note_offer(struct marathon *m, const struct offer *o)
+static void learn_from(struct marathon *m, const struct offer *o)
 {
     struct nodes *all = m->nodes;
     struct node *node = map_get(&all->by_id, o->offer->agent_id->value);
@@ -276,6 +316,14 @@ void nodes_note_offer(struct marathon *m, const struct offer *o)
     node->pools[0].total = amounts_sum(node->pools[0].total, more);
     node->total = amounts_sum(node->total, more);
     note_change(all);
+}
+
+void nodes_note_offer(struct marathon *m, struct offer *o)
+{
+    learn_from(m, o);
+    o->has_gpus = nodes_has_gpus(m, o->offer->agent_id->value);
+    if (o->has_gpus && !marathon_takes_gpus(m))
+        m->nodes->is_open_to_all = true; // also if the master does not say so
 }
 
 void nodes_note_loss(struct marathon *m, const char *agent_id)
@@ -369,6 +417,7 @@ void marathon_take_nodes(struct marathon *m, struct node_list *list, struct inst
     all->answered_at = now.mono;
     all->has_failed = list == NULL;
     all->is_known = list != NULL;
+    note_gpus(all, list);
     if (list != NULL)
         adopt(m, list);
     uint64_t digest = find_digest(all);
@@ -405,6 +454,8 @@ static void ask(struct marathon *m)
 void nodes_follow(struct marathon *m, bool is_needed)
 {
     struct nodes *all = m->nodes;
+    if (is_needed)
+        take_gpus(m);
     if (!is_needed || all->is_asked || !can_ask(m))
         return;
     int64_t count = (int64_t)all->by_id.count, lasts_ns = count * FOLLOW_NS_PER_NODE;
@@ -422,6 +473,7 @@ void nodes_follow(struct marathon *m, bool is_needed)
 void nodes_note_subscribed(struct marathon *m)
 {
     m->nodes->answered_at = 0;
+    timer_set(&m->timers, &m->nodes->timer, m->now.mono); // no offer may come without the list
 }
 
 bool marathon_awaits_nodes(struct marathon *m, const struct marathon_request *request,

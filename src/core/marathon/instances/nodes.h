@@ -27,10 +27,18 @@ const struct node *nodes_find(const struct marathon *m, const char *agent_id); /
 // Grows when the list has changed in what a plan depends on. A step follows each such change. The
 // service's own launches and ends do not count.
 uint64_t nodes_version(const struct marathon *m);
-// Call in each step. While the list is needed, it is renewed every few seconds.
+// Call in each step, before the roles are told. While the list is needed, it is renewed every few
+// seconds.
 void nodes_follow(struct marathon *m, bool is_needed);
 void nodes_note_subscribed(struct marathon *m);
 void nodes_note_loss(struct marathon *m, const char *agent_id); // the master has given it up
+
+// ---- agents with GPUs ----
+// A master keeps these for frameworks with the capability GPU_RESOURCES. Without Marathon's flag,
+// the service takes that on once runs wait and the cluster may have such an agent. Apps then stay
+// off them, as if they had not been offered.
+bool nodes_are_closed_to_apps(const struct marathon *m);
+bool nodes_has_gpus(const struct marathon *m, const char *agent_id); // free or not
 
 // ---- a node ----
 enum node_state node_state_of(const struct marathon *m, const struct node *node);

@@ -247,9 +247,23 @@ void offers_count_launches(struct marathon *m, size_t count)
     all->launch_room = is_full ? 0 : all->launch_room - count;
 }
 
+static void put_gpus_last(struct list *offers)
+{
+    struct list later;
+    list_init(&later);
+    LIST_FOREACH (offers, struct offer, link, o) {
+        if (!o->has_gpus)
+            continue;
+        list_remove(&o->link);
+        list_append(&later, &o->link);
+    }
+    move_offers(&later, offers);
+}
+
 static void begin_round(struct marathon *m)
 {
     offers_release_kept(m);
+    put_gpus_last(&m->offers->current);
     refusals_begin_round(m);
     m->offers->round++;
     m->offers->launch_room = LAUNCHES_MAX;

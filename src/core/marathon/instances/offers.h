@@ -31,6 +31,7 @@ struct offer {
     struct offer_text *text; // made when an app first cannot use it; or NULL
     bool is_claimed;         // in this round, by a run that has waited long (run_place.c)
     bool is_kept;            // after this round it stays unanswered, unless it was used
+    bool has_gpus;           // its agent has, free or not; such offers are the last of a round
     // For the app that is being placed:
     size_t here;  // its instances on this agent
     bool is_seen; // `why` is valid

@@ -261,7 +261,7 @@ static void note_reasons(struct placing *p, bool waits_for_home)
         app->offers[why]++;
         app->last_offers[why]++;
         unused_note(app, o->offer, &o->text, why);
-        if (why > WHY_CONSTRAINT)
+        if (why > WHY_CONSTRAINT && why != WHY_SCARCE)
             app->lacking_at = p->marathon->now.mono;
     }
     app->last_unused_at = marathon_now_ms(p->marathon);

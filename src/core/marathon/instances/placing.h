@@ -33,6 +33,9 @@ void placing_begin(struct placing *p, struct app *app, const struct version *ver
 void placing_end(struct placing *p);
 enum why placing_look(struct placing *p, struct offer *o); // why the offer does not fit
 struct offer *placing_choose(struct placing *p);           // NULL: none fits
+// Returns whether the offer is only a last resort: a run without GPUs leaves their agents to
+// others.
+bool placing_spares(const struct placing *p, const struct offer *o);
 // Counts an instance on the offer's agent, for the constraints.
 void placing_count(struct placing *p, struct offer *o);
 // An agent outside the master's region gets only what names a region or a zone.

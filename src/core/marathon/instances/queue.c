@@ -67,7 +67,7 @@ bool queue_has_only_spare(const struct app *app)
 {
     if (!app->current.spec.is_daemon || app->scheduled_count > 1)
         return false;
-    for (int why = WHY_CONSTRAINT + 1; why < WHY_COUNT; why++)
+    for (int why = WHY_CONSTRAINT + 1; why < WHY_SCARCE; why++)
         if (app->last_offers[why] > 0)
             return false;
     return true;

@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "marathon/definition/job_app.h"
+#include "marathon/instances/node_list.h"
 #include "marathon/runs/run.h"
 #include "model/validate.h"
 #include "model/value.h"
@@ -19,6 +20,19 @@ enum {
     WORD_SIZE_MAX = 127 * 1024, // Linux refuses an argument or a variable of 128 kB
 };
 
+static void require_gpu_type(struct arena *arena, Marathon__App *app, char *type)
+{
+    Marathon__Constraint **all = arena_calloc(arena, app->n_constraints + 1, sizeof(*all));
+    Marathon__Constraint *made = WIRE_NEW(arena, Marathon__Constraint, marathon__constraint);
+    char *words[] = {TEXT(NODE_GPU_TYPE), TEXT("CLUSTER"), type}; // IS allows few characters
+    made->words = arena_dup(arena, words, sizeof(words));
+    made->n_words = ARRAY_COUNT(words);
+    for (size_t i = 0; i < app->n_constraints; i++)
+        all[i] = app->constraints[i];
+    all[app->n_constraints++] = made;
+    app->constraints = all;
+}
+
 // Returns NULL if there are problems, unless `is_stored`.
 static Marathon__App *make_app(const struct marathon *m, struct problems *p,
                                const Marathon__Submission *given, const char *id, bool is_stored)
@@ -27,6 +41,9 @@ static Marathon__App *make_app(const struct marathon *m, struct problems *p,
     struct definition_rules rules = m->rules;
     rules.enforcing = NULL;
     rules.role = given->role;
+    rules.has_gpus = true;
+    if (given->gpu_type != NULL)
+        require_gpu_type(p->arena, app, given->gpu_type);
     WIRE_SHARE(app, labels, given, labels);
     if (given->script != NULL && app->n_args == 0)
         app->cmd = TEXT("script"); // run_task.c makes the real command
@@ -58,6 +75,17 @@ static bool describes_task(const char *name, bool has_ports)
            name[4 + strspn(name + 4, "S_0123456789")] == '\0';
 }
 
+// The submitter's own GPUs would be other tasks' there.
+static bool names_gpus(const char *name, const Marathon__Run *work)
+{
+    static const char *const names[] = {"CUDA_VISIBLE_DEVICES", "CUDA_DEVICE_ORDER",
+                                        "GPU_DEVICE_ORDINAL", "ZE_AFFINITY_MASK", "MESOS_GPUS"};
+    for (size_t i = 0; work->gpus > 0 && i < ARRAY_COUNT(names); i++)
+        if (strcmp(name, names[i]) == 0)
+            return true;
+    return false;
+}
+
 static void check_size(struct problems *p, const char *member, const char *text)
 {
     if (text != NULL && strlen(text) > WORD_SIZE_MAX)
@@ -70,7 +98,7 @@ static void check_command(struct problems *p, Marathon__Submission *given)
     size_t kept = 0;
     WIRE_FOREACH (work, env, one) {
         check_size(p, "run/env", one->value->text);
-        if (!describes_task(one->key, given->ports > 0))
+        if (!describes_task(one->key, given->ports > 0) && !names_gpus(one->key, work))
             work->env[kept++] = one;
     }
     work->n_env = kept;
@@ -237,6 +265,8 @@ static void set_kind(struct run *run, const Marathon__Submission *given)
     buf_printf(&kind, "%s %lld %lld %lld %lld %lld %u %d", run->role, (long long)run->cpus,
                (long long)run->mem, (long long)run->gpus, (long long)scalar_from_double(work->disk),
                (long long)given->ports, run->nodes, run->yields);
+    if (given->gpu_type != NULL)
+        buf_printf(&kind, " %zu=%s", strlen(given->gpu_type), given->gpu_type);
     run->is_picky = run->nodes > 1;
     WIRE_FOREACH (work->placement, constraints, one) {
         bool is_plain = strcmp(one->op, "EQ") == 0 || strcmp(one->op, "IS") == 0 ||

@@ -2,7 +2,7 @@
 //
 // Runs as the owner of their instances, and what the core's top asks about them.
 
-#include "marathon/instances/room.h"
+#include "marathon/instances/nodes.h"
 #include "marathon/instances/yield.h"
 #include "marathon/runs/run.h"
 
@@ -62,6 +62,16 @@ static char *name_program(const struct app *app)
     return mem_printf("%s %s", run_of(app)->user, run_of(app)->name);
 }
 
+// The agent gives a task its processors and GPUs (docs/isolation.md).
+static void set_variables(const struct instance *i, struct variables *v)
+{
+    const struct run *run = run_of(i->app);
+    if (run->cpus % 1000 == 0)
+        variables_set(v, "MESOS_PIN_CPUS", "1");
+    if (run->gpus == 0 && nodes_has_gpus(i->marathon, i->agent_id))
+        variables_set(v, "CUDA_VISIBLE_DEVICES", "");
+}
+
 // It has no `settle` and no `place`, because runs have their own lists: see runs_settle and
 // runs_place.
 const struct owner runs_owner = {
@@ -69,6 +79,7 @@ const struct owner runs_owner = {
     .extends_grace = true,
     .has_progress = true,
     .is_planned = true,
+    .set_variables = set_variables,
     .complete_task = run_complete_task,
     .take_state = run_note_state,
     .take_end = run_take_end,

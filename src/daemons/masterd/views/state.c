@@ -418,6 +418,8 @@ static struct http_blob *finish_brief(void *made)
     MAP_FOREACH (&shown->server->core->unreachable, entry)
         master_v0_put_unreachable_agent(&w, entry->value);
     json_array_close(&w);
+    buf_printf(&out.buf, ",\"filter_gpu_resources\":%s",
+               shown->server->core->options.filter_gpu_resources ? "true" : "false");
     if (shown->framework_id != NULL) {
         put_text(&out, ",\"without_framework\":");
         json_begin(&w, &out.buf);
