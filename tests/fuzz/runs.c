@@ -25,7 +25,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char first[] = "{\"array\":\"0-99\",\"run\":{\"cmd\":\"true\"}}";
     static const char *const targets[] = {"/v1/runs", "/v1/runs/1/actions/cancel",
-                                          "/v1/runs/1/actions/requeue", "/v1/runs/1/actions/hold"};
+                                          "/v1/runs/1/actions/requeue", "/v1/runs/1/actions/hold",
+                                          "/v1/runs/1/actions/update"};
     AUTO_FREE char *text = mem_strndup((const char *)data, size);
     AUTO_BUF struct buf before = BUF_INIT, after = BUF_INIT;
     struct task_signal signal;

@@ -217,7 +217,11 @@ void marathon_take_event(struct marathon *m, const Mesos__V1__Scheduler__Event *
         break;
     case MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE:
         if (event->update != NULL)
-            status_take(m, event->update->status);
+            status_take_update(m, event->update);
+        break;
+    case MESOS__V1__SCHEDULER__EVENT__TYPE__MESSAGE:
+        if (event->message != NULL)
+            runs_take_message(m, event->message);
         break;
     case MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE_OPERATION_STATUS:
         if (event->update_operation_status != NULL)
@@ -282,6 +286,12 @@ void marathon_take_over(struct marathon *m, const char *framework_id, struct ins
 void marathon_hold_launches(struct marathon *m, bool is_held)
 {
     instances_hold_launches(m, is_held, runs_wait(m));
+}
+
+void marathon_confirm_run(struct marathon *m, uint64_t number, bool is_accepted, struct instant now)
+{
+    m->now = now;
+    runs_confirm(m, number, is_accepted);
 }
 
 // ---- what the shell was asked to find out ----

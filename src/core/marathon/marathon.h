@@ -199,6 +199,8 @@ struct marathon_request {
     const char *user;    // a member's Unix account
     bool wants_text;     // the client prefers plain text, which /v2/tasks can give
     bool is_from_python; // by its User-Agent
+    bool confirms_runs;  // a run that it submits waits for marathon_confirm_run
+    int64_t waited_ns;   // since it got its first provisional answer; 0: it is new
 };
 
 struct marathon_answer {
@@ -209,6 +211,8 @@ struct marathon_answer {
     char *location;      // the path for the header Location, from mem_alloc; NULL: none
     char *warning;       // the value for the header Warning, from mem_alloc; NULL: none
     const char *allow;   // for the header Allow; NULL: none
+    bool is_provisional; // nothing was changed, and the same request may fare better in a moment
+    uint64_t run;        // the number to give to marathon_confirm_run; 0: none
 };
 // Handles a request for /v2/apps, /v2/pods, /v2/groups, /v2/tasks, /v2/queue, /v2/deployments or
 // the APIs of jobs. Send the answer only after the step's write is durable. The caller frees it.
@@ -218,6 +222,9 @@ void marathon_request(struct marathon *m, const struct marathon_request *request
 // be. Only its method and path are read.
 bool marathon_awaits_nodes(struct marathon *m, const struct marathon_request *request,
                            struct instant now);
+// Lets a submitted run start, or cancels it because its client has got an error after all.
+void marathon_confirm_run(struct marathon *m, uint64_t number, bool is_accepted,
+                          struct instant now);
 // Lists the apps and pods that have a label with that prefix, and where their tasks listen.
 void marathon_show_endpoints(const struct marathon *m, const char *prefix,
                              struct marathon_answer *answer);

@@ -143,6 +143,21 @@ void master_framework_send(struct framework *f, Mesos__V1__Scheduler__Event *eve
     f->master->ops->send_event(f->master->ctx, f->subscriber, event);
 }
 
+static void add_use(const struct framework *f, Mesos__V1__Scheduler__Event__Update *update)
+{
+    if (f->subscriber == NULL || !f->subscriber->takes_use)
+        return;
+    if (!task_state_is_terminal(update->status->state))
+        return;
+    const struct task *t = map_get(&f->tasks, update->status->task_id->value);
+    if (t == NULL)
+        return;
+    update->used_cpu_seconds = t->used.cpu_seconds;
+    update->used_mem_mb = t->used.mem_mb;
+    update->has_used_cpu_seconds = t->used.cpu_seconds > 0;
+    update->has_used_mem_mb = t->used.mem_mb > 0;
+}
+
 void master_framework_send_update(struct framework *f, Mesos__V1__TaskStatus *status)
 {
     struct arena *arena = f->master->scratch;
@@ -150,6 +165,7 @@ void master_framework_send_update(struct framework *f, Mesos__V1__TaskStatus *st
     event->update =
         WIRE_NEW(arena, Mesos__V1__Scheduler__Event__Update, mesos__v1__scheduler__event__update);
     event->update->status = status;
+    add_use(f, event->update);
     master_framework_send(f, event);
 }
 

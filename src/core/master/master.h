@@ -29,9 +29,10 @@ struct task;
 struct admission;
 
 // A framework's open event stream. The shell embeds one per stream, zeroed, and finds its own
-// record again with CONTAINER_OF. The core owns the fields.
+// record again with CONTAINER_OF.
 struct master_subscriber {
-    struct framework *framework;
+    struct framework *framework; // the core sets it
+    bool takes_use;              // the shell sets it: updates may have Meseta's figures of use
 };
 
 struct acls;

@@ -462,6 +462,8 @@ void master_agent_status_update(struct agent *a, Meseta__Link__ToMaster__StatusU
     struct task *t = map_get(&f->tasks, status->task_id->value);
     if (t != NULL && t->agent != a)
         t = NULL;
+    if (t != NULL && (message->has_used_cpu_seconds || message->has_used_mem_mb))
+        t->used = task_use_make(message->used_cpu_seconds, message->used_mem_mb);
     bool forwarded = f->subscriber != NULL;
     if (forwarded)
         forward_update(f, t, status);
@@ -479,8 +481,6 @@ void master_agent_status_update(struct agent *a, Meseta__Link__ToMaster__StatusU
     if (latest == STATE(UNREACHABLE) || latest == STATE(UNKNOWN))
         latest = t->state;
     bool is_refused = is_refusal(t, status);
-    if (message->has_used_cpu_seconds || message->has_used_mem_mb)
-        t->used = task_use_make(message->used_cpu_seconds, message->used_mem_mb);
     master_task_update(t, status, latest);
     if (task_state_is_terminal(t->state))
         master_orders_task_ended(t);

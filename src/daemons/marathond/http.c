@@ -108,6 +108,8 @@ void http_send_answer(struct marathon_server *server, struct held_answer *held)
     if (answer->allow != NULL)
         headers[count++] = (struct http_header){"Allow", answer->allow};
     CHECK(count <= HTTP_OWN_HEADERS_MAX);
+    if (answer->run != 0)
+        marathon_confirm_run(server->core, answer->run, true, env_now(server->env));
     const char *type = answer->is_text ? TEXT_TYPE : JSON_TYPE;
     http_respond_buf(held->request, answer->status, answer->body.size > 0 ? type : NULL,
                      &answer->body, headers, count);
@@ -124,9 +126,19 @@ void http_drop_answer(struct held_answer *held)
 
 void http_put_off_answer(struct marathon_server *server, struct held_answer *held)
 {
-    http_respond_error(server, held->request, 503,
-                       "The service cannot write its state, and its log says why. This change is "
-                       "made when it can, unless it is started anew before");
+    unsigned long long run = held->answer.run;
+    const char *text = "The service cannot write its state, and its log says why. This change is "
+                       "made when it can, unless it is started anew before";
+    if (run != 0) {
+        marathon_confirm_run(server->core, run, false, env_now(server->env));
+        server_touch(server);
+        text = arena_printf(http_arena(held->request),
+                            "The service cannot write its state, and its log says why. The run is "
+                            "refused. Only if the service restarts before it has stored that too, "
+                            "it may have been kept, as run %llu",
+                            run);
+    }
+    http_respond_error(server, held->request, 503, text);
     free_answer(held);
 }
 
@@ -175,6 +187,11 @@ void http_serve(void *ctx, struct http_request *r)
 
 void http_serve_now(struct marathon_server *server, struct http_request *r)
 {
+    http_ask_core(server, r, 0);
+}
+
+void http_ask_core(struct marathon_server *server, struct http_request *r, int64_t waited_ns)
+{
     const char *query = strchr(http_raw_target(r), '?');
     char peer[TRANSPORT_NAME_SIZE];
     bool is_looking = api_is_get(r) || strcmp(http_method(r), "HEAD") == 0;
@@ -208,13 +225,17 @@ void http_serve_now(struct marathon_server *server, struct http_request *r)
         .client = peer,
         .wants_text = wants_text(r),
         .is_from_python = agent != NULL && text_starts_with(agent, "python-requests/"),
+        .confirms_runs = true,
+        .waited_ns = waited_ns,
     };
     ranks_describe(server, r, &request);
     request.body = http_body(r, &request.size);
     struct held_answer *held = mem_zalloc(sizeof(*held));
     held->request = r;
     marathon_request(server->core, &request, &held->answer, env_now(server->env));
-    if (is_looking)
+    if (held->answer.is_provisional && again_later(server, r, waited_ns))
+        free_answer(held);
+    else if (is_looking)
         server_answer_read(server, held);
     else
         server_answer_later(server, held);

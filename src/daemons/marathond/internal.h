@@ -129,6 +129,8 @@ bool http_is_ready(struct marathon_server *server, struct http_request *r);
 const char *http_own_path(const struct http_request *r);
 void http_serve(void *ctx, struct http_request *r); // passes the request to the core
 void http_serve_now(struct marathon_server *server, struct http_request *r); // one that was held
+// The same. `waited_ns` is as in struct marathon_request.
+void http_ask_core(struct marathon_server *server, struct http_request *r, int64_t waited_ns);
 void http_send_answer(struct marathon_server *server, struct held_answer *held); // and frees it
 void http_drop_answer(struct held_answer *held); // 503: the service is ending
 void http_put_off_answer(struct marathon_server *server, struct held_answer *held); // 503, too
@@ -161,6 +163,10 @@ void probe_free(struct marathon_server *server);
 void look_ask(void *ctx);         // for struct marathon_effects
 void look_list_agents(void *ctx); // likewise
 void look_free(struct marathon_server *server);
+
+// ---- again.c ----
+// Has a request with a provisional answer go to http_ask_core. False: it has waited long enough.
+bool again_later(struct marathon_server *server, struct http_request *r, int64_t waited_ns);
 
 // ---- nodes.c ----
 void node_query_ask(void *ctx); // for struct marathon_effects

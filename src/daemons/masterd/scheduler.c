@@ -114,6 +114,7 @@ static void subscribe(struct master_server *server, struct http_request *r,
     master_make_stream_id(id);
     struct scheduler_stream *stream = mem_zalloc(sizeof(*stream));
     stream->base.ways = &stream_ways;
+    stream->base.base.takes_use = type == CONTENT_PROTOBUF;
     stream->server = server;
     stream->type = type;
     list_append(&server->streams, &stream->link);

@@ -129,6 +129,8 @@ static const struct row {
     {"POST", "/v1/runs/1/actions/hold", .who = OWNER},
     {"POST", "/v1/runs/1/actions/release", .who = OWNER},
     {"POST", "/v1/runs/1/actions/requeue", .who = OWNER},
+    {"POST", "/v1/runs/1/actions/measure", .who = OWNER},
+    {"POST", "/v1/runs/1/actions/update", .who = OWNER, "{'name':'other'}"},
     {"POST", "/v1/runs/1/actions/signal", .who = OWNER, "{'signal':'KILL'}"},
 };
 

@@ -392,6 +392,17 @@ static void test_a_run_outlasts_a_change_of_flags(void **state)
 
 // ---- queries and bounds of many runs ----
 
+// Adds to what root has, who must have a run. To submit that much would take seconds.
+static void pretend(struct world *w, struct backlog more)
+{
+    struct backlog *both[] = {&w->core->runs->backlog, map_get(&w->core->runs->backlogs, "root")};
+    for (size_t i = 0; i < ARRAY_COUNT(both); i++) {
+        both[i]->runs += more.runs;
+        both[i]->size += more.size;
+        both[i]->ended_size += more.ended_size;
+    }
+}
+
 static void test_pages_of_runs(void **state)
 {
     struct world w;
@@ -415,15 +426,17 @@ static void test_only_so_many_runs_may_wait(void **state)
     struct world w;
     open_world(&w, 0, state);
     submit(&w, "", "");
-    w.core->runs->active.count += 99998; // to submit them would take seconds
+    pretend(&w, (struct backlog){.runs = 99998});
     submit(&w, "", "");
     expect_submission(&w, "'cmd':'x'", "", 429, "Too much");
-    w.core->runs->active.count -= 99998;
+    pretend(&w, (struct backlog){.runs = -99998});
     // What has ended counts as far as the history has no room for it.
-    w.core->runs->ended_size += 1 << 30;
+    pretend(&w, (struct backlog){.ended_size = 1 << 30});
     submit(&w, "", "");
-    w.core->runs->ended_size += w.options.history_size;
+    pretend(&w, (struct backlog){.ended_size = (int64_t)w.options.history_size});
     expect_submission(&w, "'cmd':'x'", "", 429, "Too much");
+    submit(&w, ",'user':'bob'", "");
+    pretend(&w, (struct backlog){.ended_size = -(1 << 30) - (int64_t)w.options.history_size});
     world_close(&w);
 }
 
@@ -431,11 +444,13 @@ static void test_waiting_definitions_have_a_limit(void **state)
 {
     struct world w;
     open_world(&w, 0, state);
-    w.core->runs->active_size = (1 << 30) - 50000; // to submit that would take seconds
+    submit(&w, "", "");
+    pretend(&w, (struct backlog){.size = (1 << 30) - 50000});
     expect_submission(&w, "", FORMAT(&w, ",'script':'%030000d'", 0), 201, "");
     submit(&w, "", FORMAT(&w, ",'labels':{'a':'%010000d'}", 0)); // these are kept twice
     expect_submission(&w, "'cmd':'x'", "", 429, "Too much");
-    act(&w, "1", "cancel", "");
+    submit(&w, ",'user':'bob'", "");
+    act(&w, "2", "cancel", "");
     submit(&w, "", "");
     world_close(&w);
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a run's record tells the queue: its account, priority, time to begin, and `requeue`.
+// The record of a run: what it tells the queue, what its elements have used, and what it costs.
 
+#include "marathon/runs/run.h"
 #include "member_stories.h"
 
 static int64_t now_ms(const struct world *w)
@@ -147,6 +148,167 @@ static void test_requeue_waits_for_a_task_that_may_still_run(void **state)
     world_close(&w);
 }
 
+// ---- use ----
+
+static void end_having_used(struct world *w, struct world_task *task, float seconds, float mb)
+{
+    task->cpu_seconds = seconds;
+    task->mem_mb = mb;
+    exit_task(w, task, 0);
+    turn(w, 2);
+}
+
+static void test_an_element_keeps_what_its_ranks_have_used(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    w.login = "ann";
+    submit(&w, "", ",'nodes':2");
+    submit(&w, "", "");
+    turn(&w, 30);
+    end_having_used(&w, task_of(&w, 1, 1), 4096.5F, 300.25F);
+    expect_json(&w, elements_of(&w, 1), "[{'state':'RUNNING','cpuSeconds':null}]");
+    end_having_used(&w, task_of(&w, 1, 0), 2, 20);
+    end(&w, 2, 0);
+    expect_json(&w, elements_of(&w, 1), "[{'cpuSeconds':4098.5,'maxMem':300.25}]");
+    expect_json(&w, elements_of(&w, 2), "[{'state':'COMPLETED','cpuSeconds':null,'maxMem':null}]");
+    w.login = "bob";
+    expect_json(&w, elements_of(&w, 1), "[{'state':'COMPLETED','cpuSeconds':null,'maxMem':null}]");
+    w.login = "ann";
+    act(&w, "1", "requeue", "");
+    turn(&w, 60);
+    end_having_used(&w, task_of(&w, 1, 1), 0.25F, 1);
+    end_having_used(&w, task_of(&w, 1, 0), 0.5F, 2);
+    expect_json(&w, elements_of(&w, 1), "[{'cpuSeconds':0.75,'maxMem':2}]");
+    close_cluster(&w);
+}
+
+// ---- limits ----
+
+static void submit_as(struct world *w, const char *user, unsigned count, int status)
+{
+    expect_answer(w, "POST", "/v1/runs",
+                  FORMAT(w, "{'run':{'cmd':'x','user':'%s'},'hold':true,'array':'1-%u'}", user, count),
+                  status, status == 429 ? user : "");
+}
+
+static void test_each_user_leaves_room_for_the_next(void **state)
+{
+    struct world w;
+    open_world(&w, 0, state);
+    for (int i = 0; i < 10; i++)
+        submit_as(&w, "ann", 1000000, 201);
+    submit_as(&w, "ann", 1, 429);
+    for (int i = 0; i < 5; i++)
+        submit_as(&w, "bob", 1000000, 201);
+    submit_as(&w, "bob", 1, 429);
+    submit_as(&w, "eve", 1000000, 201);
+    world_store(&w);
+    world_crash(&w);
+    submit_as(&w, "bob", 1, 429);
+    submit_as(&w, "zoe", 1, 201);
+    world_close(&w);
+}
+
+static void test_a_long_history_costs_others_nothing_of_theirs(void **state)
+{
+    struct world w;
+    open_world(&w, 0, state);
+    w.options.history_size = 100000;
+    world_crash(&w);
+    submit(&w, ",'user':'bob'", "");
+    act(&w, "1", "cancel", "");
+    for (int i = 0; i < 5; i++) {
+        turn(&w, 1);
+        unsigned number = submit(&w, ",'user':'ann'", FORMAT(&w, ",'workDir':'/%015000d'", 0));
+        act(&w, FORMAT(&w, "%u", number), "cancel", "");
+    }
+    skip_time(&w, 400);
+    assert_string_equal(ask(&w, ""), "1 4 5 6");
+    world_close(&w);
+}
+
+// The bytes of the run's pages. One that is shared counts once.
+static size_t measure_pages(struct world *w, unsigned number)
+{
+    const struct run *run = run_find(w->core, number);
+    double size = 0;
+    for (uint32_t at = 0; at < run_page_count(run); at++)
+        if (run->pages[at] != NULL)
+            size += (double)(run->pages[at]->count * sizeof(struct element)) / run->pages[at]->users;
+    return (size_t)size;
+}
+
+static void test_elements_that_never_ran_take_no_memory(void **state)
+{
+    static const char *const actions[][2] = {
+        {"hold", ""}, {"release", ""}, {"cancel", "{'indices':'101-20000'}"}};
+    enum { FEW_PAGES = 4 * PAGE_ELEMENTS * sizeof(struct element) };
+    struct world w;
+    open_world(&w, 1, state);
+    submit(&w, "", ",'array':'1-20000'");
+    unsigned child = submit(&w, "", ",'array':'1-20000','after':[{'run':1}]");
+    unsigned twin = submit(&w, "", ",'array':'1-20000','after':[{'run':1,'each':true}]");
+    world_turn(&w, 3);
+    for (size_t i = 0; i < ARRAY_COUNT(actions); i++) {
+        act(&w, "1", actions[i][0], actions[i][1]);
+        assert_in_range(measure_pages(&w, 1), 1, FEW_PAGES);
+    }
+    for (int round = 0; round < 2; round++) {
+        assert_in_range(measure_pages(&w, 1), 1, FEW_PAGES);
+        assert_in_range(measure_pages(&w, child), 1, FEW_PAGES);
+        assert_in_range(measure_pages(&w, twin), 1, FEW_PAGES);
+        expect_at(&w, "/v1/runs",
+                  "{'runs':[{'counts':{'RUNNING':4,'PENDING':96,'CANCELLED':19900}},"
+                  "{'counts':{'CANCELLED':20000}},{'counts':{'PENDING':100,'CANCELLED':19900}}]}");
+        world_store(&w);
+        world_crash(&w);
+    }
+    // A change of one element leaves those that share its page alone.
+    assert_int_equal(act(&w, "1_5000", "requeue", ""), 1);
+    expect_at(&w, "/v1/runs?id=1_4999,1_5000,1_5064&embed=elements",
+              "{'runs':[{'elements':[{'state':'CANCELLED'},{'state':'PENDING'},"
+              "{'state':'CANCELLED'}]}]}");
+    world_close(&w);
+}
+
+// ---- a submission that cannot be stored in time ----
+
+static void submit_unconfirmed(struct world *w)
+{
+    const char *body = requote(w, "{'run':{'cmd':'work'},'array':'0-1'}");
+    const struct marathon_request request = {.method = "POST",
+                                             .path = "/v1/runs",
+                                             .body = body,
+                                             .size = strlen(body),
+                                             .client = "127.0.0.1",
+                                             .confirms_runs = true};
+    marathon_answer_free(&w->answer);
+    marathon_request(w->core, &request, &w->answer, w->now);
+    assert_int_equal(w->answer.status, 201);
+}
+
+static void test_a_run_starts_only_after_its_client_was_told(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    submit_unconfirmed(&w);
+    submit_unconfirmed(&w);
+    assert_int_equal(w.answer.run, 3);
+    turn(&w, 10);
+    assert_int_equal(w.task_count, 0);
+    marathon_confirm_run(w.core, 1, false, w.now);
+    marathon_confirm_run(w.core, 3, true, w.now);
+    turn(&w, 3);
+    world_crash(&w);
+    turn(&w, 3);
+    EXPECT(&w, 3, "RR");
+    EXPECT(&w, 1, "XX");
+    assert_non_null(strstr(json_tree_text(elements_of(&w, 1)->first, "message"), "refused"));
+    assert_int_equal(w.task_count, 2);
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -157,6 +319,11 @@ int main(void)
         cmocka_unit_test(test_begin_follows_a_clock_that_is_set),
         TWICE(test_requeue_after_a_lost_node_is_bounded),
         TWICE(test_requeue_waits_for_a_task_that_may_still_run),
+        TWICE(test_an_element_keeps_what_its_ranks_have_used),
+        cmocka_unit_test(test_each_user_leaves_room_for_the_next),
+        cmocka_unit_test(test_a_long_history_costs_others_nothing_of_theirs),
+        cmocka_unit_test(test_elements_that_never_ran_take_no_memory),
+        cmocka_unit_test(test_a_run_starts_only_after_its_client_was_told),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

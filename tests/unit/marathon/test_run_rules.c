@@ -526,10 +526,10 @@ static void test_an_expired_run_leaves_nothing(void **state)
             act(&w, "1", "requeue", "");
     }
     const struct runs *all = w.core->runs;
-    assert_int_equal(all->active_size + all->active_elements + all->yield_count, 0);
+    assert_int_equal(all->backlog.size + all->backlog.elements + (int64_t)all->yield_count, 0);
     assert_true(has_stored_runs(&w));
     skip_time(&w, WEEK + 100);
-    assert_int_equal(all->ended_size + all->notes.count + all->namesakes.count, 0);
+    assert_int_equal(all->backlogs.count + all->notes.count + all->namesakes.count, 0);
     assert_false(has_stored_runs(&w));
     world_close(&w);
 }
@@ -655,7 +655,7 @@ static void test_elements_that_end_together_keep_their_exit_codes(void **state)
     exit_task(&w, task_of(&w, 2, 0), 6);
     turn(&w, 1);
     expect_at(&w, "/v1/runs/1?embed=elements", "{'elements':[{'exitCode':5},{'exitCode':6}]}");
-    assert_true(w.core->runs->ended_size > sizeof(struct run) + 2 * sizeof(struct element));
+    assert_true((size_t)w.core->runs->backlog.ended_size > sizeof(struct run) + 2 * sizeof(struct element));
     world_close(&w);
 }
 

@@ -599,7 +599,7 @@ static void test_array_is_one_record(void **state)
     struct world w;
     size_t size;
     open_world(&w, 2, state);
-    assert_true(sizeof(struct element) <= 48);
+    assert_true(sizeof(struct element) <= 56);
     submit(&w, ",'cpus':0.01,'mem':1", ",'array':'1-1000000'");
     turn(&w, 1);
     assert_int_equal(world_count(&w, NULL), 800); // in one round
@@ -612,7 +612,7 @@ static void test_array_is_one_record(void **state)
     for (size_t i = 0; i < w.task_count; i++)
         exit_task(&w, &w.tasks[i], 0);
     turn(&w, 1);
-    assert_true(w.core->runs->ended_size < 2000000);
+    assert_true(w.core->runs->backlog.ended_size < 2000000);
     world_close(&w);
 }
 

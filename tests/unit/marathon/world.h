@@ -35,6 +35,7 @@ struct world_task {
     bool is_end_known;    // the core has acknowledged it
     const char *message;  // of its last update; NULL: none
     int reason;           // likewise; 0: none
+    float cpu_seconds, mem_mb; // that it has used; 0: not measured
     const char *order;    // the last message to its executor; NULL: none
     bool is_sick;         // never healthy, by its executor
     const char *bad_path; // health checks of the service fail there; "" stands for TCP

@@ -124,6 +124,11 @@ static void send_status(struct world *w, const struct world_task *task, const ch
         status.has_healthy = true;
         status.healthy = *healthy;
     }
+    if (task != NULL && task->is_over) {
+        update.has_used_cpu_seconds = update.has_used_mem_mb = task->cpu_seconds > 0;
+        update.used_cpu_seconds = task->cpu_seconds;
+        update.used_mem_mb = task->mem_mb;
+    }
     update.status = &status;
     event.update = &update;
     send(w, &event, EVENT(UPDATE));

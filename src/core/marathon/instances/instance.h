@@ -15,6 +15,7 @@
 
 #include "marathon/instances/app.h"
 #include "marathon/instances/room.h"
+#include "model/task_state.h"
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
 
@@ -84,7 +85,8 @@ struct instance {
     struct tenancy *tenancy; // where nodes.c has counted the next two; NULL: nowhere
     enum tenant tenant;
     struct amounts held;
-    struct timer timer; // the timeout of the current state
+    struct task_use used; // by the last of its tasks that was measured
+    struct timer timer;   // the timeout of the current state
     struct marathon *marathon;
 };
 

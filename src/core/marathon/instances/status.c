@@ -272,6 +272,17 @@ void status_take(struct marathon *m, const Mesos__V1__TaskStatus *status)
     acknowledge(m, status);
 }
 
+void status_take_update(struct marathon *m, const Mesos__V1__Scheduler__Event__Update *update)
+{
+    uint32_t incarnation = 0;
+    struct instance *i = update->has_used_cpu_seconds || update->has_used_mem_mb
+                             ? instance_of_task(m, update->status->task_id->value, &incarnation)
+                             : NULL;
+    if (i != NULL && i->incarnation == incarnation)
+        i->used = task_use_make(update->used_cpu_seconds, update->used_mem_mb);
+    status_take(m, update->status);
+}
+
 // ---- reconciliation ----
 
 static void ask_about(Mesos__V1__Scheduler__Call__Reconcile *body, const char *agent_id,

@@ -10,6 +10,8 @@
 
 // ---- status.c ----
 void status_take(struct marathon *m, const Mesos__V1__TaskStatus *status);
+// The same for an update from the master, which may tell what the task has used.
+void status_take_update(struct marathon *m, const Mesos__V1__Scheduler__Event__Update *update);
 void status_reconcile(struct marathon *m); // now, and then at intervals
 void status_ask_unanswered(struct marathon *m);
 void status_stop_reconciling(struct marathon *m);

@@ -13,9 +13,6 @@
 
 enum {
     DEFINITION_SIZE_MAX = 768 * 1024,
-    ACTIVE_MAX = 100000,
-    ACTIVE_ELEMENTS_MAX = 10000000,
-    ACTIVE_SIZE_MAX = 1 << 30,
     ROWS_DEFAULT = 1000,
     ROWS_MAX = 10000,
     ANSWER_SIZE_MAX = 4 << 20,
@@ -117,8 +114,7 @@ static const char *choose_user(struct rest_call *c, Marathon__Submission *given)
     return user;
 }
 
-// Returns false after it has answered 403.
-static bool may_have_priority(struct rest_call *c, int64_t priority, int32_t priority_max)
+bool run_may_have_priority(struct rest_call *c, int64_t priority, int32_t priority_max)
 {
     if (priority <= priority_max || c->request->rights == MARATHON_ADMIN)
         return true;
@@ -143,19 +139,12 @@ static void drop_password(struct rest_call *c, Marathon__Run *work)
     work->n_env = kept;
 }
 
-// Returns false after it has answered 429.
-static bool has_room(struct rest_call *c, size_t elements)
+bool run_fits_definition(struct rest_call *c, size_t size)
 {
-    const struct runs *all = c->marathon->runs;
-    uint64_t history = c->marathon->options.history_size;
-    size_t size = all->active_size + (all->ended_size > history ? all->ended_size - history : 0);
-    if (all->active.count < ACTIVE_MAX && size < ACTIVE_SIZE_MAX &&
-        all->active_elements + elements <= ACTIVE_ELEMENTS_MAX)
+    if (size <= DEFINITION_SIZE_MAX)
         return true;
-    marathon_answer_error(c->answer, 429,
-                          "Too much waits already: at most %d runs with %d elements and 1 GB of "
-                          "definitions may be unfinished",
-                          ACTIVE_MAX, ACTIVE_ELEMENTS_MAX);
+    marathon_answer_error(c->answer, 413, "A run's definition has at most %d bytes, not %zu",
+                          DEFINITION_SIZE_MAX, size);
     return false;
 }
 
@@ -164,11 +153,8 @@ static void submit(struct rest_call *c)
     struct marathon *m = c->marathon;
     struct problems p = {.arena = c->arena};
     struct json_writer w;
-    if (c->request->size > DEFINITION_SIZE_MAX) {
-        marathon_answer_error(c->answer, 413, "A run's definition has at most %d bytes, not %zu",
-                              DEFINITION_SIZE_MAX, c->request->size);
+    if (!run_fits_definition(c, c->request->size))
         return;
-    }
     const struct json_tree *body = rest_body(c);
     if (body == NULL)
         return;
@@ -176,7 +162,7 @@ static void submit(struct rest_call *c)
     if (p.details == NULL)
         run_check(m, &p, given);
     const char *user = rest_refuse(c, &p) ? NULL : choose_user(c, given);
-    if (user == NULL || !may_have_priority(c, given->priority, 0))
+    if (user == NULL || !run_may_have_priority(c, given->priority, 0))
         return;
     if (m->options.roster != NULL)
         drop_password(c, given->run);
@@ -189,12 +175,14 @@ static void submit(struct rest_call *c)
     AUTO_FREE char *text = run_store(&origin, given);
     struct run *run =
         run_new(m, m->runs->last_number + 1, text, strlen(text), doc_parse(c->arena, text));
-    if (!has_room(c, run->indices.count)) {
+    if (!runs_have_room(c, run->user, run->indices.count)) {
         run_free(run);
         return;
     }
     m->runs->last_number += run->indices.count;
     marathon_keep(m, &stored_last_number, "");
+    run->is_unconfirmed = c->request->confirms_runs;
+    c->answer->run = run->is_unconfirmed ? run->number : 0;
     run_keep(run);
     run_add(run);
     run_begin(run);
@@ -419,13 +407,23 @@ static void query(struct rest_call *c, const struct span *one)
 
 // ---- actions ----
 
-enum verb { VERB_CANCEL, VERB_HOLD, VERB_RELEASE, VERB_REQUEUE, VERB_SIGNAL, VERBS };
+enum verb {
+    VERB_CANCEL,
+    VERB_HOLD,
+    VERB_RELEASE,
+    VERB_REQUEUE,
+    VERB_SIGNAL,
+    VERB_MEASURE,
+    VERB_UPDATE,
+    VERBS
+};
 
 struct action {
     enum verb verb;
     const Marathon__RunAction *given;
     const char *text; // who cancels, or the order for the executors
     unsigned states;
+    struct buf measured; // positions, as uint32_t
 };
 
 static void read_signal(struct problems *p, struct run *run, struct action *a)
@@ -478,15 +476,18 @@ static bool read_action(struct rest_call *c, struct run *run, struct action *a,
             "'hold' is for requeue, 'by' for cancel, and 'signal', 'to' and 'value' for signal");
     if (a->verb == VERB_SIGNAL)
         read_signal(&p, run, a);
+    if (a->verb == VERB_MEASURE && run->app != NULL && run->given->run->docker != NULL)
+        problem_add(&p, NULL, "Tasks in Docker containers are not measured");
     if (p.details == NULL && given->indices != NULL &&
         indices_read(given->indices, ret_indices, &err) < 0)
         problem_add_member(&p, NULL, "indices", "%s", err.text);
     return !rest_refuse(c, &p);
 }
 
-static bool apply(const struct action *a, struct run *run, uint32_t position)
+static bool apply(struct action *a, struct run *run, uint32_t position)
 {
-    if (!(a->states & 1U << run_element(run, position)->state))
+    const struct element *e = run_element(run, position);
+    if (!(a->states & 1U << e->state))
         return false;
     switch (a->verb) {
     case VERB_CANCEL:
@@ -495,6 +496,10 @@ static bool apply(const struct action *a, struct run *run, uint32_t position)
         return run_requeue(run, position, a->given->hold);
     case VERB_SIGNAL:
         return run_signal(run, position, a->text);
+    case VERB_MEASURE:
+        if (e->state != ELEMENT_PENDING && !element_has_ended(e))
+            buf_append(&a->measured, &position, sizeof(position));
+        return false;
     default:
         return run_hold(run, position, a->verb == VERB_HOLD);
     }
@@ -525,46 +530,46 @@ static bool refuse_second_task(struct rest_call *c, const struct span *span, con
     return false;
 }
 
-static void act(struct rest_call *c, const struct span *span, enum verb verb)
+// Returns false after it has answered with an error.
+static bool may_requeue(struct rest_call *c, const struct run *run)
+{
+    // An admin may have given her run more than she could ask for.
+    if (asker_is_member(c) &&
+        !member_check(c, run_sample_app(c->marathon, run_load_given(run, c->arena), c->arena)))
+        return false;
+    if (run->priority > 0 && c->request->rights != MARATHON_ADMIN)
+        return asker_refuse(c, "requeue a run with a priority above 0; lower it first");
+    return run->in_active.is_in || runs_have_room(c, run->user, run->indices.count);
+}
+
+static void act_on_elements(struct rest_call *c, const struct span *span, enum verb verb)
 {
     struct run *run = span->run;
     struct action action = {.verb = verb};
     struct indices indices = {0};
     struct json_writer w;
     size_t changed = 0, undoubted = 0;
-    if (!may_change(c, run)) {
-        marathon_answer_error(c->answer, 403, "Run %llu belongs to '%s'",
-                              (unsigned long long)run->number, run->user);
-        return;
-    }
-    // An admin may have given her run more than she could ask for.
-    if (verb == VERB_REQUEUE && asker_is_member(c) &&
-        !member_check(c, run_sample_app(c->marathon, run_load_given(run, c->arena), c->arena)))
-        return;
-    if (verb == VERB_REQUEUE && run->priority > 0 && c->request->rights != MARATHON_ADMIN) {
-        asker_refuse(c, "requeue a run with a priority above 0; lower it first");
-        return;
-    }
-    if (verb == VERB_SIGNAL && !c->marathon->is_subscribed) {
-        marathon_answer_error(c->answer, 503, "This service is not connected to a master");
-        return;
-    }
-    if ((verb == VERB_REQUEUE && !run->in_active.is_in && !has_room(c, run->indices.count)) ||
-        !read_action(c, run, &action, &indices))
+    if (!read_action(c, run, &action, &indices))
         return;
     if (refuse_second_task(c, span, &action, &indices)) {
         indices_free(&indices);
         return;
     }
     for (uint32_t at = span->begin, unused; at < span->end; at++) {
-        if (indices.count > 0 && !indices_find(&indices, indices_at(&run->indices, at), &unused))
-            continue;
         bool was_doubted = element_is_held_by_restore(run_element(run, at));
-        bool is_changed = apply(&action, run, at);
+        bool is_changed = (indices.count == 0 ||
+                           indices_find(&indices, indices_at(&run->indices, at), &unused)) &&
+                          apply(&action, run, at);
         changed += is_changed;
         undoubted += is_changed && was_doubted;
+        run_fold_page(run, at);
     }
     indices_free(&indices);
+    if (verb == VERB_MEASURE) {
+        run_measure(c, run, &action.measured);
+        buf_free(&action.measured);
+        return;
+    }
     if (verb == VERB_RELEASE && undoubted > 0 && inherit_is_early(c->marathon))
         rest_warn(c,
                   "The state was restored less than 15 minutes ago, and that held %zu of these "
@@ -577,12 +582,31 @@ static void act(struct rest_call *c, const struct span *span, enum verb verb)
     json_object_close(&w);
 }
 
+static void act(struct rest_call *c, const struct span *span, enum verb verb)
+{
+    struct run *run = span->run;
+    unsigned long long number = run->number;
+    if (!may_change(c, run))
+        marathon_answer_error(c->answer, 403, "Run %llu belongs to '%s'", number, run->user);
+    else if ((verb == VERB_SIGNAL || verb == VERB_MEASURE) && !c->marathon->is_subscribed)
+        marathon_answer_error(c->answer, 503, "This service is not connected to a master");
+    else if (verb == VERB_UPDATE && span->end - span->begin < run->indices.count)
+        marathon_answer_error(c->answer, 422,
+                              "An update changes all elements of a run: name %llu, not %s", number,
+                              c->id);
+    else if (verb == VERB_UPDATE)
+        run_update(c, run);
+    else if (verb != VERB_REQUEUE || may_requeue(c, run))
+        act_on_elements(c, span, verb);
+}
+
 // ---- routes ----
 
 void rest_runs(struct rest_call *c)
 {
-    static const char *const verbs[VERBS] = {"actions/cancel", "actions/hold", "actions/release",
-                                             "actions/requeue", "actions/signal"};
+    static const char *const verbs[VERBS] = {"actions/cancel",  "actions/hold",   "actions/release",
+                                             "actions/requeue", "actions/signal", "actions/measure",
+                                             "actions/update"};
     char *rest = arena_strdup(c->arena, c->request->path + strlen("/v1/runs"));
     struct span span = {0};
     enum verb verb = 0;

@@ -109,7 +109,11 @@ void run_set_note(struct run *run, struct note **slot, const char *text)
 
 static void free_page(struct run *run, struct page *page)
 {
-    for (size_t i = 0; page != NULL && i < page->count; i++) {
+    if (page == NULL || --page->users > 0)
+        return;
+    if (page == run->shared_page)
+        run->shared_page = NULL;
+    for (size_t i = 0; i < page->count; i++) {
         drop_note(run->marathon->runs, page->of[i].place);
         drop_note(run->marathon->runs, page->of[i].message);
     }
@@ -120,6 +124,7 @@ static void free_page(struct run *run, struct page *page)
 static void fill_page(struct run *run, uint32_t at, const struct element *e, size_t count)
 {
     struct page *page = mem_zalloc(sizeof(*page) + count * sizeof(*e));
+    page->users = 1;
     for (; page->count < count; page->count++)
         page->of[page->count] = *e;
     if (e->place != NULL)
@@ -140,7 +145,8 @@ struct element *run_change_unstored(struct run *run, uint32_t position)
 {
     uint32_t at = position / PAGE_ELEMENTS, left = run->indices.count - at * PAGE_ELEMENTS;
     uint32_t count = left < PAGE_ELEMENTS ? left : PAGE_ELEMENTS;
-    if (run->pages[at] == NULL || run->pages[at]->count < count)
+    const struct page *page = run->pages[at];
+    if (page == NULL || page->count < count || page->users > 1 || page == run->shared_page)
         fill_page(run, at, run_element(run, position), count);
     return &run->pages[at]->of[position % PAGE_ELEMENTS];
 }
@@ -149,6 +155,42 @@ struct element *run_change(struct run *run, uint32_t position)
 {
     run_keep_page(run, position / PAGE_ELEMENTS);
     return run_change_unstored(run, position);
+}
+
+struct element *run_change_page(struct run *run, uint32_t page)
+{
+    CHECK(run->pages[page] == NULL);
+    fill_page(run, page, &run->fresh, 1);
+    return run->pages[page]->of;
+}
+
+// Elements that were launched always differ.
+static bool are_equal(const struct element *a, const struct element *b)
+{
+    if (a->launches > 0 || b->launches > 0)
+        return false;
+    return a->state == b->state && a->flags == b->flags && a->attempt == b->attempt &&
+           a->ended_at == b->ended_at && a->message == b->message;
+}
+
+void run_fold_page(struct run *run, uint32_t position)
+{
+    uint32_t at = position / PAGE_ELEMENTS;
+    struct page *page = run->pages[at], *shared = run->shared_page;
+    bool is_last = (position + 1) % PAGE_ELEMENTS == 0 || position + 1 == run->indices.count;
+    if (!is_last || page == NULL || page->users > 1 || page == shared)
+        return;
+    for (size_t i = 0; i < page->count; i++)
+        if (!are_equal(&page->of[i], page->of))
+            return;
+    if (shared != NULL && are_equal(page->of, shared->of)) {
+        shared->users++;
+        run->pages[at] = shared;
+        free_page(run, page);
+        return;
+    }
+    fill_page(run, at, page->of, 1);
+    run->shared_page = run->pages[at];
 }
 
 void run_mark_begun(struct run *run, struct element *e)
@@ -199,20 +241,24 @@ static void count_role(struct run *run, int change)
         marathon_note_role(run->marathon, run->role);
 }
 
+static size_t measure_record(const struct run *run)
+{
+    return sizeof(*run) + strlen(run->stored) + strlen(run->shown) + strlen(run->kind) +
+           run->indices.range_count * sizeof(struct index_range) +
+           run->condition_count * sizeof(struct condition);
+}
+
 static void activate(struct run *run)
 {
     struct runs *all = run->marathon->runs;
     if (run->in_ended.is_in) {
+        run_count_backlog(run, -1);
         tree_remove(&all->ended, &run->in_ended);
-        all->ended_size -= run->size;
     }
     tree_insert(&all->active, &run->in_active);
     run->ready = mem_calloc(run_page_count(run), sizeof(*run->ready));
-    run->size = sizeof(*run) + strlen(run->stored) + strlen(run->shown) + strlen(run->kind) +
-                run->indices.range_count * sizeof(struct index_range) +
-                run->condition_count * sizeof(struct condition);
-    all->active_size += run->size;
-    all->active_elements += run->indices.count;
+    run->size = measure_record(run);
+    run_count_backlog(run, 1);
     all->yield_count += run->yields;
     count_role(run, 1);
     run_link(run);
@@ -224,8 +270,7 @@ static void deactivate(struct run *run)
 {
     struct runs *all = run->marathon->runs;
     tree_remove(&all->active, &run->in_active);
-    all->active_size -= run->size;
-    all->active_elements -= run->indices.count;
+    run_count_backlog(run, -1);
     all->yield_count -= run->yields;
     count_role(run, -1);
     run_unlink(run);
@@ -238,29 +283,18 @@ static void deactivate(struct run *run)
     timer_cancel(&run->marathon->timers, &run->begin_timer);
 }
 
-// Whether no element of the page was ever launched, and all were cancelled together.
-static bool is_uniform(const struct page *page)
-{
-    for (size_t i = 0; i < page->count; i++) {
-        const struct element *e = &page->of[i], *first = page->of;
-        if (e->launches > 0 || e->attempt != first->attempt || e->flags != first->flags ||
-            e->ended_at != first->ended_at || e->message != first->message)
-            return false;
-    }
-    return true;
-}
-
 static void finish(struct run *run)
 {
     struct marathon *m = run->marathon;
     deactivate(run);
     for (uint32_t at = 0; at < run_page_count(run); at++) {
-        if (run->pages[at]->count > 1 && is_uniform(run->pages[at]))
-            fill_page(run, at, run->pages[at]->of, 1);
+        uint32_t end = (at + 1) * PAGE_ELEMENTS;
+        run_fold_page(run, (end < run->indices.count ? end : run->indices.count) - 1);
+        // A shared page counts each time, because each has its key in the store.
         run->size += sizeof(struct page) + run->pages[at]->count * sizeof(struct element);
     }
     tree_insert(&m->runs->ended, &run->in_ended);
-    m->runs->ended_size += run->size;
+    run_count_backlog(run, 1);
     if (!timer_is_set(&m->runs->expiry_timer))
         timer_set(&m->timers, &m->runs->expiry_timer, time_add(m->now.mono, EXPIRY_NS));
 }
@@ -284,6 +318,29 @@ void run_begin(struct run *run)
             run_refresh(run, position);
         else if (!element_has_ended(e))
             run_touch_element(run, position);
+        run_fold_page(run, position);
+    }
+    run_spread_limit(run);
+}
+
+void run_replace_record(struct run *run, const char *record)
+{
+    bool is_active = run->in_active.is_in, had_each = run->each_count > 0;
+    run_count_backlog(run, -1);
+    if (is_active)
+        run_unlink(run);
+    run->size -= measure_record(run);
+    run_redefine(run, record);
+    run->size += measure_record(run);
+    run_count_backlog(run, 1);
+    run_keep(run);
+    if (!is_active)
+        return;
+    run_link(run);
+    run_touch(run);
+    for (uint32_t at = 0; (had_each || run->each_count > 0) && at < run->indices.count; at++) {
+        run_refresh(run, at);
+        run_fold_page(run, at);
     }
 }
 
@@ -294,8 +351,8 @@ void run_free(struct run *run)
         deactivate(run);
     run_drop_app(run);
     if (run->in_ended.is_in) {
+        run_count_backlog(run, -1);
         tree_remove(&all->ended, &run->in_ended);
-        all->ended_size -= run->size;
     }
     if (run->in_all.is_in)
         tree_remove(&all->all, &run->in_all);
@@ -322,9 +379,11 @@ static void on_expiry(struct timer *timer, struct instant now)
         struct run *run = CONTAINER_OF(node, struct run, in_ended);
         int64_t age_ms = marathon_now_ms(m) - run->ended_at;
         next = node->next;
-        if (age_ms < KEPT_MIN_MS || (age_ms < m->options.history_age_ns / NS_PER_MS &&
-                                     all->ended_size <= m->options.history_size))
+        bool is_old = age_ms >= m->options.history_age_ns / NS_PER_MS;
+        if (age_ms < KEPT_MIN_MS || (!is_old && !runs_exceed_history(m)))
             break;
+        if (!is_old && !run_exceeds_history(run))
+            continue;
         if (!list_is_empty(&run->followers) || !list_is_empty(&run->element_followers))
             continue;
         run_keep(run);
@@ -359,11 +418,14 @@ void runs_resume(struct marathon *m)
 void runs_free(struct marathon *m)
 {
     struct runs *all = m->runs;
-    while (all->all.last != NULL) // a run goes before its parents
+    while (all->active.last != NULL) // a run leaves the lists of its parents before they go
+        deactivate(CONTAINER_OF(all->active.last, struct run, in_active));
+    while (all->all.last != NULL)
         run_free(CONTAINER_OF(all->all.last, struct run, in_all));
     timer_cancel(&m->timers, &all->expiry_timer);
     timer_cancel(&m->timers, &all->keep_timer);
-    struct map *maps[] = {&all->queues, &all->namesakes, &all->roles, &all->notes, &all->yielding};
+    struct map *maps[] = {&all->queues, &all->namesakes, &all->roles,
+                          &all->notes,  &all->yielding,  &all->backlogs};
     for (size_t i = 0; i < ARRAY_COUNT(maps); i++)
         map_free(maps[i]);
     buf_free(&all->chores);
@@ -400,6 +462,7 @@ static void do_chores(struct runs *all)
             run_refresh(chore.run, chore.position);
         else if (!element_has_ended(e))
             run_examine(chore.run, chore.position);
+        run_fold_page(chore.run, chore.position);
     }
 }
 

@@ -27,6 +27,12 @@
 
 enum { PAGE_ELEMENTS = 64 };
 
+// Iterates over a ring of instances, from `first` on.
+#define RANKS_FOREACH(first, i)                                                                    \
+    for (struct instance *i = (first); i != NULL;                                                  \
+         i = i->ranks.next != &(first)->ranks ? LIST_ENTRY(i->ranks.next, struct instance, ranks)  \
+                                              : NULL)
+
 // The numbers are stored.
 enum element_state {
     ELEMENT_PENDING,
@@ -63,6 +69,7 @@ struct element {
     struct note *place;   // of its last launch: rank 0's agent id, a space, and all hosts; or NULL
     struct note *message; // why it ended, or who cancelled it; or NULL
     int64_t started_at, ended_at; // ms; 0: not yet
+    float cpu_ms, max_mem_kib;    // of its last launch; whole numbers; 0: not measured
     uint32_t launches;            // part of its tasks' ids
     uint32_t attempt;
     uint16_t failures; // since it was submitted or requeued
@@ -73,7 +80,8 @@ struct element {
 };
 
 struct page {
-    size_t count; // 1 also stands for a page whose elements are all equal
+    uint32_t count; // 1 also stands for a page whose elements are all equal
+    uint32_t users; // places in the run's `pages`: such pages are shared if they are equal
     struct element of[];
 };
 
@@ -108,6 +116,7 @@ struct run {
     int32_t priority_max;                   // that its user may set: 0, or what an admin has set
     int64_t begin_at;                       // ms: no element starts earlier; 0: at any time
     int64_t time_limit_s;                   // of an element; 0: none
+    int64_t limit_changed_at; // ms: tasks launched until then began with another limit; or 0
     struct indices indices;
     uint32_t nodes, max_running;
     int64_t delay_ms; // before a retry
@@ -120,6 +129,7 @@ struct run {
     // The elements.
     struct element fresh; // stands for the elements of a page that is NULL
     struct page **pages;
+    struct page *shared_page; // the last one that run_fold_page has made; or NULL
     uint32_t counts[ELEMENT_STATES], begun_count;
     bool cannot_start;   // an element was given up for that, and no task has started since
     uint32_t note_count; // messages that it has added
@@ -129,6 +139,7 @@ struct run {
     int64_t submitted_at, started_at, ended_at; // ms; 0: not yet
     size_t size;                                // bytes, for the limits
     // Waiting.
+    bool is_unconfirmed;  // its client has not been told yet that it is stored
     enum verdict verdict; // of the conditions that are the same for all elements
     unsigned outline;     // what its followers last saw of it
     struct list followers, element_followers; // struct condition
@@ -139,6 +150,13 @@ struct run {
     struct arena *arena;
     const Marathon__Submission *given;
     struct app *app;
+    struct reports *reports; // run_executors.c; NULL: nothing is wanted of its executors
+};
+
+// What the runs of one user, or of all, take.
+struct backlog {
+    int64_t runs, elements, size; // of those that are active
+    int64_t ended_size;
 };
 
 struct runs {
@@ -155,7 +173,8 @@ struct runs {
     size_t yield_count;      // active runs with `yields`
     size_t picky_count;      // queued runs with `is_picky`
     bool has_claim;          // the last round had one
-    size_t active_size, ended_size, active_elements;
+    struct backlog backlog;  // of all users
+    struct map backlogs;     // user -> struct backlog, if she has a run
     struct list touched;
     struct buf chores;  // struct chore
     uint64_t kept_page; // the first number on the page that was last marked to be written; or 0
@@ -166,6 +185,12 @@ struct runs {
 static inline bool element_has_ended(const struct element *e)
 {
     return e->state >= ELEMENT_COMPLETED;
+}
+
+// Keeps a figure of use within what an int64_t holds.
+static inline float element_limit_figure(float figure)
+{
+    return figure > 0 && figure < 1e18F ? figure : 0;
 }
 
 static inline struct run *run_of(const struct app *app)
@@ -205,6 +230,12 @@ const struct element *run_element(const struct run *run, uint32_t position);
 // These return the element to be changed. The first also has its page written.
 struct element *run_change(struct run *run, uint32_t position);
 struct element *run_change_unstored(struct run *run, uint32_t position);
+// Returns one element that stands for all of a page that was never changed. Nothing is counted.
+struct element *run_change_page(struct run *run, uint32_t page);
+// Call it for each position of a pass over many elements. After the last one of a page, it frees
+// the page if its elements are equal. Pointers to them are then invalid.
+void run_fold_page(struct run *run, uint32_t position);
+void run_replace_record(struct run *run, const char *record);                 // of run_store
 void run_count(struct run *run, struct element *e, enum element_state state); // only sets it
 void run_mark_begun(struct run *run, struct element *e);
 // Sets the state and draws the consequences. The caller has had the page written, if need be.
@@ -214,6 +245,11 @@ void run_set_note(struct run *run, struct note **slot, const char *text); // NUL
 // ---- run_definition.c ----
 // Checks and completes a submission. Returns false if there are problems.
 bool run_check(struct marathon *m, struct problems *p, Marathon__Submission *given);
+// Two of its parts.
+void run_check_names(struct problems *p, const Marathon__Submission *given);
+void run_check_elements(struct marathon *m, struct problems *p, Marathon__Submission *given);
+// Replaces what an update can change. The run must be neither linked nor counted in a backlog.
+void run_redefine(struct run *run, const char *record);
 // Makes a run from its stored record. Returns NULL if that is invalid.
 struct run *run_new(struct marathon *m, uint64_t number, const char *stored, size_t size,
                     const struct json_tree *json);
@@ -251,7 +287,8 @@ const char *run_instance_id(const struct run *run, uint32_t position, uint32_t r
                             struct arena *arena);
 // Returns the element's instance of the lowest rank, or NULL.
 struct instance *run_instance(const struct run *run, uint32_t position);
-void run_note_launch(struct instance *first); // also for a stored one
+void run_note_launch(struct instance *first);                     // also for a stored one
+void run_send_order(const struct instance *i, const char *order); // model/task_message.h
 void run_note_state(struct instance *i);
 void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status); // may free it
 void run_examine(struct run *run, uint32_t position);                       // a launched element
@@ -261,6 +298,31 @@ bool run_cancel(struct run *run, uint32_t position, const char *by);
 bool run_hold(struct run *run, uint32_t position, bool is_held);
 bool run_requeue(struct run *run, uint32_t position, bool is_held);
 bool run_signal(struct run *run, uint32_t position, const char *order);
+
+// ---- run_limits.c ----
+// Adds a run that is active or has ended to the backlogs. With `sign` -1, takes it out.
+void run_count_backlog(const struct run *run, int sign);
+// Returns false after it has answered 429. `elements` is 0 unless a run becomes active.
+bool runs_have_room(struct rest_call *c, const char *user, uint32_t elements);
+bool runs_exceed_history(const struct marathon *m);
+bool run_exceeds_history(const struct run *run); // and its user has more than her share of it
+
+// ---- run_executors.c ----
+// Returns whether the executors of all running elements have just answered. Otherwise it has asked
+// them, and has answered with an error.
+bool run_can_take_limit(struct rest_call *c, struct run *run);
+int64_t run_find_limit_time(const struct run *run); // `limit_changed_at` for a change now
+void run_spread_limit(struct run *run);             // to the tasks that began with another one
+// Answers with the present use of those running elements. `positions` has them as uint32_t.
+void run_measure(struct rest_call *c, struct run *run, const struct buf *positions);
+void run_drop_reports(struct run *run);
+
+// ---- run_update.c ----
+void run_update(struct rest_call *c, struct run *run); // for one who may change the run
+
+// ---- rest_runs.c: each returns false after it has answered with an error ----
+bool run_may_have_priority(struct rest_call *c, int64_t priority, int32_t priority_max);
+bool run_fits_definition(struct rest_call *c, size_t size);
 
 // ---- run_restore.c ----
 bool element_is_held_by_restore(const struct element *e);
@@ -280,6 +342,7 @@ struct run_origin {
     int64_t submitted_at;
     const char *user, *owner;
     int32_t priority_max;
+    int64_t limit_changed_at;
 };
 // Returns the record, which the caller frees.
 char *run_store(const struct run_origin *origin, const Marathon__Submission *given);
@@ -289,6 +352,7 @@ void run_keep_page(const struct run *run, uint32_t page);
 // ---- run_show.c ----
 extern const char *const element_state_names[ELEMENT_STATES];
 char *run_show_fixed(const struct run *run, const Marathon__Submission *given); // for `shown`
+double run_show_megabytes(int64_t kib); // rounded to thousandths
 // Writes the members into an open object.
 void show_run(const struct run *run, bool with_definition, struct json_writer *w);
 void show_element(const struct run *run, uint32_t position, struct json_writer *w);

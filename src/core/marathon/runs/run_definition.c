@@ -175,7 +175,7 @@ static void check_condition(struct marathon *m, struct problems *p, Marathon__Co
     }
 }
 
-static void check_elements(struct marathon *m, struct problems *p, Marathon__Submission *given)
+void run_check_elements(struct marathon *m, struct problems *p, Marathon__Submission *given)
 {
     struct indices indices;
     struct error err;
@@ -202,7 +202,7 @@ static void check_name(struct problems *p, const char *member, const char *text,
         problem_add_member(p, NULL, member, "must have 1 to %zu bytes", size_max);
 }
 
-static void check_names(struct problems *p, const Marathon__Submission *given)
+void run_check_names(struct problems *p, const Marathon__Submission *given)
 {
     check_name(p, "name", given->name, NAME_SIZE_MAX);
     check_name(p, "account", given->account, KEY_SIZE_MAX);
@@ -226,7 +226,7 @@ bool run_check(struct marathon *m, struct problems *p, Marathon__Submission *giv
         given->role = TEXT(m->options.role);
     if (validate_role(given->role, &err) < 0)
         problem_add_member(p, NULL, "role", "%s", err.text);
-    check_names(p, given);
+    run_check_names(p, given);
     if (given->gpu_type != NULL && given->run->gpus == 0)
         problem_add_member(p, NULL, "gpuType", "needs 'run.gpus' of 1 or more");
     if (given->ports > 0 && given->run->n_networks > 0 &&
@@ -234,7 +234,7 @@ bool run_check(struct marathon *m, struct problems *p, Marathon__Submission *giv
         problem_add_member(p, NULL, "ports", "need the host's network");
     check_command(p, given);
     check_files(p, given);
-    check_elements(m, p, given);
+    run_check_elements(m, p, given);
     job_check_container(p, given->run);
     return p->details == NULL && make_app(m, p, given, "/run", false) != NULL;
 }
@@ -298,6 +298,31 @@ static void add_conditions(struct run *run, const Marathon__Submission *given, b
     }
 }
 
+// Sets what an update can change, and what follows from that.
+static void take_settings(struct run *run, const Marathon__Submission *given,
+                          const struct json_tree *record)
+{
+    run->name = mem_strdup(given->name);
+    run->account = mem_strdup(given->account);
+    run->reservation = mem_strdup(given->reservation);
+    run->priority = (int32_t)given->priority;
+    run->priority_max = (int32_t)json_tree_integer(record, "priorityMax");
+    run->begin_at = given->begin;
+    run->time_limit_s = given->run->max_completion_time;
+    run->limit_changed_at = json_tree_integer(record, "limitChanged");
+    run->max_running = given->has_max_running ? (uint32_t)given->max_running : UINT32_MAX;
+    run->requeues = given->requeue;
+    run->needs_any = given->after_any;
+    run->is_singleton = given->singleton;
+    run->conditions =
+        given->n_after > 0 ? mem_calloc(given->n_after, sizeof(*run->conditions)) : NULL;
+    run->condition_count = run->each_count = 0;
+    add_conditions(run, given, true);
+    add_conditions(run, given, false);
+    set_kind(run, given);
+    run->shown = run_show_fixed(run, given);
+}
+
 struct run *run_new(struct marathon *m, uint64_t number, const char *stored, size_t size,
                     const struct json_tree *json)
 {
@@ -313,42 +338,26 @@ struct run *run_new(struct marathon *m, uint64_t number, const char *stored, siz
         .marathon = m,
         .number = number,
         .stored = mem_strndup(stored, size),
-        .name = mem_strdup(given->name),
         .user = mem_strdup(json_tree_text(json, "user")),
         .role = mem_strdup(given->role),
         .owner = mem_strdup(doc_filled(json_tree_text(json, "owner"))),
         .cpus = scalar_from_double(given->run->cpus),
         .mem = scalar_from_double(given->run->mem),
         .gpus = scalar_from_double((double)given->run->gpus),
-        .account = mem_strdup(given->account),
-        .reservation = mem_strdup(given->reservation),
         .gpu_type = mem_strdup(given->gpu_type),
-        .priority = (int32_t)given->priority,
-        .priority_max = (int32_t)json_tree_integer(json, "priorityMax"),
-        .begin_at = given->begin,
-        .time_limit_s = given->run->max_completion_time,
         .indices = indices,
         .nodes = (uint32_t)given->nodes,
-        .max_running = given->has_max_running ? (uint32_t)given->max_running : UINT32_MAX,
         .delay_ms = (restart->has_delay_seconds ? restart->delay_seconds : 1) * 1000,
-        .requeues = given->requeue,
-        .needs_any = given->after_any,
-        .is_singleton = given->singleton,
         .waits_for_ever = strcmp(given->if_impossible, "wait") == 0,
         .yields = given->yields,
         .ends_with_first = strcmp(given->ends_with, "first") == 0,
-        .conditions =
-            given->n_after > 0 ? mem_calloc(given->n_after, sizeof(*run->conditions)) : NULL,
         .fresh = {.flags = given->hold ? ELEMENT_IS_HELD : 0},
         .submitted_at = json_tree_integer(json, "submitted"),
     };
     list_init(&run->touched);
     list_init(&run->followers);
     list_init(&run->element_followers);
-    add_conditions(run, given, true);
-    add_conditions(run, given, false);
-    set_kind(run, given);
-    run->shown = run_show_fixed(run, given);
+    take_settings(run, given, json);
     return run;
 }
 
@@ -357,19 +366,39 @@ Marathon__Submission *run_load_given(const struct run *run, struct arena *arena)
     return load(arena, doc_parse(arena, run->stored));
 }
 
+static void define_app(struct run *run)
+{
+    AUTO_ARENA struct arena *scratch = arena_new(0, 0);
+    struct problems ignored = {.arena = scratch};
+    arena_free(run->arena);
+    run->arena = arena_new(0, 0);
+    run->given = run_load_given(run, run->arena);
+    app_define(run->app, make_app(run->marathon, &ignored, run->given, run->app->id, true));
+}
+
 struct app *run_app(struct run *run)
 {
     if (run->app != NULL)
         return run->app;
-    AUTO_ARENA struct arena *scratch = arena_new(0, 0);
-    struct problems ignored = {.arena = scratch};
-    const char *id = arena_printf(scratch, "/Run/%llu", (unsigned long long)run->number);
-    run->arena = arena_new(0, 0);
-    run->given = run_load_given(run, run->arena);
+    AUTO_FREE char *id = mem_printf("/Run/%llu", (unsigned long long)run->number);
     run->app = app_new(run->marathon, id, &runs_owner, run);
     run->app->current.time = run->app->current.configured_at = run->submitted_at;
-    app_define(run->app, make_app(run->marathon, &ignored, run->given, id, true));
+    define_app(run);
     return run->app;
+}
+
+void run_redefine(struct run *run, const char *record)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct json_tree *json = doc_parse(arena, record);
+    char *texts[] = {run->stored, run->shown, run->name, run->kind, run->account, run->reservation};
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
+        mem_free(texts[i]);
+    mem_free(run->conditions);
+    run->stored = mem_strdup(record);
+    take_settings(run, load(arena, json), json);
+    if (run->app != NULL)
+        define_app(run);
 }
 
 void run_drop_app(struct run *run)
@@ -378,6 +407,7 @@ void run_drop_app(struct run *run)
         return;
     LIST_FOREACH (&run->app->instances, struct instance, in_app, i)
         instance_remove(run->marathon, i); // only when the core is freed
+    run_drop_reports(run);
     app_free(TAKE_PTR(run->app));
     arena_free(TAKE_PTR(run->arena));
     run->given = NULL;

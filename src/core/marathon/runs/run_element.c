@@ -4,6 +4,7 @@
 // first event that settles the outcome decides its fate. Its remaining tasks are then killed, and
 // the fate applies when none is left.
 
+#include <math.h>
 #include <stdlib.h>
 
 #include "base/utf8.h"
@@ -18,12 +19,6 @@
 enum { MESSAGES_MAX = 100, MESSAGE_SIZE_MAX = 500 };
 
 enum { REQUEUES_MAX = 5 }; // after NODE_FAIL, beyond the element's retries
-
-// Iterates over a ring of instances, from `first` on.
-#define RANKS_FOREACH(first, i)                                                                    \
-    for (struct instance *i = (first); i != NULL;                                                  \
-         i = i->ranks.next != &(first)->ranks ? LIST_ENTRY(i->ranks.next, struct instance, ranks)  \
-                                              : NULL)
 
 // ---- instances ----
 
@@ -60,6 +55,7 @@ void run_note_launch(struct instance *first)
     e->launches = first->incarnation;
     e->started_at = first->staged_at;
     e->ended_at = 0;
+    e->cpu_ms = e->max_mem_kib = 0;
     e->exit_code = e->signal = 0;
     e->flags &= ELEMENT_HAS_BEGUN;
 }
@@ -79,7 +75,7 @@ void run_note_state(struct instance *i)
         run_touch_element(run, i->position);
 }
 
-static void send_order(const struct instance *i, const char *order)
+void run_send_order(const struct instance *i, const char *order)
 {
     AUTO_BUF struct buf id = BUF_INIT;
     Mesos__V1__AgentID agent = MESOS__V1__AGENT_ID__INIT;
@@ -250,6 +246,12 @@ static void take_failure(struct run *run, struct instance *i, const struct outco
         e->flags |= ELEMENT_WAS_KILLED;
 }
 
+static void take_use(struct element *e, struct task_use used)
+{
+    e->cpu_ms = element_limit_figure(e->cpu_ms + ceilf(used.cpu_seconds * 1000));
+    e->max_mem_kib = element_limit_figure(fmaxf(e->max_mem_kib, ceilf(used.mem_mb * 1024)));
+}
+
 void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (status->state == TASK(FAILED) && status_has_reason(status, REASON(RECONCILIATION)))
@@ -260,6 +262,7 @@ void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     struct run *run = run_of(i->app);
     struct element *e = run_change(run, i->position);
     struct outcome outcome = outcome_of(i, status);
+    take_use(e, i->used);
     if (outcome.kind == OUTCOME_FINISHED) {
         bool is_decisive = run->nodes == 1 || (run->ends_with_first && i->rank == 0);
         // An element that finishes before it could make room does not start again.
@@ -314,7 +317,7 @@ static void start_together(struct run *run, struct instance *first)
         if (i->state != INSTANCE_STARTING || i->is_killing)
             continue;
         if (!must_wait)
-            send_order(i, TASK_MESSAGE_START);
+            run_send_order(i, TASK_MESSAGE_START);
         run->start_timer.run = on_start_timer;
         if (!timer_is_set(&run->start_timer))
             timer_set(&m->timers, &run->start_timer, m->now.mono + START_AGAIN_NS);
@@ -378,9 +381,24 @@ bool run_cancel(struct run *run, uint32_t position, const char *by)
         return true;
     }
     e->started_at = 0;
+    e->cpu_ms = e->max_mem_kib = 0;
     e->ended_at = marathon_now_ms(run->marathon);
     run_set_state(run, position, ELEMENT_CANCELLED);
     return true;
+}
+
+void runs_confirm(struct marathon *m, uint64_t number, bool is_accepted)
+{
+    struct run *run = run_find(m, number);
+    if (run == NULL)
+        return;
+    run->is_unconfirmed = false;
+    run_touch(run);
+    for (uint32_t at = 0; !is_accepted && at < run->indices.count; at++) {
+        if (run_cancel(run, at, "It was refused, because the service could not store it in time"))
+            run_change_unstored(run, at)->flags |= ELEMENT_WAS_KILLED;
+        run_fold_page(run, at);
+    }
 }
 
 bool run_hold(struct run *run, uint32_t position, bool is_held)
@@ -429,7 +447,7 @@ bool run_signal(struct run *run, uint32_t position, const char *order)
     RANKS_FOREACH (first, i) {
         if (i->state != INSTANCE_STARTING && i->state != INSTANCE_RUNNING)
             continue;
-        send_order(i, order);
+        run_send_order(i, order);
         is_sent = true;
     }
     return is_sent;

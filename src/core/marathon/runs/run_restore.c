@@ -114,6 +114,7 @@ static size_t doubt(struct run *run)
             continue;
         e->flags |= ELEMENT_IS_HELD;
         run_refresh(run, position);
+        run_fold_page(run, position);
         held++;
     }
     return held;

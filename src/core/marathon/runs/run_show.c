@@ -2,6 +2,8 @@
 //
 // Runs and their elements as the API shows them.
 
+#include <math.h>
+
 #include "marathon/runs/run.h"
 
 const char *const element_state_names[ELEMENT_STATES] = {
@@ -93,6 +95,11 @@ void show_run(const struct run *run, bool with_definition, struct json_writer *w
     }
 }
 
+double run_show_megabytes(int64_t kib)
+{
+    return round((double)kib / 1024 * 1000) / 1000;
+}
+
 static void show_place(const struct run *run, uint32_t position, struct json_writer *w)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -143,6 +150,10 @@ void show_element(const struct run *run, uint32_t position, struct json_writer *
             JSON_KEY_U64(w, "exitCode", e->exit_code);
             JSON_KEY_U64(w, "signal", e->signal);
         }
+        if (e->cpu_ms > 0)
+            JSON_KEY_DOUBLE(w, "cpuSeconds", (double)e->cpu_ms / 1000);
+        if (e->max_mem_kib > 0)
+            JSON_KEY_DOUBLE(w, "maxMem", run_show_megabytes((int64_t)e->max_mem_kib));
         if (e->message != NULL)
             json_key_string(w, is_by_user ? "cancelledBy" : "message", e->message->text);
     }

@@ -3,7 +3,8 @@
 // The stored form of runs, in JSON. Earlier releases ignore all these keys.
 //
 //   batches                  {"last"}: the last number that was given out
-//   batch/NUMBER             {"submitted", "user", "owner", "priorityMax", "definition"}
+//   batch/NUMBER             {"submitted", "user", "owner", "priorityMax", "limitChanged",
+//                            "definition"}
 //   batch-page/NUMBER/PAGE   {"rows", "texts"}: 64 elements, once one of them has changed
 //   batch-task/ID            an instance, as instances/instance_store.c writes it
 //
@@ -32,6 +33,8 @@ enum column {
     COLUMN_ENDED,   // from the start on, if there is one
     COLUMN_PLACE,   // this and the next count `texts` from 1; 0: none
     COLUMN_MESSAGE,
+    COLUMN_CPU_MS, // a row lacks this and the next if both are 0
+    COLUMN_MAX_MEM_KIB,
     COLUMNS,
 };
 
@@ -83,6 +86,8 @@ char *run_store(const struct run_origin *origin, const Marathon__Submission *giv
     DOC_KEY_OPTIONAL(&w, "owner", origin->owner);
     if (origin->priority_max != 0)
         JSON_KEY_I64(&w, "priorityMax", origin->priority_max);
+    if (origin->limit_changed_at != 0)
+        JSON_KEY_I64(&w, "limitChanged", origin->limit_changed_at);
     JSON_KEY(&w, "definition");
     shape_put(&w, &shape_submission, given, SHAPE_STORED);
     json_object_close(&w);
@@ -108,8 +113,9 @@ static int64_t number_note(struct notes *notes, const struct note *note)
 
 static void put_row(struct json_writer *w, const int64_t row[COLUMNS])
 {
+    bool is_measured = row[COLUMN_CPU_MS] != 0 || row[COLUMN_MAX_MEM_KIB] != 0;
     json_array_open(w);
-    for (size_t i = 0; i < COLUMNS; i++)
+    for (size_t i = 0; i < (is_measured ? COLUMNS : COLUMN_CPU_MS); i++)
         json_i64(w, row[i]);
     json_array_close(w);
 }
@@ -132,6 +138,8 @@ static char *store_page(const struct run *run, uint32_t page)
         row[COLUMN_ENDED] = pack_time(e->ended_at, base_of_end(run, e));
         row[COLUMN_PLACE] = number_note(&notes, e->place);
         row[COLUMN_MESSAGE] = number_note(&notes, e->message);
+        row[COLUMN_CPU_MS] = (int64_t)e->cpu_ms;
+        row[COLUMN_MAX_MEM_KIB] = (int64_t)e->max_mem_kib;
         if (open[COLUMN_REPEAT] > 0 && memcmp(row, open, sizeof(row)) != 0) {
             put_row(&w, open);
             row[COLUMN_REPEAT] = 0;
@@ -190,10 +198,9 @@ static const char *text_at(const struct json_tree *texts, int64_t number)
     return NULL;
 }
 
-static void read_element(struct run *run, uint32_t position, const int64_t row[COLUMNS],
+static void read_element(struct run *run, struct element *e, const int64_t row[COLUMNS],
                          const struct json_tree *texts)
 {
-    struct element *e = run_change_unstored(run, position);
     e->fate = (uint8_t)row[COLUMN_FATE];
     e->flags = (uint8_t)row[COLUMN_FLAGS];
     e->exit_code = (uint8_t)row[COLUMN_EXIT_CODE];
@@ -203,10 +210,24 @@ static void read_element(struct run *run, uint32_t position, const int64_t row[C
     e->failures = (uint16_t)row[COLUMN_FAILURES];
     e->started_at = unpack_time(row[COLUMN_STARTED], run->submitted_at);
     e->ended_at = unpack_time(row[COLUMN_ENDED], base_of_end(run, e));
+    e->cpu_ms = element_limit_figure((float)row[COLUMN_CPU_MS]);
+    e->max_mem_kib = element_limit_figure((float)row[COLUMN_MAX_MEM_KIB]);
     run_set_note(run, &e->place, text_at(texts, row[COLUMN_PLACE]));
     run_set_note(run, &e->message, text_at(texts, row[COLUMN_MESSAGE]));
     run->begun_count += (e->flags & ELEMENT_HAS_BEGUN) != 0;
     run_count(run, e, (enum element_state)row[COLUMN_STATE]);
+}
+
+// The row stands for all elements of the page, so one of them is enough.
+static void read_folded_page(struct run *run, uint32_t page, const int64_t row[COLUMNS],
+                             const struct json_tree *texts)
+{
+    uint32_t begun_count = run->begun_count, others = PAGE_ELEMENTS - 1;
+    read_element(run, run_change_page(run, page), row, texts);
+    run->begun_count += (run->begun_count - begun_count) * others;
+    run->counts[ELEMENT_PENDING] -= others;
+    run->counts[row[COLUMN_STATE]] += others;
+    run_fold_page(run, page * PAGE_ELEMENTS + others);
 }
 
 static bool load_page(struct run *run, uint64_t page, const struct json_tree *json)
@@ -223,10 +244,17 @@ static bool load_page(struct run *run, uint64_t page, const struct json_tree *js
         if ((uint64_t)row[COLUMN_STATE] >= ELEMENT_STATES ||
             (uint64_t)row[COLUMN_FATE] >= ELEMENT_STATES)
             return false;
+        if (row[COLUMN_REPEAT] == PAGE_ELEMENTS && run->pages[page] == NULL &&
+            at + PAGE_ELEMENTS <= run->indices.count) {
+            read_folded_page(run, (uint32_t)page, row, json_tree_get(json, "texts"));
+            at += PAGE_ELEMENTS;
+            continue;
+        }
         for (; row[COLUMN_REPEAT] > 0; row[COLUMN_REPEAT]--, at++) {
             if (at >= run->indices.count || at / PAGE_ELEMENTS != page)
                 return false;
-            read_element(run, (uint32_t)at, row, json_tree_get(json, "texts"));
+            read_element(run, run_change_unstored(run, (uint32_t)at), row,
+                         json_tree_get(json, "texts"));
         }
     }
     return true;

@@ -203,13 +203,15 @@ void run_review(struct run *run)
     await_begin(run);
     run->verdict = judge_run(run);
     bool is_hopeless = run->verdict == VERDICT_NEVER && !run->waits_for_ever;
-    for (uint32_t at = 0; is_hopeless && run->counts[ELEMENT_PENDING] > 0; at++)
+    for (uint32_t at = 0; is_hopeless && run->counts[ELEMENT_PENDING] > 0; at++) {
         if (run_element(run, at)->state == ELEMENT_PENDING)
             give_up(run, at);
+        run_fold_page(run, at);
+    }
     bool is_ready = run->verdict == VERDICT_TRUE && run->ready_count > 0 &&
                     run_running(run) < run->max_running && !timer_is_set(&run->pause_timer) &&
                     !timer_is_set(&run->begin_timer);
-    run_set_queued(run, is_ready && !is_barred(run));
+    run_set_queued(run, is_ready && !run->is_unconfirmed && !is_barred(run));
     if (!run->in_queue.is_in)
         run->stuck_since = 0;
     if (run->outline == outline_run(run))

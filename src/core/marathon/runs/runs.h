@@ -43,6 +43,8 @@ void runs_count(const struct marathon *m, struct marathon_counts *counts);
 
 // ---- the API ----
 void rest_runs(struct rest_call *c);
+void runs_confirm(struct marathon *m, uint64_t number, bool is_accepted); // marathon_confirm_run
+void runs_take_message(struct marathon *m, const Mesos__V1__Scheduler__Event__Message *message);
 
 // ---- what it stores ----
 extern const struct stored_kind stored_last_number, stored_run, stored_page, stored_run_task;
