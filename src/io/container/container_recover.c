@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -271,6 +273,12 @@ static void find_root(struct container *container)
         container->directory = arena_printf(container->spec->arena, "%.*s", (int)size, directory);
 }
 
+// A machine that shuts down sends these signals to the processes that are left.
+static bool is_end_by_shutdown(int status)
+{
+    return WIFSIGNALED(status) && (WTERMSIG(status) == SIGTERM || WTERMSIG(status) == SIGKILL);
+}
+
 static void go_on_or_end(struct container *container, bool is_rebooted)
 {
     struct containerizer *c = container->owner;
@@ -302,7 +310,7 @@ static void go_on_or_end(struct container *container, bool is_rebooted)
     read_run_file(c, id, &file);
     log_info("Container %s is not running any more", id);
     note_status(container, &file);
-    if (is_rebooted && !file.has_status)
+    if (is_rebooted && (!file.has_status || is_end_by_shutdown(file.status)))
         container->end.message = END_REBOOTED_TEXT;
     // A supervisor writes its pid before it does anything else.
     container->end.never_began = !is_rebooted && !file.is_alive && file.pid == 0;
