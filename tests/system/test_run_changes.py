@@ -1,9 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Changes and measures running tasks. tests/unit/marathon/test_run_update.c has the rules of the service."""
+"""Runs that are changed, measured, or hit by a reboot or a full disk. tests/unit/marathon/test_run_update.c has the rules of the service."""
 
 import base64
+import contextlib
+import os
+import signal
+import sqlite3
+import subprocess
 
-from harness import make_task, wait_for, wait_for_text
+import leftovers
+import pytest
+from cli import FAILED, USAGE, Cli
+from harness import is_running, make_task, wait_for, wait_for_text
+from marathon_service import Marathon
+from runs import act, submit, wait_ended
 
 # It holds 30 MB, uses half a second of processor time, and says so.
 BUSY = """python3 -c '
@@ -38,3 +48,115 @@ def test_an_executor_takes_a_new_limit_and_tells_its_use(cluster, agent, schedul
     assert word == "use" and int(cpu_ms) >= 450 and int(mem_kib) > 29000 and int(max_mem_kib) > 29000
     assert ask_executor(scheduler, status, "limit 1") == "limit 1"
     assert scheduler.wait_end(task["task_id"]["value"])["reason"] == "REASON_MAX_COMPLETION_TIME_REACHED"
+
+
+def start(cluster, **flags):
+    master = cluster.start_master()
+    return Marathon(cluster, master, **flags).start(), cluster.start_agent()
+
+
+def wait_running(service, number):
+    wait_for(lambda: service.get("/v1/runs/%d" % number)["state"] == "RUNNING", 30, "the start of run %d" % number)
+
+
+def test_a_running_job_gets_more_time_and_shows_its_use(cluster):
+    service, _ = start(cluster)
+    mesos, folder = Cli(cluster, cluster.masters[0]), cluster.path("work")
+    os.mkdir(folder)
+    number = submit(service, BUSY, {"mem": 128, "maxCompletionTime": 8}, workDir=folder)
+    wait_running(service, number)
+    assert mesos("job update 1 --time=1hrs --name=longer --label=a=b") == "Changed run 1\n"
+    # This one starts later with the first limit, so its end shows that that has passed.
+    assert wait_ended(service, submit(service, "sleep 100", {"maxCompletionTime": 8}))[0]["state"] == "TIMEOUT"
+    wait_for_text(folder + "/used", "all", 30)
+    now, = service.ask("POST", "/v1/runs/1/actions/measure").json()["elements"]
+    assert now["cpuSeconds"] >= 0.45 and now["mem"] > 28 and now["maxMem"] > 28 and now["ranks"][0]["mem"] == now["mem"]
+    mesos("job update 1 --time=1secs")
+    ended, = wait_ended(service, number)
+    assert ended["state"] == "TIMEOUT" and ended["cpuSeconds"] >= 0.45 and 28 < ended["maxMem"] < 128
+    assert "CPU seconds" in mesos("job info 1")
+    mesos.fails("job update 1 --time=none", FAILED, "has ended")
+
+
+def test_an_executor_that_does_not_answer_keeps_its_limit(cluster):
+    service, _ = start(cluster)
+    folder = cluster.path("work")
+    os.mkdir(folder)
+    number = submit(service, run={"args": ["sh", "-c", "sleep 1; echo $PPID end >executor; exec sleep 100"], "maxCompletionTime": 500}, workDir=folder)
+    wait_for_text(folder + "/executor", "end", 30)
+    with open(folder + "/executor") as file:
+        executor = int(file.read().split()[0])
+    os.kill(executor, signal.SIGSTOP)
+    try:
+        answer = service.ask("POST", "/v1/runs/%d/actions/update" % number, {"timeLimit": 900})
+    finally:
+        os.kill(executor, signal.SIGCONT)
+    assert answer.status == 409 and "Nothing was changed" in answer.text
+    assert service.get("/v1/runs/%d" % number)["timeLimit"] == 500
+    assert act(service, number, "update", timeLimit=900) == 1
+
+
+def test_flags_of_the_queue(cluster):
+    service, _ = start(cluster)
+    mesos = Cli(cluster, cluster.masters[0])
+    wait_for(lambda: service.get("/v2/info")["frameworkId"], what="the subscription")
+    mesos("job submit --hold --sandbox true")
+    assert mesos("job submit --begin=2999secs --priority=-4 --account=lab --requeue --after=1 --sandbox true") == "2\n"
+    run = service.get("/v1/runs/2")
+    assert (run["priority"], run["account"], run["requeue"]) == (-4, "lab", True) and run["begin"] - run["submitted"] > 2000000
+    mesos("job update 2 --after=none --account=none --no-requeue --priority=3")
+    run = service.get("/v1/runs/2?embed=elements")
+    assert run["elements"][0]["reason"] == "BeginTime" and run["priority"] == 3 and not {"after", "account", "requeue"} & set(run)
+    mesos.fails("job update 2", USAGE, "Name something")
+    mesos.fails("job update 2 --begin=soon", USAGE, "--begin")
+    mesos.fails("job submit --gpu-type=a100 --sandbox true", FAILED, "run.gpus")
+    mesos("job update 2 --begin=now")
+    mesos("job wait 2")
+
+
+@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM], ids=["power cut", "shutdown without the agent"])
+def test_a_reboot_is_a_failure_of_the_node(cluster, number):
+    """The agent's runtime folder outlasts this reboot, as it does outside /run."""
+    service, agent = start(cluster)
+    folder = cluster.path("work")
+    os.mkdir(folder)
+    command = "test $MESOS_JOB_ATTEMPT = 1 || { sleep 1; echo $PPID end >$MESOS_JOB_ID; exec sleep 100; }"
+    runs = [submit(service, command, workDir=folder, requeue=requeue) for requeue in (False, True)]
+    for run in runs:
+        wait_for_text("%s/%d" % (folder, run), "end", 30)
+    processes = leftovers.find_descendants(agent.pid)
+    if number == signal.SIGTERM:
+        agent.kill()
+        for run in runs:
+            with open("%s/%d" % (folder, run)) as file:
+                os.kill(int(file.read().split()[0]), number)
+        wait_for(lambda: not any(is_running(pid) for pid in processes), what="the end of the supervisors")
+    else:
+        agent.kill_machine()
+    with open("/proc/sys/kernel/random/boot_id", "rb") as file, contextlib.closing(sqlite3.connect(agent.flags["work_dir"] + "/meta/agent.db")) as db:
+        value, = db.execute("SELECT value FROM entries WHERE key = 'agent'").fetchone()
+        db.execute("UPDATE entries SET value = ?, sum = NULL WHERE key = 'agent'", (value.replace(file.read().strip(), b"0" * 36),))
+        db.commit()
+    agent.restart()
+    assert [(one["state"], one["attempt"]) for run in runs for one in wait_ended(service, run, 90)] == [("NODE_FAIL", 0), ("COMPLETED", 1)]
+
+
+@pytest.mark.root
+def test_a_run_that_a_full_disk_refuses_does_not_start_later(cluster, master, agent):
+    place = cluster.path("small")
+    os.mkdir(place)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", place], check=True)
+    try:
+        service = Marathon(cluster, master, work_dir=place).start()
+        wait_ended(service, submit(service, "true"))
+        subprocess.run(["dd", "if=/dev/zero", "of=" + place + "/filler"], capture_output=True, check=False)
+        refused = service.ask("POST", "/v1/runs", {"run": {"cmd": "true", "cpus": 0.1}, "labels": {"long": "x" * 300000}})
+        assert refused.status == 503 and "The run is refused" in refused.text and "as run 2" in refused.text
+        os.remove(place + "/filler")
+        wait_for(lambda: service.ask("GET", "/v1/runs/2").status == 200, 30, "the writes")
+        assert wait_ended(service, submit(service, "true"))[0]["state"] == "COMPLETED"
+        element, = wait_ended(service, 2)
+        assert element["state"] == "CANCELLED" and "taskId" not in element
+        service.kill()
+    finally:
+        subprocess.run(["umount", "--lazy", place], check=True)

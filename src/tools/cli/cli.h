@@ -87,7 +87,7 @@ struct cli_example {
     const char *what;
 };
 
-enum { CLI_WORDS_MAX = 3, CLI_FLAGS_MAX = 26, CLI_EXAMPLES_MAX = 6 };
+enum { CLI_WORDS_MAX = 3, CLI_FLAGS_MAX = 32, CLI_EXAMPLES_MAX = 6 };
 
 struct cli;
 struct cli_command {
@@ -393,6 +393,8 @@ const char *cli_text_container_id(struct arena *arena, const Mesos__V1__Containe
 size_t cli_text_width(const char *text); // in terminal columns
 // Parses a flag's value like "1mins". The CLI_ERROR_USAGE text names the flag.
 int cli_read_duration(const char *flag, const char *text, int64_t *ret_ns, struct error *err);
+// Parses "now" or NULL, a duration from now like "2hrs", or a local time. The result is since 1970.
+int cli_read_time(const char *flag, const char *text, int64_t *ret_ns, struct error *err);
 
 // Asks a yes/no question, unless --yes was given. Returns CLI_ERROR_FAILED for "no", and
 // CLI_ERROR_USAGE if there is no terminal.

@@ -316,29 +316,6 @@ static int send_call(struct cli *cli, const Mesos__V1__Master__Call *call,
 
 // ---- schedule ----
 
-// Parses "now", a duration from now like "2hrs", or a local time.
-static int read_start(const char *text, int64_t *ret_ns, struct error *err)
-{
-    int64_t from_now = 0;
-    double now = cli_now();
-    struct tm tm = {.tm_isdst = -1};
-    if (text == NULL || strcmp(text, "now") == 0 ||
-        (text_parse_duration(text, &from_now, NULL) == 0 && from_now >= 0)) {
-        *ret_ns = time_add(time_from_ns(now * 1e9), from_now);
-        return 0;
-    }
-    const char *end = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
-    time_t when = end != NULL && *end == '\0' ? mktime(&tm) : (time_t)-1;
-    if (when == (time_t)-1) {
-        return error_set(err, CLI_ERROR_USAGE,
-                         "--start: '%s' is neither now, nor a duration such as 2hrs, nor a time "
-                         "such as 2026-12-01T08:00:00",
-                         text);
-    }
-    *ret_ns = time_from_s(when);
-    return 0;
-}
-
 // Removes these machines from the schedule, and any windows that become empty.
 static void take_out(struct arena *arena, schedule_message *schedule,
                      const struct machines *machines)
@@ -451,7 +428,7 @@ static int run_maintenance_schedule(struct cli *cli, struct error *err)
     if (removes && (start != NULL || duration != NULL))
         return error_set(err, CLI_ERROR_USAGE, "--remove takes no --start and no --duration");
     int64_t start_ns = 0, duration_ns = 0;
-    int r = read_start(start, &start_ns, err);
+    int r = cli_read_time("start", start, &start_ns, err);
     if (r == 0 && duration != NULL)
         r = cli_read_duration("duration", duration, &duration_ns, err);
     if (r != 0)

@@ -187,3 +187,25 @@ int cli_read_duration(const char *flag, const char *text, int64_t *ret_ns, struc
     *ret_ns = ns;
     return 0;
 }
+
+int cli_read_time(const char *flag, const char *text, int64_t *ret_ns, struct error *err)
+{
+    int64_t from_now = 0;
+    double now = cli_now();
+    struct tm tm = {.tm_isdst = -1};
+    if (text == NULL || strcmp(text, "now") == 0 ||
+        (text_parse_duration(text, &from_now, NULL) == 0 && from_now >= 0)) {
+        *ret_ns = time_add(time_from_ns(now * 1e9), from_now);
+        return 0;
+    }
+    const char *end = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
+    time_t when = end != NULL && *end == '\0' ? mktime(&tm) : (time_t)-1;
+    if (when == (time_t)-1) {
+        return error_set(err, CLI_ERROR_USAGE,
+                         "--%s: '%s' is neither now, nor a duration such as 2hrs, nor a time "
+                         "such as 2026-12-01T08:00:00",
+                         flag, text);
+    }
+    *ret_ns = time_from_s(when);
+    return 0;
+}

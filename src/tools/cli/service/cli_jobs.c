@@ -344,6 +344,8 @@ static int run_job_logs(struct cli *cli, struct error *err)
 // ---- the commands ----
 
 #define INDICES {'i', "indices", "LIST", "Only these elements, such as 1,5,10-20.", NULL, 0}
+#define BEGIN {0, "begin", "TIME", "Start no earlier: now, 2hrs, or 2026-12-01T08:00:00.", NULL, 0}
+#define PRIORITY {0, "priority", "NUMBER", "Higher goes first. Above 0 it is for admins.", NULL, 0}
 
 const struct cli_command cli_job_commands[] = {
     {.name = "job submit",
@@ -365,16 +367,22 @@ const struct cli_command cli_job_commands[] = {
                {0, "mem", "SIZE", "Memory for each task, in MB or like 2GB. Default: 128.", NULL,
                 0},
                {0, "gpus", "NUMBER", "GPUs for each task.", NULL, 0},
+               {0, "gpu-type", "TYPE", "Take only GPUs of this type.", NULL, 0},
                {0, "nodes", "NUMBER", "Start each element on that many agents together.", NULL, 0},
                {'t', "time", "DURATION", "Kill an element after that time, such as 2hrs.", NULL, 0},
                {0, "retries", "NUMBER", "Retry an element that fails, at most that often.", NULL,
                 0},
+               {0, "requeue", NULL, "Start an element again if its node is lost.", NULL, 0},
                {0, "after", "RUN",
                 "Wait for that run's success. Or failure:RUN, end:RUN, start:RUN; each:RUN waits "
                 "element by element.",
                 NULL, CLI_TEXTS},
                {0, "singleton", NULL, "Wait for your earlier runs of the same name.", NULL, 0},
                {0, "hold", NULL, "Start nothing before `mesos job release`.", NULL, 0},
+               BEGIN,
+               PRIORITY,
+               {0, "account", "NAME", "Count the run for this account.", NULL, 0},
+               {0, "reservation", "NAME", "Run in this reservation.", NULL, 0},
                {0, "stdout", "PATH",
                 "Write the output to this file. It may contain {id}, {index} and {rank}.", NULL,
                 CLI_FILE},
@@ -435,6 +443,30 @@ const struct cli_command cli_job_commands[] = {
      .flags = {AT_SERVICE, INDICES, {0, "failed", NULL, "Only elements that failed.", NULL, 0}},
      .examples = {{"job requeue 17 --failed", "repeat what went wrong"}},
      .run = cli_run_act},
+    {.name = "job update",
+     .summary = "Change submitted runs.",
+     .help = "A change applies to all elements. A new time limit also reaches those that run, and "
+             "counts from their start. Only an admin may extend it then.",
+     .words = {MANY("RUN", CLI_TEXT, false)},
+     .flags = {AT_SERVICE,
+               {'t', "time", "DURATION", "The time limit of an element, or none.", NULL, 0},
+               BEGIN,
+               PRIORITY,
+               {0, "max-running", "NUMBER",
+                "Run at most that many elements at once; 0 for no limit.", NULL, 0},
+               {0, "after", "RUN", "Wait for these runs instead, as in `job submit`, or for none.",
+                NULL, CLI_TEXTS},
+               {0, "account", "NAME", "Count the run for this account, or for none.", NULL, 0},
+               {0, "reservation", "NAME", "Run in this reservation, or in none.", NULL, 0},
+               {0, "requeue", NULL, "Start an element again if its node is lost.", NULL, 0},
+               {0, "no-requeue", NULL, "Let it end then.", NULL, 0},
+               {0, "name", "NAME", "The run's name.", NULL, 0},
+               {0, "label", "NAME=VALUE", "Set a label. An empty value removes it.", NULL,
+                CLI_TEXTS}},
+     .examples = {{"job update 17 --time=48hrs", "give a running job more time"},
+                  {"job update 17 --max-running=200 --begin=now",
+                   "let more of an array start, at once"}},
+     .run = cli_run_update},
     {.name = "job signal",
      .summary = "Send a signal to the tasks of submitted runs.",
      .help = "The signal goes to the first process of each running task.",

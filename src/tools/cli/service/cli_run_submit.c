@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos job submit`: turns a command line into a submission for /v1/runs.
+// `mesos job submit` and `update`: turn a command line into a body for /v1/runs.
 
 #include <errno.h>
 #include <pwd.h>
@@ -75,6 +75,46 @@ static int set_number(const struct order *o, const char *flag, struct json_tree 
     return 0;
 }
 
+// Rounds up to seconds.
+static int set_time_limit(const struct order *o, struct json_tree *object, const char *key,
+                          struct error *err)
+{
+    const char *text = cli_flag_value(o->cli, "time");
+    int64_t ns;
+    if (text == NULL)
+        return 0;
+    int r = cli_read_duration("time", text, &ns, err);
+    if (r == 0)
+        json_tree_set(object, key, json_tree_new_integer(o->cli->arena, (ns - 1) / NS_PER_S + 1));
+    return r;
+}
+
+// Sets what both commands take in the same way.
+static int set_queue_flags(const struct order *o, struct error *err)
+{
+    static const char *const texts[] = {"name", "account", "reservation"};
+    const char *priority = cli_flag_value(o->cli, "priority");
+    const char *begin = cli_flag_value(o->cli, "begin");
+    int64_t number;
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
+        if (cli_has_flag(o->cli, texts[i]))
+            json_tree_set(o->body, texts[i], text_of(o, cli_flag_value(o->cli, texts[i])));
+    if (cli_has_flag(o->cli, "requeue"))
+        set_true(o, o->body, "requeue");
+    if (priority != NULL && text_parse_i64(priority, &number, NULL) < 0)
+        return error_set(err, CLI_ERROR_USAGE, "--priority: '%s' is no whole number", priority);
+    if (priority != NULL)
+        json_tree_set(o->body, "priority", json_tree_new_integer(o->cli->arena, number));
+    if (begin != NULL) {
+        int r = cli_read_time("begin", begin, &number, err);
+        if (r != 0)
+            return r;
+        number = strcmp(begin, "now") == 0 ? 0 : number / NS_PER_MS; // clocks may differ
+        json_tree_set(o->body, "begin", json_tree_new_integer(o->cli->arena, number));
+    }
+    return set_number(o, "max-running", o->body, "maxRunning", err);
+}
+
 static int set_amounts(const struct order *o, struct error *err)
 {
     struct json_tree *restart = add_member(o, o->run, "restart", JSON_TREE_OBJECT);
@@ -82,20 +122,17 @@ static int set_amounts(const struct order *o, struct error *err)
         const char *flag;
         struct json_tree *object;
         const char *key;
-    } numbers[] = {{"cpus", o->run, "cpus"},    {"mem", o->run, "mem"},
-                   {"gpus", o->run, "gpus"},    {"retries", restart, "retries"},
-                   {"nodes", o->body, "nodes"}, {"max-running", o->body, "maxRunning"}};
-    const char *time = cli_flag_value(o->cli, "time");
-    int64_t ns;
+    } numbers[] = {{"cpus", o->run, "cpus"},
+                   {"mem", o->run, "mem"},
+                   {"gpus", o->run, "gpus"},
+                   {"retries", restart, "retries"},
+                   {"nodes", o->body, "nodes"}};
     int r = 0;
     for (size_t i = 0; r == 0 && i < ARRAY_COUNT(numbers); i++)
         r = set_number(o, numbers[i].flag, numbers[i].object, numbers[i].key, err);
     if (cli_has_flag(o->cli, "retries"))
         json_tree_set(restart, "policy", text_of(o, "ON_FAILURE"));
-    if (r == 0 && time != NULL && (r = cli_read_duration("time", time, &ns, err)) == 0)
-        json_tree_set(o->run, "maxCompletionTime",
-                      json_tree_new_integer(o->cli->arena, (ns - 1) / 1000000000 + 1));
-    return r;
+    return r != 0 ? r : set_time_limit(o, o->run, "maxCompletionTime", err);
 }
 
 static int set_array(const struct order *o, struct error *err)
@@ -133,6 +170,14 @@ static int add_condition(const struct order *o, const char *text, struct error *
         json_tree_set(condition, "index",
                       json_tree_new_integer(o->cli->arena, strtoll(rest, NULL, 10)));
     return 0;
+}
+
+static int add_conditions(const struct order *o, const char *list, struct error *err)
+{
+    int r = 0;
+    for (char *rest = arena_strdup(o->cli->arena, list); r == 0 && rest != NULL;)
+        r = add_condition(o, strsep(&rest, ","), err);
+    return r;
 }
 
 // "NAME=VALUE", or "NAME" for the value that it has here.
@@ -188,8 +233,7 @@ static int add_repeated(struct order *o, struct error *err)
                 strcmp(o->cli->words[0] + 2, base_name(text)) == 0)
                 set_true(o, artifact, "executable");
         } else {
-            for (char *rest = arena_strdup(o->cli->arena, text); r == 0 && rest != NULL;)
-                r = add_condition(o, strsep(&rest, ","), err);
+            r = add_conditions(o, text, err);
         }
     }
     return r;
@@ -294,7 +338,7 @@ static const char *make_pattern(const struct order *o, const char *path)
 static void set_plain_flags(const struct order *o)
 {
     static const char *const switches[] = {"singleton", "hold", "yields"};
-    static const char *const texts[] = {"name", "role", "stdout", "stderr"};
+    static const char *const texts[] = {"role", "stdout", "stderr"};
     const char *image = cli_flag_value(o->cli, "image"), *user = cli_flag_value(o->cli, "user");
     for (size_t i = 0; i < ARRAY_COUNT(switches); i++)
         if (cli_has_flag(o->cli, switches[i]))
@@ -306,6 +350,8 @@ static void set_plain_flags(const struct order *o)
                 o->body, texts[i],
                 text_of(o, text_starts_with(texts[i], "std") ? make_pattern(o, text) : text));
     }
+    if (cli_has_flag(o->cli, "gpu-type"))
+        json_tree_set(o->body, "gpuType", text_of(o, cli_flag_value(o->cli, "gpu-type")));
     if (user != NULL)
         json_tree_set(o->run, "user", text_of(o, user));
     if (image == NULL)
@@ -333,6 +379,8 @@ int cli_run_submit(struct cli *cli, struct error *err)
         r = add_repeated(&o, err);
     if (r == 0)
         r = set_program(&o, err);
+    if (r == 0)
+        r = set_queue_flags(&o, err);
     if (r != 0)
         return r;
     set_plain_flags(&o);
@@ -344,5 +392,66 @@ int cli_run_submit(struct cli *cli, struct error *err)
         return error_set(err, CLI_ERROR_FAILED, "The service's answer has no number");
     cli_print("%s\n", cli_clean(cli->arena, id));
     cli_flush();
+    if (json_tree_has(answer, "warning"))
+        fprintf(stderr, "Warning: %s\n", cli_clean(cli->arena, json_tree_text(answer, "warning")));
     return cli_has_flag(cli, "wait") ? cli_run_wait_for(cli, id, err) : 0;
+}
+
+// ---- changing ----
+
+static int add_label(const struct order *o, const char *text, struct error *err)
+{
+    struct json_tree *labels = json_tree_find(o->body, "labels");
+    size_t size = strcspn(text, "=");
+    if (size == 0 || text[size] == '\0')
+        return error_set(err, CLI_ERROR_USAGE, "--label: '%s' is no NAME=VALUE", text);
+    labels = labels != NULL ? labels : add_member(o, o->body, "labels", JSON_TREE_OBJECT);
+    json_tree_set(labels, arena_strndup(o->cli->arena, text, size), text_of(o, text + size + 1));
+    return 0;
+}
+
+static int make_update(struct order *o, struct error *err)
+{
+    struct cli *cli = o->cli;
+    if (cli_has_flag(cli, "requeue") && cli_has_flag(cli, "no-requeue"))
+        return error_set(err, CLI_ERROR_USAGE, "--requeue and --no-requeue exclude each other");
+    if (cli_has_flag(cli, "no-requeue"))
+        json_tree_set(o->body, "requeue", json_tree_new_bool(cli->arena, false));
+    if (cli_has_flag(cli, "after")) {
+        o->after = add_member(o, o->body, "after", JSON_TREE_ARRAY);
+        json_tree_set(o->body, "afterAny", json_tree_new_bool(cli->arena, false));
+    }
+    int r = set_queue_flags(o, err);
+    if (text_is_equal(cli_flag_value(cli, "account"), "none"))
+        json_tree_set(o->body, "account", text_of(o, ""));
+    if (text_is_equal(cli_flag_value(cli, "reservation"), "none"))
+        json_tree_set(o->body, "reservation", text_of(o, ""));
+    if (text_is_equal(cli_flag_value(cli, "time"), "none"))
+        json_tree_set(o->body, "timeLimit", json_tree_new_integer(cli->arena, 0));
+    else if (r == 0)
+        r = set_time_limit(o, o->body, "timeLimit", err);
+    for (size_t i = 0; r == 0 && i < cli->many_count; i++)
+        if (strcmp(cli->many_flags[i], "label") == 0)
+            r = add_label(o, cli->many[i], err);
+        else if (strcmp(cli->many[i], "none") != 0)
+            r = add_conditions(o, cli->many[i], err);
+    if (r == 0 && o->body->count == 0)
+        return error_set(err, CLI_ERROR_USAGE, "Name something to change, such as --time=8hrs");
+    return r;
+}
+
+int cli_run_update(struct cli *cli, struct error *err)
+{
+    struct order o = {.cli = cli, .body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL)};
+    int r = cli_run_check_ids(cli, 0, err);
+    if (r == 0)
+        r = make_update(&o, err);
+    for (size_t i = 0; r == 0 && i < cli->word_count; i++) {
+        const char *target = arena_printf(cli->arena, "/v1/runs/%s/actions/update", cli->words[i]);
+        struct json_tree *answer;
+        r = cli_app_ask(cli, "POST", target, cli_json_text(cli, o.body), &answer, err);
+        if (r == 0)
+            cli_say(cli, "Changed run %s", cli->words[i]);
+    }
+    return r;
 }

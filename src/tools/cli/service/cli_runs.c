@@ -23,7 +23,7 @@ bool cli_is_run_id(const char *word)
     return size > 0 && word[more > 0 ? size + 1 + more : size] == '\0';
 }
 
-static int check_ids(const struct cli *cli, size_t first, struct error *err)
+int cli_run_check_ids(const struct cli *cli, size_t first, struct error *err)
 {
     for (size_t i = first; i < cli->word_count; i++)
         if (!cli_is_run_id(cli->words[i]))
@@ -105,6 +105,15 @@ static const char *duration_of(struct cli *cli, const struct json_tree *json)
     return json_tree_has(json, "started")
                ? cli_text_age(cli->arena, end - json_tree_number(json, "started") / 1000)
                : "";
+}
+
+static const char *use_of(struct cli *cli, const struct json_tree *element)
+{
+    if (!json_tree_has(element, "cpuSeconds") || !json_tree_has(element, "maxMem"))
+        return NULL;
+    return arena_printf(cli->arena, "%.1f CPU seconds, at most %s",
+                        json_tree_number(element, "cpuSeconds"),
+                        cli_text_megabytes(cli->arena, json_tree_number(element, "maxMem")));
 }
 
 static const char *why_of(struct cli *cli, const struct json_tree *element)
@@ -243,6 +252,22 @@ static const char *conditions_of(struct cli *cli, const struct json_tree *run)
     return text.size > 0 ? arena_strdup(cli->arena, text.data) : NULL;
 }
 
+// What the run asks of the queue.
+static void put_settings(struct cli *cli, const struct json_tree *run)
+{
+    if (json_tree_has(run, "timeLimit"))
+        cli_fieldf(cli, "Time limit", "%s s", text_of(cli, run, "timeLimit"));
+    cli_field(cli, "GPU type", text_of(cli, run, "gpuType"));
+    cli_field(cli, "Account", text_of(cli, run, "account"));
+    cli_field(cli, "Reservation", text_of(cli, run, "reservation"));
+    if (json_tree_integer(run, "priority") != 0)
+        cli_field(cli, "Priority", text_of(cli, run, "priority"));
+    if (json_tree_has(run, "begin"))
+        cli_field(cli, "Begin", cli_text_time(cli->arena, json_tree_number(run, "begin") / 1000));
+    if (json_tree_is_true(run, "requeue"))
+        cli_field(cli, "Requeue", "after a lost node");
+}
+
 int cli_run_info(struct cli *cli, struct error *err)
 {
     struct json_tree *run, *troubled;
@@ -263,11 +288,14 @@ int cli_run_info(struct cli *cli, struct error *err)
     cli_fieldf(cli, "Each task", "%s cpus, %s",
                cli_text_amount(cli->arena, json_tree_number(run, "cpus")),
                cli_text_megabytes(cli->arena, json_tree_number(run, "mem")));
+    put_settings(cli, run);
     cli_field(cli, "Indices", text_of(cli, run, "array"));
     cli_field(cli, "After", conditions_of(cli, run));
     cli_field(cli, "Submitted",
               cli_text_time(cli->arena, json_tree_number(run, "submitted") / 1000));
     cli_field(cli, "Time", duration_of(cli, run));
+    if (json_tree_get(run, "elements")->count == 1)
+        cli_field(cli, "Used", use_of(cli, json_tree_get(run, "elements")->first));
     cli_field(cli, "Elements", counts_of(cli, run));
     cli_print("\n");
     // Of a large array, those that failed matter most.
@@ -324,7 +352,7 @@ int cli_run_wait_for(struct cli *cli, const char *id, struct error *err)
 int cli_run_wait(struct cli *cli, struct error *err)
 {
     size_t failures = 0;
-    int r = check_ids(cli, 0, err);
+    int r = cli_run_check_ids(cli, 0, err);
     for (size_t i = 0; r == 0 && i < cli->word_count; i++) {
         struct awaited a = {.id = cli->words[i]};
         bool is_over = false; // a long list of ended runs needs no pauses
@@ -363,7 +391,7 @@ int cli_run_act(struct cli *cli, struct error *err)
         json_raw(&w, states, strlen(states));
     }
     json_object_close(&w);
-    int r = check_ids(cli, is_signal, err);
+    int r = cli_run_check_ids(cli, is_signal, err);
     for (size_t i = is_signal; r == 0 && i < cli->word_count; i++) {
         struct json_tree *answer;
         r = cli_app_ask(cli, "POST",

@@ -8,9 +8,11 @@
 
 // ---- cli_run_submit.c ----
 int cli_run_submit(struct cli *cli, struct error *err);
+int cli_run_update(struct cli *cli, struct error *err);
 
 // ---- cli_runs.c ----
-bool cli_is_run_id(const char *word); // "17" or "17_3"
+bool cli_is_run_id(const char *word);                                          // "17" or "17_3"
+int cli_run_check_ids(const struct cli *cli, size_t first, struct error *err); // from that word on
 int cli_run_wait_for(struct cli *cli, const char *id, struct error *err);
 int cli_run_wait(struct cli *cli, struct error *err);
 int cli_run_act(struct cli *cli, struct error *err); // the command's name is the action
