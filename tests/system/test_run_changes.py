@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs that are changed, measured, or hit by a reboot or a full disk. tests/unit/marathon/test_run_update.c has the rules of the service."""
+"""Runs that are changed, measured, or hit by a reboot or a full disk. tests/unit/marathon/test_run_update.c has the rules."""
 
 import base64
 import contextlib
@@ -8,8 +8,9 @@ import signal
 import sqlite3
 import subprocess
 
-import leftovers
 import pytest
+
+import leftovers
 from cli import FAILED, USAGE, Cli
 from harness import is_running, make_task, wait_for, wait_for_text
 from marathon_service import Marathon
@@ -82,7 +83,8 @@ def test_an_executor_that_does_not_answer_keeps_its_limit(cluster):
     service, _ = start(cluster)
     folder = cluster.path("work")
     os.mkdir(folder)
-    number = submit(service, run={"args": ["sh", "-c", "sleep 1; echo $PPID end >executor; exec sleep 100"], "maxCompletionTime": 500}, workDir=folder)
+    command = "sleep 1; echo $PPID end >executor; exec sleep 100"
+    number = submit(service, run={"args": ["sh", "-c", command], "maxCompletionTime": 500}, workDir=folder)
     wait_for_text(folder + "/executor", "end", 30)
     with open(folder + "/executor") as file:
         executor = int(file.read().split()[0])
@@ -133,7 +135,8 @@ def test_a_reboot_is_a_failure_of_the_node(cluster, number):
         wait_for(lambda: not any(is_running(pid) for pid in processes), what="the end of the supervisors")
     else:
         agent.kill_machine()
-    with open("/proc/sys/kernel/random/boot_id", "rb") as file, contextlib.closing(sqlite3.connect(agent.flags["work_dir"] + "/meta/agent.db")) as db:
+    path = agent.flags["work_dir"] + "/meta/agent.db"
+    with open("/proc/sys/kernel/random/boot_id", "rb") as file, contextlib.closing(sqlite3.connect(path)) as db:
         value, = db.execute("SELECT value FROM entries WHERE key = 'agent'").fetchone()
         db.execute("UPDATE entries SET value = ?, sum = NULL WHERE key = 'agent'", (value.replace(file.read().strip(), b"0" * 36),))
         db.commit()

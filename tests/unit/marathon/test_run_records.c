@@ -187,9 +187,10 @@ static void test_an_element_keeps_what_its_ranks_have_used(void **state)
 
 static void submit_as(struct world *w, const char *user, unsigned count, int status)
 {
-    expect_answer(w, "POST", "/v1/runs",
-                  FORMAT(w, "{'run':{'cmd':'x','user':'%s'},'hold':true,'array':'1-%u'}", user, count),
-                  status, status == 429 ? user : "");
+    expect_answer(
+        w, "POST", "/v1/runs",
+        FORMAT(w, "{'run':{'cmd':'x','user':'%s'},'hold':true,'array':'1-%u'}", user, count),
+        status, status == 429 ? user : "");
 }
 
 static void test_each_user_leaves_room_for_the_next(void **state)
@@ -235,7 +236,8 @@ static size_t measure_pages(struct world *w, unsigned number)
     double size = 0;
     for (uint32_t at = 0; at < run_page_count(run); at++)
         if (run->pages[at] != NULL)
-            size += (double)(run->pages[at]->count * sizeof(struct element)) / run->pages[at]->users;
+            size +=
+                (double)(run->pages[at]->count * sizeof(struct element)) / run->pages[at]->users;
     return (size_t)size;
 }
 

@@ -655,7 +655,8 @@ static void test_elements_that_end_together_keep_their_exit_codes(void **state)
     exit_task(&w, task_of(&w, 2, 0), 6);
     turn(&w, 1);
     expect_at(&w, "/v1/runs/1?embed=elements", "{'elements':[{'exitCode':5},{'exitCode':6}]}");
-    assert_true((size_t)w.core->runs->backlog.ended_size > sizeof(struct run) + 2 * sizeof(struct element));
+    assert_true((size_t)w.core->runs->backlog.ended_size >
+                sizeof(struct run) + 2 * sizeof(struct element));
     world_close(&w);
 }
 

@@ -273,10 +273,11 @@ static void test_running_elements_are_measured(void **state)
     expect_answer(&w, "POST", "/v1/runs/1_5/actions/measure", "", 200, "");
     assert_false(w.answer.is_provisional);
     expect_answer(&w, "POST", path, "", 200, "");
-    expect_json(&w, w.json,
-                "{'elements':[{'index':5,'number':1,'cpuSeconds':1.75,'mem':2.5,'maxMem':4,'ranks':["
-                "{'rank':0,'host':'a0','cpuSeconds':1.5,'mem':2,'maxMem':4},{'mem':0.5}]},"
-                "{'index':6,'cpuSeconds':null}]}");
+    expect_json(
+        &w, w.json,
+        "{'elements':[{'index':5,'number':1,'cpuSeconds':1.75,'mem':2.5,'maxMem':4,'ranks':["
+        "{'rank':0,'host':'a0','cpuSeconds':1.5,'mem':2,'maxMem':4},{'mem':0.5}]},"
+        "{'index':6,'cpuSeconds':null}]}");
     skip_time(&w, 2);
     expect_answer(&w, "POST", path, "{'indices':'5'}", 200, "");
     expect_json(&w, w.json, "{'elements':[{'cpuSeconds':null}]}"); // old figures are not shown

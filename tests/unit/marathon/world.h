@@ -32,13 +32,13 @@ struct world_task {
     bool is_killed;   // the core asked for it
     int64_t grace_ns; // that came with it; 0: none
     bool is_over;
-    bool is_end_known;    // the core has acknowledged it
-    const char *message;  // of its last update; NULL: none
-    int reason;           // likewise; 0: none
+    bool is_end_known;         // the core has acknowledged it
+    const char *message;       // of its last update; NULL: none
+    int reason;                // likewise; 0: none
     float cpu_seconds, mem_mb; // that it has used; 0: not measured
-    const char *order;    // the last message to its executor; NULL: none
-    bool is_sick;         // never healthy, by its executor
-    const char *bad_path; // health checks of the service fail there; "" stands for TCP
+    const char *order;         // the last message to its executor; NULL: none
+    bool is_sick;              // never healthy, by its executor
+    const char *bad_path;      // health checks of the service fail there; "" stands for TCP
 };
 
 // A question that waits for its answer.

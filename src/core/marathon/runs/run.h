@@ -188,9 +188,9 @@ static inline bool element_has_ended(const struct element *e)
 }
 
 // Keeps a figure of use within what an int64_t holds.
-static inline float element_limit_figure(float figure)
+static inline float element_limit_figure(double figure)
 {
-    return figure > 0 && figure < 1e18F ? figure : 0;
+    return figure > 0 && figure < 1e18 ? (float)figure : 0;
 }
 
 static inline struct run *run_of(const struct app *app)

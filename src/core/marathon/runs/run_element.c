@@ -248,8 +248,8 @@ static void take_failure(struct run *run, struct instance *i, const struct outco
 
 static void take_use(struct element *e, struct task_use used)
 {
-    e->cpu_ms = element_limit_figure(e->cpu_ms + ceilf(used.cpu_seconds * 1000));
-    e->max_mem_kib = element_limit_figure(fmaxf(e->max_mem_kib, ceilf(used.mem_mb * 1024)));
+    e->cpu_ms = element_limit_figure(e->cpu_ms + ceil(used.cpu_seconds * 1000.0));
+    e->max_mem_kib = element_limit_figure(fmax(e->max_mem_kib, ceil(used.mem_mb * 1024.0)));
 }
 
 void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)

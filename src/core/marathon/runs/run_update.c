@@ -169,14 +169,14 @@ static bool can_take_effect(struct rest_call *c, const struct run *run,
         return false;
     }
     if (field != NULL && run->counts[ELEMENT_PENDING] == 0) {
-        marathon_answer_error(c->answer, 409, "'%s' is for elements that wait, and run %llu has none",
-                              field, number);
+        marathon_answer_error(
+            c->answer, 409, "'%s' is for elements that wait, and run %llu has none", field, number);
         return false;
     }
     if ((update->account != NULL || update->reservation != NULL) && run_running(run) > 0) {
-        marathon_answer_error(c->answer, 409,
-                              "Run %llu keeps its account and its reservation while an element runs",
-                              number);
+        marathon_answer_error(
+            c->answer, 409, "Run %llu keeps its account and its reservation while an element runs",
+            number);
         return false;
     }
     return true;
