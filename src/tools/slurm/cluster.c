@@ -3,6 +3,7 @@
 // The cluster's agents as Slurm's nodes and partitions. An agent is in the partition "batch", and
 // in those that its attribute `partition` lists.
 
+#include <errno.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
@@ -69,7 +70,7 @@ static struct slurm_node read_node(const struct slurm *s, const struct json_tree
     return node;
 }
 
-// ---- a service of an earlier release has no list, so the master tells ----
+// ---- a node by the master's words ----
 
 typedef Mesos__V1__Master__Response__GetAgents__Agent agent_message;
 
@@ -115,19 +116,6 @@ static struct slurm_node read_agent(struct arena *arena, const agent_message *ag
     return node;
 }
 
-static int ask_master(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_count,
-                      struct error *err)
-{
-    agent_message **agents;
-    int r = cli_master_agents(&s->cli, &agents, ret_count, err);
-    if (r != 0)
-        return r;
-    *ret_nodes = arena_calloc(s->arena, *ret_count + 1, sizeof(**ret_nodes));
-    for (size_t i = 0; i < *ret_count; i++)
-        (*ret_nodes)[i] = read_agent(s->arena, agents[i]);
-    return 0;
-}
-
 // ---- all of them ----
 
 static int compare_nodes(const void *a, const void *b)
@@ -135,32 +123,58 @@ static int compare_nodes(const void *a, const void *b)
     return strverscmp(((const struct slurm_node *)a)->name, ((const struct slurm_node *)b)->name);
 }
 
+static int ask_master(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_count,
+                      struct error *err)
+{
+    agent_message **agents;
+    size_t count;
+    int r = cli_master_agents(&s->cli, &agents, &count, err);
+    if (r != 0)
+        return r;
+    struct slurm_node *nodes = arena_calloc(s->arena, count + 1, sizeof(*nodes));
+    for (size_t i = 0; i < count; i++)
+        nodes[i] = read_agent(s->arena, agents[i]);
+    qsort(nodes, count, sizeof(*nodes), compare_nodes);
+    *ret_nodes = nodes;
+    *ret_count = count;
+    return 0;
+}
+
+int slurm_get_nodes_instead(struct slurm *s, int code, struct slurm_node **ret_nodes,
+                            size_t *ret_count, struct error *err)
+{
+    struct error ignored;
+    // A master that the user has not named may be of another cluster.
+    if (s->cli.flags[0] != NULL && strcmp(s->cli.master_source, "the default") == 0)
+        return code;
+    if (ask_master(s, ret_nodes, ret_count, &ignored) != 0)
+        return code;
+    slurm_say(s, "warning: these are the master's agents, since the service does not tell: %s",
+              err->text);
+    return 0;
+}
+
 int slurm_get_nodes(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_count,
                     struct error *err)
 {
     struct json_tree *answer = NULL;
-    struct slurm_node *nodes = NULL;
-    size_t count = 0;
     int r = slurm_ask(s, "/v1/queue/nodes", NULL, &answer, err);
     if (r != 0 && r != CLI_ERROR_NOT_FOUND)
-        return r;
-    // An earlier service takes the path for /v1/queue. One that the master tells nothing knows
-    // only the agents that it was offered, so the user's own login may see more.
-    bool has_list = r == 0 && json_tree_has(answer, "nodes");
-    if (!has_list || !json_tree_is_true(answer, "complete")) {
-        r = ask_master(s, &nodes, &count, err);
-        if (r != 0 && !has_list)
-            return r;
+        return slurm_get_nodes_instead(s, r, ret_nodes, ret_count, err);
+    if (r != 0 || !json_tree_has(answer, "nodes")) // an earlier service takes it for /v1/queue
+        return ask_master(s, ret_nodes, ret_count, err);
+    if (!json_tree_is_true(answer, "complete")) {
+        // The user's own login may see more than the service's.
+        r = error_set(err, -EAGAIN, "the master does not list them for it");
+        if (slurm_get_nodes_instead(s, r, ret_nodes, ret_count, err) == 0)
+            return 0;
+        slurm_say(s, "warning: the master does not list its agents, so some may be missing");
     }
-    if (nodes == NULL) {
-        if (r != 0)
-            slurm_say(s, "warning: the master does not list its agents, so some may be missing");
-        const struct json_tree *list = json_tree_get(answer, "nodes");
-        nodes = arena_calloc(s->arena, list->count + 1, sizeof(*nodes));
-        count = 0;
-        JSON_TREE_FOREACH (list, one)
-            nodes[count++] = read_node(s, one);
-    }
+    const struct json_tree *list = json_tree_get(answer, "nodes");
+    struct slurm_node *nodes = arena_calloc(s->arena, list->count + 1, sizeof(*nodes));
+    size_t count = 0;
+    JSON_TREE_FOREACH (list, one)
+        nodes[count++] = read_node(s, one);
     qsort(nodes, count, sizeof(*nodes), compare_nodes);
     *ret_nodes = nodes;
     *ret_count = count;

@@ -20,8 +20,7 @@ static struct words words_of(struct arena *arena, const struct json_tree *object
     return list;
 }
 
-// A service of an earlier release has none.
-static int get_all(struct slurm *s, const struct json_tree **ret_all, struct error *err)
+int slurm_get_reservations(struct slurm *s, const struct json_tree **ret_all, struct error *err)
 {
     struct json_tree *answer = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);
     int r = slurm_ask(s, ROOT, NULL, &answer, err);
@@ -84,7 +83,7 @@ int slurm_show_reservations(struct slurm *s, const char *name, struct error *err
     const struct json_tree *all;
     struct slurm_node *nodes;
     size_t count;
-    int r = get_all(s, &all, err);
+    int r = slurm_get_reservations(s, &all, err);
     if (r != 0)
         return r;
     if (name != NULL && find(all, name) == NULL) {
@@ -230,7 +229,7 @@ int slurm_put_reservation(struct slurm *s, const struct words *given, bool is_ne
     struct words settings;
     int r = slurm_settings_parse(given, KEYS, &settings, err);
     if (r == 0)
-        r = get_all(s, &all, err);
+        r = slurm_get_reservations(s, &all, err);
     if (r != 0)
         return r;
     const char *name = words_get(&settings, "ReservationName");

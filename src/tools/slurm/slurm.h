@@ -234,6 +234,10 @@ struct slurm_node {
 // All agents, sorted by name. This asks the master only if the service cannot tell.
 int slurm_get_nodes(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_count,
                     struct error *err);
+// After the service has failed with `code` and `err`: asks the master, and warns. If that fails
+// too, the service's error stays.
+int slurm_get_nodes_instead(struct slurm *s, int code, struct slurm_node **ret_nodes,
+                            size_t *ret_count, struct error *err);
 // The names of their partitions; the default comes first.
 struct words slurm_list_partitions(struct arena *arena, const struct slurm_node *nodes,
                                    size_t count);

@@ -6,8 +6,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "slurm/views.h"
 
@@ -263,18 +261,10 @@ static int read_view(struct slurm *s, struct view *v, struct error *err)
     return r;
 }
 
-static void print_date(void)
-{
-    struct tm parts;
-    char text[64];
-    if (localtime_r(&(time_t){time(NULL)}, &parts) != NULL &&
-        strftime(text, sizeof(text), "%a %b %d %H:%M:%S %Y", &parts) > 0)
-        cli_print("%s\n", text);
-}
-
 // Prints nothing before the service has answered, so that an error never looks like an empty queue.
-static int list(struct slurm *s, const struct view *v, struct error *err)
+static int list(struct slurm *s, void *view, struct error *err)
 {
+    const struct view *v = view;
     const struct slurm_options *o = &s->options;
     struct listing l = {.arena = s->arena,
                         .rows = {.arena = s->arena, .columns = &v->columns, .order = &v->order},
@@ -296,7 +286,7 @@ static int list(struct slurm *s, const struct view *v, struct error *err)
     if (r < 0)
         return r;
     if (!slurm_has(o, "noheader") && (slurm_has(o, "long") || slurm_has(o, "iterate")))
-        print_date();
+        slurm_print_date();
     if (!slurm_has(o, "noheader"))
         slurm_print_line(&v->columns, NULL, NULL);
     slurm_rows_print(&l.rows);
@@ -305,25 +295,9 @@ static int list(struct slurm *s, const struct view *v, struct error *err)
 
 static int run(struct slurm *s, struct error *err)
 {
-    const char *interval = slurm_option(&s->options, "iterate");
-    int64_t seconds = 0;
-    if (interval != NULL && (!slurm_parse_number(interval, &seconds) || seconds == 0))
-        return error_set(err, -EINVAL, "--iterate needs a number of seconds, not '%s'", interval);
     struct view v;
     int r = read_view(s, &v, err);
-    struct arena *lasting = s->arena;
-    while (r == 0) {
-        AUTO_ARENA struct arena *round = arena_new(0, 0);
-        s->arena = s->cli.arena = round;
-        r = list(s, &v, err);
-        s->arena = s->cli.arena = lasting;
-        if (r != 0 || seconds == 0)
-            break;
-        cli_print("\n");
-        cli_flush();
-        sleep((unsigned)seconds);
-    }
-    return r;
+    return r == 0 ? slurm_iterate(s, list, &v, err) : r;
 }
 
 static const struct slurm_option options[] = {

@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/text.h"
@@ -159,4 +161,36 @@ void slurm_rows_print(const struct slurm_rows *rows)
     qsort_r(all, rows->count, sizeof(struct slurm_row *), compare_rows, &order);
     for (size_t i = 0; i < rows->count; i++)
         cli_write(all[i]->line, strlen(all[i]->line));
+}
+
+// ---- repeated ----
+
+void slurm_print_date(void)
+{
+    struct tm parts;
+    char text[64];
+    if (localtime_r(&(time_t){time(NULL)}, &parts) != NULL &&
+        strftime(text, sizeof(text), "%a %b %d %H:%M:%S %Y", &parts) > 0)
+        cli_print("%s\n", text);
+}
+
+int slurm_iterate(struct slurm *s, int (*show)(struct slurm *s, void *ctx, struct error *err),
+                  void *ctx, struct error *err)
+{
+    const char *interval = slurm_option(&s->options, "iterate");
+    struct arena *lasting = s->arena;
+    int64_t seconds = 0;
+    if (interval != NULL && (!slurm_parse_number(interval, &seconds) || seconds == 0))
+        return error_set(err, -EINVAL, "--iterate needs a number of seconds, not '%s'", interval);
+    for (;;) {
+        AUTO_ARENA struct arena *round = arena_new(0, 0);
+        s->arena = s->cli.arena = round;
+        int r = show(s, ctx, err);
+        s->arena = s->cli.arena = lasting;
+        if (r != 0 || seconds == 0)
+            return r;
+        cli_print("\n");
+        cli_flush();
+        sleep((unsigned)seconds);
+    }
 }

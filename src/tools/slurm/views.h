@@ -47,6 +47,13 @@ void slurm_rows_add(struct slurm_rows *rows, const struct slurm_job *job, slurm_
                     const void *ctx);
 void slurm_rows_print(const struct slurm_rows *rows);
 
+// ---- repeated tables (tables.c) ----
+
+void slurm_print_date(void);
+// Calls `show` once, or for ever with --iterate. Each call has an arena of its own.
+int slurm_iterate(struct slurm *s, int (*show)(struct slurm *s, void *ctx, struct error *err),
+                  void *ctx, struct error *err);
+
 // ---- measured use (sacct.c, sstat.c) ----
 
 extern const struct slurm_field slurm_accounting_fields[];
@@ -99,6 +106,8 @@ void slurm_print_record(const struct slurm *s, const struct words *pairs);
 
 // ---- scontrol_update.c, scontrol_reservation.c ----
 
+// A service of an earlier release has none.
+int slurm_get_reservations(struct slurm *s, const struct json_tree **ret_all, struct error *err);
 // These take the words after the verb, and return an exit status or a negative code.
 int slurm_update_jobs(struct slurm *s, const struct words *given, struct error *err);
 int slurm_put_reservation(struct slurm *s, const struct words *given, bool is_new,

@@ -38,8 +38,9 @@ struct node {
     int64_t since;             // ms: in that state; 0: not known
     size_t attribute_count;
     struct node_attribute *attributes;
-    struct amounts total;   // all zero: not known
-    struct amounts foreign; // held by other frameworks
+    struct amounts total;    // all zero: not known
+    struct amounts foreign;  // held by other frameworks
+    struct amounts unlisted; // the part of `total` that only offers have shown
     size_t pool_count;
     struct node_pool *pools;
     // Its maintenance window in ms. An end of 0 stands for none, and NODE_NO_END for an open end.

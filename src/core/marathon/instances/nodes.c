@@ -280,42 +280,58 @@ static void note_change(struct nodes *all)
 
 // ---- offers ----
 
-static void learn_from(struct marathon *m, const struct offer *o)
+static struct amounts sum_pools(const struct node *node)
 {
-    struct nodes *all = m->nodes;
-    struct node *node = map_get(&all->by_id, o->offer->agent_id->value);
-    if (node == NULL && all->by_id.count >= all->list->count + OFFERED_MAX)
-        return;
-    if (node == NULL || node->state == NODE_UNREACHABLE) {
-        struct node *seen = node_of_offer(all->list->arena, o->offer);
-        if (node != NULL && node->total.of[ROOM_CPUS] > 0) {
-            seen->total = node->total;
-            seen->pools = node->pools;
-            seen->pool_count = node->pool_count;
-        }
-        node = seen;
-        map_put(&all->by_id, node->id, node);
-        all->is_outdated = true;
-        note_change(all);
-    }
-    if (node->state != NODE_ACTIVE) {
-        all->is_outdated = true;
-        return;
-    }
-    struct amounts offered = {0}, most = {0};
-    for (size_t kind = 0; kind < ROOM_KINDS; kind++)
-        offered.of[kind] = resources_scalar_of(o->left, room_names[kind], false);
+    struct amounts sum = {0};
     for (size_t i = 0; i < node->pool_count; i++)
-        most = amounts_sum(most, node->pools[i].total);
-    // The end of a task may be told after its room is offered, so the two cannot be added.
-    struct amounts more = amounts_rest(offered, most);
-    if (!all->is_known)
-        more = amounts_sum(more, amounts_rest(held_plainly(m, node->id), amounts_sum(most, more)));
-    if (amounts_are_zero(more))
-        return;
+        sum = amounts_sum(sum, node->pools[i].total);
+    return sum;
+}
+
+static void add_unlisted(struct node *node, struct amounts more)
+{
+    node->unlisted = amounts_sum(node->unlisted, more);
     node->pools[0].total = amounts_sum(node->pools[0].total, more);
     node->total = amounts_sum(node->total, more);
+}
+
+// An offer is newer than the list, and only an active agent has one. Returns NULL if there are too
+// many nodes.
+static struct node *find_offered(struct nodes *all, const struct offer *o)
+{
+    struct node *node = map_get(&all->by_id, o->offer->agent_id->value);
+    if (node != NULL && node->state == NODE_ACTIVE)
+        return node;
+    if (node == NULL && all->by_id.count >= all->list->count + OFFERED_MAX)
+        return NULL;
+    if (node == NULL || amounts_are_zero(node->total)) {
+        node = node_of_offer(all->list->arena, o->offer);
+        map_put(&all->by_id, node->id, node);
+    }
+    node->state = NODE_ACTIVE;
+    node->reason = NULL;
+    node->since = 0;
+    all->is_outdated = true;
     note_change(all);
+    return node;
+}
+
+static void learn_from(struct marathon *m, const struct offer *o)
+{
+    struct node *node = find_offered(m->nodes, o);
+    struct amounts least = {0};
+    if (node == NULL)
+        return;
+    for (size_t kind = 0; kind < ROOM_KINDS; kind++)
+        least.of[kind] = resources_scalar_of(o->left, room_names[kind], false);
+    // The end of a task may be told after its room is offered, so only the larger one is certain.
+    if (!m->nodes->is_known)
+        least = amounts_sum(least, amounts_rest(held_plainly(m, node->id), least));
+    struct amounts more = amounts_rest(least, sum_pools(node));
+    if (amounts_are_zero(more))
+        return;
+    add_unlisted(node, more);
+    note_change(m->nodes);
 }
 
 void nodes_note_offer(struct marathon *m, struct offer *o)
@@ -361,8 +377,14 @@ static struct node *complete(const struct marathon *m, struct node_list *list, s
         return node;
     if (node->since == 0 && node->state != NODE_ACTIVE)
         node->since = before->state == node->state ? before->since : marathon_now_ms(m);
-    if (node->state != NODE_UNREACHABLE || !amounts_are_zero(node->total))
+    if (node->state != NODE_UNREACHABLE || !amounts_are_zero(node->total)) {
+        // While the master tells the same as before, it still hides what was offered beyond that.
+        struct amounts listed = amounts_sum(sum_pools(node), before->unlisted),
+                       had = sum_pools(before);
+        if (memcmp(&listed, &had, sizeof(had)) == 0)
+            add_unlisted(node, before->unlisted);
         return node;
+    }
     struct node *kept = node_copy(list->arena, before);
     kept->state = node->state;
     kept->reason = node->reason;
@@ -395,7 +417,7 @@ static void adopt(struct marathon *m, struct node_list *list)
     all->list = list;
 }
 
-// ACLs that hide the role "*" leave agents without any resources.
+// ACLs that hide a role leave the agents that are reserved for it without any resources.
 static bool hides_sizes(const struct node_list *list)
 {
     size_t active = 0;

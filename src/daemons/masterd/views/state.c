@@ -398,7 +398,7 @@ static void visit_brief(void *made, enum master_record kind, void *record)
         shown->framework_id != NULL ? map_get(&a->uses, shown->framework_id) : NULL;
     AUTO_RESOURCES struct resources *rest = use != NULL ? resources_copy(a->used) : NULL;
     if (use != NULL)
-        resources_subtract(rest, use->used);
+        resources_subtract_available(rest, use->used); // ACLs may have hidden some of it
     struct json_writer w = rope_put_begin(&shown->agents);
     master_v0_put_brief_agent(&w, shown->texts, a, use != NULL ? rest : a->used);
     rope_put_end(&shown->agents);

@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The service's list of nodes from a real master, and sinfo on it. tests/unit/marathon/test_nodes.c has the rules."""
+
+import json
+import re
+
+from harness import BIN, get, make_task, wait_for
+from marathon_service import Marathon
+from pods import call
+from slurm_cluster import SlurmCluster
+
+
+def list_nodes(service):
+    return {node["host"]: node for node in service.get("/v1/queue/nodes")["nodes"]}
+
+
+def test_sinfo_needs_only_the_service_and_tells_a_drain_apart(cluster):
+    slurm = SlurmCluster(cluster)
+    printed = slurm.shell("""
+        alone() { MESOS_MASTER=127.0.0.1:1 MESOS_SLURM_SERVICE=$SERVICE sinfo "$@"; }
+        id=$(submit -w n1 -c2 --mem=100 --wrap='touch up; sleep 100'); await '[ -f up ]'
+        alone -h -N -p batch -O NodeList:4,AllocMem:4,FreeMem:5,Memory:5,CPUsState:8,StateLong
+        mesos agent deactivate n1 >/dev/null; mesos agent deactivate n2 >/dev/null
+        await '[ "$(alone -h -t drain -o %D)" = 2 ]'
+        alone -p batch; alone -s -p batch; alone -R -o '%E|%T|%N'; alone -R -h -n n1; alone -Nl -p short | tail -n 2
+        alone -h -N -S -N -o '%N %R' | xargs; alone -h -d; alone -t nonsense; alone -T
+        scancel $id; ended $id; await '[ "$(alone -h -t drained -o %N)" = "n[1-2]" ]'
+        """, SERVICE=slurm.service.address, PATH=slurm.environment["PATH"] + ":" + BIN)
+    assert [line.rstrip() for line in re.sub(r"\d{4}-\d\d-\d\dT[\d:]{8}", "TIME", printed).splitlines()] == """\
+n1  100 8092 8192 2/2/0/4 mixed
+n2  0   8192 8192 0/4/0/4 idle
+n3  0   8192 8192 0/4/0/4 idle
+PARTITION AVAIL  TIMELIMIT  NODES  STATE NODELIST
+batch*       up   infinite      1   drng n1
+batch*       up   infinite      1  drain n2
+batch*       up   infinite      1   idle n3
+PARTITION AVAIL  TIMELIMIT   NODES(A/I/O/T) NODELIST
+batch*       up   infinite          1/1/1/3 n[1-3]
+REASON|STATE|NODELIST
+Deactivated by an operator|draining|n1
+Deactivated by an operator|drained|n2
+Deactivated by an op Unknown   TIME n1
+NODELIST   NODES PARTITION       STATE CPUS    S:C:T MEMORY TMP_DISK WEIGHT AVAIL_FE REASON
+n3             1     short        idle 4       4:1:1   8192     1024      1 fast,big none
+n3 batch n3 debug n3 short n2 batch n2 debug n1 batch n1 debug
+sinfo: error: Bad state string: "nonsense". A node is idle, mixed, allocated, reserved, maint, draining, drained or down
+No reservations in the system""".splitlines()
+
+
+def test_the_list_has_what_others_hold_and_agents_that_are_lost(cluster):
+    master = cluster.start_master(agent_ping_timeout="1secs", max_agent_ping_timeouts=3)
+    agent = cluster.start_agent(master, hostname="n1", resources="cpus:2;cpus(lab):1;mem:512;gpus:0", attributes="rack:2")
+    scheduler = cluster.scheduler(master)
+    task = make_task("sleep 100", cpus=0.5)
+    offer = scheduler.take_offer()
+    scheduler.call("SUPPRESS")
+    scheduler.launch(offer, [task])
+    scheduler.wait_update(task["task_id"]["value"], "TASK_RUNNING")
+    service = Marathon(cluster, master).launch()
+    wait_for(service.serves, what="mesos-marathon to serve")
+    number = service.ask("POST", "/v1/runs", {"run": {"cmd": "sleep 100", "cpus": 1, "mem": 32}}).json()["number"]
+    wait_for(lambda: service.get("/v1/runs/%d" % number)["state"] == "RUNNING", 30, "the run")
+    window = {"machine_ids": [{"hostname": "n1"}], "unavailability": {"start": {"nanoseconds": 4 * 10**18}}}
+    assert call(master, "UPDATE_MAINTENANCE_SCHEDULE", schedule={"windows": [window]}).status == 200
+    node = wait_for(lambda: "unavailability" in (found := list_nodes(service)["n1"]) and found, what="its window")
+    assert [node[key]["cpus"] for key in ("total", "allocated", "byRuns")] == [3, 1.5, 1]
+    assert (node["attributes"], node["unavailability"], node["address"]) == ({"rack": "2"}, {"start": 4 * 10**12}, "127.0.0.1")
+    brief = get(master.address, "/slaves?brief=true&without_framework=" + scheduler.framework_id).json()
+    assert brief["slaves"][0]["used_resources"]["cpus"] == 1
+    agent.kill()
+    wait_for(lambda: get(master.address, "/slaves?brief=true").json()["unreachable_slaves"], 30, "the master to give the agent up")
+    node = list_nodes(service)["n1"]
+    assert (node["state"], node["total"]["cpus"], node["since"] > 0) == ("unreachable", 3, True)
+    agent.restart()
+    wait_for(lambda: list_nodes(service)["n1"]["state"] == "active", 30, "its return")
+
+
+def test_offers_show_what_the_acls_hide(cluster):
+    master = cluster.start_master(acls=json.dumps({"view_roles": [{"principals": {"type": "ANY"}, "roles": {"type": "NONE"}}]}))
+    cluster.start_agent(master, hostname="n1", resources="cpus:1;cpus(lab):2;mem:512")
+    service = Marathon(cluster, master, mesos_role="lab").launch()
+    wait_for(service.serves, what="mesos-marathon to serve")
+    number = service.ask("POST", "/v1/runs", {"run": {"cmd": "sleep 100", "cpus": 3, "mem": 32}}).json()["number"]
+    wait_for(lambda: service.get("/v1/runs/%d" % number)["state"] == "RUNNING", 30, "the run")
+    brief = get(master.address, "/slaves?brief=true&without_framework=" + service.get("/v2/info")["frameworkId"]).json()
+    assert [brief["slaves"][0][key]["cpus"] for key in ("resources", "used_resources")] == [1, 0]
+    node = list_nodes(service)["n1"]
+    assert [node[key]["cpus"] for key in ("total", "allocated", "byRuns")] == [3, 3, 3]
