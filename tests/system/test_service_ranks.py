@@ -184,7 +184,7 @@ COMMANDS = [
     *[(words, PEOPLE) for words in ("mesos app list", "mesos app info /c{n}", "mesos job list", "mesos job info c{n}",
                                     "mesos job runs c{n}", "mesos job wait {done}", "squeue", "sacct -a", "sinfo",
                                     "scontrol show job {run}", "scontrol show partition", "scontrol show reservation", "sprio",
-                                    "sacctmgr list account", "sshare", "seff {done}", "sstat -j {done}")],
+                                    "sacctmgr list account", "sshare", "seff {done}")],
     ("mesos package describe tiny --catalogue={folder}", ANYBODY),  # it asks nobody
     ("mesos agent rests", PEOPLE),
     ("mesos app deploy {folder}/app{n}.json --force", OWNER),
@@ -199,6 +199,8 @@ COMMANDS = [
     ("mesos job remove c{n} --yes", OWNER),
     ("mesos job logs {done}", OWNER),
     *[("mesos job %s {run}" % verb, OWNER) for verb in ("signal CONT", "hold", "release", "requeue", "cancel")],
+    ("sstat -j {measured}", OWNER),
+    ("scontrol update JobId={measured} Comment=x", OWNER),
     ("scontrol requeuehold {done}", OWNER),
     ("scancel {done}", OWNER),
     ("mesos job submit --cpus=0.01 -- true", MEMBERS),
@@ -243,11 +245,13 @@ def prepare_commands(secure, n):
     add_app(secure, "bob", "/steps%d" % n, instances=2, upgradeStrategy={"steps": [{"instances": 1}], "minReadySeconds": 0})
     bob("PUT", "/v2/apps/steps%d?force=true" % n, {"mem": 20})
     run = bob("POST", "/v1/runs", {"array": "0-1", "maxRunning": 1, "run": WORK})["number"]
+    measured = bob("POST", "/v1/runs", {"run": WORK})["number"]
     done = bob("POST", "/v1/runs", {"run": {**WORK, "cmd": "echo HUSH"}})["number"]
-    wait_for(lambda: [secure.service.get("/v1/runs/%d" % one)["state"] for one in (run, done)] == ["RUNNING", "COMPLETED"], 30, "the runs")
+    states = {run: "RUNNING", measured: "RUNNING", done: "COMPLETED"}
+    wait_for(lambda: all(secure.service.get("/v1/runs/%d" % one)["state"] == state for one, state in states.items()), 30, "the runs")
     wait_for(lambda: any("/steps%d" % n in one["affectedApps"] and "pause" in one["currentActions"][0]
                          for one in secure.service.get("/v2/deployments")), 30, "the pause")
-    return {"n": n, "folder": folder, "run": run, "done": done}
+    return {"n": n, "folder": folder, "run": run, "measured": measured, "done": done}
 
 
 def test_commands(secure):

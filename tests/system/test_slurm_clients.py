@@ -28,6 +28,8 @@ CLIENTS = {
     "psij": ("python $FROM/with_psij.py", "['COMPLETED', 'FAILED', 'CANCELED'] ['n1', 'n2', 'n3']\n"),
     "qtoolkit": ("python $FROM/with_qtoolkit.py", "[('qtoolkit', 102400, 1200)]\nSUCCESSFUL\n"),
     "batchtools": ("Rscript $FROM/with_batchtools.R", "4 9\n3 4\nTRUE TRUE 0\n"),
+    "reportseff": ("sh $FROM/with_reportseff.sh", "State|TimeEff|CPUEff|MemEff\nCOMPLETED 1 1 1\nCANCELLED|---|---|0.0\n"
+                   "PENDING|---|---|---\nJobName|State\nmeasured|COMPLETED\n"),
 }
 
 pytestmark = [pytest.mark.root, pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")]

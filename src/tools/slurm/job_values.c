@@ -209,6 +209,13 @@ int64_t slurm_job_nodes(const struct slurm_job *job)
     return json_tree_has(job->run, "nodes") ? json_tree_integer(job->run, "nodes") : 1;
 }
 
+int64_t slurm_job_tasks(const struct slurm_job *job)
+{
+    int64_t tasks;
+    bool has_tasks = slurm_parse_number(slurm_label(job->run, "tasks"), &tasks) && tasks > 0;
+    return has_tasks ? tasks : slurm_job_nodes(job);
+}
+
 static const char *gres_of(const struct slurm_job *job)
 {
     const char *type = json_tree_get(job->run, "gpuType")->text;
@@ -228,6 +235,8 @@ static const char *size_value(const struct slurm_job *job, enum slurm_what what)
     switch (what) {
     case JOB_NODES:
         return number_text(job, nodes);
+    case JOB_TASKS:
+        return number_text(job, slurm_job_tasks(job));
     case JOB_CPUS:
         return number_text(job, nodes * cpus);
     case JOB_NODE_CPUS:
@@ -275,7 +284,7 @@ bool slurm_job_amount(const struct slurm_job *job, int what, double *ret_amount)
     }
 }
 
-// ---- measured use; the step "batch" stands for all nodes, with one task on each ----
+// ---- measured use; the step "batch" stands for all tasks ----
 
 static const char *used_memory(const struct slurm_job *job, double megabytes)
 {
@@ -319,20 +328,20 @@ static const char *use_text(const struct slurm_job *job, double seconds, double 
 static const char *use_value(const struct slurm_job *job, enum slurm_what what)
 {
     const struct slurm_measure *cpu = &job->cpu, *memory = &job->memory;
-    double nodes = (double)slurm_job_nodes(job);
+    double tasks = (double)slurm_job_tasks(job);
     if (what == JOB_TOTAL_CPU)
         return total_time(job);
     if (!job->is_step)
         return "";
     switch (what) {
     case JOB_AVERAGE_CPU:
-        return used_time(job, cpu->sum / nodes);
+        return used_time(job, cpu->sum / tasks);
     case JOB_LEAST_CPU:
         return used_time(job, cpu->least);
     case JOB_LEAST_CPU_HOST:
         return cpu->least_host != NULL ? cpu->least_host : "";
     case JOB_AVERAGE_RSS:
-        return used_memory(job, memory->sum / nodes);
+        return used_memory(job, memory->sum / tasks);
     case JOB_MOST_RSS:
         return used_memory(job, memory->most);
     case JOB_MOST_RSS_HOST:
@@ -340,7 +349,7 @@ static const char *use_value(const struct slurm_job *job, enum slurm_what what)
     case JOB_TOTAL_USE:
         return use_text(job, cpu->sum, memory->sum);
     case JOB_AVERAGE_USE:
-        return use_text(job, cpu->sum / nodes, memory->sum / nodes);
+        return use_text(job, cpu->sum / tasks, memory->sum / tasks);
     case JOB_MOST_USE:
         return use_text(job, cpu->most, memory->most);
     default:
@@ -439,8 +448,7 @@ static bool is_only_of_jobs(int what)
 
 const char *slurm_job_value(const void *ctx, int what)
 {
-    static const char *const labels[][2] = {[JOB_TASKS] = {"tasks", "1"},
-                                            [JOB_CPUS_PER_TASK] = {"cpus-per-task", "1"},
+    static const char *const labels[][2] = {                                            [JOB_CPUS_PER_TASK] = {"cpus-per-task", "1"},
                                             [JOB_PARTITION] = {"partition", SLURM_PARTITION},
                                             [JOB_ACCOUNT] = {"account", ""},
                                             [JOB_COMMAND] = {"command", ""},
@@ -456,8 +464,6 @@ const char *slurm_job_value(const void *ctx, int what)
     const struct json_tree *run = job->run;
     if (job->is_step && is_only_of_jobs(what))
         return "";
-    if (job->is_step && what == JOB_TASKS)
-        return number_text(job, slurm_job_nodes(job));
     if (what == JOB_ACCOUNT && json_tree_has(run, "account")) // older jobs have only the label
         return json_tree_text(run, "account");
     if (labels[what][0] != NULL)

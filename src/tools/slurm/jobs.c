@@ -244,21 +244,25 @@ static bool is_wanted(const struct walk *w, const struct slurm_job *job)
             (words_has(&q->states, "active") && slurm_is_active(job->state)));
 }
 
-// The service has the sum of the processor time, and the most memory of one node.
+// The service has the sum of the processor time, and the memory of the largest process.
 static void read_use(struct slurm_job *job)
 {
     const struct json_tree *element = job->element, *first = json_tree_get(element, "hosts")->first;
-    bool is_alone = slurm_job_nodes(job) == 1 && first != NULL;
     job->cpu = job->memory = (struct slurm_measure){.sum = -1, .most = -1, .least = -1};
-    if (job->ended != 0 && json_tree_has(element, "cpuSeconds")) {
+    if (job->ended == 0)
+        return;
+    const char *host = slurm_job_nodes(job) == 1 && first != NULL ? first->text : NULL;
+    bool is_alone = slurm_job_tasks(job) == 1;
+    if (json_tree_has(element, "cpuSeconds")) {
         double seconds = job->cpu.sum = json_tree_number(element, "cpuSeconds");
         if (is_alone)
-            job->cpu = (struct slurm_measure){seconds, seconds, seconds, first->text, first->text};
+            job->cpu = (struct slurm_measure){seconds, seconds, seconds, host, host};
     }
-    if (job->ended != 0 && json_tree_has(element, "maxMem")) {
+    if (json_tree_has(element, "maxMem")) {
         double size = job->memory.most = json_tree_number(element, "maxMem");
+        job->memory.most_host = host;
         if (is_alone)
-            job->memory = (struct slurm_measure){size, size, size, first->text, first->text};
+            job->memory = (struct slurm_measure){size, size, size, host, host};
     }
 }
 

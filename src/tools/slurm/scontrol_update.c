@@ -27,28 +27,18 @@ static void set_number(struct update *u, const char *field, int64_t number)
     json_tree_set(u->body, field, json_tree_new_integer(u->s->arena, number));
 }
 
-// For 0, this takes the field's value away.
-static void set_or_clear(struct update *u, const char *field, int64_t number)
+static struct json_tree *clean_text(struct arena *arena, const char *text)
 {
-    if (number != 0)
-        set_number(u, field, number);
-    else
-        json_tree_set(u->body, field, json_tree_new(u->s->arena, JSON_TREE_NULL, NULL));
+    return json_tree_new(arena, JSON_TREE_TEXT, cli_clean(arena, text));
 }
 
-static struct json_tree *text_or_null(struct arena *arena, const char *text)
-{
-    return text[0] != '\0' ? json_tree_new(arena, JSON_TREE_TEXT, cli_clean(arena, text))
-                           : json_tree_new(arena, JSON_TREE_NULL, NULL);
-}
-
-// Each of these returns -EINVAL without a text for a malformed value.
+// Each of these returns -EINVAL without a text for a malformed value. 0 and "" remove a setting.
 typedef int setter_fn(struct update *u, const char *field, const char *value, struct error *err);
 
 static int set_text(struct update *u, const char *field, const char *value, struct error *err)
 {
     (void)err;
-    json_tree_set(u->body, field, text_or_null(u->s->arena, value));
+    json_tree_set(u->body, field, clean_text(u->s->arena, value));
     return 0;
 }
 
@@ -57,13 +47,10 @@ static int set_label(struct update *u, const char *name, const char *value, stru
     (void)err;
     struct arena *arena = u->s->arena;
     if (!json_tree_has(u->body, "labels"))
-        json_tree_set(u->body, "labels", json_tree_copy(arena, json_tree_get(u->run, "labels")));
+        json_tree_set(u->body, "labels", json_tree_new(arena, JSON_TREE_OBJECT, NULL));
     struct json_tree *labels = json_tree_find(u->body, "labels");
     const char *key = arena_printf(arena, "slurm.%s", name);
-    if (value[0] != '\0')
-        json_tree_set(labels, key, text_or_null(arena, value));
-    else
-        json_tree_remove(labels, key);
+    json_tree_set(labels, key, clean_text(arena, value));
     return 0;
 }
 
@@ -80,7 +67,7 @@ static int set_count(struct update *u, const char *field, const char *value, str
     int64_t count;
     if (!slurm_parse_number(value, &count))
         return -EINVAL;
-    set_or_clear(u, field, count);
+    set_number(u, field, count);
     return 0;
 }
 
@@ -123,7 +110,7 @@ static int set_begin(struct update *u, const char *field, const char *value, str
     int64_t time;
     if (!slurm_parse_time(value, u->s->now, &time))
         return -EINVAL;
-    set_or_clear(u, field, time > u->s->now ? time * 1000 : 0);
+    set_number(u, field, time > u->s->now ? time * 1000 : 0);
     return 0;
 }
 
@@ -140,7 +127,7 @@ static int set_limit(struct update *u, const char *field, const char *value, str
     if (is_step && seconds <= 0)
         return error_set(err, -EINVAL, "Its time limit is only %s",
                          slurm_text_span(u->s->arena, former, true));
-    set_or_clear(u, field, seconds);
+    set_number(u, field, seconds);
     return 0;
 }
 

@@ -54,22 +54,24 @@ static void print_processors(const struct slurm_job *job)
                   slurm_text_span(job->arena, llround(job->cpu.sum), true),
                   percent(job->cpu.sum, seconds * cpus), slurm_job_value(job, JOB_CPU_TIME));
     else
-        cli_print("CPU Utilized: not measured\n");
+        cli_print("CPU Utilized: unknown\n");
     cli_print("Job Wall-clock time: %s\n", slurm_job_value(job, JOB_USED_FULL));
 }
 
-// The fullest node counts for all, since each has the same limit.
+// As in Slurm, the largest task counts for all. A kill for memory has the figure of a whole node.
 static void print_memory(const struct slurm_job *job)
 {
     struct arena *arena = job->arena;
-    double nodes = (double)slurm_job_nodes(job), asked = json_tree_number(job->run, "mem");
+    int64_t nodes = slurm_job_nodes(job);
+    int64_t count = strcmp(job->state, "OUT_OF_MEMORY") == 0 ? nodes : slurm_job_tasks(job);
+    double used = job->memory.most * (double)count, asked = json_tree_number(job->run, "mem");
     if (job->memory.most < 0) {
-        cli_print("Memory Utilized: not measured\n");
+        cli_print("Memory Utilized: unknown\n");
         return;
     }
-    cli_print("Memory Utilized: %s%s\nMemory Efficiency: %.2f%% of %s",
-              size_text(arena, job->memory.most * nodes), nodes > 1 ? " (estimated maximum)" : "",
-              percent(job->memory.most, asked), size_text(arena, asked * nodes));
+    cli_print("Memory Utilized: %s%s\nMemory Efficiency: %.2f%% of %s", size_text(arena, used),
+              count > 1 ? " (estimated maximum)" : "", percent(used, asked * (double)nodes),
+              size_text(arena, asked * (double)nodes));
     if (nodes > 1)
         cli_print(" (%s/node)", size_text(arena, asked));
     cli_print("\n");
@@ -80,8 +82,10 @@ static int on_job(void *ctx, const struct slurm_job *found, struct error *err)
 {
     struct slurm_job job = *found;
     int r = slurm_is_active(job.state) ? slurm_measure(ctx, &job, err) : 0;
-    if (r != 0)
+    if (r == CLI_ERROR_UNREACHABLE)
         return r;
+    if (r != 0)
+        slurm_say(ctx, "warning: %s", err->text);
     print_head(&job);
     if (job.started == 0) {
         cli_print("Efficiency not available for jobs in the %s state.\n", job.state);

@@ -70,7 +70,7 @@ int slurm_ask(struct slurm *s, const char *target, const struct json_tree *body,
 int slurm_change(struct slurm *s, const char *method, const char *target,
                  const struct json_tree *body, struct json_tree **ret_json, struct error *err);
 
-// What a job has used, over its nodes. A negative amount is unknown, and so is a NULL host.
+// What a job has used, over its tasks. A negative amount is unknown, and so is a NULL host.
 struct slurm_measure {
     double sum, most, least;
     const char *most_host, *least_host;
@@ -215,6 +215,7 @@ const char *slurm_label(const struct json_tree *run, const char *name); // of sb
 // For the spans and sizes of squeue, whose texts do not sort. Returns false for other values.
 bool slurm_job_amount(const struct slurm_job *job, int what, double *ret_amount);
 int64_t slurm_job_nodes(const struct slurm_job *job);
+int64_t slurm_job_tasks(const struct slurm_job *job);
 
 // ---- nodes (cluster.c) ----
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// sstat: what running jobs use now. The service asks their agents.
+// sstat: what running jobs use now. The service asks their executors.
 
 #include <errno.h>
 #include <inttypes.h>
+#include <math.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "slurm/views.h"
 
 #define FORMAT                                                                                     \
@@ -17,84 +17,59 @@
 
 // ---- measuring ----
 
-struct measuring {
-    struct slurm *s;
-    const char *prefix; // of the ids of the element's tasks
-    struct slurm_measure cpu, memory;
-    int64_t cpu_count, memory_count; // nodes that have the amount
-};
-
-static void add(struct slurm_measure *m, int64_t *count, double amount, const char *host)
+static void add(struct slurm_measure *m, double amount, double peak, const char *host)
 {
-    if (*count == 0 || amount > m->most) {
-        m->most = amount;
+    if (m->most_host == NULL || peak > m->most) {
+        m->most = peak;
         m->most_host = host;
     }
-    if (*count == 0 || amount < m->least) {
+    if (m->least_host == NULL || amount < m->least) {
         m->least = amount;
         m->least_host = host;
     }
     m->sum += amount;
-    ++*count;
 }
 
-static int ask_agent(struct measuring *m, const char *agent_id, const char *host, struct error *err)
+// The service measures nodes. They stand for tasks only if each has one.
+static void take_ranks(struct slurm_job *job, const struct json_tree *ranks)
 {
-    AUTO_BUF struct buf target = BUF_INIT;
-    struct json_tree *answer;
-    buf_puts(&target, "/agent/");
-    text_percent_encode(&target, agent_id);
-    buf_puts(&target, "/use");
-    int r = slurm_ask(m->s, target.data, NULL, &answer, err);
-    if (r != 0)
-        return error_wrap(err, r, "Cannot measure on %s", host);
-    JSON_TREE_FOREACH (json_tree_get(answer, "tasks"), task) {
-        if (!text_starts_with(json_tree_text(task, "id"), m->prefix))
-            continue;
-        if (json_tree_has(task, "cpuSeconds"))
-            add(&m->cpu, &m->cpu_count, json_tree_number(task, "cpuSeconds"), host);
-        if (json_tree_has(task, "mem"))
-            add(&m->memory, &m->memory_count, json_tree_number(task, "mem"), host);
+    struct slurm_measure cpu = {0}, memory = {0};
+    bool has_one_each = slurm_job_tasks(job) == slurm_job_nodes(job);
+    JSON_TREE_FOREACH (ranks, rank) {
+        if (!json_tree_has(rank, "cpuSeconds"))
+            return;
+        const char *host = json_tree_text(rank, "host");
+        double seconds = json_tree_number(rank, "cpuSeconds"), now = json_tree_number(rank, "mem");
+        double peak = json_tree_number(rank, "maxMem");
+        add(&cpu, seconds, seconds, host);
+        // A task's processes may have more now than the largest one ever had.
+        add(&memory, now, has_one_each ? fmax(now, peak) : peak, host);
     }
-    return 0;
-}
-
-// An element names only the agent of its first task.
-static int ask_agents_by_host(struct measuring *m, const struct slurm_job *job, struct error *err)
-{
-    struct words hosts = {.arena = job->arena};
-    struct json_tree *answer;
-    JSON_TREE_FOREACH (json_tree_get(job->element, "hosts"), host)
-        words_add(&hosts, host->text);
-    int r = slurm_ask(m->s, "/v1/queue/nodes", NULL, &answer, err);
-    if (r != 0)
-        return r;
-    JSON_TREE_FOREACH (json_tree_get(answer, "nodes"), node) {
-        const char *host = json_tree_text(node, "host");
-        bool is_there = strcmp(json_tree_text(node, "state"), "unreachable") != 0;
-        if (r == 0 && is_there && words_has(&hosts, host))
-            r = ask_agent(m, json_tree_text(node, "id"), host, err);
+    if (ranks->count == 0)
+        return;
+    job->cpu = cpu;
+    job->memory = memory;
+    if (!has_one_each) {
+        job->cpu = (struct slurm_measure){.sum = cpu.sum, .most = -1, .least = -1};
+        job->memory.least = -1;
+        job->memory.least_host = NULL;
     }
-    return r;
 }
 
 int slurm_measure(struct slurm *s, struct slurm_job *job, struct error *err)
 {
-    struct measuring m = {.s = s,
-                          .prefix =
-                              arena_printf(job->arena, "Run.%" PRId64 ".%" PRId64 ".", job->number,
-                                           json_tree_integer(job->element, "index"))};
-    int64_t nodes = slurm_job_nodes(job);
+    struct json_tree *answer, *body = json_tree_new(job->arena, JSON_TREE_OBJECT, NULL);
     if (job->started == 0)
         return 0;
-    int r = nodes > 1 ? ask_agents_by_host(&m, job, err)
-                      : ask_agent(&m, json_tree_text(job->element, "agentId"),
-                                  slurm_job_value(job, JOB_FIRST_HOST), err);
-    if (r == 0 && m.cpu_count == nodes)
-        job->cpu = m.cpu;
-    if (r == 0 && m.memory_count == nodes)
-        job->memory = m.memory;
-    return r;
+    json_tree_set(body, "indices", json_tree_new(job->arena, JSON_TREE_TEXT, json_tree_text(job->element, "index")));
+    int r = slurm_ask(s, arena_printf(job->arena, "/v1/runs/%" PRId64 "/actions/measure", job->number), body, &answer, err);
+    if (r == CLI_ERROR_NOT_FOUND)
+        return error_set(err, r, "The service is of an earlier release, which measures no jobs");
+    if (r != 0)
+        return r;
+    JSON_TREE_FOREACH (json_tree_get(answer, "elements"), element)
+        take_ranks(job, json_tree_get(element, "ranks"));
+    return 0;
 }
 
 // ---- the command ----
@@ -118,7 +93,7 @@ static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
     step.is_step = true;
     slurm_table_print(&l->table, slurm_job_value, &step);
     if (step.cpu.sum < 0 && step.memory.sum < 0)
-        slurm_say(l->s, "warning: job %s is not measured, or only its owner may see that",
+        slurm_say(l->s, "warning: job %s was not measured: a node did not answer",
                   slurm_job_value(job, JOB_ID));
     return 0;
 }

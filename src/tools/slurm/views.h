@@ -70,8 +70,8 @@ extern const struct slurm_field slurm_accounting_fields[];
     "TRESUsageInAve,TRESUsageInMax,TRESUsageInMaxNode,TRESUsageInMaxTask,TRESUsageInMin,"          \
     "TRESUsageInMinNode,TRESUsageInMinTask,TRESUsageInTot"
 
-// Sets `cpu` and `memory` of a running job to what its agents measure now. An amount stays unknown
-// unless all of them have it.
+// Sets `cpu` and `memory` of a running job to what its nodes measure now. Both stay unknown
+// unless all of them answer.
 int slurm_measure(struct slurm *s, struct slurm_job *job, struct error *err);
 
 // ---- users and accounts (sshare.c) ----
