@@ -44,6 +44,7 @@ def test_the_prefix_holds_all(prefix):
                  "share/bash-completion/completions/mesos", "share/doc/meseta/docs/install.md"):
         assert (prefix / path).is_file(), path
     assert run(prefix / "libexec/mesos/slurm/sbatch", "-V").startswith("slurm ") and not (prefix / "bin/sbatch").exists()
+    assert sorted(os.listdir(prefix / "libexec/mesos/slurm")) == sorted(os.listdir(os.path.join(BIN, "slurm")))
     assert (prefix / "libexec/mesos/mesos-slurm-node").is_file()
     assert os.access(prefix / "share/meseta/secrets-from-files", os.X_OK)
     pc, = prefix.glob("lib*/**/mesos.pc")

@@ -448,7 +448,7 @@ static bool is_only_of_jobs(int what)
 
 const char *slurm_job_value(const void *ctx, int what)
 {
-    static const char *const labels[][2] = {                                            [JOB_CPUS_PER_TASK] = {"cpus-per-task", "1"},
+    static const char *const labels[][2] = {[JOB_CPUS_PER_TASK] = {"cpus-per-task", "1"},
                                             [JOB_PARTITION] = {"partition", SLURM_PARTITION},
                                             [JOB_ACCOUNT] = {"account", ""},
                                             [JOB_COMMAND] = {"command", ""},

@@ -61,8 +61,11 @@ int slurm_measure(struct slurm *s, struct slurm_job *job, struct error *err)
     struct json_tree *answer, *body = json_tree_new(job->arena, JSON_TREE_OBJECT, NULL);
     if (job->started == 0)
         return 0;
-    json_tree_set(body, "indices", json_tree_new(job->arena, JSON_TREE_TEXT, json_tree_text(job->element, "index")));
-    int r = slurm_ask(s, arena_printf(job->arena, "/v1/runs/%" PRId64 "/actions/measure", job->number), body, &answer, err);
+    json_tree_set(body, "indices",
+                  json_tree_new(job->arena, JSON_TREE_TEXT, json_tree_text(job->element, "index")));
+    int r =
+        slurm_ask(s, arena_printf(job->arena, "/v1/runs/%" PRId64 "/actions/measure", job->number),
+                  body, &answer, err);
     if (r == CLI_ERROR_NOT_FOUND)
         return error_set(err, r, "The service is of an earlier release, which measures no jobs");
     if (r != 0)
