@@ -24,6 +24,7 @@ def test_sinfo_needs_only_the_service_and_tells_a_drain_apart(cluster):
         await '[ "$(alone -h -t drain -o %D)" = 2 ]'
         alone -p batch; alone -s -p batch; alone -R -o '%E|%T|%N'; alone -R -h -n n1; alone -Nl -p short | tail -n 2
         alone -h -N -S -N -o '%N %R' | xargs; alone -h -d; alone -t nonsense; alone -T
+        alone -n n3 -p short -o %all | cut -d'|' -f1-6; alone -h -n n3 -p short -o '%E %z' N
         scancel $id; ended $id; await '[ "$(alone -h -t drained -o %N)" = "n[1-2]" ]'
         """, SERVICE=slurm.service.address, PATH=slurm.environment["PATH"] + ":" + BIN)
     assert [line.rstrip() for line in re.sub(r"\d{4}-\d\d-\d\dT[\d:]{8}", "TIME", printed).splitlines()] == """\
@@ -44,7 +45,11 @@ NODELIST   NODES PARTITION       STATE CPUS    S:C:T MEMORY TMP_DISK WEIGHT AVAI
 n3             1     short        idle 4       4:1:1   8192     1024      1 fast,big none
 n3 batch n3 debug n3 short n2 batch n2 debug n1 batch n1 debug
 sinfo: error: Bad state string: "nonsense". A node is idle, mixed, allocated, reserved, maint, draining, drained or down
-No reservations in the system""".splitlines()
+No reservations in the system
+AVAIL|ACTIVE_FEATURES|CPUS|TMP_DISK|FREE_MEM|AVAIL_FEATURES
+up|fast,big|4|1024|8192|fast,big
+sinfo: warning: 'N' is no option, and has no effect
+none 4:1:1""".splitlines()
 
 
 def test_the_list_has_what_others_hold_and_agents_that_are_lost(cluster):
