@@ -51,6 +51,14 @@ def test_a_task_takes_the_last_inode(cluster, master, disk):
     assert run(cluster.scheduler(master), "true")["state"] == "TASK_FINISHED"
 
 
+def test_no_task_starts_on_the_last_fiftieth_of_the_inodes(cluster, master):
+    disk = Disk(cluster, "64m,nr_inodes=5000")
+    start_agent(cluster, master, disk)
+    for at in range(os.statvfs(disk.inside).f_favail - 80):
+        os.mknod("%s/f%d" % (disk.inside, at))
+    wait_for(lambda: "no more files" in master.state()["slaves"][0].get("obstacle", ""), 20, "the agent to take no tasks")
+
+
 @pytest.mark.parametrize("fill, free", [("i=0; while touch f$i 2>/dev/null; do i=$((i+1)); done", "f_favail"),
                                         ("cat /dev/zero >big 2>/dev/null || true", "f_bavail")], ids=["inodes", "bytes"])
 @pytest.mark.parametrize("end", ["kill", "stop"])

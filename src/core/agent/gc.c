@@ -4,6 +4,9 @@
 // list ordered by time. When the disk fills, paths above the allowed age are removed early, in
 // growing batches and the oldest first. Each batch frees space, which raises the allowed age. At
 // most REMOVING_MAX removals run at a time.
+//
+// Each ended task leaves two long paths here for a week: its sandbox, and its executor's folder.
+// They share one entry, which holds only their last names.
 
 #include <string.h>
 
@@ -14,22 +17,135 @@
 #include "base/mem.h"
 #include "base/text.h"
 
+#define RUNS "/runs/"            // between an executor's folder and a sandbox
 #define RETRY_NS (60 * NS_PER_S) // least delay of a retry, since --gc_delay may be 0
 
 enum { REMOVING_MAX = 32, BATCH_MIN = 4, BATCH_MAX = 1024 };
 
+// The paths in one folder share its text.
+struct gc_folder {
+    struct map entries; // name -> struct gc_entry
+    char path[];        // with its last slash; also its key in `folders`
+};
+
 struct gc_entry {
     struct list link;
     int64_t deadline;
-    char path[]; // also its key in `by_path`
+    struct gc_folder *folder;
+    // Its name, which is its key in the folder. Then the name of a run, or "": the entry also
+    // stands for the path NAME/runs/RUN, which comes right before it in the schedule.
+    char names[];
 };
 
-static void gc_drop(struct agent *agent, struct gc_entry *entry)
+// ---- entries ----
+
+static const char *find_name(const char *path)
 {
-    list_remove(&entry->link);
-    map_remove(&agent->gc.by_path, entry->path);
-    mem_free(entry);
+    const char *slash = strrchr(path, '/');
+    return slash != NULL ? slash + 1 : path;
 }
+
+static char *entry_run(struct gc_entry *entry)
+{
+    return entry->names + strlen(entry->names) + 1;
+}
+
+static struct gc_entry *gc_find(const struct agent_gc *gc, const char *path)
+{
+    const char *name = find_name(path);
+    const struct gc_folder *folder = map_get_n(&gc->folders, path, (size_t)(name - path));
+    return folder != NULL ? map_get(&folder->entries, name) : NULL;
+}
+
+static void gc_drop(struct agent_gc *gc, struct gc_entry *entry)
+{
+    struct gc_folder *folder = entry->folder;
+    gc->count -= *entry_run(entry) != '\0' ? 2 : 1;
+    if (gc->newest == entry)
+        gc->newest = NULL;
+    list_remove(&entry->link);
+    map_remove(&folder->entries, entry->names);
+    mem_free(entry);
+    if (folder->entries.count > 0)
+        return;
+    map_remove(&gc->folders, folder->path);
+    map_free(&folder->entries);
+    mem_free(folder);
+}
+
+// Adds the path in front of `next`. With the list's head as `next` it becomes the last one.
+static struct gc_entry *gc_add(struct agent_gc *gc, struct list *next, const char *path,
+                               const char *run, int64_t deadline)
+{
+    const char *name = find_name(path);
+    size_t folder_size = (size_t)(name - path), name_size = strlen(name) + 1;
+    struct gc_folder *folder = map_get_n(&gc->folders, path, folder_size);
+    if (folder == NULL) {
+        folder = mem_zalloc(sizeof(*folder) + folder_size + 1);
+        memcpy(folder->path, path, folder_size);
+        map_add_borrowed(&gc->folders, folder->path, folder);
+    }
+    struct gc_entry *entry = mem_zalloc(sizeof(*entry) + name_size + strlen(run) + 1);
+    memcpy(entry->names, name, name_size);
+    memcpy(entry->names + name_size, run, strlen(run) + 1);
+    entry->deadline = deadline;
+    entry->folder = folder;
+    list_append(next, &entry->link);
+    map_add_borrowed(&folder->entries, entry->names, entry);
+    gc->count += *run != '\0' ? 2 : 1;
+    return entry;
+}
+
+// Whether the newest entry is a run in that executor's folder, and is due at about the same time.
+static bool follows_its_run(const struct agent_gc *gc, const char *path, int64_t deadline)
+{
+    struct gc_entry *run = gc->newest;
+    if (run == NULL || *entry_run(run) != '\0' || !text_starts_with(run->folder->path, path))
+        return false;
+    if (strcmp(run->folder->path + strlen(path), RUNS) != 0)
+        return false;
+    return run->deadline <= time_add(deadline, NS_PER_S) &&
+           deadline <= time_add(run->deadline, NS_PER_S);
+}
+
+static void gc_insert(struct agent_gc *gc, struct list *next, const char *path, int64_t deadline)
+{
+    struct gc_entry *run = follows_its_run(gc, path, deadline) ? gc->newest : NULL;
+    gc->newest = gc_add(gc, next, path, run != NULL ? run->names : "", deadline);
+    if (run != NULL)
+        gc_drop(gc, run);
+}
+
+// Gives the entry's run an entry of its own. Returns that one, or `entry` if it has no run.
+static struct gc_entry *gc_split(struct agent_gc *gc, struct gc_entry *entry)
+{
+    char *run = entry_run(entry);
+    if (*run == '\0')
+        return entry;
+    AUTO_FREE char *path = mem_printf("%s%s" RUNS "%s", entry->folder->path, entry->names, run);
+    *run = '\0';
+    gc->count--;
+    return gc_add(gc, &entry->link, path, "", entry->deadline);
+}
+
+// Returns the entry that stands for the path as its run, or NULL.
+static struct gc_entry *gc_find_holder(const struct agent_gc *gc, const char *path)
+{
+    const char *name = find_name(path);
+    size_t size = (size_t)(name - path);
+    if (*name == '\0' || size < strlen(RUNS) || !text_starts_with(name - strlen(RUNS), RUNS))
+        return NULL;
+    AUTO_FREE char *executor = mem_strndup(path, size - strlen(RUNS));
+    struct gc_entry *entry = gc_find(gc, executor);
+    return entry != NULL && strcmp(entry_run(entry), name) == 0 ? entry : NULL;
+}
+
+static bool gc_has(const struct agent_gc *gc, const char *path)
+{
+    return gc_find(gc, path) != NULL || gc_find_holder(gc, path) != NULL;
+}
+
+// ---- the schedule ----
 
 static void gc_arm(struct agent *agent)
 {
@@ -42,26 +158,18 @@ static void gc_arm(struct agent *agent)
     }
 }
 
-// Adds the path in front of `next`. With the list's head as `next` it becomes the last one.
-static void gc_insert(struct agent *agent, struct list *next, const char *path, int64_t deadline)
-{
-    size_t size = strlen(path) + 1;
-    struct gc_entry *entry = mem_zalloc(sizeof(*entry) + size);
-    memcpy(entry->path, path, size);
-    entry->deadline = deadline;
-    list_append(next, &entry->link);
-    map_add_borrowed(&agent->gc.by_path, entry->path, entry);
-}
-
 static void gc_remove_due(struct agent *agent, struct instant now)
 {
-    LIST_FOREACH (&agent->gc.entries, struct gc_entry, link, entry) {
-        if (entry->deadline > now.mono || agent->gc.removing >= REMOVING_MAX)
+    struct agent_gc *gc = &agent->gc;
+    while (!list_is_empty(&gc->entries) && gc->removing < REMOVING_MAX) {
+        struct gc_entry *entry = LIST_ENTRY(gc->entries.next, struct gc_entry, link);
+        if (entry->deadline > now.mono)
             break;
-        log_info("Deleting %s", entry->path);
-        AUTO_FREE char *path = mem_strdup(entry->path);
-        gc_drop(agent, entry);
-        agent->gc.removing++;
+        entry = gc_split(gc, entry);
+        AUTO_FREE char *path = mem_printf("%s%s", entry->folder->path, entry->names);
+        log_info("Deleting %s", path);
+        gc_drop(gc, entry);
+        gc->removing++;
         if (agent->ops.remove_path(agent->ctx, path) < 0)
             agent_path_stays(agent, path, now);
     }
@@ -83,9 +191,9 @@ void agent_gc_init(struct agent *agent)
 void agent_gc_free(struct agent *agent)
 {
     LIST_FOREACH (&agent->gc.entries, struct gc_entry, link, entry) {
-        gc_drop(agent, entry);
+        gc_drop(&agent->gc, entry);
     }
-    map_free(&agent->gc.by_path);
+    map_free(&agent->gc.folders);
     timer_cancel(&agent->timers, &agent->gc.timer);
 }
 
@@ -93,7 +201,7 @@ void agent_gc_schedule(struct agent *agent, const char *path, struct instant now
 {
     agent_gc_unschedule(agent, path);
     bool is_first = list_is_empty(&agent->gc.entries);
-    gc_insert(agent, &agent->gc.entries, path, time_add(now.mono, agent->options.gc_delay_ns));
+    gc_insert(&agent->gc, &agent->gc.entries, path, time_add(now.mono, agent->options.gc_delay_ns));
     if (is_first)
         gc_arm(agent);
     log_debug("Scheduled '%s' for gc", path);
@@ -101,7 +209,7 @@ void agent_gc_schedule(struct agent *agent, const char *path, struct instant now
 
 void agent_leftover_found(struct agent *agent, const char *path, int64_t age_ns, struct instant now)
 {
-    if (map_has(&agent->gc.by_path, path))
+    if (gc_has(&agent->gc, path))
         return;
     int64_t age = age_ns < 0 ? 0 : age_ns;
     int64_t deadline = time_add(now.mono, agent->options.gc_delay_ns - age);
@@ -110,15 +218,19 @@ void agent_leftover_found(struct agent *agent, const char *path, int64_t age_ns,
     while (next != &agent->gc.entries &&
            LIST_ENTRY(next, struct gc_entry, link)->deadline < deadline)
         next = next->next;
-    gc_insert(agent, next, path, deadline);
+    gc_insert(&agent->gc, next, path, deadline);
     gc_arm(agent);
 }
 
 void agent_gc_unschedule(struct agent *agent, const char *path)
 {
-    struct gc_entry *entry = map_get(&agent->gc.by_path, path);
+    struct gc_entry *holder = gc_find_holder(&agent->gc, path);
+    if (holder != NULL)
+        gc_split(&agent->gc, holder);
+    struct gc_entry *entry = gc_find(&agent->gc, path);
     if (entry != NULL) {
-        gc_drop(agent, entry);
+        gc_split(&agent->gc, entry); // its former run is still removed
+        gc_drop(&agent->gc, entry);
         gc_arm(agent);
     }
 }
@@ -140,12 +252,12 @@ void agent_disk_usage(struct agent *agent, double usage, struct instant now)
             break;
         if (entry->deadline <= now.mono)
             continue;
-        if (gc->batch == room || gc->batch == BATCH_MAX) {
+        if (gc->batch >= room || gc->batch >= BATCH_MAX) {
             gc->has_more = true;
             break;
         }
         entry->deadline = now.mono;
-        gc->batch++;
+        gc->batch += *entry_run(entry) != '\0' ? 2 : 1;
     }
     gc_remove_due(agent, now);
 }
@@ -166,8 +278,8 @@ void agent_path_stays(struct agent *agent, const char *path, struct instant now)
     int64_t delay = agent->options.gc_delay_ns;
     agent->gc.has_more = false; // or a broken disk would be tried without a pause
     // Put it at the end, unless it was scheduled again meanwhile.
-    if (!map_has(&agent->gc.by_path, path))
-        gc_insert(agent, &agent->gc.entries, path,
+    if (!gc_has(&agent->gc, path))
+        gc_insert(&agent->gc, &agent->gc.entries, path,
                   time_add(now.mono, delay > RETRY_NS ? delay : RETRY_NS));
     agent_path_removed(agent, false);
 }

@@ -166,8 +166,10 @@ enum agent_state { AGENT_DISCONNECTED, AGENT_CONNECTED, AGENT_REGISTERED, AGENT_
 // Paths that are scheduled for removal, ordered by deadline.
 struct agent_gc {
     struct list entries;
-    struct map by_path; // -> its entry
-    size_t removing;    // handed to remove_path, not yet reported
+    struct map folders;      // path -> struct gc_folder (gc.c)
+    struct gc_entry *newest; // the last one that was added, or NULL
+    size_t count;            // of paths
+    size_t removing;         // handed to remove_path, not yet reported
     struct timer timer;
     int64_t age_max_ns; // how old a sandbox may get at the current disk usage
     size_t batch;       // paths that the last report of the usage made due; 0: none

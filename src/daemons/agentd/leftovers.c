@@ -25,6 +25,7 @@ enum { RUN_DEPTH = ARRAY_COUNT(inner_folders) };
 struct leftover {
     char *path;
     int64_t changed; // nanoseconds since 1970
+    size_t number;   // in the order of listing
 };
 
 struct agent_leftovers {
@@ -97,15 +98,18 @@ static int64_t add_at(struct agent_leftovers *l, const char *path, size_t depth)
         l->capacity = l->capacity > 0 ? 2 * l->capacity : 64;
         l->found = mem_realloc_array(l->found, l->capacity, sizeof(l->found[0]));
     }
-    l->found[l->count++] = (struct leftover){mem_strdup(path), newest};
+    l->found[l->count] = (struct leftover){mem_strdup(path), newest, l->count};
+    l->count++;
     return newest;
 }
 
 static int compare_youngest_first(const void *a, const void *b)
 {
-    int64_t left = ((const struct leftover *)a)->changed;
-    int64_t right = ((const struct leftover *)b)->changed;
-    return left > right ? -1 : left < right;
+    const struct leftover *left = a, *right = b;
+    if (left->changed != right->changed)
+        return left->changed > right->changed ? -1 : 1;
+    // A run stays right before its executor's folder, so that the core stores them as one.
+    return left->number < right->number ? -1 : left->number > right->number;
 }
 
 static void list_all(struct env_work *work)

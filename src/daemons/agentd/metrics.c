@@ -110,8 +110,7 @@ void agent_metrics_put(void *ctx, struct api_metric_sink *sink)
     api_metric(sink, "slave/frameworks_active", (double)agent->frameworks.count);
     api_metric(sink, "slave/executor_directory_max_allowed_age_secs",
                (double)agent->gc.age_max_ns * NS_TO_S);
-    api_metric(sink, "gc/path_removals_pending",
-               (double)(agent->gc.by_path.count + agent->gc.removing));
+    api_metric(sink, "gc/path_removals_pending", (double)(agent->gc.count + agent->gc.removing));
     put_counts(sink, agent);
     put_resources(sink, agent);
     put_containerizer(sink, d);

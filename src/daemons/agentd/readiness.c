@@ -19,11 +19,12 @@
 #define SWEEP_INTERVAL_NS (3 * NS_PER_S) // between tries to remove old sandboxes
 #define PROBE_INTERVAL_NS NS_PER_S       // least pause between two probes
 #define PROBE_INTERVAL_MAX_NS (15 * NS_PER_S)
-// The disk counts as full below 64 MiB free (1/50 of a small disk) or 16 free inodes. It stays so
-// until twice as much is free.
+// The disk counts as full below 64 MiB or 16,384 inodes free; a small one below 1/50 of its size,
+// or 16 inodes. It stays so until twice as much is free.
 #define FREE_BYTES_MIN (64 << 20)
 #define FREE_PART_MIN 50
-#define FREE_FILES_MIN 16
+#define FREE_FILES_MIN 16384
+#define FREE_FILES_SMALL_MIN 16
 
 struct agent_readiness {
     struct agent_daemon *daemon;
@@ -53,7 +54,9 @@ static const char *find_lack(const struct statvfs *fs, bool was_full)
 {
     uint64_t size = (uint64_t)fs->f_blocks * fs->f_frsize;
     uint64_t wanted = size / FREE_PART_MIN < FREE_BYTES_MIN ? size / FREE_PART_MIN : FREE_BYTES_MIN;
-    uint64_t files = FREE_FILES_MIN;
+    uint64_t files = fs->f_files / FREE_PART_MIN;
+    files = files > FREE_FILES_MIN ? FREE_FILES_MIN : files;
+    files = files < FREE_FILES_SMALL_MIN ? FREE_FILES_SMALL_MIN : files;
     if (was_full) {
         wanted *= 2;
         files *= 2;
@@ -82,7 +85,7 @@ static void on_look(struct agent_daemon *d, const struct agent_disk *disk)
         return;
     const char *before = r->lack;
     r->lack = find_lack(&disk->fs, before != NULL);
-    if (r->lack != NULL && d->agent->gc.by_path.count > 0 && now.mono >= r->next_sweep) {
+    if (r->lack != NULL && d->agent->gc.count > 0 && now.mono >= r->next_sweep) {
         env_timer_set(d->env, &d->disk_timer, 0);
         r->next_sweep = now.mono + SWEEP_INTERVAL_NS;
     }

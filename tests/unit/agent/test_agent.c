@@ -610,7 +610,7 @@ static void test_rings(void **state)
     assert_string_equal(last->id, "t9");
     assert_int_equal(last->completed_count, 1);
     // Run directory and executor directory of each, and the framework's.
-    assert_int_equal(f->agent->gc.by_path.count, 21);
+    assert_int_equal(f->agent->gc.count, 21);
 }
 
 int main(void)

@@ -499,11 +499,11 @@ static void test_sandboxes_that_cannot_be_removed(void **state)
     f->refuse_removal = "the disk is broken";
     agent_disk_usage(f->agent, 1.0, f->now);
     assert_int_equal(f->agent->metrics.removals_failed, 3);
-    assert_int_equal(f->agent->gc.by_path.count, 3);
+    assert_int_equal(f->agent->gc.count, 3);
     f->refuse_removal = NULL;
     agent_disk_usage(f->agent, 1.0, f->now);
     assert_int_equal(f->removed_count, 3);
-    assert_int_equal(f->agent->gc.by_path.count, 0);
+    assert_int_equal(f->agent->gc.count, 0);
     // Without a delay it is not tried again at once, for ever.
     f->agent->options.gc_delay_ns = 0;
     f->refuse_removal = "the disk is broken";
@@ -536,7 +536,7 @@ static void test_very_many_sandboxes(void **state)
     agent_path_stays(f->agent, f->removed[1], f->now);
     f_advance(f, 0);
     assert_int_equal(f->removed_count, AT_ONCE + 2);
-    assert_int_equal(f->agent->gc.by_path.count, COUNT - AT_ONCE - 2 + 1);
+    assert_int_equal(f->agent->gc.count, COUNT - AT_ONCE - 2 + 1);
 }
 
 static size_t heap_size(void)
@@ -545,20 +545,55 @@ static size_t heap_size(void)
     return info.uordblks + info.hblkhd;
 }
 
-// Two paths of each ended task wait for a week.
+#define EXECUTORS                                                                                  \
+    "/var/lib/mesos-slave/slaves/b3696a64-2f1d-4b0e-9c55-0123456789ab-S17/frameworks/"             \
+    "b3696a64-2f1d-4b0e-9c55-0123456789ab-0000/executors/"
+
+// Two paths of each ended task wait for a week, also after a restart. The count is just beyond a
+// size at which the map grows.
 static void test_memory_of_waiting_paths(void **state)
 {
-    enum { COUNT = 10000, PATH_SIZE = 200, OVERHEAD_MAX = 100 };
+    enum { COUNT = 8200, SIZE_MAX_EACH = 250 };
     struct fixture *f = *state;
-    char path[PATH_SIZE];
+    char folder[256], run[320];
     size_t before = heap_size();
     for (int i = 0; i < COUNT; i++) {
-        snprintf(path, sizeof(path), "/agent/%0*d", PATH_SIZE - 8, i);
-        agent_gc_schedule(f->agent, path, f->now);
+        snprintf(folder, sizeof(folder), EXECUTORS "Run.1000000.%d.0.8259f9._app.1", 900000 + i);
+        snprintf(run, sizeof(run), "%s/runs/%036d", folder, i);
+        if (i % 2 == 0) {
+            agent_gc_schedule(f->agent, run, f->now);
+            agent_gc_schedule(f->agent, folder, f->now);
+        } else {
+            agent_leftover_found(f->agent, run, i * NS_PER_MS, f->now);
+            agent_leftover_found(f->agent, folder, i * NS_PER_MS, f->now);
+        }
     }
+    assert_int_equal(f->agent->gc.count, 2 * COUNT);
     if (heap_size() == before)
         skip(); // the sanitizer has a heap of its own
-    assert_in_range((heap_size() - before) / COUNT, PATH_SIZE, PATH_SIZE + OVERHEAD_MAX);
+    assert_in_range((heap_size() - before) / COUNT, 100, SIZE_MAX_EACH);
+}
+
+static void test_a_run_and_its_folder_stay_two_paths(void **state)
+{
+    struct fixture *f = *state;
+    static const char *const paths[] = {"/e/a/runs/1", "/e/a", "/e/b/runs/2", "/e/b",
+                                        "/e/c/runs/3", "/e/c", "/e/d/runs/4"};
+    for (size_t i = 0; i < ARRAY_COUNT(paths); i++)
+        agent_gc_schedule(f->agent, paths[i], f->now);
+    agent_leftover_found(f->agent, "/e/c/runs/3", 2000 * NS_PER_S, f->now); // it is known already
+    agent_gc_unschedule(f->agent, "/e/a");
+    agent_gc_unschedule(f->agent, "/e/b/runs/2");
+    f_advance(f, 500 * NS_PER_S);
+    agent_gc_schedule(f->agent, "/e/d", f->now); // much later than its run
+    assert_int_equal(f->removed_count, 0);
+    assert_int_equal(f->agent->gc.count, 6);
+    f_advance(f, 501 * NS_PER_S);
+    static const char *const due[] = {"/e/a/runs/1", "/e/b", "/e/c/runs/3", "/e/c", "/e/d/runs/4"};
+    assert_int_equal(f->removed_count, ARRAY_COUNT(due));
+    for (size_t i = 0; i < ARRAY_COUNT(due); i++)
+        assert_string_equal(f->removed[i], due[i]);
+    assert_int_equal(f->agent->gc.count, 1);
 }
 
 static void test_disk_pressure(void **state)
@@ -663,6 +698,7 @@ int main(void)
         TEST(sandboxes_go),
         TEST(disk_pressure),
         TEST(memory_of_waiting_paths),
+        TEST(a_run_and_its_folder_stay_two_paths),
         TEST(directories_in_use_stay),
         TEST(removed_by_master),
         TEST(shutdown),
