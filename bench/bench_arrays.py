@@ -3,17 +3,22 @@
 """An array of `true` on Meseta, on HyperQueue and on Debian's Slurm, one after the other on this machine.
 
 Each has the same number of nodes and slots. The time runs from the submission until the submitting command knows that all elements have
-ended, and each system has to report them all as completed. Output goes to /dev/null. Meseta runs the array twice: by the same sbatch command as
-Slurm, and by `mesos job submit`. Slurm is set up for throughput, and writes its accounting to MariaDB. HyperQueue is at its defaults, which
-keep nothing over a restart. All this needs root, and runs in a network namespace, because HyperQueue listens on all addresses.
+ended, and each system has to report them all as completed. Output goes to /dev/null. Meseta runs the array three times: by the same sbatch
+command as Slurm, by `mesos job submit`, and by that with cgroups. Slurm is set up for throughput, and writes its accounting to MariaDB. HyperQueue is
+at its defaults, which keep nothing over a restart. All this needs root, and runs in a network namespace, because HyperQueue listens on all addresses.
+
+The machine's processor time includes the kernel's own threads, and is right only on an idle machine. That of the processes is the sum over the
+daemons, the submitting command and all their children.
 """
 
 import argparse
+import contextlib
 import json
 import os
 import pathlib
 import subprocess
 import sys
+import tempfile
 import time
 
 import programs
@@ -21,11 +26,13 @@ import programs
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.append(str(ROOT / "tests" / "system"))
 
+import leftovers  # noqa: E402
 import netns  # noqa: E402
 from real_slurm import RealSlurm  # noqa: E402
 
-SYSTEMS = ("sbatch", "submit", "hyperqueue", "slurm")
-TITLES = {"sbatch": "Meseta, sbatch", "submit": "Meseta, mesos job submit", "hyperqueue": "HyperQueue", "slurm": "Slurm"}
+SYSTEMS = ("sbatch", "submit", "cgroups", "hyperqueue", "slurm")
+TITLES = {"sbatch": "Meseta, sbatch", "submit": "Meseta, mesos job submit", "cgroups": "Meseta, with cgroups",
+          "hyperqueue": "HyperQueue", "slurm": "Slurm"}
 
 # From Slurm's guide to high throughput. With its defaults, a free slot waits for seconds.
 SLURM_SETTINGS = """
@@ -62,6 +69,18 @@ def busy_seconds():
     return (sum(ticks) - ticks[3] - ticks[4]) / os.sysconf("SC_CLK_TCK")
 
 
+def own_seconds(world: programs.World) -> float:
+    """Of the daemons and their children, and of the commands that have ended."""
+    stats = [pathlib.Path(f"/proc/{process.pid}/stat").read_text(encoding="ascii") for process in world.processes]
+    ticks = sum(int(word) for stat in stats for word in stat.rpartition(")")[2].split()[11:15])
+    return ticks / programs.TICK + os.times().children_user + os.times().children_system
+
+
+def remove_cgroups(name: str) -> None:
+    for path in leftovers.find_cgroups(name):
+        leftovers.remove_cgroup(path)
+
+
 def run(command, environment, world):
     done = subprocess.run([str(word) for word in command], env=environment, cwd=world.path, capture_output=True, text=True, check=False)
     if done.returncode != 0:
@@ -70,10 +89,10 @@ def run(command, environment, world):
 
 
 def measure(command, environment, world, count):
-    """Seconds, and the machine's processor seconds."""
-    began, busy = time.monotonic(), busy_seconds()
+    """Seconds, and processor seconds: the machine's and the processes'."""
+    began, busy, own = time.monotonic(), busy_seconds(), own_seconds(world)
     run(command, environment, world)
-    result = time.monotonic() - began, busy_seconds() - busy
+    result = time.monotonic() - began, busy_seconds() - busy, own_seconds(world) - own
     programs.wait_until(lambda: run(["sacct", "-anXP", "-S", "now-7days", "-o", "State"], environment, world).split() == ["COMPLETED"] * count,
                         600, "all elements to be recorded as completed", 1)
     return result
@@ -86,11 +105,14 @@ def make_sbatch(count):
 def time_meseta(world, options, system):
     master = programs.Master(world).start()
     address = f"127.0.0.1:{master.port}"
+    isolation = ["--launcher=posix", "--isolation=posix/cpu,posix/mem"]
+    if system == "cgroups":
+        isolation = ["--launcher=linux", "--isolation=cgroups/cpu,cgroups/mem", "--cgroups_root=" + os.path.basename(options.runtime)]
     with open(world.path / "others.log", "ab") as log:
         for i in range(options.nodes):
             world.start(world.bin / "mesos-agent", "--master=" + address, "--ip=127.0.0.1", f"--hostname=n{i + 1}",
-                        f"--port={programs.free_port()}", f"--work_dir={world.path}/n{i}", f"--runtime_dir={world.path}/run{i}",
-                        "--launcher=posix", "--isolation=posix/cpu,posix/mem", f"--resources=cpus:{options.slots};mem:8192;disk:1000",
+                        f"--port={programs.free_port()}", f"--work_dir={world.path}/n{i}", f"--runtime_dir={options.runtime}/run{i}",
+                        *isolation, f"--resources=cpus:{options.slots};mem:8192;disk:1000",
                         stdout=log, stderr=log)
         world.start(world.bin / "mesos-marathon", "--master=" + address, "--http_address=127.0.0.1", "--hostname=127.0.0.1",
                     f"--http_port={programs.free_port()}", f"--work_dir={world.path}/marathon", stdout=log, stderr=log)
@@ -107,17 +129,36 @@ def time_slurm(world, options, _):
     settings = SLURM_SETTINGS.format(count=options.count + 1, jobs=options.count + 10000)
     with RealSlurm(str(world.path / "slurm"), options.nodes, options.slots, 8192, settings) as slurm:
         began = time.time()
-        _, busy = measure(make_sbatch(options.count), slurm.environment, world, options.count)
+        _, busy, _ = measure(make_sbatch(options.count), slurm.environment, world, options.count)
         ends = run(["sacct", "-anXP", "-S", "now-7days", "-o", "End"], {**slurm.environment, "SLURM_TIME_FORMAT": "%s"}, world)
-        return max(map(int, ends.split())) - began, busy
+        return max(map(int, ends.split())) - began, busy, None  # its daemons are not our children
 
 
 def time_hyperqueue(world, options, _):
     """Its processor time includes the making of the job in Python."""
-    busy = busy_seconds()
+    busy, own = busy_seconds(), own_seconds(world)
     environment = {"PATH": "/usr/bin:/bin", "PYTHONPATH": str(ROOT / ".venv-slurm" / "hyperqueue"), "TMPDIR": str(world.path)}
     output = run([sys.executable, "-c", HYPERQUEUE, options.count, options.nodes, options.slots], environment, world)
-    return float(output.split()[-1]), busy_seconds() - busy
+    return float(output.split()[-1]), busy_seconds() - busy, own_seconds(world) - own
+
+
+def time_system(system: str, options: argparse.Namespace, folders: contextlib.ExitStack) -> dict[str, float]:
+    timer = {"hyperqueue": time_hyperqueue, "slurm": time_slurm}.get(system, time_meseta)
+    # The default --runtime_dir is in /run, which is in memory wherever systemd runs.
+    options.runtime = folders.enter_context(tempfile.TemporaryDirectory(prefix="meseta-bench-", dir="/dev/shm"))
+    folders.callback(remove_cgroups, os.path.basename(options.runtime))
+    world = folders.enter_context(programs.World(options.build.resolve()))
+    with netns.Network():
+        seconds, busy, own = timer(world, options, system)
+        world.stop()
+    figures = {system + "_seconds": round(seconds, 2), system + "_processor_ms_each": round(1000 * busy / options.count, 2)}
+    line = (f"{TITLES[system]:25} {options.count} elements  {seconds:8.1f} s  {options.count / seconds:7.1f} a second  "
+            f"{1000 * busy / options.count:6.2f} ms of the machine's processors each")
+    if own is not None:
+        figures[system + "_processes_ms_each"] = round(1000 * own / options.count, 2)
+        line += f", {1000 * own / options.count:.2f} in its processes"
+    print(line, flush=True)
+    return figures
 
 
 def main():
@@ -134,14 +175,13 @@ def main():
     programs.require(options.build, "bin/mesos-master", "bin/mesos-agent", "bin/mesos-marathon", "bin/mesos", "bin/slurm/sbatch")
     if not netns.is_possible():
         raise RuntimeError("this benchmark needs root and network namespaces")
+    if unknown := set(options.only.split(",")) - set(SYSTEMS):
+        parser.error(f"--only does not know {', '.join(sorted(unknown))}")
     figures = {}
-    for system in options.only.split(","):
-        timer = {"sbatch": time_meseta, "submit": time_meseta, "hyperqueue": time_hyperqueue, "slurm": time_slurm}[system]
-        with netns.Network(), programs.World(options.build.resolve()) as world:
-            seconds, busy = timer(world, options, system)
-        figures |= {system + "_seconds": round(seconds, 2), system + "_processor_ms_each": round(1000 * busy / options.count, 2)}
-        print(f"{TITLES[system]:25} {options.count} elements  {seconds:8.1f} s  {options.count / seconds:7.1f} a second  "
-              f"{1000 * busy / options.count:6.1f} ms of the machine's processors each", flush=True)
+    # All folders stay until the end. An ext4 without a journal makes files slowly for minutes after many were deleted.
+    with contextlib.ExitStack() as folders:
+        for system in options.only.split(","):
+            figures |= time_system(system, options, folders)
     if options.json:
         pathlib.Path(options.json).write_text(json.dumps({"figures": figures, "count": options.count}, indent=2), encoding="utf-8")
 

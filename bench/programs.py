@@ -219,6 +219,10 @@ class World:
             self.close()
 
     def close(self):
+        self.stop()
+        shutil.rmtree(self.path, ignore_errors=True)
+
+    def stop(self) -> None:
         for process in reversed(self.processes):
             if process.poll() is None:
                 process.send_signal(signal.SIGTERM)
@@ -228,7 +232,6 @@ class World:
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
-        shutil.rmtree(self.path, ignore_errors=True)
 
     def start(self, *command, **options):
         """^C at a terminal is for the benchmark alone, which ends what it has started in its order."""
