@@ -145,3 +145,9 @@ struct contain_user {
     uint64_t bounding, effective;
 };
 void contain_become_user(const struct contain_user *user);
+
+// ---- an early task (contain_task.c) ----
+
+// Starts the task that these records describe, and exits if it needs no executor. Otherwise returns
+// the executor's last argument; ORDER_REPLY_FD may then be closed. NULL: the task has not begun.
+char *contain_start_task(struct order_reader reader, const char *order_start);

@@ -9,7 +9,7 @@ helper_dir = get_option('libexecdir') / 'mesos'
 program_aliases = {}
 # Started once for each command task: linked statically it starts in half the time and touches a third of the
 # pages. That needs the libraries as archives; without them, and under a sanitizer, it is linked as the others are.
-executor_sources = files('mesos_executor.c', 'executor_flags.c', 'one_task.c')
+executor_sources = files('mesos_executor.c', 'executor_flags.c', 'handover.c', 'one_task.c')
 executor_deps = [check_dep, client_dep, model_dep, env_dep]
 executor_row = {'sources': executor_sources, 'dependencies': executor_deps}
 # The executor of task groups is linked the same way.
@@ -102,7 +102,7 @@ if not import('fs').exists(musl_lib / 'libc.a')
 endif
 containerizer_row = {
   'sources': files('mesos_containerizer.c', 'supervise.c', 'contain_copy.c', 'contain_disk.c', 'contain_mount.c', 'contain_network.c',
-    'contain_root.c', 'contain_space.c', 'contain_user.c', 'contain_volumes.c') + order_source,
+    'contain_root.c', 'contain_space.c', 'contain_task.c', 'contain_user.c', 'contain_volumes.c') + order_source,
   'dependencies': [declare_dependency(include_directories: inc)],
   'c_args': ['-isystem', root + '/usr/include' / musl, '-fno-sanitize=all'],
   'link_args': ['-static', '-nostdlib', musl_lib / 'crt1.o', musl_lib / 'libc.a', '-lgcc'],

@@ -4,7 +4,8 @@
 // descriptor 3, enters the cgroups, switches to the user and execs. It reports errors on descriptor
 // 4 (struct order_reply), which closes when the exec succeeds. It decides nothing: the agent has
 // resolved and checked everything. Every container starts through it, so it is linked statically
-// with musl, which starts quickly. For a supervised container it forks (supervise.h).
+// with musl, which starts quickly. For a supervised container it forks (supervise.h). It may also
+// start the task of a command executor (contain_task.c).
 
 #include <errno.h>
 #include <fcntl.h>
@@ -85,7 +86,8 @@ struct plan {
     int shm;          // a mount for /dev/shm; -1: none
     int64_t shm_size; // of a new /dev/shm; -1: none
     bool has_terminal;
-    const char *oom_score; // NULL: unchanged
+    const char *oom_score;    // NULL: unchanged
+    struct order_reader task; // the records of an early task, if any
 };
 
 static int64_t number_of(const struct order_record *record, size_t index)
@@ -109,6 +111,7 @@ static void make_room(struct plan *plan, struct order_reader reader)
     }
     if (more < 0)
         fail_malformed();
+    arguments++; // an early task adds one
     // Both lists end in NULL.
     char **texts = calloc(1 + arguments + 1 + variables + 1, sizeof(*texts));
     plan->user.groups = calloc(groups + 1, sizeof(*plan->user.groups));
@@ -369,6 +372,8 @@ static void take_record(struct plan *plan, const struct order_record *record)
     case ORDER_SUPERVISE:
         plan->is_supervised = true;
         plan->supervision.ends_with_agent = number_of(record, 0) == 0;
+        plan->task = (struct order_reader){.at = record->data + sizeof(int64_t),
+                                           .end = record->data + record->size};
         return;
     case ORDER_PROCESSORS:
         take_processors(record);
@@ -531,6 +536,24 @@ static void set_oom_score(int proc, const char *score)
     close(fd);
 }
 
+// Returns only if the task is left to the executor's own start.
+static void start_early(struct plan *plan, const char *order_start)
+{
+    // Without an executor the launch must fail, while the task can still go to another agent.
+    if (plan->task.at == plan->task.end || access(plan->file, X_OK) < 0)
+        return;
+    // This process holds the run file, so the task's user must not be able to trace it.
+    if (plan->user.has_user && prctl(PR_SET_DUMPABLE, 0UL) < 0)
+        return;
+    char *handover = contain_start_task(plan->task, order_start);
+    if (handover == NULL)
+        return;
+    plan->arguments[plan->argument_count++] = handover;
+    find_and_run(plan);
+    dprintf(STDERR_FILENO, "Failed to execute '%s': %s\n", plan->file, strerror(errno));
+    _exit(1);
+}
+
 int main(void)
 {
     if (fcntl(ORDER_FD, F_SETFD, FD_CLOEXEC) < 0 ||
@@ -576,6 +599,7 @@ int main(void)
     contain_become_user(&plan.user);
     if (plan.is_supervised)
         supervise_bind(plan.supervisor);
+    start_early(&plan, start.at);
     // Signals need no reset: the agent's spawn left them at their defaults, and unblocked.
     find_and_run(&plan);
     if (plan.is_file_outside && errno == ENOENT)

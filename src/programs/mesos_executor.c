@@ -3,7 +3,8 @@
 // mesos-executor runs one command task: it subscribes with the agent, starts the command in a
 // session of its own, reports its states, kills it with all that it left behind, and ends when the
 // agent has acknowledged the terminal state. It is started for every command task, so its start
-// must cost next to nothing: no threads, no name lookups, few libraries.
+// must cost next to nothing: no threads, no name lookups, few libraries. It may also be handed a
+// task that has begun already (handover.h).
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,6 +26,7 @@
 #include "check/command.h"
 #include "env/task_process.h"
 #include "executor_flags.h"
+#include "handover.h"
 #include "model/framework.h"
 #include "model/image_runtime.h"
 #include "model/task_message.h"
@@ -40,7 +42,8 @@ enum { CAUSE_SIZE_MAX = 500 };
 struct command_executor {
     struct one_task one;
     pid_t pid;
-    int status; // of the process, once it has ended
+    int status;     // of the process, once it has ended
+    bool is_handed; // the process was not started by `env`, so only SIGCHLD tells of its end
     char *launcher_dir;
     int64_t kill_start;    // monotonic
     int64_t kill_deadline; // monotonic: the time of the SIGKILL
@@ -163,7 +166,10 @@ static void on_child_signal(void *ctx, int signal)
 {
     (void)signal;
     struct command_executor *e = ctx;
-    if (e->one.phase == TASK_RUNS) {
+    int status;
+    if (e->one.phase == TASK_RUNS && e->is_handed && waitpid(e->pid, &status, WNOHANG) == e->pid) {
+        on_task_exit(e, e->pid, status);
+    } else if (e->one.phase == TASK_RUNS) {
         pid_t awaited[1 + TASK_CHECKS_PIDS_MAX] = {e->pid};
         task_process_reap_orphans(awaited, 1 + task_checks_pids(e->one.checks, awaited + 1));
     } else if (e->one.phase == TASK_SWEEPS) {
@@ -280,19 +286,6 @@ static void end_at_once(struct one_task *t)
 
 // ---- launching ----
 
-// The executor's own environment without its token, then the command's, then the role.
-static char **task_environment(const Mesos__V1__TaskInfo *task, struct arena *arena)
-{
-    AUTO_FREE char **own = command_inherited();
-    const char *role = NULL;
-    if (task->n_resources > 0 && task->resources[0]->allocation_info != NULL &&
-        task->resources[0]->allocation_info->role != NULL) {
-        role = arena_printf(arena, "MESOS_ALLOCATION_ROLE=%s",
-                            task->resources[0]->allocation_info->role);
-    }
-    return command_environment(own, task->command, role, arena);
-}
-
 // For a task with an image, fills in what the command leaves out from the image's configuration.
 static int complete_command(const struct command_executor *e, struct arena *arena,
                             const Mesos__V1__CommandInfo **ret_command, struct error *err)
@@ -327,7 +320,8 @@ static int start_command(struct command_executor *e, struct error *err)
         .new_session = true,
         .takes_terminal = has_terminal(e->one.task),
     };
-    r = command_prepare(command, task_environment(e->one.task, arena), arena, &order, err);
+    char **variables = command_task_environment(environ, e->one.task, arena);
+    r = command_prepare(command, variables, arena, &order, err);
     return r < 0 ? r : env_spawn(e->one.env, &order, on_task_exit, e, &e->pid, NULL, err);
 }
 
@@ -385,6 +379,22 @@ static void report_use(struct one_task *t)
     (void)executor_message(t->client, answer, strlen(answer), NULL); // the framework asks again
 }
 
+// This needs no agent, so the time limit also holds while the agent is away.
+static void take_over(struct command_executor *e, const struct handover *handover)
+{
+    struct one_task *t = &e->one;
+    e->pid = handover->pid;
+    e->is_handed = true;
+    one_task_take_over(t, handover->task, handover->began);
+    log_info("Took over task %s at %d", t->task->task_id->value, (int)e->pid);
+    // The agent has usually said so. One of an earlier release has not, after a downgrade.
+    one_task_report_state(t, MESOS__V1__TASK_STATE__TASK_RUNNING);
+    if (handover->status >= 0)
+        on_task_exit(e, e->pid, handover->status);
+    else
+        on_child_signal(e, SIGCHLD); // it may have ended before the handler was there
+}
+
 // model/task_message.h lists the messages. Others are ignored, as by Mesos' executor.
 static void take_message(struct one_task *t, const ProtobufCBinaryData *data)
 {
@@ -409,7 +419,7 @@ static void take_message(struct one_task *t, const ProtobufCBinaryData *data)
 
 // ---- the program ----
 
-static void begin(struct command_executor *e)
+static void begin(struct command_executor *e, const struct handover *handover)
 {
     static const struct one_task_ops ops = {
         .name = "command",
@@ -419,26 +429,34 @@ static void begin(struct command_executor *e)
         .end_at_once = end_at_once,
         .take_message = take_message,
     };
-    e->one.arena = arena_new(0, 0);
+    e->one.environment.task = handover->task;
     e->one.kill_grace_ns = KILL_GRACE_PERIOD_NS;
     e->kill_timer.run = run_kill;
     e->sweep_timer.run = run_sweep;
     e->release_timer.run = run_release;
     env_on_signal(e->one.env, SIGCHLD, on_child_signal, e);
     one_task_begin(&e->one, &ops);
+    if (handover->task != NULL)
+        take_over(e, handover);
 }
 
 int main(int argc, char **argv)
 {
     int status = EXIT_FAILURE;
-    struct command_executor e = {0};
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct command_executor e = {.one.arena = arena};
+    struct error err = {0};
+    struct handover handover;
+    if (handover_read(&argc, argv, arena, &handover, &err) < 0) {
+        fprintf(stderr, "%s\n", err.text);
+        return EXIT_FAILURE;
+    }
     if (argc > 1 &&
         executor_flags_read("mesos-executor", argc, argv, &e.launcher_dir, &status) != FLAGS_DONE) {
         return status;
     }
     if (e.launcher_dir == NULL)
         e.launcher_dir = path_own_directory();
-    struct error err = {0};
     int r = executor_environment_read(environ, &e.one.environment, &err);
     if (r == 0)
         r = task_process_adopt_orphans(&err);
@@ -450,12 +468,11 @@ int main(int argc, char **argv)
         fprintf(stderr, "%s\n", err.text);
         return EXIT_FAILURE;
     }
-    begin(&e);
+    begin(&e, &handover);
     status = env_run(e.one.env);
     one_task_end(&e.one);
     mem_free(e.launcher_dir);
     mem_free(e.hold.awaited);
-    arena_free(e.one.arena);
     env_free(e.one.env);
     return status;
 }

@@ -148,6 +148,16 @@ void one_task_note_start(struct one_task *t)
     set_completion_timer(t);
 }
 
+void one_task_take_over(struct one_task *t, Mesos__V1__TaskInfo *task, int64_t began)
+{
+    t->task = task;
+    t->phase = TASK_RUNS;
+    t->started_at = began;
+    if (task->max_completion_time != NULL)
+        t->limit_ns = task->max_completion_time->nanoseconds;
+    set_completion_timer(t);
+}
+
 // The executor may have more rights than the task, so it writes only to a file that it has made.
 static void tell_task_of_limit(int64_t seconds)
 {

@@ -18,6 +18,8 @@
 #include "contain.h"
 #include "container/order.h"
 
+static pid_t inner_pid; // of the supervised process, as the agent sees it
+
 struct inner_end {
     bool is_known;
     int status;
@@ -108,6 +110,10 @@ static _Noreturn void stay(const struct stay *how)
             child_status = how->end != NULL && how->end->is_known ? how->end->status : status;
             dprintf(ORDER_RUN_FD, "%d\n", child_status);
         }
+        if (has_ended && waitpid(-1, NULL, WNOHANG | __WALL) < 0 && errno == ECHILD) {
+            is_gone = true; // the usual case, which needs no look at /proc
+            break;
+        }
         if (has_ended && !kill_children()) {
             // If the kernel does not list children, some may remain; the agent kills those.
             is_gone = waitpid(-1, NULL, WNOHANG) < 0 && errno == ECHILD;
@@ -182,10 +188,17 @@ pid_t supervise_fork(const struct supervision *how)
         if (child > 0)
             be_first(child, end);
     }
-    pid_t own = how->processes != NULL ? outer_pid() : getpid();
-    if (child < 0 || own <= 0 || dprintf(ORDER_RUN_FD, "%c%d\n", ORDER_RUN_INNER, own) < 0)
+    inner_pid = how->processes != NULL ? outer_pid() : getpid();
+    if (child < 0 || inner_pid <= 0 ||
+        dprintf(ORDER_RUN_FD, "%c%d\n", ORDER_RUN_INNER, inner_pid) < 0)
         contain_fail(failure, NULL);
     return parent;
+}
+
+bool supervise_note_task(enum order_task_state state, int64_t cpu_us, int64_t memory_kib)
+{
+    return dprintf(ORDER_RUN_FD, "%c%d %d %lld %lld\n", ORDER_RUN_INNER, inner_pid, (int)state,
+                   (long long)cpu_us, (long long)memory_kib) > 0;
 }
 
 void supervise_bind(pid_t supervisor)

@@ -9,7 +9,10 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
+
+#include "container/order.h"
 
 struct supervision {
     bool ends_with_agent; // kill the container when the agent's process ends
@@ -23,3 +26,5 @@ pid_t supervise_fork(const struct supervision *how);
 // Makes this process die with the supervisor. Call it after the last change of user, which clears
 // the setting.
 void supervise_bind(pid_t supervisor);
+// In the child: writes to the run file what has become of an early task. False: that failed.
+bool supervise_note_task(enum order_task_state state, int64_t cpu_us, int64_t memory_kib);

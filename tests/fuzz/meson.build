@@ -41,6 +41,7 @@ fuzz_targets = {
   'patterns': [allocator_dep],
   'recordio_feed': [wire_dep],
   'room': [marathon_dep],
+  'run_file': [container_dep],
   'runs': [marathon_dep],
   'service_query': [marathon_dep],
   'seccomp': [container_dep],

@@ -107,3 +107,6 @@ class Installation:
 
     def upgrade(self):
         self._install(harness.BIN)
+
+    def downgrade(self):
+        self._install(BIN)

@@ -41,6 +41,11 @@ struct agent_ops {
     int (*container_update)(void *ctx, const char *container_id,
                             const struct container_limits *limits, struct error *err);
     void (*container_destroy)(void *ctx, const char *container_id);
+    // Calls the early start of the container's task off, at once. False: it is too late, and the
+    // task may have begun. If this and the next are NULL, no task starts early.
+    bool (*withhold_task)(void *ctx, const char *container_id);
+    // Whether the helper of a container that has just launched has started its task.
+    bool (*has_begun_task)(void *ctx, const char *container_id);
     // 0: agent_path_removed or agent_path_stays will be called. A container that is launched below
     // the path meanwhile keeps its sandbox. Negative: the path cannot be removed.
     int (*remove_path)(void *ctx, const char *path);
@@ -236,5 +241,8 @@ void agent_shutdown(struct agent *agent, const char *message, struct instant now
 // Ends all tasks with their kill policies, reports that to the master, and then calls on_shut_down.
 // The agent keeps its id. `why` is shown as the reason why it takes no tasks.
 void agent_close(struct agent *agent, const char *why, struct instant now);
+// Lets no further task start early. Returns whether all that have begun have their executors, or
+// have ended. An agent of an earlier release would take the success of the others for a failure.
+bool agent_settle_early_tasks(struct agent *agent);
 // Destroys all containers, without a grace period.
 void agent_destroy_containers(struct agent *agent);

@@ -169,6 +169,7 @@ void agent_subscribe(struct agent *agent, const Mesos__V1__Executor__Call *call,
     executor->heartbeat.run = on_heartbeat_due;
     timer_set(&agent->timers, &executor->heartbeat, now.mono + HEARTBEAT_INTERVAL_NS);
 
+    agent_early_subscribed(executor, call->subscribe, now);
     // SUBSCRIBED must be the first event, before the acknowledgements of the updates below.
     bool has_work = executor->was_sent_task || !list_is_empty(&executor->queued);
     if (has_work)
@@ -195,6 +196,7 @@ void agent_subscribe(struct agent *agent, const Mesos__V1__Executor__Call *call,
         agent_executor_shutdown(executor, now);
         return;
     }
+    agent_early_release(executor);
     agent_executor_resend_kills(executor);
     agent_drain_executor(executor, now);
     agent_executor_send_queued(executor);
@@ -294,12 +296,11 @@ void agent_container_pulling(struct agent *agent, const char *container_id, bool
 void agent_container_launched(struct agent *agent, const char *container_id, pid_t pid,
                               struct instant now)
 {
-    (void)now;
     struct agent_executor *executor = map_get(&agent->containers, container_id);
     if (executor == NULL)
         return;
     executor->pid = pid;
-    if (agent->is_cleanup)
+    if (agent_early_launched(executor, now) || agent->is_cleanup)
         return; // its tasks run already, so it gets its SHUTDOWN and its grace period
     if (executor->state == EXECUTOR_TERMINATING) {
         log_warning("Killing executor '%s' of framework %s because it is terminating", executor->id,
@@ -382,6 +383,7 @@ void agent_container_terminated(struct agent *agent, const char *container_id,
         (termination->never_began && agent_executor_launch_again(executor, now))) {
         return;
     }
+    agent_early_terminated(executor, termination, now);
     map_remove(&agent->containers, container_id);
     log_info("Executor '%s' of framework %s has terminated, status %d", executor->id,
              executor->framework->id, termination->has_status ? termination->status : -1);

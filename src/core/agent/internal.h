@@ -100,7 +100,27 @@ bool agent_executor_launch_again(struct agent_executor *executor, struct instant
 // and volumes.
 void agent_executor_send_queued(struct agent_executor *executor);
 
+// ---- early.c: command tasks that start before their executor ----
+void agent_early_ask(const struct agent_executor *executor, struct container_spec *spec);
+// Keeps the executor's queued task from starting early. False: it may have begun.
+bool agent_early_withhold(const struct agent_executor *executor);
+// These three report a start that they find. The first returns whether it has found one.
+bool agent_early_launched(struct agent_executor *executor, struct instant now);
+void agent_early_subscribed(struct agent_executor *executor,
+                            const Mesos__V1__Executor__Call__Subscribe *subscribe,
+                            struct instant now);
+void agent_early_terminated(struct agent_executor *executor,
+                            const struct container_termination *termination, struct instant now);
+// Whether the executor's update only says what the agent has said for it.
+bool agent_early_is_repetition(const struct agent_task *task, const Mesos__V1__TaskStatus *status);
+// Keeps a message for an executor whose task runs already. False: it cannot be kept.
+bool agent_early_hold(struct agent_executor *executor, const ProtobufCBinaryData *data);
+void agent_early_release(struct agent_executor *executor); // sends the kept messages
+void agent_early_forget(struct agent_executor *executor);  // drops them
+
 // ---- kill.c ----
+// Ends a queued task, with the others of its group.
+void agent_kill_queued(struct agent_task *task, struct instant now);
 // KILL_TASK from the master. The task keeps the order, in case its executor is not connected.
 void agent_take_kill(struct agent *agent, const Meseta__Link__ToAgent__KillTask *message,
                      struct instant now);
@@ -171,6 +191,9 @@ void agent_status_refuse_task(struct agent *agent, struct agent_framework *frame
                               const char *task_id, const char *executor_id,
                               Mesos__V1__TaskStatus__Reason reason, const char *message,
                               struct instant now);
+// An update that the task's executor would send, if it were there. `message` may be NULL.
+void agent_status_for_executor(struct agent_task *task, Mesos__V1__TaskState state,
+                               const char *message, struct instant now);
 void agent_status_from_executor(struct agent_executor *executor,
                                 const Mesos__V1__TaskStatus *status, struct task_use used,
                                 struct instant now);

@@ -13,6 +13,7 @@ void agent_executor_fail(struct agent_executor *executor, Mesos__V1__TaskState s
     struct agent *agent = executor->framework->agent;
     log_error("Destroying container %s of executor '%s' of framework %s: %s",
               executor->container_id, executor->id, executor->framework->id, message);
+    (void)agent_early_withhold(executor);
     executor->has_pending_termination = true;
     executor->pending_state = state;
     executor->pending_reason = reason;
@@ -25,6 +26,7 @@ void agent_executor_shutdown(struct agent_executor *executor, struct instant now
 {
     log_info("Shutting down executor '%s' of framework %s", executor->id, executor->framework->id);
     CHECK(executor->state == EXECUTOR_REGISTERING || executor->state == EXECUTOR_RUNNING);
+    (void)agent_early_withhold(executor);
     agent_executor_set_state(executor, EXECUTOR_TERMINATING);
     agent_executor_send(executor, EXECUTOR_EVENT(SHUTDOWN));
     agent_executor_arm_shutdown(executor, now);
@@ -46,8 +48,7 @@ static void kill_one_queued(struct agent_task *task, const char *message, struct
     agent_status_make_own(framework->agent, &update, now);
 }
 
-// Killing one queued task of a group kills the whole group.
-static void kill_queued(struct agent_task *task, struct instant now)
+void agent_kill_queued(struct agent_task *task, struct instant now)
 {
     static const char alone[] = "Killed before delivery to the executor";
     struct agent_executor *executor = task->executor;
@@ -94,8 +95,10 @@ void agent_kill_task(struct agent *agent, const Meseta__Link__ToAgent__KillTask 
     if (executor->state >= EXECUTOR_TERMINATING) {
         log_warning("Ignoring kill task '%s' because its executor is %s", task_id,
                     agent_executor_state_name(executor->state));
+    } else if (task->stage == TASK_QUEUED && !agent_early_withhold(executor)) {
+        log_info("Task '%s' may have begun, so its kill waits for its executor", task_id);
     } else if (task->stage == TASK_QUEUED) {
-        kill_queued(task, now);
+        agent_kill_queued(task, now);
         if ((executor->state == EXECUTOR_RUNNING || executor->is_pulling) &&
             !executor->was_sent_task && list_is_empty(&executor->queued)) {
             agent_executor_shutdown(executor, now);

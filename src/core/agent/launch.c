@@ -142,6 +142,7 @@ static void launch_container(const struct run *run, struct agent_executor *execu
     if (info->container != NULL)
         spec->info = WIRE_COPY(spec->arena, Mesos__V1__ContainerInfo, info->container);
     spec->environment = agent_environment_make(executor, spec->arena);
+    agent_early_ask(executor, spec);
     struct error err;
     agent_executor_arm_registration(executor, run->now);
     if (agent->ops.container_launch(agent->ctx, spec, &err) < 0) {

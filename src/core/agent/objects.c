@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "model/framework.h"
 #include "model/secrets.h"
+#include "model/task_start.h"
 #include "model/task_state.h"
 #include "wire/wire.h"
 
@@ -106,6 +107,7 @@ struct agent_task *agent_task_new(struct agent_executor *executor, const Mesos__
     task->info = WIRE_COPY(task->arena, Mesos__V1__TaskInfo, info);
     task->resources = resources;
     task->stage = TASK_QUEUED;
+    task->starts_early = executor->is_generated && task_starts_early(info);
     task->state = MESOS__V1__TASK_STATE__TASK_STAGING;
     task_agent(task)->task_states[task->state]++;
     if (!task_agent(task)->is_loading)
@@ -272,6 +274,7 @@ struct agent_executor *agent_executor_new(struct agent_framework *framework,
     list_init(&executor->launched);
     list_init(&executor->terminated);
     list_init(&executor->completed);
+    list_init(&executor->held);
     executor->framework = framework;
     executor->arena = arena_new(2048, 0);
     executor->info = WIRE_COPY(executor->arena, Mesos__V1__ExecutorInfo, info);
@@ -309,6 +312,7 @@ struct agent_executor *agent_executor_free(struct agent_executor *executor)
         agent->executor_states[executor->state]--;
     map_remove(&agent->containers, executor->container_id);
     list_remove(&executor->link);
+    agent_early_forget(executor);
     free_tasks(&executor->queued);
     free_tasks(&executor->launched);
     free_tasks(&executor->terminated);

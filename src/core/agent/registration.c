@@ -466,6 +466,10 @@ static void handle_framework_message(struct agent *agent,
 {
     struct agent_executor *executor =
         agent_find_executor(agent, message->framework_id->value, message->executor_id->value);
+    if (executor != NULL && agent_early_hold(executor, &message->data)) {
+        agent->metrics.valid_framework_messages++;
+        return;
+    }
     if (executor == NULL || executor->framework->is_terminating ||
         executor->state != EXECUTOR_RUNNING) {
         log_warning("Dropping message from framework %s for executor '%s', which is not running",

@@ -51,6 +51,7 @@ struct agent_task {
     struct task_use used;           // once it has ended
     struct agent_status **statuses; // oldest first
     size_t status_count;
+    bool starts_early;     // it asks for that; see early.c
     bool is_to_kill;       // the master has sent KILL_TASK for it
     int64_t kill_grace_ns; // the shortest grace period of those; negative: none had one
     bool has_forwarded;    // an update was sent to the master; the last one is:
@@ -96,6 +97,8 @@ struct agent_executor {
     struct list terminated;
     struct list completed;
     size_t completed_count;
+    struct list held; // the framework's messages, until it subscribes (early.c)
+    size_t held_count;
     struct resources *allocated;                 // its own resources plus those of its live tasks
     int64_t own_cpus, own_mem;                   // thousandths
     struct hard_limit_sum cpus_limit, mem_limit; // of its live tasks

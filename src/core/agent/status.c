@@ -345,6 +345,27 @@ static void explain_failure(const struct agent_executor *executor, struct agent_
         s->message != NULL ? s->message : "The task has failed");
 }
 
+void agent_status_for_executor(struct agent_task *task, Mesos__V1__TaskState state,
+                               const char *message, struct instant now)
+{
+    struct agent_framework *framework = task->executor->framework;
+    struct agent *agent = framework->agent;
+    if (framework->is_terminating)
+        return;
+    struct uuid uuid = uuid_random(&agent->prng);
+    Mesos__V1__TaskStatus made = MESOS__V1__TASK_STATUS__INIT;
+    made.task_id = task->info->task_id;
+    made.state = state;
+    made.message = (char *)message;
+    made.has_uuid = true;
+    made.uuid = (ProtobufCBinaryData){UUID_SIZE, uuid.bytes};
+    struct agent_status *status = complete_status(task->executor, &made, now);
+    agent->metrics.valid_status_updates++;
+    if (task_apply(task, status))
+        agent_stream_update(agent, framework->id, status, now);
+    agent_status_unref(status);
+}
+
 void agent_status_from_executor(struct agent_executor *executor, const Mesos__V1__TaskStatus *from,
                                 struct task_use used, struct instant now)
 {
@@ -385,6 +406,10 @@ void agent_status_from_executor(struct agent_executor *executor, const Mesos__V1
         log_warning("Ignoring status update for task '%s' from executor '%s': it has no such task",
                     task_id, executor->id);
         agent->metrics.invalid_status_updates++;
+        acknowledge(executor, from);
+        return;
+    }
+    if (task != NULL && agent_early_is_repetition(task, from)) {
         acknowledge(executor, from);
         return;
     }

@@ -70,6 +70,8 @@ struct container_spec {
     // The process is the executor of one command task. The terminal and the limits apply to that
     // task.
     bool is_command_task;
+    // The helper may start this task before the executor (task_start.h); or NULL.
+    const Mesos__V1__TaskInfo *early_task;
     // Runs no executor. It outlives the agent, and the next agent finds it without a checkpoint.
     bool is_standalone;
     // An interactive nested container. It has its parent's environment and working directory, and
@@ -83,6 +85,13 @@ struct container_spec {
 struct container_spec *container_spec_new(const char *id);
 struct container_spec *container_spec_free(struct container_spec *spec); // NULL is fine
 
+// What the helper has done with a spec's `early_task`.
+enum container_early {
+    EARLY_NOT_BEGUN,
+    EARLY_BEGUN,
+    EARLY_FINISHED, // it has exited with 0, and has had no executor
+};
+
 // How a container ended.
 struct container_termination {
     bool has_status;
@@ -92,6 +101,7 @@ struct container_termination {
     const char *message;                  // the usage and the limit; or NULL
     struct resources *limited;            // the resources that exceeded their limit; or NULL
     bool never_began;                     // an earlier agent exited before it started the process
-    struct task_use used;                 // measured only for a nested one, or with a reason
-    bool has_no_user;                     // the user is unknown, or the agent cannot switch to it
+    struct task_use used;                 // of a nested one, with a reason, or EARLY_FINISHED
+    enum container_early early;
+    bool has_no_user; // the user is unknown, or the agent cannot switch to it
 };

@@ -28,6 +28,8 @@
 #include "replica/own_login.h"
 #include "wire/wire.h"
 
+#define LEAVE_PATIENCE_NS (3 * NS_PER_S)
+
 enum {
     DAEMON_MAGIC = 0x4147444d,
     PORT_TRIES_MAX = 100,
@@ -57,6 +59,8 @@ static void on_turn_ended(struct env_hook *hook, struct instant now)
         env_timer_cancel(d->env, &d->core_timer);
     else
         env_timer_set(d->env, &d->core_timer, deadline > now.mono ? deadline - now.mono : 0);
+    if (timer_is_set(&d->leave_timer) && !agent_settle_early_tasks(d->agent))
+        return;
     if ((d->is_leaving || (d->is_stopping && d->agent->has_ended)) && agent_effects_are_done(d))
         env_stop(d->env, 0);
 }
@@ -134,6 +138,16 @@ static void container_destroy(void *ctx, const char *container_id)
     buf_puts(&agent_effects_add(daemon_cast(ctx), run_destroy, NULL)->bytes, container_id);
 }
 
+static bool withhold_task(void *ctx, const char *container_id)
+{
+    return containerizer_withhold_task(daemon_cast(ctx)->containerizer, container_id);
+}
+
+static bool has_begun_task(void *ctx, const char *container_id)
+{
+    return containerizer_has_begun_task(daemon_cast(ctx)->containerizer, container_id);
+}
+
 static int volumes_update(void *ctx, const char *container_id,
                           const struct container_volume *volumes, size_t count, struct error *err)
 {
@@ -189,6 +203,8 @@ static const struct agent_ops ops = {
     .container_launch = container_launch,
     .container_update = container_update,
     .container_destroy = container_destroy,
+    .withhold_task = withhold_task,
+    .has_begun_task = has_begun_task,
     .remove_path = agent_sandbox_remove,
     .volume_make = agent_volumes_make,
     .volume_prepare = agent_volumes_prepare,
@@ -299,12 +315,20 @@ void agent_daemon_shutdown(struct agent_daemon *d, const char *message)
     agent_daemon_touch(d);
 }
 
+static void on_leave_due(struct timer *timer, struct instant now)
+{
+    (void)now;
+    agent_daemon_touch(CONTAINER_OF(timer, struct agent_daemon, leave_timer));
+}
+
 void agent_daemon_leave(struct agent_daemon *d, const char *message)
 {
     if (d->is_leaving)
         return;
     log_info("%s; executors of checkpointing frameworks go on", message);
     d->is_leaving = true;
+    d->leave_timer.run = on_leave_due;
+    env_timer_set(d->env, &d->leave_timer, LEAVE_PATIENCE_NS);
     agent_link_stop(d->link);
     containerizer_leave(d->containerizer);
     agent_daemon_touch(d);
@@ -668,6 +692,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
         return NULL;
     env_timer_cancel(d->env, &d->core_timer);
     env_timer_cancel(d->env, &d->disk_timer);
+    env_timer_cancel(d->env, &d->leave_timer);
     agent_held_drop(d);
     agent_volumes_drop(d);
     agent_readiness_free(d);

@@ -78,7 +78,8 @@ struct agent_daemon {
     struct timer held_timer;           // limits how long they wait
     struct program *shutdown_question; // while systemctl is asked (ending.c)
     bool is_stopping;
-    bool is_leaving; // exits without unregistering; checkpointed executors go on
+    bool is_leaving;          // exits without unregistering; checkpointed executors go on
+    struct timer leave_timer; // until then it waits for the executors of early tasks
     struct store *store;
     struct agent_effects *effects;
     struct agent_drivers *drivers;

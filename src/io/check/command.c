@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/variables.h"
 #include "model/contact.h"
 #include "model/image_runtime.h"
 
@@ -44,16 +45,19 @@ static bool is_hidden(const char *variable)
     return false;
 }
 
-char **command_inherited(void)
+static char **list_shown(char *const *all)
 {
-    size_t count = 0, kept = 0;
-    while (environ[count] != NULL)
-        count++;
+    size_t count = variables_count(all), kept = 0;
     char **variables = mem_calloc(count + 1, sizeof(*variables));
     for (size_t i = 0; i < count; i++)
-        if (!is_hidden(environ[i]))
-            variables[kept++] = environ[i];
+        if (!is_hidden(all[i]))
+            variables[kept++] = all[i];
     return variables;
+}
+
+char **command_inherited(void)
+{
+    return list_shown(environ);
 }
 
 char **command_environment(char *const *base, const Mesos__V1__CommandInfo *command,
@@ -76,6 +80,19 @@ char **command_environment(char *const *base, const Mesos__V1__CommandInfo *comm
     if (last != NULL)
         set_variable(variables, &count, arena_strdup(arena, last));
     return variables;
+}
+
+char **command_task_environment(char *const *variables, const Mesos__V1__TaskInfo *task,
+                                struct arena *arena)
+{
+    AUTO_FREE char **own = list_shown(variables);
+    const char *role = NULL;
+    if (task->n_resources > 0 && task->resources[0]->allocation_info != NULL &&
+        task->resources[0]->allocation_info->role != NULL) {
+        role = arena_printf(arena, "MESOS_ALLOCATION_ROLE=%s",
+                            task->resources[0]->allocation_info->role);
+    }
+    return command_environment(own, task->command, role, arena);
 }
 
 static const char *find_variable(char *const *variables, const char *name)

@@ -17,6 +17,11 @@ char **command_inherited(void);
 char **command_environment(char *const *base, const Mesos__V1__CommandInfo *command,
                            const char *last, struct arena *arena);
 
+// Returns the environment of a command task, in the arena: the executor's `variables` without its
+// private ones, then the command's, then the task's role.
+char **command_task_environment(char *const *variables, const Mesos__V1__TaskInfo *task,
+                                struct arena *arena);
+
 // Fills in `file`, `arguments` and `environment` of the order, in the arena. A program without a
 // slash is searched for in the environment's PATH. Fails with -ENOENT or -EACCES.
 int command_prepare(const Mesos__V1__CommandInfo *command, char **environment, struct arena *arena,

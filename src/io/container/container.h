@@ -159,6 +159,7 @@ struct container {
     int64_t step_delay_ns;
     int64_t destroy_since;                 // monotonic
     bool is_supervised;                    // has a supervisor and a file, see container_recover.c
+    bool may_begin_task;                   // its helper may have been told to; container_early.c
     bool is_foreign;                       // Apache Mesos started it
     bool is_inherited;                     // Mesos has left things of it, see inherited.h
     bool was_in_unit;                      // the recovery has moved it out of a systemd unit
@@ -276,6 +277,14 @@ int container_reopen_output(const struct container *container);
 // Sets one variable of its environment; the format gives "NAME=value".
 void container_set_variable(struct container *container, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+// ---- container_early.c ----
+// Adds the spec's `early_task` to the order, if this container allows that. `variables` are the
+// executor's, and `goes_on` is the number of ORDER_SUPERVISE.
+void container_put_early_task(struct container *container, char *const *variables, int64_t goes_on,
+                              struct buf *order);
+// Adds what has become of that task to `end`, once no process is left.
+void container_read_early_task(struct container *container);
 
 // ---- container_images.c ----
 // Adds an image to the container, or refuses an unsupported or invalid one.

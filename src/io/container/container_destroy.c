@@ -144,6 +144,7 @@ static void container_finish(struct container *container)
         container->end.reason == MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED) {
         container->end.has_status = false;
     }
+    container_read_early_task(container);
     if (container->io != NULL)
         container_io_end(container->io);
     if (owner->images != NULL)

@@ -117,23 +117,6 @@ static int check_user(struct container *container, struct error *err)
 
 // ---- the process ----
 
-static void put_command(const struct container *container, struct buf *order)
-{
-    const Mesos__V1__CommandInfo *command = container->spec->command;
-    if (command->shell) {
-        order_put_text(order, ORDER_FILE, "/bin/sh");
-        order_put_text(order, ORDER_ARGUMENT, "sh");
-        order_put_text(order, ORDER_ARGUMENT, "-c");
-        order_put_text(order, ORDER_ARGUMENT, command->value);
-        return;
-    }
-    order_put_text(order, ORDER_FILE, command->value);
-    for (size_t i = 0; i < command->n_arguments; i++)
-        order_put_text(order, ORDER_ARGUMENT, command->arguments[i]);
-    if (command->n_arguments == 0)
-        order_put_text(order, ORDER_ARGUMENT, command->value);
-}
-
 // Whether the supervisor lets the container run on when the agent ends. An outermost one always
 // does: its executor notices that the agent is gone, and shuts down cleanly.
 static bool goes_on(const struct container *container)
@@ -161,18 +144,16 @@ void container_set_variable(struct container *container, const char *format, ...
     spec->environment = variables_merge(spec->arena, spec->environment, one);
 }
 
-// Adds the container's variables, and its user's HOME if that is missing: many programs need it.
-static void put_environment(const struct container *container, struct buf *order)
+// Returns the container's variables, and its user's HOME if that is missing: many programs need it.
+static char **list_variables(const struct container *container)
 {
-    char *const *variables = container->spec->environment;
-    for (char *const *at = variables; at != NULL && *at != NULL; at++)
-        order_put_text(order, ORDER_ENVIRONMENT, *at);
+    const struct container_spec *spec = container->spec;
     const struct user *user = process_user(container);
     const char *home = user != NULL ? user->home : getenv("HOME");
-    if (variables_get(variables, "HOME") == NULL && home != NULL) {
-        AUTO_FREE char *variable = mem_printf("HOME=%s", home);
-        order_put_text(order, ORDER_ENVIRONMENT, variable);
-    }
+    if (variables_get(spec->environment, "HOME") != NULL || home == NULL)
+        return spec->environment;
+    char *one[] = {arena_printf(spec->arena, "HOME=%s", home), NULL};
+    return variables_merge(spec->arena, spec->environment, one);
 }
 
 static bool has_v2_cgroup(const struct container *container)
@@ -229,8 +210,11 @@ static int write_order(struct container *container, bool is_placed, int *ret_fd,
     order_put_user(&order, process_user(container));
     if (container->has_tty && !container->spec->is_command_task)
         order_put_number(&order, ORDER_TERMINAL, 1);
-    put_command(container, &order);
-    put_environment(container, &order);
+    order_put_command(&order, container->spec->command);
+    char **variables = list_variables(container);
+    for (char **at = variables; at != NULL && *at != NULL; at++)
+        order_put_text(&order, ORDER_ENVIRONMENT, *at);
+    container_put_early_task(container, variables, goes_on(container) ? 1 : 0, &order);
     return program_open_memory(order.data, order.size, ret_fd, err);
 }
 

@@ -112,6 +112,7 @@ static struct container *revive(struct containerizer *c, struct container_spec *
 {
     struct container *container = container_new(c, spec);
     spec->outlives_agent = container->is_supervised = true;
+    container->may_begin_task = spec->is_command_task;
     return container;
 }
 

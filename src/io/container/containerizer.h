@@ -156,6 +156,11 @@ void containerizer_leave(struct containerizer *c);
 int containerizer_launch(struct containerizer *c, struct container_spec *spec, struct error *err);
 // Starts a container that was launched with `is_held`. Does nothing for any other id.
 void containerizer_begin(struct containerizer *c, const char *container_id);
+// Calls the start of the spec's `early_task` off. False: it is too late, and it may have begun.
+bool containerizer_withhold_task(struct containerizer *c, const char *container_id);
+// Whether the helper has started that task. Ask once a new container has launched. For a task that
+// has finished already it is false, because the container's end is about to tell both.
+bool containerizer_has_begun_task(const struct containerizer *c, const char *container_id);
 // Finds how a nested container ended. That is kept until it is removed or the outermost one ends.
 // It also finds a standalone container's end, until containerizer_drop_end, a removal or a launch.
 // 0: found; the result points into the containerizer. 1: it is alive. -ENOENT: unknown.

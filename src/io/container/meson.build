@@ -20,6 +20,7 @@ container_lib = static_library('meseta-container', files(
     'cgroup_v1.c',
     'cgroup_v2.c',
     'container_destroy.c',
+    'container_early.c',
     'container_images.c',
     'container_io.c',
     'container_launch.c',

@@ -37,7 +37,9 @@ enum order_tag {
     ORDER_URI_CACHE_FILE,  // text: absolute path of its file in the cache
     // Number: stay as the command's parent, and write two lines to ORDER_RUN_FD: the own pid, and
     // later the command's status from waitpid. 1: the command outlives the agent. 0: it is killed
-    // when the agent ends.
+    // when the agent ends. Behind the number, a second such record may hold the records of a task
+    // to start early (src/programs/contain_task.c). Earlier helpers ignore those, and start the
+    // executor.
     ORDER_SUPERVISE,
     // Number, ignored: make standard input the controlling terminal of the new session.
     ORDER_TERMINAL,
@@ -83,8 +85,14 @@ enum order_tag {
     ORDER_ROOT_TALLY, // texts: further members of struct contain_root
     ORDER_ROOT_PROJECT,
     ORDER_PROCESSORS, // numbers: the processors to run on, for the supervisor too
+    // These describe an early task, together with ORDER_FILE, _ARGUMENT, _ENVIRONMENT and
+    // _DIRECTORY.
+    ORDER_TASK_INFO,    // bytes: its TaskInfo, for the executor
+    ORDER_TASK_PREPARE, // two numbers: the arguments that are the shell's; 1 to append to the files
+    ORDER_TASK_STDOUT,  // texts: the files that the shell would open
+    ORDER_TASK_STDERR,
 };
-_Static_assert(ORDER_PROCESSORS == 52, "new tags go at the end");
+_Static_assert(ORDER_TASK_STDERR == 56, "new tags go at the end");
 
 // The file of a namespace to join may be followed by a NUL and this letter. Root then refuses every
 // namespace that a task has made. Earlier helpers ignore the letter, but would refuse a new tag.
@@ -96,9 +104,17 @@ _Static_assert(ORDER_PROCESSORS == 52, "new tags go at the end");
 // In the run file, this letter starts the line with the pid of the supervised process. The line is
 // written before that process execs.
 #define ORDER_RUN_INNER 'i'
+// For an early task that line is repeated, with three more numbers that earlier agents ignore: one
+// of these, microseconds of processor time, and KiB of memory. The last such line counts.
+enum order_task_state { ORDER_TASK_NOT_BEGUN, ORDER_TASK_BEGUN, ORDER_TASK_FINISHED };
 // This letter starts a line that the supervisor writes last, if no process of the container is
 // left. The number after it means nothing.
 #define ORDER_RUN_GONE 'g'
+
+// The last argument of an executor whose task has begun: its pid, its status from waitpid or -1,
+// the monotonic time of its start, and offset and size of ORDER_TASK_INFO in ORDER_FD. An earlier
+// executor refuses the argument, so it cannot run the task again.
+#define ORDER_HANDOVER_FORMAT "--task=%d,%d,%lld,%zu,%zu"
 
 enum order_mount_option {
     ORDER_MOUNT_READ_ONLY = 1,

@@ -27,6 +27,22 @@ void order_put_number(struct buf *order, enum order_tag tag, int64_t number)
     order_put_numbers(order, tag, &number, 1);
 }
 
+void order_put_command(struct buf *order, const Mesos__V1__CommandInfo *command)
+{
+    if (command->shell) {
+        order_put_text(order, ORDER_FILE, "/bin/sh");
+        order_put_text(order, ORDER_ARGUMENT, "sh");
+        order_put_text(order, ORDER_ARGUMENT, "-c");
+        order_put_text(order, ORDER_ARGUMENT, command->value);
+        return;
+    }
+    order_put_text(order, ORDER_FILE, command->value);
+    for (size_t i = 0; i < command->n_arguments; i++)
+        order_put_text(order, ORDER_ARGUMENT, command->arguments[i]);
+    if (command->n_arguments == 0)
+        order_put_text(order, ORDER_ARGUMENT, command->value);
+}
+
 void order_put_user(struct buf *order, const struct user *user)
 {
     if (user == NULL)

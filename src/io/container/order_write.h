@@ -10,11 +10,13 @@
 #include "base/buf.h"
 #include "container/order.h"
 #include "container/user.h"
+#include "proto/mesos.pb-c.h"
 
 void order_put_text(struct buf *order, enum order_tag tag, const char *text);
 void order_put_data(struct buf *order, enum order_tag tag, const void *data, size_t size);
 void order_put_numbers(struct buf *order, enum order_tag tag, const int64_t *numbers, size_t count);
 void order_put_number(struct buf *order, enum order_tag tag, int64_t number);
+void order_put_command(struct buf *order, const Mesos__V1__CommandInfo *command);
 // Adds the user to run as; nothing for NULL.
 void order_put_user(struct buf *order, const struct user *user);
 // The strings are those of struct contain_mount; `options` are enum order_mount_option.

@@ -84,6 +84,21 @@ static void read_limits(struct container_limits *limits, const char *text, size_
     CONTAINER_LIMITS(READ_LIMIT)
 }
 
+static void read_inner(struct run_file *file, const char *text, size_t size)
+{
+    AUTO_FREE char *line = mem_strndup(text, size);
+    char *at = line;
+    file->inner = (pid_t)strtol(at, &at, 10);
+    long state = strtol(at, &at, 10);
+    double us = (double)strtoll(at, &at, 10);
+    double kib = (double)strtoll(at, &at, 10);
+    file->early = state == ORDER_TASK_NOT_BEGUN ? EARLY_NOT_BEGUN : EARLY_BEGUN;
+    if (state == ORDER_TASK_FINISHED) {
+        file->early = EARLY_FINISHED;
+        file->used = task_use_make((us > 0 ? us : 1) / 1e6, kib / 1024);
+    }
+}
+
 // Returns false for an unknown letter.
 static bool read_mark(const char *line, size_t size, struct run_file *file)
 {
@@ -116,7 +131,7 @@ static bool read_mark(const char *line, size_t size, struct run_file *file)
         file->is_foreign = true;
         break;
     case ORDER_RUN_INNER:
-        file->inner = (pid_t)strtol(line + 1, NULL, 10);
+        read_inner(file, line + 1, size - 1);
         break;
     case ORDER_RUN_GONE:
         file->is_gone = true;

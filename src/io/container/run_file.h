@@ -29,6 +29,8 @@ struct run_file {
     bool has_status;
     int status;
     bool is_gone; // no process was left when the supervisor ended
+    enum container_early early;
+    struct task_use used; // with EARLY_FINISHED
     bool is_foreign;
     char birth[PROCESS_BIRTH_SIZE]; // of a foreign one's process; "": it had ended
     bool has_seccomp;

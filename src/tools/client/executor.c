@@ -409,6 +409,8 @@ struct executor *executor_new(struct env *env, const struct executor_environment
     backoff_init(&x->backoff, EXECUTOR_BACKOFF_MIN_NS,
                  environment->backoff_max_ns > 0 ? environment->backoff_max_ns
                                                  : EXECUTOR_BACKOFF_MAX_NS);
+    if (environment->task != NULL)
+        executor_note_task(x, environment->task);
     executor_subscribe(x);
     return x;
 }

@@ -41,6 +41,8 @@ struct executor_environment {
     int64_t recovery_timeout_ns;      // MESOS_RECOVERY_TIMEOUT; required with checkpoint
     int64_t backoff_max_ns;           // MESOS_SUBSCRIPTION_BACKOFF_MAX; likewise
     int64_t shutdown_grace_period_ns; // MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD; 5 s when not there
+    // From no variable: a task that the executor has without a LAUNCH, or NULL.
+    const Mesos__V1__TaskInfo *task;
 };
 
 // Reads the variables, and starts TLS if it is needed (tls_start_client). Returns -EINVAL with

@@ -106,6 +106,7 @@ static int container_launch(void *ctx, struct container_spec *spec, struct error
     note_volumes(f, spec->volumes, spec->volume_count);
     f->launched_limits = spec->limits;
     f->is_launched_command_task = spec->is_command_task;
+    f->is_launched_early = spec->early_task != NULL;
     f->launched_cpus = (double)spec->limits.cpus / 1000;
     f->launched_command = WIRE_COPY(f->arena, Mesos__V1__CommandInfo, spec->command);
     size_t count = 0;
@@ -135,6 +136,20 @@ static void container_destroy(void *ctx, const char *container_id)
 {
     struct fixture *f = ctx;
     f->destroyed[f->destroyed_count++] = arena_strdup(f->arena, container_id);
+}
+
+static bool withhold_task(void *ctx, const char *container_id)
+{
+    struct fixture *f = ctx;
+    (void)container_id;
+    f->withheld_count += !f->is_too_late;
+    return !f->is_too_late;
+}
+
+static bool has_begun_task(void *ctx, const char *container_id)
+{
+    (void)container_id;
+    return ((struct fixture *)ctx)->has_begun_task;
 }
 
 static int remove_path(void *ctx, const char *path)
@@ -188,6 +203,8 @@ static void make_agent(struct fixture *f)
         .container_launch = container_launch,
         .container_update = container_update,
         .container_destroy = container_destroy,
+        .withhold_task = withhold_task,
+        .has_begun_task = has_begun_task,
         .remove_path = remove_path,
         .volume_make = volume_make,
         .volume_remove = volume_remove,

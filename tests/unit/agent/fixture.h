@@ -32,6 +32,10 @@ struct fixture {
     double launched_cpus;
     struct container_limits launched_limits;
     bool is_launched_command_task;
+    bool is_launched_early; // its spec had an early task
+    bool is_too_late;       // to withhold an early task
+    bool has_begun_task;    // the helper's word, once it has launched
+    size_t withheld_count;
     Mesos__V1__CommandInfo *launched_command;
     size_t launched_count;
     const char *destroyed[NOTES_MAX];

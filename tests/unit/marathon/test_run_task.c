@@ -272,6 +272,42 @@ static void test_the_work_directory(void **state)
     expect_file("mesos-failure.txt", "cannot write missing/out\n");
 }
 
+// The agent may skip the shell only if these variables say all that it does.
+static void test_what_an_agent_may_do_without_the_shell(void **state)
+{
+    static const struct {
+        const char *run, *more, *how, *directory, *out, *err;
+    } rows[] = {
+        {"", ",'workDir':'/a b'", "truncate", "/a b", NULL, NULL},
+        {"", ",'workDir':'/','stdout':'%a','stderr':'%t','appendOutput':true", "append", "/", "0",
+         NULL},
+        {"", ",'stdout':'o','stderr':'e'", "truncate", NULL, "o", "e"},
+        {"", "", NULL, NULL, NULL, NULL},
+        {"", ",'workDir':'/a/..'", NULL, NULL, NULL, NULL},
+        {"", ",'workDir':'/a/'", NULL, NULL, NULL, NULL},
+        {"", ",'stdout':'o','nodes':2", NULL, NULL, NULL, NULL},
+        {"", ",'stdout':'o','script':'x'", NULL, NULL, NULL, NULL},
+        {"", ",'stdout':'o','files':[{'name':'empty','text':''}]", NULL, NULL, NULL, NULL},
+        {",'env':{'a.b':'c'}", ",'stdout':'o'", NULL, NULL, NULL, NULL},
+    };
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        const struct world_task *task =
+            launch(FORMAT(w, "'args':['x']%s", rows[i].run), rows[i].more);
+        if (!text_is_equal(world_variable(task, "MESOS_TASK_PREPARE"), rows[i].how) ||
+            !text_is_equal(world_variable(task, "MESOS_TASK_PREPARE_DIRECTORY"),
+                           rows[i].directory) ||
+            !text_is_equal(world_variable(task, "MESOS_TASK_PREPARE_STDOUT"), rows[i].out) ||
+            !text_is_equal(world_variable(task, "MESOS_TASK_PREPARE_STDERR"), rows[i].err))
+            fail_msg("row %zu", i);
+        assert_int_equal(world_variable(task, "MESOS_TASK_START") == NULL,
+                         strstr(rows[i].more, "nodes") != NULL);
+    }
+    // An earlier agent runs the shell, and the program sees none of them there either.
+    execute(launch("'cmd':'env | grep -c MESOS_TASK_PREPARE'", ",'stdout':'o','stderr':'e'"));
+    expect_file("o", "0\n");
+}
+
 static void test_files_and_scripts(void **state)
 {
     (void)state;
@@ -341,6 +377,7 @@ int main(void)
         STORY(test_names_of_output_files),
         STORY(test_where_output_goes),
         STORY(test_the_work_directory),
+        STORY(test_what_an_agent_may_do_without_the_shell),
         STORY(test_files_and_scripts),
         STORY(test_the_index_in_arguments),
         STORY(test_agents_hosts_and_addresses_are_told_apart),

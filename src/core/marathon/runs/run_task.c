@@ -3,12 +3,14 @@
 // Completes the task of an element: its variables, and its command. A run with files, a work
 // directory or output paths starts through a shell, which prepares these and then replaces itself
 // by the program. That needs nothing new of the agent, and works in any container with a shell.
-// Users' texts reach that shell only in single quotes or in variables.
+// Users' texts reach that shell only in single quotes or in variables. Further variables let an
+// agent start the task more cheaply, and without that shell (model/task_start.h).
 
 #include "base/utf8.h"
 #include "marathon/runs/run.h"
 #include "marathon/state/state.h"
 #include "model/task_message.h"
+#include "model/task_start.h"
 
 #define SCRIPT_NAME ".script"
 #define PATTERN_LETTERS "AjatxuN%"
@@ -22,7 +24,8 @@ struct making {
     uint32_t index;
     struct arena *arena;
     Mesos__V1__CommandInfo *command;
-    struct buf shell; // what the shell has to do
+    struct buf shell;      // what the shell has to do
+    const char *out, *err; // the output files; `err` is NULL if it is the same
     unsigned piece_count;
 };
 
@@ -79,6 +82,8 @@ static void set_variables(struct making *t)
         set(t, "MESOS_JOB_SECURE", "1");
     if (run->nodes > 1)
         set(t, TASK_MESSAGE_VARIABLE, "message");
+    else
+        set(t, TASK_START_VARIABLE, TASK_START_EARLY);
 }
 
 // A job that submits jobs may have its owner's login, also among the variables that Slurm's
@@ -192,12 +197,15 @@ static void add_file(struct making *t, const Marathon__RunFile *file)
         buf_printf(&t->shell, "unset MESOS_JOB_PIECE%u\n", first);
 }
 
+static bool appends(const struct making *t)
+{
+    return t->run->given->append_output || t->element->attempt > 0 || t->run->nodes > 1;
+}
+
 // With `command`, a redirection that fails does not end the shell.
 static void add_output(struct making *t, int fd, const char *path)
 {
-    const struct run *run = t->run;
-    bool appends = run->given->append_output || t->element->attempt > 0 || run->nodes > 1;
-    buf_printf(&t->shell, "command exec %d%s", fd, appends ? ">>" : ">");
+    buf_printf(&t->shell, "command exec %d%s", fd, appends(t) ? ">>" : ">");
     text_put_word(&t->shell, path);
     put_failure(t, "cannot write", path);
 }
@@ -205,8 +213,10 @@ static void add_output(struct making *t, int fd, const char *path)
 static void prepare(struct making *t)
 {
     const Marathon__Submission *given = t->run->given;
-    const char *out = given->stdout_path != NULL ? fill_pattern(t, given->stdout_path) : NULL;
-    const char *err = given->stderr_path != NULL ? fill_pattern(t, given->stderr_path) : NULL;
+    t->out = given->stdout_path != NULL ? fill_pattern(t, given->stdout_path) : NULL;
+    t->err = given->stderr_path != NULL ? fill_pattern(t, given->stderr_path) : NULL;
+    if (text_is_equal(t->err, t->out))
+        t->err = NULL;
     WIRE_FOREACH (given, files, file)
         add_file(t, file);
     if (given->script != NULL)
@@ -217,12 +227,12 @@ static void prepare(struct making *t)
         text_put_word(&t->shell, given->work_dir);
         put_failure(t, "cannot enter", given->work_dir);
     }
-    if (out != NULL)
-        add_output(t, 1, out);
-    if (out != NULL && (err == NULL || strcmp(err, out) == 0))
+    if (t->out != NULL)
+        add_output(t, 1, t->out);
+    if (t->err != NULL)
+        add_output(t, 2, t->err);
+    else if (t->out != NULL)
         buf_puts(&t->shell, "exec 2>&1\n");
-    else if (err != NULL)
-        add_output(t, 2, err);
 }
 
 static bool is_shell_name(const char *name)
@@ -276,6 +286,41 @@ static void restore_odd_variables(struct making *t)
     buf_printf(&t->shell, " \"$@\"\nelse\nunset%s\nfi\n", names.data);
 }
 
+// Whether `cd` would put this very text into $PWD.
+static bool is_plain_path(const char *path)
+{
+    static const char *const odd_parts[] = {"//", "/./", "/../"};
+    AUTO_FREE char *closed = mem_printf("%s/", path);
+    for (size_t i = 0; i < ARRAY_COUNT(odd_parts); i++)
+        if (strstr(closed, odd_parts[i]) != NULL)
+            return strcmp(path, "/") == 0;
+    return true;
+}
+
+static void set_preparation(struct making *t, const char *name, const char *value)
+{
+    if (value == NULL)
+        return;
+    WIRE_RESERVE(t->arena, t->command->environment, variables, 1);
+    set(t, name, value);
+    buf_printf(&t->shell, "unset %s\n", name);
+}
+
+// Tells the agent what the shell does, if it can do all of that itself.
+static void describe_preparation(struct making *t)
+{
+    const Marathon__Submission *given = t->run->given;
+    if (t->run->nodes > 1 || given->n_files > 0 || given->script != NULL || t->piece_count > 0)
+        return;
+    if (given->work_dir != NULL && !is_plain_path(given->work_dir))
+        return;
+    set_preparation(t, TASK_PREPARE_VARIABLE,
+                    appends(t) ? TASK_PREPARE_APPEND : TASK_PREPARE_TRUNCATE);
+    set_preparation(t, TASK_PREPARE_DIRECTORY, given->work_dir);
+    set_preparation(t, TASK_PREPARE_STDOUT, t->out);
+    set_preparation(t, TASK_PREPARE_STDERR, t->err);
+}
+
 static void start_through_shell(struct making *t)
 {
     Mesos__V1__CommandInfo *command = t->command;
@@ -286,6 +331,7 @@ static void start_through_shell(struct making *t)
         buf_puts(&t->shell, "set -- \"$MESOS_SANDBOX\"/" SCRIPT_NAME " \"$@\"\n");
     if (has_script || !command->shell) // the shell of `cmd` would drop them in any case
         restore_odd_variables(t);
+    describe_preparation(t);
     WIRE_CLEAR(command, arguments);
     WIRE_RESERVE(t->arena, command, arguments, count + 7);
     WIRE_PUSH(command, arguments, TEXT("/bin/sh"));

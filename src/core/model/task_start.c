@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "model/task_start.h"
+
+#include <string.h>
+
+#include "base/text.h"
+#include "base/timer.h"
+#include "model/task_message.h"
+
+#define TIME_LIMIT_MIN_NS NS_PER_S // a shorter one could pass before the executor is there
+
+static const char *find_value(const Mesos__V1__CommandInfo *command, const char *name)
+{
+    const Mesos__V1__Environment *environment = command->environment;
+    for (size_t i = 0; environment != NULL && i < environment->n_variables; i++)
+        if (strcmp(environment->variables[i]->name, name) == 0)
+            return environment->variables[i]->value;
+    return NULL;
+}
+
+bool task_starts_early(const Mesos__V1__TaskInfo *task)
+{
+    if (task->executor != NULL || task->command == NULL || task->command->value == NULL)
+        return false;
+    if (!text_is_equal(find_value(task->command, TASK_START_VARIABLE), TASK_START_EARLY))
+        return false;
+    if (find_value(task->command, TASK_MESSAGE_VARIABLE) != NULL)
+        return false;
+    if (task->check != NULL || task->health_check != NULL)
+        return false;
+    const Mesos__V1__DurationInfo *limit = task->max_completion_time;
+    return limit == NULL || limit->nanoseconds >= TIME_LIMIT_MIN_NS;
+}

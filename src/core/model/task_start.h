@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The variables with which a command task asks for a cheaper start. An agent is free to ignore
+// them, and earlier releases do. So the task's command must be complete without them.
+//
+// An *early start*: mesos-containerizer starts the command itself. It executes mesos-executor only
+// if the command fails, or still runs after a moment (src/programs/contain_task.c).
+
+#pragma once
+
+#include <stdbool.h>
+
+#include "proto/mesos.pb-c.h"
+
+#define TASK_START_VARIABLE "MESOS_TASK_START"
+#define TASK_START_EARLY "early"
+
+// With this variable the task says that its command is `/bin/sh -c SCRIPT sh PROGRAM…`, and that
+// the script only does what the next variables say. An early start does that without the shell. The
+// value tells how the files are opened. The program sees no variable that begins with this name.
+#define TASK_PREPARE_VARIABLE "MESOS_TASK_PREPARE"
+#define TASK_PREPARE_APPEND "append"
+#define TASK_PREPARE_TRUNCATE "truncate"
+#define TASK_PREPARE_DIRECTORY TASK_PREPARE_VARIABLE "_DIRECTORY" // absolute, as $PWD would have it
+#define TASK_PREPARE_STDOUT TASK_PREPARE_VARIABLE "_STDOUT" // also standard error, without the next
+#define TASK_PREPARE_STDERR TASK_PREPARE_VARIABLE "_STDERR"
+
+enum { TASK_PREPARE_SHELL_WORDS = 4 }; // the arguments before PROGRAM
+
+// Whether the task asks for an early start, and needs nothing of an executor in its first moment.
+bool task_starts_early(const Mesos__V1__TaskInfo *task);

@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The early start of a command task (model/task_start.h). This is the helper's last step, so it has
+// the task's user and limits. It starts the task as its child, and waits a moment:
+//
+//   the task cannot be executed             the executor tries that again, and reports why it fails
+//   it succeeds, and leaves no process      the run file says so, and no executor is needed
+//   it fails, leaves one, or is still there the executor takes it over
+//
+// The executor replaces this process, so the task stays its child. Kills, limits and the texts of
+// failures thus have one implementation. This process touches no path of the task and waits for
+// nothing without a deadline, so a file system that hangs stops only the task.
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "contain.h"
+#include "supervise.h"
+
+#define NS_PER_S INT64_C(1000000000)
+#define PATIENCE_NS (NS_PER_S / 5) // then the executor takes over
+// The agent hears of the start only after this. A task that is quicker costs it one write, not two.
+#define SILENCE_NS (NS_PER_S / 100)
+
+enum { STACK_SIZE = 32 * 1024, NOT_EXECUTED = 127 };
+
+struct task {
+    const char *file;
+    char **arguments, **environment;
+    size_t shell_words; // arguments that belong to a shell which only prepares; 0: there is none
+    const char *directory, *out, *err; // what that shell would do; each may be NULL
+    bool appends;
+    struct order_record info; // for the executor
+    atomic_bool has_failed;   // the child could execute nothing
+};
+
+// ---- the order ----
+
+static void take_record(struct task *task, const struct order_record *record,
+                        size_t *argument_count, size_t *variable_count)
+{
+    int64_t words, appends;
+    switch (record->tag) {
+    case ORDER_FILE:
+        task->file = record->data;
+        break;
+    case ORDER_ARGUMENT:
+        task->arguments[(*argument_count)++] = (char *)record->data;
+        break;
+    case ORDER_ENVIRONMENT:
+        task->environment[(*variable_count)++] = (char *)record->data;
+        break;
+    case ORDER_TASK_PREPARE:
+        if (order_number(record, 0, &words) == 0 && order_number(record, 1, &appends) == 0) {
+            task->shell_words = (size_t)words;
+            task->appends = appends != 0;
+        }
+        break;
+    case ORDER_DIRECTORY:
+        task->directory = record->data;
+        break;
+    case ORDER_TASK_STDOUT:
+        task->out = record->data;
+        break;
+    case ORDER_TASK_STDERR:
+        task->err = record->data;
+        break;
+    case ORDER_TASK_INFO:
+        task->info = *record;
+        break;
+    default:
+        atomic_store(&task->has_failed, true); // a later agent asks for more than this can do
+    }
+}
+
+static bool read_task(struct order_reader reader, struct task *task)
+{
+    size_t count = 0, argument_count = 0, variable_count = 0;
+    struct order_record record;
+    struct order_reader counter = reader;
+    while (order_next(&counter, &record) > 0)
+        count++;
+    task->arguments = calloc(2 * (count + 1), sizeof(*task->arguments));
+    if (task->arguments == NULL)
+        return false;
+    task->environment = task->arguments + count + 1;
+    int more;
+    while ((more = order_next(&reader, &record)) > 0)
+        take_record(task, &record, &argument_count, &variable_count);
+    if (more < 0 || atomic_load(&task->has_failed))
+        return false;
+    return task->file != NULL && task->info.data != NULL && task->shell_words < argument_count;
+}
+
+// ---- the child, which shares the memory of its parent until it executes ----
+
+static const char *find_search_path(char *const *environment)
+{
+    for (; *environment != NULL; environment++)
+        if (strncmp(*environment, "PATH=", 5) == 0)
+            return *environment + 5;
+    return "";
+}
+
+// Returns at anything unusual. The shell or the executor then searches by its own rules.
+static void execute(const char *file, char *const *arguments, char *const *environment)
+{
+    if (strchr(file, '/') != NULL) {
+        execve(file, arguments, environment);
+        return;
+    }
+    for (const char *at = find_search_path(environment); *at == '/';) {
+        char path[PATH_MAX];
+        int size = (int)strcspn(at, ":");
+        if (snprintf(path, sizeof(path), "%.*s/%s", size, at, file) >= (int)sizeof(path))
+            return;
+        execve(path, arguments, environment);
+        if (errno != ENOENT && errno != ENOTDIR)
+            return;
+        at += size + (at[size] == ':');
+    }
+}
+
+static bool redirect(const struct task *task, const char *path, int target)
+{
+    int flags = O_WRONLY | O_CREAT | O_CLOEXEC | (task->appends ? O_APPEND : O_TRUNC);
+    int fd = open(path, flags, 0666);
+    return fd >= 0 && dup2(fd, target) >= 0;
+}
+
+static bool prepare(const struct task *task)
+{
+    if (task->directory != NULL && chdir(task->directory) < 0)
+        return false;
+    if (task->out != NULL && !redirect(task, task->out, STDOUT_FILENO))
+        return false;
+    if (task->err != NULL)
+        return redirect(task, task->err, STDERR_FILENO);
+    return task->out == NULL || dup2(STDOUT_FILENO, STDERR_FILENO) >= 0;
+}
+
+static int be_task(void *argument)
+{
+    struct task *task = argument;
+    // A path that hangs must not keep these open, and no path may lead to them through /proc.
+    for (int fd = ORDER_FD; fd <= ORDER_RUN_FD; fd++)
+        close(fd);
+    if (setsid() >= 0) {
+        char **program = task->arguments + task->shell_words;
+        if (task->shell_words > 0 && prepare(task))
+            execute(program[0], program, task->environment);
+        // After a failure the shell does it all again, and tells the user what was wrong.
+        execute(task->file, task->arguments, task->environment);
+    }
+    atomic_store(&task->has_failed, true);
+    _exit(NOT_EXECUTED);
+}
+
+// ---- the parent ----
+
+static int64_t read_clock(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * NS_PER_S + now.tv_nsec;
+}
+
+// Waits until the descriptor is readable. False: the deadline has passed.
+static bool await(int fd, int64_t deadline)
+{
+    int64_t left = deadline - read_clock();
+    struct timespec timeout = {.tv_nsec = left > 0 ? (long)left : 0};
+    return ppoll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, &timeout, NULL) > 0;
+}
+
+// Returns the task's pid once it has executed or hangs, or -1 if nothing has run.
+static pid_t start(struct task *task, int64_t began, int *ret_pidfd)
+{
+    static char stack[STACK_SIZE] __attribute__((aligned(16)));
+    int executed[2]; // closes with the child's exec
+    if (pipe2(executed, O_CLOEXEC) < 0)
+        return -1;
+    pid_t pid = clone(be_task, stack + sizeof(stack), CLONE_VM | CLONE_PIDFD | SIGCHLD, task,
+                      ret_pidfd, NULL, NULL);
+    close(executed[1]);
+    if (pid < 0)
+        return -1;
+    if (!await(*ret_pidfd, began + SILENCE_NS))
+        (void)await(executed[0], began + PATIENCE_NS);
+    if (!atomic_load(&task->has_failed))
+        return pid;
+    (void)waitpid(pid, NULL, 0);
+    return -1;
+}
+
+// Reaps the orphans that have ended. False: one is alive.
+static bool is_alone(void)
+{
+    pid_t pid;
+    while ((pid = waitpid(-1, NULL, WNOHANG | __WALL)) > 0) {
+    }
+    return pid < 0 && errno == ECHILD;
+}
+
+// Writes the processor time of all its processes, and the memory of the largest.
+static bool note_success(void)
+{
+    struct rusage u;
+    if (getrusage(RUSAGE_CHILDREN, &u) < 0)
+        return false;
+    int64_t us = (u.ru_utime.tv_sec + u.ru_stime.tv_sec) * INT64_C(1000000) + u.ru_utime.tv_usec +
+                 u.ru_stime.tv_usec;
+    return supervise_note_task(ORDER_TASK_FINISHED, us, u.ru_maxrss);
+}
+
+char *contain_start_task(struct order_reader reader, const char *order_start)
+{
+    static struct task task; // the child may use it after this has returned
+    static char argument[160];
+    if (!read_task(reader, &task) || prctl(PR_SET_CHILD_SUBREAPER, 1UL) < 0)
+        return NULL;
+    // This comes first, so that no agent can take a task that has run for one that has not.
+    if (!supervise_note_task(ORDER_TASK_BEGUN, 0, 0))
+        return NULL;
+    int64_t began = read_clock();
+    int pidfd, status = -1;
+    pid_t pid = start(&task, began, &pidfd);
+    if (pid < 0 && !supervise_note_task(ORDER_TASK_NOT_BEGUN, 0, 0))
+        contain_fail("Failed to write the run file", NULL);
+    if (pid < 0)
+        return NULL;
+    if (waitpid(pid, &status, WNOHANG) != pid) {
+        close(ORDER_REPLY_FD); // the container has launched
+        (void)await(pidfd, began + PATIENCE_NS);
+        (void)waitpid(pid, &status, WNOHANG);
+    }
+    if (status == 0 && is_alone() && note_success())
+        _exit(0);
+    (void)fcntl(ORDER_FD, F_SETFD, 0);
+    snprintf(argument, sizeof(argument), ORDER_HANDOVER_FORMAT, (int)pid, status, (long long)began,
+             (size_t)(task.info.data - order_start), task.info.size);
+    return argument;
+}
