@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Any text as a set of indices, an executor's order, a submission and an action. What the service
-// takes looks the same after a restart.
+// Any text as a set of indices, an executor's order, a submission, an action and a setting of the
+// queue. What the service takes looks the same after a restart.
 
 #include "marathon/runs/indices.h"
 #include "model/task_message.h"
@@ -19,6 +19,16 @@ static void check_indices(const char *text)
         CHECK(at == 0 || indices_at(&indices, at - 1) < indices_at(&indices, at));
     }
     indices_free(&indices);
+}
+
+static const char *const settings[] = {"/v1/queue/users/root", "/v1/queue/accounts/a",
+                                       "/v1/queue/reservations/r"};
+
+static void show_all(struct marathon *core, struct buf *out)
+{
+    CHECK(ask(core, "GET", "/v1/runs", NULL, 0, out) == 200);
+    CHECK(ask(core, "GET", "/v1/queue/shares", NULL, 0, out) == 200);
+    CHECK(ask(core, "GET", "/v1/queue/reservations", NULL, 0, out) == 200);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -39,10 +49,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CHECK(ask(core, "POST", "/v1/runs", first, strlen(first), NULL) == 201);
     for (size_t i = 0; i < ARRAY_COUNT(targets); i++)
         CHECK(ask(core, "POST", targets[i], text, strlen(text), NULL) < 500);
-    CHECK(ask(core, "GET", "/v1/runs", NULL, 0, &before) == 200);
+    for (size_t i = 0; i < ARRAY_COUNT(settings); i++)
+        CHECK(ask(core, "PUT", settings[i], text, strlen(text), NULL) < 500);
+    show_all(core, &before);
     marathon_free(core);
     core = start(&stored);
-    CHECK(ask(core, "GET", "/v1/runs", NULL, 0, &after) == 200);
+    show_all(core, &after);
     CHECK(strcmp(before.data, after.data) == 0);
     stop(core, &stored);
     return 0;

@@ -81,7 +81,7 @@ def make_routes(task, output):
     reads = ["/", "/assets/app.js", "/ui", "/help", "/ping", "/metrics", "/metrics/prometheus", "/mesos_dns/v1/hosts/x", "/members",
              "/leader", "/page/status", "/page/master", "/page/usage", "/page/largest?resource=cpus", "/v2/info", "/v2/leader",
              "/v2/plugins", "/v2/events", "/v2/apps/bobs/web", "/v2/pods", "/v2/pods::status", "/v2/groups", "/v2/tasks", "/v2/queue",
-             "/v1/queue/nodes",
+             "/v1/queue/nodes", "/v1/queue/shares", "/v1/queue/reservations",
              "/v2/rests", "/v2/deployments", "/v2/drains/x", "/v1/jobs", "/v1/runs?embed=definition", "/v0/scheduled-jobs",
              "/v1/scheduled-jobs", "/v1/queue", "/v1/scheduler/jobs", "/scheduler/jobs"]
     return [("GET", path, None, PEOPLE) for path in reads] + [
@@ -95,6 +95,7 @@ def make_routes(task, output):
         ("POST", "/v2/eventSubscriptions", None, ADMIN),
         ("PUT", "/v2/drains/x", {"wrong": 1}, ADMIN),
         ("DELETE", "/v2/rests/x", None, ADMIN),
+        *[("PUT", "/v1/queue/%s/x" % name, {"wrong": 1}, ADMIN) for name in ("users", "accounts", "reservations")],
         ("POST", "/v2/pods?dryRun=true", {"id": "/pod", "containers": [{"name": "c", "exec": {"command": {"shell": "x"}}}]}, ADMIN),
         ("POST", "/v2/apps?dryRun=true", {"id": "/new", "cmd": "x"}, MEMBERS),
         ("POST", "/v2/apps?dryRun=true", {"id": "/new", "cmd": "x", "user": "root"}, ADMIN),

@@ -357,6 +357,7 @@ void marathon_step(struct marathon *m, struct instant now)
     refusals_report(m);
     runs_settle(m);
     nodes_follow(m, runs_wait(m));
+    runs_follow_queue(m);
     roles_tell(m);
     queue_ask_for_offers(m, runs_wait(m));
     marathon_write(m);

@@ -90,6 +90,7 @@ struct marathon_options {
     const char *user;            // the framework's, for runs that name none
     int64_t history_age_ns;      // how long ended runs are kept
     uint64_t history_size;       // how many bytes of them
+    bool keeps_arrival_order;    // --run_order=arrival
     uint64_t seed;
     int64_t trial_ns;       // the default of upgradeStrategy.minReadySeconds
     bool heeds_maintenance; // instances avoid and leave machines with a maintenance window

@@ -114,6 +114,9 @@ static const struct stored_kind *const kinds[] = {
     &stored_earlier,     // earlier/ID: the app's failures before the last one
     &stored_delay,       // delay/ID: the back-off of an app, a pod or a job's run
     &stored_last_number, // batches: the last number of a submitted run
+    &stored_share,       // queue-user/SERIAL: a user's weight, limits and recent use
+    &stored_account,     // queue-account/NAME
+    &stored_booking,     // queue-reservation/NAME: a named reservation of nodes
     &stored_run,         // batch/NUMBER
     &stored_page,        // batch-page/NUMBER/PAGE: 64 of its elements
     &stored_run_task,    // batch-task/ID: an instance of it

@@ -77,6 +77,9 @@ static const struct flag rows[] = {
     ROW(http_submitters, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Marathon. With --http_writers: further users who may submit runs, as the Unix user "
         "with their own name, and change those. Separated by commas, or * for all."),
+    ROW(run_order, FLAG_TEXT, "fair", FLAG_NOT_EMPTY,
+        "Not in Marathon. The order in which submitted runs start: 'fair' between users, with "
+        "backfill, or by 'arrival'."),
     ROW(run_history_age, FLAG_DURATION, "7days", 0,
         "Not in Marathon. How long a submitted run is kept after its end."),
     ROW(run_history_size, FLAG_BYTES, "64MB", 0,
@@ -291,6 +294,9 @@ static int check(struct marathon_flags *f, struct error *err)
         {"zk_session_timeout", f->zk_session_timeout, 1000, ms_max},
         {"zk_timeout", f->zk_timeout, 1000, ms_max},
     };
+    if (strcmp(f->run_order, "fair") != 0 && strcmp(f->run_order, "arrival") != 0)
+        return error_set(err, -EINVAL, "Flag 'run_order' must be 'fair' or 'arrival', not '%s'",
+                         f->run_order);
     for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
         if (numbers[i].value < numbers[i].least || numbers[i].value > numbers[i].most)
             return error_set(err, -EINVAL, "Flag '%s' must be between %lld and %lld",

@@ -73,6 +73,7 @@ struct marathon_flags {
     int64_t zk_timeout;
     uint64_t max_answers_size;
     char *http_submitters;
+    char *run_order;
     int64_t run_history_age;
     uint64_t run_history_size;
     char *access_control_allow_origin; // NULL: none

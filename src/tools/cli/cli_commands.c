@@ -190,6 +190,8 @@ const struct cli_group cli_groups[] = {
      "Manage services, which keep a set number of instances running (mesos-marathon)."},
     {"job", cli_job_commands,
      "Manage jobs, which run to completion on demand or on a schedule (mesos-marathon)."},
+    {"queue", cli_queue_commands,
+     "See which runs wait and why, and set shares, limits and reservations (mesos-marathon)."},
     {"package", cli_package_commands,
      "Install systems such as ZooKeeper or Spark from a catalogue (mesos-marathon)."},
     {"role", cli_role_commands, "List the roles that share the cluster."},

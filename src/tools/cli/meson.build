@@ -28,6 +28,6 @@ command_lib = static_library('meseta-command', files(
   'packages/cli_package_changes.c', 'packages/cli_package_needs.c', 'packages/cli_package_remove.c',
   'packages/cli_package_update.c', 'packages/cli_packages.c',
   'service/cli_app_deploy.c', 'service/cli_app_rollback.c', 'service/cli_app_wait.c', 'service/cli_app_warnings.c',
-  'service/cli_apps.c', 'service/cli_jobs.c', 'service/cli_pods.c', 'service/cli_rests.c',
+  'service/cli_apps.c', 'service/cli_jobs.c', 'service/cli_pods.c', 'service/cli_queue.c', 'service/cli_rests.c',
   'service/cli_run_submit.c', 'service/cli_runs.c'), include_directories: inc, dependencies: command_deps)
 command_dep = declare_dependency(link_with: command_lib, include_directories: inc, dependencies: command_deps)

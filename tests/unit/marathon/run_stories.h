@@ -4,7 +4,17 @@
 
 #pragma once
 
+#include "base/words.h"
 #include "stories.h"
+
+// A new leader does not know the nodes yet, so its forecast may differ.
+static inline void drop_forecast(struct json_tree *element)
+{
+    json_tree_remove(element, "place");
+    json_tree_remove(element, "expectedStart");
+    if (words_have("Resources Priority NeverFits Maintenance", json_tree_text(element, "reason")))
+        json_tree_remove(element, "reason");
+}
 
 static inline const char *show_all(struct world *w)
 {
@@ -13,8 +23,10 @@ static inline const char *show_all(struct world *w)
     JSON_TREE_FOREACH (json_tree_get(world_get(w, "/v1/runs?embed=elements"), "runs"), run) {
         // The start of a former attempt is not stored, though it may be that of the run.
         bool was_repeated = false;
-        JSON_TREE_FOREACH (json_tree_get(run, "elements"), one)
+        JSON_TREE_FOREACH (json_tree_get(run, "elements"), one) {
             was_repeated = was_repeated || json_tree_integer(one, "attempt") > 0;
+            drop_forecast((struct json_tree *)one);
+        }
         if (was_repeated && json_tree_integer(run, "count") > 1)
             json_tree_remove((struct json_tree *)run, "started");
     }
@@ -61,10 +73,11 @@ static inline const struct json_tree *elements_of(struct world *w, unsigned numb
 static inline const char *letters(struct world *w, unsigned number)
 {
     static const char *const words[] = {
-        "R RUNNING",    "G COMPLETING", "C COMPLETED",     "F FAILED",
-        "X CANCELLED",  "T TIMEOUT",    "M OUT_OF_MEMORY", "N NODE_FAIL",
-        "r Resources",  "h Held",       "d Dependency",    "n DependencyNeverSatisfied",
-        "m MaxRunning", "w RetryDelay", "b BeginTime"};
+        "R RUNNING",   "G COMPLETING", "C COMPLETED",     "F FAILED",
+        "X CANCELLED", "T TIMEOUT",    "M OUT_OF_MEMORY", "N NODE_FAIL",
+        "r Resources", "h Held",       "d Dependency",    "n DependencyNeverSatisfied",
+        "r Priority",  "r NeverFits",  "m MaxRunning",    "w RetryDelay",
+        "b BeginTime"};
     const struct json_tree *elements = elements_of(w, number);
     char *text = arena_calloc(w->arena, elements->count + 1, 1), *at = text;
     JSON_TREE_FOREACH (elements, one) {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which waiting run starts next, and which agents a stuck run claims.
+// Which waiting run starts next, and which agents a stuck run claims with --run_order=arrival.
 
 #include "marathon/runs/run.h"
-#include "run_stories.h"
+#include "queue_stories.h"
 
 // ---- the order of starts ----
 
@@ -100,6 +100,7 @@ static void free_one_cpu(struct world *w, unsigned agent)
 static void fill(struct world *w, size_t agents, void **state)
 {
     open_world(w, agents, state);
+    keep_arrival_order(w);
     allow_gpus(w);
     w->has_racks = true;
     submit(w, "", ",'array':'1-99'");
@@ -177,6 +178,7 @@ static void test_a_run_does_not_count_on_the_room_of_apps(void **state)
 {
     struct world w;
     open_world(&w, 1, state);
+    keep_arrival_order(&w);
     assert_int_equal(post(&w, "/v2/apps", "{'id':'/web','cmd':'x','cpus':1}"), 201);
     world_turn(&w, 5);
     submit(&w, ",'cpus':4", "");
@@ -193,6 +195,7 @@ static void test_a_run_claims_an_agent_for_its_gpus(void **state)
     struct world w;
     (void)state;
     world_open_as(&w, 1, "*", "cpus:8;mem:4096;gpus:2");
+    keep_arrival_order(&w);
     allow_gpus(&w);
     submit(&w, ",'gpus':1", "");
     world_turn(&w, 3);
@@ -304,6 +307,7 @@ static void test_claims_go_by_agents_and_not_by_hosts(void **state)
     for (int cpus = 4; cpus <= 5; cpus++) {
         struct world w;
         open_world(&w, 2, state);
+        keep_arrival_order(&w);
         strcpy(w.agents[0].name, "a0@h");
         strcpy(w.agents[1].name, "a1@h");
         submit(&w, "", ",'array':'1-8'");
@@ -345,6 +349,7 @@ static void test_a_run_claims_only_if_it_would_fit(void **state)
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
         struct world w;
         world_open_as(&w, 1, "*", "cpus:8;mem:4096;gpus:2");
+        keep_arrival_order(&w);
         allow_gpus(&w);
         submit(&w, ",'gpus':1", "");
         world_turn(&w, 3);

@@ -164,6 +164,9 @@ static void submit(struct rest_call *c)
     const char *user = rest_refuse(c, &p) ? NULL : choose_user(c, given);
     if (user == NULL || !run_may_have_priority(c, given->priority, 0))
         return;
+    queue_check_names(m, &p, user, given->account, given->reservation);
+    if (rest_refuse(c, &p))
+        return;
     if (m->options.roster != NULL)
         drop_password(c, given->run);
     const struct run_origin origin = {
@@ -189,6 +192,8 @@ static void submit(struct rest_call *c)
     runs_settle(m);
     answer_open(c->answer, 201, &w);
     show_run(run, false, &w);
+    const char *warning = queue_find_warning(run, c->arena);
+    DOC_KEY_OPTIONAL(&w, "warning", warning);
     json_object_close(&w);
     c->answer->location = mem_printf("/v1/runs/%llu", (unsigned long long)run->number);
 }
@@ -204,7 +209,7 @@ struct query {
     uint64_t last; // only so many of the newest runs; 0: all
     uint64_t room; // rows
     uint64_t next; // the number at which the answer stopped; 0: it is complete
-    bool with_elements, with_definition;
+    bool with_elements, with_definition, with_first_waiting;
 };
 
 static bool read_number(struct rest_call *c, const char *name, uint64_t *value)
@@ -238,6 +243,7 @@ static bool read_query(struct rest_call *c, struct query *q)
     JSON_TREE_FOREACH (words_of(c, "embed"), word) {
         q->with_elements = q->with_elements || strcmp(word->text, "elements") == 0;
         q->with_definition = q->with_definition || strcmp(word->text, "definition") == 0;
+        q->with_first_waiting = q->with_first_waiting || strcmp(word->text, "firstWaiting") == 0;
     }
     if (!read_number(c, "since", &q->since) || !read_number(c, "until", &q->until) ||
         !read_number(c, "from", &q->from) || !read_number(c, "last", &q->last) ||
@@ -294,6 +300,8 @@ static void put_run(struct query *q, const struct span *spans, size_t count)
     size_t start = q->w.out->size;
     json_object_open(&q->w);
     show_run(run, q->with_definition && may_change(q->call, run), &q->w);
+    if (q->with_first_waiting)
+        forecast_show_first(run, &q->w);
     q->room -= !q->with_elements;
     if (q->with_elements)
         DOC_OPEN_ARRAY(&q->w, "elements");

@@ -404,6 +404,7 @@ void runs_begin(struct marathon *m)
     all->ended = TREE_INIT(compare_ended);
     all->heads = TREE_INIT(run_compare_heads);
     all->expiry_timer.run = on_expiry;
+    order_begin(m);
     list_init(&all->touched);
 }
 
@@ -424,8 +425,9 @@ void runs_free(struct marathon *m)
         run_free(CONTAINER_OF(all->all.last, struct run, in_all));
     timer_cancel(&m->timers, &all->expiry_timer);
     timer_cancel(&m->timers, &all->keep_timer);
-    struct map *maps[] = {&all->queues, &all->namesakes, &all->roles,
-                          &all->notes,  &all->yielding,  &all->backlogs};
+    order_free(m);
+    struct map *maps[] = {&all->namesakes, &all->roles, &all->notes, &all->yielding,
+                          &all->backlogs};
     for (size_t i = 0; i < ARRAY_COUNT(maps); i++)
         map_free(maps[i]);
     buf_free(&all->chores);

@@ -100,9 +100,8 @@ struct condition {
 struct run {
     struct marathon *marathon;
     uint64_t number; // element `position` has the number `number + position`
-    uint64_t turn;   // its place in the order of starts, since it last joined its queue
     struct tree_node in_all, in_active, in_ended;
-    struct tree_node in_queue, in_heads, in_namesakes;
+    struct tree_node in_queue, in_heads, in_share, in_namesakes;
     struct list touched;
     // From the definition.
     char *stored; // the whole record, as JSON
@@ -117,6 +116,10 @@ struct run {
     int64_t begin_at;                       // ms: no element starts earlier; 0: at any time
     int64_t time_limit_s;                   // of an element; 0: none
     int64_t limit_changed_at; // ms: tasks launched until then began with another limit; or 0
+    int64_t overtime_s;       // that it may take beyond that limit
+    int64_t disk;             // of a task, in thousandths
+    bool has_constraints;
+    bool counts_tasks; // a constraint counts the run's own tasks
     struct indices indices;
     uint32_t nodes, max_running;
     int64_t delay_ms; // before a retry
@@ -146,6 +149,11 @@ struct run {
     int64_t stuck_since;                      // monotonic: no offer has fitted since; 0: one has
     struct timer pause_timer;                 // while it is set, nothing is launched
     struct timer delay_timer, start_timer, begin_timer;
+    // Its part in the queue (queue_parts.h).
+    struct share *share;                                      // while it is active
+    struct line *line;                                        // while it is queued
+    uint32_t counted_running, counted_pending, counted_ready; // what its share knows of
+    uint64_t ahead; // 1 + the waiting elements before its own, by the last count; 0: none was made
     // These exist only while it has tasks, or is the next to be placed.
     struct arena *arena;
     const Marathon__Submission *given;
@@ -164,8 +172,8 @@ struct runs {
     uint64_t last_number;
     struct tree all, active; // by number
     struct tree ended;       // by the time of the end
-    struct map queues;       // kind -> struct tree of the runs that have an element to start
-    struct tree heads;       // the first run of each queue, by turn
+    struct order *order;     // the runs that have an element to start (queue_parts.h)
+    struct tree heads;       // the first run of each line, by priority and number
     struct map namesakes;    // user and name -> struct tree of the active runs
     struct map roles;        // role -> how many active runs have it
     struct map notes;        // text -> struct note
@@ -274,6 +282,10 @@ uint32_t run_next_ready(struct run *run);                         // there must 
 const char *run_reason(const struct run *run, uint32_t position); // why the element waits
 
 // ---- run_queue.c ----
+void order_begin(struct marathon *m);
+void order_free(struct marathon *m); // after all runs
+// Also call it whenever the run's counts have changed. Its priority, limit and kind may change only
+// while it is not queued.
 void run_set_queued(struct run *run, bool is_queued);
 int run_compare_heads(const struct tree_node *x, const struct tree_node *y);
 // Returns the first head whose turn comes after the run's, or NULL. The run need not be a head.
@@ -281,6 +293,18 @@ struct tree_node *run_next_head(const struct run *run);
 // The master offers what a task has freed, and that is enough for most runs. Returns whether one
 // that waits needs to see the other agents, too.
 bool runs_need_all_offers(const struct marathon *m);
+
+// ---- queue_forecast.c: for an element of a queued run ----
+const char *forecast_reason(const struct run *run);
+void forecast_show(const struct run *run, uint32_t position, struct json_writer *w); // members
+void forecast_show_first(const struct run *run, struct json_writer *w); // "firstWaiting", if any
+
+// ---- rest_shares.c ----
+// Reports an account or a reservation that the user may not name. Either may be NULL.
+void queue_check_names(const struct marathon *m, struct problems *p, const char *user,
+                       const char *account, const char *reservation);
+// Returns why the run cannot start as things are, in the arena; or NULL.
+const char *queue_find_warning(struct run *run, struct arena *arena);
 
 // ---- run_element.c ----
 const char *run_instance_id(const struct run *run, uint32_t position, uint32_t rank,

@@ -257,6 +257,17 @@ static Marathon__Submission *load(struct arena *arena, const struct json_tree *r
     return given;
 }
 
+// With this variable, a task gets its grace period after its time limit.
+static int64_t find_overtime_s(const Marathon__Run *work)
+{
+    enum { GRACE_DEFAULT_S = 3 };
+    WIRE_FOREACH (work, env, one)
+        if (strcmp(one->key, "MESOS_GRACE_AT_LIMIT") == 0)
+            return work->has_task_kill_grace_period_seconds ? work->task_kill_grace_period_seconds
+                                                            : GRACE_DEFAULT_S;
+    return 0;
+}
+
 // A constraint that counts the run's own tasks gives the run a kind of its own.
 static void set_kind(struct run *run, const Marathon__Submission *given)
 {
@@ -265,17 +276,23 @@ static void set_kind(struct run *run, const Marathon__Submission *given)
     buf_printf(&kind, "%s %lld %lld %lld %lld %lld %u %d", run->role, (long long)run->cpus,
                (long long)run->mem, (long long)run->gpus, (long long)scalar_from_double(work->disk),
                (long long)given->ports, run->nodes, run->yields);
-    if (given->gpu_type != NULL)
-        buf_printf(&kind, " %zu=%s", strlen(given->gpu_type), given->gpu_type);
-    run->is_picky = run->nodes > 1;
+    if (run->reservation != NULL)
+        buf_printf(&kind, " r%zu:%s", strlen(run->reservation), run->reservation);
+    if (run->gpu_type != NULL)
+        buf_printf(&kind, " g%zu:%s", strlen(run->gpu_type), run->gpu_type);
+    run->disk = scalar_from_double(work->disk);
+    run->overtime_s = find_overtime_s(work);
+    run->has_constraints = work->placement->n_constraints > 0 || run->gpu_type != NULL;
+    run->counts_tasks = false;
     WIRE_FOREACH (work->placement, constraints, one) {
         bool is_plain = strcmp(one->op, "EQ") == 0 || strcmp(one->op, "IS") == 0 ||
                         text_ends_with(one->op, "LIKE");
-        run->is_picky = run->is_picky || !is_plain;
+        run->counts_tasks = run->counts_tasks || !is_plain;
         buf_printf(&kind, " %llu %zu:%s %s %s\n", is_plain ? 0 : (unsigned long long)run->number,
                    strlen(one->attribute), one->attribute, one->op,
                    one->value != NULL ? one->value : "");
     }
+    run->is_picky = run->nodes > 1 || run->counts_tasks;
     run->kind = mem_strdup(kind.data);
 }
 

@@ -1,77 +1,280 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The order in which waiting runs start. Runs that fit the same offers share a queue. A round of
-// offers looks only at the first run of each queue, its head, so its cost does not grow with the
-// number that wait.
+// Keeps the runs that may start in lines (queue_parts.h). A round of offers looks only at the head
+// of each line, so its cost does not grow with the number of equal runs that wait.
 
 #include "marathon/instances/queue.h"
-#include "marathon/runs/run.h"
+#include "marathon/runs/queue_parts.h"
 
-// ---- the order ----
+#define LENGTH_MAX_S (INT64_C(100) * 365 * 24 * 3600) // longer limits would overflow sums of times
 
-// The lowest turn starts first. A run keeps its turn while it is queued.
-static uint64_t find_turn(const struct run *run)
+enum { LINE_KEY_SIZE = 72 };
+
+// ---- the order among one user's runs ----
+
+// A user's own priority counts only among her runs. What an admin has set counts between users.
+static int32_t find_rank(const struct run *run)
 {
-    return run->number;
+    if (run->priority > 0)
+        return run->priority;
+    return run->priority_max < 0 ? run->priority_max : 0;
 }
 
-static int compare_turns(const struct run *a, const struct run *b)
+static int64_t find_length_ms(const struct run *run)
 {
-    if (a->turn != b->turn)
-        return a->turn < b->turn ? -1 : 1;
+    if (run->time_limit_s == 0)
+        return 0;
+    int64_t seconds = time_add(run->time_limit_s, run->overtime_s);
+    return 1000 * (seconds < LENGTH_MAX_S ? seconds : LENGTH_MAX_S);
+}
+
+struct want run_want(const struct run *run)
+{
+    return (struct want){
+        .size.of = {[ROOM_CPUS] = run->cpus,
+                    [ROOM_MEM] = run->mem,
+                    [ROOM_DISK] = run->disk,
+                    [ROOM_GPUS] = run->gpus},
+        .length_ms = find_length_ms(run),
+        .submitted_at = run->submitted_at,
+        .number = run->number,
+        .rank = find_rank(run),
+        .priority = run->priority,
+        .nodes = run->nodes,
+        .yields = run->yields,
+        .names_reservation = run->reservation != NULL,
+    };
+}
+
+int want_compare(const struct want *a, const struct want *b)
+{
+    if (a->rank != b->rank)
+        return a->rank > b->rank ? -1 : 1;
+    if (a->priority != b->priority)
+        return a->priority > b->priority ? -1 : 1;
+    return (a->number > b->number) - (a->number < b->number);
+}
+
+static int compare_runs(const struct run *a, const struct run *b)
+{
+    if (find_rank(a) != find_rank(b))
+        return find_rank(a) > find_rank(b) ? -1 : 1;
+    if (a->priority != b->priority)
+        return a->priority > b->priority ? -1 : 1;
     return run_compare_numbers(a, b);
 }
 
 static int compare_queued(const struct tree_node *x, const struct tree_node *y)
 {
-    return compare_turns(CONTAINER_OF(x, struct run, in_queue),
-                         CONTAINER_OF(y, struct run, in_queue));
+    return compare_runs(CONTAINER_OF(x, struct run, in_queue),
+                        CONTAINER_OF(y, struct run, in_queue));
 }
 
 int run_compare_heads(const struct tree_node *x, const struct tree_node *y)
 {
-    return compare_turns(CONTAINER_OF(x, struct run, in_heads),
-                         CONTAINER_OF(y, struct run, in_heads));
+    return compare_runs(CONTAINER_OF(x, struct run, in_heads),
+                        CONTAINER_OF(y, struct run, in_heads));
+}
+
+int run_compare_in_share(const struct tree_node *x, const struct tree_node *y)
+{
+    return compare_runs(CONTAINER_OF(x, struct run, in_share),
+                        CONTAINER_OF(y, struct run, in_share));
+}
+
+int line_compare(const struct tree_node *x, const struct tree_node *y)
+{
+    return want_compare(&line_at(x)->want, &line_at(y)->want);
 }
 
 struct tree_node *run_next_head(const struct run *run)
 {
     struct tree_node *found = NULL;
     for (struct tree_node *at = run->marathon->runs->heads.root; at != NULL;) {
-        bool is_later = compare_turns(CONTAINER_OF(at, struct run, in_heads), run) > 0;
+        bool is_later = compare_runs(CONTAINER_OF(at, struct run, in_heads), run) > 0;
         found = is_later ? at : found;
         at = is_later ? at->left : at->right;
     }
     return found;
 }
 
-// ---- the queues ----
+struct line *share_seek(const struct share *share, const struct want *from)
+{
+    struct tree_node *found = NULL;
+    for (struct tree_node *at = share->lines.root; at != NULL;) {
+        bool is_late_enough = want_compare(&line_at(at)->want, from) >= 0;
+        found = is_late_enough ? at : found;
+        at = is_late_enough ? at->left : at->right;
+    }
+    return line_at(found);
+}
+
+// ---- kinds and lines ----
+
+static struct kind *get_kind(struct order *order, const char *name)
+{
+    struct kind *kind = map_get(&order->kinds, name);
+    if (kind != NULL)
+        return kind;
+    kind = mem_zalloc(sizeof(*kind) + strlen(name) + 1);
+    kind->serial = ++order->last_kind;
+    memcpy(kind->name, name, strlen(name) + 1);
+    map_add_borrowed(&order->kinds, kind->name, kind);
+    return kind;
+}
+
+static const char *line_key(const struct kind *kind, const struct share *share, int64_t length_ms,
+                            char key[LINE_KEY_SIZE])
+{
+    text_format(key, LINE_KEY_SIZE, "%llu %llu %lld", (unsigned long long)kind->serial,
+                (unsigned long long)share->serial, (long long)length_ms);
+    return key;
+}
+
+static struct line *get_line(struct order *order, const struct run *run)
+{
+    char key[LINE_KEY_SIZE];
+    struct kind *kind = get_kind(order, run->kind);
+    struct line *line =
+        map_get(&order->lines, line_key(kind, run->share, find_length_ms(run), key));
+    if (line != NULL)
+        return line;
+    line = slab_take(&order->line_slab);
+    *line = (struct line){.kind = kind, .share = run->share, .runs = TREE_INIT(compare_queued)};
+    kind->line_count++;
+    map_put(&order->lines, key, line);
+    return line;
+}
+
+static void free_line(struct order *order, struct line *line)
+{
+    char key[LINE_KEY_SIZE];
+    map_remove(&order->lines, line_key(line->kind, line->share, line->want.length_ms, key));
+    if (--line->kind->line_count == 0)
+        mem_free(map_remove(&order->kinds, line->kind->name));
+    if (line->share->blocked == line)
+        line->share->blocked = NULL;
+    slab_give(&order->line_slab, line);
+}
+
+// Either run may be NULL.
+static void change_head(struct runs *all, struct line *line, struct run *former, struct run *head)
+{
+    struct share *share = line->share;
+    if (former != NULL) {
+        tree_remove(&all->heads, &former->in_heads);
+        tree_remove(&share->lines, &line->in_share);
+    }
+    if (head == NULL)
+        return;
+    line->want = run_want(head);
+    share->least =
+        share->lines.count > 0 ? amounts_least(share->least, line->want.size) : line->want.size;
+    tree_insert(&all->heads, &head->in_heads);
+    tree_insert(&share->lines, &line->in_share);
+}
+
+// ---- joining and leaving ----
+
+static void join(struct runs *all, struct run *run)
+{
+    struct line *line = run->line = get_line(all->order, run);
+    struct run *former = line->runs.count > 0 ? line_head(line) : NULL;
+    tree_insert(&line->runs, &run->in_queue);
+    tree_insert(&run->share->runs, &run->in_share);
+    all->picky_count += run->is_picky;
+    if (line_head(line) != run)
+        return;
+    change_head(all, line, former, run);
+    all->order->needs_review = true;
+    // Offers that were declined may fit a new line, or a run that comes before the plan.
+    if (former == NULL || all->order->is_holding)
+        queue_want_offers(all->marathon);
+}
+
+static void leave(struct runs *all, struct run *run)
+{
+    struct line *line = TAKE_PTR(run->line);
+    bool was_head = line_head(line) == run;
+    tree_remove(&line->runs, &run->in_queue);
+    tree_remove(&line->share->runs, &run->in_share);
+    all->picky_count -= run->is_picky;
+    line->share->ready_count -= run->counted_ready;
+    run->counted_ready = 0;
+    if (all->order->promised == run) {
+        all->order->promised = NULL;
+        all->order->needs_review = true;
+    }
+    if (!was_head)
+        return;
+    change_head(all, line, run, line->runs.count > 0 ? line_head(line) : NULL);
+    if (line->runs.count == 0)
+        free_line(all->order, line);
+    // Offers may have been declined for this run's sake.
+    if (run->stuck_since != 0 || all->order->is_holding)
+        queue_want_offers(all->marathon);
+}
 
 void run_set_queued(struct run *run, bool is_queued)
 {
     struct runs *all = run->marathon->runs;
-    if (run->in_queue.is_in == is_queued)
-        return;
-    if (run->is_picky)
-        all->picky_count = is_queued ? all->picky_count + 1 : all->picky_count - 1;
+    all->order->changes++;
+    if (run->in_queue.is_in && !is_queued) {
+        leave(all, run);
+        share_note_queue(run->share, run->marathon);
+    }
+    share_follow(run);
+    if (!run->in_queue.is_in && is_queued) {
+        join(all, run);
+        share_note_queue(run->share, run->marathon);
+    }
     if (is_queued) {
-        run->turn = find_turn(run);
-        runs_join(&all->queues, run->kind, &run->in_queue, compare_queued);
+        run->share->ready_count += (int64_t)run->ready_count - run->counted_ready;
+        run->counted_ready = run->ready_count;
     }
-    if (run->in_queue.previous == NULL) { // it becomes the head, or has been
-        struct tree_node *node = run->in_queue.next;
-        struct run *next = node != NULL ? CONTAINER_OF(node, struct run, in_queue) : NULL;
-        struct run *former = is_queued ? next : run, *head = is_queued ? run : next;
-        if (former != NULL)
-            tree_remove(&all->heads, &former->in_heads);
-        if (head != NULL)
-            tree_insert(&all->heads, &head->in_heads);
-        // Offers that were declined may fit a new kind, or have been claimed by this run.
-        if (former == NULL || run->stuck_since != 0)
-            queue_want_offers(run->marathon);
-    }
-    if (!is_queued)
-        runs_leave(&all->queues, run->kind, &run->in_queue);
+}
+
+// ---- the whole ----
+
+static void on_wake_timer(struct timer *timer, struct instant now)
+{
+    (void)now;
+    queue_want_offers(CONTAINER_OF(timer, struct order, wake_timer)->marathon);
+}
+
+void order_wake(struct order *order, int64_t deadline)
+{
+    if (!timer_is_set(&order->wake_timer) || deadline < order->wake_timer.deadline)
+        timer_set(&order->marathon->timers, &order->wake_timer, deadline);
+}
+
+void order_begin(struct marathon *m)
+{
+    struct order *order = m->runs->order = arena_zalloc(m->arena, sizeof(*order));
+    order->marathon = m;
+    order->line_slab = SLAB_INIT(struct line);
+    order->wake_timer.run = on_wake_timer;
+    shares_begin(order);
+}
+
+void order_free(struct marathon *m)
+{
+    struct order *order = order_of(m);
+    timer_cancel(&m->timers, &order->wake_timer);
+    forecast_free(order);
+    bookings_free(order);
+    shares_free(order);
+    map_free(&order->kinds);
+    map_free(&order->lines);
+}
+
+void order_note_settings(struct marathon *m)
+{
+    struct order *order = order_of(m);
+    order->settings_version++;
+    order->has_stale_dues = order->needs_review = true;
+    forecast_free(order);
+    queue_want_offers(m);
 }
 
 bool runs_wait(const struct marathon *m)

@@ -134,6 +134,8 @@ void show_element(const struct run *run, uint32_t position, struct json_writer *
         JSON_KEY_STRING(w, "reason", run_reason(run, position));
     if (element_is_held_by_restore(e) && !(e->flags & ELEMENT_WAS_HELD))
         JSON_KEY_BOOL(w, "heldByRestore", true);
+    if (e->state == ELEMENT_PENDING && run->in_queue.is_in)
+        forecast_show(run, position, w);
     if (e->state == ELEMENT_PENDING && (e->flags & ELEMENT_IS_DOUBTED))
         JSON_KEY_STRING(w, "message",
                         "The state was restored, and it may have run after the backup");

@@ -103,6 +103,9 @@ static Marathon__Submission *make_definition(struct rest_call *c, const struct r
     Marathon__Submission *given = run_load_given(run, c->arena);
     merge(c->arena, given, update);
     run_check_names(&p, given);
+    if (p.details == NULL)
+        queue_check_names(c->marathon, &p, run->user, doc_filled(update->account),
+                          doc_filled(update->reservation));
     if (update->after != NULL || given->after_any != run->needs_any)
         run_check_elements(c->marathon, &p, given);
     if (update->after != NULL && p.details == NULL)

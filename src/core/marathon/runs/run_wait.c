@@ -246,7 +246,9 @@ const char *run_reason(const struct run *run, uint32_t position)
         return "BeginTime";
     if (e->flags & ELEMENT_IS_DELAYED)
         return "RetryDelay";
-    return run_running(run) >= run->max_running ? "MaxRunning" : "Resources";
+    if (run_running(run) >= run->max_running)
+        return "MaxRunning";
+    return run->in_queue.is_in ? forecast_reason(run) : "Resources";
 }
 
 // ---- time ----

@@ -33,8 +33,9 @@ void runs_note_running(struct instance *i); // the master has that very task
 bool runs_have_work(const struct marathon *m);
 void runs_review_owners(struct marathon *m); // call when the roster has changed
 void runs_settle(struct marathon *m);
-bool runs_wait(const struct marathon *m); // whether an element waits for offers
-void runs_place(struct marathon *m);      // on what the apps have left of the round's offers
+bool runs_wait(const struct marathon *m);   // whether an element waits for offers
+void runs_place(struct marathon *m);        // on what the apps have left of the round's offers
+void runs_follow_queue(struct marathon *m); // in each step, after any round
 
 // ---- questions ----
 void runs_add_roles(const struct marathon *m, struct map *roles);   // as keys
@@ -45,6 +46,11 @@ void runs_count(const struct marathon *m, struct marathon_counts *counts);
 void rest_runs(struct rest_call *c);
 void runs_confirm(struct marathon *m, uint64_t number, bool is_accepted); // marathon_confirm_run
 void runs_take_message(struct marathon *m, const Mesos__V1__Scheduler__Event__Message *message);
+void rest_shares(struct rest_call *c);
+void rest_queue_users(struct rest_call *c);
+void rest_accounts(struct rest_call *c);
+void rest_bookings(struct rest_call *c);
 
 // ---- what it stores ----
 extern const struct stored_kind stored_last_number, stored_run, stored_page, stored_run_task;
+extern const struct stored_kind stored_share, stored_account, stored_booking;

@@ -17,7 +17,7 @@ static const char fields[] =
     // Runs.
     "number state elements index attempt submitted started ended hosts agentId taskId exitCode "
     "signal cancelledBy heldByRestore next after on each afterAny singleton account priority begin requeue "
-    "reservation gpuType "
+    "reservation gpuType place expectedStart firstWaiting "
     // Tasks.
     "tasks appId slaveId host ports servicePorts ipAddresses ipAddress protocol stagedAt startedAt "
     "endsBy region zone healthCheckResults alive consecutiveFailures firstSuccess lastSuccess "

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Private to this room: one round of offers, with its view of the nodes and its plans. All of this
+// is made anew for each round, and only as far as that round needs it.
+//
+// A *plan* is the time at which a waiting run can start at the latest, and the room that it needs
+// then. It holds no offer. It only keeps later runs from taking what would delay that start.
+
+#pragma once
+
+#include "marathon/instances/nodes.h"
+#include "marathon/instances/offers.h"
+#include "marathon/runs/queue_parts.h"
+
+enum { PLANS_MAX = 4, PLAN_TRIES_MAX = 16 }; // in a round
+
+// A running task of a run.
+struct stay {
+    int64_t end; // at the latest, or NO_END
+    struct amounts size;
+    const struct run *run;
+    int64_t started_at;
+};
+
+// What one plan needs of one site.
+struct stake {
+    enum {
+        STAKE_NONE,
+        STAKE_ANY,  // the run could start here, as on the plan's other such sites
+        STAKE_THIS, // it counts on this very site
+    } is;
+    struct amounts spare; // what is left beside the run; may be negative
+};
+
+// A node, as runs see it.
+struct site {
+    const struct node *node;
+    size_t index;                     // in its survey
+    int64_t window_start, window_end; // of its maintenance; an end of 0: none
+    size_t booking_count;
+    struct booking *const *bookings;
+    struct amounts offered; // what is left of this round's offers
+    struct stay *stays;     // once the survey is whole
+    size_t stay_count, stay_capacity;
+    bool is_sorted;      // the stays, by their ends
+    int64_t promised_at; // to an earlier plan, from then on; or NO_END
+    struct stake stakes[PLANS_MAX];
+};
+
+struct survey {
+    struct marathon *marathon;
+    struct arena *arena;
+    int64_t now;
+    struct map sites;  // agent id -> struct site
+    bool is_whole;     // it has all active nodes, and their stays
+    bool has_closures; // some site has a window or a reservation
+    int64_t edge;      // the next end of a window, or NO_END
+};
+
+// Chooses nodes for one element, by its constraints.
+struct picker {
+    const struct run *run;
+    const struct spec *spec;
+    struct tally *tallies; // NULL: no constraint counts tasks
+};
+
+struct plan {
+    const char *role;
+    int64_t horizon; // a run that ends by then does not delay it
+    size_t slack;    // sites with STAKE_ANY that it can do without
+};
+
+// How much of each plan's slack the ranks of one element take.
+struct toll {
+    size_t of[PLANS_MAX];
+};
+
+struct spot {
+    struct offer *offer;
+    struct site *site;
+    struct amounts left;
+    bool is_claimed; // in the order of arrival
+};
+
+struct round {
+    struct marathon *marathon;
+    struct order *order;
+    struct survey survey;
+    struct spot *spots; // one for each offer
+    size_t spot_count;
+    struct amounts most;         // the largest amounts in any offer
+    struct amounts most_lasting; // the same for runs that outlast all plans
+    bool is_summed;              // these two are up to date
+    int64_t looks;               // how many more sites it may look at
+    // The plans, in their order. Those of `waiting` are made when a later run could start.
+    struct plan plans[PLANS_MAX];
+    size_t plan_count;
+    struct line *waiting[PLAN_TRIES_MAX];
+    size_t waiting_count, planned_count;
+    bool fills_gaps; // a run may now pass a plan by its limit
+};
+
+// ---- queue_site.c ----
+void survey_begin(struct survey *s, struct marathon *m);
+void survey_end(struct survey *s);
+struct site *survey_add_offer(struct survey *s, const struct offer *o, const struct amounts *left);
+void survey_add_nodes(struct survey *s);                  // all that are active
+void survey_complete(struct survey *s);                   // also their stays
+int64_t want_end(const struct want *want, int64_t start); // at the latest, or NO_END
+void site_add_stay(struct survey *s, struct site *site, const struct stay *stay);
+// Returns what runs of that role can have there in all. `by_offers` trusts only the offers.
+struct amounts site_room(const struct survey *s, const struct site *site, const char *role,
+                         bool by_offers);
+// Returns whether a task of the first role takes from a reservation that the second cannot use.
+bool site_keeps_apart(const struct site *site, const char *other, const char *role);
+// Returns the room without the stays that outlast `time`. It may be negative.
+struct amounts site_left_at(const struct site *site, const char *role, struct amounts room,
+                            int64_t time);
+// Returns when the task fits into the room at the latest, or NO_END.
+int64_t site_ready_at(const struct survey *s, struct site *site, const char *role,
+                      struct amounts room, const struct amounts *size);
+enum closure { CLOSURE_NONE, CLOSURE_MAINTENANCE, CLOSURE_RESERVATION };
+// Returns the first time from `from` on at which windows and reservations let an element run there,
+// or NO_END. `ret_first` gets the first closure in its way, and may be NULL.
+int64_t site_open_at(const struct survey *s, const struct site *site, const struct line *line,
+                     int64_t from, enum closure *ret_first);
+void picker_begin(struct picker *p, struct run *run);
+void picker_end(struct picker *p);
+bool picker_suits(const struct picker *p, const struct node *node); // as its first node
+bool picker_take(struct picker *p, const struct node *node);        // false: beside the others, no
+enum fit run_find_fit(struct run *run);
+enum fit line_find_fit(struct line *line); // the same, but it may be some seconds old
+
+// ---- queue_plan.c ----
+void plans_make(struct round *r); // for the waiting lines that have none yet
+// Returns whether a task of the line may start on the site. If so, it adds to the toll.
+bool plans_allow(const struct round *r, const struct line *line, const struct site *site,
+                 struct toll *toll);
+void plans_note_launch(struct round *r, const struct line *line, struct site *site);
+// Returns what of `left` a task could have there that outlasts all plans, at most.
+struct amounts plans_leave(const struct round *r, const struct site *site, struct amounts left);
+
+// ---- queue_round.c ----
+bool round_has_room(struct round *r, const struct amounts *size); // in some offer, perhaps
+// Returns whether the line waits for something that no offer gives: its user's limit, its
+// reservation, or another role's guarantee.
+bool round_bars(struct round *r, const struct line *line);
+// Sets `is_claimed` in the offers that the line may not take. Returns whether one is left that
+// fits.
+bool round_open_offers(struct round *r, const struct line *line);
+void round_note_launch(struct round *r, struct run *run, struct offer *const *offers);
+bool round_knows_failure(const struct round *r, const struct line *line);
+void round_note_failure(const struct round *r, const struct line *line);
+
+// ---- queue_arrival.c ----
+void round_place_by_arrival(struct round *r);
+
+// ---- run_place.c ----
+// Launches at most `most` elements of a queued run, and returns how many. *ret_has_refused: it
+// waits for something of its own, such as a better agent.
+size_t run_place(struct round *r, struct run *run, size_t most, bool *ret_has_refused);
+// The offers that a head has refused may well be good for those behind it in its line.
+void run_let_others_pass(struct round *r, struct run *head, size_t most);
+// Keeps the offers for a moment, and asks for the declined ones.
+void runs_keep_offers(struct marathon *m, struct offer **offers, size_t count);
