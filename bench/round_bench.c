@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a round of offers costs the service while very many runs wait, on the real cores
+// (queue_cluster.h). Each figure is the processor time of the service's longest step, after a task
+// has ended: the median and the worst of --rounds=N.
+//
+//   alike     the runs have eight sizes and four limits, and the cluster is full
+//   distinct  no two runs have the same size and limit
+//   plan      the same, but a run for all nodes comes first and half of the cluster is idle. No
+//             other run ends in time, so each round refuses all of them.
+//
+// The query asks for 1,000 waiting elements with their places and starts, when no forecast is kept.
+// --runs, --users and --agents set the size; --json=FILE writes a JSON object as well.
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "queue_cluster.h"
+
+enum { CPUS = 16, HOUR_S = 3600 };
+enum scene { SCENE_ALIKE, SCENE_DISTINCT, SCENE_PLAN, SCENES };
+static const char *const scene_names[SCENES] = {"alike", "distinct", "plan"};
+
+struct bench {
+    uint64_t runs, users, agents, rounds;
+    size_t started; // tasks
+};
+
+struct figures {
+    double median_ms, worst_ms, query_ms;
+    size_t started;
+};
+
+static int64_t start_task(void *ctx, uint64_t number, int64_t now_ns)
+{
+    (void)number;
+    (void)now_ns;
+    ((struct bench *)ctx)->started++;
+    return INT64_MAX;
+}
+
+// `more` are further members, each with a comma behind it.
+static void submit(struct cluster *c, const char *more, uint64_t user, uint64_t cpus, double mem,
+                   uint64_t limit_s)
+{
+    AUTO_FREE char *body = mem_printf(
+        "{%s\"run\":{\"cmd\":\"job\",\"user\":\"u%llu\",\"cpus\":%llu,\"mem\":%.3f,"
+        "\"maxCompletionTime\":%llu}}",
+        more, (unsigned long long)user, (unsigned long long)cpus, mem, (unsigned long long)limit_s);
+    struct marathon_answer answer = cluster_ask(c, "POST", "/v1/runs", NULL, body, 201);
+    marathon_answer_free(&answer);
+}
+
+static void pass(struct cluster *c, int64_t seconds)
+{
+    cluster_run_until(c, cluster_now(c) + seconds * NS_PER_S, 0);
+}
+
+static void fill(struct cluster *c, const struct bench *b, enum scene scene)
+{
+    uint64_t count = b->agents * CPUS / (scene == SCENE_PLAN ? 8 : 4);
+    AUTO_FREE char *array = mem_printf("\"array\":\"1-%llu\",", (unsigned long long)count);
+    AUTO_FREE char *nodes = mem_printf("\"nodes\":%llu,", (unsigned long long)b->agents);
+    submit(c, array, b->users, 4, 128, HOUR_S);
+    pass(c, 1);
+    CHECK(cluster_count_tasks(c) == count);
+    if (scene == SCENE_PLAN)
+        submit(c, nodes, b->users + 1, CPUS, 128, HOUR_S);
+    pass(c, 1);
+    for (uint64_t i = 0; i < b->runs; i++) {
+        uint64_t own = i / b->users + i % b->users;
+        if (scene == SCENE_ALIKE)
+            submit(c, "", i % b->users, 1 + own % 4, own % 8 < 4 ? 512 : 1024,
+                   HOUR_S * (2 + own / 8 % 4));
+        else
+            submit(c, "", i % b->users, 1 + own % 4, 512 + (double)i / 1000,
+                   2 * (uint64_t)HOUR_S + i);
+    }
+    pass(c, 1);
+}
+
+static int compare_doubles(const void *left, const void *right)
+{
+    double a = *(const double *)left, b = *(const double *)right;
+    return (a > b) - (a < b);
+}
+
+static struct figures measure(struct bench *b, enum scene scene)
+{
+    struct cluster *c = cluster_new(&(struct cluster_options){
+        .agents = b->agents, .cpus = CPUS, .start_task = start_task, .ctx = b});
+    AUTO_FREE double *times = mem_calloc(b->rounds, sizeof(*times));
+    fill(c, b, scene);
+    b->started = 0;
+    for (uint64_t i = 0; i < b->rounds; i++) {
+        cluster_take_longest_step(c);
+        cluster_end_tasks(c, 1);
+        pass(c, 1);
+        times[i] = cluster_take_longest_step(c);
+    }
+    CHECK((b->started == 0) == (scene == SCENE_PLAN));
+    double start = cluster_clock_ms();
+    struct marathon_answer answer =
+        cluster_ask(c, "GET", "/v1/runs", "state=pending&embed=elements", "", 200);
+    double query_ms = cluster_clock_ms() - start;
+    marathon_answer_free(&answer);
+    cluster_free(c);
+    qsort(times, b->rounds, sizeof(*times), compare_doubles);
+    return (struct figures){times[b->rounds / 2], times[b->rounds - 1], query_ms, b->started};
+}
+
+static bool read_count(const char *word, const char *flag, uint64_t most, uint64_t *ret_count)
+{
+    uint64_t count;
+    if (!text_starts_with(word, flag) || text_parse_u64(word + strlen(flag), &count, NULL) < 0)
+        return false;
+    *ret_count = count;
+    return count >= 2 && count <= most;
+}
+
+int main(int argc, char *argv[])
+{
+    struct bench b = {.runs = 100000, .users = 1000, .agents = 1000, .rounds = 51};
+    AUTO_BUF struct buf json = BUF_INIT;
+    const char *json_path = NULL;
+    for (int i = 1; i < argc; i++) {
+        if (text_starts_with(argv[i], "--json=")) {
+            json_path = argv[i] + strlen("--json=");
+        } else if (!read_count(argv[i], "--runs=", 100000, &b.runs) &&
+                   !read_count(argv[i], "--users=", 100000, &b.users) &&
+                   !read_count(argv[i], "--agents=", 1000, &b.agents) &&
+                   !read_count(argv[i], "--rounds=", 1000, &b.rounds)) {
+            fprintf(stderr, "'%s' is no flag of this program, or out of its range\n", argv[i]);
+            return 1;
+        }
+    }
+    b.rounds = b.rounds < b.agents ? b.rounds : b.agents; // tasks must be left to end
+    printf("%llu waiting runs of %llu users, %llu agents with %d CPUs\n",
+           (unsigned long long)b.runs, (unsigned long long)b.users, (unsigned long long)b.agents,
+           CPUS);
+    printf("           round, ms  worst, ms  query, ms  launches\n");
+    buf_printf(&json, "{\"runs\":%llu,\"users\":%llu", (unsigned long long)b.runs,
+               (unsigned long long)b.users);
+    for (enum scene scene = 0; scene < SCENES; scene++) {
+        struct figures f = measure(&b, scene);
+        printf("  %-8s %9.2f %10.2f %10.2f %9zu\n", scene_names[scene], f.median_ms, f.worst_ms,
+               f.query_ms, f.started);
+        buf_printf(&json, ",\"%s\":{\"round_ms\":%.3f,\"worst_ms\":%.3f,\"query_ms\":%.3f}",
+                   scene_names[scene], f.median_ms, f.worst_ms, f.query_ms);
+    }
+    FILE *file = json_path != NULL ? fopen(json_path, "we") : NULL;
+    if (json_path != NULL) {
+        CHECK(file != NULL);
+        fprintf(file, "%s}\n", json.data);
+        fclose(file);
+    }
+    return 0;
+}
