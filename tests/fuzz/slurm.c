@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "slurm/submit.h"
 #include "slurm/views.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -15,14 +16,34 @@ static void try_script(struct arena *arena, const char *text)
     struct slurm_options o = slurm_options_make(arena, "sbatch", slurm_job_options);
     struct slurm_needs needs;
     struct error err = {0};
+    struct words warnings = {.arena = arena};
+    struct slurm_size size;
     size_t late;
     if (slurm_options_parse_script(&o, text, &late, &err) < 0 ||
-        slurm_read_needs(&o, &needs, &err) < 0) {
+        slurm_options_parse_foreign(&o, text, &warnings, &err) < 0 ||
+        slurm_read_needs(&o, 1800000000, &needs, &err) < 0 ||
+        slurm_size_make(arena, &needs, &size, &err) < 0) {
         CHECK(err.text[0] != '\0');
         return;
     }
     CHECK(needs.limit % 60 == 0 && needs.tasks >= 0 && needs.memory >= 0);
     CHECK(needs.memory == 0 || needs.memory_per_cpu == 0);
+    const struct slurm_node nodes[] = {{.name = "a", .cpus = 4, .memory = 4096},
+                                       {.name = "b", .cpus = 8, .memory = 2048, .gpus = 2}};
+    slurm_size_fit(&needs, nodes, 2, &size);
+    CHECK(size.nodes > 0 && size.tasks >= size.nodes && size.cpus > 0 && size.memory >= 0);
+}
+
+static void try_step(struct arena *arena, const char *text)
+{
+    struct slurm_binding binding;
+    const char *script, *program;
+    struct error err = {0};
+    if (slurm_parse_binding(arena, text, &binding))
+        CHECK((slurm_bind(&binding, 0x2d, 7) & ~UINT64_C(0x2d)) == 0);
+    if (slurm_parse_programs(arena, text, 5, &script, &program, &err) < 0)
+        CHECK(err.text[0] != '\0');
+    slurm_is_limit_list(arena, text);
 }
 
 static void try_hosts(struct arena *arena, const char *text)
@@ -99,6 +120,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     int64_t time;
     slurm_options_parse(&o, parts.items, NULL);
     try_script(arena, text);
+    try_step(arena, text);
     try_hosts(arena, text);
     try_columns(arena, text, SLURM_LETTERS);
     try_columns(arena, text, SLURM_NAMES);
@@ -109,6 +131,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (slurm_parse_id(arena, text, &id) && id.indices != NULL)
         CHECK(slurm_parse_indices(id.indices, 0, &indices) && indices.min <= indices.max);
     slurm_parse_time(text, 1800000000, &time);
+    slurm_parse_begin(text, 1800000000, &time);
     slurm_parse_dependency(arena, text, json_tree_new(arena, JSON_TREE_OBJECT, NULL), NULL);
     slurm_export(text, &parts);
     struct words values = slurm_pattern_values(&parts, "0");

@@ -84,12 +84,12 @@ sbatch: warning: the job waits until the cluster has enough agents of that size
 def test_what_has_no_effect_is_named(slurm):
     assert lines(slurm.shell(r"""
         printf '#!/bin/sh\n#SBATCH --mail-type=END\nsrun --mem=1 true\n#SBATCH -n2\n' | sbatch -Q -W -o out; cat out
-        printf '#!/bin/sh\n\n#SBATCH --licenses=x\n' | sbatch; sacctmgr add user x 2>/dev/null; echo $?
+        printf '#!/bin/sh\n\n#SBATCH --licence=x\n' | sbatch; sacctmgr add user x 2>/dev/null; echo $?
         sacctmgr -n -s list user x format=account%256 && sshare -U --format Account%256 --noheader""")) == [
             "sbatch: warning: --mail-type has no effect in Meseta",
             "sbatch: warning: the #SBATCH in line 4 is only a comment, because a command comes before it",
             "srun: warning: --mem has no effect on a step, which shares all of its job",
-            "sbatch: error: #SBATCH in line 3: unrecognized option '--licenses=x'", "1"]
+            "sbatch: error: #SBATCH in line 3: unrecognized option '--licence=x'", "1"]
 
 
 def test_an_arrays_raw_number_runs_until_all_elements_have_ended(slurm):

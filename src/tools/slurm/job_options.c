@@ -1,253 +1,315 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The options of sbatch and srun, and what their values mean.
+// The options of sbatch, salloc and srun. One that is only a hint gives a warning. One that changes
+// the result works, or is refused.
 
-#include <errno.h>
-#include <signal.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/mem.h"
-#include "base/text.h"
-#include "slurm/slurm.h"
+#include "slurm/submit.h"
 
-#define BOTH(name, letter, kind, help, variable) {name, letter, SLURM_##kind, help, NULL, variable}
-#define SBATCH(name, letter, kind, help, variable)                                                 \
-    {name, letter, SLURM_##kind, help, "sbatch", variable}
-#define SRUN(name, letter, kind, help) {name, letter, SLURM_##kind, help, "srun", NULL}
-#define IGNORED(name, letter, kind) {name, letter, SLURM_##kind, NULL, NULL, NULL}
+#define HINT .help = NULL
+#define LATER .yields = true
+#define REFUSED(why) .help = (why), .is_refused = true, LATER
+
+#define NO_BUFFERS "there are no burst buffers; --tmp gives space in $MESOS_SANDBOX"
+#define AS_SUBMITTER "a job runs as the user who submits it"
 
 const struct slurm_option slurm_job_options[] = {
-    BOTH("account", 'A', VALUE, "a note that squeue and sacct show", "SBATCH_ACCOUNT"),
-    SBATCH("array", 'a', VALUE, "run once for each index, as in 1,3,7-20:2%4", "SBATCH_ARRAY_INX"),
-    BOTH("chdir", 'D', VALUE, "the work directory", NULL),
-    BOTH("clusters", 'M', VALUE, "all, or " SLURM_CLUSTER, "SBATCH_CLUSTERS"),
-    BOTH("comment", 0, VALUE, "a note that squeue and sacct show", NULL),
-    BOTH("constraint", 'C', VALUE, "features of the agents, as in a&b or a|b", "SBATCH_CONSTRAINT"),
-    SRUN("cpu-bind", 0, VALUE, "none; tasks are never bound to processors"),
-    BOTH("cpus-per-task", 'c', VALUE, "CPUs of each task", NULL),
-    BOTH("dependency", 'd', VALUE, "after, afterok, afternotok, afterany, aftercorr, singleton",
-         NULL),
-    IGNORED("distribution", 'm', VALUE),
-    BOTH("error", 'e', VALUE, "the file for standard error", "SBATCH_ERROR"),
-    SRUN("exact", 0, SWITCH, "the step takes only the CPUs of its tasks, as always"),
-    BOTH("exclude", 'x', VALUE, "not on these nodes", NULL),
-    BOTH("exclusive", 0, OPTIONAL, "the job takes all CPUs of its nodes", "SBATCH_EXCLUSIVE"),
-    BOTH("export", 0, VALUE, "the variables to pass on: ALL, NONE, NAME, NAME=VALUE",
-         "SBATCH_EXPORT"),
-    SBATCH("get-user-env", 0, OPTIONAL, "start from the variables of a login",
-           "SBATCH_GET_USER_ENV"),
-    BOTH("gpus", 'G', VALUE, "GPUs of the job", "SBATCH_GPUS"),
-    BOTH("gpus-per-node", 0, VALUE, "GPUs on each node", "SBATCH_GPUS_PER_NODE"),
-    BOTH("gpus-per-task", 0, VALUE, "GPUs for each task; a node's tasks share them",
-         "SBATCH_GPUS_PER_TASK"),
-    BOTH("gres", 0, VALUE, "gpu:N on each node", "SBATCH_GRES"),
-    IGNORED("hint", 0, VALUE),
-    BOTH("hold", 'H', SWITCH, "wait for `scontrol release`", NULL),
-    BOTH("input", 'i', VALUE, "the file for standard input", "SBATCH_INPUT"),
-    BOTH("job-name", 'J', VALUE, "the job's name", "SBATCH_JOB_NAME"),
-    SRUN("kill-on-bad-exit", 'K', OPTIONAL, "end the step when a task fails"),
-    SBATCH("kill-on-invalid-dep", 0, VALUE, "yes: cancel the job if its dependency fails", NULL),
-    SRUN("label", 'l', SWITCH, "put the task's number before each line"),
-    IGNORED("mail-type", 0, VALUE),
-    IGNORED("mail-user", 0, VALUE),
-    BOTH("mem", 0, VALUE, "memory on each node; 0 is all", "SBATCH_MEM_PER_NODE"),
-    BOTH("mem-per-cpu", 0, VALUE, "memory for each CPU; default: 1G", "SBATCH_MEM_PER_CPU"),
-    SRUN("mpi", 0, VALUE, "pmi2 for MPICH, pmix for Open MPI, or none; default: by the program"),
-    IGNORED("nice", 0, OPTIONAL),
-    SBATCH("no-requeue", 0, SWITCH, "refuse `scontrol requeue`", "SBATCH_NO_REQUEUE"),
-    BOTH("nodelist", 'w', VALUE, "on these nodes", NULL),
-    BOTH("nodes", 'N', VALUE, "the number of nodes; of MIN-MAX it takes MIN", NULL),
-    BOTH("ntasks", 'n', VALUE, "the number of tasks", NULL),
-    BOTH("ntasks-per-node", 0, VALUE, "tasks on each node", NULL),
-    BOTH("open-mode", 0, VALUE, "append or truncate", "SBATCH_OPEN_MODE"),
-    BOTH("output", 'o', VALUE, "the file for standard output", "SBATCH_OUTPUT"),
-    SRUN("overcommit", 'O', SWITCH, "within a job, allow more tasks than CPUs"),
-    SRUN("overlap", 0, SWITCH, "share CPUs with other steps"),
-    SBATCH("parsable", 0, SWITCH, "print only the job's number", NULL),
-    BOTH("partition", 'p', VALUE, SLURM_PARTITION ", or an agent's attribute `partition`",
-         "SBATCH_PARTITION"),
-    SRUN("pty", 0, SWITCH, "give the first task a terminal"),
-    IGNORED("qos", 'q', VALUE),
-    BOTH("quiet", 'Q', SWITCH, "print only warnings and errors", NULL),
-    SBATCH("requeue", 0, SWITCH, NULL, NULL),
-    BOTH("signal", 0, VALUE, "a signal before the time limit, as in USR1@90 or B:USR1@90",
-         "SBATCH_SIGNAL"),
-    BOTH("tasks-per-node", 0, VALUE, "the same as --ntasks-per-node", NULL),
-    IGNORED("threads-per-core", 0, VALUE),
-    BOTH("time", 't', VALUE, "the time limit: MINUTES, H:MM:SS or DAYS-H", "SBATCH_TIMELIMIT"),
-    BOTH("tmp", 0, VALUE, "disk space in $MESOS_SANDBOX", NULL),
-    SRUN("unbuffered", 'u', SWITCH, "pass output on before a line is complete"),
-    IGNORED("verbose", 'v', SWITCH),
-    SBATCH("wait", 'W', SWITCH, "wait for the job, and return its exit code", "SBATCH_WAIT"),
-    BOTH("wckey", 0, VALUE, "a note that squeue and sacct show", "SBATCH_WCKEY"),
-    SBATCH("wrap", 0, VALUE, "run this text instead of a script", NULL),
+    {"accel-bind", 0, SLURM_VALUE, HINT, .only = "srun", LATER},
+    {"account", 'A', SLURM_VALUE, .help = "the project that the job is counted for",
+     .variable = "SBATCH_ACCOUNT"},
+    {"acctg-freq", 0, SLURM_VALUE, HINT, LATER},
+    {"array", 'a', SLURM_VALUE, .help = "run once for each index, as in 1,3,7-20:2%4",
+     .only = "sbatch", .variable = "SBATCH_ARRAY_INX"},
+    {"batch", 0, SLURM_VALUE, HINT, .only = "sbatch", LATER},
+    {"bb", 0, SLURM_VALUE, REFUSED(NO_BUFFERS)},
+    {"bbf", 0, SLURM_VALUE, REFUSED(NO_BUFFERS)},
+    {"bcast", 0, SLURM_OPTIONAL, REFUSED("programs run from the shared file system; leave it out"),
+     .only = "srun"},
+    {"bcast-exclude", 0, SLURM_VALUE, HINT, .only = "srun", LATER},
+    {"begin", 'b', SLURM_VALUE,
+     .help = "start no earlier than 16:00, now+1hour or 2027-01-20T12:00", LATER},
+    {"bell", 0, SLURM_SWITCH, HINT, .only = "salloc", LATER},
+    {"chdir", 'D', SLURM_VALUE, .help = "the work directory"},
+    {"cluster-constraint", 0, SLURM_VALUE, HINT, LATER},
+    {"clusters", 'M', SLURM_VALUE, .help = "all, or " SLURM_CLUSTER, .variable = "SBATCH_CLUSTERS"},
+    {"comment", 0, SLURM_VALUE, .help = "a note that squeue and sacct show"},
+    {"compress", 0, SLURM_OPTIONAL, HINT, .only = "srun", LATER},
+    {"constraint", 'C', SLURM_VALUE, .help = "features of the agents, as in a&b or a|b",
+     .variable = "SBATCH_CONSTRAINT"},
+    {"container", 0, SLURM_VALUE,
+     REFUSED("start the container in your command, or use `mesos job submit`")},
+    {"contiguous", 0, SLURM_SWITCH, HINT, LATER},
+    {"core-spec", 'S', SLURM_VALUE, HINT, LATER},
+    {"cores-per-socket", 0, SLURM_VALUE,
+     .help = "with --nodes and no number of tasks: a task for each", LATER},
+    {"cpu-bind", 0, SLURM_VALUE, .help = "none; a task may use all processors of its job",
+     .only = "srun"},
+    {"cpu-freq", 0, SLURM_VALUE, HINT, LATER},
+    {"cpu_bind", 0, SLURM_VALUE, .help = "the same as --cpu-bind", .only = "srun", LATER},
+    {"cpus-per-gpu", 0, SLURM_VALUE, .help = "CPUs for each GPU", .variable = "SBATCH_CPUS_PER_GPU",
+     LATER},
+    {"cpus-per-task", 'c', SLURM_VALUE, .help = "CPUs of each task"},
+    {"deadline", 0, SLURM_VALUE, REFUSED("a job waits as long as it takes; `scancel` ends it")},
+    {"delay-boot", 0, SLURM_VALUE, HINT, LATER},
+    {"dependency", 'd', SLURM_VALUE,
+     .help = "after, afterok, afternotok, afterany, aftercorr, singleton"},
+    {"disable-status", 'X', SLURM_SWITCH, .help = "pass each Ctrl-C on to the tasks",
+     .only = "srun", LATER},
+    {"distribution", 'm', SLURM_VALUE, HINT},
+    {"epilog", 0, SLURM_VALUE, .help = "run this program after the step", .only = "srun", LATER},
+    {"error", 'e', SLURM_VALUE, .help = "the file for standard error", .only = "sbatch srun",
+     .variable = "SBATCH_ERROR"},
+    {"exact", 0, SLURM_SWITCH, .help = "the step takes only the CPUs of its tasks, as always",
+     .only = "srun"},
+    {"exclude", 'x', SLURM_VALUE, .help = "not on these nodes"},
+    {"exclusive", 0, SLURM_OPTIONAL, .help = "the job takes all CPUs and GPUs of its nodes",
+     .variable = "SBATCH_EXCLUSIVE"},
+    {"export", 0, SLURM_VALUE, .help = "the variables to pass on: ALL, NONE, NAME, NAME=VALUE",
+     .only = "sbatch srun", .variable = "SBATCH_EXPORT"},
+    {"export-file", 0, SLURM_VALUE,
+     .help = "pass on the variables in this file, each with a NUL at its end", .only = "sbatch",
+     LATER},
+    {"extra-node-info", 'B', SLURM_VALUE,
+     .help = "SOCKETS[:CORES[:THREADS]], as the options of these names", LATER},
+    {"get-user-env", 0, SLURM_OPTIONAL, .help = "start from the variables of a login",
+     .only = "sbatch", .variable = "SBATCH_GET_USER_ENV"},
+    {"gid", 0, SLURM_VALUE, REFUSED(AS_SUBMITTER)},
+    {"gpu-bind", 0, SLURM_VALUE,
+     .help = "none, per_task:N, single:N, map_gpu:LIST or mask_gpu:LIST",
+     .variable = "SBATCH_GPU_BIND", LATER},
+    {"gpu-freq", 0, SLURM_VALUE, HINT, LATER},
+    {"gpus", 'G', SLURM_VALUE, .help = "[TYPE:]N GPUs in all", .variable = "SBATCH_GPUS"},
+    {"gpus-per-node", 0, SLURM_VALUE, .help = "[TYPE:]N GPUs on each node",
+     .variable = "SBATCH_GPUS_PER_NODE"},
+    {"gpus-per-socket", 0, SLURM_VALUE, .help = "[TYPE:]N GPUs for each of --sockets-per-node",
+     LATER},
+    {"gpus-per-task", 0, SLURM_VALUE, .help = "[TYPE:]N GPUs of its own for each task",
+     .variable = "SBATCH_GPUS_PER_TASK"},
+    {"gres", 0, SLURM_VALUE, .help = "gpu[:TYPE][:N] on each node", .variable = "SBATCH_GRES"},
+    {"gres-flags", 0, SLURM_VALUE, HINT, LATER},
+    {"het-group", 0, SLURM_VALUE,
+     REFUSED("all nodes of a job are alike; --relative chooses among them"), .only = "srun"},
+    {"hint", 0, SLURM_VALUE, HINT},
+    {"hold", 'H', SLURM_SWITCH, .help = "wait for `scontrol release`"},
+    {"ignore-pbs", 0, SLURM_SWITCH, .help = "take #PBS and #BSUB lines for comments",
+     .only = "sbatch", .variable = "SBATCH_IGNORE_PBS", LATER},
+    {"immediate", 'I', SLURM_OPTIONAL, .help = "give up if there is no room within so many seconds",
+     .only = "salloc srun", .variable = "SBATCH_IMMEDIATE", LATER},
+    {"input", 'i', SLURM_VALUE, .help = "the file for standard input", .only = "sbatch srun",
+     .variable = "SBATCH_INPUT"},
+    {"interactive", 0, SLURM_SWITCH, .help = "one task on the first node, beside other steps",
+     .only = "srun", LATER},
+    {"job-name", 'J', SLURM_VALUE, .help = "the job's name", .variable = "SBATCH_JOB_NAME"},
+    {"jobid", 0, SLURM_VALUE, .help = "start a step in this running job of yours", .only = "srun",
+     LATER},
+    {"kill-command", 'K', SLURM_OPTIONAL, .help = "the signal for the command if the job is ended",
+     .only = "salloc", .variable = "SBATCH_KILL_CMD", LATER},
+    {"kill-on-bad-exit", 'K', SLURM_OPTIONAL, .help = "end the step when a task fails",
+     .only = "srun"},
+    {"kill-on-invalid-dep", 0, SLURM_VALUE, .help = "yes: cancel the job if its dependency fails",
+     .only = "sbatch"},
+    {"label", 'l', SLURM_SWITCH, .help = "put the task's number before each line", .only = "srun"},
+    {"licenses", 'L', SLURM_VALUE,
+     REFUSED("nobody counts licences; --dependency=singleton runs jobs in turn")},
+    {"mail-type", 0, SLURM_VALUE, HINT},
+    {"mail-user", 0, SLURM_VALUE, HINT},
+    {"mcs-label", 0, SLURM_VALUE, HINT, LATER},
+    {"mem", 0, SLURM_VALUE, .help = "memory on each node; 0 is all",
+     .variable = "SBATCH_MEM_PER_NODE"},
+    {"mem-bind", 0, SLURM_VALUE, HINT, LATER},
+    {"mem-per-cpu", 0, SLURM_VALUE, .help = "memory for each CPU; default: 1G",
+     .variable = "SBATCH_MEM_PER_CPU"},
+    {"mem-per-gpu", 0, SLURM_VALUE, .help = "memory for each GPU", .variable = "SBATCH_MEM_PER_GPU",
+     LATER},
+    {"mincpus", 0, SLURM_VALUE, .help = "at least so many CPUs on each node", LATER},
+    {"mpi", 0, SLURM_VALUE,
+     .help = "pmi2 for MPICH, pmix for Open MPI, or none; default: by the program", .only = "srun"},
+    {"msg-timeout", 0, SLURM_VALUE, HINT, .only = "srun", LATER},
+    {"multi-prog", 0, SLURM_SWITCH, .help = "the command is a file that names each task's program",
+     .only = "srun", LATER},
+    {"network", 0, SLURM_VALUE, HINT, LATER},
+    {"nice", 0, SLURM_OPTIONAL, .help = "lower the priority by this much; default: 100"},
+    {"no-allocate", 'Z', SLURM_SWITCH, REFUSED("tasks run only within a job"), .only = "srun"},
+    {"no-bell", 0, SLURM_SWITCH, .help = "do not ring the bell, as always", .only = "salloc",
+     LATER},
+    {"no-kill", 'k', SLURM_OPTIONAL, .help = "off; a job always ends when it loses a node", LATER},
+    {"no-requeue", 0, SLURM_SWITCH, .help = "never start again; refuse `scontrol requeue`",
+     .only = "sbatch", .variable = "SBATCH_NO_REQUEUE"},
+    {"no-shell", 0, SLURM_SWITCH,
+     .help = "run no command; the job lasts until `scancel` or its limit", .only = "salloc", LATER},
+    {"nodefile", 'F', SLURM_VALUE, .help = "on the nodes in this file", LATER},
+    {"nodelist", 'w', SLURM_VALUE, .help = "on these nodes"},
+    {"nodes", 'N', SLURM_VALUE, .help = "the number of nodes; of MIN-MAX it takes MIN"},
+    {"ntasks", 'n', SLURM_VALUE, .help = "the number of tasks"},
+    {"ntasks-per-core", 0, SLURM_VALUE, HINT, LATER},
+    {"ntasks-per-gpu", 0, SLURM_VALUE, .help = "so many tasks share each GPU", LATER},
+    {"ntasks-per-node", 0, SLURM_VALUE, .help = "tasks on each node"},
+    {"ntasks-per-socket", 0, SLURM_VALUE, HINT, LATER},
+    {"open-mode", 0, SLURM_VALUE, .help = "append or truncate", .only = "sbatch srun",
+     .variable = "SBATCH_OPEN_MODE"},
+    {"output", 'o', SLURM_VALUE, .help = "the file for standard output", .only = "sbatch srun",
+     .variable = "SBATCH_OUTPUT"},
+    {"overcommit", 'O', SLURM_SWITCH, .help = "allow more tasks than CPUs",
+     .variable = "SBATCH_OVERCOMMIT"},
+    {"overlap", 0, SLURM_SWITCH, .help = "share CPUs and GPUs with other steps", .only = "srun"},
+    {"oversubscribe", 's', SLURM_SWITCH, HINT, LATER},
+    {"parsable", 0, SLURM_SWITCH, .help = "print only the job's number", .only = "sbatch"},
+    {"partition", 'p', SLURM_VALUE, .help = SLURM_PARTITION ", or an agent's attribute `partition`",
+     .variable = "SBATCH_PARTITION"},
+    {"power", 0, SLURM_VALUE, HINT, LATER},
+    {"prefer", 0, SLURM_VALUE, HINT, LATER},
+    {"preserve-env", 'E', SLURM_SWITCH,
+     .help = "leave the job's SLURM_NTASKS and SLURM_NNODES to the tasks", .only = "srun", LATER},
+    {"priority", 0, SLURM_VALUE, .help = "a priority above 0, or TOP; for admins", LATER},
+    {"profile", 0, SLURM_VALUE, HINT, LATER},
+    {"prolog", 0, SLURM_VALUE, .help = "run this program before the step", .only = "srun", LATER},
+    {"propagate", 0, SLURM_OPTIONAL,
+     .help = "the limits of `ulimit` to pass on: ALL, NONE, STACK and so on", .only = "sbatch srun",
+     LATER},
+    {"pty", 0, SLURM_SWITCH, .help = "give the first task a terminal", .only = "srun"},
+    {"qos", 'q', SLURM_VALUE, HINT},
+    {"quiet", 'Q', SLURM_SWITCH, .help = "print only warnings and errors"},
+    {"quit-on-interrupt", 0, SLURM_SWITCH, .help = "end the step at the first Ctrl-C",
+     .only = "srun", LATER},
+    {"reboot", 0, SLURM_SWITCH, REFUSED("a job cannot restart its nodes")},
+    {"relative", 'r', SLURM_VALUE, .help = "begin at this node of the job, from 0", .only = "srun",
+     LATER},
+    {"requeue", 0, SLURM_SWITCH, .help = "start again after the loss of a node", .only = "sbatch",
+     .variable = "SBATCH_REQUEUE"},
+    {"reservation", 0, SLURM_VALUE, .help = "run in this reservation",
+     .variable = "SBATCH_RESERVATION", LATER},
+    {"resv-ports", 0, SLURM_OPTIONAL,
+     REFUSED("a step gets no ports of its own; let the program choose"), .only = "srun"},
+    {"send-libs", 0, SLURM_OPTIONAL, HINT, .only = "srun", LATER},
+    {"signal", 0, SLURM_VALUE, .help = "a signal before the time limit, as in USR1@90 or B:USR1@90",
+     .variable = "SBATCH_SIGNAL"},
+    {"slurmd-debug", 0, SLURM_VALUE, HINT, .only = "srun", LATER},
+    {"sockets-per-node", 0, SLURM_VALUE,
+     .help = "with --nodes and no number of tasks: a task for each", LATER},
+    {"spread-job", 0, SLURM_SWITCH, HINT, LATER},
+    {"switches", 0, SLURM_VALUE, HINT, LATER},
+    {"task-epilog", 0, SLURM_VALUE, .help = "run this program after each task", .only = "srun",
+     LATER},
+    {"task-prolog", 0, SLURM_VALUE,
+     .help = "run this program before each task; it may print `export A=1`", .only = "srun", LATER},
+    {"tasks-per-node", 0, SLURM_VALUE, .help = "the same as --ntasks-per-node"},
+    {"test-only", 0, SLURM_SWITCH, .help = "say when the job would start, and submit nothing",
+     .only = "sbatch srun", LATER},
+    {"thread-spec", 0, SLURM_VALUE, HINT, LATER},
+    {"threads", 'T', SLURM_VALUE, HINT, .only = "srun", LATER},
+    {"threads-per-core", 0, SLURM_VALUE, HINT},
+    {"time", 't', SLURM_VALUE, .help = "the time limit: MINUTES, H:MM:SS or DAYS-H",
+     .variable = "SBATCH_TIMELIMIT"},
+    {"time-min", 0, SLURM_VALUE, HINT, LATER},
+    {"tmp", 0, SLURM_VALUE, .help = "disk space in $MESOS_SANDBOX"},
+    {"uid", 0, SLURM_VALUE, REFUSED(AS_SUBMITTER)},
+    {"unbuffered", 'u', SLURM_SWITCH, .help = "pass output on before a line is complete",
+     .only = "srun"},
+    {"use-min-nodes", 0, SLURM_SWITCH, .help = "take the least of a range of nodes, as always",
+     LATER},
+    {"verbose", 'v', SLURM_SWITCH, HINT},
+    {"wait", 'W', SLURM_SWITCH, .help = "wait for the job, and return its exit code",
+     .only = "sbatch", .variable = "SBATCH_WAIT"},
+    {"wait", 'W', SLURM_VALUE, .help = "end all tasks so many seconds after the first has ended",
+     .only = "srun", LATER},
+    {"wait-all-nodes", 0, SLURM_VALUE, .help = "0 or 1; a job always waits for all its nodes",
+     .only = "salloc sbatch", LATER},
+    {"wckey", 0, SLURM_VALUE, .help = "a note that squeue and sacct show",
+     .variable = "SBATCH_WCKEY"},
+    {"wrap", 0, SLURM_VALUE, .help = "run this text instead of a script", .only = "sbatch"},
+    {"x11", 0, SLURM_OPTIONAL,
+     REFUSED("displays are not forwarded; use `ssh -X` to the job's node"), .only = "salloc srun"},
     {0},
 };
 
-// "2" or "2-4".
-static bool parse_nodes(const char *text, int64_t *ret_count)
+static void take_variables(struct slurm_options *o, const struct words *environment,
+                           const char *const rows[][2], size_t count)
 {
-    int64_t most;
-    return slurm_take_number(&text, ret_count) && *ret_count > 0 &&
-           (*text == '\0' ||
-            (*text == '-' && slurm_parse_number(text + 1, &most) && most >= *ret_count));
+    for (size_t i = 0; i < count; i++) {
+        const char *value = words_get(environment, rows[i][1]);
+        if (value != NULL && value[0] != '\0' && strcmp(value, "0") != 0)
+            slurm_option_set(o, rows[i][0], value);
+    }
 }
 
-// "gpu", "gpu:2" or "none". Agents do not tell the types of their GPUs.
-static bool parse_gres(const char *text, int64_t *ret_count)
+// A job sets these variables for itself. They count for a step only if they say something else,
+// because a step on some of the nodes gets just the tasks of those.
+static void take_changed_sizes(struct slurm_options *o, const struct words *environment)
 {
-    if (strcasecmp(text, "none") == 0)
-        return true;
-    *ret_count = 1;
-    return strcmp(text, "gpu") == 0 ||
-           (text_starts_with(text, "gpu:") && slurm_parse_number(text + strlen("gpu:"), ret_count));
+    int64_t tasks = words_get_number(environment, "SLURM_NTASKS");
+    int64_t nodes = words_get_number(environment, "SLURM_JOB_NUM_NODES");
+    int64_t per_node = words_get_number(environment, "SLURM_NTASKS_PER_NODE");
+    struct words hosts = words_split(o->values.arena, words_get(environment, SLURM_HOSTS), ',');
+    if (nodes == (int64_t)hosts.count && words_get(environment, "SLURM_STEP_ID") == NULL)
+        nodes = words_get_number(environment, "SLURM_NNODES");
+    if (nodes > 0 && nodes != (int64_t)hosts.count && !slurm_has(o, "nodelist"))
+        slurm_option_set(o, "nodes", arena_printf(o->values.arena, "%lld", (long long)nodes));
+    if (slurm_has(o, "ntasks-per-node") || slurm_has(o, "tasks-per-node"))
+        return;
+    if (tasks > 0 && tasks != words_get_number(environment, SLURM_TASKS))
+        slurm_option_set(o, "ntasks", words_get(environment, "SLURM_NTASKS"));
+    if (tasks == 0 && per_node > 0 && !slurm_has(o, "ntasks"))
+        slurm_option_set(o, "ntasks-per-node", words_get(environment, "SLURM_NTASKS_PER_NODE"));
 }
 
-// "[B:]SIGNAL[@SECONDS]"
-static bool parse_warning(struct arena *arena, const char *text, struct slurm_needs *needs)
+void slurm_read_srun_variables(struct slurm_options *o, const struct words *environment,
+                               bool is_in_job)
 {
-    bool is_batch = strncasecmp(text, "B:", 2) == 0;
-    text += is_batch ? 2 : 0;
-    size_t size = strcspn(text, "@");
-    needs->signal_to = is_batch ? SLURM_TO_SCRIPT : SLURM_TO_STEPS;
-    needs->signal_before = 60;
-    return slurm_parse_signal(arena_strndup(arena, text, size), &needs->signal) &&
-           (text[size] == '\0' || slurm_parse_number(text + size + 1, &needs->signal_before));
-}
-
-// Of --mem and --mem-per-cpu, the one on the command line overrides the one in the script.
-static int choose_memory(const struct slurm_options *o, struct slurm_needs *n, struct error *err)
-{
-    bool has_whole = slurm_has(o, "mem"), has_part = slurm_has(o, "mem-per-cpu");
-    int64_t lead = words_get_number(&o->ranks, "mem") - words_get_number(&o->ranks, "mem-per-cpu");
-    if (has_whole && has_part && lead == 0)
-        return error_set(err, -EINVAL, "--mem and --mem-per-cpu are mutually exclusive");
-    if (has_whole && (!has_part || lead > 0))
-        n->memory_per_cpu = 0;
-    else
-        n->memory = 0;
-    n->takes_all_memory = (has_whole || has_part) && n->memory + n->memory_per_cpu == 0;
-    return 0;
-}
-
-int slurm_read_needs(const struct slurm_options *o, struct slurm_needs *ret_needs,
-                     struct error *err)
-{
-    struct arena *arena = o->values.arena;
-    struct slurm_needs n = {0};
-    const struct {
-        const char *name;
-        bool (*parse)(const char *text, int64_t *ret_value); // NULL: a number above 0
-        int64_t *value;
-    } rows[] = {
-        {"ntasks", NULL, &n.tasks},
-        {"tasks-per-node", NULL, &n.per_node},
-        {"ntasks-per-node", NULL, &n.per_node},
-        {"cpus-per-task", NULL, &n.cpus_per_task},
-        {"nodes", parse_nodes, &n.nodes},
-        {"mem", slurm_parse_memory, &n.memory},
-        {"mem-per-cpu", slurm_parse_memory, &n.memory_per_cpu},
-        {"tmp", slurm_parse_memory, &n.disk},
-        {"gpus", slurm_parse_number, &n.gpus},
-        {"gres", parse_gres, &n.gpus_per_node},
-        {"gpus-per-node", slurm_parse_number, &n.gpus_per_node},
-        {"gpus-per-task", slurm_parse_number, &n.gpus_per_task},
-        {"time", slurm_parse_limit, &n.limit},
+    // Of two rows for one option, the later one wins.
+    static const char *const always[][2] = {
+        {"cpus-per-task", "SRUN_CPUS_PER_TASK"},
+        {"disable-status", "SLURM_DISABLE_STATUS"},
+        {"epilog", "SLURM_EPILOG"},
+        {"export", "SLURM_EXPORT_ENV"},
+        {"export", "SRUN_EXPORT_ENV"},
+        {"gpu-bind", "SLURM_GPU_BIND"},
+        {"immediate", "SLURM_IMMEDIATE"},
+        {"kill-on-bad-exit", "SLURM_KILL_BAD_EXIT"},
+        {"label", "SLURM_LABELIO"},
+        {"overcommit", "SLURM_OVERCOMMIT"},
+        {"prolog", "SLURM_PROLOG"},
+        {"task-epilog", "SLURM_TASK_EPILOG"},
+        {"task-prolog", "SLURM_TASK_PROLOG"},
+        {"unbuffered", "SLURM_UNBUFFEREDIO"},
+        {"wait", "SLURM_WAIT"},
     };
-    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
-        const char *text = slurm_option(o, rows[i].name);
-        if (text != NULL &&
-            !(rows[i].parse != NULL ? rows[i].parse(text, rows[i].value)
-                                    : slurm_parse_number(text, rows[i].value) &&
-                                          *rows[i].value > 0 && *rows[i].value <= SLURM_TASKS_MAX))
-            return slurm_option_refuse(o, rows[i].name, err);
-    }
-    const char *signal = slurm_option(o, "signal"), *mode = slurm_option(o, "open-mode");
-    if (signal != NULL && !parse_warning(arena, signal, &n))
-        return slurm_option_refuse(o, "signal", err);
-    if (mode != NULL && (mode[0] == '\0' || strchr("aAtT", mode[0]) == NULL))
-        return slurm_option_refuse(o, "open-mode", err);
-    n.appends = mode != NULL && strchr("aA", mode[0]) != NULL;
-    int r = choose_memory(o, &n, err);
-    if (r == 0)
-        r = slurm_hosts_parse(arena, slurm_option(o, "nodelist"), &n.hosts, err);
-    if (r == 0)
-        r = slurm_hosts_parse(arena, slurm_option(o, "exclude"), &n.excluded, err);
-    if (r == 0)
-        *ret_needs = n;
-    return r;
-}
-
-// "afterok:1:2_3"
-static bool add_conditions(struct arena *arena, const char *text, struct json_tree *after)
-{
-    static const char *const kinds[][2] = {{"after", "start"},
-                                           {"afterany", "end"},
-                                           {"afterok", "success"},
-                                           {"aftercorr", "success"},
-                                           {"afternotok", "failure"}};
-    struct words parts = words_split(arena, text, ':');
-    const char *on = NULL;
-    for (size_t i = 0; i < ARRAY_COUNT(kinds) && parts.count > 1; i++)
-        on = strcasecmp(parts.items[0], kinds[i][0]) == 0 ? kinds[i][1] : on;
-    for (size_t i = on != NULL; i < parts.count; i++) {
-        struct slurm_id id;
-        int64_t index = 0;
-        if (!slurm_parse_id(arena, parts.items[i], &id) || id.step != NULL ||
-            (id.indices != NULL && !slurm_parse_number(id.indices, &index)))
-            return false;
-        struct json_tree *one = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
-        json_tree_set(one, "run", json_tree_new_integer(arena, id.number));
-        json_tree_set(one, "on", json_tree_new(arena, JSON_TREE_TEXT, on != NULL ? on : "end"));
-        if (id.indices != NULL)
-            json_tree_set(one, "index", json_tree_new_integer(arena, index));
-        if (strcasecmp(parts.items[0], "aftercorr") == 0)
-            json_tree_set(one, "each", json_tree_new_bool(arena, true));
-        json_tree_add(after, one);
-    }
-    return parts.count > 0;
-}
-
-int slurm_parse_dependency(struct arena *arena, const char *text, struct json_tree *definition,
-                           struct error *err)
-{
-    bool is_any = strchr(text, '?') != NULL;
-    struct words parts = words_split(arena, text, is_any ? '?' : ',');
-    struct json_tree *after = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
-    WORDS_FOREACH (&parts, part) {
-        if (strcasecmp(part, "singleton") == 0 && !is_any)
-            json_tree_set(definition, "singleton", json_tree_new_bool(arena, true));
-        else if (!add_conditions(arena, part, after))
-            return error_set(err, -EINVAL, "Job dependency problem: %s", part);
-    }
-    json_tree_set(definition, "after", after);
-    json_tree_set(definition, "afterAny", json_tree_new_bool(arena, is_any));
-    return 0;
-}
-
-struct words slurm_export(const char *option, const struct words *environment)
-{
-    // Without these, the job's own commands would not find the job or the service.
-    static const char *const always[] = {"SLURM_",           "MESOS_SLURM_",
-                                         "MESOS_MASTER=",    "MESOS_CLI_CONFIG=",
-                                         "LIBPROCESS_SSL_",  "MARATHON_HTTP_CREDENTIALS=",
-                                         "MESOS_MEMBERSHIP="};
-    struct words wanted = words_split(environment->arena, option, ',');
-    struct words result = {.arena = environment->arena};
-    bool takes_all = option == NULL;
-    WORDS_FOREACH (&wanted, word)
-        takes_all = takes_all || strcasecmp(word, "ALL") == 0;
-    WORDS_FOREACH (environment, pair) {
-        bool is_taken =
-            takes_all || words_has(&wanted, arena_strndup(result.arena, pair, strcspn(pair, "=")));
-        for (size_t i = 0; i < ARRAY_COUNT(always); i++)
-            is_taken = is_taken || text_starts_with(pair, always[i]);
-        if (is_taken)
-            words_add(&result, pair);
-    }
-    WORDS_FOREACH (&wanted, word)
-        if (strchr(word, '=') != NULL)
-            words_put(&result, word);
-    return result;
+    static const char *const of_gpus[][2] = {{"gpus-per-task", "SLURM_GPUS_PER_TASK"},
+                                             {"ntasks-per-gpu", "SLURM_NTASKS_PER_GPU"}};
+    static const char *const outside[][2] = {
+        {"account", "SLURM_ACCOUNT"},
+        {"constraint", "SLURM_CONSTRAINT"},
+        {"cpus-per-gpu", "SLURM_CPUS_PER_GPU"},
+        {"dependency", "SLURM_DEPENDENCY"},
+        {"exclusive", "SLURM_EXCLUSIVE"},
+        {"gpus", "SLURM_GPUS"},
+        {"gpus-per-node", "SLURM_GPUS_PER_NODE"},
+        {"gres", "SLURM_GRES"},
+        {"job-name", "SLURM_JOB_NAME"},
+        {"mem", "SLURM_MEM_PER_NODE"},
+        {"mem-per-cpu", "SLURM_MEM_PER_CPU"},
+        {"mem-per-gpu", "SLURM_MEM_PER_GPU"},
+        {"nodes", "SLURM_NNODES"},
+        {"nodes", "SLURM_JOB_NUM_NODES"},
+        {"ntasks", "SLURM_NPROCS"},
+        {"ntasks", "SLURM_NTASKS"},
+        {"ntasks-per-node", "SLURM_NTASKS_PER_NODE"},
+        {"partition", "SLURM_PARTITION"},
+        {"reservation", "SLURM_RESERVATION"},
+        {"signal", "SLURM_SIGNAL"},
+        {"time", "SLURM_TIMELIMIT"},
+        {"wckey", "SLURM_WCKEY"},
+    };
+    bool names_gpus = slurm_has(o, "gres") || slurm_has(o, "gpus") ||
+                      slurm_has(o, "gpus-per-node") || slurm_has(o, "gpus-per-task") ||
+                      slurm_has(o, "ntasks-per-gpu");
+    o->rank = 1;
+    take_variables(o, environment, always, ARRAY_COUNT(always));
+    if (!names_gpus)
+        take_variables(o, environment, of_gpus, ARRAY_COUNT(of_gpus));
+    if (is_in_job)
+        take_changed_sizes(o, environment);
+    else
+        take_variables(o, environment, outside, ARRAY_COUNT(outside));
 }

@@ -126,9 +126,9 @@ static int run(struct slurm *s, const struct slurm_command *command)
 int slurm_main(int argc, char **argv)
 {
     static const struct slurm_command *const commands[] = {
-        &slurm_sacct,    &slurm_sacctmgr, &slurm_sbatch, &slurm_scancel,
-        &slurm_scontrol, &slurm_sinfo,    &slurm_squeue, &slurm_srun,
-        &slurm_sshare,   &slurm_seff,     &slurm_sprio,  &slurm_sstat};
+        &slurm_sacct, &slurm_sacctmgr, &slurm_sbatch, &slurm_scancel, &slurm_scontrol,
+        &slurm_sinfo, &slurm_squeue,   &slurm_srun,   &slurm_sshare,  &slurm_seff,
+        &slurm_sprio, &slurm_sstat,    &slurm_salloc};
     const struct slurm_command *command = NULL;
     for (size_t i = 0; i < ARRAY_COUNT(commands) && argc > 0; i++)
         if (strcmp(basename(argv[0]), commands[i]->name) == 0)

@@ -29,11 +29,28 @@
 
 #define PATH_DEFAULT "/usr/local/bin:/usr/bin:/bin"
 enum { LOGIN_S = 60, LOGIN_SIZE_MAX = 4 << 20, TICK_MS = 1000 };
+enum { WATCH_AFTER_MS = 20 }; // a shorter job is not worth a watch on its memory
 
 static const char *variable(const char *name)
 {
     const char *value = getenv(name);
     return value != NULL ? value : "";
+}
+
+// If the agent does not name the GPUs, they count from 0, as they do with cgroups/devices.
+static void find_devices(struct node *node)
+{
+    struct words given = words_select(&node->spec, "env");
+    int64_t count = words_get_number(&given, "SLURM_GPUS_ON_NODE");
+    node->devices = words_split(node->arena, getenv("CUDA_VISIBLE_DEVICES"), ',');
+    node->knows_devices = (int64_t)node->devices.count == count;
+    if (!node->knows_devices)
+        node->devices = (struct words){.arena = node->arena};
+    for (int i = 0; i < count && i < SLURM_GPUS_MAX && !node->knows_devices; i++)
+        words_addf(&node->devices, "%d", i);
+    node->numbers = words_split(node->arena, getenv("MESOS_GPUS"), ',');
+    if (node->numbers.count != node->devices.count)
+        node->numbers = node->devices;
 }
 
 static int read_spec(struct node *node, struct error *err)
@@ -56,9 +73,10 @@ static int read_spec(struct node *node, struct error *err)
     node->name = hosts.items[node->rank];
     node->context = arena_printf(node->arena, "%s %zu", node->job, node->rank);
     node->cpus = words_get_number(&node->spec, "cpus");
-    node->free_cpus = arena_calloc(node->arena, node->count, sizeof(*node->free_cpus));
+    find_devices(node);
+    node->free = arena_calloc(node->arena, node->count, sizeof(*node->free));
     for (size_t i = 0; i < node->count; i++)
-        node->free_cpus[i] = node->cpus;
+        node->free[i] = node_whole_room(node);
     return 0;
 }
 
@@ -120,8 +138,15 @@ static struct words read_login(struct node *node)
 
 static void make_own_variables(struct node *node)
 {
-    static const char *const prefixes[] = {"MESOS_JOB_", "MESOS_SANDBOX=", "MESOS_TASK_ID=",
-                                           "CUDA_VISIBLE_DEVICES=", "NVIDIA_VISIBLE_DEVICES="};
+    static const char *const prefixes[] = {"MESOS_JOB_",
+                                           "MESOS_SANDBOX=",
+                                           "MESOS_TASK_ID=",
+                                           "CUDA_VISIBLE_DEVICES=",
+                                           "NVIDIA_VISIBLE_DEVICES=",
+                                           "MESOS_GPUS=",
+                                           "CUDA_DEVICE_ORDER=",
+                                           "GPU_DEVICE_ORDINAL=",
+                                           "ZE_AFFINITY_MASK="};
     struct words *own = &node->own;
     *own = (struct words){.arena = node->arena};
     for (char **at = environ; *at != NULL; at++)
@@ -131,6 +156,10 @@ static void make_own_variables(struct node *node)
     words_addf(own, "SLURMD_NODENAME=%s", node->name);
     words_addf(own, "SLURM_CPUS_ON_NODE=%" PRId64, node->cpus);
     words_addf(own, SLURM_PARENT "=%d", (int)getpid());
+    if (node->devices.count == 0)
+        return;
+    words_addf(own, "SLURM_JOB_GPUS=%s", words_join(&node->numbers, ","));
+    words_addf(own, SLURM_DEVICES "%zu=%s", node->rank, words_join(&node->devices, ","));
 }
 
 static int write_key_file(struct node *node, struct error *err)
@@ -152,6 +181,32 @@ static struct words without_keys(const struct words *variables)
     return kept;
 }
 
+static void make_facts(struct node *node, const struct words *addresses)
+{
+    struct words *all = &node->facts;
+    *all = (struct words){.arena = node->arena};
+    struct words hosts = words_split(node->arena, getenv("MESOS_JOB_HOSTS"), ',');
+    const char *list = slurm_hosts_fold(&hosts);
+    words_addf(all, "SLURM_JOB_NODELIST=%s", list);
+    words_addf(all, "SLURM_NODELIST=%s", list);
+    words_addf(all, "SLURM_JOB_ID=%s", node->job);
+    words_addf(all, "SLURM_JOBID=%s", node->job);
+    words_addf(all, "SLURM_JOB_UID=%u", (unsigned)getuid());
+    words_addf(all, "SLURM_JOB_GID=%u", (unsigned)getgid());
+    words_addf(all, "HOSTNAME=%s", node->name);
+    if (node->key_file == NULL)
+        words_addf(all, SLURM_KEY "=%s", node->key);
+    words_addf(all, SLURM_HOSTS "=%s", words_join(&hosts, ","));
+    words_addf(all, SLURM_NODES "=%s", words_join(addresses, ","));
+    if (words_get(&node->spec, "array") != NULL) {
+        words_addf(all, "SLURM_ARRAY_JOB_ID=%s", variable("MESOS_JOB_ID"));
+        words_addf(all, "SLURM_ARRAY_TASK_ID=%s", variable("MESOS_JOB_INDEX"));
+        words_addf(all, "SLURM_ARRAY_TASK_COUNT=%s", variable("MESOS_JOB_COUNT"));
+    }
+    if (strtol(variable("MESOS_JOB_ATTEMPT"), NULL, 10) > 0)
+        words_addf(all, "SLURM_RESTART_COUNT=%s", variable("MESOS_JOB_ATTEMPT"));
+}
+
 static void make_environment(struct node *node, const struct words *addresses)
 {
     struct words *all = &node->environment, given = words_select(&node->spec, "env");
@@ -170,26 +225,9 @@ static void make_environment(struct node *node, const struct words *addresses)
                *commands = arena_printf(node->arena, "%s/slurm", folder);
     if (path == NULL || strstr(path, commands) == NULL)
         words_putf(all, "PATH=%s:%s", path != NULL ? path : PATH_DEFAULT, commands);
-    struct words hosts = words_split(node->arena, getenv("MESOS_JOB_HOSTS"), ',');
-    const char *list = slurm_hosts_fold(&hosts);
-    words_putf(all, "SLURM_JOB_NODELIST=%s", list);
-    words_putf(all, "SLURM_NODELIST=%s", list);
-    words_putf(all, "SLURM_JOB_ID=%s", node->job);
-    words_putf(all, "SLURM_JOBID=%s", node->job);
-    words_putf(all, "SLURM_JOB_UID=%u", (unsigned)getuid());
-    words_putf(all, "SLURM_JOB_GID=%u", (unsigned)getgid());
-    words_putf(all, "HOSTNAME=%s", node->name);
-    if (node->key_file == NULL)
-        words_putf(all, SLURM_KEY "=%s", node->key);
-    words_putf(all, SLURM_HOSTS "=%s", words_join(&hosts, ","));
-    words_putf(all, SLURM_NODES "=%s", words_join(addresses, ","));
-    if (words_get(&node->spec, "array") != NULL) {
-        words_putf(all, "SLURM_ARRAY_JOB_ID=%s", variable("MESOS_JOB_ID"));
-        words_putf(all, "SLURM_ARRAY_TASK_ID=%s", variable("MESOS_JOB_INDEX"));
-        words_putf(all, "SLURM_ARRAY_TASK_COUNT=%s", variable("MESOS_JOB_COUNT"));
-    }
-    if (strtol(variable("MESOS_JOB_ATTEMPT"), NULL, 10) > 0)
-        words_putf(all, "SLURM_RESTART_COUNT=%s", variable("MESOS_JOB_ATTEMPT"));
+    make_facts(node, addresses);
+    WORDS_FOREACH (&node->facts, pair)
+        words_put(all, pair);
 }
 
 // A job with one node needs no port.
@@ -223,6 +261,7 @@ void node_enter_child(const struct node *node, const struct words *spec, const i
     for (int i = 0; i < 3; i++)
         dup2(fds[i], i);
     slurm_allow_many_files(false);
+    slurm_set_limits(spec);
     umask((mode_t)words_get_number(spec, "umask"));
     const char *folder = words_get(spec, "cwd");
     if (folder != NULL && chdir(folder) < 0) {
@@ -257,10 +296,13 @@ static int open_stream(struct node *node, const char *name, int flags, struct er
     words_add(&values, "n=0");
     words_add(&values, "t=0");
     const char *path = slurm_expand(&values, words_get(&node->spec, name));
+    const char *folder = words_get(&node->spec, "cwd");
+    // A missing work directory is no folder to make: a file system may be away.
+    bool is_lost = path[0] != '/' && access(folder, F_OK) < 0;
     if (path[0] != '/')
-        path = arena_printf(node->arena, "%s/%s", words_get(&node->spec, "cwd"), path);
-    int fd = open(path, flags | O_CLOEXEC | O_NOCTTY, 0666);
-    return fd >= 0 ? fd : error_errno(err, -errno, "Could not open std%s file %s", name, path);
+        path = arena_printf(node->arena, "%s/%s", folder, path);
+    int fd = is_lost ? -errno : slurm_open(path, flags | O_CLOEXEC | O_NOCTTY);
+    return fd >= 0 ? fd : error_errno(err, fd, "Could not open std%s file %s", name, path);
 }
 
 static int start_script(struct node *node, struct error *err)
@@ -296,8 +338,18 @@ static int call_srun(struct node *node, struct error *err)
 {
     int fd = slurm_connect(words_get(&node->spec, "srun"), err);
     if (fd >= 0)
-        node_steps_add(node, fd, true);
+        node_steps_add(node, fd, NODE_SCRIPT);
     return fd < 0 ? fd : 0;
+}
+
+// An srun outside the job wants to start a step. It asks again if no call comes.
+static void call_guest(struct node *node)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *address = node->rank == 0 ? slurm_call_unpack(arena, node->call) : NULL;
+    int fd = address != NULL ? slurm_begin_connect(address, NULL) : -1;
+    if (fd >= 0)
+        node_steps_add(node, fd, NODE_GUEST);
 }
 
 // ---- signals and the end ----
@@ -343,7 +395,7 @@ static void reap(struct node *node)
 
 // Returns true if the job was told to end. The executor queues SIGTERM at the time limit, and
 // kills all after the grace period.
-static bool take_signals(struct node *node, int fd)
+static bool take_signals(struct node *node, int fd, bool may_call)
 {
     bool is_ending = false;
     for (struct signalfd_siginfo info; read(fd, &info, sizeof(info)) == sizeof(info);) {
@@ -354,6 +406,12 @@ static bool take_signals(struct node *node, int fd)
             is_ending = true;
         } else if (info.ssi_signo == SLURM_CARRIER) {
             send_signal(node, info.ssi_int / SLURM_TARGET_UNIT, info.ssi_int % SLURM_TARGET_UNIT);
+        } else if (info.ssi_signo == SLURM_CALL_ADDRESS && info.ssi_code == SI_QUEUE) {
+            node->call[0] = info.ssi_int;
+        } else if (info.ssi_signo == SLURM_CALL_PORT && info.ssi_code == SI_QUEUE) {
+            node->call[1] = info.ssi_int;
+            if (may_call && !is_ending)
+                call_guest(node);
         } else if (info.ssi_signo != SIGPIPE) {
             send_signal(node, SLURM_TO_SCRIPT, (int)info.ssi_signo);
         }
@@ -368,36 +426,63 @@ static int64_t now_ms(void)
     return now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
+static void tell_of_memory(struct node *node)
+{
+    const char *line = arena_printf(node->arena,
+                                    "slurmstepd-%s: error: Detected 1 oom-kill event(s) in "
+                                    "StepId=%s.batch. The job has run out "
+                                    "of memory; ask for more with --mem.\n",
+                                    node->name, node->job);
+    if (node->rank == 0)
+        dprintf(node->notes, "%s", line);
+    node_steps_shout(node, line);
+}
+
+// Steps get their grace period. When a script ends by itself, its steps end with it.
+static bool has_work(const struct node *node, bool is_ending)
+{
+    if (!node->is_over && !(is_ending && node->rank > 0))
+        return true;
+    return node_steps_are_busy(node, !is_ending);
+}
+
 static void serve(struct node *node, int signals, int listener)
 {
     AUTO_BUF struct buf polls = BUF_INIT;
     int warning = (int)words_get_number(&node->spec, "signal");
     int64_t warning_time = now_ms() + 1000 * words_get_number(&node->spec, "signal_after");
-    bool is_ending = false, has_script = words_get(&node->spec, "script") != NULL;
-    // Steps get their grace period. When a script ends by itself, its steps end with it.
-    while (!(node->is_over || (is_ending && node->rank > 0)) ||
-           ((is_ending || !has_script) && node_steps_are_busy(node))) {
-        const struct pollfd own[] = {{.fd = signals, .events = POLLIN},
-                                     {.fd = listener, .events = POLLIN}};
+    struct node_memory memory = node_memory_find(node->arena);
+    bool is_ending = false, is_young = memory.folder != NULL;
+    while (has_work(node, is_ending)) {
+        const struct pollfd own[] = {
+            {.fd = signals, .events = POLLIN}, {.fd = listener, .events = POLLIN}, memory.event};
         buf_clear(&polls);
         buf_append(&polls, own, sizeof(own));
         bool accepts = node_steps_watch(node, &polls);
         struct pollfd *items = (struct pollfd *)(void *)polls.data;
         items[1].fd = accepts ? listener : -1;
-        poll(items, polls.size / sizeof(*items),
-             warning != 0 || node->steps != NULL ? TICK_MS : -1);
+        int timeout_ms = warning != 0 || node->steps != NULL ? TICK_MS : -1;
+        poll(items, polls.size / sizeof(*items), is_young ? WATCH_AFTER_MS : timeout_ms);
+        if (items[2].revents != 0 && node_memory_has_run_out(&memory, true))
+            tell_of_memory(node);
         node_steps_run(node, items + ARRAY_COUNT(own));
-        is_ending |= take_signals(node, signals);
+        is_ending |= take_signals(node, signals, accepts && !is_ending);
+        if (is_young && !node->is_over)
+            node_memory_watch(&memory);
+        if ((is_young || node->is_over) && node_memory_has_run_out(&memory, false))
+            tell_of_memory(node);
+        is_young = false;
         int fd = items[1].revents != 0 ? accept4(listener, NULL, NULL, SOCK_CLOEXEC) : -1;
         if (fd >= 0 && is_ending)
             close(fd);
         else if (fd >= 0)
-            node_steps_add(node, fd, false);
+            node_steps_add(node, fd, NODE_STEP);
         if (warning != 0 && now_ms() >= warning_time) {
             send_signal(node, words_get_number(&node->spec, "signal_to"), warning);
             warning = 0;
         }
     }
+    fd_close_at(&memory.event.fd);
 }
 
 // Ends as the script did, so that the service learns its exit code or signal.

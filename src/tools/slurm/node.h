@@ -17,12 +17,17 @@ struct node {
     struct words spec;        // from sbatch
     struct words environment; // of the script
     struct words own;         // the variables that describe this node; every task gets them
+    struct words facts;       // those that describe the running job; only the first node has them
     const char *name, *job, *key, *context;
     bool needs_tls;
     const char *key_file; // NULL: a variable has the key
     size_t rank, count;
-    int64_t cpus;       // of each node
-    int64_t *free_cpus; // of each node; only the first node keeps count
+    int64_t cpus;            // of each node
+    struct words devices;    // this node's GPUs, as CUDA names them
+    struct words numbers;    // the same, as the machine counts them
+    bool knows_devices;      // the agent has named them
+    struct slurm_room *free; // of each node; only the first node keeps count
+    int32_t call[2];         // the values of the last signals that ask for a call
     uint32_t next_step;
     struct node_step *steps; // one for each connection, oldest first
 
@@ -42,8 +47,15 @@ __attribute__((noreturn)) void node_execute(const struct node *node, const char 
 
 // ---- steps ----
 
-// Takes a connection over. With `is_script`, its one task stands for the job's script.
-void node_steps_add(struct node *node, int fd, bool is_script);
+enum node_role {
+    NODE_STEP,   // an srun within the job has connected
+    NODE_SCRIPT, // we have called the job's submitter; its one task stands for the job's script
+    NODE_GUEST,  // we have called an srun outside the job; its one task is an srun within
+};
+// Takes a connection over.
+void node_steps_add(struct node *node, int fd, enum node_role role);
+// What each node has for the job's steps.
+struct slurm_room node_whole_room(const struct node *node);
 // Appends what to wait for, as struct pollfd. node_steps_run takes the same items back. Returns
 // false if further connections have to wait.
 bool node_steps_watch(struct node *node, struct buf *polls);
@@ -52,6 +64,20 @@ void node_steps_note_exit(struct node *node, pid_t pid, int status);
 void node_steps_signal(struct node *node, int signal);
 // Writes "*** STEP 1.0 ON n1 <what> ***" to each step's standard error.
 void node_steps_tell(struct node *node, const char *what);
+// Sends a line at once to each srun that does not write to the script's standard error.
+void node_steps_shout(struct node *node, const char *line);
 // Whether a task runs, or its output is still on the way.
-bool node_steps_are_busy(const struct node *node);
+bool node_steps_are_busy(const struct node *node, bool only_script);
 void node_steps_free(struct node *node);
+
+// ---- kills for memory (node_memory.c) ----
+
+struct node_memory {
+    const char *folder; // of the job's own cgroup; NULL: it has none, or the kill has been told
+    bool is_v1;
+    struct pollfd event; // its `fd` is -1 before node_memory_watch, or if that has failed
+};
+struct node_memory node_memory_find(struct arena *arena);
+void node_memory_watch(struct node_memory *memory);
+// Returns true once, when the kernel kills a process of the job for its memory.
+bool node_memory_has_run_out(struct node_memory *memory, bool has_event);

@@ -10,6 +10,7 @@
 #include <pty.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/wait.h>
@@ -40,10 +41,11 @@ struct node_step {
     struct arena *arena;
     struct slurm_link link;
     time_t opened;
-    bool is_script;
+    enum node_role role;
 
-    struct slurm_wish wish; // after ASK
-    int64_t *granted;       // tasks of each node
+    struct slurm_wish wish;  // after ASK
+    bool overlaps;           // it holds nothing
+    struct slurm_room *held; // on each node, once it has its room
 
     struct words spec; // after START
     struct task *tasks;
@@ -68,53 +70,86 @@ static void signal_tasks(const struct node_step *step, int signal)
 
 // ---- room ----
 
-static void change_room(struct node *node, const struct node_step *step, int64_t sign)
+struct slurm_room node_whole_room(const struct node *node)
 {
-    for (size_t i = 0; i < node->count && step->granted != NULL; i++)
-        node->free_cpus[i] += sign * step->granted[i] * step->wish.cpus;
+    size_t gpus = node->devices.count;
+    return (struct slurm_room){node->cpus,
+                               gpus < SLURM_GPUS_MAX ? (UINT64_C(1) << gpus) - 1 : UINT64_MAX};
 }
 
-static bool grant(struct node *node, struct node_step *step, const int64_t *free_cpus)
+static void change_room(struct node *node, const struct node_step *step, int64_t sign)
+{
+    for (size_t i = 0; i < node->count && step->held != NULL && !step->overlaps; i++) {
+        node->free[i].cpus += sign * step->held[i].cpus;
+        node->free[i].gpus ^= step->held[i].gpus;
+    }
+}
+
+static bool grant(struct node *node, struct node_step *step, const struct slurm_room *free)
 {
     AUTO_FREE int64_t *tasks = mem_calloc(node->count, sizeof(*tasks));
-    if (!slurm_place(&step->wish, free_cpus, node->count, tasks))
+    if (!slurm_place(&step->wish, free, node->count, tasks))
         return false;
-    struct words counts = {.arena = step->arena};
-    for (size_t i = 0; i < node->count; i++)
-        words_addf(&counts, "%" PRId64, tasks[i]);
-    step->granted = arena_dup(step->arena, tasks, node->count * sizeof(*tasks));
-    slurm_link_send_words(&step->link, SLURM_GRANT, node->next_step++, &counts);
+    struct words answer = {.arena = step->arena};
+    step->held = arena_calloc(step->arena, node->count, sizeof(*step->held));
+    for (size_t i = 0; i < node->count; i++) {
+        step->held[i].cpus = tasks[i] * step->wish.cpus;
+        step->held[i].gpus = slurm_place_gpus(&step->wish, tasks[i], free[i].gpus);
+        words_addf(&answer, "%" PRId64, tasks[i]);
+    }
+    // A step that holds no GPUs shares all of the job's.
+    for (size_t i = 0; i < node->count && node->devices.count > 0; i++)
+        words_addf(&answer, "%" PRIx64,
+                   step->held[i].gpus != 0 ? step->held[i].gpus : node_whole_room(node).gpus);
+    slurm_link_send_words(&step->link, SLURM_GRANT, node->next_step++, &answer);
+    change_room(node, step, -1);
     return true;
 }
 
 static void grant_waiting(struct node *node)
 {
     for (struct node_step *step = node->steps; step != NULL; step = step->next)
-        if (step->wish.uses != NULL && step->granted == NULL && grant(node, step, node->free_cpus))
-            change_room(node, step, -1);
+        if (step->wish.uses != NULL && step->held == NULL)
+            grant(node, step, node->free);
+}
+
+// Returns why the job can never have room for the step, or NULL.
+static const char *find_refusal(const struct node *node, const struct node_step *step,
+                                const struct slurm_room *all)
+{
+    AUTO_FREE int64_t *tasks = mem_calloc(node->count, sizeof(*tasks));
+    if (slurm_place(&step->wish, all, node->count, tasks))
+        return NULL;
+    struct slurm_wish plain = step->wish;
+    plain.gpus = plain.gpus_per_task = plain.tasks_per_gpu = 0;
+    if (!slurm_place(&plain, all, node->count, tasks))
+        return "More processors requested than permitted";
+    return arena_printf(step->arena,
+                        "Invalid generic resource (gres) specification: the job has %zu GPU(s) on "
+                        "each node",
+                        node->devices.count);
 }
 
 static void take_wish(struct node *node, struct node_step *step, const struct words *asked)
 {
-    static const char refusal[] = "More processors requested than permitted";
     const char *uses = words_get(asked, "uses");
     step->wish = (struct slurm_wish){.tasks = words_get_number(asked, "tasks"),
                                      .cpus = words_get_number(asked, "cpus"),
                                      .nodes = words_get_number(asked, "nodes"),
                                      .per_node = words_get_number(asked, "per_node"),
-                                     .uses = uses != NULL ? uses : ""};
-    int64_t *all = arena_calloc(step->arena, 2 * node->count, sizeof(*all));
+                                     .uses = uses != NULL ? uses : "",
+                                     .gpus = words_get_number(asked, "gpus"),
+                                     .gpus_per_task = words_get_number(asked, "gpus_per_task"),
+                                     .tasks_per_gpu = words_get_number(asked, "tasks_per_gpu")};
+    step->overlaps = words_get(asked, "overlaps") != NULL;
+    struct slurm_room *all = arena_calloc(step->arena, node->count, sizeof(*all));
     for (size_t i = 0; i < node->count; i++)
-        all[i] = node->cpus;
-    if (!slurm_place(&step->wish, all, node->count, all + node->count)) {
+        all[i] = node_whole_room(node);
+    const char *refusal = find_refusal(node, step, all);
+    if (refusal != NULL) {
         step->wish.uses = NULL;
         slurm_link_send(&step->link, SLURM_REFUSAL, 0, refusal, strlen(refusal));
-    } else if (words_get(asked, "overlaps") != NULL) {
-        grant(node, step, all);
-        step->wish.cpus = 0;
-    } else if (grant(node, step, node->free_cpus)) {
-        change_room(node, step, -1);
-    } else {
+    } else if (!grant(node, step, step->overlaps ? all : node->free)) {
         slurm_link_send(&step->link, SLURM_WAIT, 0, NULL, 0);
     }
 }
@@ -148,21 +183,62 @@ static bool make_streams(const struct node_step *step, bool is_terminal, int own
     return true;
 }
 
+static const char *name_gpus(const struct words *names, uint64_t set)
+{
+    struct words chosen = {.arena = names->arena};
+    for (size_t i = 0; i < names->count && i < SLURM_GPUS_MAX; i++)
+        if ((set >> i & 1) != 0)
+            words_add(&chosen, names->items[i]);
+    return words_join(&chosen, ",");
+}
+
+// The agent also sets the variables of AMD and Intel if the GPUs may be theirs.
+static void put_devices(const struct node *node, const char *list, struct words *environment)
+{
+    static const char *const others[] = {"GPU_DEVICE_ORDINAL", "ZE_AFFINITY_MASK"};
+    words_putf(environment, "CUDA_VISIBLE_DEVICES=%s", list);
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++)
+        if (words_get(&node->own, others[i]) != NULL)
+            words_putf(environment, "%s=%s", others[i], list);
+}
+
+// The spec has the set of the step's GPUs, and then that of each task.
+static void put_gpus(const struct node *node, const struct words *spec, size_t index,
+                     struct words *environment)
+{
+    struct words sets = words_select(spec, "gpus");
+    if (sets.count < index + 2)
+        return;
+    uint64_t own = strtoull(sets.items[index + 1], NULL, 16);
+    if (node->knows_devices || own != node_whole_room(node).gpus)
+        put_devices(node, name_gpus(&node->devices, own), environment);
+    words_putf(environment, "SLURM_STEP_GPUS=%s", name_gpus(&node->numbers, own));
+    words_putf(environment, "SLURM_GPUS_ON_NODE=%d",
+               __builtin_popcountll(strtoull(sets.items[0], NULL, 16)));
+}
+
 static void become_task(const struct node *node, const struct node_step *step, size_t index,
                         const int fds[3])
 {
     node_enter_child(node, &step->spec, fds);
     if (step->is_terminal && index == 0)
         ioctl(STDIN_FILENO, TIOCSCTTY, 0);
-    struct words environment = node->environment;
-    if (!step->is_script) {
-        environment = words_select(&step->spec, "env");
-        WORDS_FOREACH (&node->own, pair)
+    if (step->role == NODE_SCRIPT)
+        node_execute(node, NULL, &step->spec, &node->environment);
+    struct words environment = words_select(&step->spec, "env");
+    WORDS_FOREACH (&node->own, pair)
+        words_put(&environment, pair);
+    if (step->role == NODE_GUEST) {
+        WORDS_FOREACH (&node->facts, pair)
             words_put(&environment, pair);
-        words_putf(&environment, "SLURM_PROCID=%zu", step->first + index);
-        words_putf(&environment, "SLURM_LOCALID=%zu", index);
-        words_putf(&environment, "SLURM_TASK_PID=%d", (int)getpid());
+        node_execute(node, NULL, &step->spec, &environment);
     }
+    words_putf(&environment, "SLURM_PROCID=%zu", step->first + index);
+    words_putf(&environment, "SLURM_LOCALID=%zu", index);
+    words_putf(&environment, "SLURM_TASK_PID=%d", (int)getpid());
+    put_gpus(node, &step->spec, index, &environment);
+    if (words_get(&step->spec, "devices") != NULL)
+        put_devices(node, words_get(&step->spec, "devices"), &environment);
     node_execute(node, NULL, &step->spec, &environment);
 }
 
@@ -188,12 +264,14 @@ static void start_tasks(struct node *node, struct node_step *step, uint32_t firs
         step->running += is_good;
         for (int i = 0; i < 3; i++)
             fd_close_at(&theirs[i]);
+        if (step->is_terminal && index > 0)
+            close_stream(task, 0); // what is typed is for the first task alone
     }
     if (!is_good) {
         const char *text = arena_printf(step->arena, "Cannot start the tasks on %s: %s", node->name,
                                         strerror(errno));
         slurm_link_send(&step->link, SLURM_REFUSAL, 0, text, strlen(text));
-    } else if (step->is_script) {
+    } else if (step->role == NODE_SCRIPT) {
         node->script = step->tasks[0].pid;
     }
 }
@@ -254,8 +332,8 @@ static void take_frame(struct node *node, struct node_step *step, const struct s
                 continue;
             close_stream(&step->tasks[i], 0);
         }
-    } else if (frame->type == SLURM_SIGNAL && step->is_script && node->script > 0) {
-        sigqueue(node->script, (int)frame->task, (union sigval){0});
+    } else if (frame->type == SLURM_SIGNAL && step->role != NODE_STEP && step->running > 0) {
+        sigqueue(step->tasks[0].pid, (int)frame->task, (union sigval){0});
     } else if (frame->type == SLURM_SIGNAL) {
         signal_tasks(step, (int)frame->task);
     } else if (frame->type == SLURM_RESIZE && frame->size == sizeof(struct winsize) &&
@@ -293,7 +371,7 @@ static void remove_step(struct node *node, struct node_step **at)
     signal_tasks(step, SIGKILL);
     for (size_t i = 0; i < 3 * step->task_count; i++)
         close_stream(&step->tasks[i / 3], (int)(i % 3));
-    if (step->is_script && !node->is_over) {
+    if (step->role == NODE_SCRIPT && !node->is_over) {
         node->is_over = true;
         node->status = SIGKILL;
     }
@@ -303,18 +381,19 @@ static void remove_step(struct node *node, struct node_step **at)
     arena_free(step->arena);
 }
 
-void node_steps_add(struct node *node, int fd, bool is_script)
+void node_steps_add(struct node *node, int fd, enum node_role role)
 {
     struct node_step **end = &node->steps;
     while (*end != NULL)
         end = &(*end)->next;
     struct arena *arena = arena_new(0, 0);
     *end = arena_alloc(arena, sizeof(**end));
-    **end = (struct node_step){.arena = arena, .opened = time(NULL), .is_script = is_script};
-    const struct slurm_terms terms = {.is_node = true,
-                                      .needs_tls = node->needs_tls,
-                                      .key = node->key,
-                                      .context = is_script ? "script" : node->context};
+    **end = (struct node_step){.arena = arena, .opened = time(NULL), .role = role};
+    const char *const contexts[] = {[NODE_STEP] = node->context,
+                                    [NODE_SCRIPT] = "script",
+                                    [NODE_GUEST] = arena_printf(arena, "guest %s", node->job)};
+    const struct slurm_terms terms = {
+        .is_node = true, .needs_tls = node->needs_tls, .key = node->key, .context = contexts[role]};
     slurm_link_open(&(*end)->link, fd, &terms);
 }
 
@@ -356,10 +435,10 @@ void node_steps_run(struct node *node, const struct pollfd *polls)
             at = &step->next;
             continue;
         }
-        if (r == -EPROTONOSUPPORT && step->is_script)
+        if (r == -EPROTONOSUPPORT && step->role == NODE_SCRIPT)
             dprintf(node->notes, "mesos-slurm-node: A secure cluster needs TLS, which this job's "
                                  "srun lacks. Upgrade it.\n");
-        has_room = has_room || step->granted != NULL;
+        has_room = has_room || step->held != NULL;
         remove_step(node, at);
     }
     if (has_room)
@@ -369,14 +448,14 @@ void node_steps_run(struct node *node, const struct pollfd *polls)
 void node_steps_signal(struct node *node, int signal)
 {
     for (struct node_step *step = node->steps; step != NULL; step = step->next)
-        if (!step->is_script)
+        if (step->role == NODE_STEP)
             signal_tasks(step, signal);
 }
 
 void node_steps_tell(struct node *node, const char *what)
 {
     for (struct node_step *step = node->steps; step != NULL; step = step->next) {
-        if (step->running == 0 || step->first > 0 || step->is_script)
+        if (step->running == 0 || step->first > 0 || step->role != NODE_STEP)
             continue;
         const char *text =
             arena_printf(step->arena, "slurmstepd-%s: error: *** STEP %s.%" PRId64 " %s ***\n",
@@ -385,11 +464,21 @@ void node_steps_tell(struct node *node, const char *what)
     }
 }
 
-bool node_steps_are_busy(const struct node *node)
+void node_steps_shout(struct node *node, const char *line)
+{
+    for (struct node_step *step = node->steps; step != NULL; step = step->next) {
+        if (step->task_count == 0 || (node->rank == 0 && step->role == NODE_STEP))
+            continue;
+        slurm_link_send(&step->link, SLURM_NOTICE, 0, line, strlen(line));
+        slurm_link_flush(&step->link);
+    }
+}
+
+bool node_steps_are_busy(const struct node *node, bool only_script)
 {
     // srun closes the connection when it has read everything.
     for (const struct node_step *step = node->steps; step != NULL; step = step->next)
-        if (step->task_count > 0)
+        if (step->task_count > 0 && (!only_script || step->role == NODE_SCRIPT))
             return true;
     return false;
 }

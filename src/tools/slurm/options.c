@@ -3,11 +3,13 @@
 #include "slurm/options.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <string.h>
 
 #include "base/text.h"
 
 #define DIRECTIVE "#SBATCH"
+#define OLD_DIRECTIVE "#SLURM "
 
 static const struct slurm_option common[] = {
     {.name = "help", .help = "show this help"},
@@ -23,13 +25,24 @@ struct slurm_options slurm_options_make(struct arena *arena, const char *command
         .command = command, .table = table, .values = empty, .ranks = empty, .words = empty};
 }
 
+static bool belongs_to(const struct slurm_option *option, const char *command)
+{
+    size_t size = strlen(command);
+    for (const char *at = option->only; at != NULL; at = strchr(at, ' ')) {
+        at += *at == ' ';
+        if (strncmp(at, command, size) == 0 && (at[size] == ' ' || at[size] == '\0'))
+            return true;
+    }
+    return option->only == NULL;
+}
+
 // Steps through the command's options, and then the common ones. Start with NULL.
 static const struct slurm_option *next(const struct slurm_options *o, const struct slurm_option *at)
 {
     if (at == &common[1])
         return NULL;
     at = at != NULL ? at + 1 : o->table;
-    while (at->name != NULL && at->only != NULL && strcmp(at->only, o->command) != 0)
+    while (at->name != NULL && !belongs_to(at, o->command))
         at++;
     return at->name != NULL ? at : common;
 }
@@ -51,19 +64,32 @@ static bool needs_value(const struct slurm_option *option)
     return option->kind == SLURM_VALUE || option->kind == SLURM_LIST;
 }
 
-static int take_long(struct slurm_options *o, const char *word, const char *const **at,
-                     struct error *err)
+// Returns one of the `ret_count` options that the first `size` letters of `word` may stand for.
+static const struct slurm_option *find_long(const struct slurm_options *o, const char *word,
+                                            size_t size, size_t *ret_count)
 {
-    const struct slurm_option *found = NULL;
-    size_t size = strcspn(word, "="), count = 0;
+    const struct slurm_option *found[2] = {NULL, NULL}; // by `yields`
+    size_t counts[2] = {0, 0};
     OPTIONS_FOREACH (o, one) {
         if (size == 0 || strncmp(one->name, word, size) != 0)
             continue;
-        found = one;
-        count = one->name[size] == '\0' ? 1 : count + 1;
-        if (one->name[size] == '\0')
-            break;
+        if (one->name[size] == '\0') {
+            *ret_count = 1;
+            return one;
+        }
+        found[one->yields] = one;
+        counts[one->yields]++;
     }
+    bool yields = counts[false] == 0;
+    *ret_count = counts[yields];
+    return found[yields];
+}
+
+static int take_long(struct slurm_options *o, const char *word, const char *const **at,
+                     struct error *err)
+{
+    size_t size = strcspn(word, "="), count = 0;
+    const struct slurm_option *found = find_long(o, word, size, &count);
     if (found == NULL)
         return error_set(err, -EINVAL, "unrecognized option '--%s'", word);
     if (count > 1)
@@ -117,15 +143,17 @@ int slurm_options_parse(struct slurm_options *o, const char *const *args, struct
     return r;
 }
 
-// Splits a line as a shell does. '#' outside of quotes starts a comment.
-static int split_line(const char *at, struct words *words, struct error *err)
+int slurm_split_line(const char *line, struct words *words, struct error *err)
 {
-    while (*(at += strspn(at, " \t")) != '\0' && *at != '#') {
+    const char *at = line;
+    while (*(at += strspn(at, " \t")) != '\0' && *at != '#' && strcmp(at, "\\") != 0) {
         AUTO_BUF struct buf word = BUF_INIT;
         char quote = 0;
         for (; *at != '\0' && (quote != 0 || strchr(" \t#", *at) == NULL); at++)
             if (*at == '\\' && at[1] != '\0')
                 buf_putc(&word, *++at);
+            else if (*at == '\\')
+                continue; // at the end, as if the next line went on with this one
             else if (*at == quote)
                 quote = 0;
             else if (quote == 0 && (*at == '"' || *at == '\''))
@@ -143,13 +171,23 @@ static int parse_line(struct slurm_options *o, const char *line, struct error *e
 {
     struct words args = {.arena = o->words.arena};
     size_t before = o->words.count;
-    int r = split_line(line, &args, err);
+    int r = slurm_split_line(line, &args, err);
     if (r == 0)
         r = slurm_options_parse(o, args.items, err);
     if (r == 0 && o->words.count > before)
         return error_set(err, -EINVAL, "Invalid directive found in batch script: %s",
                          o->words.items[before]);
     return r;
+}
+
+// "#SLURM settings" is a comment.
+static bool is_old_directive(const char *line)
+{
+    _Static_assert(sizeof(OLD_DIRECTIVE) == sizeof(DIRECTIVE), "their options begin alike");
+    if (!text_starts_with(line, OLD_DIRECTIVE))
+        return false;
+    line += strlen(OLD_DIRECTIVE);
+    return line[strspn(line, " \t")] == '-';
 }
 
 int slurm_options_parse_script(struct slurm_options *o, const char *script, size_t *ret_late,
@@ -161,7 +199,7 @@ int slurm_options_parse_script(struct slurm_options *o, const char *script, size
     for (const char *at = script; *at != '\0' && *ret_late == 0;) {
         size_t size = strcspn(at, "\n"), start = strlen(DIRECTIVE);
         number++;
-        if (!text_starts_with(at, DIRECTIVE))
+        if (!text_starts_with(at, DIRECTIVE) && !is_old_directive(at))
             has_command = has_command || strchr("#\n", at[strspn(at, " \t")]) == NULL;
         else if (has_command)
             *ret_late = number;
@@ -175,10 +213,25 @@ int slurm_options_parse_script(struct slurm_options *o, const char *script, size
 void slurm_options_read_variables(struct slurm_options *o, const struct words *environment)
 {
     OPTIONS_FOREACH (o, one) {
-        const char *value = one->variable != NULL ? words_get(environment, one->variable) : NULL;
+        const char *name = one->variable;
+        if (name != NULL && strcmp(o->command, "salloc") == 0)
+            name = arena_printf(o->values.arena, "SALLOC%s", strchr(name, '_'));
+        const char *value = name != NULL ? words_get(environment, name) : NULL;
         if (value != NULL && value[0] != '\0')
             set(o, one, value);
     }
+}
+
+void slurm_option_set(struct slurm_options *o, const char *name, const char *value)
+{
+    OPTIONS_FOREACH (o, one)
+        if (strcmp(one->name, name) == 0)
+            set(o, one, value);
+}
+
+int slurm_option_rank(const struct slurm_options *o, const char *name)
+{
+    return slurm_has(o, name) ? (int)words_get_number(&o->ranks, name) : INT_MIN;
 }
 
 const char *slurm_option(const struct slurm_options *o, const char *name)
@@ -206,8 +259,9 @@ void slurm_options_put_help(const struct slurm_options *o, struct buf *out)
     static const char *const values[] = {"", "=VALUE", "=LIST", "[=VALUE]"};
     OPTIONS_FOREACH (o, one) {
         const char *name = arena_printf(o->words.arena, "%s%s", one->name, values[one->kind]);
-        buf_printf(out, "  %s --%-26s %s\n",
+        buf_printf(out, "  %s --%-26s %s%s\n",
                    one->letter != 0 ? (char[]){'-', one->letter, ',', '\0'} : "   ", name,
+                   one->is_refused ? "refused: " : "",
                    one->help != NULL ? one->help : "accepted with a warning; it has no effect");
     }
 }

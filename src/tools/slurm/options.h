@@ -20,8 +20,10 @@ struct slurm_option {
     char letter; // 0: none
     enum slurm_kind kind;
     const char *help;     // NULL: the option has no effect, and a warning says so
-    const char *only;     // the one command that has it, if a table serves two
-    const char *variable; // its default comes from there; srun reads none
+    const char *only;     // the commands that have it, with spaces between; NULL: all of its table
+    const char *variable; // its default comes from there
+    bool is_refused;      // `help` says why, and the way out
+    bool yields;          // it came later, so it leaves their abbreviations to the other options
 };
 
 struct slurm_options {
@@ -43,7 +45,17 @@ int slurm_options_parse(struct slurm_options *o, const char *const *args, struct
 // `ret_late` to the number of the first such line after that command, or to 0.
 int slurm_options_parse_script(struct slurm_options *o, const char *script, size_t *ret_late,
                                struct error *err);
+// Reads the #PBS and #BSUB lines before a script's first command (foreign_lines.c). Adds to
+// `warnings` what has no effect.
+int slurm_options_parse_foreign(struct slurm_options *o, const char *script, struct words *warnings,
+                                struct error *err);
+// Splits a line as a shell does. '#' outside of quotes starts a comment.
+int slurm_split_line(const char *line, struct words *words, struct error *err);
+// salloc reads SALLOC_X where the table has SBATCH_X.
 void slurm_options_read_variables(struct slurm_options *o, const struct words *environment);
+// Gives an option a value, unless it has one of a higher rank.
+void slurm_option_set(struct slurm_options *o, const char *name, const char *value);
+int slurm_option_rank(const struct slurm_options *o, const char *name); // INT_MIN if not given
 
 const char *slurm_option(const struct slurm_options *o, const char *name); // NULL if not given
 bool slurm_has(const struct slurm_options *o, const char *name);

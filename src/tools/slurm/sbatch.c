@@ -13,7 +13,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "slurm/slurm.h"
+#include "slurm/submit.h"
 
 enum { SCRIPT_SIZE_MAX = 4 << 20, WAIT_FIRST_US = 50000, WAIT_MAX_US = 2000000 };
 
@@ -105,6 +105,7 @@ static struct words make_spec(struct slurm *s, const char *script, bool appends)
     words_addf(&spec, "in=%s", stream_of(o, "input", "/dev/null"));
     words_addf(&spec, "out=%s", out);
     words_addf(&spec, "err=%s", stream_of(o, "error", out));
+    slurm_put_limits(&spec, slurm_option(o, "propagate"));
     if (appends)
         words_add(&spec, "append=1");
     if (slurm_has(o, "get-user-env") ||
@@ -118,22 +119,28 @@ static struct words make_spec(struct slurm *s, const char *script, bool appends)
 static int read_options(struct slurm *s, const char *script, struct slurm_needs *ret_needs)
 {
     struct error err;
+    struct slurm_options *o = &s->options;
+    struct words warnings = {.arena = s->arena};
     size_t late = 0;
-    s->options.rank = 1;
-    slurm_options_read_variables(&s->options, &s->environment);
-    s->options.rank = 0;
-    bool is_wrapped = slurm_has(&s->options, "wrap");
-    int r = is_wrapped ? 0 : slurm_options_parse_script(&s->options, script, &late, &err);
-    if (r == 0 && !is_wrapped && slurm_has(&s->options, "wrap"))
+    o->rank = 1;
+    slurm_options_read_variables(o, &s->environment);
+    o->rank = 0;
+    bool is_wrapped = slurm_has(o, "wrap");
+    int r = is_wrapped ? 0 : slurm_options_parse_script(o, script, &late, &err);
+    if (r == 0 && !is_wrapped && slurm_has(o, "wrap"))
         r = error_set(&err, -EINVAL, "--wrap is not allowed in a script");
-    if (r == 0)
-        r = slurm_read_needs(&s->options, ret_needs, &err);
-    if (r == 0)
-        r = slurm_check_options(s, &err);
+    o->rank = -1;
+    if (r == 0 && !is_wrapped && !slurm_has(o, "ignore-pbs"))
+        r = slurm_options_parse_foreign(o, script, &warnings, &err);
     if (r != 0) {
         slurm_say(s, "error: %s", err.text);
         return SLURM_BAD_OPTION;
     }
+    r = slurm_take_options(s, false, ret_needs);
+    if (r != 0)
+        return r;
+    WORDS_FOREACH (&warnings, one)
+        slurm_say(s, "warning: %s", one);
     if (late > 0)
         slurm_say(s,
                   "warning: the #SBATCH in line %zu is only a comment, because a command "
@@ -167,6 +174,8 @@ static int run(struct slurm *s, struct error *err)
                      path != NULL ? absolute(s->arena, path) : NULL, &spec, &number, err);
     if (r != 0)
         return r == CLI_ERROR_UNREACHABLE ? r : error_wrap(err, r, "Batch job submission failed");
+    if (slurm_has(o, "test-only"))
+        return 0;
     if (slurm_has(o, "parsable"))
         cli_print("%" PRId64 "\n", number);
     else if (!slurm_has(o, "quiet"))

@@ -244,46 +244,10 @@ struct words slurm_list_partitions(struct arena *arena, const struct slurm_node 
                                    size_t count);
 const char *slurm_text_gres(struct arena *arena, const char *type, int64_t count); // "gpu:a100:2"
 
-// ---- submitting (job_options.c, submit.c) ----
+// ---- what submit.h shares with the other commands ----
 
-extern const struct slurm_option slurm_job_options[]; // of sbatch and srun
+extern const struct slurm_command slurm_salloc;
 
-// What the options ask for. 0 stands for "not given".
-struct slurm_needs {
-    int64_t tasks, nodes, per_node, cpus_per_task;
-    int64_t memory, memory_per_cpu, disk; // megabytes
-    int64_t gpus, gpus_per_node, gpus_per_task;
-    bool takes_all_memory;
-    int64_t limit;         // seconds
-    int signal, signal_to; // before the limit; an enum slurm_target
-    int64_t signal_before; // seconds
-    struct words hosts, excluded;
-    bool appends;
-};
-int slurm_read_needs(const struct slurm_options *o, struct slurm_needs *ret_needs,
-                     struct error *err);
 // Adds the members for --dependency to a run's definition.
 int slurm_parse_dependency(struct arena *arena, const char *text, struct json_tree *definition,
                            struct error *err);
-// The variables that --export passes on.
-struct words slurm_export(const char *option, const struct words *environment);
-
-// Submits a job. `spec` says what its first node runs, and is completed from the options.
-int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *name,
-                 const char *command, struct words *spec, int64_t *ret_number, struct error *err);
-
-// ---- the tasks of srun (srun_tasks.c) ----
-
-struct slurm_part { // of a step, on one node
-    const char *name;
-    size_t node; // its place in the job
-    struct slurm_link link;
-    int64_t tasks;  // that have not ended
-    bool has_input; // they have yet to read it
-};
-int slurm_output_flags(const struct slurm *s, const struct slurm_needs *needs); // for open
-// Starts the tasks by `spec`, and carries their input, output and signals until all have ended.
-// Returns the highest exit status. Without a `step`, the one task is an srun that does all else.
-int slurm_run_tasks(struct slurm *s, const struct slurm_needs *needs, const char *step,
-                    struct slurm_part *parts, size_t count, const struct words *spec,
-                    struct error *err);

@@ -20,7 +20,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "slurm/slurm.h"
+#include "slurm/submit.h"
 
 enum { INPUT_SIZE = 65536, LINE_SIZE_MAX = 65536, TICK_MS = 1000 };
 
@@ -47,7 +47,12 @@ struct tasks {
     int input;        // -1 at its end
     int label_width;  // 0: no labels
     bool keeps_lines, has_killed;
-    double deadline; // of the time limit, and then of the grace period; 0: none
+    double deadline;    // of the time limit, and then of the grace period; 0: none
+    int64_t wait;       // seconds from the end of the first task to that of all; 0: no limit
+    bool is_waiting;    // the deadline is that one
+    double interrupted; // when Ctrl-C last came; 0: never
+    bool is_aborted;    // by Ctrl-C
+    const struct slurm_binding *binding;
     int status;
 };
 
@@ -80,9 +85,9 @@ static int open_stream(struct tasks *t, const char *option, size_t task, int fla
         path = arena_printf(t->s->arena, "%s/%s", folder, path);
     const char *key = arena_printf(t->s->arena, "%d %s", flags, path);
     const int *known = map_get(&t->files, key);
-    int fd = known != NULL ? *known : open(path, flags, 0666);
+    int fd = known != NULL ? *known : slurm_open(path, flags);
     if (fd < 0)
-        return error_errno(err, -errno, "Could not open %s", path);
+        return error_errno(err, fd, "Could not open %s", path);
     if (known == NULL)
         map_put(&t->files, key, arena_dup(t->s->arena, &fd, sizeof(fd)));
     return fd;
@@ -153,6 +158,11 @@ static void end_task(struct tasks *t, size_t index, int status)
     t->running--;
     int code = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
     t->status = code > t->status ? code : t->status;
+    double end = cli_now() + (double)t->wait;
+    if (t->wait > 0 && !t->has_killed && (t->deadline == 0 || end < t->deadline)) {
+        t->deadline = end;
+        t->is_waiting = true;
+    }
     if (code == 0 || t->step == NULL)
         return;
     slurm_say(t->s, "error: %s: task %zu: %s", task->part->name, index,
@@ -174,6 +184,8 @@ static int take_frames(struct tasks *t, struct slurm_part *part, struct error *e
             return error_set(err, -EIO, "%.*s", (int)frame.size, frame.data);
         if (frame.type == SLURM_TAKEN)
             part->has_input = false;
+        if (frame.type == SLURM_NOTICE)
+            write_all(STDERR_FILENO, frame.data, frame.size);
         if (task == NULL || task->has_ended)
             continue;
         if (frame.type == SLURM_OUTPUT || frame.type == SLURM_ERROR) {
@@ -205,9 +217,35 @@ static void take_input(struct tasks *t)
     if (size < 0 && (errno == EAGAIN || errno == EINTR))
         return;
     t->input = size > 0 ? t->input : -1;
-    for (size_t i = 0; i < t->part_count; i++) {
+    size_t count = slurm_has(&t->s->options, "pty") ? 1 : t->part_count;
+    for (size_t i = 0; i < count; i++) {
         slurm_link_send(&t->parts[i].link, SLURM_INPUT, 0, data, size > 0 ? (size_t)size : 0);
         t->parts[i].has_input = t->parts[i].tasks > 0;
+    }
+}
+
+// One Ctrl-C may be a slip, and only shows the state. A second within a second ends the tasks, and
+// a further one kills them.
+static void take_ctrl_c(struct tasks *t)
+{
+    const struct slurm_options *o = &t->s->options;
+    bool is_meant = cli_now() - t->interrupted <= 1 || slurm_has(o, "quit-on-interrupt");
+    t->interrupted = cli_now();
+    if (t->is_aborted) {
+        slurm_say(t->s, "forcing job termination");
+        signal_tasks(t, SIGKILL);
+    } else if (is_meant) {
+        slurm_say(t->s, "sending Ctrl-C to the tasks");
+        signal_tasks(t, SIGINT);
+        t->is_aborted = t->has_killed = true;
+        t->deadline = cli_now() + SLURM_KILL_WAIT_S;
+    } else if (slurm_has(o, "disable-status")) {
+        signal_tasks(t, SIGINT);
+    } else {
+        slurm_say(t->s, "interrupt (one more within 1 sec to abort)");
+        if (t->step != NULL)
+            slurm_say(t->s, "StepId=%s.%s: %zu of %zu tasks running",
+                      words_get(&t->s->environment, "SLURM_JOB_ID"), t->step, t->running, t->count);
     }
 }
 
@@ -220,6 +258,8 @@ static void take_signal(struct tasks *t, int signals)
     if (info.ssi_signo == SIGWINCH) {
         if (ioctl(STDIN_FILENO, TIOCGWINSZ, &size) == 0)
             slurm_link_send(&t->parts[0].link, SLURM_RESIZE, 0, &size, sizeof(size));
+    } else if (info.ssi_signo == SIGINT && info.ssi_code == SI_KERNEL) {
+        take_ctrl_c(t);
     } else if (info.ssi_code != SI_USER || t->step == NULL ||
                info.ssi_pid != words_get_number(&t->s->environment, SLURM_PARENT)) {
         // What the node sends has already reached the tasks.
@@ -252,7 +292,8 @@ static int carry(struct tasks *t, int signals, struct error *err)
             if (t->has_killed)
                 signal_tasks(t, SIGKILL);
             else
-                end_step(t, " due to its time limit");
+                end_step(t, t->is_waiting ? ", because its first task ended --wait seconds ago"
+                                          : " due to its time limit");
         }
     }
     return r;
@@ -275,6 +316,11 @@ static void start_part(const struct tasks *t, size_t index, size_t first,
     words_addf(&spec, "env=SLURM_NODEID=%zu", index);
     words_addf(&spec, "env=SLURM_GTIDS=%s", words_join(&numbers, ","));
     words_addf(&spec, "tasks=%" PRId64, part->tasks);
+    if (words_get(common, "has_gpus") != NULL) {
+        words_addf(&spec, "gpus=%" PRIx64, part->gpus);
+        for (size_t i = 0; i < (size_t)part->tasks; i++)
+            words_addf(&spec, "gpus=%" PRIx64, slurm_bind(t->binding, part->gpus, i));
+    }
     if (index == 0 && slurm_has(&t->s->options, "pty")) {
         struct winsize size = {.ws_row = 24, .ws_col = 80};
         ioctl(STDIN_FILENO, TIOCGWINSZ, &size);
@@ -282,6 +328,9 @@ static void start_part(const struct tasks *t, size_t index, size_t first,
         words_addf(&spec, "columns=%u", size.ws_col);
     }
     slurm_link_send_words(&part->link, SLURM_START, (uint32_t)first, &spec);
+    if (index > 0 && slurm_has(&t->s->options, "pty"))
+        slurm_link_send(&part->link, SLURM_INPUT, 0, NULL,
+                        0); // what is typed is for the first task
 }
 
 static int start(struct tasks *t, const struct slurm_needs *needs, const struct words *spec,
@@ -324,6 +373,8 @@ int slurm_run_tasks(struct slurm *s, const struct slurm_needs *needs, const char
                       .parts = parts,
                       .part_count = count,
                       .files = MAP_INIT,
+                      .wait = needs->wait,
+                      .binding = &needs->binding,
                       .deadline = needs->limit > 0 ? cli_now() + (double)needs->limit : 0};
     for (size_t i = 0; i < count; i++)
         t.count += (size_t)parts[i].tasks;

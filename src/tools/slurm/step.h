@@ -5,6 +5,8 @@
 
 #pragma once
 
+#include <signal.h>
+
 #include "slurm/words.h"
 
 // ---- variables ----
@@ -20,6 +22,8 @@ enum { SLURM_SPEC_PART_SIZE = 96 * 1024 };
 #define SLURM_HOSTS "MESOS_SLURM_HOSTS" // their names, likewise
 #define SLURM_PARENT "MESOS_SLURM_PID"  // of this node's mesos-slurm-node
 #define SLURM_TASKS "MESOS_SLURM_TASKS" // the job's number of tasks
+// The job's GPUs on a node, as CUDA names them. The node's number completes the variable's name.
+#define SLURM_DEVICES "MESOS_SLURM_DEVICES_"
 
 // MPICH sends all variables in plain text. So in a secure cluster the key is in a file, and this
 // variable names it instead. The node's number completes the variable's name, because MPICH gives
@@ -32,6 +36,15 @@ enum { SLURM_SPEC_PART_SIZE = 96 * 1024 };
 // scancel's signals arrive as this one. Its value is the wanted signal, plus 256 times the target.
 enum { SLURM_CARRIER = 40, SLURM_TARGET_UNIT = 256 };
 enum slurm_target { SLURM_TO_STEPS = 1, SLURM_TO_SCRIPT = 2, SLURM_TO_ALL = 3 };
+
+// An srun outside the job asks the first node to call it, by two queued signals. A process ignores
+// both by default, so they harm neither a node that is still starting nor one of an earlier
+// release.
+enum { SLURM_CALL_ADDRESS = SIGURG, SLURM_CALL_PORT = SIGWINCH };
+// Their values have 31 bits each. Returns false unless `address` is "IP PORT" with IPv4.
+bool slurm_call_pack(const char *address, int32_t ret_values[2]);
+// Returns "IP PORT", or NULL if the values are of different calls.
+const char *slurm_call_unpack(struct arena *arena, const int32_t values[2]);
 
 // A job that could not be started ends with this signal, as in Slurm.
 enum { SLURM_LAUNCH_FAILURE = 53 };
@@ -49,12 +62,13 @@ enum slurm_frame_type {
     SLURM_RESIZE, // a struct winsize
     // From the node.
     SLURM_WAIT,    // there is no room yet
-    SLURM_GRANT,   // `task` is the step's number; the tasks of each node, packed
+    SLURM_GRANT,   // `task` is the step's number; the tasks of each node, then its GPUs, packed
     SLURM_REFUSAL, // a text
     SLURM_TAKEN,   // the tasks have read the last input
     SLURM_OUTPUT,
     SLURM_ERROR,
-    SLURM_EXIT, // the status of waitpid, as a text
+    SLURM_EXIT,   // the status of waitpid, as a text
+    SLURM_NOTICE, // a line for srun's own standard error
 };
 
 struct slurm_frame {
@@ -96,6 +110,7 @@ void slurm_link_send(struct slurm_link *link, enum slurm_frame_type type, uint32
 void slurm_link_send_words(struct slurm_link *link, enum slurm_frame_type type, uint32_t task,
                            const struct words *words);
 short slurm_link_events(const struct slurm_link *link); // for poll
+void slurm_link_flush(struct slurm_link *link);         // writes what the socket allows
 // Writes and reads what the socket allows. Returns false once the peer has gone.
 bool slurm_link_pump(struct slurm_link *link);
 // Returns 1 for a frame, 0 if none is complete, or -EACCES if the peer is a stranger or its bytes
@@ -106,15 +121,30 @@ const char *slurm_link_explain(const struct slurm_link *link, struct arena *aren
 
 // An address is "IP PORT", or "@NAME" for an abstract Unix socket. Both return a socket or -errno.
 int slurm_connect(const char *address, struct error *err);
+int slurm_begin_connect(const char *address, struct error *err); // it does not wait
 int slurm_listen(const char *address, struct error *err);
 const char *slurm_random_text(struct arena *arena); // 128 bits
 
+// ---- what a process starts with (step_process.c) ----
+
 // Lets this process open as many files as it may. Its children call it with `false` to undo that.
 void slurm_allow_many_files(bool is_wanted);
+// `list` is the value of --propagate, or NULL.
+bool slurm_is_limit_list(struct arena *arena, const char *list);
+void slurm_put_limits(struct words *spec, const char *list); // this process's soft limits
+void slurm_set_limits(const struct words *spec);             // as far as the hard limits allow
+// Like open, but a file that is to be created gets its folders, too. Returns -errno.
+int slurm_open(const char *path, int flags);
 
 // ---- placement (step_place.c) ----
 
-enum { SLURM_TASKS_MAX = 1000000 };
+enum { SLURM_TASKS_MAX = 1000000, SLURM_GPUS_MAX = 64 };
+
+// A set of GPUs has a bit for each of the job's GPUs on a node.
+struct slurm_room {
+    int64_t cpus;
+    uint64_t gpus;
+};
 
 struct slurm_wish {
     int64_t tasks;
@@ -122,10 +152,22 @@ struct slurm_wish {
     int64_t nodes;    // exactly so many; 0: up to one for each task
     int64_t per_node; // at most so many tasks; 0: no limit
     const char *uses; // a letter for each node: 'r' required, 'a' allowed, anything else excluded
+    int64_t gpus, gpus_per_task, tasks_per_gpu; // the first is for each node; all 0: it holds none
 };
-// Spreads the tasks evenly, given the CPUs that each node has free. Returns false if they don't
-// fit.
-bool slurm_place(const struct slurm_wish *wish, const int64_t *free_cpus, size_t node_count,
+// Spreads the tasks evenly, given what each node has free. Returns false if they don't fit.
+bool slurm_place(const struct slurm_wish *wish, const struct slurm_room *free, size_t node_count,
                  int64_t *ret_tasks);
+// The GPUs that so many tasks hold on a node.
+uint64_t slurm_place_gpus(const struct slurm_wish *wish, int64_t tasks, uint64_t free);
 // How many of a job's tasks belong to one of its nodes.
 int64_t slurm_tasks_of_node(int64_t tasks, size_t node_count, size_t node);
+
+// Which of a step's GPUs each task sees. Without any of these, it sees all.
+struct slurm_binding {
+    int64_t per_task, tasks_per_gpu;
+    const uint64_t *sets; // for the tasks of a node in turn; the bits count the step's GPUs
+    size_t set_count;
+};
+bool slurm_parse_binding(struct arena *arena, const char *text, struct slurm_binding *ret_binding);
+// The GPUs of a node's task number `local`, out of the step's `gpus`.
+uint64_t slurm_bind(const struct slurm_binding *binding, uint64_t gpus, size_t local);

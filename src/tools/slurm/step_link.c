@@ -17,7 +17,6 @@
 #include <poll.h>
 #include <string.h>
 #include <sys/random.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -98,7 +97,7 @@ short slurm_link_events(const struct slurm_link *link)
     return link->out.size > 0 ? POLLIN | POLLOUT : POLLIN;
 }
 
-static void send_out(struct slurm_link *link)
+void slurm_link_flush(struct slurm_link *link)
 {
     if (link->out.size == 0)
         return;
@@ -109,7 +108,7 @@ static void send_out(struct slurm_link *link)
 
 bool slurm_link_pump(struct slurm_link *link)
 {
-    send_out(link);
+    slurm_link_flush(link);
     if (link->taken > 0)
         buf_consume(&link->in, link->taken);
     link->taken = 0;
@@ -131,7 +130,7 @@ static int run_tls(struct slurm_link *link)
         size_t used;
         int r = tls_session_shake(link->tls, sealed->data, sealed->size, &used, &link->out, err);
         if (r < 0) {
-            send_out(link); // the alert tells the other end why
+            slurm_link_flush(link); // the alert tells the other end why
             return -EACCES;
         }
         if (used > 0)
@@ -275,6 +274,16 @@ int slurm_connect(const char *address, struct error *err)
     return TAKE_FD(fd);
 }
 
+int slurm_begin_connect(const char *address, struct error *err)
+{
+    struct sockaddr_storage peer;
+    socklen_t size = parse_address(address, &peer);
+    AUTO_CLOSE int fd = socket(peer.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0 || (connect(fd, (struct sockaddr *)&peer, size) < 0 && errno != EINPROGRESS))
+        return error_errno(err, -errno, "Cannot connect to %s", address);
+    return TAKE_FD(fd);
+}
+
 int slurm_listen(const char *address, struct error *err)
 {
     struct sockaddr_storage own;
@@ -293,10 +302,32 @@ const char *slurm_random_text(struct arena *arena)
     return arena_printf(arena, "%016llx%016llx", bits[0], bits[1]);
 }
 
-void slurm_allow_many_files(bool is_wanted)
+// ---- asking for a call ----
+
+enum { CHECK_BITS = 14 };
+
+static uint32_t check_of(uint32_t ip)
 {
-    static struct rlimit usual;
-    if (usual.rlim_max != 0 || getrlimit(RLIMIT_NOFILE, &usual) == 0)
-        setrlimit(RLIMIT_NOFILE,
-                  &(struct rlimit){is_wanted ? usual.rlim_max : usual.rlim_cur, usual.rlim_max});
+    return ip * 2654435761U >> (32 - CHECK_BITS);
+}
+
+bool slurm_call_pack(const char *address, int32_t ret_values[2])
+{
+    struct sockaddr_storage storage;
+    const struct sockaddr_in *own = (const struct sockaddr_in *)&storage;
+    if (parse_address(address, &storage) == 0 || storage.ss_family != AF_INET)
+        return false;
+    uint32_t ip = ntohl(own->sin_addr.s_addr);
+    ret_values[0] = (int32_t)(ip >> 1);
+    ret_values[1] = (int32_t)(check_of(ip) << 17 | (ip & 1) << 16 | ntohs(own->sin_port));
+    return true;
+}
+
+const char *slurm_call_unpack(struct arena *arena, const int32_t values[2])
+{
+    uint32_t rest = (uint32_t)values[1], ip = (uint32_t)values[0] << 1 | (rest >> 16 & 1);
+    if (ip == 0 || rest >> 17 != check_of(ip))
+        return NULL;
+    return arena_printf(arena, "%u.%u.%u.%u %u", ip >> 24, ip >> 16 & 255, ip >> 8 & 255, ip & 255,
+                        rest & 65535);
 }

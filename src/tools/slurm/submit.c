@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Turns the options of sbatch or srun into a run of the service, whose task is mesos-slurm-node.
+// Turns the options of sbatch, salloc or srun into a run of the service, whose task is
+// mesos-slurm-node.
 
 #include <ctype.h>
 #include <errno.h>
@@ -18,10 +19,10 @@
 #include "base/text.h"
 #include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
-#include "slurm/slurm.h"
+#include "slurm/submit.h"
 
 #define NO_SUCH_NODES "Requested node configuration is not available"
-enum { SPEC_SIZE_MAX = 560 * 1000, NODES_MAX = 1000 }; // the service's limits, before base64
+enum { SPEC_SIZE_MAX = 560 * 1000 }; // the service's limit, before base64
 
 struct job {
     struct slurm *s;
@@ -29,9 +30,79 @@ struct job {
     struct json_tree *definition, *run, *labels;
     struct words variables;
     const char *partition;
-    int64_t tasks, nodes;
-    int64_t cpus, memory, gpus; // of each node
+    struct slurm_size size;
+    struct slurm_node *nodes; // those that it may use; a small job goes without the list
+    size_t node_count;
+    bool has_warned; // that it is too large
 };
+
+// ---- options ----
+
+// Replaces the name of a file by the hosts in it.
+static int read_host_file(struct slurm *s, const char *path, const char *option, struct error *err)
+{
+    AUTO_FREE char *text = NULL;
+    size_t size;
+    int r = file_read(path, SPEC_SIZE_MAX, &text, &size, err);
+    if (r < 0)
+        return error_wrap(err, r, "Cannot read the list of nodes");
+    struct words lines = words_split(s->arena, text, '\n'), hosts = {.arena = s->arena};
+    WORDS_FOREACH (&lines, line) {
+        char *names = arena_strndup(s->arena, line, strcspn(line, "#"));
+        for (char *at = names; (at = strpbrk(at, " \t\r")) != NULL;)
+            *at = ',';
+        struct words some;
+        if ((r = slurm_hosts_parse(s->arena, names, &some, err)) < 0)
+            return r;
+        WORDS_FOREACH (&some, host)
+            if (!words_has(&hosts, host))
+                words_add(&hosts, host);
+    }
+    if (hosts.count == 0 && strcmp(option, "nodelist") == 0)
+        return error_set(err, -EINVAL, "%s names no nodes", path);
+    s->options.rank = INT_MAX;
+    slurm_option_set(&s->options, option, words_join(&hosts, ","));
+    return 0;
+}
+
+static int read_host_files(struct slurm *s, struct error *err)
+{
+    static const char *const lists[] = {"nodelist", "exclude"};
+    const char *path = slurm_option(&s->options, "nodefile");
+    int r = path != NULL ? read_host_file(s, path, "nodelist", err) : 0;
+    for (size_t i = 0; i < ARRAY_COUNT(lists) && r == 0; i++) {
+        path = slurm_option(&s->options, lists[i]);
+        if (path != NULL && strchr(path, '/') != NULL)
+            r = read_host_file(s, path, lists[i], err);
+    }
+    return r;
+}
+
+int slurm_take_options(struct slurm *s, bool is_silent, struct slurm_needs *ret_needs)
+{
+    struct error err;
+    int r = read_host_files(s, &err);
+    if (r == 0)
+        r = slurm_read_needs(&s->options, s->now, ret_needs, &err);
+    if (r == 0 && !is_silent)
+        r = slurm_check_options(s, &err);
+    if (r != 0) {
+        slurm_say(s, "error: %s", err.text);
+        return SLURM_BAD_OPTION;
+    }
+    for (size_t i = 0; i < ret_needs->hints.count && !is_silent; i++)
+        slurm_say(s, "warning: --%s has no effect in Meseta", ret_needs->hints.items[i]);
+    return 0;
+}
+
+// An empty value is none, as where a script has `--account=$ACCOUNT`.
+static const char *filled(const struct job *job, const char *option)
+{
+    const char *value = slurm_option(&job->s->options, option);
+    return value != NULL && value[0] != '\0' ? value : NULL;
+}
+
+// ---- the definition ----
 
 static void set_text(struct job *job, struct json_tree *object, const char *key, const char *text)
 {
@@ -88,6 +159,9 @@ static bool is_eligible(const struct job *job, const struct slurm_node *node)
         if (!has_any(&node->features, &choices))
             return false;
     }
+    if (job->needs->gpu_type != NULL && job->size.gpus > 0 &&
+        !text_is_equal(node->gpu_type, job->needs->gpu_type))
+        return false;
     return has_any(&node->partitions, &partitions) &&
            !words_has(&job->needs->excluded, node->name) &&
            (job->needs->hosts.count == 0 || words_has(&job->needs->hosts, node->name));
@@ -126,67 +200,15 @@ static void put_placement(struct job *job)
     }
     add_constraint(job, list, "hostname", "LIKE", &job->needs->hosts);
     add_constraint(job, list, "hostname", "UNLIKE", &job->needs->excluded);
+    add_constraint(job, list, "hostname", "UNLIKE", &job->size.too_large);
 }
 
-// ---- its size: every node of a job gets the same resources ----
+// ---- its size ----
 
-static int64_t divide_up(int64_t a, int64_t b)
-{
-    return (a + b - 1) / b;
-}
-
-static void size_nodes(struct job *job, int64_t all_cpus)
-{
-    const struct slurm_needs *n = job->needs;
-    int64_t tasks = divide_up(job->tasks, job->nodes);
-    job->cpus = tasks * (n->cpus_per_task > 0 ? n->cpus_per_task : 1);
-    job->cpus = all_cpus > job->cpus ? all_cpus : job->cpus;
-    job->cpus = job->cpus < SLURM_NUMBER_MAX ? job->cpus : SLURM_NUMBER_MAX;
-    job->memory =
-        n->memory > 0 || n->takes_all_memory
-            ? n->memory
-            : job->cpus * (n->memory_per_cpu > 0 ? n->memory_per_cpu : SLURM_MEM_PER_CPU_MB);
-    job->gpus = n->gpus_per_node > 0   ? n->gpus_per_node
-                : n->gpus_per_task > 0 ? n->gpus_per_task * tasks
-                                       : divide_up(n->gpus, job->nodes);
-}
-
-static bool fits(const struct job *job, const struct slurm_node *node)
-{
-    bool has_default = job->needs->memory + job->needs->memory_per_cpu == 0;
-    return node->cpus >= job->cpus && node->gpus >= job->gpus &&
-           (has_default || node->memory >= job->memory);
-}
-
-// Returns how many nodes are large enough, and the most CPUs and the least memory among them.
-static int64_t count_fitting(const struct job *job, const struct slurm_node *nodes, size_t count,
-                             int64_t *ret_cpus, int64_t *ret_memory)
-{
-    int64_t fitting = 0;
-    *ret_cpus = *ret_memory = 0;
-    for (const struct slurm_node *node = nodes; node < nodes + count; node++) {
-        if (!fits(job, node))
-            continue;
-        *ret_cpus = node->cpus > *ret_cpus ? node->cpus : *ret_cpus;
-        *ret_memory = fitting++ == 0 || node->memory < *ret_memory ? node->memory : *ret_memory;
-    }
-    return fitting;
-}
-
-static int check_names(const struct job *job, const struct slurm_node *nodes, size_t count,
+static int check_hosts(const struct words *names, const struct slurm_node *nodes, size_t count,
                        struct error *err)
 {
-    struct words partitions = words_split(job->s->arena, job->partition, ',');
-    WORDS_FOREACH (&partitions, name) {
-        bool is_known = strcmp(name, SLURM_PARTITION) == 0;
-        for (size_t i = 0; i < count; i++)
-            is_known = is_known || words_has(&nodes[i].partitions, name);
-        if (!is_known) {
-            slurm_say(job->s, "error: invalid partition specified: %s", name);
-            return error_set(err, -EINVAL, "Invalid partition name specified");
-        }
-    }
-    WORDS_FOREACH (&job->needs->hosts, name) {
+    WORDS_FOREACH (names, name) {
         size_t i = 0;
         while (i < count && strcmp(nodes[i].name, name) != 0)
             i++;
@@ -196,88 +218,125 @@ static int check_names(const struct job *job, const struct slurm_node *nodes, si
     return 0;
 }
 
-// Looks at the agents, for the sizes that depend on them and for jobs that no agent could run.
-static int fit_to_agents(struct job *job, bool may_spread, struct error *err)
+// A cluster without any GPUs may still get them.
+static int check_gpu_type(const struct job *job, const struct slurm_node *nodes, size_t count,
+                          struct error *err)
+{
+    struct words types = {.arena = job->s->arena};
+    bool has_gpus = false;
+    for (size_t i = 0; i < count; i++) {
+        has_gpus = has_gpus || nodes[i].gpus > 0;
+        if (nodes[i].gpu_type != NULL && !words_has(&types, nodes[i].gpu_type))
+            words_add(&types, nodes[i].gpu_type);
+    }
+    const char *wanted = job->size.gpus > 0 ? job->needs->gpu_type : NULL;
+    if (wanted == NULL || !has_gpus || words_has(&types, wanted))
+        return 0;
+    return error_set(err, -EINVAL, NO_SUCH_NODES ": no agent has GPUs of the type '%s'. %s%s",
+                     wanted,
+                     types.count > 0 ? "There are: " : "Its attribute gpu_type would name it",
+                     words_join(&types, ", "));
+}
+
+static int check_names(const struct job *job, const struct slurm_node *nodes, size_t count,
+                       struct error *err)
+{
+    struct words partitions = words_split(job->s->arena, job->partition, ',');
+    struct words known = slurm_list_partitions(job->s->arena, nodes, count);
+    WORDS_FOREACH (&partitions, name) {
+        if (!words_has(&known, name)) {
+            slurm_say(job->s, "error: invalid partition specified: %s", name);
+            return error_set(err, -EINVAL, "Invalid partition name specified");
+        }
+    }
+    int r = check_hosts(&job->needs->hosts, nodes, count, err);
+    if (r == 0)
+        r = check_hosts(&job->needs->excluded, nodes, count, err);
+    return r != 0 ? r : check_gpu_type(job, nodes, count, err);
+}
+
+// Too little memory is an error, as in Slurm. For anything else the job waits.
+static int judge_misfit(struct job *job, bool has_agents, struct error *err)
 {
     const struct slurm_needs *n = job->needs;
-    struct slurm_node *nodes;
-    size_t all, count = 0;
-    int r = slurm_ask(job->s, "/v1/runs?id=0", NULL, NULL, err); // waits out a failover
+    bool has_memory = false;
+    for (size_t i = 0; i < job->node_count; i++)
+        has_memory = has_memory || job->nodes[i].memory == 0 || // it is away
+                     job->nodes[i].memory >= n->memory + n->memory_per_cpu + n->memory_per_gpu;
+    if (job->node_count > 0 && !has_memory)
+        slurm_say(job->s, "error: Memory specification can not be satisfied");
+    if ((has_agents && !has_memory) || n->takes_all_memory ||
+        slurm_has(&job->s->options, "test-only"))
+        return error_set(err, -EINVAL, NO_SUCH_NODES);
+    slurm_say(job->s, "warning: the job waits until the cluster has enough agents of that size");
+    job->has_warned = true;
+    return 0;
+}
+
+// Looks at the agents, for the sizes that depend on them and for jobs that no agent could run.
+static int fit_to_agents(struct job *job, struct error *err)
+{
+    size_t all = 0;
+    int r = slurm_get_nodes(job->s, &job->nodes, &all, err);
     if (r == 0)
-        r = slurm_get_nodes(job->s, &nodes, &all, err);
-    if (r == 0)
-        r = check_names(job, nodes, all, err);
+        r = check_names(job, job->nodes, all, err);
     if (r != 0)
         return r;
-    bool has_memory = false;
-    for (size_t i = 0; i < all; i++)
-        if (is_eligible(job, &nodes[i]))
-            nodes[count++] = nodes[i];
-    int64_t cpus, memory, first = job->nodes;
-    while (count_fitting(job, nodes, count, &cpus, &memory) < job->nodes && may_spread &&
-           job->nodes < job->tasks && job->nodes < (int64_t)count) {
-        job->nodes++;
-        size_nodes(job, 0);
+    bool has_agents = false; // of the kind that the job needs
+    for (size_t i = 0; i < all; i++) {
+        has_agents = has_agents || job->needs->gpu_type == NULL || job->nodes[i].gpus > 0;
+        if (is_eligible(job, &job->nodes[i]))
+            job->nodes[job->node_count++] = job->nodes[i];
     }
-    if (slurm_has(&job->s->options, "exclusive") && cpus > 0)
-        size_nodes(job, cpus);
-    if (count_fitting(job, nodes, count, &cpus, &memory) >= job->nodes) {
-        // The default is never more than the nodes have.
-        if (n->takes_all_memory || (n->memory + n->memory_per_cpu == 0 && memory < job->memory))
-            job->memory = memory;
+    if (slurm_size_fit(job->needs, job->nodes, job->node_count, &job->size))
         return 0;
-    }
-    for (size_t i = 0; i < count; i++)
-        has_memory =
-            has_memory || nodes[i].memory >= (n->memory > 0 ? n->memory : n->memory_per_cpu);
-    if (count > 0 && !has_memory)
-        slurm_say(job->s, "error: Memory specification can not be satisfied");
-    if ((all > 0 && !has_memory) || n->takes_all_memory)
-        return error_set(err, -EINVAL, NO_SUCH_NODES);
-    job->nodes = count > 0 ? job->nodes : first;
-    slurm_say(job->s, "warning: the job waits until the cluster has enough agents of that size");
-    return 0;
+    return judge_misfit(job, has_agents, err);
+}
+
+// The list of a large cluster's agents is long, so small jobs go without it.
+static bool is_small(const struct job *job)
+{
+    const struct slurm_size *size = &job->size;
+    const struct slurm_needs *n = job->needs;
+    if (size->nodes * size->cpus > 1 || size->gpus > 0 || n->is_exclusive)
+        return false;
+    if (size->memory == 0 || size->memory > SLURM_MEM_PER_CPU_MB)
+        return false;
+    if (n->hosts.count + n->excluded.count > 0 || slurm_has(&job->s->options, "constraint"))
+        return false;
+    return strcmp(job->partition, SLURM_PARTITION) == 0 &&
+           !slurm_has(&job->s->options, "test-only");
 }
 
 static int choose_size(struct job *job, struct error *err)
 {
     const struct slurm_needs *n = job->needs;
-    const struct slurm_options *o = &job->s->options;
-    int64_t hosts = (int64_t)n->hosts.count;
-    job->nodes = n->nodes > 0                      ? n->nodes
-                 : hosts > 0                       ? hosts
-                 : n->tasks > 0 && n->per_node > 0 ? divide_up(n->tasks, n->per_node)
-                                                   : 1;
-    if (hosts > 0 && job->nodes > hosts)
-        return error_set(err, -EINVAL, "--nodelist has to name all of the job's nodes");
-    if (n->tasks > 0 && job->nodes > n->tasks) {
+    int r = slurm_size_make(job->s->arena, n, &job->size, err);
+    if (r != 0)
+        return r;
+    int64_t nodes = n->nodes > 0 ? n->nodes : (int64_t)n->hosts.count;
+    if (job->size.nodes < nodes)
         slurm_say(job->s,
                   "warning: can't run %" PRId64 " processes on %" PRId64
                   " nodes, setting nnodes to %" PRId64,
-                  n->tasks, job->nodes, n->tasks);
-        job->nodes = n->tasks;
-    }
-    job->tasks = n->tasks > 0 ? n->tasks : job->nodes * (n->per_node > 0 ? n->per_node : 1);
-    if (job->nodes > NODES_MAX || job->tasks > SLURM_TASKS_MAX)
-        return error_set(err, -EINVAL, "A job has at most %d nodes and %d tasks", NODES_MAX,
-                         SLURM_TASKS_MAX);
-    if (n->per_node > 0 && job->tasks > job->nodes * n->per_node)
-        return error_set(err, -EINVAL, "More tasks than --nodes and --ntasks-per-node allow");
-    size_nodes(job, 0);
-    // The list of a large cluster's agents is long, so small jobs go without it.
-    bool is_small = job->nodes * job->cpus == 1 && job->gpus + hosts == 0 && job->memory > 0 &&
-                    job->memory <= SLURM_MEM_PER_CPU_MB && !slurm_has(o, "exclusive") &&
-                    !slurm_has(o, "constraint") && strcmp(job->partition, SLURM_PARTITION) == 0;
-    return is_small ? 0 : fit_to_agents(job, n->nodes + n->per_node + hosts == 0, err);
+                  job->size.tasks, nodes, job->size.nodes);
+    if (n->cpus_per_gpu > 0 && job->size.gpus == 0)
+        slurm_say(job->s, "warning: --cpus-per-gpu has no effect on a job without GPUs");
+    return is_small(job) ? 0 : fit_to_agents(job, err);
 }
 
 // ---- when it runs ----
 
 static int put_array(struct job *job, struct words *spec, struct error *err)
 {
-    const char *text = slurm_option(&job->s->options, "array");
-    if (text == NULL)
+    const char *given = slurm_option(&job->s->options, "array");
+    if (given == NULL)
         return 0;
+    // People copy "[0-4%2]" from squeue.
+    char *text = arena_strdup(job->s->arena, given + (given[0] == '['));
+    char *closing = given[0] == '[' ? strchr(text, ']') : NULL;
+    if (closing != NULL)
+        memmove(closing, closing + 1, strlen(closing));
     size_t size = strcspn(text, "%");
     const char *list = arena_strndup(job->s->arena, text, size);
     struct slurm_indices indices;
@@ -304,43 +363,63 @@ static int put_dependency(struct job *job, struct error *err)
     set_text(job, job->definition, "ifImpossible",
              text_is_equal_nocase(kills, "yes") ? "cancel" : "wait");
     int r = text != NULL ? slurm_parse_dependency(s->arena, text, job->definition, err) : 0;
-    // A number may be that of an element.
-    JSON_TREE_FOREACH (json_tree_get(job->definition, "after"), one) {
-        struct json_tree *run;
-        int64_t number = json_tree_integer(one, "run");
-        r = r == 0 ? slurm_get_run(s, number, &run, err) : r;
-        if (r != 0)
-            return r != CLI_ERROR_NOT_FOUND
-                       ? r
-                       : error_set(err, r, "Job dependency problem: no job %" PRId64, number);
-        const struct json_tree *element = json_tree_get(run, "elements")->first;
-        if (json_tree_integer(run, "number") != number && element != NULL) {
-            set_number(job, one, "run", json_tree_integer(run, "number"));
-            json_tree_set(one, "index",
-                          json_tree_new_integer(s->arena, json_tree_integer(element, "index")));
-        }
-    }
-    return r;
+    return r != 0 ? r : slurm_resolve_conditions(s, job->definition, err);
 }
 
 // ---- what it finds ----
 
-// A job that submits a job must not pass on the description of itself.
-static struct words export_variables(struct slurm *s)
+struct words slurm_without_job(const struct slurm *s)
 {
     static const char *const kept[] = {"SLURM_CONF=", "SLURM_TIME_FORMAT=", "SLURM_MPI_TYPE="};
+    static const char *const always[] = {
+        "MESOS_JOB_",    "CUDA_VISIBLE_DEVICES=", SLURM_KEY,          SLURM_NODES "=",
+        SLURM_HOSTS "=", SLURM_PARENT "=",        SLURM_DEVICES,      SLURM_OWN_JOB "=",
+        "MESOS_GPUS=",   "GPU_DEVICE_ORDINAL=",   "ZE_AFFINITY_MASK="};
     struct words own = {.arena = s->arena};
-    bool is_in_job = words_get(&s->environment, SLURM_NODES) != NULL;
+    bool is_in_job = words_get(&s->environment, SLURM_TASKS) != NULL;
     WORDS_FOREACH (&s->environment, pair) {
-        bool is_dropped = (is_in_job && text_starts_with(pair, "SLURM_")) ||
-                          text_starts_with(pair, "MESOS_JOB_") ||
-                          text_starts_with(pair, "CUDA_VISIBLE_DEVICES=");
+        bool is_dropped = is_in_job && text_starts_with(pair, "SLURM_");
+        for (size_t i = 0; i < ARRAY_COUNT(always); i++)
+            is_dropped = is_dropped || text_starts_with(pair, always[i]);
         for (size_t i = 0; i < ARRAY_COUNT(kept); i++)
             is_dropped = is_dropped && !text_starts_with(pair, kept[i]);
-        if (!is_dropped && !cli_app_withholds(&s->cli, pair))
+        if (!is_dropped)
             words_add(&own, pair);
     }
-    return slurm_export(slurm_option(&s->options, "export"), &own);
+    return own;
+}
+
+// --export-file: a path, or the number of an open file.
+static int read_exported(struct job *job, const char *path, struct error *err)
+{
+    int64_t fd;
+    AUTO_FREE char *data = NULL;
+    size_t size;
+    if (slurm_parse_number(path, &fd))
+        path = arena_printf(job->s->arena, "/dev/fd/%" PRId64, fd);
+    int r = file_read(path, SPEC_SIZE_MAX, &data, &size, err);
+    if (r < 0)
+        return error_wrap(err, r, "--export-file");
+    struct words pairs = words_unpack(job->s->arena, data, size);
+    WORDS_FOREACH (&pairs, pair)
+        if (strchr(pair, '=') != NULL)
+            words_put(&job->variables, pair);
+    return 0;
+}
+
+static int export_variables(struct job *job, struct error *err)
+{
+    struct slurm *s = job->s;
+    struct words all = slurm_without_job(s), own = {.arena = s->arena};
+    WORDS_FOREACH (&all, pair)
+        if (!cli_app_withholds(&s->cli, pair))
+            words_add(&own, pair);
+    const char *path = slurm_option(&s->options, "export-file");
+    const char *wanted = slurm_option(&s->options, "export");
+    // Each srun under salloc brings its own variables.
+    bool needs_none = path != NULL || strcmp(s->options.command, "salloc") == 0;
+    job->variables = slurm_export(wanted == NULL && needs_none ? "NONE" : wanted, &own);
+    return path != NULL ? read_exported(job, path, err) : 0;
 }
 
 // "localhost" means nothing on an agent, so ask the master what others call it.
@@ -369,30 +448,72 @@ static int put_master(struct job *job, struct error *err)
     return r;
 }
 
+// mpirun takes SLURM_TASKS_PER_NODE for its slots. Without a number of tasks, these fill the CPUs.
+static void put_sizes(struct job *job)
+{
+    const struct slurm_needs *n = job->needs;
+    const struct slurm_size *size = &job->size;
+    struct words *v = &job->variables;
+    bool names_tasks = n->tasks + n->per_node + n->tasks_per_gpu + n->gpus * n->gpus_per_task > 0;
+    size_t count = (size_t)size->nodes;
+    int64_t *tasks = arena_calloc(v->arena, 2 * count, sizeof(*tasks)), *cpus = tasks + count;
+    for (size_t i = 0; i < count; i++) {
+        tasks[i] = names_tasks ? slurm_tasks_of_node(size->tasks, count, i)
+                               : size->cpus / (n->cpus_per_task > 0 ? n->cpus_per_task : 1);
+        cpus[i] = size->cpus;
+    }
+    words_putf(v, "SLURM_TASKS_PER_NODE=%s", slurm_text_counts(v->arena, tasks, count));
+    words_putf(v, "SLURM_JOB_CPUS_PER_NODE=%s", slurm_text_counts(v->arena, cpus, count));
+    bool is_per_node = n->memory > 0 || n->takes_all_memory;
+    const struct {
+        const char *name;
+        int64_t value;
+    } numbers[] = {
+        {SLURM_TASKS, size->tasks},
+        {"SLURM_JOB_NUM_NODES", size->nodes},
+        {"SLURM_NNODES", size->nodes},
+        {"SLURM_NTASKS", names_tasks ? size->tasks : 0},
+        {"SLURM_NPROCS", names_tasks ? size->tasks : 0},
+        {"SLURM_NTASKS_PER_NODE", n->per_node},
+        {"SLURM_NTASKS_PER_GPU", n->tasks_per_gpu},
+        {"SLURM_CPUS_PER_TASK", n->cpus_per_task},
+        {"SLURM_CPUS_PER_GPU", n->cpus_per_gpu},
+        {"SLURM_MEM_PER_NODE", is_per_node ? size->memory : 0},
+        {"SLURM_MEM_PER_CPU", is_per_node || n->memory_per_gpu > 0 ? 0 : size->memory / size->cpus},
+        {"SLURM_MEM_PER_GPU", n->memory_per_gpu},
+        {"SLURM_GPUS_ON_NODE", size->gpus},
+        {"SLURM_OVERCOMMIT", n->overcommits},
+    };
+    words_remove(v, "SLURM_GPUS_ON_NODE"); // the nodes go by it
+    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
+        if (numbers[i].value > 0)
+            words_putf(v, "%s=%" PRId64, numbers[i].name, numbers[i].value);
+}
+
 static void put_variables(struct job *job, const char *name, const char *here)
 {
     const struct slurm_needs *n = job->needs;
     struct words *v = &job->variables;
-    size_t count = (size_t)job->nodes;
-    int64_t *tasks = arena_calloc(v->arena, 2 * count, sizeof(*tasks)), *cpus = tasks + count;
-    for (size_t i = 0; i < count; i++) {
-        tasks[i] = slurm_tasks_of_node(job->tasks, count, i);
-        cpus[i] = job->cpus;
-    }
     char host[HOST_NAME_MAX + 1] = "";
     gethostname(host, sizeof(host) - 1);
     const char *const texts[][2] = {
         {"SLURM_JOB_NAME", name},
         {"SLURM_JOB_USER", job->s->user},
         {"SLURM_JOB_PARTITION", job->partition},
-        {"SLURM_JOB_ACCOUNT", slurm_option(&job->s->options, "account")},
-        {"SLURM_JOB_DEPENDENCY", slurm_option(&job->s->options, "dependency")},
+        {"SLURM_JOB_ACCOUNT", filled(job, "account")},
+        {"SLURM_JOB_QOS", filled(job, "qos") != NULL ? filled(job, "qos") : "normal"},
+        {"SLURM_JOB_RESERVATION", filled(job, "reservation")},
+        {"SLURM_JOB_DEPENDENCY", filled(job, "dependency")},
+        {"SLURM_GPUS", filled(job, "gpus")},
+        {"SLURM_GPUS_PER_NODE", filled(job, "gpus-per-node")},
+        {"SLURM_GPUS_PER_SOCKET", filled(job, "gpus-per-socket")},
+        {"SLURM_GPUS_PER_TASK", n->gpus_per_task > 0 ? filled(job, "gpus-per-task") : NULL},
+        {"SLURM_GPU_BIND",
+         words_has(&n->hints, "gpu-bind=closest") ? "none" : filled(job, "gpu-bind")},
         {"SLURM_OPEN_MODE", n->appends ? "a" : NULL},
         {"SLURM_CLUSTER_NAME", SLURM_CLUSTER},
         {"SLURM_SUBMIT_DIR", here},
         {"SLURM_SUBMIT_HOST", host},
-        {"SLURM_TASKS_PER_NODE", slurm_text_counts(v->arena, tasks, count)},
-        {"SLURM_JOB_CPUS_PER_NODE", slurm_text_counts(v->arena, cpus, count)},
         {"SLURM_NODEID", "0"},
         {"SLURM_PROCID", "0"},
         {"SLURM_LOCALID", "0"},
@@ -403,26 +524,7 @@ static void put_variables(struct job *job, const char *name, const char *here)
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
         if (texts[i][1] != NULL)
             words_putf(v, "%s=%s", texts[i][0], texts[i][1]);
-    bool is_per_node = n->memory > 0 || n->takes_all_memory;
-    int64_t named_tasks = n->tasks + n->per_node > 0 ? job->tasks : 0;
-    const struct {
-        const char *name;
-        int64_t value;
-    } numbers[] = {
-        {SLURM_TASKS, job->tasks},
-        {"SLURM_JOB_NUM_NODES", job->nodes},
-        {"SLURM_NNODES", job->nodes},
-        {"SLURM_NTASKS", named_tasks},
-        {"SLURM_NPROCS", named_tasks},
-        {"SLURM_NTASKS_PER_NODE", n->per_node},
-        {"SLURM_CPUS_PER_TASK", n->cpus_per_task},
-        {"SLURM_MEM_PER_NODE", is_per_node ? job->memory : 0},
-        {"SLURM_MEM_PER_CPU", is_per_node ? 0 : job->memory / job->cpus},
-        {"SLURM_GPUS_ON_NODE", job->gpus},
-    };
-    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
-        if (numbers[i].value > 0)
-            words_putf(v, "%s=%" PRId64, numbers[i].name, numbers[i].value);
+    put_sizes(job);
 }
 
 static int put_spec(struct job *job, struct words *spec, struct error *err)
@@ -432,7 +534,7 @@ static int put_spec(struct job *job, struct words *spec, struct error *err)
     mode_t mask = umask(0);
     umask(mask);
     words_addf(spec, "umask=%u", (unsigned)mask);
-    words_addf(spec, "cpus=%" PRId64, job->cpus);
+    words_addf(spec, "cpus=%" PRId64, job->size.cpus);
     if (n->signal != 0 && n->limit > 0) {
         words_addf(spec, "signal=%d", n->signal);
         words_addf(spec, "signal_to=%d", n->signal_to);
@@ -471,27 +573,78 @@ static void put_run(struct job *job, const char *name, const struct words *spec)
                   json_tree_new(s->arena, JSON_TREE_TEXT,
                                 arena_printf(s->arena, "%s/mesos-slurm-node", folder)));
     set_text(job, job->run, "user", s->user);
-    set_number(job, job->run, "cpus", job->cpus);
-    set_number(job, job->run, "mem", job->memory);
-    set_number(job, job->run, "gpus", job->gpus);
+    set_number(job, job->run, "cpus", job->size.cpus);
+    set_number(job, job->run, "mem", job->size.memory);
+    set_number(job, job->run, "gpus", job->size.gpus);
     set_number(job, job->run, "disk", job->needs->disk);
     set_number(job, job->run, "maxCompletionTime", job->needs->limit);
     set_number(job, job->run, "taskKillGracePeriodSeconds", SLURM_KILL_WAIT_S);
     put_placement(job);
     set_text(job, job->definition, "name", cli_clean(s->arena, name));
-    set_number(job, job->definition, "nodes", job->nodes);
-    set_number(job, job->definition, "ports", job->nodes > 1);
+    set_number(job, job->definition, "nodes", job->size.nodes);
+    set_number(job, job->definition, "ports", job->size.nodes > 1);
     set_text(job, job->definition, "endsWith", "first");
     json_tree_set(job->definition, "hold",
                   json_tree_new_bool(s->arena, slurm_has(&s->options, "hold")));
     for (size_t i = 0; i < ARRAY_COUNT(notes); i++)
         set_label(job, notes[i], slurm_option(&s->options, notes[i]));
-    set_label(job, "tasks", arena_printf(s->arena, "%" PRId64, job->tasks));
+    set_label(job, "tasks", arena_printf(s->arena, "%" PRId64, job->size.tasks));
     set_label(job, "chdir", words_get(spec, "cwd"));
     set_label(job, "stdout", words_get(spec, "out"));
     set_label(job, "stderr", words_get(spec, "err"));
-    if (slurm_has(&s->options, "no-requeue") || words_get(spec, "srun") != NULL)
+    if (job->needs->never_requeues || strcmp(s->options.command, "sbatch") != 0)
         set_label(job, "no-requeue", "1");
+}
+
+// A member that the options leave at its default is not sent, since an earlier service refuses it.
+static void put_place_in_queue(struct job *job)
+{
+    const struct slurm_needs *n = job->needs;
+    set_text(job, job->definition, "account", filled(job, "account"));
+    set_text(job, job->definition, "reservation", filled(job, "reservation"));
+    set_text(job, job->definition, "gpuType", job->size.gpus > 0 ? n->gpu_type : NULL);
+    set_number(job, job->definition, "priority", n->priority);
+    set_number(job, job->definition, "begin", n->begin > job->s->now ? n->begin * 1000 : 0);
+    if (n->requeues)
+        json_tree_set(job->definition, "requeue", json_tree_new_bool(job->s->arena, true));
+}
+
+// Takes out what was a note or a hint while the service lacked it. Returns false if there is none.
+static bool suit_earlier_service(struct job *job)
+{
+    static const char *const members[] = {"account", "priority", "requeue"};
+    bool has_any = false;
+    for (size_t i = 0; i < ARRAY_COUNT(members); i++) {
+        if (!json_tree_has(job->definition, members[i]))
+            continue;
+        has_any = true;
+        json_tree_remove(job->definition, members[i]);
+        if (i > 0)
+            slurm_say(job->s, "warning: %s has no effect until mesos-marathon is upgraded",
+                      i == 1 ? "a priority" : "--requeue");
+    }
+    return has_any;
+}
+
+static bool is_too_new(const struct job *job, int r, const struct error *err)
+{
+    return r < 0 && job->s->cli.status == 422 && strstr(err->text, "is no field of a run") != NULL;
+}
+
+static int send_job(struct job *job, int64_t *ret_number, struct error *err)
+{
+    struct json_tree *answer = NULL;
+    int r = slurm_ask(job->s, "/v1/runs", job->definition, &answer, err);
+    if (is_too_new(job, r, err) && suit_earlier_service(job))
+        r = slurm_ask(job->s, "/v1/runs", job->definition, &answer, err);
+    if (is_too_new(job, r, err))
+        return error_wrap(err, r, "This job needs a newer mesos-marathon");
+    if (r != 0)
+        return r;
+    if (json_tree_has(answer, "warning") && !job->has_warned)
+        slurm_say(job->s, "warning: %s", json_tree_text(answer, "warning"));
+    *ret_number = json_tree_integer(answer, "number");
+    return 0;
 }
 
 int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *name,
@@ -502,23 +655,20 @@ int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *n
     int r = has_login ? slurm_ask(s, "/v1/runs?id=0", NULL, NULL, err) : 0;
     if (r != 0)
         return r;
-    const struct slurm_options *o = &s->options;
-    const char *partition = slurm_option(o, "partition");
-    struct job job = {.s = s,
-                      .needs = needs,
-                      .definition = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL),
-                      .variables = export_variables(s),
-                      .partition =
-                          partition != NULL && partition[0] != '\0' ? partition : SLURM_PARTITION};
+    struct job job = {
+        .s = s, .needs = needs, .definition = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL)};
+    job.partition = filled(&job, "partition") != NULL ? filled(&job, "partition") : SLURM_PARTITION;
     job.run = add_member(&job, job.definition, "run", JSON_TREE_OBJECT);
     job.labels = add_member(&job, job.definition, "labels", JSON_TREE_OBJECT);
-    name = slurm_has(o, "job-name") ? slurm_option(o, "job-name") : name;
+    name = filled(&job, "job-name") != NULL ? filled(&job, "job-name") : name;
     AUTO_FREE char *here = getcwd(NULL, 0);
     if (here == NULL)
         return error_errno(err, -errno, "getcwd failed");
     if (words_get(spec, "cwd") == NULL)
         words_addf(spec, "cwd=%s", here);
-    r = put_array(&job, spec, err);
+    r = export_variables(&job, err);
+    if (r == 0)
+        r = put_array(&job, spec, err);
     if (r == 0)
         r = put_dependency(&job, err);
     if (r == 0)
@@ -529,12 +679,13 @@ int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *n
         return r;
     put_variables(&job, name, here);
     put_run(&job, name, spec);
+    put_place_in_queue(&job);
     set_label(&job, "command", command);
-    struct json_tree *answer;
     r = put_spec(&job, spec, err);
-    if (r == 0)
-        r = slurm_ask(s, "/v1/runs", job.definition, &answer, err);
-    if (r == 0)
-        *ret_number = json_tree_integer(answer, "number");
-    return r;
+    if (r != 0)
+        return r;
+    *ret_number = 0;
+    if (slurm_has(&s->options, "test-only"))
+        return slurm_try(s, needs, &job.size, job.nodes, job.node_count, err);
+    return send_job(&job, ret_number, err);
 }

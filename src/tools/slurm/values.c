@@ -132,6 +132,37 @@ bool slurm_parse_time(const char *text, int64_t now, int64_t *ret_time)
     return false;
 }
 
+bool slurm_parse_begin(const char *text, int64_t now, int64_t *ret_time)
+{
+    static const struct {
+        const char *form;
+        int hour, days; // -1 days: today, or tomorrow if that has passed
+    } rows[] = {
+        {"midnight", 0, -1},    {"elevenses", 11, -1},    {"noon", 12, -1},
+        {"fika", 15, -1},       {"teatime", 16, -1},      {"tomorrow", 0, 1},
+        {"%H:%M", 0, -1},       {"%H:%M:%S", 0, -1},      {"%I:%M %p", 0, -1},
+        {"%I:%M:%S %p", 0, -1}, {"%m/%d/%y-%H:%M", 0, 0}, {"%m/%d/%y-%H:%M:%S", 0, 0},
+        {"%m.%d.%y", 0, 0},     {"%m%d%y", 0, 0},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct tm parts;
+        localtime_r(&(time_t){now}, &parts);
+        parts.tm_hour = rows[i].hour;
+        parts.tm_min = parts.tm_sec = 0;
+        const char *end = strcasecmp(text, rows[i].form) == 0 && text[0] != '%'
+                              ? ""
+                              : strptime(text, rows[i].form, &parts);
+        if (end == NULL || *end != '\0' || (strcmp(rows[i].form, "%m%d%y") == 0 && end - text != 6))
+            continue;
+        parts.tm_isdst = -1;
+        struct tm today = parts;
+        parts.tm_mday += rows[i].days >= 0 ? rows[i].days : mktime(&today) < now;
+        *ret_time = mktime(&parts);
+        return true;
+    }
+    return slurm_parse_time(text, now, ret_time);
+}
+
 bool slurm_parse_indices(const char *text, int64_t wanted, struct slurm_indices *ret_indices)
 {
     struct slurm_indices all = {.min = INT64_MAX, .step = 1};

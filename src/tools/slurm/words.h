@@ -57,6 +57,8 @@ bool slurm_parse_memory(const char *text, int64_t *ret_megabytes); // "100", "1G
 bool slurm_parse_signal(const char *text, int *ret_signal);        // "USR1", "SIGUSR1", "10"
 // "now-2days", "today", "2026-12-20", "2026-12-20T08:00[:00]", "08:00[:00]", in local time.
 bool slurm_parse_time(const char *text, int64_t now, int64_t *ret_time);
+// A time to come: also "tomorrow", "noon", "4:30PM" or "122026". A time of day is the next one.
+bool slurm_parse_begin(const char *text, int64_t now, int64_t *ret_time);
 
 // "17", "17_3", "17_[1-3,5]", "17.batch".
 struct slurm_id {

@@ -16,7 +16,7 @@
 #include <time.h>
 
 #include "base/mem.h"
-#include "slurm/slurm.h"
+#include "slurm/submit.h"
 
 static struct arena *arena;
 static struct error err;
@@ -40,6 +40,10 @@ static void test_command_lines(void **state)
         {"srun", "-K --exclusive x", "kill-on-bad-exit= exclusive=|x"},
         {"srun", "-K0 --mem 1 -- -x", "kill-on-bad-exit=0 mem=1|-x"},
         {"sbatch", "-J a -J b --get-user-env=L", "job-name=b get-user-env=L|"},
+        {"sbatch", "--mem-per=1 --cpus-per-g=2", "mem-per-cpu=1 cpus-per-gpu=2|"},
+        {"sbatch", "--gpus-per=1", "option '--gpus-per=1' is ambiguous"},
+        {"srun", "-W5 -K", "wait=5 kill-on-bad-exit=|"},
+        {"salloc", "-K -I5 x", "kill-command= immediate=5|x"},
         {"sbatch", "--label", "unrecognized option '--label'"},
         {"sbatch", "--mail=x", "option '--mail=x' is ambiguous"},
         {"sbatch", "--parsable=1", "option '--parsable' doesn't allow an argument"},
@@ -60,8 +64,10 @@ static void test_script_lines(void **state)
          "job-name=a b ntasks=2 comment=# x|0"},
         {"#!/bin/sh\n##SBATCH -n2\n# SBATCH -n3\n #SBATCH -n4\n", "|0"},
         {"#!/bin/sh\n#SBATCH -n2\ntrue\n#SBATCH --nonsense\n", "ntasks=2|4"},
-        {"#!/bin/sh\n#SBATCH --licenses=x\n",
-         "#SBATCH in line 2: unrecognized option '--licenses=x'"},
+        {"#!/bin/sh\n#SBATCH --licence=x\n",
+         "#SBATCH in line 2: unrecognized option '--licence=x'"},
+        {"#!/bin/sh\n#SBATCH -n 2 \\\n#SBATCH -J a\\\n", "ntasks=2 job-name=a|0"},
+        {"#!/bin/sh\n#SLURM settings\n#SLURM -n2\n", "ntasks=2|0"},
         {"#!/bin/sh\n#SBATCH -J a b\n",
          "#SBATCH in line 2: Invalid directive found in batch script: b"},
         {"#!/bin/sh\n#SBATCH -J 'a\n", "#SBATCH in line 2: Unmatched '"},
@@ -92,7 +98,7 @@ static void test_the_command_line_wins_over_variables_and_these_over_lines(void 
     assert_int_equal(slurm_options_parse_script(
                          &o, "#SBATCH -Js -t9 --mem=1G -N2-4 --signal=B:USR1", &late, &err),
                      0);
-    assert_int_equal(slurm_read_needs(&o, &needs, &err), 0);
+    assert_int_equal(slurm_read_needs(&o, 0, &needs, &err), 0);
     assert_string_equal(slurm_option(&o, "job-name"), "c");
     assert_true(needs.limit == 420 && needs.memory == 0 && needs.memory_per_cpu == 5 &&
                 needs.nodes == 2);
@@ -104,12 +110,12 @@ static void test_bad_values_are_named(void **state)
 {
     (void)state;
     static const char *const lines[] = {
-        "--ntasks=0",    "--nodes=3-2",   "--gres=gpu:a100:1",      "--time=1h",
+        "--ntasks=0",    "--nodes=3-2",   "--gres=gpu:a:b:1",       "--time=1h",
         "--signal=USR3", "--open-mode=x", "--mem=1 --mem-per-cpu=1"};
     for (size_t i = 0; i < ARRAY_COUNT(lines); i++) {
         struct slurm_options o = slurm_options_make(arena, "sbatch", slurm_job_options);
         assert_int_equal(slurm_options_parse(&o, words_split(arena, lines[i], ' ').items, &err), 0);
-        assert_int_equal(slurm_read_needs(&o, &(struct slurm_needs){0}, &err), -EINVAL);
+        assert_int_equal(slurm_read_needs(&o, 0, &(struct slurm_needs){0}, &err), -EINVAL);
         assert_non_null(strstr(err.text, arena_strndup(arena, lines[i], strcspn(lines[i], "="))));
     }
 }
@@ -264,7 +270,10 @@ static void test_placement(void **state)
 {
     (void)state;
     static const struct {
-        struct slurm_wish wish; // tasks, cpus, nodes, per node, uses
+        struct {
+            int64_t tasks, cpus, nodes, per_node;
+            const char *uses;
+        } wish;
         int64_t free[3];
         const char *tasks;
     } rows[] = {
@@ -276,7 +285,11 @@ static void test_placement(void **state)
     };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
         int64_t tasks[3];
-        bool fits = slurm_place(&rows[i].wish, rows[i].free, 3, tasks);
+        const struct slurm_wish wish = {rows[i].wish.tasks, rows[i].wish.cpus, rows[i].wish.nodes,
+                                        rows[i].wish.per_node, .uses = rows[i].wish.uses};
+        const struct slurm_room free[] = {
+            {.cpus = rows[i].free[0]}, {.cpus = rows[i].free[1]}, {.cpus = rows[i].free[2]}};
+        bool fits = slurm_place(&wish, free, 3, tasks);
         assert_string_equal(fits ? slurm_text_counts(arena, tasks, 3) : "none", rows[i].tasks);
     }
 }

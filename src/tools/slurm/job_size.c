@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How many nodes a job takes, and how much of each. All its nodes get the same resources.
+
+#include <errno.h>
+
+#include "slurm/submit.h"
+
+enum {
+    NODES_MAX = 1000,    // the service's limit
+    TOO_LARGE_MAX = 200, // more names do not fit into a constraint
+};
+
+static int64_t divide_up(int64_t a, int64_t b)
+{
+    return (a + b - 1) / b;
+}
+
+static int64_t larger(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+static int64_t bounded(int64_t a)
+{
+    return a < SLURM_NUMBER_MAX ? a : SLURM_NUMBER_MAX;
+}
+
+// The number of tasks that the options fix, whatever the nodes. 0: it grows with the nodes.
+static int64_t fixed_tasks(const struct slurm_needs *n)
+{
+    if (n->tasks > 0 || n->per_node > 0)
+        return n->tasks;
+    if (n->gpus_per_task > 0)
+        return n->gpus / n->gpus_per_task;
+    return n->gpus * n->tasks_per_gpu;
+}
+
+static void size_memory(const struct slurm_needs *n, struct slurm_size *size)
+{
+    if (n->memory > 0 || n->takes_all_memory)
+        size->memory = n->memory;
+    else if (n->memory_per_gpu > 0)
+        size->memory = size->gpus * n->memory_per_gpu;
+    else
+        size->memory =
+            size->cpus * (n->memory_per_cpu > 0 ? n->memory_per_cpu : SLURM_MEM_PER_CPU_MB);
+}
+
+// Sets all that follows from the number of nodes.
+static void size_nodes(const struct slurm_needs *n, struct slurm_size *size)
+{
+    int64_t usual = n->per_node > 0 ? n->per_node : larger(n->gpus_per_node * n->tasks_per_gpu, 1);
+    size->tasks = fixed_tasks(n) > 0 ? fixed_tasks(n) : size->nodes * usual;
+    int64_t tasks = bounded(divide_up(size->tasks, size->nodes));
+    size->gpus = larger(n->gpus_per_node, divide_up(n->gpus, size->nodes));
+    size->gpus = bounded(larger(size->gpus, n->gpus_per_task * tasks));
+    if (n->tasks_per_gpu > 0)
+        size->gpus = larger(size->gpus, divide_up(tasks, n->tasks_per_gpu));
+    size->cpus = (n->overcommits ? 1 : tasks) * larger(n->cpus_per_task, 1);
+    size->cpus = larger(size->cpus, n->least_cpus);
+    size->cpus = bounded(larger(size->cpus, size->gpus * n->cpus_per_gpu));
+    size_memory(n, size);
+}
+
+int slurm_size_make(struct arena *arena, const struct slurm_needs *needs,
+                    struct slurm_size *ret_size, struct error *err)
+{
+    const struct slurm_needs *n = needs;
+    int64_t hosts = (int64_t)n->hosts.count, tasks = fixed_tasks(n);
+    struct slurm_size size = {.nodes = 1, .too_large = {.arena = arena}};
+    if (n->nodes > 0)
+        size.nodes = n->nodes;
+    else if (hosts > 0)
+        size.nodes = hosts;
+    else if (tasks > 0 && n->per_node > 0)
+        size.nodes = divide_up(tasks, n->per_node);
+    else if (n->gpus > 0 && n->gpus_per_node > 0)
+        size.nodes = divide_up(n->gpus, n->gpus_per_node);
+    if (hosts > 0 && size.nodes > hosts)
+        return error_set(err, -EINVAL, "--nodelist has to name all of the job's nodes");
+    if (tasks > 0 && size.nodes > tasks)
+        size.nodes = tasks;
+    if (size.nodes <= NODES_MAX)
+        size_nodes(n, &size);
+    if (size.nodes > NODES_MAX || size.tasks > SLURM_TASKS_MAX)
+        return error_set(err, -EINVAL, "A job has at most %d nodes and %d tasks", NODES_MAX,
+                         SLURM_TASKS_MAX);
+    if (n->per_node > 0 && size.tasks > size.nodes * n->per_node)
+        return error_set(err, -EINVAL, "More tasks than --nodes and --ntasks-per-node allow");
+    if (n->memory_per_gpu > 0 && size.gpus == 0)
+        return error_set(err, -EINVAL, "--mem-per-gpu needs GPUs, as by --gpus=1");
+    *ret_size = size;
+    return 0;
+}
+
+// ---- with a look at the agents ----
+
+bool slurm_size_fits(const struct slurm_size *size, const struct slurm_node *node)
+{
+    return node->cpus >= size->cpus && node->gpus >= size->gpus && node->memory >= size->memory &&
+           !words_has(&size->too_large, node->name);
+}
+
+struct fitting {
+    const struct slurm_needs *needs;
+    const struct slurm_node *nodes, *end;
+    struct slurm_size *size;
+};
+
+static bool names_memory(const struct slurm_needs *n)
+{
+    return n->memory + n->memory_per_cpu + n->memory_per_gpu > 0;
+}
+
+// The default of memory is never more than the nodes have.
+static bool fits(const struct fitting *f, const struct slurm_node *node)
+{
+    struct slurm_size size = *f->size;
+    size.memory = names_memory(f->needs) ? size.memory : 0;
+    return slurm_size_fits(&size, node);
+}
+
+static int64_t count_fitting(const struct fitting *f)
+{
+    int64_t count = 0;
+    for (const struct slurm_node *node = f->nodes; node < f->end; node++)
+        count += fits(f, node);
+    return count;
+}
+
+// Takes further nodes while the job's tasks or GPUs are too many for each.
+static void spread(const struct fitting *f)
+{
+    const struct slurm_needs *n = f->needs;
+    if (n->nodes + n->per_node > 0 || n->hosts.count > 0)
+        return;
+    int64_t most = fixed_tasks(n) > 0 ? fixed_tasks(n) : n->gpus;
+    most = most < NODES_MAX ? most : NODES_MAX;
+    while (count_fitting(f) < f->size->nodes && f->size->nodes < most &&
+           f->size->nodes < f->end - f->nodes) {
+        f->size->nodes++;
+        size_nodes(n, f->size);
+    }
+}
+
+static bool is_alike(const struct slurm_node *a, const struct slurm_node *b)
+{
+    return a->cpus == b->cpus && a->gpus == b->gpus;
+}
+
+static bool is_larger(const struct slurm_node *a, const struct slurm_node *b)
+{
+    return a->cpus >= b->cpus && a->gpus >= b->gpus && !is_alike(a, b);
+}
+
+// An exclusive job takes the kind of node with the fewest GPUs, and then with the most CPUs.
+static bool is_better_kind(const struct slurm_node *node, const struct slurm_node *best)
+{
+    if (best == NULL)
+        return true;
+    return node->gpus != best->gpus ? node->gpus < best->gpus : node->cpus > best->cpus;
+}
+
+// Whether the job can have enough nodes of this kind, and keep off the larger ones.
+static bool is_usable_kind(const struct fitting *f, const struct slurm_node *kind, int64_t wanted)
+{
+    int64_t alike = 0, above = 0;
+    for (const struct slurm_node *node = f->nodes; node < f->end; node++) {
+        alike += is_alike(node, kind) && fits(f, node);
+        above += is_larger(node, kind);
+    }
+    return alike >= wanted && above <= TOO_LARGE_MAX;
+}
+
+static const struct slurm_node *find_kind(const struct fitting *f, int64_t wanted)
+{
+    const struct slurm_node *best = NULL, *refused = NULL;
+    for (const struct slurm_node *node = f->nodes; node < f->end; node++) {
+        if (!fits(f, node) || !is_better_kind(node, best))
+            continue;
+        if (refused != NULL && is_alike(node, refused))
+            continue;
+        if (is_usable_kind(f, node, wanted))
+            best = node;
+        else
+            refused = node;
+    }
+    return best;
+}
+
+static void fill_nodes(const struct fitting *f)
+{
+    const struct slurm_node *kind = find_kind(f, f->size->nodes);
+    kind = kind != NULL ? kind : find_kind(f, 1); // it waits for more of them
+    if (kind == NULL)
+        return;
+    f->size->cpus = kind->cpus;
+    f->size->gpus = kind->gpus;
+    size_memory(f->needs, f->size);
+    for (const struct slurm_node *node = f->nodes; node < f->end; node++)
+        if (is_larger(node, kind))
+            words_add(&f->size->too_large, node->name);
+}
+
+bool slurm_size_fit(const struct slurm_needs *needs, const struct slurm_node *nodes, size_t count,
+                    struct slurm_size *size)
+{
+    const struct fitting f = {needs, nodes, nodes + count, size};
+    spread(&f);
+    if (needs->is_exclusive)
+        fill_nodes(&f);
+    if (count_fitting(&f) < size->nodes)
+        return false;
+    if (names_memory(needs))
+        return true;
+    int64_t least = needs->takes_all_memory ? INT64_MAX : size->memory;
+    for (const struct slurm_node *node = nodes; node < f.end; node++)
+        if (fits(&f, node) && node->memory < least)
+            least = node->memory;
+    size->memory = least;
+    return true;
+}

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// srun with an MPI program: its own mpiexec starts it, and that starts its daemons by srun.
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "mpirun/mpirun.h"
+#include "slurm/submit.h"
+
+bool slurm_is_mpi_daemon(const char *program)
+{
+    const char *name = basename(program);
+    return strcmp(name, "hydra_pmi_proxy") == 0 || strcmp(name, "orted") == 0 ||
+           strcmp(name, "prted") == 0;
+}
+
+int slurm_find_mpi(const struct slurm *s, const char *program, struct mpirun_mpi *ret_mpi,
+                   struct error *err)
+{
+    const char *type = slurm_option(&s->options, "mpi");
+    type = type != NULL ? type : words_get(&s->environment, "SLURM_MPI_TYPE");
+    if (text_is_equal(type, "none"))
+        return 0;
+    if (type != NULL && !text_starts_with(type, "pmix") && strcmp(type, "pmi2") != 0)
+        return error_set(err, -EINVAL, "Invalid MPI type '%s': none, pmi2 or pmix", type);
+    enum mpirun_kind kind = text_is_equal(type, "pmi2") ? MPIRUN_MPICH : MPIRUN_OPENMPI;
+    // The daemons of both MPIs are no MPI programs, whatever the user has set.
+    if (slurm_is_mpi_daemon(program) || (!mpirun_find_kind(program, &kind) && type == NULL))
+        return 0;
+    const struct mpirun_options options = {
+        .mpi = arena_strdup(s->arena, kind == MPIRUN_MPICH ? "mpich" : "openmpi")};
+    int r = mpirun_mpi_find(&options, ret_mpi, err);
+    return r < 0 ? r : 1;
+}
+
+static int redirect(const struct slurm_step *step, const char *option, int to, struct error *err)
+{
+    const char *pattern = slurm_option(&step->s->options, option);
+    if (pattern == NULL || strcmp(pattern, "all") == 0)
+        return 0;
+    struct words values = slurm_pattern_values(&step->s->environment, step->number);
+    const char *path = strcmp(pattern, "none") == 0 ? "/dev/null" : slurm_expand(&values, pattern);
+    words_add(&values, "t=");
+    words_add(&values, "n=");
+    words_add(&values, "N=");
+    if (strcmp(pattern, "none") != 0 && strcmp(path, slurm_expand(&values, pattern)) != 0)
+        return error_set(err, -EINVAL,
+                         "--%s: the ranks of an MPI program share one file, so "
+                         "%%t, %%n and %%N are not possible",
+                         option);
+    AUTO_CLOSE int fd =
+        slurm_open(path, to == STDIN_FILENO ? O_RDONLY : slurm_output_flags(step->s, &step->needs));
+    if (fd < 0 || dup2(fd, to) < 0)
+        return error_errno(err, fd < 0 ? fd : -errno, "Could not open %s", path);
+    if (to == STDOUT_FILENO && !slurm_has(&step->s->options, "error"))
+        dup2(fd, STDERR_FILENO);
+    return 0;
+}
+
+static void add_words(struct words *args, const char *const *words, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        words_add(args, words[i]);
+}
+
+// MPICH gives each rank the variables of the first node, so a rank has to choose its GPUs itself.
+// The table has a word for each rank: its node, the step's GPUs there, and the places of its own.
+static void add_choice_of_gpus(const struct slurm_step *step, struct words *args)
+{
+    static const char script[] =
+        "set -- \"$(echo \"$0\" | cut -d' ' -f$((SLURM_PROCID + 1)) | tr : ' ')\" \"$@\"\n"
+        "export CUDA_VISIBLE_DEVICES=\"$(set -- $1; [ -z \"$3\" ] || printenv " SLURM_DEVICES
+        "$1 | cut -d, -f$3)\"\n"
+        "export SLURM_STEP_GPUS=\"$CUDA_VISIBLE_DEVICES\" SLURM_GPUS_ON_NODE=\"$(set -- $1; echo "
+        "$2)\"\n"
+        "[ -z \"$GPU_DEVICE_ORDINAL\" ] || GPU_DEVICE_ORDINAL=$CUDA_VISIBLE_DEVICES\n"
+        "[ -z \"$ZE_AFFINITY_MASK\" ] || ZE_AFFINITY_MASK=$CUDA_VISIBLE_DEVICES\n"
+        "shift; exec \"$@\"";
+    AUTO_BUF struct buf table = BUF_INIT;
+    for (const struct slurm_part *part = step->parts; part < step->parts + step->count; part++) {
+        for (size_t i = 0; i < (size_t)part->tasks; i++) {
+            buf_printf(&table, "%s%zu:%d", table.size > 0 ? " " : "", part->node,
+                       __builtin_popcountll(part->gpus));
+            char separator = ':';
+            for (uint64_t own = slurm_bind(&step->needs.binding, part->gpus, i); own != 0;
+                 own &= own - 1) {
+                buf_printf(&table, "%c%d", separator, __builtin_ctzll(own) + 1);
+                separator = ',';
+            }
+        }
+    }
+    add_words(args,
+              (const char *[]){"/bin/sh", "-c", script, arena_strdup(args->arena, table.data)}, 4);
+}
+
+static struct words make_variables(const struct slurm_step *step)
+{
+    const struct slurm *s = step->s;
+    struct words v = slurm_step_variables(step);
+    words_putf(&v, "SLURM_NODELIST=%s", words_get(&v, "SLURM_STEP_NODELIST"));
+    words_putf(&v, "SLURM_TASKS_PER_NODE=%s", words_get(&v, "SLURM_STEP_TASKS_PER_NODE"));
+    words_put(&v, "SLURM_OVERLAP=1");
+    words_put(&v, "OMPI_MCA_hwloc_base_binding_policy=none");
+    words_put(&v, "PRTE_MCA_hwloc_default_binding_policy=none");
+    words_put(&v, "OMPI_ALLOW_RUN_AS_ROOT=1"); // the cluster's ACLs decide that
+    words_put(&v, "OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1");
+    if (words_get(&v, "PATH") == NULL)
+        words_putf(&v, "PATH=%s", words_get(&s->environment, "PATH"));
+    if (step->needs.limit > 0)
+        words_putf(&v, "MPIEXEC_TIMEOUT=%" PRId64, step->needs.limit);
+    return v;
+}
+
+int slurm_become_mpiexec(struct slurm_step *step, const struct mpirun_mpi *mpi, struct error *err)
+{
+    static const char shim[] = "export SLURM_PROCID=${PMI_RANK:-$OMPI_COMM_WORLD_RANK} "
+                               "SLURM_LOCALID=${MPI_LOCALRANKID:-$OMPI_COMM_WORLD_LOCAL_RANK} "
+                               "SLURM_NTASKS=$0; exec \"$@\"";
+    struct slurm *s = step->s;
+    bool is_mpich = mpi->kind == MPIRUN_MPICH;
+    struct words v = make_variables(step), args = {.arena = s->arena};
+    if (slurm_has(&s->options, "epilog"))
+        return error_set(err, -EINVAL,
+                         "--epilog does not go with an MPI program; run it after srun");
+    if (slurm_has(&s->options, "pty"))
+        slurm_say(s, "warning: --pty has no effect on an MPI program");
+    words_addf(&args, "%s", mpi->mpiexec);
+    if (slurm_has(&s->options, "label"))
+        words_add(&args, is_mpich ? "-prepend-pattern" : "--tag-output");
+    if (slurm_has(&s->options, "label") && is_mpich)
+        words_add(&args, "%r: ");
+    if (slurm_has(&s->options, "chdir")) {
+        words_add(&args, "-wdir");
+        words_add(&args, slurm_option(&s->options, "chdir"));
+    }
+    const char *tasks = arena_printf(s->arena, "%" PRId64, step->tasks);
+    add_words(&args, (const char *[]){"-n", tasks, "/bin/sh", "-c", shim, tasks}, 6);
+    bool chooses = step->needs.names_gpus || slurm_has(&s->options, "gpu-bind");
+    if (step->has_gpus && (chooses || words_get(&v, "CUDA_VISIBLE_DEVICES") != NULL))
+        add_choice_of_gpus(step, &args);
+    add_words(&args, step->command.items, step->command.count);
+    int r = redirect(step, "input", STDIN_FILENO, err);
+    r = r == 0 ? redirect(step, "output", STDOUT_FILENO, err) : r;
+    r = r == 0 ? redirect(step, "error", STDERR_FILENO, err) : r;
+    if (r != 0)
+        return r;
+    fcntl(step->room.fd, F_SETFD, 0);
+    slurm_allow_many_files(false);
+    execve(args.items[0], (char *const *)args.items, (char *const *)v.items);
+    return error_errno(err, -errno, "%s", args.items[0]);
+}

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// --test-only. The service plans only for runs that exist, so this works out when the running jobs
+// will have left enough room. It cannot know which of the waiting jobs go first.
+
+#include <errno.h>
+#include <inttypes.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/map.h"
+#include "base/mem.h"
+#include "slurm/submit.h"
+
+#define NEVER INT64_MAX
+
+// What a running job will give back on one node.
+struct ending {
+    struct slurm_node *node;
+    int64_t time, cpus, memory, gpus;
+};
+
+struct trial {
+    struct slurm *s;
+    const struct slurm_size *size;
+    struct map nodes;   // name -> struct slurm_node, whose amounts are those that are free
+    struct buf endings; // struct ending
+    int64_t earliest, waiting, next_number;
+};
+
+static bool lists(const struct json_tree *texts, const char *text)
+{
+    JSON_TREE_FOREACH (texts, one)
+        if (one->text != NULL && strcmp(one->text, text) == 0)
+            return true;
+    return false;
+}
+
+// Returns the item of the list `kind` whose `key` is `name`, or NULL.
+static const struct json_tree *find_item(const struct json_tree *answer, const char *kind,
+                                         const char *key, const char *name)
+{
+    JSON_TREE_FOREACH (json_tree_get(answer, kind), one)
+        if (strcmp(json_tree_text(one, key), name) == 0)
+            return one;
+    return NULL;
+}
+
+// An earlier service has neither accounts nor reservations.
+static int ask_queue(struct slurm *s, const char *target, struct json_tree **ret_answer,
+                     struct error *err)
+{
+    int r = slurm_ask(s, target, NULL, ret_answer, err);
+    if (r == CLI_ERROR_NOT_FOUND)
+        *ret_answer = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);
+    return r == CLI_ERROR_NOT_FOUND ? 0 : r;
+}
+
+static bool admits(const struct slurm *s, const struct json_tree *reservation,
+                   const struct json_tree *shares)
+{
+    JSON_TREE_FOREACH (json_tree_get(shares, "accounts"), one)
+        if (lists(json_tree_get(reservation, "accounts"), json_tree_text(one, "account")) &&
+            lists(json_tree_get(one, "users"), s->user))
+            return true;
+    return lists(json_tree_get(reservation, "users"), s->user);
+}
+
+// Checks the account and the reservation. The job gets only the nodes that the latter allows.
+static int apply_rules(struct trial *t, struct error *err)
+{
+    struct slurm *s = t->s;
+    const char *account = slurm_option(&s->options, "account");
+    const char *name = slurm_option(&s->options, "reservation");
+    struct json_tree *shares, *all;
+    int r = ask_queue(s, "/v1/queue/shares", &shares, err);
+    if (r != 0 || (r = ask_queue(s, "/v1/queue/reservations", &all, err)) != 0)
+        return r;
+    const struct json_tree *defined =
+        find_item(shares, "accounts", "account", account != NULL ? account : "");
+    if (defined != NULL && !lists(json_tree_get(defined, "users"), s->user))
+        return error_set(err, -EINVAL, "Invalid account: '%s' does not list %s", account, s->user);
+    const struct json_tree *own = NULL;
+    if (name != NULL && name[0] != '\0') {
+        own = find_item(all, "reservations", "name", name);
+        if (own == NULL || json_tree_integer(own, "end") / 1000 <= t->earliest)
+            return error_set(err, -EINVAL, "Requested reservation is invalid");
+        if (!admits(s, own, shares))
+            return error_set(err, -EINVAL, "Access denied to requested reservation");
+        int64_t start = json_tree_integer(own, "start") / 1000;
+        t->earliest = start > t->earliest ? start : t->earliest;
+    }
+    MAP_FOREACH (&t->nodes, entry) {
+        struct slurm_node *node = entry->value;
+        node->is_closed |= own != NULL && !lists(json_tree_get(own, "hosts"), node->name);
+    }
+    return 0;
+}
+
+static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
+{
+    (void)err;
+    struct trial *t = ctx;
+    int64_t limit = json_tree_integer(job->run, "timeLimit");
+    JSON_TREE_FOREACH (json_tree_get(job->element, "hosts"), host) {
+        const struct ending ending = {.node = map_get(&t->nodes, host->text),
+                                      .time = job->started + limit,
+                                      .cpus = (int64_t)ceil(json_tree_number(job->run, "cpus")),
+                                      .memory = (int64_t)ceil(json_tree_number(job->run, "mem")),
+                                      .gpus = json_tree_integer(job->run, "gpus")};
+        if (ending.node != NULL && limit > 0)
+            buf_append(&t->endings, &ending, sizeof(ending));
+    }
+    return 0;
+}
+
+static int look_at_queue(struct trial *t, struct error *err)
+{
+    struct slurm *s = t->s;
+    struct json_tree *newest, *pending;
+    int r = slurm_ask(s, "/v1/runs?last=1", NULL, &newest, err);
+    if (r != 0 || (r = slurm_ask(s, "/v1/runs?state=PENDING&limit=1000", NULL, &pending, err)) != 0)
+        return r;
+    JSON_TREE_FOREACH (json_tree_get(newest, "runs"), run)
+        t->next_number = json_tree_integer(run, "number") + json_tree_integer(run, "count");
+    JSON_TREE_FOREACH (json_tree_get(pending, "runs"), run)
+        t->waiting += json_tree_integer(json_tree_get(run, "counts"), "PENDING");
+    const struct slurm_query running = {.states = words_split(s->arena, "RUNNING,COMPLETING", ',')};
+    return slurm_walk(s, &running, on_job, t, err);
+}
+
+static bool has_room(const struct trial *t, const struct slurm_node *node)
+{
+    return !node->is_down && !node->is_closed && slurm_size_fits(t->size, node);
+}
+
+static int compare_endings(const void *a, const void *b)
+{
+    int64_t first = ((const struct ending *)a)->time, second = ((const struct ending *)b)->time;
+    return (first > second) - (first < second);
+}
+
+// Returns when enough nodes have room, and leaves the nodes as they are then.
+static int64_t find_start(struct trial *t)
+{
+    struct ending *endings = (struct ending *)(void *)t->endings.data;
+    size_t count = t->endings.size / sizeof(*endings);
+    if (count > 0)
+        qsort(endings, count, sizeof(*endings), compare_endings);
+    int64_t start = t->earliest, fitting = 0;
+    MAP_FOREACH (&t->nodes, entry)
+        fitting += has_room(t, entry->value);
+    for (size_t i = 0; i < count && fitting < t->size->nodes; i++) {
+        struct slurm_node *node = endings[i].node;
+        fitting -= has_room(t, node);
+        node->cpus += endings[i].cpus;
+        node->memory += endings[i].memory;
+        node->gpus += endings[i].gpus;
+        fitting += has_room(t, node);
+        start = endings[i].time > start ? endings[i].time : start;
+    }
+    return fitting >= t->size->nodes ? start : NEVER;
+}
+
+static void tell(struct trial *t, struct slurm_node *nodes, size_t count)
+{
+    struct slurm *s = t->s;
+    int64_t start = find_start(t);
+    struct words hosts = {.arena = s->arena};
+    for (size_t i = 0; i < count && (int64_t)hosts.count < t->size->nodes; i++)
+        if (has_room(t, &nodes[i]))
+            words_add(&hosts, nodes[i].name);
+    const char *partition = slurm_option(&s->options, "partition");
+    slurm_say(s,
+              "Job %" PRId64 " to start at %s using %" PRId64
+              " processors on nodes %s in partition %s",
+              t->next_number, slurm_text_time(s->arena, start != NEVER ? start : 0, "Unknown"),
+              t->size->nodes * t->size->cpus, start != NEVER ? slurm_hosts_fold(&hosts) : "(null)",
+              partition != NULL && partition[0] != '\0' ? partition : SLURM_PARTITION);
+    if (t->waiting > 0)
+        slurm_say(s, "warning: %" PRId64 " waiting job(s) may go first", t->waiting);
+}
+
+int slurm_try(struct slurm *s, const struct slurm_needs *needs, const struct slurm_size *size,
+              const struct slurm_node *nodes, size_t count, struct error *err)
+{
+    struct trial t = {.s = s,
+                      .size = size,
+                      .nodes = MAP_INIT,
+                      .earliest = needs->begin > s->now ? needs->begin : s->now,
+                      .next_number = 1};
+    struct slurm_node *free = arena_calloc(s->arena, count + 1, sizeof(*free));
+    for (size_t i = 0; i < count; i++) {
+        free[i] = nodes[i];
+        free[i].cpus -= nodes[i].used_cpus;
+        free[i].memory -= nodes[i].used_memory;
+        free[i].gpus -= nodes[i].used_gpus;
+        map_put(&t.nodes, free[i].name, &free[i]);
+    }
+    int r = apply_rules(&t, err);
+    if (r == 0)
+        r = look_at_queue(&t, err);
+    if (r == 0)
+        tell(&t, free, count);
+    map_free(&t.nodes);
+    buf_free(&t.endings);
+    return r;
+}

@@ -1,0 +1,251 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What sbatch, salloc and srun do beyond slurm_scripts.txt: GPUs, the queue's options, terminals, and the heads of public scripts."""
+
+import os
+import pty
+import select
+import shutil
+import signal
+import subprocess
+import time
+
+import pytest
+
+import harness
+from harness import PATIENCE, find_port, wait_for
+from slurm_cluster import SlurmCluster
+
+shared = pytest.fixture(scope="module")(harness.run_cluster)
+
+
+@pytest.fixture(scope="module", name="slurm")
+def start_slurm(shared):
+    """n1 has no GPUs. Those of g1 and g2 are only counted, so they need no driver."""
+    slurm = SlurmCluster(shared, 1)
+    for i, kind in ((1, "a100"), (2, "v100")):
+        ports = ",".join("%d-%d" % (port, port) for port in {find_port() for _ in range(3)})
+        slurm.agents.append(shared.start_agent(slurm.master, ip="127.0.0.%d" % (i + 10), hostname="g%d" % i, attributes="gpu_type:" + kind,
+                                               resources="cpus:8;mem:16384;disk:1024;gpus:4;ports:[%s]" % ports))
+    slurm.environment["GPU_NOTES"] = " ".join(os.path.join(agent.flags["runtime_dir"], "gpus") for agent in slurm.agents[1:])
+    slurm.shell("""await '[ $(sinfo -h -N -p batch | wc -l) = 3 ]'""")
+    return slurm
+
+
+def lines(text):
+    return [line.strip() for line in text.strip("\n").splitlines()]
+
+
+class Terminal:
+    """A command whose controlling terminal is ours."""
+
+    def __init__(self, slurm, *command, **variables):
+        self.ours, theirs = pty.openpty()
+        self.process = subprocess.Popen(["setsid", "--ctty", *command], stdin=theirs, stdout=theirs, stderr=theirs,
+                                        env={**slurm.environment, **variables}, cwd=slurm.cluster.directory)
+        slurm.cluster.others.append(self.process)
+        self.theirs, self.seen = theirs, b""
+
+    def expect(self, *texts):
+        """Waits for these in turn. Returns what came before the last."""
+        def has_shown(text):
+            self.seen += os.read(self.ours, 4096) if select.select([self.ours], [], [], 0)[0] else b""
+            return text in self.seen
+
+        for text in texts:
+            wait_for(lambda text=text: has_shown(text), 30, lambda text=text: "%r in %r" % (text, self.seen))
+            before, self.seen = self.seen.split(text, 1)
+        return before
+
+    def type(self, text):
+        os.write(self.ours, text)
+
+    def finish(self):
+        status = self.process.wait(30 * PATIENCE)
+        os.close(self.ours)
+        os.close(self.theirs)
+        return status
+
+
+# ---- GPUs ----
+
+# The GPUs of a job that has just ended are not yet free, so the next would get other numbers.
+SETTLE = """settle() { await '[ -z "$(find $GPU_NOTES -type f)" ]'; }"""
+
+
+def test_a_job_knows_its_gpus_and_each_task_has_its_own(slurm):
+    assert lines(slurm.shell(SETTLE + r"""
+        job() { settle; sbatch -Q -W -o out "$@"; cat out; }
+        export SHOW='srun -l printenv CUDA_VISIBLE_DEVICES | sort | xargs'
+        job --gpus-per-node=v100:2 -n2 --wrap='echo $SLURMD_NODENAME $SLURM_GPUS_PER_NODE $SLURM_GPUS_ON_NODE $SLURM_JOB_GPUS; eval "$SHOW"
+            srun -l --gpu-bind=map_gpu:1,0 printenv CUDA_VISIBLE_DEVICES | sort | xargs
+            CUDA_VISIBLE_DEVICES=1 srun -n1 printenv CUDA_VISIBLE_DEVICES; srun -n1 --gres=none sh -c "echo none\$CUDA_VISIBLE_DEVICES"
+            srun -n1 --gres=gpu:3 true 2>&1 | sed "s/.*Invalid/Invalid/"'
+        job -n3 --gpus-per-task=a100:1 --wrap='echo $SLURM_GPUS_PER_TASK $CUDA_VISIBLE_DEVICES; eval "$SHOW"'
+        job -w g2 --gpus=2 --ntasks-per-gpu=2 --wrap='echo $SLURM_GPUS $SLURM_NTASKS; eval "$SHOW"'
+        job --gpus=2 --cpus-per-gpu=3 --mem-per-gpu=100 --wrap='squeue -h -j $SLURM_JOB_ID -o "%C %m"'
+        job -w g1 --exclusive --wrap='echo $CUDA_VISIBLE_DEVICES $SLURM_TASKS_PER_NODE'
+        job --exclusive --wrap='echo $SLURMD_NODENAME ${CUDA_VISIBLE_DEVICES-none}'
+        sbatch --gres=gpu:h100:1 --wrap=true 2>&1 | sed 's/.*available: //'""")) == [
+            "g2 v100:2 2 0,1", "0: 0,1 1: 0,1", "0: 1 1: 0", "1", "none",
+            "Invalid generic resource (gres) specification: the job has 2 GPU(s) on each node",
+            "a100:1 0,1,2", "0: 0 1: 1 2: 2", "2 4", "0: 0 1: 0 2: 1 3: 1", "6 200M", "0,1,2,3 8", "n1 none",
+            "no agent has GPUs of the type 'h100'. There are: a100, v100"]
+
+
+def test_jobs_and_steps_never_hold_the_same_gpu(slurm):
+    assert lines(slurm.shell(SETTLE + r"""
+        cat > job.sh <<'END'
+#!/bin/bash
+#SBATCH -w g1 -n3 --gres=gpu:2 -o out
+for i in 1 2; do srun -n1 --gpus=1 sh -c "echo \$CUDA_VISIBLE_DEVICES > got$i; until [ -e go$i ]; do sleep 0.1; done" & done
+until [ -s got1 -a -s got2 ]; do sleep 0.1; done; sort got1 got2 | xargs
+srun -n1 --gres=gpu:1 -I true 2>&1 | grep -o 'nodes are busy'
+srun -n1 --gres=gpu:1 printenv CUDA_VISIBLE_DEVICES >got3 2>waits & third=$!
+until grep -qs 'temporarily disabled' waits; do sleep 0.1; done
+touch go2; wait $third; cmp got2 got3 && touch go1; wait
+END
+        settle; first=$(submit -w g1 --gpus=1 -o first --wrap='echo up; exec sleep 1000'); await 'grep up first'
+        sbatch -Q -W job.sh; cat out; scancel $first; ended $first""")) == ["1 2", "nodes are busy"]
+
+
+@pytest.mark.skipif(not shutil.which("mpiexec.mpich"), reason="needs MPICH")
+def test_the_ranks_of_mpi_get_the_gpus_of_their_own_nodes(cluster):
+    slurm = SlurmCluster(cluster, 0)
+    for name in ("localhost", "127.0.0.1"):  # MPICH takes equal names for one node
+        cluster.start_agent(slurm.master, hostname=name, resources="cpus:4;mem:8192;disk:1024;gpus:3;ports:[{0}-{0}]".format(find_port()))
+    assert lines(slurm.shell(r"""
+        first=$(submit -w localhost --gpus=1 -o first --wrap='echo up; exec sleep 1000'); await 'grep up first'
+        sbatch -Q -W -o out -N2 -n4 --gpus-per-task=1 --wrap='srun --mpi=pmi2 printenv CUDA_VISIBLE_DEVICES'
+        sort out | xargs; scancel $first; ended $first""")) == ["0 1 1 2"]
+
+
+# ---- the queue ----
+
+def test_the_options_of_the_queue_reach_the_service(slurm):
+    start = int(time.time())
+    number = slurm.shell("submit --begin=now+1hour --nice=7 --requeue -A physics --wrap=true").strip()
+    run = slurm.service.get("/v1/runs/%s?embed=elements" % number)
+    assert (run["priority"], run["requeue"], run["account"], run["elements"][0]["reason"]) == (-7, True, "physics", "BeginTime")
+    assert start + 3600 <= run["begin"] / 1000 <= time.time() + 3600
+    assert slurm.shell("scancel %s; sbatch -Q -W -o out --begin=now+1 -A physics --wrap='echo $SLURM_JOB_ACCOUNT $SLURM_JOB_QOS'; cat out"
+                       % number) == "physics normal\n"
+
+
+def test_a_trial_tells_the_start_and_submits_nothing(slurm):
+    output = lines(slurm.shell(r"""
+        id=$(submit -w n1 -c4 -t 60 -o out --wrap='echo up; exec sleep 1000'); await 'grep up out && sinfo -h -n n1 | grep alloc'
+        echo $((id + 1)) $(squeue -h -j $id -o %e)
+        sbatch --test-only -w n1 -c2 --wrap=true; sbatch --test-only --gres=gpu:v100:1 --begin=2099-01-01 --wrap=true
+        srun --test-only -c99; sbatch --test-only --reservation=none --wrap=true
+        scancel $id; ended $id; sacct -nX -j $((id + 1))"""))
+    number, end = output[0].split()
+    assert output[1:] == ["sbatch: Job %s to start at %s using 2 processors on nodes n1 in partition batch" % (number, end),
+                          "sbatch: Job %s to start at 2099-01-01T00:00:00 using 1 processors on nodes g2 in partition batch" % number,
+                          "srun: error: Unable to allocate resources: Requested node configuration is not available",
+                          "sbatch: error: Batch job submission failed: Requested reservation is invalid"]
+
+
+def test_a_hint_warns_and_what_would_change_the_result_is_refused(slurm):
+    assert lines(slurm.shell("""id=$(submit -H --switches=1 -n2 --sockets-per-node=2 --wrap=true); scancel $id
+        sbatch -L matlab --wrap=true; srun --x11 xterm""")) == [
+            "sbatch: warning: --switches has no effect in Meseta", "sbatch: warning: --sockets-per-node has no effect in Meseta",
+            "sbatch: error: --licenses is not supported: nobody counts licences; --dependency=singleton runs jobs in turn",
+            "srun: error: --x11 is not supported: displays are not forwarded; use `ssh -X` to the job's node"]
+
+
+# ---- files ----
+
+def test_output_gets_its_folders_but_a_missing_work_directory_is_not_made(slurm):
+    assert lines(slurm.shell(r"""
+        id=$(submit -o 'logs/%j/out' --wrap='echo script; srun -o steps/%t/out echo task'); ended $id; cat logs/$id/out steps/0/out
+        id=$(submit -D away -o logs/out --wrap=true); ended $id; states $id; ls
+        echo g2 > nodes; printf 'A=a,b\0' > variables
+        B=1 sbatch -Q -W -o out -F nodes --export-file=variables --wrap='echo $SLURMD_NODENAME $A ${B-unset}'; cat out
+        (ulimit -S -n 555; sbatch -Q -W -o out --propagate=STACK --wrap='[ $(ulimit -n) = 555 ] || echo own'); cat out""")) == [
+            "script", "task", "FAILED|0:53", "logs", "steps", "g2 a,b unset", "own"]
+
+
+# ---- terminals ----
+
+def test_one_ctrl_c_only_tells_and_two_end_the_tasks(slurm):
+    srun = Terminal(slurm, "srun", "-Q", "sh", "-c",
+                    "trap 'echo interrupted; exit 9' INT; echo ready; read line; echo got $line; while :; do sleep 0.1; done")
+    srun.expect(b"ready")
+    srun.type(b"\x03")
+    srun.expect(b"srun: interrupt (one more within 1 sec to abort)")
+    srun.type(b"this\n")
+    srun.expect(b"got this")
+    # A busy machine may take over a second for each.
+    while srun.type(b"\x03") or srun.expect(b"srun: ", b"\n").startswith(b"interrupt"):
+        pass
+    srun.expect(b"interrupted")
+    assert srun.finish() == 9
+
+
+def test_salloc_gives_a_shell_whose_steps_run_in_the_job(slurm):
+    salloc = Terminal(slurm, "salloc", "-w", "g1", "-n2", "--gpus=2", SHELL="/bin/sh", PS1="ready> ")
+    salloc.expect(b"salloc: Granted job allocation", b"ready> ")
+    salloc.type(b"\x03")
+    salloc.expect(b"ready> ")
+    salloc.type(b"srun --pty sh -c 'echo up-$SLURMD_NODENAME; read line && echo got-$line-$SLURM_GPUS_ON_NODE; true'\n")
+    salloc.expect(b"up-g1")
+    salloc.type(b"this\r")
+    salloc.expect(b"got-this-2", b"ready> ")
+    salloc.type(b"sbatch -Q -W -o inner --wrap='echo inner-${SLURM_NTASKS-none}'; cat inner; exit 4\n")
+    salloc.expect(b"inner-none\r\n")
+    salloc.expect(b"salloc: Relinquishing job allocation")
+    assert salloc.finish() == 4
+
+
+# ---- allocations ----
+
+def test_an_allocation_ends_with_salloc_and_salloc_hears_of_its_end(slurm):
+    assert lines(slurm.shell(r"""
+        salloc -Q sh -c 'echo $SLURM_JOB_ID > id; srun sh -c "touch up; exec sleep 1000" 2>/dev/null &
+            until [ -e up ]; do sleep 0.1; done'; ended $(cat id); states $(cat id); rm id
+        salloc -Q sh -c 'echo $SLURM_JOB_ID $$ > id; exec sleep 1000' & await '[ -s id ]'; read id pid < id; rm id
+        { kill -9 $!; wait; } 2>/dev/null; ended $id; kill $pid
+        salloc -Q -K sh -c 'echo $SLURM_JOB_ID > id; exec sleep 1000' 2>said & await '[ -s id ]'
+        scancel $(cat id); wait $!; echo $?; sed 's/[0-9]* has/N has/' said
+        salloc -Q nothing; salloc -I -H true 2>&1 | grep -o 'nodes are busy'""")) == [
+            "COMPLETED|0:0", str(128 + signal.SIGTERM), "salloc: Job allocation N has been revoked.",
+            'salloc: error: Unable to exec command "nothing": No such file or directory', "nodes are busy"]
+
+
+def test_many_visitors_at_once_and_one_for_an_element(slurm):
+    assert lines(slurm.shell(r"""
+        id=$(salloc --no-shell -w g2 -n2 2>&1 | sed -n 's/.*Granted job allocation //p')
+        for i in $(seq 12); do srun -Q --jobid=$id echo $i & done | sort -n | xargs; scancel $id; ended $id
+        id=$(submit -a 3-4 -o 'out%a' --wrap='echo up; exec sleep 1000'); await 'grep up out3 && grep up out4'
+        for one in $id ${id}_4 $((id + 1)); do srun --overlap --jobid=$one printenv SLURM_ARRAY_TASK_ID; done; scancel $id; ended $id
+        srun --jobid=$id true 2>&1 | sed 's/.*: //'""")) == [
+            "1 2 3 4 5 6 7 8 9 10 11 12", "3", "4", "4", "Job/step already completing or completed"]
+
+
+def test_in_a_secure_cluster_only_the_owner_enters_a_job(secure):
+    secure.start(services=True, people=("ann", "bob"))
+    script = "echo $SLURM_JOB_ID $(srun id -un) $(env | grep -c KEY); until [ -e done ]; do sleep 0.1; done"
+    salloc = secure.popen("ann", "salloc", "-Q", "--mem=100", "sh", "-c", script, stdout=subprocess.PIPE)
+    number, user, keys = salloc.stdout.readline().split()
+    assert (user, keys) == ("ann", "0")
+    assert secure.run("ann", "srun", "--jobid=" + number, "id", "-un").stdout == "ann\n"
+    for stranger in ("bob", "admin"):
+        done = secure.run(stranger, "srun", "--jobid=" + number, "id", "-un")
+        assert done.returncode == 1 and "only ann can start its steps" in done.stderr, done
+    secure.run("ann", "touch", "done")
+    salloc.communicate(timeout=30 * PATIENCE)
+    assert salloc.returncode == 0
+
+
+def test_a_submitter_needs_no_master(slurm):
+    assert lines(slurm.shell("""sbatch -Q -W -o out -N2 --exclusive --wrap='srun true && echo ran'; cat out
+        salloc -Q -c2 srun echo step""",
+                             MESOS_MASTER="127.0.0.1:%d" % find_port(), MESOS_SLURM_SERVICE=slurm.service.address)) == ["ran", "step"]
+
+
+@pytest.mark.root
+@pytest.mark.cgroups
+def test_a_kill_for_memory_leaves_a_line(cluster):
+    slurm = SlurmCluster(cluster, 0)
+    cluster.start_agent(slurm.master, hostname="n1", resources="cpus:4;mem:8192;disk:1024", launcher="linux", container_limits="mem")
+    assert slurm.shell("srun -Q --mem=50 tail /dev/zero 2>&1 | grep -qi 'out of memory.* --mem' && echo told") == "told\n"
