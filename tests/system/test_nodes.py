@@ -3,8 +3,9 @@
 
 import json
 import re
+import time
 
-from harness import BIN, get, make_task, wait_for
+from harness import BIN, get, make_task, wait_for, wait_for_text
 from marathon_service import Marathon
 from pods import call
 from slurm_cluster import SlurmCluster
@@ -52,6 +53,17 @@ sinfo: warning: 'N' is no option, and has no effect
 none 4:1:1""".splitlines()
 
 
+def test_sinfo_shows_maintenance_and_reservations(cluster):
+    slurm = SlurmCluster(cluster)
+    now_ms = int(time.time() * 1000)
+    window = {"machine_ids": [{"hostname": "n1"}], "unavailability": {"start": {"nanoseconds": (now_ms - 1000) * 10**6}}}
+    assert call(slurm.master, "UPDATE_MAINTENANCE_SCHEDULE", schedule={"windows": [window]}).status == 200
+    course = {"start": now_ms - 1000, "end": now_ms + 3599000, "hosts": ["n2"], "users": ["ann"]}
+    assert slurm.service.ask("PUT", "/v1/queue/reservations/course", course).status < 300
+    assert slurm.shell("""await 'sinfo | grep maint'; sinfo -h -p batch -o '%N %t'; sinfo -h -T | awk '{print $1, $2, $6}'""") == (
+        "n1 maint\nn2 resv\nn3 idle\ncourse ACTIVE n2\n")
+
+
 def test_the_list_has_what_others_hold_and_agents_that_are_lost(cluster):
     master = cluster.start_master(agent_ping_timeout="1secs", max_agent_ping_timeouts=3)
     agent = cluster.start_agent(master, hostname="n1", resources="cpus:2;cpus(lab):1;mem:512;gpus:0", attributes="rack:2")
@@ -63,8 +75,8 @@ def test_the_list_has_what_others_hold_and_agents_that_are_lost(cluster):
     scheduler.wait_update(task["task_id"]["value"], "TASK_RUNNING")
     service = Marathon(cluster, master).launch()
     wait_for(service.serves, what="mesos-marathon to serve")
-    number = service.ask("POST", "/v1/runs", {"run": {"cmd": "sleep 100", "cpus": 1, "mem": 32}}).json()["number"]
-    wait_for(lambda: service.get("/v1/runs/%d" % number)["state"] == "RUNNING", 30, "the run")
+    service.ask("POST", "/v1/runs", {"run": {"cmd": "echo up; sleep 100", "cpus": 1, "mem": 32}, "stdout": cluster.path("out")})
+    wait_for_text(cluster.path("out"), "up", 30)
     window = {"machine_ids": [{"hostname": "n1"}], "unavailability": {"start": {"nanoseconds": 4 * 10**18}}}
     assert call(master, "UPDATE_MAINTENANCE_SCHEDULE", schedule={"windows": [window]}).status == 200
     node = wait_for(lambda: "unavailability" in (found := list_nodes(service)["n1"]) and found, what="its window")

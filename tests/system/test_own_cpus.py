@@ -2,10 +2,12 @@
 """Jobs get processors of their own. tests/unit/container/test_parts.c has the choice on larger machines."""
 
 import os
+import pathlib
 
 import pytest
 
 from harness import make_task, scalar, wait_for
+from marathon_service import Marathon
 from pods import id_of
 from test_container_info import output
 
@@ -56,6 +58,17 @@ def test_each_job_has_its_own_across_a_restart(cluster, master, start_agent):
         first, seen = run(cluster, agent, scheduler, cpus, asks)
         assert seen == expected
     scheduler.teardown()
+
+
+def test_short_runs_in_a_row_each_have_one(cluster, master, start_agent):
+    start_agent()
+    service = Marathon(cluster, master).launch()
+    wait_for(service.serves, what="mesos-marathon to serve")
+    given = {"array": "1-12", "run": {"cmd": "nproc; test $((MESOS_JOB_INDEX % 2)) = 0", "mem": 32}, "stdout": cluster.path("out"),
+             "appendOutput": True}
+    number = service.ask("POST", "/v1/runs", given).json()["number"]
+    wait_for(lambda: "ended" in service.get("/v1/runs/%d" % number), 60, "the array")
+    assert pathlib.Path(cluster.path("out")).read_text(encoding="ascii") == "1\n" * 12
 
 
 @pytest.mark.parametrize("flags", [{"cpus": 3}, {"cpus": 1}, {"pin_cpus": "false"}], ids=str)

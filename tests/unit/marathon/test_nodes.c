@@ -145,6 +145,8 @@ static void test_the_master_is_asked_only_while_runs_wait(void **state)
     world_set_window(&w, 0, 7200, 60);
     world_pass(&w, 6);
     assert_int_equal(nodes_version(w.core), version + 1);
+    world_set_window(&w, 0, 0, 0); // an element without a limit would wait for its end
+    world_pass(&w, 6);
     end(&w, 1, 0);
     size_t count = w.node_lists;
     world_pass(&w, 30);
