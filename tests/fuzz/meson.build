@@ -14,6 +14,7 @@ fuzz_targets = {
   'dns': [marathon_dep],
   'dns_kept': [marathon_dep],
   'docker_inspect': [docker_dep],
+  'ended_rows': [store_dep, proto_dep, dependency('zlib')],
   'group': [sim_group_dep],
   'hostfile': [mpirun_dep],
   'http_answer': [net_dep],

@@ -52,17 +52,18 @@ def test_each_ended_task_is_a_row(cluster, master, agent):
 
     cli = command_line.Cli(cluster, master)
     (row,) = cli.rows("usage")
-    assert (row["ROLE"], row["TASKS"], row["FAILED"]) == ("physics", "2", "1")
+    assert (row["ROLE"], row["TASKS"], row["FAILED"], row["RUNNING"]) == ("physics", "2", "1", "1")
     lines = list(csv.DictReader(cli("usage --by=framework,state --csv --since=2020-01-01").splitlines()))
     assert [(line["framework"], line["state"]) for line in lines] == [
-        ("'=lab, \"one\"", "TASK_FAILED"), ("'=lab, \"one\"", "TASK_FINISHED")]
+        ("'=lab, \"one\"", "TASK_FAILED"), ("'=lab, \"one\"", "TASK_FINISHED"), ("'=lab, \"one\"", "TASK_RUNNING")]
     # A new figure comes after these.
     assert list(row)[:9] == ["ROLE", "TASKS", "FAILED", "CPU-HOURS", "GPU-HOURS", "GB-HOURS", "USED-CPU", "USED%", "PEAK-MEM"]
     assert list(lines[0])[2:10] == ["tasks", "failed", "cpu_hours", "gpu_hours", "mem_gb_hours", "used_cpu_hours", "measured_cpu_hours",
                                     "peak_mem_mb"]
     (sums,) = cli.json("usage --by=user --role=physics")["rows"]
     assert sums["keys"] == [busy["user"]]
-    assert sums["cpu_hours"] == pytest.approx((0.5 * busy["seconds"] + 0.1 * bad["seconds"]) / 3600)
+    assert sums["measured_cpu_hours"] == pytest.approx((0.5 * busy["seconds"] + 0.1 * bad["seconds"]) / 3600)
+    assert sums["cpu_hours"] > sums["measured_cpu_hours"]
     assert "rows" not in cli.json("usage --role=chemistry") and "rows" not in cli.json("usage --until=1days")
     cli.fails("usage --by=colour", 1, "Cannot group by 'colour'")
     cli.fails("usage --since=2026-02-30", 2, "--since: '2026-02-30'")
@@ -73,6 +74,26 @@ def test_each_ended_task_is_a_row(cluster, master, agent):
     wait_for(lambda: master.metrics()["master/tasks_killed"] == 1, 10, "the teardown")
     master.stop()
     assert read_rows(master)["runs"]["reason"] == "REASON_FRAMEWORK_REMOVED"
+
+
+def test_a_killed_master_loses_no_row(cluster, master, agent):
+    def is_forgotten():
+        return not any(executor["tasks"] for one in agent.state()["frameworks"] for executor in one["executors"])
+
+    for count in range(1, 4):
+        scheduler = cluster.scheduler(master, checkpoint=True)
+        scheduler.run("true", task_id="t%d" % count)
+        wait_for(lambda: master.metrics()["master/valid_status_update_acknowledgements"] == 3, what="the acknowledgement")
+        wait_for(is_forgotten, what="the end at the agent")
+        assert master.get("/usage").json()["rows"][0]["tasks"] == count  # also before it is in the file
+        master.kill()
+        master.restart()
+        wait_for(lambda: not glob.glob(master.flags["work_dir"] + "/usage-rows.*"), what="the removal of the journal")
+        assert len(read_rows(master)) == count
+        cluster.wait_registered(agent, master, 30)
+    cluster.scheduler(master).run("true")
+    master.stop()
+    assert len(read_rows(master)) == 4 and not glob.glob(master.flags["work_dir"] + "/usage-rows.*")
 
 
 def test_the_file_may_be_removed_damaged_or_locked(master, scheduler):

@@ -7,7 +7,7 @@ from harness import wait_for
 
 def test_the_month(cluster, master, agent, pages):
     page = pages(master, "/#/usage")
-    page.wait_text("No task has ended in this month")
+    page.wait_text("No task ran in this month")
     for role, command in ("physics", "sleep 0.2"), ("biology", "false"):
         scheduler = cluster.scheduler(master, role=role, name="<b>%s</b>" % role)
         scheduler.run(command, cpus=1)
@@ -20,5 +20,5 @@ def test_the_month(cluster, master, agent, pages):
     page.click(".groups a[href*=framework]")
     page.wait_text("<b>physics</b>")
     page.click(".page-head p a")
-    page.wait_text("No task has ended in this month")
+    page.wait_text("No task ran in this month")
     looks.check_views(pages, master, ["#/usage"], dark=False)

@@ -60,6 +60,7 @@ struct master_server {
     uint64_t slow_streams_closed;        // for exceeding that size
     uint64_t answers_cut;                // connections closed for not reading an answer
     struct list links;                   // agent_link.link
+    struct list held_frames;             // held_frame.in_server, the oldest first
     struct arena *frame_arena;           // of the frame that is being handled
     struct list writes;                  // pending_write.link
     struct list durable;                 // durable writes that the core has not handled yet
@@ -145,6 +146,7 @@ void master_registry_add_members(struct master_server *server); // the routes of
 
 // link.c
 void master_link_free_all(struct master_server *server);
+void master_link_release(void *ctx); // sends the frames that have waited for rows of ended tasks
 void master_link_send(void *ctx, struct master_channel *channel,
                       const Meseta__Link__ToAgent *message);
 void master_link_close(void *ctx, struct master_channel *channel);

@@ -6,6 +6,9 @@
 // A frame without a payload closes its channel, in either direction. When the core drops an agent,
 // its connection is closed if no other agent uses it. Otherwise such a frame tells the agent to
 // register again. Its other pending messages are dropped.
+//
+// An acknowledgement lets an agent forget a task. So it is held until the rows of the ended tasks
+// would outlast a kill (usage/ended.h), and the channel's later messages wait behind it.
 
 #include <errno.h>
 #include <string.h>
@@ -13,9 +16,11 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/shared_bytes.h"
 #include "base/text.h"
 #include "masterd/access/secure.h"
 #include "masterd/move/old_agents.h"
+#include "masterd/usage/ended.h"
 #include "net/http_origin.h"
 #include "net/link.h"
 #include "net/membership.h"
@@ -50,6 +55,18 @@ struct agent_channel {
     struct master_channel base;
     struct agent_link *owner;
     uint32_t number;
+    struct list held; // held_frame.in_channel
+};
+
+// Its payload is `head`, `shared` and `tail` in a row.
+struct held_frame {
+    struct list in_server, in_channel;
+    struct agent_channel *channel;
+    uint64_t row_count; // it waits until so many rows are kept
+    struct buf head;
+    struct shared_bytes *shared; // NULL: it has only the tail
+    size_t tail_size;
+    char tail[];
 };
 
 // Encodes the number as a map key, six bits per character.
@@ -99,8 +116,74 @@ static void visit_channels(struct agent_link *l, void (*visit)(struct agent_chan
         visit(entry->value);
 }
 
+// ---- frames that are held ----
+
+static void frame_free(struct held_frame *f)
+{
+    list_remove(&f->in_server);
+    list_remove(&f->in_channel);
+    buf_free(&f->head);
+    if (f->shared != NULL)
+        shared_bytes_drop(f->shared);
+    mem_free(f);
+}
+
+static void frame_release(struct held_frame *f)
+{
+    const struct agent_channel *c = f->channel;
+    if (f->shared != NULL)
+        link_send_shared(c->owner->net, c->number, &f->head, f->shared, f->tail, f->tail_size);
+    else
+        link_send(c->owner->net, c->number, f->tail, f->tail_size);
+    frame_free(f);
+}
+
+// `head` and `shared` are both NULL, or neither is.
+static int frame_hold(struct agent_channel *c, const struct buf *head, struct shared_bytes *shared,
+                      const void *tail, size_t tail_size)
+{
+    struct master_server *server = c->owner->server;
+    if (tail_size + (shared != NULL ? head->size + shared->size : 0) > LINK_FRAME_SIZE_MAX)
+        return -EMSGSIZE;
+    struct held_frame *f = mem_alloc(sizeof(*f) + tail_size);
+    *f = (struct held_frame){
+        .channel = c, .row_count = master_ended_count_added(server), .tail_size = tail_size};
+    memcpy(f->tail, tail, tail_size);
+    if (shared != NULL) {
+        buf_append(&f->head, head->data, head->size);
+        f->shared = shared_bytes_hold(shared);
+    }
+    list_append(&server->held_frames, &f->in_server);
+    list_append(&c->held, &f->in_channel);
+    return 0;
+}
+
+void master_link_release(void *ctx)
+{
+    struct master_server *server = ctx;
+    uint64_t kept = master_ended_count_kept(server);
+    LIST_FOREACH (&server->held_frames, struct held_frame, in_server, f) {
+        if (f->row_count > kept)
+            break;
+        frame_release(f);
+    }
+}
+
+static bool must_hold(const struct agent_channel *c, const Meseta__Link__ToAgent *message)
+{
+    const struct master_server *server = c->owner->server;
+    if (!list_is_empty(&c->held))
+        return true;
+    return message->acknowledge != NULL &&
+           master_ended_count_kept(server) < master_ended_count_added(server);
+}
+
+// ---- channels ----
+
 static void channel_free(struct agent_channel *c)
 {
+    LIST_FOREACH (&c->held, struct held_frame, in_channel, f)
+        frame_free(f);
     mem_free(c);
 }
 
@@ -157,6 +240,8 @@ static int send_sharing(struct agent_channel *c, const Meseta__Link__ToAgent *me
     put_varint(&head, body.id << 3 | BYTES);
     put_varint(&head, info_head.size + packed->size + body.size - 2);
     buf_append(&head, info_head.data, info_head.size);
+    if (must_hold(c, message))
+        return frame_hold(c, &head, packed, tail, (size_t)(end - tail));
     return link_send_shared(c->owner->net, c->number, &head, packed, tail, (size_t)(end - tail));
 }
 
@@ -173,6 +258,8 @@ static int send_message(struct agent_channel *c, const Meseta__Link__ToAgent *me
         return send_sharing(c, message, info, f->packed_info);
     const void *data;
     size = wire_pack(&message->base, &data);
+    if (must_hold(c, message))
+        return frame_hold(c, NULL, NULL, data, size);
     return link_send(c->owner->net, c->number, data, size);
 }
 
@@ -214,6 +301,8 @@ void master_link_close(void *ctx, struct master_channel *channel)
     struct agent_channel *c = CONTAINER_OF(channel, struct agent_channel, base);
     struct agent_link *l = c->owner;
     uint32_t number = c->number;
+    LIST_FOREACH (&c->held, struct held_frame, in_channel, f)
+        frame_release(f); // one of them may say why it is closed
     channel_drop(c);
     if (l->channel_count > 0) {
         link_send(l->net, number, NULL, 0);
@@ -234,6 +323,7 @@ static struct agent_channel *channel_get(struct agent_link *l, uint32_t number,
         return c;
     c = mem_zalloc(sizeof(*c));
     c->owner = l;
+    list_init(&c->held);
     c->number = number;
     c->base.number = l->age;
     c->base.principal = l->who->name;
@@ -342,6 +432,8 @@ static const char *find_machine(const struct http_request *r)
 
 void master_link_free_all(struct master_server *server)
 {
+    LIST_FOREACH (&server->held_frames, struct held_frame, in_server, f)
+        frame_release(f); // the rows are written by now
     LIST_FOREACH (&server->links, struct agent_link, link, l) {
         link_free(l->net);
         link_drop(l);

@@ -600,6 +600,7 @@ int master_server_new(const struct master_server_options *options,
     master_answers_init(server);
     master_ended_new(server, options);
     list_init(&server->links);
+    list_init(&server->held_frames);
     master_leader_new(server);
     server->frame_arena = arena_new(0, 0);
     list_init(&server->writes);

@@ -108,6 +108,7 @@ enum env_pool {
     ENV_POOL_STRAYS,     // finding the processes of a container by their environments
     ENV_POOL_ANSWERS,    // processing long responses from other servers, and reports
     ENV_POOL_ENDED,      // writing the file of ended tasks
+    ENV_POOL_JOURNAL,    // keeping the rows that wait for that file
     ENV_POOL_COUNT,
 };
 // Embed this in the struct for one piece of work. `run` executes on a thread and touches only that

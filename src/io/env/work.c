@@ -29,7 +29,7 @@ static const unsigned thread_count_max[ENV_POOL_COUNT] = {
     [ENV_POOL_SECRETS] = 2,  [ENV_POOL_HANDSHAKES] = 2, [ENV_POOL_USAGE] = 1,
     [ENV_POOL_PORTS] = 1,    [ENV_POOL_ANSWERS] = 1,    [ENV_POOL_VOLUMES] = 4,
     [ENV_POOL_PLACES] = 256, [ENV_POOL_SANDBOXES] = 1,  [ENV_POOL_LISTINGS] = 4,
-    [ENV_POOL_ENDED] = 1,    [ENV_POOL_STRAYS] = 4,
+    [ENV_POOL_ENDED] = 1,    [ENV_POOL_STRAYS] = 4,     [ENV_POOL_JOURNAL] = 1,
 };
 
 struct pool {

@@ -271,160 +271,345 @@ int ended_add(const char *path, const struct ended_task *tasks, size_t count,
 // ---- sums ----
 
 // The first columns of the query. One for each key follows.
-enum { ENDED_AT, TOOK, OUTCOME, CPUS, MEM, GPUS, USED_CPU, USED_MEM, KEYS };
+enum { ENDED_AT, TOOK, OUTCOME, CPUS, MEM, GPUS, USED_CPU, USED_MEM, ID, FRAMEWORK_ID, KEYS };
 
-struct summing {
+// What a key may be beside an `enum ended_text`.
+enum { KEY_NAME = ENDED_TEXT_COUNT, KEY_DAY };
+
+enum { CLOCKS_DIFFER_MS = 60 * 1000 }; // the end of a task is in its agent's time
+
+// A set of hashes, with open addressing. 0 marks a free slot.
+struct hashes {
+    uint64_t *slots;
+    size_t count, capacity;
+};
+
+struct ended_summing {
     struct file file;
     const struct ended_query *query;
-    enum { KEY_TEXT, KEY_NAME, KEY_DAY } kinds[KEY_COUNT_MAX];
+    int kinds[KEY_COUNT_MAX];
     size_t by_count;
     bool has_days;
     struct arena *arena;
+    struct buf sql, key;
+    struct map rows;    // the keys' texts -> Meseta__Usage__Report__Row
+    struct map by_ids;  // the keys as the file has them -> the same
+    struct hashes seen; // the tasks from memory
+    int64_t seen_from;  // ms: the earliest end that the file may have of these, unless it is a loss
     sqlite3_stmt *text_of;
-    struct buf key;
-    struct map rows; // key -> Meseta__Usage__Report__Row
+    int64_t text_id; // of the row at which `text_of` stands; 0: none
 };
 
-static char *key_text(struct summing *s, size_t i, sqlite3_value *value, int64_t day)
+static const char *find_text(struct ended_summing *s, int64_t id)
 {
-    char date[16] = "";
-    const char *text = date;
-    time_t time = (time_t)(day * (DAY_MS / 1000));
-    if (s->kinds[i] == KEY_DAY) {
-        strftime(date, sizeof(date), "%Y-%m-%d", gmtime_r(&time, &(struct tm){0}));
-    } else if (s->kinds[i] == KEY_NAME) {
-        text = (const char *)sqlite3_value_text(value);
-    } else {
+    if (id != s->text_id || id == 0) {
         sqlite3_reset(s->text_of);
-        sqlite3_bind_value(s->text_of, 1, value);
-        if (step(&s->file, s->text_of))
-            text = (const char *)sqlite3_column_text(s->text_of, 0);
+        sqlite3_bind_int64(s->text_of, 1, id);
+        s->text_id = step(&s->file, s->text_of) ? id : 0;
     }
-    return arena_strdup(s->arena, text != NULL ? text : "");
+    const char *text = s->text_id != 0 ? (const char *)sqlite3_column_text(s->text_of, 0) : NULL;
+    return text != NULL ? text : "";
 }
 
-static Meseta__Usage__Report__Row *find_row(struct summing *s, sqlite3_value **keys, int64_t day)
+// ---- the tasks that are counted already ----
+
+static uint64_t *find_slot(const struct hashes *set, uint64_t hash)
 {
+    size_t at = hash % set->capacity;
+    while (set->slots[at] != 0 && set->slots[at] != hash)
+        at = (at + 1) % set->capacity;
+    return &set->slots[at];
+}
+
+// Returns whether the hash is new.
+static bool add_hash(struct hashes *set, uint64_t hash)
+{
+    if (2 * set->count >= set->capacity) {
+        struct hashes old = *set;
+        set->capacity = 2 * old.capacity + 1023;
+        set->slots = mem_calloc(set->capacity, sizeof(*set->slots));
+        for (size_t i = 0; i < old.capacity; i++)
+            if (old.slots[i] != 0)
+                *find_slot(set, old.slots[i]) = old.slots[i];
+        mem_free(old.slots);
+    }
+    uint64_t *slot = find_slot(set, hash);
+    bool is_new = *slot == 0;
+    set->count += is_new;
+    *slot = hash;
+    return is_new;
+}
+
+// The start tells a task from an earlier one with the same id.
+static uint64_t hash_task(struct ended_summing *s, const char *framework_id, const char *id,
+                          int64_t started_ms)
+{
+    buf_clear(&s->key);
+    buf_putc(&s->key, '=');
+    buf_append(&s->key, &started_ms, sizeof(started_ms));
+    buf_append(&s->key, framework_id, strlen(framework_id) + 1);
+    buf_puts(&s->key, id);
+    uint64_t high = map_hash(s->key.data, s->key.size);
+    return high << 32 | map_hash(s->key.data + 1, s->key.size - 1) | 1;
+}
+
+static bool is_seen(struct ended_summing *s, const struct ended_task *t, sqlite3_value **v)
+{
+    if (s->seen.count == 0 || (t->ended_ms < s->seen_from && t->outcome != ENDED_LOST))
+        return false;
+    const char *framework_id = find_text(s, sqlite3_value_int64(v[FRAMEWORK_ID]));
+    const char *id = (const char *)sqlite3_value_text(v[ID]);
+    return *find_slot(&s->seen, hash_task(s, framework_id, id != NULL ? id : "", t->started_ms)) !=
+           0;
+}
+
+// ---- rows of the report ----
+
+// A task's keys come from `keys` if it is in the file, and else from its texts.
+static const char *key_text(struct ended_summing *s, size_t i, const struct ended_task *t,
+                            sqlite3_value **keys)
+{
+    if (keys == NULL)
+        return s->kinds[i] == KEY_NAME ? t->name : t->texts[s->kinds[i]];
+    if (s->kinds[i] != KEY_NAME)
+        return find_text(s, sqlite3_value_int64(keys[i]));
+    const char *name = (const char *)sqlite3_value_text(keys[i]);
+    return name != NULL ? name : "";
+}
+
+static Meseta__Usage__Report__Row *get_row(struct ended_summing *s, const struct ended_task *t,
+                                           sqlite3_value **keys, int64_t day)
+{
+    AUTO_BUF struct buf key = BUF_INIT;
+    size_t starts[KEY_COUNT_MAX + 1] = {0};
+    char date[16] = "";
+    time_t time = (time_t)(day * (DAY_MS / 1000));
+    if (s->has_days)
+        strftime(date, sizeof(date), "%Y-%m-%d", gmtime_r(&time, &(struct tm){0}));
+    for (size_t i = 0; i < s->by_count; i++) {
+        buf_puts(&key, s->kinds[i] == KEY_DAY ? date : key_text(s, i, t, keys));
+        starts[i + 1] = key.size;
+    }
+    for (size_t i = 0; i <= s->by_count; i++)
+        buf_printf(&key, " %zu", starts[i]);
+    Meseta__Usage__Report__Row *row = map_get(&s->rows, key.data);
+    if (row != NULL)
+        return row;
+    row = arena_alloc(s->arena, sizeof(*row));
+    meseta__usage__report__row__init(row);
+    row->has_running = true;
+    row->n_keys = s->by_count;
+    row->keys = arena_calloc(s->arena, s->by_count + 1, sizeof(*row->keys));
+    for (size_t i = 0; i < s->by_count; i++)
+        row->keys[i] = arena_strndup(s->arena, key.data + starts[i], starts[i + 1] - starts[i]);
+    map_put(&s->rows, key.data, row);
+    return row;
+}
+
+// For a task in the file, this needs no text but the name.
+static Meseta__Usage__Report__Row *find_row(struct ended_summing *s, const struct ended_task *t,
+                                            sqlite3_value **keys, int64_t day)
+{
+    if (keys == NULL)
+        return get_row(s, t, NULL, day);
     // Each number takes five bytes, none of them NUL. The only text is the name, so no two keys
     // give the same bytes.
     buf_clear(&s->key);
     buf_puts(&s->key, "=");
     for (size_t i = 0; i < s->by_count; i++) {
         const unsigned char *name = s->kinds[i] == KEY_NAME ? sqlite3_value_text(keys[i]) : NULL;
-        uint64_t n = (uint64_t)(s->kinds[i] == KEY_TEXT ? sqlite3_value_int64(keys[i]) : day);
+        uint64_t n = (uint64_t)(s->kinds[i] < KEY_NAME ? sqlite3_value_int64(keys[i]) : day);
         char bytes[6] = "";
         for (size_t k = 0; k < 5; k++)
             bytes[k] = (char)(n >> (7 * k) | 0x80);
         buf_puts(&s->key, name != NULL ? (const char *)name : bytes);
     }
-    Meseta__Usage__Report__Row *row = map_get_n(&s->rows, s->key.data, s->key.size);
-    if (row != NULL)
-        return row;
-    row = arena_alloc(s->arena, sizeof(*row));
-    meseta__usage__report__row__init(row);
-    row->keys = arena_calloc(s->arena, s->by_count + 1, sizeof(*row->keys));
-    for (; row->n_keys < s->by_count; row->n_keys++)
-        row->keys[row->n_keys] = key_text(s, row->n_keys, keys[row->n_keys], day);
-    map_put(&s->rows, s->key.data, row);
+    Meseta__Usage__Report__Row *row = map_get_n(&s->by_ids, s->key.data, s->key.size);
+    if (row == NULL) {
+        row = get_row(s, t, keys, day);
+        map_put(&s->by_ids, s->key.data, row);
+    }
     return row;
 }
 
-// Adds the part of a task from `from` to `to`. Its measured use is spread evenly over its life.
-static void add_part(struct summing *s, sqlite3_value **v, int64_t from, int64_t to, bool is_end)
+// Adds so much of a task's time. Its measured use is spread evenly over its life.
+static void add_time(Meseta__Usage__Report__Row *row, const struct ended_task *t, int64_t ms)
 {
-    Meseta__Usage__Report__Row *row = find_row(s, v + KEYS, from / DAY_MS);
-    double hours = (double)(to - from) / HOUR_MS, took = sqlite3_value_double(v[TOOK]);
-    double cpu_hours = sqlite3_value_double(v[CPUS]) / 1000 * hours;
-    row->tasks += is_end;
-    row->failed += is_end && sqlite3_value_int(v[OUTCOME]) != ENDED_WELL;
+    double hours = (double)ms / HOUR_MS, took = (double)(t->ended_ms - t->started_ms);
+    double cpu_hours = (double)t->cpus / 1000 * hours;
     row->cpu_hours += cpu_hours;
-    row->gpu_hours += sqlite3_value_double(v[GPUS]) / 1000 * hours;
-    row->mem_gb_hours += sqlite3_value_double(v[MEM]) / 1000 / 1024 * hours;
-    row->peak_mem_mb = fmax(row->peak_mem_mb, sqlite3_value_double(v[USED_MEM]) / 1024);
-    if (sqlite3_value_type(v[USED_CPU]) == SQLITE_NULL)
+    row->gpu_hours += (double)t->gpus / 1000 * hours;
+    row->mem_gb_hours += (double)t->mem / 1000 / 1024 * hours;
+    row->peak_mem_mb = fmax(row->peak_mem_mb, (double)t->used_mem_kib / 1024);
+    if (t->used_cpu_ms < 0)
         return;
     row->measured_cpu_hours += cpu_hours;
-    row->used_cpu_hours +=
-        sqlite3_value_double(v[USED_CPU]) * (took > 0 ? hours / took : 1 / HOUR_MS);
+    row->used_cpu_hours += (double)t->used_cpu_ms * (took > 0 ? hours / took : 1 / HOUR_MS);
 }
 
-// An SQL function, since that gets a task's columns at a fraction of the cost of a result row.
-static void add_task(sqlite3_context *context, int count, sqlite3_value **v)
+static void add_task(struct ended_summing *s, const struct ended_task *t, sqlite3_value **keys)
 {
-    (void)count;
-    struct summing *s = sqlite3_user_data(context);
     const struct ended_query *q = s->query;
-    int64_t end = sqlite3_value_int64(v[ENDED_AT]), from = end - sqlite3_value_int64(v[TOOK]);
-    if (from >= q->until_ms)
+    if (t->started_ms >= q->until_ms || t->ended_ms < q->since_ms)
         return;
-    int64_t to = end < q->until_ms ? end : q->until_ms;
-    from = from > q->since_ms ? from : q->since_ms;
+    int64_t from = t->started_ms > q->since_ms ? t->started_ms : q->since_ms;
+    int64_t to = t->ended_ms < q->until_ms ? t->ended_ms : q->until_ms;
     for (; s->has_days && from / DAY_MS < (to - 1) / DAY_MS; from += DAY_MS - from % DAY_MS)
-        add_part(s, v, from, from + DAY_MS - from % DAY_MS, false);
-    add_part(s, v, from, to, end < q->until_ms);
+        add_time(find_row(s, t, keys, from / DAY_MS), t, DAY_MS - from % DAY_MS);
+    Meseta__Usage__Report__Row *row = find_row(s, t, keys, from / DAY_MS);
+    add_time(row, t, to - from);
+    if (t->outcome == ENDED_NOT) {
+        row->running++;
+    } else if (t->ended_ms < q->until_ms) {
+        row->tasks++;
+        row->failed += t->outcome != ENDED_WELL;
+    }
+}
+
+void ended_summing_add(struct ended_summing *s, const struct ended_task *t)
+{
+    const struct ended_query *q = s->query;
+    if (s->rows.count > ENDED_ROWS_MAX)
+        return;
+    if (q->role != NULL && strcmp(q->role, t->texts[ENDED_ROLE]) != 0)
+        return;
+    if (q->user != NULL && strcmp(q->user, t->texts[ENDED_USER]) != 0)
+        return;
+    if (!add_hash(&s->seen, hash_task(s, t->texts[ENDED_FRAMEWORK_ID], t->id, t->started_ms)))
+        return;
+    if (t->ended_ms - CLOCKS_DIFFER_MS < s->seen_from)
+        s->seen_from = t->ended_ms - CLOCKS_DIFFER_MS;
+    add_task(s, t, NULL);
+}
+
+static void check_row_count(struct ended_summing *s)
+{
     if (s->rows.count > ENDED_ROWS_MAX && s->file.code == 0)
         s->file.code = error_set(s->file.err, -E2BIG,
                                  "The report has more than %d rows: choose a shorter period, or "
                                  "fewer things to group by",
                                  ENDED_ROWS_MAX);
+}
+
+// An SQL function, since that gets a task's columns at a fraction of the cost of a result row.
+static void add_stored_task(sqlite3_context *context, int count, sqlite3_value **v)
+{
+    (void)count;
+    struct ended_summing *s = sqlite3_user_data(context);
+    int64_t end = sqlite3_value_int64(v[ENDED_AT]);
+    bool is_measured = sqlite3_value_type(v[USED_CPU]) != SQLITE_NULL;
+    const struct ended_task t = {
+        .outcome = (enum ended_outcome)sqlite3_value_int(v[OUTCOME]),
+        .started_ms = end - sqlite3_value_int64(v[TOOK]),
+        .ended_ms = end,
+        .cpus = sqlite3_value_int64(v[CPUS]),
+        .mem = sqlite3_value_int64(v[MEM]),
+        .gpus = sqlite3_value_int64(v[GPUS]),
+        .used_cpu_ms = is_measured ? sqlite3_value_int64(v[USED_CPU]) : -1,
+        .used_mem_kib = sqlite3_value_int64(v[USED_MEM]),
+    };
+    if (!is_seen(s, &t, v))
+        add_task(s, &t, v + KEYS);
+    check_row_count(s);
     if (s->file.code < 0)
         sqlite3_result_error(context, "", 0);
 }
 
+// ---- the query ----
+
 // Appends the keys' columns. Only known words get into the SQL text.
-static int put_keys(struct summing *s, struct buf *sql, struct error *err)
+static int put_keys(struct ended_summing *s, struct error *err)
 {
+    static const struct {
+        const char *word;
+        int kind;
+    } choices[] = {{"role", ENDED_ROLE}, {"user", ENDED_USER},   {"framework", ENDED_FRAMEWORK},
+                   {"name", KEY_NAME},   {"state", ENDED_STATE}, {"node", ENDED_NODE},
+                   {"day", KEY_DAY}};
     const struct ended_query *q = s->query;
     for (size_t i = 0; i < q->by_count + (q->adds_owners ? 2 : 0); i++) {
         const char *word = i < q->by_count ? q->by[i] : i == q->by_count ? "user" : "role";
-        AUTO_FREE char *spaced = mem_printf(" %s ", word);
-        if (strchr(word, ' ') != NULL || strstr(" " ENDED_BY_CHOICES " ", spaced) == NULL)
+        size_t at = 0;
+        while (at < ARRAY_COUNT(choices) && strcmp(word, choices[at].word) != 0)
+            at++;
+        if (at == ARRAY_COUNT(choices))
             return error_set(err, -EINVAL, "Cannot group by '%s', only by: " ENDED_BY_CHOICES,
                              word);
-        bool is_day = strcmp(word, "day") == 0;
-        s->kinds[s->by_count++] = is_day                      ? KEY_DAY
-                                  : strcmp(word, "name") == 0 ? KEY_NAME
-                                                              : KEY_TEXT;
-        s->has_days |= is_day;
-        buf_printf(sql, ", %s", is_day ? "0" : word);
+        s->kinds[s->by_count++] = choices[at].kind;
+        s->has_days |= choices[at].kind == KEY_DAY;
+        buf_printf(&s->sql, ", %s", choices[at].kind == KEY_DAY ? "0" : word);
     }
     return 0;
 }
 
-static void scan(struct summing *s, const char *sql, Meseta__Usage__Report *report)
+int ended_summing_new(const struct ended_query *query, struct arena *arena,
+                      struct ended_summing **ret_summing, struct error *err)
+{
+    struct ended_summing *s = mem_alloc(sizeof(*s));
+    *s = (struct ended_summing){.query = query, .arena = arena, .seen_from = INT64_MAX};
+    buf_puts(&s->sql, "SELECT count(add_task(ended_ms, took_ms, outcome, cpus, mem, gpus,"
+                      " used_cpu_ms, used_mem_kib, id, framework_id");
+    int r = put_keys(s, err);
+    if (r < 0) {
+        ended_summing_free(s);
+        return r;
+    }
+    buf_printf(&s->sql, ")) FROM ended WHERE ended_ms >= ?1%s%s",
+               query->role != NULL ? " AND role = (SELECT id FROM texts WHERE text = ?2)" : "",
+               query->user != NULL ? " AND user = (SELECT id FROM texts WHERE text = ?3)" : "");
+    *ret_summing = s;
+    return 0;
+}
+
+void ended_summing_free(struct ended_summing *s)
+{
+    if (s == NULL)
+        return;
+    map_free(&s->rows);
+    map_free(&s->by_ids);
+    buf_free(&s->sql);
+    buf_free(&s->key);
+    mem_free(s->seen.slots);
+    mem_free(s);
+}
+
+static void scan(struct ended_summing *s, Meseta__Usage__Report *report)
 {
     struct file *f = &s->file;
-    note(f, sqlite3_create_function(f->db, "add_task", -1, SQLITE_UTF8, s, add_task, NULL, NULL));
+    note(f, sqlite3_create_function(f->db, "add_task", -1, SQLITE_UTF8, s, add_stored_task, NULL,
+                                    NULL));
     ask(f, "BEGIN", 0);
     report->oldest = (double)ask(f, "SELECT min(ended_ms) FROM ended", 0) / 1000;
     report->has_oldest = report->oldest > 0;
     s->text_of = prepare(f, "SELECT text FROM texts WHERE id = ?");
-    sqlite3_stmt *all = prepare(f, sql);
+    sqlite3_stmt *all = prepare(f, s->sql.data);
     sqlite3_bind_int64(all, 1, s->query->since_ms);
     sqlite3_bind_text(all, 2, s->query->role, -1, SQLITE_STATIC);
     sqlite3_bind_text(all, 3, s->query->user, -1, SQLITE_STATIC);
     run(f, all);
 }
 
+int ended_summing_finish(struct ended_summing *s, const char *path, Meseta__Usage__Report *report,
+                         struct error *err)
+{
+    s->file.err = err;
+    check_row_count(s);
+    bool is_missing = access(path, F_OK) != 0 && errno == ENOENT;
+    if (s->file.code == 0 && !is_missing && open_file(&s->file, path))
+        scan(s, report);
+    report->rows = arena_calloc(s->arena, s->rows.count + 1, sizeof(*report->rows));
+    MAP_FOREACH (&s->rows, entry)
+        report->rows[report->n_rows++] = entry->value;
+    return close_file(&s->file, path);
+}
+
 int ended_sum(const char *path, const struct ended_query *query, struct arena *arena,
               Meseta__Usage__Report *report, struct error *err)
 {
-    struct summing s = {.file.err = err, .query = query, .arena = arena};
-    AUTO_BUF struct buf sql = BUF_INIT;
-    buf_puts(&sql, "SELECT count(add_task(ended_ms, took_ms, outcome, cpus, mem, gpus,"
-                   " used_cpu_ms, used_mem_kib");
-    int r = put_keys(&s, &sql, err);
-    if (r < 0 || (access(path, F_OK) != 0 && errno == ENOENT))
-        return r;
-    buf_printf(&sql, ")) FROM ended WHERE ended_ms >= ?1%s%s",
-               query->role != NULL ? " AND role = (SELECT id FROM texts WHERE text = ?2)" : "",
-               query->user != NULL ? " AND user = (SELECT id FROM texts WHERE text = ?3)" : "");
-    if (open_file(&s.file, path))
-        scan(&s, sql.data, report);
-    report->rows = arena_calloc(arena, s.rows.count + 1, sizeof(*report->rows));
-    MAP_FOREACH (&s.rows, entry)
-        report->rows[report->n_rows++] = entry->value;
-    map_free(&s.rows);
-    buf_free(&s.key);
-    return close_file(&s.file, path);
+    struct ended_summing *s = NULL;
+    int r = ended_summing_new(query, arena, &s, err);
+    if (r == 0)
+        r = ended_summing_finish(s, path, report, err);
+    ended_summing_free(s);
+    return r;
 }

@@ -29,7 +29,8 @@ enum ended_text {
 };
 
 // These numbers are stored. A lost task may return, and its later row then replaces the first.
-enum ended_outcome { ENDED_WELL = 0, ENDED_FAILED = 1, ENDED_LOST = 2 };
+// ENDED_NOT is only for sums: such a task has run until `ended_ms`, and goes on.
+enum ended_outcome { ENDED_WELL = 0, ENDED_FAILED = 1, ENDED_LOST = 2, ENDED_NOT = 3 };
 
 struct ended_task {
     const char *id, *name;
@@ -66,3 +67,14 @@ struct ended_query {
 // no rows. -EINVAL: `by` has an unknown word. -E2BIG: there are more than ENDED_ROWS_MAX rows.
 int ended_sum(const char *path, const struct ended_query *query, struct arena *arena,
               Meseta__Usage__Report *report, struct error *err);
+
+// The same in steps, with tasks that the caller has in memory. Such a task counts once, also if it
+// is added again or is in the file by then. Only the last step blocks.
+struct ended_summing;
+// The query and the arena must outlive it.
+int ended_summing_new(const struct ended_query *query, struct arena *arena,
+                      struct ended_summing **ret_summing, struct error *err);
+void ended_summing_free(struct ended_summing *s); // NULL is fine
+void ended_summing_add(struct ended_summing *s, const struct ended_task *task);
+int ended_summing_finish(struct ended_summing *s, const char *path, Meseta__Usage__Report *report,
+                         struct error *err);

@@ -163,7 +163,7 @@ static void print_table(struct cli *cli, const Meseta__Usage__Report *report)
         for (size_t k = 0; k < figures_count(); k++)
             cli_table_add(table, cell_of(cli, row, k));
     }
-    cli_table_print_or(table, "No task has ended in that period.");
+    cli_table_print_or(table, "No task ran in that period.");
 }
 
 int cli_usage(struct cli *cli, struct error *err)

@@ -21,6 +21,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "store/ended.h"
+#include "store/ended_rows.h"
 
 #define HOUR INT64_C(3600000)
 #define DAY (24 * HOUR)
@@ -213,13 +214,79 @@ static void test_what_is_wrong_is_named(void **state)
     assert_non_null(strstr(err.text, path));
 }
 
+// The file has a task that was running a moment ago, and one that was taken for lost and is back.
+static void test_tasks_from_memory_count_once(void **state)
+{
+    (void)state;
+    const struct ended_query query = {
+        .by = {"day", "role"}, .by_count = 2, .user = "ana", .until_ms = NOW + DAY};
+    struct ended_task ends = task("ends", "r", NOW - 2 * HOUR, NOW + HOUR + 5);
+    struct ended_task back = task("back", "r", NOW - HOUR, NOW - HOUR / 2);
+    struct ended_task namesake = task("ends", "r", NOW - 2 * HOUR, NOW + HOUR);
+    struct ended_task foreign = task("bobs", "r", NOW, NOW + HOUR);
+    back.outcome = ENDED_LOST;
+    namesake.texts[ENDED_FRAMEWORK_ID] = "F2";
+    foreign.texts[ENDED_USER] = "bob";
+    add(ends);
+    add(back);
+    add(namesake);
+    ends.outcome = back.outcome = ENDED_NOT;
+    ends.ended_ms = back.ended_ms = NOW + HOUR;
+    struct ended_summing *s;
+    Meseta__Usage__Report report = MESETA__USAGE__REPORT__INIT;
+    assert_int_equal(ended_summing_new(&query, arena, &s, NULL), 0);
+    const struct ended_task *added[] = {&ends, &back, &foreign, &ends};
+    for (size_t i = 0; i < ARRAY_COUNT(added); i++)
+        ended_summing_add(s, added[i]);
+    assert_int_equal(ended_summing_finish(s, path, &report, NULL), 0);
+    ended_summing_free(s);
+    assert_int_equal(report.n_rows, 2);
+    const Meseta__Usage__Report__Row *before = report.rows[0], *today = report.rows[1];
+    assert_string_equal(today->keys[0], "2024-10-04");
+    assert_string_equal(today->keys[1], "r");
+    assert_near(before->cpu_hours, 2.0 * (2 + 1 + 2));
+    assert_near(today->cpu_hours, 2.0 * 3);
+    assert_int_equal(before->tasks + before->running + today->failed, 0);
+    assert_int_equal(today->running, 2);
+    assert_int_equal(today->tasks, 1);
+}
+
+static void test_rows_are_read_up_to_the_first_damage(void **state)
+{
+    (void)state;
+    AUTO_BUF struct buf bytes = BUF_INIT;
+    const struct ended_task first = task("a", "r", 5, NOW), second = task("b", "s", 7, NOW);
+    ended_row_put(&first, &bytes);
+    size_t first_size = bytes.size;
+    ended_row_put(&second, &bytes);
+    for (size_t at = 0; at <= bytes.size; at++) {
+        AUTO_FREE struct ended_task *cut = NULL, *changed = NULL;
+        size_t whole_count = at == bytes.size ? 2 : at >= first_size;
+        assert_int_equal(ended_rows_read(bytes.data, at, &cut), whole_count);
+        bytes.data[at] ^= 4;
+        assert_int_equal(ended_rows_read(bytes.data, bytes.size, &changed), whole_count);
+        bytes.data[at] ^= 4;
+        if (whole_count < 2)
+            continue;
+        assert_string_equal(cut[1].id, "b");
+        assert_string_equal(cut[1].texts[ENDED_MESSAGE], "done");
+        assert_int_equal(cut[1].started_ms, 7);
+        assert_int_equal(cut[1].mem, second.mem);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
     const struct CMUnitTest tests[] = {
-        TEST(test_sums_equal_a_plain_count), TEST(test_a_task_is_spread_over_its_days),
-        TEST(test_each_task_has_one_row),    TEST(test_old_rows_and_their_texts_go),
-        TEST(test_the_size_holds),           TEST(test_what_is_wrong_is_named),
+        TEST(test_sums_equal_a_plain_count),
+        TEST(test_a_task_is_spread_over_its_days),
+        TEST(test_each_task_has_one_row),
+        TEST(test_old_rows_and_their_texts_go),
+        TEST(test_the_size_holds),
+        TEST(test_what_is_wrong_is_named),
+        TEST(test_tasks_from_memory_count_once),
+        TEST(test_rows_are_read_up_to_the_first_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

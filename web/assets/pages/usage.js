@@ -17,7 +17,7 @@ const figure = (key, title, hide, cell = (row) => number(row[key], 2)) => ({
   key, title, sort: (row) => row[key], descends: true, align: 'end', width: '8rem', phone: '5.5rem', hide, cell,
 });
 const figures = [
-  figure('tasks', 'Tasks'), figure('failed', 'Failed', 'phone'), figure('cpu_hours', 'CPU hours'),
+  figure('tasks', 'Ended'), figure('failed', 'Failed', 'phone'), figure('running', 'Running', 'narrow'), figure('cpu_hours', 'CPU hours'),
   figure('used_cpu_hours', 'Used', 'phone', (row) => (row.measured_cpu_hours > 0 ? percent(row.used_cpu_hours, row.measured_cpu_hours) : '–')),
   figure('gpu_hours', 'GPU hours', 'narrow'), figure('mem_gb_hours', 'GB hours', 'narrow'),
   figure('peak_mem_mb', 'Peak memory', 'narrow', (row) => (row.peak_mem_mb > 0 ? megabytes(row.peak_mem_mb) : '–')),
@@ -33,7 +33,7 @@ function Days({ month, rows }) {
   const days = Array.from({ length: (begin(month, 1) - begin(month)) / DAY_MS }, (_, i) => dayOf(+begin(month) + i * DAY_MS));
   return html`<ol class="days">${days.map((day, i) => {
     const row = byDay.get(day) ?? { cpu_hours: 0, tasks: 0 };
-    const text = `${day}: ${number(row.cpu_hours, 2)} CPU hours, ${plural(row.tasks, 'task')}`;
+    const text = `${day}: ${number(row.cpu_hours, 2)} CPU hours, ${plural(row.tasks, 'task')} ended`;
     return html`<li key=${day} title=${text}><span class="bar" role="img" aria-label=${text}>
       <i style=${{ height: `${most > 0 ? (100 * row.cpu_hours) / most : 0}%` }}></i></span><span aria-hidden="true">${i + 1}</span></li>`;
   })}</ol>`;
@@ -49,18 +49,18 @@ export default function Usage({ query }) {
   const failed = [days, sums].find((one) => one.error);
   const step = (offset) => html`<a href=${href('/usage', { by, month: dayOf(begin(month, offset)).slice(0, 7) })}>${monthName.format(begin(month, offset))}</a>`;
   const head = html`<${PageHead} title=${`Usage in ${monthName.format(begin(month))}`}>
-    <p class="muted">Tasks that have ended, in days of UTC. Before: ${step(-1)}${month < current && html`. After: ${step(1)}`}.</p><//>`;
+    <p class="muted">Running and ended tasks, in days of UTC. Before: ${step(-1)}${month < current && html`. After: ${step(1)}`}.</p><//>`;
   if (failed) return html`${head}<${Failure} error=${failed.error} retry=${failed.reload} />`;
   if (days.isLoading || sums.isLoading) return html`${head}<${Skeleton} lines=${6} />`;
 
-  const rows = (sums.data.rows ?? []).map((row) => ({ ...row, id: row.keys[0] }));
+  const rows = (sums.data.rows ?? []).map((row) => ({ running: 0, ...row, id: row.keys[0] }));
   const total = (key) => rows.reduce((sum, row) => sum + row[key], 0);
   const choices = html`<nav class="groups" aria-label="Group by">${Object.entries(GROUPS).map(([key, title]) => html`
     <a key=${key} href=${href('/usage', { by: key, month })} aria-current=${key === by ? 'true' : null}>${title}</a>`)}</nav>`;
   return html`${head}
     ${(sums.data.missing ?? []).map((text) => html`<p key=${text} class="failure" role="alert">The tasks of one master are missing. ${text}</p>`)}
-    ${rows.length === 0 ? html`<${Empty} title="No task has ended in this month">A task is counted here once it has ended.<//>` : html`
-      <${Section} id="days" title="CPU hours by day" note=${`${number(total('cpu_hours'), 2)} in all, asked for by ${plural(total('tasks'), 'task')}`}>
+    ${rows.length === 0 ? html`<${Empty} title="No task ran in this month">A task is counted here from its start.<//>` : html`
+      <${Section} id="days" title="CPU hours by day" note=${`${number(total('cpu_hours'), 2)} in all, asked for by ${plural(total('tasks') + total('running'), 'task')}`}>
         <${Days} month=${month} rows=${days.data.rows ?? []} /><//>
       <${Section} id="sums" title=${`By ${by}`} actions=${choices} flat>
         <${DataTable} key=${by} label="Usage" rows=${rows} sort="cpu_hours" order="desc" search=${false}

@@ -3,6 +3,9 @@
 // The loop collects ended tasks in a batch, and a thread writes one batch at a time. The master
 // never waits for that. If the disk is too slow or nearly full, rows are dropped and counted.
 // A batch that a reader holds up is tried again.
+//
+// Meanwhile the journal has the rows. An agent forgets a task when it gets the acknowledgement of
+// its end, so link.c holds that back until the row is in the journal.
 
 #include "masterd/usage/ended.h"
 
@@ -11,13 +14,13 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/utf8.h"
+#include "masterd/usage/journal.h"
 #include "masterd/views/sight.h"
 #include "store/ended.h"
 #include "wire/wire.h"
@@ -25,7 +28,6 @@
 #define COLLECT_NS NS_PER_S
 #define PRUNE_NS (3600 * NS_PER_S) // while no task ends
 #define EXIT_PATIENCE_NS (3 * NS_PER_S)
-#define DISK_RESERVE (UINT64_C(64) << 20) // left to the registry and the log
 
 enum { BATCH_COUNT_MAX = 500000, TEXT_SIZE_MAX = 255 };
 
@@ -34,6 +36,8 @@ struct batch {
     struct master_ended *owner; // not for the thread
     struct arena *arena;
     const char *path;
+    const char *journal; // journal_name, if earlier processes may have left rows; else NULL
+    uint64_t added;      // journal_added, with its tasks
     struct ended_limits limits;
     int64_t now_ms;
     struct ended_task *tasks;
@@ -48,6 +52,8 @@ struct master_ended {
     struct ended_limits limits;
     struct batch *open, *writing; // `writing` may be NULL
     struct batch *held;           // it is written before `open`; may be NULL
+    struct journal *journal;
+    bool is_recovered; // the database has the rows that earlier processes have left
     struct arena *scratch;
     struct timer timer;
     uint64_t written, dropped;
@@ -59,14 +65,14 @@ struct master_ended {
 static int write_tasks(struct batch *b)
 {
     AUTO_FREE char *path = mem_strdup(b->path);
-    const char *folder = dirname(path);
-    struct statvfs disk;
-    if (b->count > 0)
-        (void)path_make_directories(folder, 0755, NULL);
-    if (b->count > 0 && statvfs(folder, &disk) == 0 && disk.f_blocks > 0 &&
-        (uint64_t)disk.f_bavail * disk.f_frsize < DISK_RESERVE)
-        return error_set(&b->err, -ENOSPC, "%s: its disk has less than 64MB left", b->path);
-    return ended_add(b->path, b->tasks, b->count, &b->limits, b->now_ms, &b->err);
+    int r = 0;
+    if (b->count > 0) {
+        (void)path_make_directories(dirname(path), 0755, NULL);
+        r = journal_check_room(b->path, &b->err);
+    }
+    if (r == 0 && b->journal != NULL)
+        r = journal_recover(b->path, b->journal, &b->limits, b->now_ms, &b->err);
+    return r < 0 ? r : ended_add(b->path, b->tasks, b->count, &b->limits, b->now_ms, &b->err);
 }
 
 static void write_batch(struct env_work *work)
@@ -121,6 +127,9 @@ static void on_written(struct env_work *work)
         e->is_failing = false;
         e->written += b->count;
     }
+    e->is_recovered |= b->result == 0;
+    if (b->count > 0)
+        journal_settle(e->journal, b->added);
     drop_batch(&TAKE_PTR(e->writing)->work);
     env_timer_set(e->env, &e->timer, e->open->count > 0 ? COLLECT_NS : PRUNE_NS);
 }
@@ -143,18 +152,21 @@ static void start_writing(struct timer *timer, struct instant now)
     if (e->writing == NULL) {
         e->writing = e->open;
         e->open = batch_new(e);
+        e->writing->added = journal_added(e->journal);
+        if (!e->is_recovered)
+            e->writing->journal = arena_strdup(e->writing->arena, journal_name(e->journal));
     }
     e->writing->now_ms = now.wall / NS_PER_MS;
     env_work_start(e->env, ENV_POOL_ENDED, &e->writing->work);
 }
 
-// Copies a text for the batch. Tasks that end together mostly share it with the one `before`.
-static const char *keep(struct batch *b, const char *text, const char *before)
+// Copies a text into the arena. Tasks that end together mostly share it with the one `before`.
+static const char *keep(struct arena *arena, const char *text, const char *before)
 {
     text = text != NULL ? text : "";
     if (before != NULL && strcmp(text, before) == 0)
         return before;
-    return arena_strndup(b->arena, text, utf8_whole_size(text, strnlen(text, TEXT_SIZE_MAX)));
+    return arena_strndup(arena, text, utf8_whole_size(text, strnlen(text, TEXT_SIZE_MAX)));
 }
 
 // An executor writes its own timestamps, and some write nonsense.
@@ -178,14 +190,17 @@ static enum ended_outcome outcome_of(Mesos__V1__TaskState state)
     }
 }
 
-static void describe(struct master_ended *e, const struct task *t, const char *hostname)
+// The texts go into `arena`. `before` is the row that was made last, or NULL. A task that goes on
+// is described as if it ended now.
+static void describe(struct master_ended *e, const struct task *t, const char *hostname,
+                     struct arena *arena, const struct ended_task *before, struct ended_task *row)
 {
-    struct batch *b = e->open;
     const Mesos__V1__TaskStatus none = MESOS__V1__TASK_STATUS__INIT, *last = &none;
+    bool goes_on = !task_state_is_terminal(t->state) && t->place == TASK_ON_AGENT;
     ProtobufCMessage *message;
     arena_reset(e->scratch);
     const struct packed *packed = t->status_count > 0 ? t->statuses[t->status_count - 1] : NULL;
-    if (packed != NULL && t->last_state == t->state &&
+    if (packed != NULL && t->last_state == t->state && !goes_on &&
         wire_decode_own(&mesos__v1__task_status__descriptor, e->scratch, packed->data, packed->size,
                         NULL, &message, NULL) == 0)
         last = (const void *)message;
@@ -193,10 +208,9 @@ static void describe(struct master_ended *e, const struct task *t, const char *h
         last->message[strcspn(last->message, "\n")] = '\0';
     int64_t now_ms = env_now(e->env).wall / NS_PER_MS;
     int64_t ended_ms = to_ms(last->timestamp, now_ms + 3600000, now_ms);
-    struct ended_task *row = &b->tasks[b->count++];
     *row = (struct ended_task){
-        .id = keep(b, t->id, NULL),
-        .name = keep(b, t->name, b->count > 1 ? row[-1].name : NULL),
+        .id = keep(arena, t->id, NULL),
+        .name = keep(arena, t->name, before != NULL ? before->name : NULL),
         .outcome = outcome_of(t->state),
         .started_ms = to_ms(t->started, ended_ms, ended_ms),
         .ended_ms = ended_ms,
@@ -222,7 +236,7 @@ static void describe(struct master_ended *e, const struct task *t, const char *h
         [ENDED_MESSAGE] = last->message,
     };
     for (size_t i = 0; i < ENDED_TEXT_COUNT; i++)
-        row->texts[i] = keep(b, texts[i], b->count > 1 ? row[-1].texts[i] : NULL);
+        row->texts[i] = keep(arena, texts[i], before != NULL ? before->texts[i] : NULL);
 }
 
 void master_ended_add(void *ctx, const struct task *task, const char *hostname)
@@ -239,10 +253,60 @@ void master_ended_add(void *ctx, const struct task *task, const char *hostname)
         b->capacity = 2 * b->capacity + 16;
         b->tasks = mem_realloc_array(b->tasks, b->capacity, sizeof(*b->tasks));
     }
-    describe(e, task, hostname);
+    struct ended_task *row = &b->tasks[b->count++];
+    describe(e, task, hostname, b->arena, b->count > 1 ? row - 1 : NULL, row);
+    journal_add(e->journal, row);
     if (b->count == 1 && e->writing == NULL)
         env_timer_set(e->env, &e->timer, COLLECT_NS);
 }
+
+uint64_t master_ended_count_added(const struct master_server *server)
+{
+    return server->ended != NULL ? journal_added(server->ended->journal) : 0;
+}
+
+uint64_t master_ended_count_kept(const struct master_server *server)
+{
+    return server->ended != NULL ? journal_kept(server->ended->journal) : 0;
+}
+
+// ---- what the file does not have yet ----
+
+size_t master_ended_sum_agent(struct master_server *server, const char *agent_id,
+                              struct ended_summing *summing)
+{
+    const struct agent *a = map_get(&server->core->agents, agent_id);
+    const struct unreachable_agent *u = map_get(&server->core->unreachable, agent_id);
+    if (a == NULL && u == NULL)
+        return 0;
+    const char *hostname = a != NULL ? a->info->hostname : u->hostname;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    size_t count = 0;
+    LIST_FOREACH (a != NULL ? &a->tasks : &u->tasks, struct task, by_agent, t) {
+        struct ended_task row;
+        if (t->is_reported)
+            continue;
+        arena_reset(arena);
+        describe(server->ended, t, hostname, arena, NULL, &row);
+        if (!task_state_is_terminal(t->state))
+            row.outcome = ENDED_NOT;
+        ended_summing_add(summing, &row);
+        count++;
+    }
+    return count;
+}
+
+void master_ended_sum_waiting(const struct master_server *server, struct ended_summing *summing)
+{
+    const struct master_ended *e = server->ended;
+    const struct batch *batches[] = {e->open, e->held, e->writing};
+    // The newest row of a task counts: it may have been taken for lost before.
+    for (size_t i = 0; i < ARRAY_COUNT(batches); i++)
+        for (size_t at = batches[i] != NULL ? batches[i]->count : 0; at > 0; at--)
+            ended_summing_add(summing, &batches[i]->tasks[at - 1]);
+}
+
+// ---- life ----
 
 const char *master_ended_path(const struct master_server *server)
 {
@@ -266,15 +330,19 @@ void master_ended_new(struct master_server *server, const struct master_server_o
     e->limits =
         (struct ended_limits){options->usage_size_max, options->usage_age_max_ns / NS_PER_MS};
     e->open = batch_new(e);
+    e->journal = journal_new(e->env, e->path, master_link_release, server);
     e->scratch = arena_new(0, 0);
     e->timer.run = start_writing;
-    env_timer_set(e->env, &e->timer, COLLECT_NS);
+    env_timer_set(e->env, &e->timer, 0); // for the rows that an earlier process has left
 }
 
-static bool finish_writing(struct master_ended *e)
+// Returns false if the thread is stuck. A batch that fails clears *has_all.
+static bool finish_writing(struct master_ended *e, bool *has_all)
 {
     struct batch *b = TAKE_PTR(e->writing);
     bool is_done = b == NULL || env_work_await(e->env, &b->work, EXIT_PATIENCE_NS);
+    if (b != NULL && (!is_done || b->result < 0))
+        *has_all = false;
     if (b != NULL && is_done)
         drop_batch(&b->work);
     return is_done;
@@ -286,8 +354,10 @@ void master_ended_free(struct master_server *server)
     if (e == NULL)
         return;
     env_timer_cancel(e->env, &e->timer);
-    while (finish_writing(e) && (e->held != NULL || e->open->count > 0))
+    bool has_all = true;
+    while (finish_writing(e, &has_all) && (e->held != NULL || e->open->count > 0))
         start_writing(&e->timer, env_now(e->env));
+    journal_free(e->journal, has_all);
     drop_batch(&e->open->work);
     arena_free(e->scratch);
     mem_free(e->path);

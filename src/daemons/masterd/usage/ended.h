@@ -6,12 +6,23 @@
 
 #include "masterd/internal.h"
 
+struct ended_summing;
+
 // Without `usage_path` in the options, server->ended stays NULL and nothing is recorded.
 void master_ended_new(struct master_server *server, const struct master_server_options *options);
 // Writes what still waits, for a few seconds at most.
 void master_ended_free(struct master_server *server);
 // For master_ops.task_ended; `ctx` is the server.
 void master_ended_add(void *ctx, const struct task *task, const char *hostname);
+// How many rows there have been, and how many of the first ones would outlast a kill or cannot be
+// waited for. master_link_release is called when the latter has grown.
+uint64_t master_ended_count_added(const struct master_server *server);
+uint64_t master_ended_count_kept(const struct master_server *server);
+// Adds the tasks of an agent that is registered or unreachable. Returns how many it has.
+size_t master_ended_sum_agent(struct master_server *server, const char *agent_id,
+                              struct ended_summing *summing);
+// Adds the rows that wait for the file.
+void master_ended_sum_waiting(const struct master_server *server, struct ended_summing *summing);
 const char *master_ended_path(const struct master_server *server); // NULL: nothing is recorded
 void master_ended_put_metrics(const struct master_server *server, struct api_metric_sink *sink);
 

@@ -2,6 +2,9 @@
 //
 // GET /usage. Each master has the tasks that ended while it led. So the one that is asked sums its
 // own file on a thread, asks the other masters for theirs with the client's login, and adds up.
+//
+// A task moves from its agent to a batch, and from there to the file. A master's part is read in
+// that order, so it misses no task that ends meanwhile.
 
 #include <errno.h>
 #include <math.h>
@@ -18,7 +21,7 @@
 
 #define PEER_TIMEOUT_NS (10 * NS_PER_S)
 
-enum { REPORTS_MAX = 32, PEERS_MAX = 16, PEER_BODY_MAX = 64 << 20 };
+enum { REPORTS_MAX = 32, PEERS_MAX = 16, PEER_BODY_MAX = 64 << 20, TASKS_PER_TURN = 2000 };
 
 typedef Meseta__Usage__Report__Row report_row;
 
@@ -29,6 +32,7 @@ struct own_part {
     struct arena *arena;
     const char *path;
     struct ended_query query;
+    struct ended_summing *summing;
     Meseta__Usage__Report sums;
     int result;
     struct error err;
@@ -46,7 +50,10 @@ struct peer {
 struct report {
     struct master_server *server;
     struct http_request *http;
-    struct own_part *own; // NULL once it is done
+    struct own_part *own;   // NULL once it is done
+    const char **agent_ids; // those whose tasks are still to be added to it
+    size_t agent_count;
+    struct timer walk_timer; // it is set until the thread gets the part
     struct peer peers[PEERS_MAX];
     size_t peer_count;
     struct timer timer; // ends the wait for peers
@@ -57,15 +64,20 @@ struct report {
 
 static void drop_own(struct env_work *work)
 {
-    arena_free(CONTAINER_OF(work, struct own_part, work)->arena);
+    struct own_part *own = CONTAINER_OF(work, struct own_part, work);
+    ended_summing_free(own->summing);
+    arena_free(own->arena);
 }
 
 static void end_report(void *ctx, struct http_request *r)
 {
     (void)r;
     struct report *report = ctx;
-    if (report->own != NULL)
+    if (timer_is_set(&report->walk_timer))
+        drop_own(&report->own->work);
+    else if (report->own != NULL)
         env_work_forget(&report->own->work);
+    env_timer_cancel(report->server->env, &report->walk_timer);
     for (size_t i = 0; i < report->peer_count; i++) {
         http_client_free(report->peers[i].client);
         buf_free(&report->peers[i].answer.body);
@@ -146,7 +158,7 @@ static void respond_if_done(struct report *report)
 static void sum_own(struct env_work *work)
 {
     struct own_part *own = CONTAINER_OF(work, struct own_part, work);
-    own->result = ended_sum(own->path, &own->query, own->arena, &own->sums, &own->err);
+    own->result = ended_summing_finish(own->summing, own->path, &own->sums, &own->err);
 }
 
 static void on_own_summed(struct env_work *work)
@@ -156,13 +168,43 @@ static void on_own_summed(struct env_work *work)
     report->own = NULL;
     if (own->result < 0) {
         end_report(report, report->http);
-        http_respond_text(report->http, own->result == -EINVAL || own->result == -E2BIG ? 400 : 500,
-                          "%s", own->err.text);
+        http_respond_text(report->http, own->result == -E2BIG ? 400 : 500, "%s", own->err.text);
     } else {
         add_part(report, &own->sums);
         respond_if_done(report);
     }
     drop_own(work);
+}
+
+static void walk_agents(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct report *report = CONTAINER_OF(timer, struct report, walk_timer);
+    struct master_server *server = report->server;
+    for (size_t count = 0; report->agent_count > 0 && count < TASKS_PER_TURN; count++)
+        count += master_ended_sum_agent(server, report->agent_ids[--report->agent_count],
+                                        report->own->summing);
+    if (report->agent_count > 0) {
+        env_timer_set(server->env, timer, NS_PER_MS);
+        return;
+    }
+    master_ended_sum_waiting(server, report->own->summing);
+    env_work_start(server->env, ENV_POOL_ANSWERS, &report->own->work);
+}
+
+static void start_walk(struct report *report)
+{
+    struct arena *arena = http_arena(report->http);
+    const struct master *m = report->server->core;
+    report->agent_ids =
+        arena_calloc(arena, m->agents.count + m->unreachable.count + 1, sizeof(*report->agent_ids));
+    MAP_FOREACH (&m->agents, entry)
+        report->agent_ids[report->agent_count++] = arena_strdup(arena, entry->key);
+    MAP_FOREACH (&m->unreachable, entry)
+        if (!list_is_empty(&((const struct unreachable_agent *)entry->value)->tasks))
+            report->agent_ids[report->agent_count++] = arena_strdup(arena, entry->key);
+    report->walk_timer.run = walk_agents;
+    env_timer_set(report->server->env, &report->walk_timer, 0);
 }
 
 // ---- the other masters' parts ----
@@ -288,7 +330,8 @@ static bool read_request(struct report *report)
     return false;
 }
 
-static void start_own(struct report *report, const char *path)
+// Returns false after it has responded.
+static bool start_own(struct report *report, const char *path)
 {
     struct http_request *r = report->http;
     struct arena *arena = arena_new(0, 0);
@@ -307,7 +350,13 @@ static void start_own(struct report *report, const char *path)
     };
     for (struct ended_query *q = &own->query; q->by_count < report->all.n_by; q->by_count++)
         q->by[q->by_count] = arena_strdup(arena, report->all.by[q->by_count]);
-    env_work_start(report->server->env, ENV_POOL_ANSWERS, &own->work);
+    if (ended_summing_new(&own->query, arena, &own->summing, &own->err) < 0) {
+        http_respond_text(r, 400, "%s", own->err.text);
+        drop_own(&own->work);
+        return false;
+    }
+    start_walk(report);
+    return true;
 }
 
 static void usage_endpoint(void *ctx, struct http_request *r)
@@ -328,10 +377,9 @@ static void usage_endpoint(void *ctx, struct http_request *r)
         api_respond_json_message(r, &report->all.base); // it has asked itself, under some name
     } else if (server->usage_report_count >= REPORTS_MAX) {
         http_respond_text(r, 503, "Too many reports are being made: ask again in a minute");
-    } else {
+    } else if (start_own(report, path)) {
         server->usage_report_count++;
         http_on_abort(r, end_report, report);
-        start_own(report, path);
         if (asker == NULL)
             replica_walk_peers(server->replica, ask_peer, report);
         env_timer_set(server->env, &report->timer, PEER_TIMEOUT_NS);
@@ -340,6 +388,6 @@ static void usage_endpoint(void *ctx, struct http_request *r)
 
 const struct api_route master_usage_routes[] = {
     {"/usage", ACTION_LOOK, "GET", usage_endpoint,
-     "Sums over the tasks that have ended: by role, user, framework, name, node, state or day."},
+     "Sums over running and ended tasks: by role, user, framework, name, node, state or day."},
     {0},
 };

@@ -1,0 +1,294 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A thread appends the rows as soon as they come. After each batch of the database a new file
+// begins, and those go whose rows the database has. So there are two files at most, and most never
+// reach the disk. A file's name has the start of its process and a number, so names sort by age.
+
+#include "masterd/usage/journal.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "store/ended_rows.h"
+
+#define PREFIX "usage-rows."
+#define PATIENCE_NS (250 * NS_PER_MS) // then nobody waits for the disk
+#define EXIT_PATIENCE_NS NS_PER_S
+#define DISK_RESERVE (UINT64_C(64) << 20) // left to the registry and the log
+
+enum { WAITING_SIZE_MAX = 64 << 20, FILE_SIZE_MAX = 1 << 30 };
+
+// One errand of the thread.
+struct errand {
+    struct env_work work;
+    struct journal *journal; // not for the thread
+    char *name;
+    uint64_t file; // that gets the rows
+    struct buf rows;
+    uint64_t added;                     // the journal's, with these rows
+    uint64_t remove_from, remove_until; // files; the last one is not included
+};
+
+struct journal {
+    struct env *env;
+    char *name;
+    void (*on_kept)(void *ctx);
+    void *ctx;
+    struct buf waiting; // rows that no errand has taken
+    uint64_t added, kept;
+    uint64_t oldest_file, first_needed_file, file; // those before the oldest are removed
+    struct errand *errand;                         // NULL: the thread is idle
+    bool is_late;                                  // that errand has used up the patience
+    struct timer late_timer;
+    struct env_hook turn;
+};
+
+// ---- the threads ----
+
+int journal_check_room(const char *path, struct error *err)
+{
+    AUTO_FREE char *copy = mem_strdup(path);
+    struct statvfs disk;
+    if (statvfs(dirname(copy), &disk) == 0 && disk.f_blocks > 0 &&
+        (uint64_t)disk.f_bavail * disk.f_frsize < DISK_RESERVE)
+        return error_set(err, -ENOSPC, "%s: its disk has less than 64MB left", path);
+    return 0;
+}
+
+static char *path_of(const struct errand *errand, uint64_t file)
+{
+    return mem_printf("%s%012llu", errand->name, (unsigned long long)file);
+}
+
+static int open_to_append(const char *path)
+{
+    enum { FLAGS = O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC };
+    int fd = open(path, FLAGS, 0600);
+    if (fd >= 0 || errno != ENOENT)
+        return fd;
+    AUTO_FREE char *copy = mem_strdup(path);
+    (void)path_make_directories(dirname(copy), 0755, NULL);
+    return open(path, FLAGS, 0600);
+}
+
+// A failure is not reported here, since the database on the same disk fails too.
+static void append_rows(const struct errand *errand)
+{
+    AUTO_FREE char *path = path_of(errand, errand->file);
+    if (journal_check_room(path, NULL) < 0)
+        return;
+    AUTO_CLOSE int fd = open_to_append(path);
+    for (size_t at = 0; fd >= 0 && at < errand->rows.size;) {
+        ssize_t count = write(fd, errand->rows.data + at, errand->rows.size - at);
+        if (count <= 0)
+            return;
+        at += (size_t)count;
+    }
+}
+
+static void run_errand(struct env_work *work)
+{
+    const struct errand *errand = CONTAINER_OF(work, struct errand, work);
+    if (errand->rows.size > 0)
+        append_rows(errand);
+    for (uint64_t file = errand->remove_from; file < errand->remove_until; file++) {
+        AUTO_FREE char *path = path_of(errand, file);
+        (void)unlink(path);
+    }
+}
+
+static void drop_errand(struct env_work *work)
+{
+    struct errand *errand = CONTAINER_OF(work, struct errand, work);
+    buf_free(&errand->rows);
+    mem_free(errand->name);
+    mem_free(errand);
+}
+
+static int recover_file(const char *file, const char *path, const struct ended_limits *limits,
+                        int64_t now_ms, struct error *err)
+{
+    AUTO_FREE char *data = NULL;
+    AUTO_FREE struct ended_task *tasks = NULL;
+    struct error why;
+    size_t size = 0;
+    if (file_read(file, FILE_SIZE_MAX, &data, &size, &why) < 0) {
+        log_warning("Ended tasks from before the start are not recorded: %s", why.text);
+        return 0;
+    }
+    size_t count = ended_rows_read(data, size, &tasks);
+    int r = ended_add(path, tasks, count, limits, now_ms, err);
+    if (r == 0)
+        (void)unlink(file);
+    return r;
+}
+
+static int is_journal(const struct dirent *entry)
+{
+    return text_starts_with(entry->d_name, PREFIX);
+}
+
+int journal_recover(const char *path, const char *own, const struct ended_limits *limits,
+                    int64_t now_ms, struct error *err)
+{
+    AUTO_FREE char *copy = mem_strdup(path);
+    const char *folder = dirname(copy);
+    struct dirent **entries = NULL;
+    int count = scandir(folder, &entries, is_journal, alphasort), r = 0;
+    for (int i = 0; i < count; i++) {
+        AUTO_FREE char *file = mem_printf("%s/%s", folder, entries[i]->d_name);
+        bool is_left = r == 0 && !text_starts_with(file, own);
+        if (is_left && (r = journal_check_room(path, err)) == 0)
+            r = recover_file(file, path, limits, now_ms, err);
+        free(entries[i]);
+    }
+    free(entries);
+    return r;
+}
+
+// ---- the loop ----
+
+static void note_kept(struct journal *j, uint64_t count)
+{
+    if (count <= j->kept)
+        return;
+    j->kept = count;
+    j->on_kept(j->ctx);
+}
+
+static void on_errand_done(struct env_work *work)
+{
+    struct errand *errand = CONTAINER_OF(work, struct errand, work);
+    struct journal *j = errand->journal;
+    j->errand = NULL;
+    j->is_late = false;
+    env_timer_cancel(j->env, &j->late_timer);
+    note_kept(j, errand->added);
+    drop_errand(work);
+    env_at_turn_end(j->env, &j->turn);
+}
+
+static struct errand *make_errand(struct journal *j)
+{
+    struct errand *errand = mem_alloc(sizeof(*errand));
+    *errand = (struct errand){
+        .work = {.run = run_errand, .done = on_errand_done, .drop = drop_errand},
+        .journal = j,
+        .name = mem_strdup(j->name),
+        .file = j->file,
+        .rows = j->waiting,
+        .added = j->added,
+        .remove_from = j->oldest_file,
+        .remove_until = j->first_needed_file,
+    };
+    j->waiting = BUF_INIT;
+    j->oldest_file = j->first_needed_file;
+    return errand;
+}
+
+static bool has_errand(const struct journal *j)
+{
+    return j->waiting.size > 0 || j->oldest_file < j->first_needed_file;
+}
+
+static void end_turn(struct env_hook *hook, struct instant now)
+{
+    (void)now;
+    struct journal *j = CONTAINER_OF(hook, struct journal, turn);
+    if (j->errand != NULL || !has_errand(j))
+        return;
+    j->errand = make_errand(j);
+    env_timer_set(j->env, &j->late_timer, PATIENCE_NS);
+    env_work_start(j->env, ENV_POOL_JOURNAL, &j->errand->work);
+}
+
+static void on_late(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct journal *j = CONTAINER_OF(timer, struct journal, late_timer);
+    j->is_late = true;
+    note_kept(j, j->added);
+}
+
+void journal_add(struct journal *j, const struct ended_task *task)
+{
+    j->added++;
+    if (j->waiting.size < WAITING_SIZE_MAX)
+        ended_row_put(task, &j->waiting);
+    if (j->is_late)
+        j->kept = j->added; // nobody waits, so nobody needs to be told
+    env_at_turn_end(j->env, &j->turn);
+}
+
+void journal_settle(struct journal *j, uint64_t count)
+{
+    j->file++;
+    j->first_needed_file = count == j->added ? j->file : j->file - 1;
+    if (count == j->added)
+        buf_clear(&j->waiting);
+    note_kept(j, count);
+    env_at_turn_end(j->env, &j->turn);
+}
+
+uint64_t journal_added(const struct journal *j)
+{
+    return j->added;
+}
+
+uint64_t journal_kept(const struct journal *j)
+{
+    return j->kept;
+}
+
+const char *journal_name(const struct journal *j)
+{
+    return j->name;
+}
+
+// ---- life ----
+
+struct journal *journal_new(struct env *env, const char *path, void (*on_kept)(void *ctx),
+                            void *ctx)
+{
+    AUTO_FREE char *copy = mem_strdup(path);
+    struct journal *j = mem_zalloc(sizeof(*j));
+    j->env = env;
+    j->name = mem_printf("%s/" PREFIX "%020lld.", dirname(copy), (long long)env_now(env).wall);
+    j->on_kept = on_kept;
+    j->ctx = ctx;
+    j->late_timer.run = on_late;
+    list_init(&j->turn.link);
+    j->turn.run = end_turn;
+    return j;
+}
+
+void journal_free(struct journal *j, bool is_settled)
+{
+    env_timer_cancel(j->env, &j->late_timer);
+    env_hook_cancel(&j->turn);
+    bool is_idle = j->errand == NULL || env_work_await(j->env, &j->errand->work, EXIT_PATIENCE_NS);
+    if (j->errand != NULL && is_idle)
+        drop_errand(&j->errand->work);
+    if (is_settled && j->added > 0) {
+        j->first_needed_file = j->file + 1;
+        buf_clear(&j->waiting);
+    }
+    if (is_idle && has_errand(j)) {
+        struct errand *last = make_errand(j);
+        if (env_work_wait(j->env, ENV_POOL_JOURNAL, &last->work, EXIT_PATIENCE_NS))
+            drop_errand(&last->work);
+    }
+    buf_free(&j->waiting);
+    mem_free(j->name);
+    mem_free(j);
+}
