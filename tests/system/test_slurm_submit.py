@@ -3,6 +3,7 @@
 
 import os
 import pty
+import pwd
 import select
 import shutil
 import signal
@@ -16,6 +17,7 @@ from harness import PATIENCE, find_port, wait_for
 from slurm_cluster import SlurmCluster
 
 shared = pytest.fixture(scope="module")(harness.run_cluster)
+USER = pwd.getpwuid(os.getuid()).pw_name
 
 
 @pytest.fixture(scope="module", name="slurm")
@@ -143,6 +145,48 @@ def test_a_trial_tells_the_start_and_submits_nothing(slurm):
                           "sbatch: Job %s to start at 2099-01-01T00:00:00 using 1 processors on nodes g2 in partition batch" % number,
                           "srun: error: Unable to allocate resources: Requested node configuration is not available",
                           "sbatch: error: Batch job submission failed: Requested reservation is invalid"]
+
+
+# Of 2,230 heads of public scripts that Slurm 22.05 takes, the first release took 1,966. These rows have the others, by their first
+# obstacle: how many there are, an example, and whether it is taken now.
+TAKEN_BEFORE, ALL_HEADS = 1966, 2230
+HEADS = [
+    (85, "--gres=gpu:a100:2", True),
+    (83, "--reservation=course", True),
+    (4, "--constraint=larger-than-any-node", False),
+    (4, "--gpus=1 --cpus-per-gpu=2", True),
+    (3, "--nodes=2000", False),
+    (17, "--gres=nvme:100", False),
+    (9, "--gpus=1 --mem-per-gpu=1G", True),
+    (6, "--network=no_vni", True),
+    (2, "--gpus=2 --ntasks-per-gpu=2", True),
+    (2, "--mem=3T", False),
+    (2, "--ntasks=2 --ntasks-per-core=1", True),
+    (18, "--wait-all-nodes=1", True),
+    (8, "--ntasks=2 --ntasks-per-socket=1", True),
+    (5, "--licenses=matlab:1", False),
+    (4, "--bb='#BB_LUA SBF storagesize=10G'", False),
+    (3, "--extra-node-info=2:2:1", True),
+    (2, "--array=[0-4]", True),
+    (2, "--switches=1@10", True),
+    (2, "--profile=task", True),
+    (1, "--cpu-freq=high", True),
+    (1, "--begin=16:00", True),
+    (1, "--gpus=1 --gres-flags=enforce-binding", True),
+]
+
+
+def test_97_percent_of_public_scripts_are_taken(slurm):
+    tomorrow = int(time.time() + 86400) * 1000
+    reservation = {"start": tomorrow, "end": tomorrow + 86400000, "hosts": ["n1"], "users": [USER]}
+    assert slurm.service.ask("PUT", "/v1/queue/reservations/course", reservation).status in (200, 201)
+    attempt = "sbatch -H -J head >/dev/null 2>&1 <<'END' && echo True || echo False\n#!/bin/sh\n#SBATCH -t 10 %s\ntrue\nEND\n"
+    script = "".join(attempt % options for _, options, _ in HEADS)
+    results = slurm.shell(script + "scancel --me -n head").split()
+    slurm.service.ask("DELETE", "/v1/queue/reservations/course")
+    assert [(options, result == "True") for (_, options, _), result in zip(HEADS, results, strict=True)] == [row[1:] for row in HEADS]
+    assert TAKEN_BEFORE + sum(count for count, _, _ in HEADS) == ALL_HEADS
+    assert TAKEN_BEFORE + sum(count for count, _, is_taken in HEADS if is_taken) >= 0.97 * ALL_HEADS
 
 
 def test_a_hint_warns_and_what_would_change_the_result_is_refused(slurm):
