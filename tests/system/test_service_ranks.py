@@ -207,6 +207,8 @@ COMMANDS = [
     ("mesos job submit --cpus=0.01 -- true", MEMBERS),
     ("sbatch -H --wrap=true", MEMBERS),
     ("srun true", MEMBERS),
+    ("salloc true", MEMBERS),
+    ("mesos job update {measured} --name=other", OWNER),
     ("mesos package install tiny --catalogue={folder} --no-wait", ADMIN),
     ("mesos package list --catalogue={folder}", ANYBODY),  # the others get only the catalogue
     ("mesos package update tiny --catalogue={folder} --set=word=b --force --no-wait", ADMIN),

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The commands of Slurm that show and change jobs. They know only the service. What Debian's Slurm prints alike is in slurm_scripts.txt."""
 
+import getpass
 import re
+from datetime import datetime
 
 import pytest
 
@@ -22,7 +24,7 @@ def start_slurm(shared):
 @pytest.fixture(name="slurm")
 def leave_no_jobs(cluster_of_two):
     yield cluster_of_two
-    for run in cluster_of_two.service.get("/v1/runs?state=active")["runs"]:
+    for run in reversed(cluster_of_two.service.get("/v1/runs?state=active")["runs"]):
         cluster_of_two.service.ask("POST", "/v1/runs/%d/actions/cancel" % run["number"], {})
     harness.wait_for(lambda: not cluster_of_two.service.get("/v1/runs?state=active")["runs"], what="the jobs to end")
 
@@ -143,3 +145,123 @@ def test_a_job_that_has_not_run_has_no_use(slurm):
         { seff ${id}_4 | grep -v '^User'; sstat -n -j $id; } 2>&1 | sed "s/$((id + 1))$/NEXT/; s/$id/ID/" """)) == [
             "Job ID: NEXT", "Array Job ID: ID_4", "Cluster: mesos", "State: PENDING", "Cores: 1",
             "Efficiency not available for jobs in the PENDING state.", "sstat: error: No steps running for job ID"]
+
+
+def test_the_signal_before_the_limit_follows_an_update(slurm):
+    assert lines(slurm.shell("""
+        job() { submit --signal=B:USR1@599 -o /dev/null "${@:2}" --wrap="trap 'touch warned-$1' USR1; touch up-$1; sleep 1000 & wait; wait"; }
+        running=$(job running -t 60); waiting=$(job waiting -t 60 -H); longer=$(job longer -t 10 -H); endless=$(job endless -t 10 -H)
+        scontrol update JobId=$longer TimeLimit=60 Priority=1; scontrol update JobId=$endless TimeLimit=UNLIMITED Priority=1
+        await 'ls up-running up-longer up-endless'
+        scontrol update JobId=$running,$waiting TimeLimit=10; scontrol release $waiting; await 'ls warned-running warned-waiting'
+        ls warned-*""")) == ["warned-running", "warned-waiting"]
+
+
+def test_requeue_can_be_switched(slurm):
+    assert lines(slurm.shell("""id=$(submit -H --no-requeue -x n1 --wrap=true); squeue -h -j $id -o '%n|%x'
+        for value in 1 0; do scontrol update JobId=$id Requeue=$value; scontrol requeuehold $id 2>/dev/null; echo $?; done
+        srun -Q -H -J interactive true 2>/dev/null & await 'squeue -h -n interactive | grep PD'
+        scontrol update JobId=$(squeue -h -n interactive -o %i) Requeue=1 2>&1 | sed 's/.*: //'; kill $!""")) == [
+            "|n1", "0", "1", "Only a job of sbatch can start again"]
+
+
+def put(slurm, path, body):
+    answer = slurm.service.ask("PUT", "/v1/queue/" + path, body)
+    assert answer.status < 300, answer.text
+
+
+def test_the_queue_is_shown_in_its_order_with_reasons_and_starts(cluster):
+    slurm, me = SlurmCluster(cluster, count=1), getpass.getuser()
+    slurm.shell("submit -J full -c4 -t 10 -o /dev/null --wrap='touch up; exec sleep 1000'; await 'ls up'")
+    put(slurm, "users/eve", {"maxRunning": 0})
+    whole = {"cpus": 4, "maxCompletionTime": 3600}
+    submit(slurm, me, name="mine", array="1-3", run=whole)
+    submit(slurm, "bob", name="bobs", run=whole)
+    submit(slurm, "ann", name="urgent", priority=5, run=whole)
+    submit(slurm, "ann", name="held", hold=True)
+    submit(slurm, "ann", name="huge", priority=-7, run={"cpus": 64})
+    submit(slurm, "eve", name="limited")
+    slurm.shell("await '[ $(squeue -h -n mine -o %S | grep -c T) = 3 ] && squeue -h -n huge | grep Config'")
+    assert lines(slurm.shell("squeue -h | awk '{print $1, $3, $5, $8}'; squeue -h -n mine,bobs,held -O Name:5,Place:4,PriorityLong")) == [
+        "6 urgent PD (Resources)", "5 bobs PD (Priority)", "2_[1-3] mine PD (Priority)", "8 huge PD (PartitionConfig)",
+        "9 limited PD (AssociationResourceLimit)", "7 held PD (JobHeldUser)", "1 full R n1",
+        "bobs 2   999999998", "mine 3   999999997", "mine 4   999999996", "mine 5   999999995", "held N/A 0"]
+    starts = [line.split() for line in lines(slurm.shell("squeue -h --start"))]
+    assert [row[2] for row in starts] == ["urgent", "bobs", "mine", "huge", "limited", "held"] and starts[-1][5] == "N/A"
+    end = slurm.shell("squeue -h -j 1 -o %e").strip()
+    minutes = [(datetime.fromisoformat(row[5]) - datetime.fromisoformat(end)).total_seconds() // 60 for row in starts[:3]]
+    assert minutes == pytest.approx([0, 60, 120], abs=2), "each waits for the limit of the one before it"
+    assert lines(slurm.shell("sprio -S -Y; sprio -h -u ann -j 6,7 -o '%i %u %S %N %f'; sprio -j 7; sprio -h -j 2_2 -o '%i %Y'")) == [
+        "          JOBID PARTITION   PRIORITY       SITE  FAIRSHARE",
+        "              6 batch      999999999          5      10000",
+        "              5 batch      999999998          0      10000",
+        "              2 batch      999999997          0%11.0f" % (10000 * float(slurm.shell("sshare -nP -o FairShare"))),
+        "6 ann 5 0 1.0000000", "Unable to find jobs matching user/id(s) specified", "3 999999996"]
+    mine = slurm.shell("sshare -nP -o NormShares,EffectvUsage,FairShare").split("|")
+    assert float(mine[1]) == 1 and float(mine[2]) == pytest.approx(2 ** (-1 / float(mine[0])), abs=1e-5)
+    slurm.shell("scancel -t PD; scancel 1; ended 1")
+
+
+def test_users_and_accounts(cluster):
+    slurm = SlurmCluster(cluster, count=0)
+    put(slurm, "users/*", {"maxRunning": 100})
+    put(slurm, "users/ann", {"weight": 3, "maxCpus": 8, "maxMem": 4096, "maxGpus": 2})
+    put(slurm, "users/eve", {"maxRunning": 1})
+    put(slurm, "accounts/eng", {"weight": 2, "users": ["ann", "bob"]})
+    put(slurm, "accounts/art", {"users": ["ann"]})
+    assert lines(slurm.shell("""
+        sshare -a -o Account%-6,User%4,RawShares,FairShare; sshare -nP -U -u ann -A eng -o Account,User
+        sacctmgr -P show assoc format=account,user,fairshare,grptres,maxjobs
+        sacctmgr -n show user; sacctmgr -nP list account where user=bob format=account; sacctmgr -nP show account
+        sacctmgr -nP show qos format=name,maxjobspu; sacctmgr -nP show qos other; sacctmgr -nP show assoc user=
+        for user in ann eve; do sacctmgr -n -s list user $user format=account%5; sshare -U -u $user --format Account%5 --noheader; done
+        { sacctmgr add user x; sacctmgr show wckey; sacctmgr show user format=x; sacctmgr show user qos=x; } 2>&1 | cut -c18-45""")) == lines("""
+Accoun User  RawShares  FairShare
+------ ---- ---------- ----------
+art                  1
+ art    ann          3   1.000000
+eng                  2
+ eng    ann          3   1.000000
+ eng    bob          1   1.000000
+        eve          1   1.000000
+eng|ann
+Account|User|Share|GrpTRES|MaxJobs
+art||1||
+art|ann|3|cpu=8,gres/gpu=2,mem=4G|100
+eng||2||
+eng|ann|3|cpu=8,gres/gpu=2,mem=4G|100
+eng|bob|1||100
+|eve|1||1
+       ann
+       bob
+       eve
+eng
+art||
+eng||
+normal|100
+  art
+  eng
+  art
+  eng
+Only 'list' and 'show' work,
+There is no list of 'wckey',
+Invalid field requested: "x"
+'qos=x' is not supported. Th""")
+
+
+def test_a_reservation_keeps_others_off_its_nodes(slurm):
+    assert lines(slurm.shell("""
+        scontrol create reservation StartTime=now Duration=60 Nodes=ALL Users=ann | sed 's/.*: //'
+        id=$(submit -o /dev/null --wrap='touch ran'); await "squeue -h -j $id -o %r | grep Reservation"
+        scontrol update ReservationName=ann_1 Users+=$(id -un),bob Nodes-=n2 Duration=2:00:00; ended $id
+        scontrol update res ann_1 Users-=ann,$(id -un); scontrol -o show res | grep -o 'Duration.*CoreCnt=4\\|Users=[^ ]*\\|State=.*'
+        scontrol update res ann_1 Users+=$(id -un) >/dev/null
+        id=$(submit -H -o out --wrap='echo $SLURMD_NODENAME'); scontrol update JobId=$id ReservationName=ann_1
+        squeue -h -R ann_1 -o %v; squeue -h -R other; scontrol release $id; ended $id; cat out; sacct -nXP -j $id -o Reservation
+        new() { scontrol create reservation StartTime=now Users=bob "$@" 2>&1 | cut -c18-72; }
+        new ReservationName=ann_1; new Nodes=n2; new Duration=5; new Duration=5 Nodes=n9; new Duration=5 Nodes=n2 Flags=maint
+        scontrol delete ReservationName=ann_1; scontrol show res""")) == [
+            "ann_1", "Reservation updated.", "Reservation updated.", "Duration=02:00:00 Nodes=n1 NodeCnt=1 CoreCnt=4", "Users=bob",
+            "State=ACTIVE", "ann_1", "n1", "ann_1", "Duplicate reservation name: ann_1",
+            "A reservation needs StartTime, and EndTime or Duration", "A reservation needs Nodes: a list of them, or ALL",
+            "Invalid node name specified: n9", "'Flags=maint' is not supported. These are: ReservationN", "No reservations in the system"]

@@ -268,10 +268,9 @@ static void read_use(struct slurm_job *job)
 
 static int visit_run(const struct walk *w, const struct json_tree *run, struct error *err)
 {
-    static const struct json_tree nothing = {.type = JSON_TREE_NULL};
     const struct slurm_job whole = {.arena = w->s->cli.arena,
                                     .run = run,
-                                    .element = &nothing,
+                                    .element = json_tree_get(run, "firstWaiting"),
                                     .now = (int64_t)cli_now(),
                                     .number = json_tree_integer(run, "number"),
                                     .index = -1,
@@ -313,6 +312,8 @@ static int walk_pages(const struct walk *w, const struct words *ids, struct erro
     const struct slurm_query *q = w->query;
     AUTO_BUF struct buf target = BUF_INIT;
     buf_printf(&target, "/v1/runs?limit=5000%s", w->has_elements ? "&embed=elements" : "");
+    if (q->wants_first_waiting)
+        buf_puts(&target, "&embed=firstWaiting");
     if (ids->count > 0)
         buf_printf(&target, "&id=%s", words_join(ids, ","));
     put_parameters(&target, "user", &q->users);

@@ -26,6 +26,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/task_process.h"
+#include "model/task_message.h"
 
 #define PATH_DEFAULT "/usr/local/bin:/usr/bin:/bin"
 enum { LOGIN_S = 60, LOGIN_SIZE_MAX = 4 << 20, TICK_MS = 1000 };
@@ -446,11 +447,29 @@ static bool has_work(const struct node *node, bool is_ending)
     return node_steps_are_busy(node, !is_ending);
 }
 
+// The seconds from the start to the signal before the time limit, which an update may have changed.
+static int64_t find_warning_time(const struct node *node)
+{
+    AUTO_FREE char *path = mem_printf("%s/" TASK_LIMIT_FILE, variable("MESOS_SANDBOX"));
+    AUTO_FREE char *text = NULL;
+    size_t size;
+    bool has_file = file_read(path, TASK_MESSAGE_SIZE, &text, &size, NULL) == 0;
+    const char *at = has_file ? text : variable("MESOS_JOB_TIME_LIMIT");
+    int64_t limit, before = words_get_number(&node->spec, "signal_before");
+    if (has_file && size == 0) // it is being written
+        return SLURM_NUMBER_MAX;
+    if (words_get(&node->spec, "signal_before") == NULL || !slurm_take_number(&at, &limit))
+        return words_get_number(&node->spec, "signal_after");
+    if (limit == 0)
+        return SLURM_NUMBER_MAX;
+    return limit > before ? limit - before : limit / 2;
+}
+
 static void serve(struct node *node, int signals, int listener)
 {
     AUTO_BUF struct buf polls = BUF_INIT;
     int warning = (int)words_get_number(&node->spec, "signal");
-    int64_t warning_time = now_ms() + 1000 * words_get_number(&node->spec, "signal_after");
+    int64_t start_ms = now_ms();
     struct node_memory memory = node_memory_find(node->arena);
     bool is_ending = false, is_young = memory.folder != NULL;
     while (has_work(node, is_ending)) {
@@ -477,7 +496,7 @@ static void serve(struct node *node, int signals, int listener)
             close(fd);
         else if (fd >= 0)
             node_steps_add(node, fd, NODE_STEP);
-        if (warning != 0 && now_ms() >= warning_time) {
+        if (warning != 0 && now_ms() >= start_ms + 1000 * find_warning_time(node)) {
             send_signal(node, words_get_number(&node->spec, "signal_to"), warning);
             warning = 0;
         }

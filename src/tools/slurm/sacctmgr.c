@@ -242,8 +242,10 @@ static int run(struct slurm *s, struct error *err)
     slurm_table_print_header(&table);
     if (!allows(&q, "Clusters", SLURM_CLUSTER))
         return 0;
-    // The limits of every user stand for those of the one quality of service.
-    struct slurm_association all = {s->arena, "", "", json_tree_get(shares, "default")};
+    // The default limits stand for those of the cluster, and of its one quality of service.
+    struct json_tree *defaults = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);
+    json_tree_set(defaults, "limits", json_tree_copy(s->arena, json_tree_get(shares, "defaults")));
+    struct slurm_association all = {s->arena, "", "", defaults};
     if (q.entity != QOS && q.entity != CLUSTERS)
         print_associations(s, &q, shares, &table);
     else if (allows(&q, "Names", q.entity == QOS ? "normal" : SLURM_CLUSTER))

@@ -172,7 +172,7 @@ static int put_times(struct slurm *s, const struct words *settings, const struct
     const char *duration_text = words_get(settings, "Duration");
     int64_t start = json_tree_integer(former, "start") / 1000, end;
     int64_t duration = json_tree_integer(former, "end") / 1000 - start;
-    if (start_text != NULL && !slurm_parse_time(start_text, s->now, &start))
+    if (start_text != NULL && !slurm_parse_begin(start_text, s->now, &start))
         return error_set(err, -EINVAL, "Invalid StartTime value: '%s'", start_text);
     if (end_text != NULL && duration_text != NULL)
         return error_set(err, -EINVAL, "Give EndTime or Duration, not both");
@@ -182,7 +182,7 @@ static int put_times(struct slurm *s, const struct words *settings, const struct
     if (start == 0 || (duration == 0 && end_text == NULL && duration_text == NULL))
         return error_set(err, -EINVAL, "A reservation needs StartTime, and EndTime or Duration");
     end = start + (duration > 0 ? duration : UNLIMITED_S);
-    if (end_text != NULL && !slurm_parse_time(end_text, s->now, &end))
+    if (end_text != NULL && !slurm_parse_begin(end_text, s->now, &end))
         return error_set(err, -EINVAL, "Invalid EndTime value: '%s'", end_text);
     json_tree_set(body, "start", json_tree_new_integer(s->arena, start * 1000));
     json_tree_set(body, "end", json_tree_new_integer(s->arena, end * 1000));

@@ -71,13 +71,16 @@ static int set_count(struct update *u, const char *field, const char *value, str
     return 0;
 }
 
-static int set_switch(struct update *u, const char *field, const char *value, struct error *err)
+// As in Slurm, it also says whether `scontrol requeue` works.
+static int set_requeue(struct update *u, const char *field, const char *value, struct error *err)
 {
-    (void)err;
-    if (strcmp(value, "0") != 0 && strcmp(value, "1") != 0)
+    bool is_on = strcmp(value, "1") == 0;
+    if (!is_on && strcmp(value, "0") != 0)
         return -EINVAL;
-    json_tree_set(u->body, field, json_tree_new_bool(u->s->arena, value[0] == '1'));
-    return 0;
+    if (is_on && slurm_label(u->run, "tasks")[0] != '\0' && slurm_label(u->run, "stdout")[0] == '\0')
+        return error_set(err, -EINVAL, "Only a job of sbatch can start again");
+    json_tree_set(u->body, field, json_tree_new_bool(u->s->arena, is_on));
+    return set_label(u, "no-requeue", is_on ? "" : "1", err);
 }
 
 static int set_nice(struct update *u, const char *field, const char *value, struct error *err)
@@ -108,7 +111,7 @@ static int set_begin(struct update *u, const char *field, const char *value, str
 {
     (void)err;
     int64_t time;
-    if (!slurm_parse_time(value, u->s->now, &time))
+    if (!slurm_parse_begin(value, u->s->now, &time))
         return -EINVAL;
     set_number(u, field, time > u->s->now ? time * 1000 : 0);
     return 0;
@@ -157,7 +160,7 @@ static int make_body(struct update *u, const struct words *settings, struct erro
         {"Name", "name", set_text},
         {"Nice", "priority", set_nice},
         {"Priority", "priority", set_priority},
-        {"Requeue", "requeue", set_switch},
+        {"Requeue", "requeue", set_requeue},
         {"ReservationName", "reservation", set_text},
         {"StartTime", "begin", set_begin},
         {"TimeLimit", "timeLimit", set_limit},

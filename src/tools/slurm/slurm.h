@@ -97,6 +97,7 @@ struct slurm_query {
     struct words states;  // long names; "active" stands for those that have not ended
     int64_t since, until; // the job had not ended before `since`, and was submitted by `until`
     char unit; // in which memory is shown: one of "KMGTP", SLURM_AS_KEPT, or 0 for a fitting one
+    bool wants_first_waiting; // slurm_walk_runs gives each run that element, if it has one
 };
 enum { SLURM_AS_KEPT = '=' };
 // Adds the filters of a command's variables to its options. Returns 1 after a warning if a filter

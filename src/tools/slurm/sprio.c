@@ -132,7 +132,11 @@ static int collect(struct slurm *s, struct listing *l, struct error *err)
     JSON_TREE_FOREACH (json_tree_get(shares, "users"), user)
         map_put(&l->users, json_tree_text(user, "user"), user);
     words_add(&query.states, "PENDING");
-    r = slurm_walk(s, &query, on_job, l, err);
+    query.wants_first_waiting = query.ids.count == 0;
+    if (query.wants_first_waiting)
+        r = slurm_walk_runs(s, &query, on_job, l, err);
+    else
+        r = slurm_walk(s, &query, on_job, l, err);
     map_free(&l->users);
     return r;
 }

@@ -538,6 +538,7 @@ static int put_spec(struct job *job, struct words *spec, struct error *err)
     if (n->signal != 0 && n->limit > 0) {
         words_addf(spec, "signal=%d", n->signal);
         words_addf(spec, "signal_to=%d", n->signal_to);
+        words_addf(spec, "signal_before=%" PRId64, n->signal_before);
         // At once it would meet a job that cannot yet catch it.
         words_addf(spec, "signal_after=%" PRId64,
                    n->limit > n->signal_before ? n->limit - n->signal_before : n->limit / 2);
@@ -566,7 +567,7 @@ static int put_spec(struct job *job, struct words *spec, struct error *err)
 static void put_run(struct job *job, const char *name, const struct words *spec)
 {
     static const char *const notes[] = {"account",    "comment",    "qos",       "wckey",
-                                        "dependency", "constraint", "partition", "cpus-per-task"};
+                                        "dependency", "constraint", "partition", "cpus-per-task", "nodelist", "exclude"};
     struct slurm *s = job->s;
     AUTO_FREE char *folder = path_own_directory();
     json_tree_add(add_member(job, job->run, "args", JSON_TREE_ARRAY),

@@ -77,6 +77,7 @@ static void set_variables(struct making *t)
     set_number(t, "MESOS_JOB_ATTEMPT", t->element->attempt);
     set_number(t, "MESOS_JOB_RANK", t->instance->rank);
     set_number(t, "MESOS_JOB_NODES", run->nodes);
+    set_number(t, "MESOS_JOB_TIME_LIMIT", (uint64_t)run->time_limit_s);
     set_ranks(t);
     if (run->marathon->options.roster != NULL)
         set(t, "MESOS_JOB_SECURE", "1");
