@@ -78,7 +78,7 @@ short        up   infinite      1   idle n3
 n3 4 8192 0/4/0/4 fast,big
 Partitions=debug,short,batch
 sbatch: warning: the job waits until the cluster has enough agents of that size
-(Resources)""")
+(PartitionConfig)""")
 
 
 def test_what_has_no_effect_is_named(slurm):

@@ -149,7 +149,7 @@ def test_a_job_that_has_not_run_has_no_use(slurm):
 
 def test_the_signal_before_the_limit_follows_an_update(slurm):
     assert lines(slurm.shell("""
-        job() { submit --signal=B:USR1@599 -o /dev/null "${@:2}" --wrap="trap 'touch warned-$1' USR1; touch up-$1; sleep 1000 & wait; wait"; }
+        job() { submit --signal=B:USR1@599 "${@:2}" --wrap="trap 'touch warned-$1' USR1; touch up-$1; sleep 1000 & wait; wait"; }
         running=$(job running -t 60); waiting=$(job waiting -t 60 -H); longer=$(job longer -t 10 -H); endless=$(job endless -t 10 -H)
         scontrol update JobId=$longer TimeLimit=60 Priority=1; scontrol update JobId=$endless TimeLimit=UNLIMITED Priority=1
         await 'ls up-running up-longer up-endless'
@@ -215,7 +215,9 @@ def test_users_and_accounts(cluster):
         sacctmgr -n show user; sacctmgr -nP list account where user=bob format=account; sacctmgr -nP show account
         sacctmgr -nP show qos format=name,maxjobspu; sacctmgr -nP show qos other; sacctmgr -nP show assoc user=
         for user in ann eve; do sacctmgr -n -s list user $user format=account%5; sshare -U -u $user --format Account%5 --noheader; done
-        { sacctmgr add user x; sacctmgr show wckey; sacctmgr show user format=x; sacctmgr show user qos=x; } 2>&1 | cut -c18-45""")) == lines("""
+        for wrong in 'add user x' 'show wckey' 'show user format=x' 'show user qos=x'; do
+            sacctmgr $wrong
+        done 2>&1 | cut -c18-45""")) == lines("""
 Accoun User  RawShares  FairShare
 ------ ---- ---------- ----------
 art                  1

@@ -77,7 +77,8 @@ static int set_requeue(struct update *u, const char *field, const char *value, s
     bool is_on = strcmp(value, "1") == 0;
     if (!is_on && strcmp(value, "0") != 0)
         return -EINVAL;
-    if (is_on && slurm_label(u->run, "tasks")[0] != '\0' && slurm_label(u->run, "stdout")[0] == '\0')
+    if (is_on && slurm_label(u->run, "tasks")[0] != '\0' &&
+        slurm_label(u->run, "stdout")[0] == '\0')
         return error_set(err, -EINVAL, "Only a job of sbatch can start again");
     json_tree_set(u->body, field, json_tree_new_bool(u->s->arena, is_on));
     return set_label(u, "no-requeue", is_on ? "" : "1", err);

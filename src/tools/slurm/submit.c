@@ -567,7 +567,8 @@ static int put_spec(struct job *job, struct words *spec, struct error *err)
 static void put_run(struct job *job, const char *name, const struct words *spec)
 {
     static const char *const notes[] = {"account",    "comment",    "qos",       "wckey",
-                                        "dependency", "constraint", "partition", "cpus-per-task", "nodelist", "exclude"};
+                                        "dependency", "constraint", "partition", "cpus-per-task",
+                                        "nodelist",   "exclude"};
     struct slurm *s = job->s;
     AUTO_FREE char *folder = path_own_directory();
     json_tree_add(add_member(job, job->run, "args", JSON_TREE_ARRAY),

@@ -17,6 +17,7 @@
 
 #include "base/mem.h"
 #include "slurm/submit.h"
+#include "slurm/views.h"
 
 static struct arena *arena;
 static struct error err;
@@ -151,15 +152,12 @@ static void test_limits_and_sizes(void **state)
 static void test_times_are_local(void **state)
 {
     (void)state;
-    static const char *const rows[][2] = {{"now", "2027-01-15T13:00:00"},
-                                          {"now-2days", "2027-01-13T13:00:00"},
-                                          {"now+90", "2027-01-15T13:01:30"},
-                                          {"midnight", "2027-01-15T00:00:00"},
-                                          {"2026-12-20", "2026-12-20T00:00:00"},
-                                          {"2026-12-20T08:05", "2026-12-20T08:05:00"},
-                                          {"08:05:06", "2027-01-15T08:05:06"},
-                                          {"now-2years", "bad"},
-                                          {"2026-13-01", "bad"}};
+    static const char *const rows[][2] = {
+        {"now", "2027-01-15T13:00:00"},        {"now-2days", "2027-01-13T13:00:00"},
+        {"now+90", "2027-01-15T13:01:30"},     {"midnight", "2027-01-15T00:00:00"},
+        {"2026-12-20", "2026-12-20T00:00:00"}, {"2026-12-20T08:05", "2026-12-20T08:05:00"},
+        {"08:05:06", "2027-01-15T08:05:06"},   {"now-2years", "bad"},
+        {"122026", "2026-12-20T00:00:00"},     {"2026-13-01", "bad"}};
     setenv("TZ", "EAST-5", true);
     tzset();
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
@@ -252,6 +250,8 @@ static void test_columns(void **state)
         const char *format, *line;
     } rows[] = {
         {SLURM_LETTERS, "<%.4i|%4i|%%|%.5j|%j", "<  17|17  |%|Grüße|Grüße?an alle\n"},
+        {SLURM_LETTERS, "%all", "17|Grüße?an alle\n"},
+        {SLURM_SACCT, "ALL%3", " 17 Gr+ \n"},
         {SLURM_LETTERS, "%i %y", "Invalid format specification: %y"},
         {SLURM_NAMES, "jobid,name:3x,JobID:.3", "17                  Grüx 17\n"},
         {SLURM_SACCT, "jobid,na,jobid%3,jobid%-3", "17   Grüße?+  17 17  \n"},
@@ -263,6 +263,25 @@ static void test_columns(void **state)
         if (slurm_columns_parse(arena, rows[i].format, rows[i].style, fields, &columns, &err) == 0)
             slurm_columns_put(&columns, value_of, NULL, &out);
         assert_string_equal(out.size > 0 ? out.data : err.text, rows[i].line);
+    }
+}
+
+static void test_settings(void **state)
+{
+    (void)state;
+    static const char *const rows[][2] = {
+        {"job 17 timel=5 NAME=a=b", "JobId=17 TimeLimit=5 Name=a=b"},
+        {"JobId=1,2 Time+=5 Name=", "JobId=1,2 TimeLimit=+5 Name="},
+        {"TimeLimit-=1-0 JobN=x", "TimeLimit=-1-0 JobName=x"},
+        {"job Name=x", "'job' needs a value, as in JobId=VALUE"},
+        {"Name x", "'Name' needs a value, as in Name=VALUE"},
+        {"Name=a nam=b", "Name is given twice"},
+        {"Na=a", "'Na=a' is not supported. These are: JobId, JobName, Name, TimeLimit"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct words given = words_split(arena, rows[i][0], ' '), settings;
+        int r = slurm_settings_parse(&given, "JobId JobName Name TimeLimit", &settings, &err);
+        assert_string_equal(r == 0 ? words_join(&settings, " ") : err.text, rows[i][1]);
     }
 }
 
@@ -307,6 +326,7 @@ int main(void)
         cmocka_unit_test(test_host_lists),
         cmocka_unit_test(test_patterns_and_exports),
         cmocka_unit_test(test_columns),
+        cmocka_unit_test(test_settings),
         cmocka_unit_test(test_placement),
     };
     arena = arena_new(0, 0);

@@ -47,9 +47,10 @@ static const char fields[] =
 static const char whole_fields[] = "counts taskStats delay processedOffersSummary pause";
 
 // The columns of Slurm's queue, a package's name, and the member who has made it.
-static const char labels[] = "slurm.account slurm.partition slurm.qos slurm.wckey slurm.tasks "
-                             "slurm.cpus-per-task slurm.constraint slurm.dependency "
-                             "slurm.nodelist slurm.exclude slurm.no-requeue MESOS_PACKAGE MESOS_PACKAGE_GROUP MESOS_MEMBER";
+static const char labels[] =
+    "slurm.account slurm.partition slurm.qos slurm.wckey slurm.tasks "
+    "slurm.cpus-per-task slurm.constraint slurm.dependency "
+    "slurm.nodelist slurm.exclude slurm.no-requeue MESOS_PACKAGE MESOS_PACKAGE_GROUP MESOS_MEMBER";
 
 static void put_labels(const struct json_tree *all, struct json_writer *w)
 {
