@@ -212,10 +212,10 @@ def test_users_and_accounts(cluster):
     assert lines(slurm.shell("""
         sshare -a -o Account%-6,User%4,RawShares,FairShare; sshare -nP -U -u ann -A eng -o Account,User
         sacctmgr -P show assoc format=account,user,fairshare,grptres,maxjobs
-        sacctmgr -n show user; sacctmgr -nP list account where user=bob format=account; sacctmgr -nP show account
-        sacctmgr -nP show qos format=name,maxjobspu; sacctmgr -nP show qos other; sacctmgr -nP show assoc user=
+        sacctmgr -n show user WithDeleted; sacctmgr -nP list account where user=bob format=account; sacctmgr -nP show account
+        sacctmgr -nP show qos format=name,maxjobspu; sacctmgr -nP show qos other; sacctmgr -nP show assoc user=; sacctmgr -n show wckey
         for user in ann eve; do sacctmgr -n -s list user $user format=account%5; sshare -U -u $user --format Account%5 --noheader; done
-        for wrong in 'add user x' 'show wckey' 'show user format=x' 'show user qos=x'; do
+        for wrong in 'add user x' 'show wheel' 'show user format=x' 'show user qos=x'; do
             sacctmgr $wrong
         done 2>&1 | cut -c18-45""")) == lines("""
 Accoun User  RawShares  FairShare
@@ -246,7 +246,7 @@ normal|100
   art
   eng
 Only 'list' and 'show' work,
-There is no list of 'wckey',
+There is no list of 'wheel',
 Invalid field requested: "x"
 'qos=x' is not supported. Th""")
 

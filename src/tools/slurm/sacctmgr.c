@@ -5,13 +5,16 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "slurm/views.h"
 
 #define KEYS "Names Users Accounts Clusters Format"
+#define LISTS_NOT_KEPT                                                                             \
+    "configuration events federations problems reservations resources runawayjobs stats "          \
+    "transactions tres wckeys"
 
 enum { ACCOUNT, USER, WEIGHT, LIMITS, MAX_CPUS, MAX_MEMORY, MAX_JOBS };
 
@@ -155,6 +158,16 @@ struct request {
     struct words settings;
 };
 
+static bool is_among(struct arena *arena, const char *word, const char *names)
+{
+    struct words list = words_split(arena, names, ' ');
+    WORDS_FOREACH (&list, name)
+        if (slurm_is(word, name))
+            return true;
+    return false;
+}
+
+// The entity is ENTITIES for a list that is not kept.
 static int read_request(struct slurm *s, struct request *q, struct error *err)
 {
     const struct words *words = &s->options.words;
@@ -165,18 +178,23 @@ static int read_request(struct slurm *s, struct request *q, struct error *err)
                          "weights, limits and accounts with `mesos queue`");
     while (q->entity < ENTITIES && !slurm_is(words->items[1], entities[q->entity].name))
         q->entity++;
+    if (q->entity == ENTITIES && is_among(s->arena, words->items[1], LISTS_NOT_KEPT))
+        return 0;
     if (q->entity == ENTITIES)
         return error_set(
             err, -EINVAL,
             "There is no list of '%s', only of associations, users, accounts, qos and clusters",
             words->items[1]);
     struct words given = {.arena = s->arena}, names = {.arena = s->arena};
+    // Nothing was deleted or inherited, and the list is in the order of its tree anyway.
+    struct words fillers =
+        words_split(s->arena, "where tree withdeleted withcoord wopinfo woplimits", ' ');
     q->has_associations = slurm_has(&s->options, "associations");
     for (size_t i = 2; i < words->count; i++) {
         const char *word = words->items[i];
         if (strlen(word) >= strlen("witha") && slurm_is(word, "withassociations"))
             q->has_associations = true;
-        else if (strcasecmp(word, "where") != 0 && strcasecmp(word, "tree") != 0)
+        else if (!words_has(&fillers, text_lower(arena_strdup(s->arena, word))))
             words_add(strchr(word, '=') != NULL ? &given : &names, word);
     }
     if (names.count > 0)
@@ -226,7 +244,9 @@ static int run(struct slurm *s, struct error *err)
 {
     struct request q = {0};
     int r = read_request(s, &q, err);
-    if (r != 0)
+    if (r == 0 && q.entity == ENTITIES && !slurm_has(&s->options, "noheader"))
+        slurm_say(s, "Meseta keeps no such list, so it is empty");
+    if (r != 0 || q.entity == ENTITIES)
         return r;
     const char *format = words_get(&q.settings, "Format");
     if (format == NULL && q.has_associations)
