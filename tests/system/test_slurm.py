@@ -114,16 +114,16 @@ END
 
 @pytest.mark.rest
 def test_the_signal_before_the_limit_and_the_grace_after_it(slurm):
-    """A limit is at least a minute. So this submits the definition of a held job again, with a few seconds."""
-    folder, number = slurm.shell("""pwd; submit -H -t 1 --signal=B:USR1@%d -o out --wrap='
-        trap "echo warned" USR1; trap "sleep 0.3; echo saved; exit" TERM; echo ready; while :; do sleep 1000 & wait; done'"""
-                                 % (60 - round(2 * PATIENCE))).split()
-    definition = slurm.service.get("/v1/runs/%s?embed=definition" % number)["definition"]
-    assert definition["run"]["maxCompletionTime"] == 60
-    definition["run"]["maxCompletionTime"] = round(5 * PATIENCE)
-    again = slurm.service.ask("POST", "/v1/runs", {**definition, "hold": False}).json()["number"]
-    output = slurm.shell("scancel %s; ended %d; states %d; sed 's/.* DUE/DUE/' %s/out" % (number, again, again, folder))
-    assert lines(output) == ["TIMEOUT|0:0", "ready", "warned", "DUE TO TIME LIMIT ***", "saved"]
+    """A limit is at least a minute. So this changes it to a few seconds, for a job that waits and for one that runs."""
+    folder, *numbers = slurm.shell("""pwd; for hold in -H ""; do submit $hold -t 60 --signal=B:USR1@%d -o out.%%j --wrap='
+        trap "echo warned" USR1; trap "sleep 0.3; echo saved; exit" TERM; echo ready; while :; do sleep 1000 & wait; done'; done
+        await 'grep ready out.*'""" % round(3 * PATIENCE)).split()
+    for number in reversed(numbers):
+        assert slurm.service.ask("POST", "/v1/runs/%s/actions/update" % number, {"timeLimit": round(6 * PATIENCE)}).status == 200
+    slurm.shell("scontrol release " + numbers[0])
+    for number in numbers:
+        output = slurm.shell("ended %s; states %s; sed 's/.* DUE/DUE/' %s/out.%s" % (number, number, folder, number))
+        assert lines(output) == ["TIMEOUT|0:0", "ready", "warned", "DUE TO TIME LIMIT ***", "saved"]
 
 
 def test_a_cancel_reaches_a_daemon_of_the_script(slurm):

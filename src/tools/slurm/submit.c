@@ -535,13 +535,13 @@ static int put_spec(struct job *job, struct words *spec, struct error *err)
     umask(mask);
     words_addf(spec, "umask=%u", (unsigned)mask);
     words_addf(spec, "cpus=%" PRId64, job->size.cpus);
-    if (n->signal != 0 && n->limit > 0) {
+    if (n->signal != 0) {
         words_addf(spec, "signal=%d", n->signal);
         words_addf(spec, "signal_to=%d", n->signal_to);
         words_addf(spec, "signal_before=%" PRId64, n->signal_before);
         // At once it would meet a job that cannot yet catch it.
-        words_addf(spec, "signal_after=%" PRId64,
-                   n->limit > n->signal_before ? n->limit - n->signal_before : n->limit / 2);
+        int64_t after = n->limit > n->signal_before ? n->limit - n->signal_before : n->limit / 2;
+        words_addf(spec, "signal_after=%" PRId64, n->limit > 0 ? after : INT32_MAX);
     }
     WORDS_FOREACH (&job->variables, pair)
         words_addf(spec, "env=%s", pair);
