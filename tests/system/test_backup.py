@@ -415,7 +415,7 @@ def test_a_restore_of_one_member_is_not_called_done(cluster, is_service):
     folder = "/var/lib/mesos-marathon/" if is_service else "/var/lib/mesos/"
     afresh = re.search("^ +(find %s .*)'$" % folder, pathlib.Path(ROOT, "docs/groups.md").read_text("utf-8"), re.M).group(1)
     subprocess.run(afresh.replace(folder, "%s/" % work_dir), shell=True, check=True)
-    assert {path.name for path in work_dir.iterdir() if not path.name.startswith(("aside-", "usage.db"))} == agents
+    assert {path.name for path in work_dir.iterdir() if not path.name.startswith(("aside-", "usage"))} == agents
     assert "stop ALL members" in cli([*restore, here]).splitlines()[-1]
     (member.launch if is_service else member.restart)()
     warning = "%s has set its %s aside unused" % (member.address, "marathon.db" if is_service else "registry.db")

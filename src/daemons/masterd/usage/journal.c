@@ -9,7 +9,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
@@ -28,6 +27,12 @@
 
 enum { WAITING_SIZE_MAX = 64 << 20, FILE_SIZE_MAX = 1 << 30 };
 
+// The file that was written last stays open, since a clerk may have to open it.
+struct open_file {
+    int fd; // -1: none
+    uint64_t file;
+};
+
 // One errand of the thread.
 struct errand {
     struct env_work work;
@@ -37,6 +42,9 @@ struct errand {
     struct buf rows;
     uint64_t added;                     // the journal's, with these rows
     uint64_t remove_from, remove_until; // files; the last one is not included
+    struct open_file open;              // the journal's, while the errand lasts
+    int result;
+    struct error err;
 };
 
 struct journal {
@@ -49,20 +57,33 @@ struct journal {
     uint64_t oldest_file, first_needed_file, file; // those before the oldest are removed
     struct errand *errand;                         // NULL: the thread is idle
     bool is_late;                                  // that errand has used up the patience
+    bool is_failing;                               // that was logged
+    struct open_file open;
     struct timer late_timer;
     struct env_hook turn;
 };
 
 // ---- the threads ----
 
-int journal_check_room(const char *path, struct error *err)
+// It keeps the spelling of the work directory, by which a clerk knows it (daemons/account).
+static char *folder_of(const char *path)
 {
-    AUTO_FREE char *copy = mem_strdup(path);
-    struct statvfs disk;
-    if (statvfs(dirname(copy), &disk) == 0 && disk.f_blocks > 0 &&
-        (uint64_t)disk.f_bavail * disk.f_frsize < DISK_RESERVE)
+    const char *slash = strrchr(path, '/');
+    return slash != NULL ? mem_strndup(path, (size_t)(slash - path)) : mem_strdup(".");
+}
+
+static int check_disk(const struct statvfs *disk, const char *path, struct error *err)
+{
+    if (disk->f_blocks > 0 && (uint64_t)disk->f_bavail * disk->f_frsize < DISK_RESERVE)
         return error_set(err, -ENOSPC, "%s: its disk has less than 64MB left", path);
     return 0;
+}
+
+int journal_check_room(const char *path, struct error *err)
+{
+    AUTO_FREE char *folder = folder_of(path);
+    struct statvfs disk;
+    return statvfs(folder, &disk) == 0 ? check_disk(&disk, path, err) : 0;
 }
 
 static char *path_of(const struct errand *errand, uint64_t file)
@@ -76,31 +97,37 @@ static int open_to_append(const char *path)
     int fd = open(path, FLAGS, 0600);
     if (fd >= 0 || errno != ENOENT)
         return fd;
-    AUTO_FREE char *copy = mem_strdup(path);
-    (void)path_make_directories(dirname(copy), 0755, NULL);
+    AUTO_FREE char *folder = folder_of(path);
+    (void)path_make_directories(folder, 0755, NULL);
     return open(path, FLAGS, 0600);
 }
 
-// A failure is not reported here, since the database on the same disk fails too.
-static void append_rows(const struct errand *errand)
+static int append_rows(struct errand *errand)
 {
     AUTO_FREE char *path = path_of(errand, errand->file);
-    if (journal_check_room(path, NULL) < 0)
-        return;
-    AUTO_CLOSE int fd = open_to_append(path);
-    for (size_t at = 0; fd >= 0 && at < errand->rows.size;) {
-        ssize_t count = write(fd, errand->rows.data + at, errand->rows.size - at);
-        if (count <= 0)
-            return;
+    struct statvfs disk;
+    if (errand->open.fd < 0)
+        errand->open = (struct open_file){.fd = open_to_append(path), .file = errand->file};
+    if (errand->open.fd < 0)
+        return error_errno(&errand->err, -errno, "%s", path);
+    if (fstatvfs(errand->open.fd, &disk) == 0 && check_disk(&disk, path, &errand->err) < 0)
+        return -ENOSPC;
+    for (size_t at = 0; at < errand->rows.size;) {
+        ssize_t count = write(errand->open.fd, errand->rows.data + at, errand->rows.size - at);
+        if (count < 0)
+            return error_errno(&errand->err, -errno, "%s", path);
         at += (size_t)count;
     }
+    return 0;
 }
 
 static void run_errand(struct env_work *work)
 {
-    const struct errand *errand = CONTAINER_OF(work, struct errand, work);
+    struct errand *errand = CONTAINER_OF(work, struct errand, work);
+    if (errand->open.file != errand->file)
+        fd_close_at(&errand->open.fd);
     if (errand->rows.size > 0)
-        append_rows(errand);
+        errand->result = append_rows(errand);
     for (uint64_t file = errand->remove_from; file < errand->remove_until; file++) {
         AUTO_FREE char *path = path_of(errand, file);
         (void)unlink(path);
@@ -110,6 +137,7 @@ static void run_errand(struct env_work *work)
 static void drop_errand(struct env_work *work)
 {
     struct errand *errand = CONTAINER_OF(work, struct errand, work);
+    fd_close_at(&errand->open.fd);
     buf_free(&errand->rows);
     mem_free(errand->name);
     mem_free(errand);
@@ -133,26 +161,42 @@ static int recover_file(const char *file, const char *path, const struct ended_l
     return r;
 }
 
-static int is_journal(const struct dirent *entry)
+static int compare_paths(const void *left, const void *right)
 {
-    return text_starts_with(entry->d_name, PREFIX);
+    return strcmp(*(char *const *)left, *(char *const *)right);
+}
+
+// Appends the paths of the files that other processes have left, as `char *` into the arena.
+static void list_left_files(const char *path, const char *own, struct arena *arena, struct buf *out)
+{
+    AUTO_FREE char *folder = folder_of(path);
+    DIR *dir = opendir(folder);
+    if (dir == NULL)
+        return;
+    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+        if (!text_starts_with(entry->d_name, PREFIX))
+            continue;
+        char *file = arena_printf(arena, "%s/%s", folder, entry->d_name);
+        if (!text_starts_with(file, own))
+            buf_append(out, (const void *)&file, sizeof(file));
+    }
+    closedir(dir);
 }
 
 int journal_recover(const char *path, const char *own, const struct ended_limits *limits,
                     int64_t now_ms, struct error *err)
 {
-    AUTO_FREE char *copy = mem_strdup(path);
-    const char *folder = dirname(copy);
-    struct dirent **entries = NULL;
-    int count = scandir(folder, &entries, is_journal, alphasort), r = 0;
-    for (int i = 0; i < count; i++) {
-        AUTO_FREE char *file = mem_printf("%s/%s", folder, entries[i]->d_name);
-        bool is_left = r == 0 && !text_starts_with(file, own);
-        if (is_left && (r = journal_check_room(path, err)) == 0)
-            r = recover_file(file, path, limits, now_ms, err);
-        free(entries[i]);
-    }
-    free(entries);
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    AUTO_BUF struct buf list = BUF_INIT;
+    list_left_files(path, own, arena, &list);
+    char **files = (char **)(void *)list.data;
+    size_t count = list.size / sizeof(*files);
+    if (count == 0)
+        return 0;
+    qsort((void *)files, count, sizeof(*files), compare_paths);
+    int r = journal_check_room(path, err);
+    for (size_t i = 0; r == 0 && i < count; i++)
+        r = recover_file(files[i], path, limits, now_ms, err);
     return r;
 }
 
@@ -172,6 +216,13 @@ static void on_errand_done(struct env_work *work)
     struct journal *j = errand->journal;
     j->errand = NULL;
     j->is_late = false;
+    j->open = errand->open;
+    errand->open.fd = -1;
+    if (errand->result < 0 && !j->is_failing)
+        log_warning("A kill of the master would lose the tasks that have just ended: %s",
+                    errand->err.text);
+    if (errand->rows.size > 0)
+        j->is_failing = errand->result < 0;
     env_timer_cancel(j->env, &j->late_timer);
     note_kept(j, errand->added);
     drop_errand(work);
@@ -190,7 +241,9 @@ static struct errand *make_errand(struct journal *j)
         .added = j->added,
         .remove_from = j->oldest_file,
         .remove_until = j->first_needed_file,
+        .open = j->open,
     };
+    j->open.fd = -1;
     j->waiting = BUF_INIT;
     j->oldest_file = j->first_needed_file;
     return errand;
@@ -260,10 +313,11 @@ const char *journal_name(const struct journal *j)
 struct journal *journal_new(struct env *env, const char *path, void (*on_kept)(void *ctx),
                             void *ctx)
 {
-    AUTO_FREE char *copy = mem_strdup(path);
+    AUTO_FREE char *folder = folder_of(path);
     struct journal *j = mem_zalloc(sizeof(*j));
     j->env = env;
-    j->name = mem_printf("%s/" PREFIX "%020lld.", dirname(copy), (long long)env_now(env).wall);
+    j->name = mem_printf("%s/" PREFIX "%020lld.", folder, (long long)env_now(env).wall);
+    j->open.fd = -1;
     j->on_kept = on_kept;
     j->ctx = ctx;
     j->late_timer.run = on_late;
@@ -288,6 +342,7 @@ void journal_free(struct journal *j, bool is_settled)
         if (env_work_wait(j->env, ENV_POOL_JOURNAL, &last->work, EXIT_PATIENCE_NS))
             drop_errand(&last->work);
     }
+    fd_close_at(&j->open.fd);
     buf_free(&j->waiting);
     mem_free(j->name);
     mem_free(j);
