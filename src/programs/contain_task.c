@@ -5,7 +5,7 @@
 //
 //   the task cannot be executed             the executor tries that again, and reports why it fails
 //   it succeeds, and leaves no process      the run file says so, and no executor is needed
-//   it fails, leaves one, or is still there the executor takes it over
+//   it fails, leaves one, or is still there the executor adopts it
 //
 // The executor replaces this process, so the task stays its child. Kills, limits and the texts of
 // failures thus have one implementation. This process touches no path of the task and waits for
@@ -31,7 +31,7 @@
 #include "supervise.h"
 
 #define NS_PER_S INT64_C(1000000000)
-#define PATIENCE_NS (NS_PER_S / 5) // then the executor takes over
+#define PATIENCE_NS (NS_PER_S / 5) // then the executor adopts the task
 // The agent hears of the start only after this. A task that is quicker costs it one write, not two.
 #define SILENCE_NS (NS_PER_S / 100)
 
@@ -250,7 +250,7 @@ char *contain_start_task(struct order_reader reader, const char *order_start)
     if (status == 0 && is_alone() && note_success())
         _exit(0);
     (void)fcntl(ORDER_FD, F_SETFD, 0);
-    snprintf(argument, sizeof(argument), ORDER_HANDOVER_FORMAT, (int)pid, status, (long long)began,
-             (size_t)(task.info.data - order_start), task.info.size);
+    snprintf(argument, sizeof(argument), ORDER_EARLY_TASK_FORMAT, (int)pid, status,
+             (long long)began, (size_t)(task.info.data - order_start), task.info.size);
     return argument;
 }

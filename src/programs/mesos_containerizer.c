@@ -545,10 +545,10 @@ static void start_early(struct plan *plan, const char *order_start)
     // This process holds the run file, so the task's user must not be able to trace it.
     if (plan->user.has_user && prctl(PR_SET_DUMPABLE, 0UL) < 0)
         return;
-    char *handover = contain_start_task(plan->task, order_start);
-    if (handover == NULL)
+    char *argument = contain_start_task(plan->task, order_start);
+    if (argument == NULL)
         return;
-    plan->arguments[plan->argument_count++] = handover;
+    plan->arguments[plan->argument_count++] = argument;
     find_and_run(plan);
     dprintf(STDERR_FILENO, "Failed to execute '%s': %s\n", plan->file, strerror(errno));
     _exit(1);

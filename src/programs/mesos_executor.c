@@ -4,7 +4,7 @@
 // session of its own, reports its states, kills it with all that it left behind, and ends when the
 // agent has acknowledged the terminal state. It is started for every command task, so its start
 // must cost next to nothing: no threads, no name lookups, few libraries. It may also be handed a
-// task that has begun already (handover.h).
+// task that has begun already (early_task.h).
 
 #include <errno.h>
 #include <fcntl.h>
@@ -24,9 +24,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "check/command.h"
+#include "early_task.h"
 #include "env/task_process.h"
 #include "executor_flags.h"
-#include "handover.h"
 #include "model/framework.h"
 #include "model/image_runtime.h"
 #include "model/task_message.h"
@@ -42,8 +42,8 @@ enum { CAUSE_SIZE_MAX = 500 };
 struct command_executor {
     struct one_task one;
     pid_t pid;
-    int status;     // of the process, once it has ended
-    bool is_handed; // the process was not started by `env`, so only SIGCHLD tells of its end
+    int status;      // of the process, once it has ended
+    bool is_adopted; // the process was not started by `env`, so only SIGCHLD tells of its end
     char *launcher_dir;
     int64_t kill_start;    // monotonic
     int64_t kill_deadline; // monotonic: the time of the SIGKILL
@@ -167,7 +167,7 @@ static void on_child_signal(void *ctx, int signal)
     (void)signal;
     struct command_executor *e = ctx;
     int status;
-    if (e->one.phase == TASK_RUNS && e->is_handed && waitpid(e->pid, &status, WNOHANG) == e->pid) {
+    if (e->one.phase == TASK_RUNS && e->is_adopted && waitpid(e->pid, &status, WNOHANG) == e->pid) {
         on_task_exit(e, e->pid, status);
     } else if (e->one.phase == TASK_RUNS) {
         pid_t awaited[1 + TASK_CHECKS_PIDS_MAX] = {e->pid};
@@ -380,17 +380,17 @@ static void report_use(struct one_task *t)
 }
 
 // This needs no agent, so the time limit also holds while the agent is away.
-static void take_over(struct command_executor *e, const struct handover *handover)
+static void adopt(struct command_executor *e, const struct early_task *early)
 {
     struct one_task *t = &e->one;
-    e->pid = handover->pid;
-    e->is_handed = true;
-    one_task_take_over(t, handover->task, handover->began);
-    log_info("Took over task %s at %d", t->task->task_id->value, (int)e->pid);
+    e->pid = early->pid;
+    e->is_adopted = true;
+    one_task_adopt(t, early->task, early->began);
+    log_info("Adopted task %s at %d", t->task->task_id->value, (int)e->pid);
     // The agent has usually said so. One of an earlier release has not, after a downgrade.
     one_task_report_state(t, MESOS__V1__TASK_STATE__TASK_RUNNING);
-    if (handover->status >= 0)
-        on_task_exit(e, e->pid, handover->status);
+    if (early->status >= 0)
+        on_task_exit(e, e->pid, early->status);
     else
         on_child_signal(e, SIGCHLD); // it may have ended before the handler was there
 }
@@ -419,7 +419,7 @@ static void take_message(struct one_task *t, const ProtobufCBinaryData *data)
 
 // ---- the program ----
 
-static void begin(struct command_executor *e, const struct handover *handover)
+static void begin(struct command_executor *e, const struct early_task *early)
 {
     static const struct one_task_ops ops = {
         .name = "command",
@@ -429,15 +429,15 @@ static void begin(struct command_executor *e, const struct handover *handover)
         .end_at_once = end_at_once,
         .take_message = take_message,
     };
-    e->one.environment.task = handover->task;
+    e->one.environment.task = early->task;
     e->one.kill_grace_ns = KILL_GRACE_PERIOD_NS;
     e->kill_timer.run = run_kill;
     e->sweep_timer.run = run_sweep;
     e->release_timer.run = run_release;
     env_on_signal(e->one.env, SIGCHLD, on_child_signal, e);
     one_task_begin(&e->one, &ops);
-    if (handover->task != NULL)
-        take_over(e, handover);
+    if (early->task != NULL)
+        adopt(e, early);
 }
 
 int main(int argc, char **argv)
@@ -446,8 +446,8 @@ int main(int argc, char **argv)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct command_executor e = {.one.arena = arena};
     struct error err = {0};
-    struct handover handover;
-    if (handover_read(&argc, argv, arena, &handover, &err) < 0) {
+    struct early_task early;
+    if (early_task_read(&argc, argv, arena, &early, &err) < 0) {
         fprintf(stderr, "%s\n", err.text);
         return EXIT_FAILURE;
     }
@@ -468,7 +468,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "%s\n", err.text);
         return EXIT_FAILURE;
     }
-    begin(&e, &handover);
+    begin(&e, &early);
     status = env_run(e.one.env);
     one_task_end(&e.one);
     mem_free(e.launcher_dir);

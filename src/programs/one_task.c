@@ -148,7 +148,7 @@ void one_task_note_start(struct one_task *t)
     set_completion_timer(t);
 }
 
-void one_task_take_over(struct one_task *t, Mesos__V1__TaskInfo *task, int64_t began)
+void one_task_adopt(struct one_task *t, Mesos__V1__TaskInfo *task, int64_t began)
 {
     t->task = task;
     t->phase = TASK_RUNS;

@@ -72,7 +72,7 @@ void one_task_report_state(struct one_task *t, Mesos__V1__TaskState state);
 // Starts the timer for max_completion_time, if the task has one.
 void one_task_note_start(struct one_task *t);
 // Takes a task that runs since `began` (monotonic), in place of a LAUNCH. It is in `arena`.
-void one_task_take_over(struct one_task *t, Mesos__V1__TaskInfo *task, int64_t began);
+void one_task_adopt(struct one_task *t, Mesos__V1__TaskInfo *task, int64_t began);
 // Sends the terminal update; the program exits when it is acknowledged. `reason` may be 0.
 void one_task_report_end(struct one_task *t, Mesos__V1__TaskState state, const char *message,
                          Mesos__V1__TaskStatus__Reason reason);

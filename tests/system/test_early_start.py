@@ -16,7 +16,6 @@ from marathon_service import Marathon
 from runs import act, elements, submit, wait_ended
 
 EARLY = {"name": "MESOS_TASK_START", "value": "early"}
-LINUX = {"launcher": "linux", "isolation": "cgroups/cpu,cgroups/mem"}
 
 
 def launch(scheduler, command, is_early=True, **fields):
@@ -120,12 +119,14 @@ def test_tasks_that_kill_their_agent(cluster, master):
 
 @pytest.mark.root
 @pytest.mark.cgroups
-def test_its_limits_hold_from_the_start(cluster, master):
-    agent = cluster.start_agent(**LINUX)
+@pytest.mark.parametrize("more", ["", ",filesystem/linux,namespaces/pid"])
+def test_its_limits_hold_from_the_start(cluster, master, more):
+    agent = cluster.start_agent(launcher="linux", isolation="cgroups/cpu,cgroups/mem" + more)
     scheduler = cluster.scheduler(master, checkpoint=True)
     task_id = launch(scheduler, "cat /proc/self/cgroup")
     container = scheduler.wait_end(task_id)["container_status"]["container_id"]["value"]
     assert container in (find_sandbox(agent, task_id) / "stdout").read_text()
+    assert scheduler.wait_end(launch(scheduler, "sleep 0.3; exit 5"))["message"] == "Command exited with status 5"
     end = scheduler.wait_end(launch(scheduler, "dd if=/dev/zero of=/dev/null bs=200M count=1; true", mem=1))
     assert (end["state"], end["reason"]) == ("TASK_FAILED", "REASON_CONTAINER_LIMITATION_MEMORY")
 

@@ -41,14 +41,14 @@ static struct agent_task *find_task(const struct agent_executor *executor,
 void agent_early_ask(const struct agent_executor *executor, struct container_spec *spec)
 {
     const struct agent_task *task = find_task(executor, TASK_QUEUED);
-    if (task != NULL && executor->framework->agent->ops.withhold_task != NULL)
+    if (task != NULL)
         spec->early_task = WIRE_COPY(spec->arena, Mesos__V1__TaskInfo, task->info);
 }
 
 bool agent_early_withhold(const struct agent_executor *executor)
 {
     struct agent *agent = executor->framework->agent;
-    if (find_task(executor, TASK_QUEUED) == NULL || agent->ops.withhold_task == NULL)
+    if (find_task(executor, TASK_QUEUED) == NULL)
         return true;
     if (executor->stream != NULL)
         return true; // it has subscribed without naming the task
@@ -74,7 +74,7 @@ bool agent_early_launched(struct agent_executor *executor, struct instant now)
 {
     struct agent *agent = executor->framework->agent;
     // The helper of a recovered container may still be trying, and then leave it to the executor.
-    if (executor->is_recovering || agent->ops.has_begun_task == NULL)
+    if (executor->is_recovering)
         return false;
     if (find_task(executor, TASK_QUEUED) == NULL)
         return false;

@@ -107,7 +107,8 @@ struct agent_task *agent_task_new(struct agent_executor *executor, const Mesos__
     task->info = WIRE_COPY(task->arena, Mesos__V1__TaskInfo, info);
     task->resources = resources;
     task->stage = TASK_QUEUED;
-    task->starts_early = executor->is_generated && task_starts_early(info);
+    task->starts_early = executor->is_generated && task_agent(task)->ops.withhold_task != NULL &&
+                         task_starts_early(info);
     task->state = MESOS__V1__TASK_STATE__TASK_STAGING;
     task_agent(task)->task_states[task->state]++;
     if (!task_agent(task)->is_loading)
@@ -175,7 +176,9 @@ void agent_task_complete(struct agent_task *task)
     struct agent_executor *executor = task->executor;
     map_remove(&executor->framework->tasks, task->info->task_id->value);
     agent_task_set_stage(task, TASK_COMPLETED);
-    agent_checkpoint_task(task);
+    // A generated executor that has ended is removed in this turn, with the record of its task.
+    if (!executor->is_generated || executor->state != EXECUTOR_TERMINATED)
+        agent_checkpoint_task(task);
     if (++executor->completed_count > AGENT_COMPLETED_TASKS_MAX) {
         struct agent_task *oldest = LIST_ENTRY(executor->completed.next, struct agent_task, link);
         agent_checkpoint_drop_task(oldest);

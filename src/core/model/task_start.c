@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "base/timer.h"
+#include "model/container.h"
 #include "model/task_message.h"
 
 #define TIME_LIMIT_MIN_NS NS_PER_S // a shorter one could pass before the executor is there
@@ -19,6 +20,14 @@ static const char *find_value(const Mesos__V1__CommandInfo *command, const char 
     return NULL;
 }
 
+static bool has_special_container(const Mesos__V1__ContainerInfo *container)
+{
+    if (container == NULL)
+        return false;
+    return container->type == MESOS__V1__CONTAINER_INFO__TYPE__DOCKER ||
+           container_image_of(container) != NULL || container->tty_info != NULL;
+}
+
 bool task_starts_early(const Mesos__V1__TaskInfo *task)
 {
     if (task->executor != NULL || task->command == NULL || task->command->value == NULL)
@@ -26,6 +35,8 @@ bool task_starts_early(const Mesos__V1__TaskInfo *task)
     if (!text_is_equal(find_value(task->command, TASK_START_VARIABLE), TASK_START_EARLY))
         return false;
     if (find_value(task->command, TASK_MESSAGE_VARIABLE) != NULL)
+        return false;
+    if (has_special_container(task->container))
         return false;
     if (task->check != NULL || task->health_check != NULL)
         return false;

@@ -22,8 +22,8 @@ static bool can_start_early(const struct container *container)
         return false;
     if (!container->is_supervised)
         return false; // only a run file tells of the start
-    if (container->spec->is_docker || container->has_root || container->has_tty)
-        return false;
+    if (container->has_root || container->has_tty)
+        return false; // they come from --default_container_info
     // A filter that was made for the executor may kill for the helper's calls.
     return container->seccomp_name == NULL || container->seccomp_name[0] == '\0';
 }

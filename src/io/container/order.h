@@ -114,7 +114,7 @@ enum order_task_state { ORDER_TASK_NOT_BEGUN, ORDER_TASK_BEGUN, ORDER_TASK_FINIS
 // The last argument of an executor whose task has begun: its pid, its status from waitpid or -1,
 // the monotonic time of its start, and offset and size of ORDER_TASK_INFO in ORDER_FD. An earlier
 // executor refuses the argument, so it cannot run the task again.
-#define ORDER_HANDOVER_FORMAT "--task=%d,%d,%lld,%zu,%zu"
+#define ORDER_EARLY_TASK_FORMAT "--task=%d,%d,%lld,%zu,%zu"
 
 enum order_mount_option {
     ORDER_MOUNT_READ_ONLY = 1,

@@ -100,6 +100,9 @@ static void test_who_starts_early(void **state)
         {EARLY ",{'name':'MESOS_START_ON','value':'message'}", "", false},
         {EARLY, ",'max_completion_time':{'nanoseconds':100000000}", false},
         {EARLY, ",'health_check':{'type':'COMMAND','command':{'value':'x'}}", false},
+        {EARLY, ",'container':{'type':'MESOS'}", true},
+        {EARLY, ",'container':{'type':'MESOS','tty_info':{}}", false},
+        {EARLY, ",'container':{'type':'DOCKER','docker':{'image':'a'}}", false},
         {EARLY, ",'check':{'type':'TCP','tcp':{'port':1}}", false},
     };
     struct fixture *f = *state;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "handover.h"
+#include "early_task.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -30,25 +30,25 @@ static int read_task(size_t offset, size_t size, struct arena *arena,
     return r;
 }
 
-int handover_read(int *argc, char **argv, struct arena *arena, struct handover *ret,
-                  struct error *err)
+int early_task_read(int *argc, char **argv, struct arena *arena, struct early_task *ret,
+                    struct error *err)
 {
-    struct handover h = {0};
+    struct early_task early = {0};
     long long began;
     size_t offset, size;
     // NOLINTNEXTLINE(cert-err34-c): our own helper has written these numbers
-    if (*argc < 2 || sscanf(argv[*argc - 1], ORDER_HANDOVER_FORMAT, &h.pid, &h.status, &began,
-                            &offset, &size) != 5) {
-        *ret = (struct handover){0};
+    if (*argc < 2 || sscanf(argv[*argc - 1], ORDER_EARLY_TASK_FORMAT, &early.pid, &early.status,
+                            &began, &offset, &size) != 5) {
+        *ret = (struct early_task){0};
         return 0;
     }
-    if (h.pid <= 0)
+    if (early.pid <= 0)
         return error_set(err, -EINVAL, "'%s' names no process", argv[*argc - 1]);
-    int r = read_task(offset, size, arena, &h.task, err);
+    int r = read_task(offset, size, arena, &early.task, err);
     if (r < 0)
-        return error_wrap(err, r, "Failed to take the task over");
-    h.began = began;
+        return error_wrap(err, r, "Failed to adopt the task");
+    early.began = began;
     --*argc;
-    *ret = h;
+    *ret = early;
     return 0;
 }

@@ -11,13 +11,14 @@
 #include "base/error.h"
 #include "proto/mesos.pb-c.h"
 
-struct handover {
-    Mesos__V1__TaskInfo *task; // NULL: nothing was handed over
+struct early_task {
+    Mesos__V1__TaskInfo *task; // NULL: no task has begun
     pid_t pid;                 // a child of this process
     int status;                // as waitpid gave it; -1: it has not been reaped
     int64_t began;             // monotonic
 };
 
-// Takes the last argument off the list if it is a handover, and reads the task into the arena.
-int handover_read(int *argc, char **argv, struct arena *arena, struct handover *ret,
-                  struct error *err);
+// Takes the last argument off the list if it tells of such a task, and reads the task into the
+// arena.
+int early_task_read(int *argc, char **argv, struct arena *arena, struct early_task *ret,
+                    struct error *err);
