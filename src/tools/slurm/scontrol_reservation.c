@@ -103,6 +103,15 @@ int slurm_show_reservations(struct slurm *s, const char *name, struct error *err
 
 // ---- changing ----
 
+static int change(struct slurm *s, const char *method, const char *name,
+                  const struct json_tree *body, struct error *err)
+{
+    int r = slurm_change(s, method, target_of(s->arena, name), body, NULL, err);
+    if (r != 0 && s->cli.status == 405)
+        return error_set(err, r, "The service is of an earlier release, which has no reservations");
+    return r;
+}
+
 static void set_list(struct json_tree *body, const char *key, const struct words *list)
 {
     struct json_tree *array = json_tree_new(list->arena, JSON_TREE_ARRAY, NULL);
@@ -245,7 +254,7 @@ int slurm_put_reservation(struct slurm *s, const struct words *given, bool is_ne
         return r;
     if (name == NULL || name[0] == '\0')
         name = make_name(s->arena, all, body);
-    r = slurm_change(s, "PUT", target_of(s->arena, name), body, NULL, err);
+    r = change(s, "PUT", name, body, err);
     if (r == 0 && is_new)
         cli_print("Reservation created: %s\n", cli_clean(s->arena, name));
     else if (r == 0)
@@ -262,7 +271,7 @@ int slurm_delete_reservation(struct slurm *s, const struct words *given, struct 
     const char *name = words_get(&settings, "ReservationName");
     if (name == NULL || name[0] == '\0')
         return error_set(err, -EINVAL, "Name the reservation, as in ReservationName=course");
-    r = slurm_change(s, "DELETE", target_of(s->arena, name), NULL, NULL, err);
+    r = change(s, "DELETE", name, NULL, err);
     return r == CLI_ERROR_NOT_FOUND
                ? error_set(err, r, "Requested reservation is invalid: %s", name)
                : r;
