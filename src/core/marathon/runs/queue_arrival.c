@@ -29,7 +29,7 @@ static int compare_spots(const void *left, const void *right)
 }
 
 // Returns whether a task would fit into the site's offers and the room of its runs.
-static bool could_take(const struct round *r, const struct line *line, const struct site *site)
+static bool could_take(const struct round *r, const struct line *line, struct site *site)
 {
     const struct survey *s = &r->survey;
     struct amounts room = site_room(s, site, line_head(line)->role, true);

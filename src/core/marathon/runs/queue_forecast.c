@@ -17,7 +17,7 @@
 
 enum {
     ELEMENTS_MAX = 1000, // that are played through
-    LOOKS_MAX = 200000,  // at sites and users, for that; and as many again for reasons
+    LOOKS_MAX = 100000,  // at sites and users, for that; and as many again for reasons
     CHEAP_LOOKS_MAX = 20000,
     VERDICT_LOOKS_MAX = 100000,
     SAMPLE_COUNT = 2 * PAGE_ELEMENTS, // a run's first elements, for a guess of its length
@@ -40,12 +40,11 @@ struct prospect {
     double due;
     struct turn turn;
     uint64_t played, rest; // elements
-    bool is_counted;       // her runs have their `ahead`
 };
 
 struct forecast {
     struct arena *arena;
-    uint64_t changes, nodes_version;
+    uint64_t serial, changes, nodes_version;
     int64_t made_at;       // monotonic
     int64_t looks;         // so far
     struct entry *entries; // by number
@@ -54,7 +53,6 @@ struct forecast {
     struct prospect **prospects;
     size_t prospect_count;
     double *rest_sums, *due_sums;
-    bool is_counted;      // all runs have their `ahead`, in the order of arrival
     int64_t reason_looks; // that are left
     struct map closures;  // kind and length -> enum closure, plus 1
     // Where the last count of ready elements has ended.
@@ -352,6 +350,7 @@ static struct forecast *make_forecast(struct marathon *m)
     struct play p = {.forecast = f, .order = order_of(m)};
     struct prospect *user;
     f->arena = arena;
+    f->serial = ++p.order->last_forecast;
     f->changes = p.order->changes;
     f->nodes_version = nodes_version(m);
     f->made_at = m->now.mono;
@@ -447,44 +446,42 @@ static bool has_place(const struct run *run)
     return run->line->kind->fit != FIT_NEVER && !share_never_allows(run->share, &run->line->want);
 }
 
-static void count_by_number(struct forecast *f, struct marathon *m)
+// In the order of arrival, all runs count. Otherwise only those of the same user do.
+static struct run *find_neighbour(const struct run *run, bool is_later)
 {
-    uint64_t count = 0;
-    f->looks += m->runs->active.count;
-    f->is_counted = true;
-    TREE_FOREACH (&m->runs->active, node) {
-        struct run *run = CONTAINER_OF(node, struct run, in_active);
-        run->ahead = count + 1;
-        count += run->line != NULL && has_place(run) ? run->ready_count : 0;
-    }
+    if (!run->marathon->options.keeps_arrival_order)
+        return run_at(is_later ? run->in_share.next : run->in_share.previous);
+    struct tree_node *node = is_later ? run->in_active.next : run->in_active.previous;
+    return node != NULL ? CONTAINER_OF(node, struct run, in_active) : NULL;
 }
 
-static void count_by_user(struct forecast *f, struct prospect *user)
+// Returns how many elements wait before the run's. It counts on from the nearest run that it has
+// counted before, so a list of all runs costs one pass.
+static uint64_t count_ahead(struct forecast *f, const struct run *run)
 {
-    uint64_t count = 0;
-    f->looks += user->share->runs.count;
-    user->is_counted = true;
-    TREE_FOREACH (&user->share->runs, node) {
-        run_at(node)->ahead = count + 1;
-        count += has_place(run_at(node)) ? run_at(node)->ready_count : 0;
+    struct run *at = run_find(run->marathon, run->number), *before;
+    while (at->ahead_forecast != f->serial && (before = find_neighbour(at, false)) != NULL)
+        at = before;
+    uint64_t count = at->ahead_forecast == f->serial ? at->ahead : 0;
+    for (;; at = find_neighbour(at, true)) {
+        at->ahead = count;
+        at->ahead_forecast = f->serial;
+        if (at == run)
+            return count;
+        count += at->line != NULL && has_place(at) ? at->ready_count : 0;
+        f->looks++;
     }
 }
 
 // Until a user's element starts, each other user starts as many as her share is larger.
 static uint64_t estimate_place(struct forecast *f, const struct run *run, uint32_t position)
 {
-    struct prospect *user = run->share->prospect;
-    bool is_by_number = run->marathon->options.keeps_arrival_order;
-    uint64_t own = count_ready_before(f, run, position) + 1;
-    if (is_by_number && !f->is_counted)
-        count_by_number(f, run->marathon);
-    if (!is_by_number && user != NULL && !user->is_counted)
-        count_by_user(f, user);
-    if (user == NULL || run->ahead == 0) // it is newer than the forecast
-        return f->count + (uint64_t)f->rest_sums[f->prospect_count] + own;
-    own += run->ahead - 1;
-    if (is_by_number)
+    const struct prospect *user = run->share->prospect;
+    uint64_t own = count_ahead(f, run) + count_ready_before(f, run, position) + 1;
+    if (run->marathon->options.keeps_arrival_order)
         return own > f->count ? own : f->count + 1;
+    if (user == NULL) // she is newer than the forecast
+        return f->count + own;
     own = own > user->played ? own - user->played : 1;
     double level = (double)own / user->due;
     size_t low = 0, high = f->prospect_count;
@@ -544,7 +541,7 @@ static enum closure find_closure(struct forecast *f, struct line *line)
     f->reason_looks -= 4 * (int64_t)s.sites.count + 20;
     picker_begin(&picker, run);
     MAP_FOREACH (&s.sites, entry) {
-        const struct site *site = entry->value;
+        struct site *site = entry->value;
         struct amounts room = site_room(&s, site, run->role, false);
         if (!amounts_hold(&room, &line->want.size) || !picker_suits(&picker, site->node))
             continue;

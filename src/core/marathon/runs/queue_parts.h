@@ -104,6 +104,7 @@ struct share {
     // For one round, or one forecast.
     const struct line *blocked; // her first line that waits for other runs; NULL: none yet
     unsigned plan_tries;
+    size_t passed_lines; // behind `blocked`, that have not started either
     unsigned lacks; // a bit for each limit that an earlier run waits for
     struct prospect *prospect;
     char name[];
@@ -155,6 +156,7 @@ struct order {
     struct timer wake_timer;
     // queue_forecast.c
     struct forecast *forecast; // NULL: none
+    uint64_t last_forecast;
 };
 
 static inline struct order *order_of(const struct marathon *m)

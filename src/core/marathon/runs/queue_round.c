@@ -17,6 +17,8 @@ enum {
     LOOKS_PER_TRY = 2000,      // reading a definition costs about as much
     VERDICT_LOOKS_MAX = 20000, // at nodes
     IDLE_LINES_MAX = 1000,     // on a full cluster, in search of the first run that waits
+    DEPTH_ALL = 20000, // lines behind the first that waits, divided among the users
+    DEPTH_MIN = 16,    // for each
     TRIES_PER_USER_MAX = 2,    // for plans
     BATCH_PART = 64, // a user gets one element in a turn, and one more for so many of hers
 };
@@ -25,6 +27,7 @@ struct walk {
     struct round *round;
     struct turn *turns; // a heap
     size_t count;
+    size_t depth; // for each user
     struct buf gaps;     // struct turn
     unsigned idle_lines; // that it has looked at without room
 };
@@ -41,6 +44,7 @@ static void begin_round(struct round *r, struct marathon *m, bool has_offers)
     LIST_FOREACH (&r->order->active, struct share, in_active, share) {
         share->blocked = NULL;
         share->plan_tries = share->lacks = 0;
+        share->passed_lines = 0;
     }
     r->order->verdict_looks = VERDICT_LOOKS_MAX;
     if (!has_offers)
@@ -191,7 +195,7 @@ static bool has_free_sites(struct round *r, struct line *line)
     r->looks -= 10 * (int64_t)s->sites.count;
     picker_begin(&p, run);
     MAP_FOREACH (&s->sites, entry) {
-        const struct site *site = entry->value;
+        struct site *site = entry->value;
         if (count == run->nodes)
             break;
         struct amounts left =
@@ -323,6 +327,8 @@ static struct line *serve(struct walk *w, struct line *line)
         wants_plan = false;
     }
     note_waiting(r, line, wants_plan);
+    if (share->blocked != NULL && share->passed_lines++ >= w->depth)
+        return NULL;
     if (share->blocked != NULL && !round_has_room(r, &share->least)) {
         if (share->plan_tries > 0 || r->waiting_count == PLAN_TRIES_MAX)
             return NULL;
@@ -360,6 +366,7 @@ static void place_in_turn(struct walk *w)
         if (share->lines.count > 0)
             w->turns[w->count++] = find_turn(w, line_at(share->lines.first));
     turns_arrange(w->turns, w->count);
+    w->depth = DEPTH_ALL / (count + 1) > DEPTH_MIN ? DEPTH_ALL / (count + 1) : DEPTH_MIN;
     while (may_go_on(w)) {
         struct line *next = serve(w, w->turns[0].line);
         w->turns[0] = next != NULL ? find_turn(w, next) : w->turns[--w->count];

@@ -139,9 +139,10 @@ struct amounts site_left_at(const struct site *site, const char *role, struct am
     return room;
 }
 
-struct amounts site_room(const struct survey *s, const struct site *site, const char *role,
-                         bool by_offers)
+struct amounts site_room(const struct survey *s, struct site *site, const char *role, bool by_offers)
 {
+    if (!by_offers && text_is_equal(site->room_role, role))
+        return site->room;
     if (closing_is_drained(s->marathon, site->node->id))
         return (struct amounts){0};
     if (by_offers) {
@@ -150,7 +151,9 @@ struct amounts site_room(const struct survey *s, const struct site *site, const 
         amounts_change(&room, &taken, -1);
         return room;
     }
-    return amounts_rest(node_most(site->node, role), node_others(s->marathon, site->node, role));
+    site->room_role = role;
+    site->room = amounts_rest(node_most(site->node, role), node_others(s->marathon, site->node, role));
+    return site->room;
 }
 
 static int compare_stays(const void *left, const void *right)

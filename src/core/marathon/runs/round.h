@@ -40,6 +40,8 @@ struct site {
     size_t booking_count;
     struct booking *const *bookings;
     struct amounts offered; // what is left of this round's offers
+    struct amounts room;    // the last result of site_room
+    const char *room_role;  // for that role; NULL: none
     struct stay *stays;     // once the survey is whole
     size_t stay_count, stay_capacity;
     bool is_sorted;      // the stays, by their ends
@@ -109,7 +111,7 @@ void survey_complete(struct survey *s);                   // also their stays
 int64_t want_end(const struct want *want, int64_t start); // at the latest, or NO_END
 void site_add_stay(struct survey *s, struct site *site, const struct stay *stay);
 // Returns what runs of that role can have there in all. `by_offers` trusts only the offers.
-struct amounts site_room(const struct survey *s, const struct site *site, const char *role,
+struct amounts site_room(const struct survey *s, struct site *site, const char *role,
                          bool by_offers);
 // Returns whether a task of the first role takes from a reservation that the second cannot use.
 bool site_keeps_apart(const struct site *site, const char *other, const char *role);

@@ -153,7 +153,7 @@ struct run {
     struct share *share;                                      // while it is active
     struct line *line;                                        // while it is queued
     uint32_t counted_running, counted_pending, counted_ready; // what its share knows of
-    uint64_t ahead; // 1 + the waiting elements before its own, by the last count; 0: none was made
+    uint64_t ahead, ahead_forecast; // waiting elements before its own, by that forecast
     // These exist only while it has tasks, or is the next to be placed.
     struct arena *arena;
     const Marathon__Submission *given;
