@@ -312,6 +312,24 @@ static void test_an_old_backlog_that_moves_is_not_overdue(void **state)
     world_close(&w);
 }
 
+// Her run that never fits has kept her in the queue.
+static void test_a_held_run_does_not_grow_old(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    use_for_weeks(&w, "ann");
+    job(&w, "cid", 1, 0, ",'array':'1-4'");
+    world_turn(&w, 3);
+    job(&w, "ann", 9, 0, "");
+    unsigned ann = job(&w, "ann", 1, 0, ",'hold':true");
+    skip_time(&w, 5 * DAY);
+    unsigned bob = job(&w, "bob", 1, 0, "");
+    act(&w, FORMAT(&w, "%u", ann), "release", "");
+    end_oldest(&w, "cid");
+    IS(&w, bob, "RUNNING");
+    world_close(&w);
+}
+
 // Each newcomer has used less than ann.
 static void test_nobody_waits_for_ever(void **state)
 {
@@ -588,6 +606,7 @@ int main(void)
         TWICE(test_an_account_divides_its_weight_among_its_busy_users),
         cmocka_unit_test(test_an_old_backlog_passes_bob_only_once),
         cmocka_unit_test(test_an_old_backlog_that_moves_is_not_overdue),
+        cmocka_unit_test(test_a_held_run_does_not_grow_old),
         cmocka_unit_test(test_nobody_waits_for_ever),
         cmocka_unit_test(test_old_wide_runs_follow_each_other_for_a_day),
         cmocka_unit_test(test_a_members_priority_orders_only_her_own_runs),

@@ -18,6 +18,7 @@
 enum {
     ELEMENTS_MAX = 1000, // that are played through
     LOOKS_MAX = 100000,  // at sites and users, for that; and as many again for reasons
+    LOOKS_PER_APP = 1000, // reading a definition costs about as much
     CHEAP_LOOKS_MAX = 20000,
     VERDICT_LOOKS_MAX = 100000,
     SAMPLE_COUNT = 2 * PAGE_ELEMENTS, // a run's first elements, for a guess of its length
@@ -196,7 +197,9 @@ static size_t find_choices(struct play *p, struct run *run, struct choice *choic
     struct picker picker;
     size_t count = 0;
     p->forecast->looks += (int64_t)s->sites.count * (run->has_constraints ? 4 : 1);
-    picker_begin(&picker, run);
+    if (run->has_constraints && line_head(line)->app == NULL)
+        p->forecast->looks += LOOKS_PER_APP;
+    picker_begin(&picker, line_head(line));
     MAP_FOREACH (&s->sites, entry) {
         struct site *site = entry->value;
         struct amounts room = site_room(s, site, run->role, false);
@@ -218,9 +221,11 @@ static int64_t find_start(struct play *p, const struct run *run, struct choice *
 {
     enum { SEARCHES_MAX = 16 };
     if (run->nodes == 1) {
-        for (size_t i = 1; i < count; i++)
-            if (compare_choices(&choices[i], choices) < 0)
-                choices[0] = choices[i];
+        struct choice *best = choices, first = choices[0];
+        for (struct choice *at = choices; at < choices + count; at++)
+            best = compare_choices(at, best) < 0 ? at : best;
+        choices[0] = *best;
+        *best = first;
         return choices[0].start;
     }
     for (unsigned searches = 0; searches < SEARCHES_MAX; searches++) {
@@ -284,13 +289,14 @@ static void play_element(struct play *p, struct prospect *user, struct choice *c
     }
     if (!is_within_limits(user))
         return;
+    entry->start = find_start(p, run, choices, count);
+    if (run->reservation != NULL && !booking_lets_start(run, entry->start))
+        entry->start = NO_END;
+    // Until its reservation begins, it is in nobody's way.
+    if (run->reservation != NULL && !booking_lets_start(run, p->survey.now))
+        return;
     for (size_t i = 0; i < count; i++)
         p->is_wanted[choices[i].site->index] = true;
-    entry->start = find_start(p, run, choices, count);
-    if (run->reservation != NULL && !booking_lets_start(run, entry->start)) {
-        entry->start = NO_END;
-        return;
-    }
     for (uint32_t rank = 0; rank < run->nodes; rank++)
         occupy(p, choices[rank].site, run, entry->start);
 }

@@ -22,7 +22,7 @@
 struct want {
     struct amounts size; // of a task
     int64_t length_ms;   // the most that an element can take; 0: it has no limit
-    int64_t submitted_at;
+    int64_t since;       // it has been free to start
     uint64_t number;
     int32_t rank; // the part of its priority that counts between users
     int32_t priority;

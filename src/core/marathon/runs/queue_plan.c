@@ -186,7 +186,7 @@ static size_t count_extra_sites(const struct draft *d)
 {
     const struct round *r = d->round;
     int64_t since = d->line->share->moved_at;
-    since = d->line->want.submitted_at > since ? d->line->want.submitted_at : since;
+    since = d->line->want.since > since ? d->line->want.since : since;
     if (r->plan_count > 0 || d->start - r->survey.now < WIDEN_MS || since > r->survey.now)
         return 0;
     return (size_t)((r->survey.now - since) / WIDEN_MS);

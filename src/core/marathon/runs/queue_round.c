@@ -200,8 +200,7 @@ static bool has_free_sites(struct round *r, struct line *line)
             break;
         struct amounts left =
             site_left_at(site, run->role, site_room(s, site, run->role, false), s->now);
-        if (!amounts_hold(&left, &line->want.size) &&
-            !amounts_hold(&site->offered, &line->want.size))
+        if (!site_is_free(site, run->role, left, &line->want.size))
             continue;
         count += picker_suits(&p, site->node) && is_open(r, line, site, &toll);
     }

@@ -67,6 +67,7 @@ struct site *survey_add_offer(struct survey *s, const struct offer *o, const str
         end = window->duration != NULL ? start + window->duration->nanoseconds / NS_PER_MS : NO_END;
     set_window(s, site, start, end);
     amounts_change(&site->offered, left, 1);
+    site->offered_role = WIRE_GET(o->offer->allocation_info, role);
     return site;
 }
 
@@ -156,6 +157,17 @@ struct amounts site_room(const struct survey *s, struct site *site, const char *
     return site->room;
 }
 
+// The master may offer a task's room before it tells of its end.
+bool site_is_free(const struct site *site, const char *role, struct amounts left,
+                  const struct amounts *size)
+{
+    if (amounts_hold(&left, size))
+        return true;
+    if (site->offered_role != NULL && strcmp(site->offered_role, role) != 0)
+        return false;
+    return amounts_hold(&site->offered, size);
+}
+
 static int compare_stays(const void *left, const void *right)
 {
     const struct stay *a = left, *b = right;
@@ -168,8 +180,7 @@ int64_t site_ready_at(const struct survey *s, struct site *site, const char *rol
                       struct amounts room, const struct amounts *size)
 {
     struct amounts left = site_left_at(site, role, room, s->now);
-    // The master may offer a task's room before it tells of its end.
-    if (amounts_hold(&left, size) || amounts_hold(&site->offered, size))
+    if (site_is_free(site, role, left, size))
         return s->now;
     if (!site->is_sorted && site->stay_count > 1)
         qsort(site->stays, site->stay_count, sizeof(*site->stays), compare_stays);

@@ -44,7 +44,7 @@ static int64_t later(int64_t a, int64_t b)
 // Wide runs on several nodes follow each other, since the cluster would have to drain for each.
 static bool may_be_in_series(const struct order *order, const struct want *want)
 {
-    int64_t age_ms = marathon_now_ms(order->marathon) - want->submitted_at;
+    int64_t age_ms = marathon_now_ms(order->marathon) - want->since;
     return want->nodes > 1 && want->length_ms > 0 && age_ms >= OLD_MS && want_is_wide(order, want);
 }
 
@@ -70,7 +70,7 @@ static bool is_overdue(const struct order *order, const struct share *share,
                        const struct want *want)
 {
     int64_t now = marathon_now_ms(order->marathon);
-    if (now - want->submitted_at < OLD_MS)
+    if (now - want->since < OLD_MS)
         return false;
     if (now - share->moved_at >= OLD_MS)
         return true;
@@ -103,13 +103,14 @@ struct turn turn_find(struct order *order, struct line *line, const struct want 
                       bool is_first)
 {
     const struct share *share = line->share;
-    int64_t since = later(share->moved_at, want->submitted_at);
+    int64_t since = later(share->moved_at, want->since);
     struct turn turn = {.rank = want->rank, .number = want->number, .line = line};
     if (is_first && marathon_now_ms(order->marathon) - since >= STARVED_MS) {
         turn.tier = TIER_STARVED;
         turn.key = (double)since;
     } else if (is_first && is_overdue(order, share, want)) {
-        turn.tier = TIER_OVERDUE; // the oldest run first
+        turn.tier = TIER_OVERDUE;
+        turn.key = (double)want->since;
     } else if (is_first && is_promised(order, share, now)) {
         turn.tier = TIER_PROMISED;
     } else {

@@ -9,6 +9,7 @@
 #include "marathon/state/asker.h"
 
 enum {
+    BODY_SIZE_MAX = 512 * 1024, // one record of the store
     NAME_SIZE_MAX = 255,
     ACCOUNTS_MAX = 1000,
     BOOKINGS_MAX = 100,
@@ -83,6 +84,11 @@ static void check_list(struct problems *p, const char *member, char *const *text
 // Returns NULL after it has answered.
 static void *read_body(struct rest_call *c, struct problems *p, const struct shape *shape)
 {
+    if (c->request->size > BODY_SIZE_MAX) {
+        marathon_answer_error(c->answer, 413, "These settings have at most %d bytes, not %zu",
+                              BODY_SIZE_MAX, c->request->size);
+        return NULL;
+    }
     const struct json_tree *body = rest_body(c);
     if (body == NULL)
         return NULL;

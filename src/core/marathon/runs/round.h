@@ -40,6 +40,7 @@ struct site {
     size_t booking_count;
     struct booking *const *bookings;
     struct amounts offered; // what is left of this round's offers
+    const char *offered_role; // of the last of them; NULL: not known
     struct amounts room;    // the last result of site_room
     const char *room_role;  // for that role; NULL: none
     struct stay *stays;     // once the survey is whole
@@ -118,6 +119,9 @@ bool site_keeps_apart(const struct site *site, const char *other, const char *ro
 // Returns the room without the stays that outlast `time`. It may be negative.
 struct amounts site_left_at(const struct site *site, const char *role, struct amounts room,
                             int64_t time);
+// Returns whether the task fits now, into `left` or into what is offered.
+bool site_is_free(const struct site *site, const char *role, struct amounts left,
+                  const struct amounts *size);
 // Returns when the task fits into the room at the latest, or NO_END.
 int64_t site_ready_at(const struct survey *s, struct site *site, const char *role,
                       struct amounts room, const struct amounts *size);

@@ -7,6 +7,8 @@
 #include "marathon/runs/queue_parts.h"
 
 #define LENGTH_MAX_S (INT64_C(100) * 365 * 24 * 3600) // longer limits would overflow sums of times
+#define AMOUNT_MAX INT64_C(1000000000000000)
+#define ABSENCE_NS (60 * NS_PER_S) // a run that is out of the queue for longer loses its age
 
 enum { LINE_KEY_SIZE = 72 };
 
@@ -28,15 +30,21 @@ static int64_t find_length_ms(const struct run *run)
     return 1000 * (seconds < LENGTH_MAX_S ? seconds : LENGTH_MAX_S);
 }
 
+// No node is that large, and the sum over all ranks does not overflow.
+static int64_t bound(int64_t amount)
+{
+    return amount < AMOUNT_MAX ? amount : AMOUNT_MAX;
+}
+
 struct want run_want(const struct run *run)
 {
     return (struct want){
-        .size.of = {[ROOM_CPUS] = run->cpus,
-                    [ROOM_MEM] = run->mem,
-                    [ROOM_DISK] = run->disk,
-                    [ROOM_GPUS] = run->gpus},
+        .size.of = {[ROOM_CPUS] = bound(run->cpus),
+                    [ROOM_MEM] = bound(run->mem),
+                    [ROOM_DISK] = bound(run->disk),
+                    [ROOM_GPUS] = bound(run->gpus)},
         .length_ms = find_length_ms(run),
-        .submitted_at = run->submitted_at,
+        .since = run->rejoined_at != 0 ? run->rejoined_at : run->submitted_at,
         .number = run->number,
         .rank = find_rank(run),
         .priority = run->priority,
@@ -215,6 +223,19 @@ static void leave(struct runs *all, struct run *run)
         queue_want_offers(all->marathon);
 }
 
+// Or a user could let held runs grow old, and then pass others with them.
+static void note_absence(struct run *run, bool is_queued)
+{
+    const struct marathon *m = run->marathon;
+    if (!is_queued && run->absent_since == 0)
+        run->absent_since = m->now.mono;
+    if (!is_queued)
+        return;
+    if (run->absent_since != 0 && m->now.mono - run->absent_since > ABSENCE_NS)
+        run->rejoined_at = marathon_now_ms(m);
+    run->absent_since = 0;
+}
+
 void run_set_queued(struct run *run, bool is_queued)
 {
     struct runs *all = run->marathon->runs;
@@ -224,6 +245,7 @@ void run_set_queued(struct run *run, bool is_queued)
         share_note_queue(run->share, run->marathon);
     }
     share_follow(run);
+    note_absence(run, is_queued);
     if (!run->in_queue.is_in && is_queued) {
         join(all, run);
         share_note_queue(run->share, run->marathon);
