@@ -109,6 +109,28 @@ def test_a_run_for_all_nodes_starts_on_time_and_gaps_are_filled(cluster):
     assert started <= promised and sum(one["started"] < started for one in done) == before
 
 
+@pytest.mark.soak
+def test_a_large_run_starts_under_a_quota(cluster):
+    """The nodes are free, but the master offers only what ann's tasks give back."""
+    service, _ = start(cluster, 2, 4, mesos_role="lab")
+    Cli(cluster, cluster.masters[0])("quota set lab --limit=cpus:4")
+    ann = submit_as(service, "ann", "sleep 0.$((MESOS_JOB_INDEX % 9 + 1))", array="1-100000")
+    wait_for(lambda: count(service, ann, "COMPLETED") > 4, what="ann's first elements")
+    wait_ended(service, submit_as(service, "bob", "true", cpus=4), 90)
+
+
+def test_runs_keep_out_of_a_maintenance_window(cluster):
+    service, _ = start(cluster, 1, 2)
+    mesos = Cli(cluster, cluster.masters[0])
+    mesos("maintenance schedule n0 --start=1hrs --duration=1hrs")
+    slow = submit_as(service, "ann", "true", limit=7200)
+    wait_ended(service, submit_as(service, "ann", "true", limit=600))
+    wait_for(lambda: element(service, slow)["reason"] == "Maintenance", what="the reason")
+    assert element(service, slow)["expectedStart"] == service.get("/v1/queue/nodes")["nodes"][0]["unavailability"]["end"]
+    mesos("maintenance schedule --remove n0")
+    wait_ended(service, slow)
+
+
 def test_commands(cluster):
     service, folder = start(cluster, 2, 2)
     mesos = Cli(cluster, cluster.masters[0])

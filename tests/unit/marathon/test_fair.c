@@ -60,6 +60,25 @@ static void test_two_busy_users_do_not_swing(void **state)
     world_close(&w);
 }
 
+// The master offers the room of a very short task before it tells of its end.
+static void test_short_tasks_keep_their_slots(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    job(&w, "ann", 1, 0, MANY);
+    world_turn(&w, 3);
+    job(&w, "bob", 1, 0, MANY);
+    for (int i = 0; i < 4; i++)
+        end_oldest(&w, "ann");
+    w.is_connected = false;
+    for (size_t i = 8; i < w.task_count; i++)
+        exit_task(&w, &w.tasks[i], 0);
+    w.is_connected = true;
+    world_turn(&w, 3);
+    assert_int_equal(count_of(&w, "bob"), 4);
+    world_close(&w);
+}
+
 static void test_the_dominant_resource_counts(void **state)
 {
     struct world w;
@@ -593,6 +612,7 @@ int main(void)
         cmocka_unit_test(test_bob_gets_the_next_slot_behind_any_backlog),
         cmocka_unit_test(test_one_round_divides_the_cluster),
         cmocka_unit_test(test_two_busy_users_do_not_swing),
+        cmocka_unit_test(test_short_tasks_keep_their_slots),
         cmocka_unit_test(test_the_dominant_resource_counts),
         cmocka_unit_test(test_splitting_work_gives_no_advantage),
         TWICE(test_one_users_runs_keep_their_order),

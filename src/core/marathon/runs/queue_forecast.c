@@ -108,7 +108,7 @@ static void guess_stays(struct play *p)
         for (struct stay *at = site->stays; at < site->stays + site->stay_count; at++) {
             if (at->end != NO_END)
                 continue;
-            at->end = guess_end(p, at->run, at->started_at);
+            at->end = guess_end(p, at->run, at->started_at != 0 ? at->started_at : p->survey.now);
             at->end = at->end > p->survey.now ? at->end : p->survey.now + 1;
         }
     }

@@ -103,6 +103,7 @@ struct share {
     int64_t series_ms; // what is left of that series, for their limits
     // For one round, or one forecast.
     const struct line *blocked; // her first line that waits for other runs; NULL: none yet
+    struct amounts ended; // of `running`, as the offers show
     unsigned plan_tries;
     size_t passed_lines; // behind `blocked`, that have not started either
     unsigned lacks; // a bit for each limit that an earlier run waits for
@@ -211,6 +212,7 @@ void shares_free(struct order *order);
 struct share *share_get(struct marathon *m, const char *user);  // makes it, if need be
 void share_follow(struct run *run);                             // call when its counts have changed
 void share_note_queue(struct share *share, struct marathon *m); // its lines have changed
+void share_count_ended(struct order *order, struct share *share, const struct amounts *size);
 void share_keep(struct marathon *m, struct share *share);       // has it written in this step
 void shares_review(struct marathon *m); // sets the fractions of the active users
 // Sets the parts of the active users, or of all as if they were active. Returns their sum.

@@ -149,6 +149,37 @@ static bool has_stalled(struct kind *kind, int64_t now)
     return now - kind->stalled_since >= STALL_NS;
 }
 
+// Under a quota, the end of any task of the role makes room, on whatever node. Returns whether the
+// run needs such ends, and has got a plan for them.
+static bool plan_within_role(const struct draft *d)
+{
+    static const struct node nowhere;
+    struct round *r = d->round;
+    struct survey *s = &r->survey;
+    struct site all = {.node = &nowhere};
+    struct amounts size = {0};
+    amounts_change(&size, &d->line->want.size, d->line->want.nodes);
+    MAP_FOREACH (&s->sites, entry) {
+        const struct site *site = entry->value;
+        if (text_is_equal(site->offered_role, d->role))
+            amounts_change(&all.offered, &site->offered, 1);
+        for (const struct stay *at = site->stays; at < site->stays + site->stay_count; at++)
+            if (strcmp(at->run->role, d->role) == 0)
+                site_add_stay(s, &all, at);
+    }
+    const struct amounts room = amounts_rest(all.offered, site_left_at(&all, d->role, (struct amounts){0}, s->now));
+    if (!amounts_hold(&room, &size) || amounts_hold(&all.offered, &size))
+        return false;
+    int64_t start = site_ready_at(s, &all, d->role, room, &size);
+    struct plan *plan = &r->plans[r->plan_count++];
+    *plan = (struct plan){.role = d->role, .is_of_role = true};
+    plan->horizon = start != NO_END ? start : s->now + BRIEF_MS;
+    plan->spare = site_left_at(&all, d->role, room, plan->horizon);
+    amounts_change(&plan->spare, &size, -1);
+    return true;
+}
+
+// Returns whether there is a draft to adopt.
 static bool make_draft(struct draft *d)
 {
     struct marathon *m = d->round->marathon;
@@ -163,6 +194,8 @@ static bool make_draft(struct draft *d)
         order_wake(d->round->order, kind->stalled_since + STALL_NS);
         return true;
     }
+    if (nodes_are_known(m) && plan_within_role(d))
+        return false;
     // If the offers suffice, too, it lacks something that the end of no run gives.
     return find_start(d, true) && d->start != d->round->survey.now;
 }
@@ -242,7 +275,11 @@ void plans_make(struct round *r)
 static bool is_in_way(const struct round *r, size_t plan, const struct line *line,
                       const struct site *site, int64_t end)
 {
-    if (site->stakes[plan].is == STAKE_NONE || end <= r->plans[plan].horizon)
+    if (end <= r->plans[plan].horizon)
+        return false;
+    if (r->plans[plan].is_of_role)
+        return strcmp(line_head(line)->role, r->plans[plan].role) == 0;
+    if (site->stakes[plan].is == STAKE_NONE)
         return false;
     return site->node->pool_count < 2 ||
            !site_keeps_apart(site, line_head(line)->role, r->plans[plan].role);
@@ -255,7 +292,16 @@ bool plans_allow(const struct round *r, const struct line *line, const struct si
     struct toll after = *toll;
     for (size_t i = 0; i < r->plan_count; i++) {
         const struct stake *stake = &site->stakes[i];
-        if (!is_in_way(r, i, line, site, end) || amounts_hold(&stake->spare, &line->want.size))
+        if (!is_in_way(r, i, line, site, end))
+            continue;
+        if (r->plans[i].is_of_role) {
+            struct amounts size = {0};
+            amounts_change(&size, &line->want.size, (int64_t)++after.of[i]);
+            if (!amounts_hold(&r->plans[i].spare, &size))
+                return false;
+            continue;
+        }
+        if (amounts_hold(&stake->spare, &line->want.size))
             continue;
         if (stake->is == STAKE_THIS || ++after.of[i] > r->plans[i].slack)
             return false;
@@ -270,7 +316,9 @@ void plans_note_launch(struct round *r, const struct line *line, struct site *si
         struct stake *stake = &site->stakes[i];
         if (!is_in_way(r, i, line, site, want_end(&line->want, r->survey.now)))
             continue;
-        if (amounts_hold(&stake->spare, &line->want.size)) {
+        if (r->plans[i].is_of_role) {
+            amounts_change(&r->plans[i].spare, &line->want.size, -1);
+        } else if (amounts_hold(&stake->spare, &line->want.size)) {
             amounts_change(&stake->spare, &line->want.size, -1);
         } else {
             stake->is = STAKE_NONE;

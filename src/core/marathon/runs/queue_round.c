@@ -118,8 +118,7 @@ bool round_open_offers(struct round *r, const struct line *line)
 void round_note_launch(struct round *r, struct run *run, struct offer *const *offers)
 {
     const struct line *line = run->line;
-    const struct stay stay = {want_end(&line->want, r->survey.now), line->want.size, run,
-                              r->survey.now};
+    const struct stay stay = {want_end(&line->want, r->survey.now), line->want.size, run, 0};
     for (uint32_t rank = 0; rank < run->nodes; rank++) {
         struct spot *spot = r->spots;
         while (spot->offer != offers[rank])
@@ -360,6 +359,8 @@ static void place_in_turn(struct walk *w)
     size_t count = 0;
     LIST_FOREACH (&order->active, struct share, in_active, share)
         count += share->lines.count > 0;
+    if (count > 1)
+        survey_find_ended(&w->round->survey);
     w->turns = arena_calloc(w->round->survey.arena, count + 1, sizeof(*w->turns));
     LIST_FOREACH (&order->active, struct share, in_active, share)
         if (share->lines.count > 0)

@@ -222,6 +222,18 @@ static void note_fullness(struct share *share, const struct marathon *m)
         share->full_at = marathon_now_ms(m);
 }
 
+static void find_now(const struct order *order, struct share *share)
+{
+    const struct amounts running = amounts_rest(share->running, share->ended);
+    share->now = order_part(order, &running, 1);
+}
+
+void share_count_ended(struct order *order, struct share *share, const struct amounts *size)
+{
+    amounts_change(&share->ended, size, 1);
+    find_now(order, share);
+}
+
 static void count_running(struct run *run, int64_t more)
 {
     struct marathon *m = run->marathon;
@@ -232,7 +244,7 @@ static void count_running(struct run *run, int64_t more)
     note_fullness(share, m);
     amounts_change(&share->running, &want.size, more * run->nodes);
     share->running_count += more;
-    share->now = order_part(order, &share->running, 1);
+    find_now(order, share);
     review_activity(order, share);
     // A launch or an end is written anyway, so the record costs no write of its own then.
     if (share->written_at == 0 || m->now.mono - share->written_at >= WRITE_NS)
@@ -464,7 +476,8 @@ void shares_review(struct marathon *m)
     if (order->has_stale_dues)
         find_dues(order);
     LIST_FOREACH (&order->active, struct share, in_active, share) {
-        share->now = order_part(order, &share->running, 1);
+        share->ended = (struct amounts){0};
+        find_now(order, share);
         share->past = share_find_past(order, share);
         sum += share->past;
         note_fullness(share, m);

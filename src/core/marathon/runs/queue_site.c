@@ -11,6 +11,8 @@
 #define VERDICT_NS                                                                                 \
     (5 * NS_PER_S) // the tasks of apps come and go without a new version of the nodes
 
+#define UNTOLD_MS 5000 // a task that has run for longer tells of its end before its room is offered
+
 // A window or a reservation that is months away must not stop all runs without a limit.
 #define UNLIMITED_MS DAY_MS
 
@@ -101,7 +103,7 @@ static void add_instance(struct survey *s, const struct instance *i)
     int64_t start = i->started_at != 0 ? i->started_at : s->now, end = want_end(&want, start);
     if (i->is_killing || end <= s->now)
         end = s->now + 1;
-    site_add_stay(s, site, &(struct stay){end, want.size, run, start});
+    site_add_stay(s, site, &(struct stay){end, want.size, run, i->started_at});
 }
 
 void survey_add_nodes(struct survey *s)
@@ -166,6 +168,51 @@ bool site_is_free(const struct site *site, const char *role, struct amounts left
     if (site->offered_role != NULL && strcmp(site->offered_role, role) != 0)
         return false;
     return amounts_hold(&site->offered, size);
+}
+
+// Returns the stay that was last reported as running, before that one or at the same time.
+static const struct stay *find_newest(const struct site *site, const struct stay *before)
+{
+    const struct stay *found = NULL;
+    for (const struct stay *at = site->stays; at < site->stays + site->stay_count; at++) {
+        if (before != NULL && at->started_at > before->started_at)
+            continue;
+        if (before != NULL && at->started_at == before->started_at && at <= before)
+            continue;
+        if (at->started_at != 0 && (found == NULL || at->started_at > found->started_at))
+            found = at;
+    }
+    return found;
+}
+
+static bool has_ended_stays(const struct survey *s, const struct site *site, int64_t ended_cpus)
+{
+    int64_t held = node_by_runs(s->marathon, site->node).of[ROOM_CPUS] +
+                   node_others(s->marathon, site->node, "*").of[ROOM_CPUS];
+    return held + site->offered.of[ROOM_CPUS] - ended_cpus > site->node->total.of[ROOM_CPUS];
+}
+
+// The end of a very short task is told only after its start was acknowledged, but its room is
+// offered at once. If it still counted, its user would lose each such slot to users with longer
+// tasks. The tasks that have started last are the ones that have ended.
+void survey_find_ended(struct survey *s)
+{
+    bool has_some = false;
+    MAP_FOREACH (&s->sites, entry)
+        has_some = has_some || has_ended_stays(s, entry->value, 0);
+    if (!has_some)
+        return;
+    survey_complete(s);
+    MAP_FOREACH (&s->sites, entry) {
+        const struct site *site = entry->value;
+        const struct stay *stay = NULL;
+        for (int64_t cpus = 0; has_ended_stays(s, site, cpus); cpus += stay->size.of[ROOM_CPUS]) {
+            stay = find_newest(site, stay);
+            if (stay == NULL || s->now - stay->started_at > UNTOLD_MS)
+                break;
+            share_count_ended(order_of(s->marathon), stay->run->share, &stay->size);
+        }
+    }
 }
 
 static int compare_stays(const void *left, const void *right)

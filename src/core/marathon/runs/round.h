@@ -19,7 +19,7 @@ struct stay {
     int64_t end; // at the latest, or NO_END
     struct amounts size;
     const struct run *run;
-    int64_t started_at;
+    int64_t started_at; // 0: it has not been reported as running
 };
 
 // What one plan needs of one site.
@@ -71,9 +71,12 @@ struct plan {
     const char *role;
     int64_t horizon; // a run that ends by then does not delay it
     size_t slack;    // sites with STAKE_ANY that it can do without
+    // Under a quota, it needs a part of all that its role has, and no sites.
+    bool is_of_role;
+    struct amounts spare; // of that, at the horizon
 };
 
-// How much of each plan's slack the ranks of one element take.
+// How many ranks of one element take from each plan's slack, or from its spare.
 struct toll {
     size_t of[PLANS_MAX];
 };
@@ -109,6 +112,7 @@ void survey_end(struct survey *s);
 struct site *survey_add_offer(struct survey *s, const struct offer *o, const struct amounts *left);
 void survey_add_nodes(struct survey *s);                  // all that are active
 void survey_complete(struct survey *s);                   // also their stays
+void survey_find_ended(struct survey *s); // tasks whose room is offered, but whose end is not told
 int64_t want_end(const struct want *want, int64_t start); // at the latest, or NO_END
 void site_add_stay(struct survey *s, struct site *site, const struct stay *stay);
 // Returns what runs of that role can have there in all. `by_offers` trusts only the offers.
