@@ -374,6 +374,19 @@ static void test_a_far_window_stops_no_run_without_a_limit(void **state)
     world_close(&w);
 }
 
+static void test_a_run_starts_when_its_window_is_cancelled(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    world_set_window(&w, 0, HOUR, HOUR);
+    unsigned slow = job(&w, "ann", 1, 2 * HOUR, "");
+    world_turn(&w, 5);
+    world_set_window(&w, 0, 0, 0);
+    world_pass(&w, 6);
+    IS(&w, slow, "RUNNING");
+    world_close(&w);
+}
+
 static void test_the_plan_begins_after_a_window(void **state)
 {
     struct world w;
@@ -539,6 +552,7 @@ int main(void)
         cmocka_unit_test(test_a_run_starts_when_another_framework_has_left),
         cmocka_unit_test(test_runs_keep_out_of_a_window),
         cmocka_unit_test(test_a_far_window_stops_no_run_without_a_limit),
+        cmocka_unit_test(test_a_run_starts_when_its_window_is_cancelled),
         cmocka_unit_test(test_the_plan_begins_after_a_window),
         cmocka_unit_test(test_a_reservation),
         cmocka_unit_test(test_who_may_use_a_reservation),

@@ -16,8 +16,8 @@
 #define COSTLY_NS (2 * NS_PER_S) // a costly one lasts so long in any case
 
 enum {
-    ELEMENTS_MAX = 1000, // that are played through
-    LOOKS_MAX = 100000,  // at sites and users, for that; and as many again for reasons
+    ELEMENTS_MAX = 1000,  // that are played through
+    LOOKS_MAX = 100000,   // at sites and users, for that; and as many again for reasons
     LOOKS_PER_APP = 1000, // reading a definition costs about as much
     CHEAP_LOOKS_MAX = 20000,
     VERDICT_LOOKS_MAX = 100000,

@@ -103,10 +103,10 @@ struct share {
     int64_t series_ms; // what is left of that series, for their limits
     // For one round, or one forecast.
     const struct line *blocked; // her first line that waits for other runs; NULL: none yet
-    struct amounts ended; // of `running`, as the offers show
+    struct amounts ended;       // of `running`, as the offers show
     unsigned plan_tries;
     size_t passed_lines; // behind `blocked`, that have not started either
-    unsigned lacks; // a bit for each limit that an earlier run waits for
+    unsigned lacks;      // a bit for each limit that an earlier run waits for
     struct prospect *prospect;
     char name[];
 };
@@ -151,6 +151,7 @@ struct order {
     const struct run *promised; // a wide run that was the first to wait; NULL: none
     bool needs_review;          // that may be another one now
     bool is_holding;            // a round has declined offers that the end of a task may open up
+    bool has_seen_closures;     // in a round, since the nodes last changed
     bool is_sweeping;           // the last round ran out of looks
     size_t verdict_looks;       // nodes that may still be looked at, for the verdicts of kinds
     uint64_t sweep, nodes_version;
@@ -213,8 +214,8 @@ struct share *share_get(struct marathon *m, const char *user);  // makes it, if 
 void share_follow(struct run *run);                             // call when its counts have changed
 void share_note_queue(struct share *share, struct marathon *m); // its lines have changed
 void share_count_ended(struct order *order, struct share *share, const struct amounts *size);
-void share_keep(struct marathon *m, struct share *share);       // has it written in this step
-void shares_review(struct marathon *m); // sets the fractions of the active users
+void share_keep(struct marathon *m, struct share *share); // has it written in this step
+void shares_review(struct marathon *m);                   // sets the fractions of the active users
 // Sets the parts of the active users, or of all as if they were active. Returns their sum.
 double shares_weigh(struct order *order, bool is_of_all);
 double share_find_past(const struct order *order, struct share *share);

@@ -167,7 +167,8 @@ static bool plan_within_role(const struct draft *d)
             if (strcmp(at->run->role, d->role) == 0)
                 site_add_stay(s, &all, at);
     }
-    const struct amounts room = amounts_rest(all.offered, site_left_at(&all, d->role, (struct amounts){0}, s->now));
+    const struct amounts room =
+        amounts_rest(all.offered, site_left_at(&all, d->role, (struct amounts){0}, s->now));
     if (!amounts_hold(&room, &size) || amounts_hold(&all.offered, &size))
         return false;
     int64_t start = site_ready_at(s, &all, d->role, room, &size);

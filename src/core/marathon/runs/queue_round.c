@@ -17,8 +17,8 @@ enum {
     LOOKS_PER_TRY = 2000,      // reading a definition costs about as much
     VERDICT_LOOKS_MAX = 20000, // at nodes
     IDLE_LINES_MAX = 1000,     // on a full cluster, in search of the first run that waits
-    DEPTH_ALL = 20000, // lines behind the first that waits, divided among the users
-    DEPTH_MIN = 16,    // for each
+    DEPTH_ALL = 20000,         // lines behind the first that waits, divided among the users
+    DEPTH_MIN = 16,            // for each
     TRIES_PER_USER_MAX = 2,    // for plans
     BATCH_PART = 64, // a user gets one element in a turn, and one more for so many of hers
 };
@@ -27,7 +27,7 @@ struct walk {
     struct round *round;
     struct turn *turns; // a heap
     size_t count;
-    size_t depth; // for each user
+    size_t depth;        // for each user
     struct buf gaps;     // struct turn
     unsigned idle_lines; // that it has looked at without room
 };
@@ -432,6 +432,8 @@ void runs_place(struct marathon *m)
     r.order->is_sweeping = r.looks <= 0;
     if (r.order->is_sweeping)
         queue_want_offers(m);
+    if (r.survey.has_closures)
+        r.order->has_seen_closures = true;
     await_edge(&r);
     survey_end(&r.survey);
 }
@@ -442,12 +444,14 @@ void runs_follow_queue(struct marathon *m)
     struct round r;
     if (m->options.keeps_arrival_order || !runs_wait(m))
         return;
-    // What other frameworks have given back may complete the nodes of a run, or change a plan.
+    // What other frameworks have given back may complete the nodes of a run, or change a plan. A
+    // window may have been cancelled, which brings no offer either.
     if (order->nodes_version != nodes_version(m)) {
         order->nodes_version = nodes_version(m);
         order->needs_review = true;
-        if (order->is_holding || m->runs->picky_count > 0)
+        if (order->is_holding || order->has_seen_closures || m->runs->picky_count > 0)
             queue_want_offers(m);
+        order->has_seen_closures = false;
     }
     if (!order->needs_review)
         return;

@@ -142,7 +142,8 @@ struct amounts site_left_at(const struct site *site, const char *role, struct am
     return room;
 }
 
-struct amounts site_room(const struct survey *s, struct site *site, const char *role, bool by_offers)
+struct amounts site_room(const struct survey *s, struct site *site, const char *role,
+                         bool by_offers)
 {
     if (!by_offers && text_is_equal(site->room_role, role))
         return site->room;
@@ -155,7 +156,8 @@ struct amounts site_room(const struct survey *s, struct site *site, const char *
         return room;
     }
     site->room_role = role;
-    site->room = amounts_rest(node_most(site->node, role), node_others(s->marathon, site->node, role));
+    site->room =
+        amounts_rest(node_most(site->node, role), node_others(s->marathon, site->node, role));
     return site->room;
 }
 

@@ -39,11 +39,11 @@ struct site {
     int64_t window_start, window_end; // of its maintenance; an end of 0: none
     size_t booking_count;
     struct booking *const *bookings;
-    struct amounts offered; // what is left of this round's offers
+    struct amounts offered;   // what is left of this round's offers
     const char *offered_role; // of the last of them; NULL: not known
-    struct amounts room;    // the last result of site_room
-    const char *room_role;  // for that role; NULL: none
-    struct stay *stays;     // once the survey is whole
+    struct amounts room;      // the last result of site_room
+    const char *room_role;    // for that role; NULL: none
+    struct stay *stays;       // once the survey is whole
     size_t stay_count, stay_capacity;
     bool is_sorted;      // the stays, by their ends
     int64_t promised_at; // to an earlier plan, from then on; or NO_END
@@ -110,8 +110,8 @@ struct round {
 void survey_begin(struct survey *s, struct marathon *m);
 void survey_end(struct survey *s);
 struct site *survey_add_offer(struct survey *s, const struct offer *o, const struct amounts *left);
-void survey_add_nodes(struct survey *s);                  // all that are active
-void survey_complete(struct survey *s);                   // also their stays
+void survey_add_nodes(struct survey *s);  // all that are active
+void survey_complete(struct survey *s);   // also their stays
 void survey_find_ended(struct survey *s); // tasks whose room is offered, but whose end is not told
 int64_t want_end(const struct want *want, int64_t start); // at the latest, or NO_END
 void site_add_stay(struct survey *s, struct site *site, const struct stay *stay);

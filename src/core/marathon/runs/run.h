@@ -153,8 +153,8 @@ struct run {
     struct share *share;                                      // while it is active
     struct line *line;                                        // while it is queued
     uint32_t counted_running, counted_pending, counted_ready; // what its share knows of
-    int64_t absent_since; // monotonic: it has not been queued since; 0: it is
-    int64_t rejoined_at;  // ms: when it was last queued after a long absence; or 0
+    int64_t absent_since;           // monotonic: it has not been queued since; 0: it is
+    int64_t rejoined_at;            // ms: when it was last queued after a long absence; or 0
     uint64_t ahead, ahead_forecast; // waiting elements before its own, by that forecast
     // These exist only while it has tasks, or is the next to be placed.
     struct arena *arena;
