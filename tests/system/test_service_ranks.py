@@ -207,6 +207,7 @@ COMMANDS = [
     ("mesos job submit --cpus=0.01 -- true", MEMBERS),
     ("sbatch -H --wrap=true", MEMBERS),
     ("srun true", MEMBERS),
+    ("salloc srun true", MEMBERS),
     ("salloc true", MEMBERS),
     ("mesos job update {measured} --name=other", OWNER),
     ("mesos package install tiny --catalogue={folder} --no-wait", ADMIN),
@@ -296,8 +297,8 @@ def test_a_job_holds_no_password_and_submits_jobs(secure):
     secret = secure.mesos("admin", "logins", "add", "ci", "--user=ann", "-q").strip()
     wait_for(lambda: ask(secure, "stranger", "GET", "/ping", login="ci:" + secret).status == 200, what="the login")
     script = "ended $(submit -o out --wrap=env); cat out; mesos job submit --cpus=0.01 --wait -- sh -c 'env >out'; cat out"
-    printed = shell(secure, "ann", script, MARATHON_HTTP_CREDENTIALS="ci:" + secret)
-    assert printed.count("USER=ann\n") >= 2 and secret not in printed
+    printed = shell(secure, "ann", script + "; salloc -Q srun env", MARATHON_HTTP_CREDENTIALS="ci:" + secret)
+    assert "SLURM_STEP_ID=0" in printed and printed.count("USER=ann\n") >= 2 and secret not in printed
     # So it is from a machine outside the cluster, as docs/people.md sets it up.
     outside = {"MESOS_MEMBERSHIP": "", "MESOS_MASTER": "https://" + secure.leader.address, "MARATHON_HTTP_CREDENTIALS": "ci:" + secret}
     settings = {"agent.ssl_ca_file": secure["m1"].path("ca.pem"), "master.principal": "ci", "master.secret": secret}

@@ -133,6 +133,12 @@ def test_the_options_of_the_queue_reach_the_service(slurm):
                        % number) == "physics normal\n"
 
 
+def test_an_exclusive_job_takes_the_size_of_its_reservation(slurm):
+    assert slurm.shell("""scontrol create reservation ReservationName=own StartTime=now Duration=60 Nodes=g2 Users=$(id -un) >/dev/null
+        sbatch -Q -W -o out -t 5 --exclusive --reservation=own --wrap='echo $SLURMD_NODENAME $SLURM_JOB_RESERVATION $SLURM_GPUS_ON_NODE'
+        scontrol delete ReservationName=own; cat out""") == "g2 own 4\n"
+
+
 def test_a_trial_tells_the_start_and_submits_nothing(slurm):
     output = lines(slurm.shell(r"""
         id=$(submit -w n1 -c4 -t 60 -o out --wrap='echo up; exec sleep 1000'); await 'grep up out && sinfo -h -n n1 | grep alloc'

@@ -12,6 +12,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/cli_parts.h"
 #include "mpirun/mpirun.h"
 #include "slurm/submit.h"
 
@@ -257,7 +258,11 @@ static int run_as_guest(const struct slurm_step *step, struct error *err)
         return r;
     bool is_in_salloc = text_is_equal(words_get(&s->environment, "SLURM_JOB_ID"), step->job) &&
                         words_get(&s->environment, SLURM_TASKS) != NULL;
-    struct words v = is_in_salloc ? slurm_export(NULL, &s->environment) : make_visitor(s, &of_job);
+    const struct words all = is_in_salloc ? s->environment : make_visitor(s, &of_job);
+    struct words v = {.arena = s->arena};
+    WORDS_FOREACH (&all, pair)
+        if (!cli_app_withholds(&s->cli, pair))
+            words_add(&v, pair);
     words_put(&v, GUEST "=1");
     return relay(s, step->job, &part, &v, err);
 }

@@ -273,18 +273,39 @@ static int judge_misfit(struct job *job, bool has_agents, struct error *err)
     return 0;
 }
 
+// Leaves the list empty without a reservation. The service refuses one that does not exist.
+static int find_reserved(struct job *job, struct words *hosts, struct error *err)
+{
+    if (filled(job, "reservation") == NULL)
+        return 0;
+    struct json_tree *answer;
+    int r = slurm_ask(job->s, "/v1/queue/reservations", NULL, &answer, err);
+    if (r != 0)
+        return r == CLI_ERROR_NOT_FOUND ? 0 : r;
+    JSON_TREE_FOREACH (json_tree_get(answer, "reservations"), one)
+        if (strcmp(json_tree_text(one, "name"), filled(job, "reservation")) == 0)
+            JSON_TREE_FOREACH (json_tree_get(one, "hosts"), host)
+                words_add(hosts, host->text);
+    return 0;
+}
+
 // Looks at the agents, for the sizes that depend on them and for jobs that no agent could run.
 static int fit_to_agents(struct job *job, struct error *err)
 {
     size_t all = 0;
+    struct words reserved = {.arena = job->s->arena};
     int r = slurm_get_nodes(job->s, &job->nodes, &all, err);
     if (r == 0)
         r = check_names(job, job->nodes, all, err);
+    if (r == 0)
+        r = find_reserved(job, &reserved, err);
     if (r != 0)
         return r;
     bool has_agents = false; // of the kind that the job needs
     for (size_t i = 0; i < all; i++) {
         has_agents = has_agents || job->needs->gpu_type == NULL || job->nodes[i].gpus > 0;
+        if (reserved.count > 0 && !words_has(&reserved, job->nodes[i].name))
+            continue;
         if (is_eligible(job, &job->nodes[i]))
             job->nodes[job->node_count++] = job->nodes[i];
     }

@@ -67,7 +67,7 @@ static bool admits(const struct slurm *s, const struct json_tree *reservation,
     return lists(json_tree_get(reservation, "users"), s->user);
 }
 
-// Checks the account and the reservation. The job gets only the nodes that the latter allows.
+// Checks the account and the reservation.
 static int apply_rules(struct trial *t, struct error *err)
 {
     struct slurm *s = t->s;
@@ -81,20 +81,15 @@ static int apply_rules(struct trial *t, struct error *err)
         find_item(shares, "accounts", "account", account != NULL ? account : "");
     if (defined != NULL && !lists(json_tree_get(defined, "users"), s->user))
         return error_set(err, -EINVAL, "Invalid account: '%s' does not list %s", account, s->user);
-    const struct json_tree *own = NULL;
-    if (name != NULL && name[0] != '\0') {
-        own = find_item(all, "reservations", "name", name);
-        if (own == NULL || json_tree_integer(own, "end") / 1000 <= t->earliest)
-            return error_set(err, -EINVAL, "Requested reservation is invalid");
-        if (!admits(s, own, shares))
-            return error_set(err, -EINVAL, "Access denied to requested reservation");
-        int64_t start = json_tree_integer(own, "start") / 1000;
-        t->earliest = start > t->earliest ? start : t->earliest;
-    }
-    MAP_FOREACH (&t->nodes, entry) {
-        struct slurm_node *node = entry->value;
-        node->is_closed |= own != NULL && !lists(json_tree_get(own, "hosts"), node->name);
-    }
+    if (name == NULL || name[0] == '\0')
+        return 0;
+    const struct json_tree *own = find_item(all, "reservations", "name", name);
+    if (own == NULL || json_tree_integer(own, "end") / 1000 <= t->earliest)
+        return error_set(err, -EINVAL, "Requested reservation is invalid");
+    if (!admits(s, own, shares))
+        return error_set(err, -EINVAL, "Access denied to requested reservation");
+    int64_t start = json_tree_integer(own, "start") / 1000;
+    t->earliest = start > t->earliest ? start : t->earliest;
     return 0;
 }
 
