@@ -308,6 +308,20 @@ static void test_a_plan_keeps_no_offer_and_apps_go_first(void **state)
     world_close(&w);
 }
 
+static void test_no_offer_is_kept_for_an_element_whose_nodes_are_busy(void **state)
+{
+    struct world w;
+    open_world(&w, 3, state);
+    job(&w, "bob", 4, 0, ",'nodes':2,'array':'1-9'");
+    for (int i = 0; i < 10; i++) {
+        world_turn(&w, 1);
+        for (size_t agent = 0; agent < w.agent_count; agent++)
+            assert_false(w.agents[agent].is_offered);
+    }
+    assert_int_equal(count_of(&w, "bob"), 2);
+    world_close(&w);
+}
+
 static void test_declined_offers_come_back_when_the_plan_ends(void **state)
 {
     static const char *const verbs[] = {"cancel", "hold"};
@@ -548,6 +562,7 @@ int main(void)
         cmocka_unit_test(test_a_run_that_no_offer_fits_loses_its_plan),
         cmocka_unit_test(test_runs_that_never_fit_use_up_no_plans),
         cmocka_unit_test(test_a_plan_keeps_no_offer_and_apps_go_first),
+        cmocka_unit_test(test_no_offer_is_kept_for_an_element_whose_nodes_are_busy),
         cmocka_unit_test(test_declined_offers_come_back_when_the_plan_ends),
         cmocka_unit_test(test_a_run_starts_when_another_framework_has_left),
         cmocka_unit_test(test_runs_keep_out_of_a_window),

@@ -15,6 +15,7 @@
 enum {
     LOOKS_MAX = 1000000,       // at offers and sites, by lines that then do not start
     LOOKS_PER_TRY = 2000,      // reading a definition costs about as much
+    LOOKS_PER_SITE = 10,       // and so does counting the tasks of one
     VERDICT_LOOKS_MAX = 20000, // at nodes
     IDLE_LINES_MAX = 1000,     // on a full cluster, in search of the first run that waits
     DEPTH_ALL = 20000,         // lines behind the first that waits, divided among the users
@@ -191,7 +192,6 @@ static bool has_free_sites(struct round *r, struct line *line)
     struct picker p;
     size_t count = 0;
     survey_complete(s);
-    r->looks -= 10 * (int64_t)s->sites.count;
     picker_begin(&p, run);
     MAP_FOREACH (&s->sites, entry) {
         struct site *site = entry->value;
@@ -204,6 +204,8 @@ static bool has_free_sites(struct round *r, struct line *line)
         count += picker_suits(&p, site->node) && is_open(r, line, site, &toll);
     }
     picker_end(&p);
+    if (count < run->nodes)
+        r->looks -= LOOKS_PER_SITE * (int64_t)s->sites.count;
     return count == run->nodes;
 }
 
@@ -217,8 +219,9 @@ static size_t try_line(struct round *r, struct line *line, size_t most, bool *re
     bool had_app = run->app != NULL;
     size_t count = 0;
     *ret_has_refused = false;
+    // Offers are kept only for an element whose nodes are free, so that is checked for each.
     if (run->nodes == 1 || has_free_sites(r, line))
-        count = run_place(r, run, most, ret_has_refused);
+        count = run_place(r, run, run->nodes == 1 ? most : 1, ret_has_refused);
     if (count == 0)
         r->looks -= (int64_t)r->spot_count + (!had_app && run->app != NULL ? LOOKS_PER_TRY : 0);
     if (count == 0 && !*ret_has_refused)

@@ -154,15 +154,13 @@ static bool place_on_several(struct round *r, struct run *run, bool *ret_has_ref
     return is_placed;
 }
 
-static bool may_launch(struct round *r, const struct run *run)
+static bool may_launch(const struct run *run)
 {
     if (run->ready_count == 0 || run_running(run) >= run->max_running)
         return false;
     if (!offers_allow_launch(run->marathon))
         return false;
-    if (share_find_excess(run->share, &run->line->want) != 0)
-        return false;
-    return round_open_offers(r, run->line);
+    return share_find_excess(run->share, &run->line->want) == 0;
 }
 
 size_t run_place(struct round *r, struct run *run, size_t most, bool *ret_has_refused)
@@ -170,7 +168,7 @@ size_t run_place(struct round *r, struct run *run, size_t most, bool *ret_has_re
     struct placing p;
     size_t count = 0;
     *ret_has_refused = false;
-    if (!may_launch(r, run))
+    if (!may_launch(run) || !round_open_offers(r, run->line))
         return 0;
     if (inherit_room(run_app(run)) == 0) {
         *ret_has_refused = true;
@@ -182,7 +180,9 @@ size_t run_place(struct round *r, struct run *run, size_t most, bool *ret_has_re
         if (run->nodes == 1 ? !place_on_one(r, &p, run) : !place_on_several(r, run, &p.has_refused))
             break;
         offers_count_launches(run->marathon, run->nodes);
-    } while (++count < most && may_launch(r, run));
+        if (r->plan_count > 0)
+            round_open_offers(r, run->line); // the launch may have used up what a plan can spare
+    } while (++count < most && may_launch(run));
     *ret_has_refused = p.has_refused;
     placing_end(&p);
     return count;
