@@ -7,7 +7,7 @@
 // its connection is closed if no other agent uses it. Otherwise such a frame tells the agent to
 // register again. Its other pending messages are dropped.
 //
-// An acknowledgement lets an agent forget a task. So it is held until the rows of the ended tasks
+// The acknowledgement of an end lets an agent forget the task. So it is held until the task's row
 // would outlast a kill (usage/ended.h), and the channel's later messages wait behind it.
 
 #include <errno.h>
@@ -174,8 +174,14 @@ static bool must_hold(const struct agent_channel *c, const Meseta__Link__ToAgent
     const struct master_server *server = c->owner->server;
     if (!list_is_empty(&c->held))
         return true;
-    return message->acknowledge != NULL &&
-           master_ended_count_kept(server) < master_ended_count_added(server);
+    if (message->acknowledge == NULL)
+        return false;
+    if (master_ended_count_kept(server) == master_ended_count_added(server))
+        return false;
+    // The core has let go of a task before it acknowledges its end.
+    const struct framework *f =
+        map_get(&server->core->frameworks, message->acknowledge->framework_id->value);
+    return f == NULL || !map_has(&f->tasks, message->acknowledge->task_id->value);
 }
 
 // ---- channels ----

@@ -272,38 +272,61 @@ uint64_t master_ended_count_kept(const struct master_server *server)
 
 // ---- what the file does not have yet ----
 
-size_t master_ended_sum_agent(struct master_server *server, const char *agent_id,
-                              struct ended_summing *summing)
+size_t master_ended_copy_agent(struct master_server *server, const char *agent_id,
+                               struct ended_slice *slice)
 {
     const struct agent *a = map_get(&server->core->agents, agent_id);
     const struct unreachable_agent *u = map_get(&server->core->unreachable, agent_id);
     if (a == NULL && u == NULL)
         return 0;
     const char *hostname = a != NULL ? a->info->hostname : u->hostname;
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct ended_task before = {0};
     size_t count = 0;
     LIST_FOREACH (a != NULL ? &a->tasks : &u->tasks, struct task, by_agent, t) {
         struct ended_task row;
         if (t->is_reported)
             continue;
-        arena_reset(arena);
-        describe(server->ended, t, hostname, arena, NULL, &row);
+        describe(server->ended, t, hostname, slice->arena, &before, &row);
         if (!task_state_is_terminal(t->state))
             row.outcome = ENDED_NOT;
-        ended_summing_add(summing, &row);
+        buf_append(&slice->rows, &row, sizeof(row));
+        before = row;
         count++;
     }
     return count;
 }
 
-void master_ended_sum_waiting(const struct master_server *server, struct ended_summing *summing)
+// Returns the row that was added after `number` others, or NULL if it has left the memory.
+static const struct ended_task *find_waiting(const struct master_ended *e, uint64_t number)
 {
-    const struct master_ended *e = server->ended;
-    const struct batch *batches[] = {e->open, e->held, e->writing};
-    // The newest row of a task counts: it may have been taken for lost before.
-    for (size_t i = 0; i < ARRAY_COUNT(batches); i++)
-        for (size_t at = batches[i] != NULL ? batches[i]->count : 0; at > 0; at--)
-            ended_summing_add(summing, &batches[i]->tasks[at - 1]);
+    uint64_t first = journal_added(e->journal) - e->open->count;
+    if (number >= first)
+        return &e->open->tasks[number - first];
+    const struct batch *b = e->held != NULL ? e->held : e->writing;
+    if (b == NULL || number < first - b->count)
+        return NULL;
+    return &b->tasks[number - (first - b->count)];
+}
+
+// The newest row of a task counts: it may have been taken for lost before.
+bool master_ended_copy_waiting(const struct master_server *server, uint64_t *until,
+                               size_t count_max, struct ended_slice *slice)
+{
+    struct ended_task before = {0};
+    for (size_t count = 0; count < count_max; count++) {
+        const struct ended_task *from = *until > 0 ? find_waiting(server->ended, *until - 1) : NULL;
+        if (from == NULL)
+            return true;
+        struct ended_task row = *from;
+        row.id = keep(slice->arena, from->id, NULL);
+        row.name = keep(slice->arena, from->name, before.name);
+        for (size_t i = 0; i < ENDED_TEXT_COUNT; i++)
+            row.texts[i] = keep(slice->arena, from->texts[i], before.texts[i]);
+        buf_append(&slice->rows, &row, sizeof(row));
+        before = row;
+        (*until)--;
+    }
+    return false;
 }
 
 // ---- life ----

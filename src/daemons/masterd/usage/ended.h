@@ -6,7 +6,11 @@
 
 #include "masterd/internal.h"
 
-struct ended_summing;
+// Copies of rows, which a thread can read.
+struct ended_slice {
+    struct arena *arena; // of their texts
+    struct buf rows;     // struct ended_task
+};
 
 // Without `usage_path` in the options, server->ended stays NULL and nothing is recorded.
 void master_ended_new(struct master_server *server, const struct master_server_options *options);
@@ -19,10 +23,12 @@ void master_ended_add(void *ctx, const struct task *task, const char *hostname);
 uint64_t master_ended_count_added(const struct master_server *server);
 uint64_t master_ended_count_kept(const struct master_server *server);
 // Adds the tasks of an agent that is registered or unreachable. Returns how many it has.
-size_t master_ended_sum_agent(struct master_server *server, const char *agent_id,
-                              struct ended_summing *summing);
-// Adds the rows that wait for the file.
-void master_ended_sum_waiting(const struct master_server *server, struct ended_summing *summing);
+size_t master_ended_copy_agent(struct master_server *server, const char *agent_id,
+                               struct ended_slice *slice);
+// Adds up to `count_max` rows that wait for the file, the newest first. `*until` begins as
+// master_ended_count_added, and goes down. Returns whether no earlier row waits.
+bool master_ended_copy_waiting(const struct master_server *server, uint64_t *until,
+                               size_t count_max, struct ended_slice *slice);
 const char *master_ended_path(const struct master_server *server); // NULL: nothing is recorded
 void master_ended_put_metrics(const struct master_server *server, struct api_metric_sink *sink);
 

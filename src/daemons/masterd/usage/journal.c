@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A thread appends the rows as soon as they come. After each batch of the database a new file
-// begins, and those go whose rows the database has. So there are two files at most, and most never
+// begins, and those go whose rows the database has. So there are few files, and most never
 // reach the disk. A file's name has the start of its process and a number, so names sort by age.
+//
+// Acknowledgements wait for that thread. So the database's thread closes and removes old files.
 
 #include "masterd/usage/journal.h"
 
@@ -33,7 +35,7 @@ struct open_file {
     uint64_t file;
 };
 
-// One errand of the thread.
+// One errand of a thread: it appends rows, or removes files. The last one does both.
 struct errand {
     struct env_work work;
     struct journal *journal; // not for the thread
@@ -55,8 +57,8 @@ struct journal {
     struct buf waiting; // rows that no errand has taken
     uint64_t added, kept;
     uint64_t oldest_file, first_needed_file, file; // those before the oldest are removed
-    struct errand *errand;                         // NULL: the thread is idle
-    bool is_late;                                  // that errand has used up the patience
+    struct errand *errand, *removal;               // NULL: none is under way
+    bool is_late; // that errand has used up the patience, or else the last one has
     bool is_failing;                               // that was logged
     struct open_file open;
     struct timer late_timer;
@@ -215,7 +217,7 @@ static void on_errand_done(struct env_work *work)
     struct errand *errand = CONTAINER_OF(work, struct errand, work);
     struct journal *j = errand->journal;
     j->errand = NULL;
-    j->is_late = false;
+    j->is_late = !timer_is_set(&j->late_timer);
     j->open = errand->open;
     errand->open.fd = -1;
     if (errand->result < 0 && !j->is_failing)
@@ -229,38 +231,67 @@ static void on_errand_done(struct env_work *work)
     env_at_turn_end(j->env, &j->turn);
 }
 
-static struct errand *make_errand(struct journal *j)
+static void on_removed(struct env_work *work)
+{
+    struct errand *removal = CONTAINER_OF(work, struct errand, work);
+    struct journal *j = removal->journal;
+    j->removal = NULL;
+    j->oldest_file = removal->remove_until;
+    drop_errand(work);
+    env_at_turn_end(j->env, &j->turn);
+}
+
+static struct errand *make_errand(struct journal *j, void (*done)(struct env_work *work))
 {
     struct errand *errand = mem_alloc(sizeof(*errand));
     *errand = (struct errand){
-        .work = {.run = run_errand, .done = on_errand_done, .drop = drop_errand},
+        .work = {.run = run_errand, .done = done, .drop = drop_errand},
         .journal = j,
         .name = mem_strdup(j->name),
         .file = j->file,
-        .rows = j->waiting,
-        .added = j->added,
-        .remove_from = j->oldest_file,
-        .remove_until = j->first_needed_file,
-        .open = j->open,
+        .rows = BUF_INIT,
+        .open.fd = -1,
     };
-    j->open.fd = -1;
-    j->waiting = BUF_INIT;
-    j->oldest_file = j->first_needed_file;
     return errand;
 }
 
-static bool has_errand(const struct journal *j)
+static void give_open_file(struct journal *j, struct errand *errand)
 {
-    return j->waiting.size > 0 || j->oldest_file < j->first_needed_file;
+    errand->open = j->open;
+    j->open.fd = -1;
+}
+
+static void give_rows(struct journal *j, struct errand *errand)
+{
+    errand->rows = j->waiting;
+    errand->added = j->added;
+    j->waiting = BUF_INIT;
+    give_open_file(j, errand);
+}
+
+static void give_old_files(const struct journal *j, struct errand *errand)
+{
+    errand->remove_from = j->oldest_file;
+    errand->remove_until = j->first_needed_file;
 }
 
 static void end_turn(struct env_hook *hook, struct instant now)
 {
     (void)now;
     struct journal *j = CONTAINER_OF(hook, struct journal, turn);
-    if (j->errand != NULL || !has_errand(j))
+    if (j->errand != NULL)
+        return; // it may yet make a file that is to be removed
+    if (j->removal == NULL && j->oldest_file < j->first_needed_file) {
+        j->removal = make_errand(j, on_removed);
+        give_old_files(j, j->removal);
+        if (j->open.file != j->file)
+            give_open_file(j, j->removal);
+        env_work_start(j->env, ENV_POOL_ENDED, &j->removal->work);
+    }
+    if (j->waiting.size == 0)
         return;
-    j->errand = make_errand(j);
+    j->errand = make_errand(j, on_errand_done);
+    give_rows(j, j->errand);
     env_timer_set(j->env, &j->late_timer, PATIENCE_NS);
     env_work_start(j->env, ENV_POOL_JOURNAL, &j->errand->work);
 }
@@ -330,6 +361,8 @@ void journal_free(struct journal *j, bool is_settled)
 {
     env_timer_cancel(j->env, &j->late_timer);
     env_hook_cancel(&j->turn);
+    if (j->removal != NULL)
+        env_work_forget(&j->removal->work); // the last errand removes its files
     bool is_idle = j->errand == NULL || env_work_await(j->env, &j->errand->work, EXIT_PATIENCE_NS);
     if (j->errand != NULL && is_idle)
         drop_errand(&j->errand->work);
@@ -337,8 +370,10 @@ void journal_free(struct journal *j, bool is_settled)
         j->first_needed_file = j->file + 1;
         buf_clear(&j->waiting);
     }
-    if (is_idle && has_errand(j)) {
-        struct errand *last = make_errand(j);
+    if (is_idle && (j->waiting.size > 0 || j->oldest_file < j->first_needed_file)) {
+        struct errand *last = make_errand(j, on_errand_done);
+        give_rows(j, last);
+        give_old_files(j, last);
         if (env_work_wait(j->env, ENV_POOL_JOURNAL, &last->work, EXIT_PATIENCE_NS))
             drop_errand(&last->work);
     }

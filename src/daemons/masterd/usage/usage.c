@@ -4,7 +4,8 @@
 // own file on a thread, asks the other masters for theirs with the client's login, and adds up.
 //
 // A task moves from its agent to a batch, and from there to the file. A master's part is read in
-// that order, so it misses no task that ends meanwhile.
+// that order, so it misses no task that ends meanwhile. The loop only copies what is in memory,
+// a slice per turn, and the thread sums each slice before the next is taken.
 
 #include <errno.h>
 #include <math.h>
@@ -33,6 +34,8 @@ struct own_part {
     const char *path;
     struct ended_query query;
     struct ended_summing *summing;
+    struct ended_slice slice;
+    bool is_last; // the file follows this slice
     Meseta__Usage__Report sums;
     int result;
     struct error err;
@@ -53,7 +56,8 @@ struct report {
     struct own_part *own;   // NULL once it is done
     const char **agent_ids; // those whose tasks are still to be added to it
     size_t agent_count;
-    struct timer walk_timer; // it is set until the thread gets the part
+    uint64_t waiting_until;  // after the agents: see master_ended_copy_waiting
+    struct timer walk_timer; // it is set while the loop has the part
     struct peer peers[PEERS_MAX];
     size_t peer_count;
     struct timer timer; // ends the wait for peers
@@ -66,6 +70,8 @@ static void drop_own(struct env_work *work)
 {
     struct own_part *own = CONTAINER_OF(work, struct own_part, work);
     ended_summing_free(own->summing);
+    buf_free(&own->slice.rows);
+    arena_free(own->slice.arena);
     arena_free(own->arena);
 }
 
@@ -158,13 +164,25 @@ static void respond_if_done(struct report *report)
 static void sum_own(struct env_work *work)
 {
     struct own_part *own = CONTAINER_OF(work, struct own_part, work);
-    own->result = ended_summing_finish(own->summing, own->path, &own->sums, &own->err);
+    for (size_t at = 0; at < own->slice.rows.size; at += sizeof(struct ended_task)) {
+        struct ended_task row;
+        memcpy(&row, own->slice.rows.data + at, sizeof(row));
+        ended_summing_add(own->summing, &row);
+    }
+    buf_clear(&own->slice.rows);
+    arena_reset(own->slice.arena);
+    if (own->is_last)
+        own->result = ended_summing_finish(own->summing, own->path, &own->sums, &own->err);
 }
 
 static void on_own_summed(struct env_work *work)
 {
     struct own_part *own = CONTAINER_OF(work, struct own_part, work);
     struct report *report = own->report;
+    if (!own->is_last) {
+        env_timer_set(report->server->env, &report->walk_timer, NS_PER_MS);
+        return;
+    }
     report->own = NULL;
     if (own->result < 0) {
         end_report(report, report->http);
@@ -176,20 +194,22 @@ static void on_own_summed(struct env_work *work)
     drop_own(work);
 }
 
-static void walk_agents(struct timer *timer, struct instant now)
+static void take_slice(struct timer *timer, struct instant now)
 {
     (void)now;
     struct report *report = CONTAINER_OF(timer, struct report, walk_timer);
     struct master_server *server = report->server;
-    for (size_t count = 0; report->agent_count > 0 && count < TASKS_PER_TURN; count++)
-        count += master_ended_sum_agent(server, report->agent_ids[--report->agent_count],
-                                        report->own->summing);
-    if (report->agent_count > 0) {
-        env_timer_set(server->env, timer, NS_PER_MS);
-        return;
+    struct own_part *own = report->own;
+    size_t count = 0;
+    for (; report->agent_count > 0 && count < TASKS_PER_TURN; count++) {
+        const char *id = report->agent_ids[--report->agent_count];
+        count += master_ended_copy_agent(server, id, &own->slice);
+        report->waiting_until = master_ended_count_added(server);
     }
-    master_ended_sum_waiting(server, report->own->summing);
-    env_work_start(server->env, ENV_POOL_ANSWERS, &report->own->work);
+    if (count < TASKS_PER_TURN)
+        own->is_last = master_ended_copy_waiting(server, &report->waiting_until,
+                                                 TASKS_PER_TURN - count, &own->slice);
+    env_work_start(server->env, ENV_POOL_ANSWERS, &own->work);
 }
 
 static void start_walk(struct report *report)
@@ -203,7 +223,8 @@ static void start_walk(struct report *report)
     MAP_FOREACH (&m->unreachable, entry)
         if (!list_is_empty(&((const struct unreachable_agent *)entry->value)->tasks))
             report->agent_ids[report->agent_count++] = arena_strdup(arena, entry->key);
-    report->walk_timer.run = walk_agents;
+    report->waiting_until = master_ended_count_added(report->server);
+    report->walk_timer.run = take_slice;
     env_timer_set(report->server->env, &report->walk_timer, 0);
 }
 
@@ -341,6 +362,7 @@ static bool start_own(struct report *report, const char *path)
         .work = {.run = sum_own, .done = on_own_summed, .drop = drop_own},
         .report = report,
         .arena = arena,
+        .slice = {.arena = arena_new(0, 0), .rows = BUF_INIT},
         .path = arena_strdup(arena, path),
         .query = {.adds_owners = api_router_acls(report->server->router) != NULL,
                   .role = role != NULL ? arena_strdup(arena, role) : NULL,
