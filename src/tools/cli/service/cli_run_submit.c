@@ -410,6 +410,23 @@ static int add_label(const struct order *o, const char *text, struct error *err)
     return 0;
 }
 
+// Zero could mean no limit, or an end at once.
+static int set_new_time_limit(const struct order *o, struct error *err)
+{
+    const char *text = cli_flag_value(o->cli, "time");
+    int64_t ns;
+    if (text == NULL)
+        return 0;
+    if (strcmp(text, "none") == 0) {
+        json_tree_set(o->body, "timeLimit", json_tree_new_integer(o->cli->arena, 0));
+        return 0;
+    }
+    if (strcmp(text, "0") == 0 || (text_parse_duration(text, &ns, NULL) == 0 && ns == 0))
+        return error_set(err, CLI_ERROR_USAGE,
+                         "--time must be greater than 0. Use --time=none to remove the limit");
+    return set_time_limit(o, o->body, "timeLimit", err);
+}
+
 static int make_update(struct order *o, struct error *err)
 {
     struct cli *cli = o->cli;
@@ -426,10 +443,8 @@ static int make_update(struct order *o, struct error *err)
         json_tree_set(o->body, "account", text_of(o, ""));
     if (text_is_equal(cli_flag_value(cli, "reservation"), "none"))
         json_tree_set(o->body, "reservation", text_of(o, ""));
-    if (text_is_equal(cli_flag_value(cli, "time"), "none"))
-        json_tree_set(o->body, "timeLimit", json_tree_new_integer(cli->arena, 0));
-    else if (r == 0)
-        r = set_time_limit(o, o->body, "timeLimit", err);
+    if (r == 0)
+        r = set_new_time_limit(o, err);
     for (size_t i = 0; r == 0 && i < cli->many_count; i++)
         if (strcmp(cli->many_flags[i], "label") == 0)
             r = add_label(o, cli->many[i], err);
