@@ -176,8 +176,12 @@ static bool take_limit(struct one_task *t, const ProtobufCBinaryData *data)
     bool is_new = task_message_read(data->data, data->len, TASK_MESSAGE_LIMIT, &seconds, 1);
     if (!is_new && !task_message_read(data->data, data->len, TASK_MESSAGE_LIMIT, NULL, 0))
         return false;
-    if ((t->phase != TASK_WAITS && t->phase != TASK_RUNS) || t->is_killed || t->is_out_of_time)
+    if (t->phase == TASK_NONE)
         return true;
+    if (t->phase > TASK_RUNS || t->is_killed || t->is_out_of_time) {
+        (void)executor_message(t->client, TASK_MESSAGE_ENDING, strlen(TASK_MESSAGE_ENDING), NULL);
+        return true;
+    }
     if (is_new && time_from_s(seconds) != t->limit_ns) {
         log_info("The time limit is now %lld s (0: none)", (long long)seconds);
         t->limit_ns = time_from_s(seconds);

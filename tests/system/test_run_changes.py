@@ -10,6 +10,7 @@ import subprocess
 
 import pytest
 
+import docker_stand_in
 import leftovers
 from cli import FAILED, USAGE, Cli
 from harness import is_running, make_task, wait_for, wait_for_text
@@ -49,6 +50,17 @@ def test_an_executor_takes_a_new_limit_and_tells_its_use(cluster, agent, schedul
     assert word == "use" and int(cpu_ms) >= 450 and int(mem_kib) > 29000 and int(max_mem_kib) > 29000
     assert ask_executor(scheduler, status, "limit 1") == "limit 1"
     assert scheduler.wait_end(task["task_id"]["value"])["reason"] == "REASON_MAX_COMPLETION_TIME_REACHED"
+
+
+@pytest.mark.root
+def test_a_docker_task_takes_a_new_limit(cluster, master):
+    engine = cluster.path("engine")
+    cluster.start_agent(master, containerizers="docker,mesos", docker=docker_stand_in.make(engine), docker_socket=engine + "/socket")
+    scheduler = cluster.scheduler(master)
+    task = make_task("sleep 100", task_id="t", container={"type": "DOCKER", "docker": {"image": "app"}})
+    scheduler.launch(scheduler.take_offer(), [task])
+    assert ask_executor(scheduler, scheduler.wait_update("t", "TASK_RUNNING"), "limit 1") == "limit 1"
+    assert scheduler.wait_end("t")["reason"] == "REASON_MAX_COMPLETION_TIME_REACHED"
 
 
 def start(cluster, **flags):
@@ -98,6 +110,22 @@ def test_an_executor_that_does_not_answer_keeps_its_limit(cluster):
     assert act(service, number, "update", timeLimit=900) == 1
 
 
+def test_an_element_in_its_grace_period_lets_the_others_get_more_time(cluster):
+    service, _ = start(cluster)
+    folder = cluster.path("work")
+    os.mkdir(folder)
+    command = "trap 'echo end >late' TERM; until test -e stop; do sleep 0.2 & wait; done"
+    run = {"args": ["sh", "-c", command], "maxCompletionTime": 2, "taskKillGracePeriodSeconds": 100, "env": {"MESOS_GRACE_AT_LIMIT": "1"}}
+    number = submit(service, run=run, workDir=folder, array="0-1", maxRunning=1)
+    wait_for_text(folder + "/late", "end", 30)
+    act(service, number, "update", timeLimit=900)
+    act(service, number, "cancel", indices="1")
+    answer = service.ask("POST", "/v1/runs/%d/actions/update" % number, {"timeLimit": 1000})
+    open(folder + "/stop", "w").close()
+    assert answer.status == 409 and "is ending" in answer.text
+    assert wait_ended(service, number)[0]["state"] == "TIMEOUT"
+
+
 def test_flags_of_the_queue(cluster):
     service, _ = start(cluster)
     mesos = Cli(cluster, cluster.masters[0])
@@ -110,6 +138,8 @@ def test_flags_of_the_queue(cluster):
     run = service.get("/v1/runs/2?embed=elements")
     assert run["elements"][0]["reason"] == "BeginTime" and run["priority"] == 3 and not {"after", "account", "requeue"} & set(run)
     mesos.fails("job update 2", USAGE, "Name something")
+    for zero in "0", "0secs":
+        mesos.fails("job update 2 --time=" + zero, USAGE, "--time=none")
     mesos.fails("job update 2 --begin=soon", USAGE, "--begin")
     mesos.fails("job submit --gpu-type=a100 --sandbox true", FAILED, "run.gpus")
     mesos("job update 2 --begin=now")

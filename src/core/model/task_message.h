@@ -9,8 +9,8 @@
 //   limit                  changes nothing
 //   use                    asks what the task's processes have used
 //
-// It answers both forms of `limit` with "limit SECONDS", unless the task is ending. So does
-// mesos-docker-executor. The answer to `use` is "use CPU_MS MEM_KIB MAX_MEM_KIB".
+// It answers both forms of `limit` with "limit SECONDS", or with "limit ending" if it is too late
+// for a change. So does mesos-docker-executor. The answer to `use` is "use CPU_MS MEM_KIB MAX_MEM_KIB".
 
 #pragma once
 
@@ -21,6 +21,7 @@
 #define TASK_MESSAGE_VARIABLE "MESOS_START_ON"
 #define TASK_MESSAGE_START "start"
 #define TASK_MESSAGE_LIMIT "limit"
+#define TASK_MESSAGE_ENDING "limit ending"
 #define TASK_MESSAGE_USE "use"
 #define TASK_LIMIT_FILE "mesos-time-limit.txt" // in the sandbox: the seconds of a replaced limit
 

@@ -207,6 +207,11 @@ static void test_each_user_leaves_room_for_the_next(void **state)
     world_store(&w);
     world_crash(&w);
     submit_as(&w, "bob", 1, 429);
+    submit_as(&w, "eve", 1000000, 201);
+    submit_as(&w, "dan", 1000000, 201);
+    submit_as(&w, "cid", 1000000, 201);
+    submit_as(&w, "zoe", 1000000, 429);
+    assert_non_null(strstr(w.answer.body.data, "add 500000 elements now, not 1000000. Wait until"));
     submit_as(&w, "zoe", 1, 201);
     world_close(&w);
 }

@@ -3,6 +3,7 @@
 // The actions `update` and `measure`. The tests play the executors by hand.
 
 #include "member_stories.h"
+#include "queue_stories.h"
 
 static void update(struct world *w, const char *id, const char *body, int status, const char *words)
 {
@@ -115,6 +116,29 @@ static void test_a_run_may_wait_for_a_later_one(void **state)
     world_close(&w);
 }
 
+static void test_no_circle_leads_through_a_singleton(void **state)
+{
+    struct world w;
+    open_world(&w, 0, state);
+    submit(&w, "", ",'name':'x'");
+    submit(&w, "", ",'name':'x'");
+    submit(&w, "", ",'name':'x','singleton':true");
+    submit(&w, "", ",'name':'x','singleton':true");
+    submit(&w, "", ",'name':'y'");
+    submit(&w, "", ",'name':'z','singleton':true");
+    submit(&w, "", ",'name':'y'");
+    submit(&w, ",'user':'bob'", ",'name':'y','singleton':true");
+    update(&w, "1", "{'after':[{'run':3}]}", 422, "for itself");
+    update(&w, "1", "{'after':[{'run':4}]}", 422, "for itself");
+    update(&w, "1", "{'after':[{'run':4}],'name':'other'}", 200, "");
+    update(&w, "1", "{'name':'x'}", 422, "/name");
+    update(&w, "5", "{'after':[{'run':6},{'run':7},{'run':8}]}", 200, "");
+    update(&w, "7", "{'singleton':true}", 422, "/singleton");
+    update(&w, "6", "{'name':'y'}", 422, "for itself");
+    update(&w, "7", "{'name':'x','singleton':true}", 200, "");
+    world_close(&w);
+}
+
 static void test_a_refusal_changes_nothing(void **state)
 {
     static const struct {
@@ -164,6 +188,9 @@ static void test_what_a_member_may_change(void **state)
     submit(&w, ",'maxCompletionTime':60", ",'hold':true");
     update(&w, "1", "{'priority':1}", 403, "above 0");
     update(&w, "1", "{'labels':{'MESOS_MEMBER':'bob'}}", 403, "label");
+    update(&w, "1", "{'labels':{'MESOS_PACKAGE_GROUP':'/bob'}}", 403, "a package");
+    update(&w, "1", "{'labels':{'mesos.package.group':'/bob'}}", 403, "a package");
+    update(&w, "1", "{'labels':{'HAPROXY_GROUP':'x'}}", 403, "load balancer");
     update(&w, "1", "{'priority':-5,'timeLimit':90}", 200, "");
     update(&w, "1", "{'priority':0}", 200, "");
     as(&w, "zoe", "POST", "/v1/runs/1/actions/update", "{'priority':-3}", 200, "");
@@ -182,8 +209,96 @@ static void test_what_a_member_may_change(void **state)
     end(&w, 1, 1);
     as(&w, "ann", "POST", "/v1/runs/1/actions/requeue", "", 403, "lower it first");
     update(&w, "1", "{'priority':0}", 200, "");
-    act(&w, "1", "requeue", "");
+    act(&w, "1", "requeue", "{'hold':true}");
+    turn(&w, 1);
+    w.login = "ann";
+    update(&w, "1", "{'priority':7}", 403, "above 0");
     close_cluster(&w);
+}
+
+static void test_she_cannot_stretch_what_an_admin_has_given(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    w.login = "zoe";
+    job(&w, "ann", 1, 60, ",'hold':true,'role':'other'");
+    job(&w, "ann", 1, 60, ",'hold':true,'priority':7,'array':'1-9','maxRunning':2");
+    w.login = "ann";
+    update(&w, "1", "{'timeLimit':0}", 403, "another role");
+    update(&w, "2", "{'timeLimit':61}", 403, "lower that first");
+    update(&w, "2", "{'timeLimit':0,'priority':1}", 403, "lower that first");
+    update(&w, "2", "{'maxRunning':3}", 403, "lower that first");
+    update(&w, "2", "{'maxRunning':0}", 403, "lower that first");
+    update(&w, "2", "{'timeLimit':30,'maxRunning':1,'priority':5}", 200, "");
+    update(&w, "2", "{'priority':6}", 403, "above 5");
+    update(&w, "2", "{'timeLimit':0,'maxRunning':0,'priority':-1}", 200, "");
+    update(&w, "2", "{'priority':0}", 200, "");
+    close_cluster(&w);
+
+    open_world(&w, 0, state);
+    job(&w, "ann", 1, 60, ",'role':'other'");
+    job(&w, "ann", 1, 60, "");
+    w.login = "ann"; // a submitter
+    update(&w, "1", "{'timeLimit':0}", 403, "a role");
+    update(&w, "2", "{'timeLimit':0}", 200, "");
+    world_close(&w);
+}
+
+// ---- its place in the queue ----
+
+// ann has used much, so only her waiting time puts her before bob.
+static void test_a_changed_run_keeps_its_waiting_time(void **state)
+{
+    static const char *const bodies[] = {"{'labels':{'a':'b'}}", "{'timeLimit':600}"};
+    for (size_t i = 0; i < ARRAY_COUNT(bodies); i++) {
+        struct world w;
+        open_world(&w, 1, state);
+        job(&w, "ann", 4, 0, "");
+        world_turn(&w, 3);
+        skip_time(&w, 28 * DAY);
+        end_all(&w);
+        job(&w, "cid", 4, 0, "");
+        world_turn(&w, 3);
+        unsigned ann = job(&w, "ann", 4, HOUR, "");
+        skip_time(&w, 2 * DAY);
+        job(&w, "bob", 1, 0, "");
+        update(&w, "3", bodies[i], 200, "");
+        end_oldest(&w, "cid");
+        IS(&w, ann, "RUNNING");
+        world_close(&w);
+    }
+}
+
+static void test_a_run_that_waits_is_not_paused_for_its_executors(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    job(&w, "ann", 4, HOUR, ",'array':'1-2'");
+    world_turn(&w, 3);
+    skip_time(&w, MINUTE);
+    update(&w, "1", "{'timeLimit':600}", 409, "does not answer");
+    world_turn(&w, 1);
+    PLACE_IS(&w, 2, 1);
+    world_close(&w);
+}
+
+static void test_a_longer_limit_opens_a_gap(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    job(&w, "cid", 4, HOUR, "");
+    world_turn(&w, 3);
+    job(&w, "bob", 4, HOUR, ",'nodes':2");
+    world_turn(&w, 3);
+    unsigned ann = job(&w, "ann", 1, 2 * HOUR, "");
+    world_turn(&w, 30);
+    IS(&w, ann, "Priority");
+    update(&w, "1", "{'timeLimit':36000}", 409, "");
+    say(&w, task_of(&w, 1, 0), "limit 3600");
+    update(&w, "1", "{'timeLimit':36000}", 200, "");
+    world_turn(&w, 3);
+    IS(&w, ann, "RUNNING");
+    world_close(&w);
 }
 
 // ---- the time limit of running elements ----
@@ -253,6 +368,28 @@ static void test_a_new_limit_is_sent_until_it_is_confirmed(void **state)
     world_close(&w);
 }
 
+static void test_an_element_that_is_ending_keeps_its_limit(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    submit(&w, ",'maxCompletionTime':60", ",'array':'0-1'");
+    turn(&w, 3);
+    struct world_task *late = task_of(&w, 1, 0), *other = task_of(&w, 2, 0);
+    update(&w, "1", "{'timeLimit':90}", 409, "does not answer");
+    turn(&w, 1);
+    assert_string_equal(hear(late), "limit");
+    say(&w, late, "limit ending");
+    say(&w, other, "limit 60");
+    update(&w, "1", "{'timeLimit':90}", 200, "");
+    turn(&w, 1);
+    assert_string_equal(hear(late), "");
+    assert_string_equal(hear(other), "limit 90");
+    say(&w, other, "limit ending");
+    update(&w, "1", "{'timeLimit':99}", 409, "is ending");
+    assert_false(w.answer.is_provisional);
+    world_close(&w);
+}
+
 // ---- measuring ----
 
 static void test_running_elements_are_measured(void **state)
@@ -303,10 +440,16 @@ int main(void)
         TWICE(test_each_field_is_changed_and_removed),
         TWICE(test_changes_take_effect),
         TWICE(test_a_run_may_wait_for_a_later_one),
+        cmocka_unit_test(test_no_circle_leads_through_a_singleton),
         cmocka_unit_test(test_a_refusal_changes_nothing),
         TWICE(test_what_a_member_may_change),
+        cmocka_unit_test(test_she_cannot_stretch_what_an_admin_has_given),
+        cmocka_unit_test(test_a_changed_run_keeps_its_waiting_time),
+        cmocka_unit_test(test_a_run_that_waits_is_not_paused_for_its_executors),
+        cmocka_unit_test(test_a_longer_limit_opens_a_gap),
         cmocka_unit_test(test_a_new_limit_needs_the_word_of_each_executor),
         cmocka_unit_test(test_a_new_limit_is_sent_until_it_is_confirmed),
+        cmocka_unit_test(test_an_element_that_is_ending_keeps_its_limit),
         cmocka_unit_test(test_running_elements_are_measured),
         cmocka_unit_test(test_measuring_has_limits),
     };

@@ -86,22 +86,27 @@ static const char *find_forbidden(const struct rest_call *c, const Marathon__Sub
                : NULL;
 }
 
+bool run_may_ask_for(struct rest_call *c, const Marathon__Submission *given)
+{
+    if (asker_is_member(c))
+        return member_check(c, run_sample_app(c->marathon, given, c->arena));
+    bool is_submitter = c->request->rights == MARATHON_NO_WRITER;
+    const char *forbidden = is_submitter ? find_forbidden(c, given) : NULL;
+    if (forbidden != NULL)
+        marathon_answer_error(c->answer, 403, "The user '%s' may not name %s. See --http_writers",
+                              c->request->login, forbidden);
+    return forbidden == NULL;
+}
+
 // Sets the run's user. Returns NULL after it has answered 403.
 static const char *choose_user(struct rest_call *c, Marathon__Submission *given)
 {
     Marathon__Run *work = given->run;
-    bool is_submitter = c->request->rights == MARATHON_NO_WRITER;
-    const char *forbidden = is_submitter ? find_forbidden(c, given) : NULL;
-    if (forbidden != NULL) {
-        marathon_answer_error(c->answer, 403, "The user '%s' may not name %s. See --http_writers",
-                              c->request->login, forbidden);
-        return NULL;
-    }
-    if (is_submitter)
+    if (c->request->rights == MARATHON_NO_WRITER && doc_filled(work->user) == NULL)
         work->user = TEXT(c->request->login);
     if (asker_is_member(c) && doc_filled(work->user) == NULL)
         work->user = TEXT(c->request->user);
-    if (asker_is_member(c) && !member_check(c, run_sample_app(c->marathon, given, c->arena)))
+    if (!run_may_ask_for(c, given))
         return NULL;
     if (asker_is_member(c) &&
         definition_find_text(given->labels, given->n_labels, MAKER_LABEL) != NULL) {
@@ -431,7 +436,6 @@ struct action {
     const Marathon__RunAction *given;
     const char *text; // who cancels, or the order for the executors
     unsigned states;
-    struct buf measured; // positions, as uint32_t
 };
 
 static void read_signal(struct problems *p, struct run *run, struct action *a)
@@ -492,11 +496,21 @@ static bool read_action(struct rest_call *c, struct run *run, struct action *a,
     return !rest_refuse(c, &p);
 }
 
-static bool apply(struct action *a, struct run *run, uint32_t position)
+// `indices` without any stands for all.
+static bool is_chosen(const struct span *span, const struct action *a,
+                      const struct indices *indices, uint32_t position)
 {
-    const struct element *e = run_element(run, position);
-    if (!(a->states & 1U << e->state))
+    const struct run *run = span->run;
+    uint32_t unused;
+    if (position < span->begin || position >= span->end)
         return false;
+    if (indices->count > 0 && !indices_find(indices, indices_at(&run->indices, position), &unused))
+        return false;
+    return (a->states & 1U << run_element(run, position)->state) != 0;
+}
+
+static bool apply(const struct action *a, struct run *run, uint32_t position)
+{
     switch (a->verb) {
     case VERB_CANCEL:
         return run_cancel(run, position, a->text);
@@ -504,10 +518,6 @@ static bool apply(struct action *a, struct run *run, uint32_t position)
         return run_requeue(run, position, a->given->hold);
     case VERB_SIGNAL:
         return run_signal(run, position, a->text);
-    case VERB_MEASURE:
-        if (e->state != ELEMENT_PENDING && !element_has_ended(e))
-            buf_append(&a->measured, &position, sizeof(position));
-        return false;
     default:
         return run_hold(run, position, a->verb == VERB_HOLD);
     }
@@ -522,12 +532,8 @@ static bool refuse_second_task(struct rest_call *c, const struct span *span, con
     if (tasks == NULL || (a->verb != VERB_RELEASE && (a->verb != VERB_REQUEUE || a->given->hold)))
         return false;
     MAP_FOREACH (tasks, entry) {
-        uint32_t at, unused;
-        if (!run_has_task(run, entry->key, &at) || at < span->begin || at >= span->end)
-            continue;
-        if (indices->count > 0 && !indices_find(indices, indices_at(&run->indices, at), &unused))
-            continue;
-        if (!(a->states & 1U << run_element(run, at)->state))
+        uint32_t at;
+        if (!run_has_task(run, entry->key, &at) || !is_chosen(span, a, indices, at))
             continue;
         marathon_answer_error(c->answer, 409,
                               "The task %s is newer than the restored state, and still runs. Wait "
@@ -542,43 +548,53 @@ static bool refuse_second_task(struct rest_call *c, const struct span *span, con
 static bool may_requeue(struct rest_call *c, const struct run *run)
 {
     // An admin may have given her run more than she could ask for.
-    if (asker_is_member(c) &&
-        !member_check(c, run_sample_app(c->marathon, run_load_given(run, c->arena), c->arena)))
+    if (asker_is_member(c) && !run_may_ask_for(c, run_load_given(run, c->arena)))
         return false;
     if (run->priority > 0 && c->request->rights != MARATHON_ADMIN)
         return asker_refuse(c, "requeue a run with a priority above 0; lower it first");
     return run->in_active.is_in || runs_have_room(c, run->user, run->indices.count);
 }
 
-static void act_on_elements(struct rest_call *c, const struct span *span, enum verb verb)
+static int compare_positions(const void *left, const void *right)
+{
+    uint32_t a = *(const uint32_t *)left, b = *(const uint32_t *)right;
+    return (a > b) - (a < b);
+}
+
+// The request is repeated, so it looks at the run's tasks and not at all its elements.
+static void measure(struct rest_call *c, const struct span *span, const struct action *a,
+                    const struct indices *indices)
 {
     struct run *run = span->run;
-    struct action action = {.verb = verb};
-    struct indices indices = {0};
+    AUTO_BUF struct buf found = BUF_INIT;
+    size_t count = 0;
+    if (run->app != NULL)
+        LIST_FOREACH (&run->app->instances, struct instance, in_app, i)
+            if (is_chosen(span, a, indices, i->position))
+                buf_append(&found, &(uint32_t){i->position}, sizeof(uint32_t));
+    uint32_t *positions = (uint32_t *)(void *)found.data;
+    size_t task_count = found.size / sizeof(*positions);
+    if (task_count > 0)
+        qsort(positions, task_count, sizeof(*positions), compare_positions);
+    for (size_t at = 0; at < task_count; at++)
+        if (count == 0 || positions[at] != positions[count - 1])
+            positions[count++] = positions[at];
+    run_measure(c, run, positions, count);
+}
+
+static void change_elements(struct rest_call *c, const struct span *span, const struct action *a,
+                            const struct indices *indices)
+{
     struct json_writer w;
     size_t changed = 0, undoubted = 0;
-    if (!read_action(c, run, &action, &indices))
-        return;
-    if (refuse_second_task(c, span, &action, &indices)) {
-        indices_free(&indices);
-        return;
-    }
-    for (uint32_t at = span->begin, unused; at < span->end; at++) {
-        bool was_doubted = element_is_held_by_restore(run_element(run, at));
-        bool is_changed = (indices.count == 0 ||
-                           indices_find(&indices, indices_at(&run->indices, at), &unused)) &&
-                          apply(&action, run, at);
+    for (uint32_t at = span->begin; at < span->end; at++) {
+        bool was_doubted = element_is_held_by_restore(run_element(span->run, at));
+        bool is_changed = is_chosen(span, a, indices, at) && apply(a, span->run, at);
         changed += is_changed;
         undoubted += is_changed && was_doubted;
-        run_fold_page(run, at);
+        run_fold_page(span->run, at);
     }
-    indices_free(&indices);
-    if (verb == VERB_MEASURE) {
-        run_measure(c, run, &action.measured);
-        buf_free(&action.measured);
-        return;
-    }
-    if (verb == VERB_RELEASE && undoubted > 0 && inherit_is_early(c->marathon))
+    if (a->verb == VERB_RELEASE && undoubted > 0 && inherit_is_early(c->marathon))
         rest_warn(c,
                   "The state was restored less than 15 minutes ago, and that held %zu of these "
                   "elements. Their first tasks may still return with an agent, and are killed if "
@@ -588,6 +604,19 @@ static void act_on_elements(struct rest_call *c, const struct span *span, enum v
     rest_open_object(c, &w);
     JSON_KEY_U64(&w, "changed", changed);
     json_object_close(&w);
+}
+
+static void act_on_elements(struct rest_call *c, const struct span *span, enum verb verb)
+{
+    struct action action = {.verb = verb};
+    struct indices indices = {0};
+    if (!read_action(c, span->run, &action, &indices))
+        return;
+    if (verb == VERB_MEASURE)
+        measure(c, span, &action, &indices);
+    else if (!refuse_second_task(c, span, &action, &indices))
+        change_elements(c, span, &action, &indices);
+    indices_free(&indices);
 }
 
 static void act(struct rest_call *c, const struct span *span, enum verb verb)

@@ -323,9 +323,10 @@ void run_begin(struct run *run)
     run_spread_limit(run);
 }
 
-void run_replace_record(struct run *run, const char *record)
+void run_replace_record(struct run *run, const char *record, bool has_new_conditions)
 {
     bool is_active = run->in_active.is_in, had_each = run->each_count > 0;
+    const struct run_standing standing = run_step_aside(run);
     run_count_backlog(run, -1);
     if (is_active)
         run_unlink(run);
@@ -338,10 +339,13 @@ void run_replace_record(struct run *run, const char *record)
         return;
     run_link(run);
     run_touch(run);
-    for (uint32_t at = 0; (had_each || run->each_count > 0) && at < run->indices.count; at++) {
+    bool needs_pass = has_new_conditions && (had_each || run->each_count > 0);
+    for (uint32_t at = 0; needs_pass && at < run->indices.count; at++) {
         run_refresh(run, at);
         run_fold_page(run, at);
     }
+    run_review(run);
+    run_step_back(run, standing);
 }
 
 void run_free(struct run *run)

@@ -245,7 +245,8 @@ struct element *run_change_page(struct run *run, uint32_t page);
 // Call it for each position of a pass over many elements. After the last one of a page, it frees
 // the page if its elements are equal. Pointers to them are then invalid.
 void run_fold_page(struct run *run, uint32_t position);
-void run_replace_record(struct run *run, const char *record);                 // of run_store
+// `record` is of run_store. The run keeps what it has gained by waiting.
+void run_replace_record(struct run *run, const char *record, bool has_new_conditions);
 void run_count(struct run *run, struct element *e, enum element_state state); // only sets it
 void run_mark_begun(struct run *run, struct element *e);
 // Sets the state and draws the consequences. The caller has had the page written, if need be.
@@ -273,6 +274,8 @@ void run_drop_app(struct run *run);
 // ---- run_wait.c ----
 void run_link(struct run *run); // to its parents and namesakes, while it is active
 void run_unlink(struct run *run);
+// Returns the last active run before this one that has its user and that name, or NULL.
+const struct run *run_find_earlier_namesake(const struct run *run, const char *name);
 void run_refresh(struct run *run, uint32_t position);        // decides whether the element is ready
 void run_tell_followers(struct run *run, uint32_t position); // that the element has changed
 void run_review(struct run *run); // decides its verdict, and its place in its queue
@@ -289,6 +292,15 @@ void order_free(struct marathon *m); // after all runs
 // Also call it whenever the run's counts have changed. Its priority, limit and kind may change only
 // while it is not queued.
 void run_set_queued(struct run *run, bool is_queued);
+// Take a run out of the queue for a change, and end that after run_review, in the same turn. If it
+// is queued again by then, its user has lost no waiting time.
+struct run_standing {
+    struct share *share; // NULL: the run was not queued
+    bool is_promised;
+};
+struct run_standing run_step_aside(struct run *run);
+void run_step_back(struct run *run, struct run_standing standing);
+void order_note_new_ends(struct marathon *m); // running elements have got another limit
 int run_compare_heads(const struct tree_node *x, const struct tree_node *y);
 // Returns the first head whose turn comes after the run's, or NULL. The run need not be a head.
 struct tree_node *run_next_head(const struct run *run);
@@ -339,14 +351,15 @@ bool run_exceeds_history(const struct run *run); // and its user has more than h
 bool run_can_take_limit(struct rest_call *c, struct run *run);
 int64_t run_find_limit_time(const struct run *run); // `limit_changed_at` for a change now
 void run_spread_limit(struct run *run);             // to the tasks that began with another one
-// Answers with the present use of those running elements. `positions` has them as uint32_t.
-void run_measure(struct rest_call *c, struct run *run, const struct buf *positions);
+// Answers with the present use of those running elements.
+void run_measure(struct rest_call *c, struct run *run, const uint32_t *positions, size_t count);
 void run_drop_reports(struct run *run);
 
 // ---- run_update.c ----
 void run_update(struct rest_call *c, struct run *run); // for one who may change the run
 
 // ---- rest_runs.c: each returns false after it has answered with an error ----
+bool run_may_ask_for(struct rest_call *c, const Marathon__Submission *given); // it has its user
 bool run_may_have_priority(struct rest_call *c, int64_t priority, int32_t priority_max);
 bool run_fits_definition(struct rest_call *c, size_t size);
 

@@ -24,6 +24,7 @@ enum { USE_CPU_MS, USE_MEM_KIB, USE_MAX_MEM_KIB, USE_FIGURES };
 struct report {
     int64_t asked_at[TOPICS], heard_at[TOPICS]; // monotonic; INT64_MIN: never
     int64_t limit_s;                            // -1: not known
+    bool is_ending;                             // its task takes no new limit any more
     int64_t use[USE_FIGURES];
 };
 
@@ -107,6 +108,10 @@ void runs_take_message(struct marathon *m, const Mesos__V1__Scheduler__Event__Me
     struct report *report = get_report(i);
     if (task_message_read(data->data, data->len, TASK_MESSAGE_LIMIT, &report->limit_s, 1))
         report->heard_at[TOPIC_LIMIT] = m->now.mono;
+    if (task_message_read(data->data, data->len, TASK_MESSAGE_ENDING, NULL, 0)) {
+        report->is_ending = true;
+        report->heard_at[TOPIC_LIMIT] = m->now.mono;
+    }
     if (task_message_read(data->data, data->len, TASK_MESSAGE_USE, report->use, USE_FIGURES))
         report->heard_at[TOPIC_USE] = m->now.mono;
 }
@@ -140,22 +145,19 @@ static const char *explain_silence(const struct instance *i)
     return "its executor does not answer. One of an earlier release cannot change a limit";
 }
 
-bool run_can_take_limit(struct rest_call *c, struct run *run)
+// A busy array would always have a task that has not answered yet. A run that only waits is not
+// paused, as it would lose its plan.
+static void pause_if_busy(const struct rest_call *c, struct run *run)
 {
-    const struct instance *silent = NULL;
-    if (run->counts[ELEMENT_RUNNING] == 0)
-        return true;
-    if (!c->marathon->is_subscribed) {
-        marathon_answer_error(c->answer, 503, "This service is not connected to a master");
-        return false;
-    }
-    LIST_FOREACH (&run->app->instances, struct instance, in_app, i)
-        if (goes_on(i) && ask(c, i, TOPIC_LIMIT) == NULL && silent == NULL)
-            silent = i;
-    if (silent == NULL)
-        return true;
+    int64_t lately_ms = (c->request->waited_ns + FRESH_NS) / NS_PER_MS;
+    if (run_find_limit_time(run) >= marathon_now_ms(c->marathon) - lately_ms)
+        run_pause(run);
+}
+
+static bool refuse_for_silence(struct rest_call *c, struct run *run, const struct instance *silent)
+{
     if (c->answer->is_provisional)
-        run_pause(run); // or a busy array would always have a task that has not answered yet
+        pause_if_busy(c, run);
     marathon_answer_error(c->answer, 409,
                           "Nothing was changed, because the task of %llu_%u on %s cannot take a "
                           "new time limit: %s",
@@ -163,6 +165,35 @@ bool run_can_take_limit(struct rest_call *c, struct run *run)
                           indices_at(&run->indices, silent->position), silent->host,
                           explain_silence(silent));
     return false;
+}
+
+bool run_can_take_limit(struct rest_call *c, struct run *run)
+{
+    const struct instance *silent = NULL;
+    bool has_effect = run->counts[ELEMENT_PENDING] > 0;
+    if (run->counts[ELEMENT_RUNNING] == 0)
+        return true;
+    if (!c->marathon->is_subscribed) {
+        marathon_answer_error(c->answer, 503, "This service is not connected to a master");
+        return false;
+    }
+    LIST_FOREACH (&run->app->instances, struct instance, in_app, i) {
+        if (!goes_on(i))
+            continue;
+        const struct report *report = ask(c, i, TOPIC_LIMIT);
+        if (report == NULL && silent == NULL)
+            silent = i;
+        if (report != NULL && !report->is_ending)
+            has_effect = true;
+    }
+    if (silent != NULL)
+        return refuse_for_silence(c, run, silent);
+    if (!has_effect)
+        marathon_answer_error(c->answer, 409,
+                              "Nothing was changed, because run %llu is ending: it has reached its "
+                              "time limit, or its program has ended",
+                              (unsigned long long)run->number);
+    return has_effect;
 }
 
 // Returns whether a task has yet to confirm the run's limit.
@@ -173,7 +204,8 @@ static bool send_limit(struct run *run)
     LIST_FOREACH (&run->app->instances, struct instance, in_app, i) {
         if (i->staged_at > run->limit_changed_at || !goes_on(i))
             continue;
-        if (get_report(i)->limit_s == run->time_limit_s)
+        const struct report *report = get_report(i);
+        if (report->is_ending || report->limit_s == run->time_limit_s)
             continue;
         is_open = true;
         if (has_executor(i) && run->marathon->is_subscribed)
@@ -261,9 +293,8 @@ static void measure_element(struct rest_call *c, struct run *run, uint32_t posit
     json_object_close(w);
 }
 
-void run_measure(struct rest_call *c, struct run *run, const struct buf *positions)
+void run_measure(struct rest_call *c, struct run *run, const uint32_t *positions, size_t count)
 {
-    size_t count = positions->size / sizeof(uint32_t);
     struct json_writer w;
     if (count * run->nodes > MEASURED_MAX) {
         marathon_answer_error(c->answer, 422,
@@ -274,11 +305,8 @@ void run_measure(struct rest_call *c, struct run *run, const struct buf *positio
     }
     rest_open_object(c, &w);
     DOC_OPEN_ARRAY(&w, "elements");
-    for (size_t at = 0; at < count; at++) {
-        uint32_t position;
-        memcpy(&position, positions->data + at * sizeof(position), sizeof(position));
-        measure_element(c, run, position, &w);
-    }
+    for (size_t at = 0; at < count; at++)
+        measure_element(c, run, positions[at], &w);
     json_array_close(&w);
     json_object_close(&w);
 }

@@ -80,13 +80,31 @@ static int64_t find_limit(int64_t full, int64_t all, int64_t own)
     return full - (all - own + 1) / 2;
 }
 
+static const char *advise(int64_t own)
+{
+    return own > 0 ? "Cancel some runs, or wait for their end"
+                   : "Wait until runs of other users have ended";
+}
+
 static bool refuse(struct rest_call *c, const char *user, int64_t own, int64_t limit,
                    const char *what)
 {
     marathon_answer_error(c->answer, 429,
-                          "Too much waits already: '%s' has %lld %s, and may have %lld now. Cancel "
-                          "some runs, or wait for their end",
-                          user, (long long)own, what, (long long)(limit > 0 ? limit : 0));
+                          "Too much waits already: '%s' has %lld %s, and may have %lld now. %s",
+                          user, (long long)own, what, (long long)(limit > 0 ? limit : 0),
+                          advise(own));
+    return false;
+}
+
+static bool refuse_elements(struct rest_call *c, const char *user, int64_t own, int64_t limit,
+                            uint32_t asked)
+{
+    if (own >= limit)
+        return refuse(c, user, own, limit, "elements in unfinished runs");
+    marathon_answer_error(c->answer, 429,
+                          "Too much waits already: '%s' may add %lld elements now, not %u. %s. A "
+                          "smaller run can be submitted at once",
+                          user, (long long)(limit - own), asked, advise(own));
     return false;
 }
 
@@ -101,7 +119,7 @@ bool runs_have_room(struct rest_call *c, const char *user, uint32_t elements)
         return refuse(c, user, own->runs, limit, "unfinished runs");
     limit = find_limit(ACTIVE_ELEMENTS_MAX, all->elements, own->elements);
     if (elements > 0 && own->elements + elements > limit)
-        return refuse(c, user, own->elements, limit, "elements in unfinished runs");
+        return refuse_elements(c, user, own->elements, limit, elements);
     int64_t size = own->size + find_own_excess(m, own);
     limit = find_limit(ACTIVE_SIZE_MAX, all->size + find_excess(m), size);
     if (size >= limit)

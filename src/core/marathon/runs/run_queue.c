@@ -256,6 +256,33 @@ void run_set_queued(struct run *run, bool is_queued)
     }
 }
 
+struct run_standing run_step_aside(struct run *run)
+{
+    struct runs *all = run->marathon->runs;
+    if (!run->in_queue.is_in)
+        return (struct run_standing){0};
+    const struct run_standing standing = {run->share, all->order->promised == run};
+    leave(all, run);
+    return standing;
+}
+
+void run_step_back(struct run *run, struct run_standing standing)
+{
+    if (standing.share != NULL)
+        share_note_queue(standing.share, run->marathon);
+    if (standing.is_promised && run->in_queue.is_in)
+        order_of(run->marathon)->promised = run;
+}
+
+// A plan's start has moved, and with it the gap before it.
+void order_note_new_ends(struct marathon *m)
+{
+    if (!runs_wait(m))
+        return;
+    order_of(m)->needs_review = true;
+    queue_want_offers(m);
+}
+
 // ---- the whole ----
 
 static void on_wake_timer(struct timer *timer, struct instant now)

@@ -68,31 +68,77 @@ static void merge(struct arena *arena, Marathon__Submission *to, const Marathon_
     to->run->has_max_launch_delay = false; // as run_check leaves it
 }
 
-// Reports a problem if the run would wait for itself, by way of the runs that it waits for.
-static void check_circle(struct problems *p, const struct run *run,
-                         const Marathon__Submission *given)
+// A search through all that a run would wait for, directly or not.
+struct search {
+    const struct run *run;
+    const Marathon__Submission *given; // its new definition
+    struct buf open;                   // numbers of runs, as uint64_t
+};
+
+// Adds the namesakes from `last` back. A singleton among them waits for the rest itself.
+static void add_namesakes(struct search *s, const struct tree_node *last)
 {
-    AUTO_BUF struct buf open = BUF_INIT; // numbers of runs, as uint64_t
+    for (const struct tree_node *at = last; at != NULL; at = at->previous) {
+        const struct run *other = CONTAINER_OF(at, struct run, in_namesakes);
+        if (other == s->run)
+            continue; // it may lose this name
+        buf_append(&s->open, &other->number, sizeof(other->number));
+        if (other->is_singleton)
+            return;
+    }
+}
+
+static void add_parents(struct search *s, const struct run *other)
+{
+    const struct run *run = s->run;
+    for (size_t i = 0; i < other->condition_count; i++)
+        buf_append(&s->open, &other->conditions[i].number, sizeof(uint64_t));
+    if (!other->is_singleton || !other->in_namesakes.is_in)
+        return;
+    add_namesakes(s, other->in_namesakes.previous);
+    if (strcmp(other->user, run->user) != 0 || strcmp(other->name, s->given->name) != 0)
+        return;
+    if (other->number > run->number)
+        buf_append(&s->open, &run->number, sizeof(run->number));
+}
+
+// Reports a problem with that field if the run would wait for itself.
+static void check_circle(struct problems *p, const struct run *run,
+                         const Marathon__Submission *given, const char *field)
+{
+    struct search s = {.run = run, .given = given, .open = BUF_INIT};
     struct map seen = MAP_INIT;
     WIRE_FOREACH (given, after, one)
-        buf_append(&open, &(uint64_t){(uint64_t)one->run}, sizeof(uint64_t));
-    for (size_t at = 0; at < open.size && p->details == NULL; at += sizeof(uint64_t)) {
+        buf_append(&s.open, &(uint64_t){(uint64_t)one->run}, sizeof(uint64_t));
+    const struct run *namesake = run_find_earlier_namesake(run, given->name);
+    if (given->singleton && namesake != NULL)
+        add_namesakes(&s, &namesake->in_namesakes);
+    for (size_t at = 0; at < s.open.size && p->details == NULL; at += sizeof(uint64_t)) {
         uint64_t number;
         char key[24];
-        memcpy(&number, open.data + at, sizeof(number));
+        memcpy(&number, s.open.data + at, sizeof(number));
         text_format(key, sizeof(key), "%llu", (unsigned long long)number);
         const struct run *parent = run_find(run->marathon, number);
         if (parent == run)
-            problem_add_member(p, NULL, "after", "would let the run wait for itself");
-        if (open.size > CONDITIONS_FOLLOWED_MAX * sizeof(number))
-            problem_add_member(p, NULL, "after", "leads to more than %d further conditions",
+            problem_add_member(p, NULL, field, "would let the run wait for itself");
+        else if (s.open.size > CONDITIONS_FOLLOWED_MAX * sizeof(number))
+            problem_add_member(p, NULL, field, "leads to more than %d further conditions",
                                CONDITIONS_FOLLOWED_MAX);
-        if (parent == NULL || map_put(&seen, key, &seen) != NULL)
-            continue;
-        for (size_t i = 0; i < parent->condition_count; i++)
-            buf_append(&open, &parent->conditions[i].number, sizeof(number));
+        else if (parent != NULL && map_put(&seen, key, &seen) == NULL)
+            add_parents(&s, parent);
     }
     map_free(&seen);
+    buf_free(&s.open);
+}
+
+// Returns a given field that can make one run wait for another, or NULL.
+static const char *find_field_of_order(const Marathon__RunUpdate *update)
+{
+    if (update->n_after > 0)
+        return "after";
+    if (update->has_singleton && update->singleton)
+        return "singleton";
+    return update->name != NULL ? "name" : NULL;
 }
 
 // Returns NULL after it has answered 422.
@@ -108,8 +154,8 @@ static Marathon__Submission *make_definition(struct rest_call *c, const struct r
                           doc_filled(update->reservation));
     if (update->after != NULL || given->after_any != run->needs_any)
         run_check_elements(c->marathon, &p, given);
-    if (update->after != NULL && p.details == NULL)
-        check_circle(&p, run, given);
+    if (find_field_of_order(update) != NULL && p.details == NULL)
+        check_circle(&p, run, given, find_field_of_order(update));
     return rest_refuse(c, &p) ? NULL : given;
 }
 
@@ -119,6 +165,31 @@ static Marathon__Submission *make_definition(struct rest_call *c, const struct r
 static bool is_longer(int64_t limit_s, int64_t former_s)
 {
     return former_s != 0 && (limit_s == 0 || limit_s > former_s);
+}
+
+// Whether the update lets the run take more of the cluster than an admin has given a priority to.
+static bool stretches_priority(const struct run *run, const Marathon__RunUpdate *update)
+{
+    if ((update->has_priority ? update->priority : run->priority) <= 0)
+        return false;
+    if (update->has_time_limit && is_longer(update->time_limit, run->time_limit_s))
+        return true;
+    if (!update->has_max_running || run->max_running == UINT32_MAX)
+        return false;
+    return update->max_running == 0 || update->max_running > run->max_running;
+}
+
+// Returns the priority that the run's user may set afterwards. What she gives up of an admin's
+// priority is gone, or she could requeue the run with it again and again.
+static int32_t find_priority_max(const struct rest_call *c, const struct run *run,
+                                 const Marathon__RunUpdate *update)
+{
+    if (!update->has_priority)
+        return run->priority_max;
+    if (c->request->rights == MARATHON_ADMIN)
+        return (int32_t)update->priority;
+    int32_t kept = update->priority > 0 ? (int32_t)update->priority : 0;
+    return kept < run->priority_max ? kept : run->priority_max;
 }
 
 // Returns false after it has answered 403.
@@ -132,6 +203,9 @@ static bool may_update(struct rest_call *c, const struct run *run,
     if (update->has_time_limit && run->counts[ELEMENT_RUNNING] > 0 &&
         is_longer(update->time_limit, run->time_limit_s))
         return asker_refuse(c, "extend the time limit of a run that is running");
+    if (stretches_priority(run, update))
+        return asker_refuse(c, "raise 'timeLimit' or 'maxRunning' of a run with a priority above "
+                               "0; lower that first");
     if (asker_is_member(c) &&
         definition_find_text(update->labels, update->n_labels, MAKER_LABEL) != NULL)
         return asker_refuse(c, "give a run the label " MAKER_LABEL);
@@ -220,16 +294,18 @@ void run_update(struct rest_call *c, struct run *run)
         return;
     if (!can_take_effect(c, run, update, field_count))
         return;
-    const Marathon__Submission *given = make_definition(c, run, update);
-    if (given == NULL)
+    bool has_new_limit = update->has_time_limit && update->time_limit != run->time_limit_s;
+    // A request that is repeated has passed the costly checks once. It needs them only at its end.
+    if (has_new_limit && c->request->waited_ns > 0 && !run_can_take_limit(c, run))
         return;
-    bool has_new_limit = given->run->max_completion_time != run->time_limit_s;
-    bool sets_highest = update->has_priority && c->request->rights == MARATHON_ADMIN;
+    const Marathon__Submission *given = make_definition(c, run, update);
+    if (given == NULL || !run_may_ask_for(c, given))
+        return;
     const struct run_origin origin = {
         .submitted_at = run->submitted_at,
         .user = run->user,
         .owner = run->owner,
-        .priority_max = sets_highest ? (int32_t)update->priority : run->priority_max,
+        .priority_max = find_priority_max(c, run, update),
         .limit_changed_at = has_new_limit ? run_find_limit_time(run) : run->limit_changed_at,
     };
     AUTO_FREE char *record = run_store(&origin, given);
@@ -240,9 +316,11 @@ void run_update(struct rest_call *c, struct run *run)
     }
     if (has_new_limit && !run_can_take_limit(c, run))
         return;
-    run_replace_record(run, record);
-    if (has_new_limit)
+    run_replace_record(run, record, update->after != NULL);
+    if (has_new_limit && run_running(run) > 0) {
         run_spread_limit(run);
+        order_note_new_ends(c->marathon);
+    }
     rest_open_object(c, &w);
     JSON_KEY_U64(&w, "changed", run->counts[ELEMENT_PENDING] + run_running(run));
     json_object_close(&w);

@@ -24,14 +24,28 @@ static int compare_namesakes(const struct tree_node *x, const struct tree_node *
                                CONTAINER_OF(y, struct run, in_namesakes));
 }
 
-static char *name_key(const struct run *run)
+static char *name_key(const char *user, const char *name)
 {
-    return mem_printf("%zu %s%s", strlen(run->user), run->user, run->name);
+    return mem_printf("%zu %s%s", strlen(user), user, name);
+}
+
+const struct run *run_find_earlier_namesake(const struct run *run, const char *name)
+{
+    AUTO_FREE char *key = name_key(run->user, name);
+    const struct tree *group = map_get(&run->marathon->runs->namesakes, key);
+    const struct run *found = NULL;
+    for (const struct tree_node *at = group != NULL ? group->root : NULL; at != NULL;) {
+        const struct run *other = CONTAINER_OF(at, struct run, in_namesakes);
+        bool is_earlier = other->number < run->number;
+        found = is_earlier ? other : found;
+        at = is_earlier ? at->right : at->left;
+    }
+    return found;
 }
 
 void run_link(struct run *run)
 {
-    AUTO_FREE char *key = name_key(run);
+    AUTO_FREE char *key = name_key(run->user, run->name);
     runs_join(&run->marathon->runs->namesakes, key, &run->in_namesakes, compare_namesakes);
     if (run->in_namesakes.next != NULL)
         run_touch(CONTAINER_OF(run->in_namesakes.next, struct run, in_namesakes));
@@ -47,7 +61,7 @@ void run_link(struct run *run)
 
 void run_unlink(struct run *run)
 {
-    AUTO_FREE char *key = name_key(run);
+    AUTO_FREE char *key = name_key(run->user, run->name);
     run_set_queued(run, false);
     if (run->in_namesakes.next != NULL)
         run_touch(CONTAINER_OF(run->in_namesakes.next, struct run, in_namesakes));
