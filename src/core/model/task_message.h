@@ -10,7 +10,8 @@
 //   use                    asks what the task's processes have used
 //
 // It answers both forms of `limit` with "limit SECONDS", or with "limit ending" if it is too late
-// for a change. So does mesos-docker-executor. The answer to `use` is "use CPU_MS MEM_KIB MAX_MEM_KIB".
+// for a change. So does mesos-docker-executor. The answer to `use` is "use CPU_MS MEM_KIB
+// MAX_MEM_KIB".
 
 #pragma once
 

@@ -89,10 +89,9 @@ static const char *advise(int64_t own)
 static bool refuse(struct rest_call *c, const char *user, int64_t own, int64_t limit,
                    const char *what)
 {
-    marathon_answer_error(c->answer, 429,
-                          "Too much waits already: '%s' has %lld %s, and may have %lld now. %s",
-                          user, (long long)own, what, (long long)(limit > 0 ? limit : 0),
-                          advise(own));
+    marathon_answer_error(
+        c->answer, 429, "Too much waits already: '%s' has %lld %s, and may have %lld now. %s", user,
+        (long long)own, what, (long long)(limit > 0 ? limit : 0), advise(own));
     return false;
 }
 

@@ -58,8 +58,8 @@ struct journal {
     uint64_t added, kept;
     uint64_t oldest_file, first_needed_file, file; // those before the oldest are removed
     struct errand *errand, *removal;               // NULL: none is under way
-    bool is_late; // that errand has used up the patience, or else the last one has
-    bool is_failing;                               // that was logged
+    bool is_late;    // that errand has used up the patience, or else the last one has
+    bool is_failing; // that was logged
     struct open_file open;
     struct timer late_timer;
     struct env_hook turn;
