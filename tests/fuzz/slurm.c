@@ -18,8 +18,7 @@ static void try_script(struct arena *arena, const char *text)
     struct error err = {0};
     struct words warnings = {.arena = arena};
     struct slurm_size size;
-    size_t late;
-    if (slurm_options_parse_script(&o, text, &late, &err) < 0 ||
+    if (slurm_options_parse_script(&o, text, &warnings, &err) < 0 ||
         slurm_options_parse_foreign(&o, text, &warnings, &err) < 0 ||
         slurm_read_needs(&o, 1800000000, &needs, &err) < 0 ||
         slurm_size_make(arena, &needs, &size, &err) < 0) {
@@ -81,7 +80,7 @@ static void try_order(const char *text)
 static void try_settings(struct arena *arena, const char *text)
 {
     struct words given = words_split(arena, text, ' '), settings;
-    if (slurm_settings_parse(&given, "JobId TimeLimit", &settings, NULL) < 0)
+    if (slurm_settings_parse(&given, "JobId TimeLimit", "TimeLimit", &settings, NULL) < 0)
         return;
     size_t count = (size_t)(words_get(&settings, "JobId") != NULL) +
                    (size_t)(words_get(&settings, "TimeLimit") != NULL);

@@ -14,6 +14,7 @@ import pytest
 
 import harness
 from harness import PATIENCE, find_port, wait_for
+from proxy import Proxy
 from slurm_cluster import SlurmCluster
 
 shared = pytest.fixture(scope="module")(harness.run_cluster)
@@ -81,6 +82,7 @@ def test_a_job_knows_its_gpus_and_each_task_has_its_own(slurm):
         job --gpus-per-node=v100:2 -n2 --wrap='echo $SLURMD_NODENAME $SLURM_GPUS_PER_NODE $SLURM_GPUS_ON_NODE $SLURM_JOB_GPUS; eval "$SHOW"
             srun -l --gpu-bind=map_gpu:1,0 printenv CUDA_VISIBLE_DEVICES | sort | xargs
             CUDA_VISIBLE_DEVICES=1 srun -n1 printenv CUDA_VISIBLE_DEVICES; srun -n1 --gres=none sh -c "echo none\$CUDA_VISIBLE_DEVICES"
+            srun -n1 --gpus=v100:1 true; srun -n1 --gres=gpu:a100:1 true 2>&1 | cut -d, -f1
             srun -n1 --gres=gpu:3 true 2>&1 | sed "s/.*Invalid/Invalid/"'
         job -n3 --gpus-per-task=a100:1 --wrap='echo $SLURM_GPUS_PER_TASK $CUDA_VISIBLE_DEVICES; eval "$SHOW"'
         job -w g2 --gpus=2 --ntasks-per-gpu=2 --wrap='echo $SLURM_GPUS $SLURM_NTASKS; eval "$SHOW"'
@@ -88,7 +90,7 @@ def test_a_job_knows_its_gpus_and_each_task_has_its_own(slurm):
         job -w g1 --exclusive --wrap='echo $CUDA_VISIBLE_DEVICES $SLURM_TASKS_PER_NODE'
         job --exclusive --wrap='echo $SLURMD_NODENAME ${CUDA_VISIBLE_DEVICES-none}'
         sbatch --gres=gpu:h100:1 --wrap=true 2>&1 | sed 's/.*available: //'""")) == [
-            "g2 v100:2 2 0,1", "0: 0,1 1: 0,1", "0: 1 1: 0", "1", "none",
+            "g2 v100:2 2 0,1", "0: 0,1 1: 0,1", "0: 1 1: 0", "1", "none", "srun: warning: the type 'a100' has no effect on a step",
             "Invalid generic resource (gres) specification: the job has 2 GPU(s) on each node",
             "a100:1 0,1,2", "0: 0 1: 1 2: 2", "2 4", "0: 0 1: 0 2: 1 3: 1", "6 200M", "0,1,2,3 8", "n1 none",
             "no agent has GPUs of the type 'h100'. There are: a100, v100"]
@@ -111,14 +113,24 @@ END
 
 
 @pytest.mark.skipif(not shutil.which("mpiexec.mpich"), reason="needs MPICH")
-def test_the_ranks_of_mpi_get_the_gpus_of_their_own_nodes(cluster):
+def test_tasks_and_the_ranks_of_mpi_get_the_gpus_of_their_own_nodes(cluster):
     slurm = SlurmCluster(cluster, 0)
     for name in ("localhost", "127.0.0.1"):  # MPICH takes equal names for one node
         cluster.start_agent(slurm.master, hostname=name, resources="cpus:4;mem:8192;disk:1024;gpus:3;ports:[{0}-{0}]".format(find_port()))
     assert lines(slurm.shell(r"""
         first=$(submit -w localhost --gpus=1 -o first --wrap='echo up; exec sleep 1000'); await 'grep up first'
-        sbatch -Q -W -o out -N2 -n4 --gpus-per-task=1 --wrap='srun --mpi=pmi2 printenv CUDA_VISIBLE_DEVICES'
-        sort out | xargs; scancel $first; ended $first""")) == ["0 1 1 2"]
+        cat > job.sh <<'END'
+#!/bin/sh
+SHOW='printenv CUDA_VISIBLE_DEVICES'
+srun --mpi=pmi2 --gpus-per-task=1 $SHOW | sort | xargs
+srun -n1 -w localhost srun -n1 -w 127.0.0.1 $SHOW; srun -n1 -w 127.0.0.1 srun -n1 -w localhost $SHOW
+srun -n1 -w localhost env CUDA_VISIBLE_DEVICES=2 srun -n1 -w localhost --mpi=pmi2 --wait=5 --propagate=NONE $SHOW
+CUDA_VISIBLE_DEVICES=1 srun -n2 -N2 true 2>&1 | cut -d';' -f1
+END
+        sbatch -Q -W -o out -N2 -n4 --gres=gpu:2 job.sh; cat out; scancel $first; ended $first""")) == [
+            "0 1 1 2", "0,1", "1,2", "srun: warning: --wait has no effect on an MPI program",
+            "srun: warning: --propagate has no effect on an MPI program", "2",
+            "srun: warning: CUDA_VISIBLE_DEVICES has no effect on a step with other nodes than this one"]
 
 
 # ---- the queue ----
@@ -139,18 +151,36 @@ def test_an_exclusive_job_takes_the_size_of_its_reservation(slurm):
         scontrol delete ReservationName=own; cat out""") == "g2 own 4\n"
 
 
+def test_a_lost_agent_decides_neither_a_size_nor_a_refusal(cluster):
+    slurm = SlurmCluster(cluster, 2, agent_ping_timeout="1secs", max_agent_ping_timeouts=3)
+    big = cluster.start_agent(slurm.master, hostname="big", resources="cpus:8;mem:65536;disk:1024")
+    slurm.shell("await 'sinfo -h -n big | grep idle'")
+    big.kill()
+    wait_for(lambda: slurm.master.metrics()["master/slaves_unreachable"] == 1, 30, "the master to give the agent up")
+    assert lines(slurm.shell("""await 'sinfo -h -n big | grep down'
+        for size in -n8 --exclusive -c8; do squeue -h -o '%D %c' -j $(submit -H $size --wrap=true); done""")) == [
+            "2 4", "1 4", "sbatch: warning: the job waits for nodes that are down or drained", "1 8"]
+    slurm.service.kill()
+    slurm.service.start()  # it no longer knows that agent's size
+    assert lines(slurm.shell("await 'sinfo -h -n big | grep down'; sbatch --mem=9999G --wrap=true")) == [
+        "sbatch: error: Memory specification can not be satisfied",
+        "sbatch: error: Batch job submission failed: Requested node configuration is not available"]
+
+
 def test_a_trial_tells_the_start_and_submits_nothing(slurm):
     output = lines(slurm.shell(r"""
         id=$(submit -w n1 -c4 -t 60 -o out --wrap='echo up; exec sleep 1000'); await 'grep up out && sinfo -h -n n1 | grep alloc'
         echo $((id + 1)) $(squeue -h -j $id -o %e)
         sbatch --test-only -w n1 -c2 --wrap=true; sbatch --test-only --gres=gpu:v100:1 --begin=2099-01-01 --wrap=true
         srun --test-only -c99; sbatch --test-only --reservation=none --wrap=true
+        for wait in -H --dependency=afterok:$id; do sbatch --test-only $wait --wrap=true 2>&1 | grep -o 'start at [^ ]*'; done
         scancel $id; ended $id; sacct -nX -j $((id + 1))"""))
     number, end = output[0].split()
     assert output[1:] == ["sbatch: Job %s to start at %s using 2 processors on nodes n1 in partition batch" % (number, end),
                           "sbatch: Job %s to start at 2099-01-01T00:00:00 using 1 processors on nodes g2 in partition batch" % number,
                           "srun: error: Unable to allocate resources: Requested node configuration is not available",
-                          "sbatch: error: Batch job submission failed: Requested reservation is invalid"]
+                          "sbatch: error: Batch job submission failed: Requested reservation is invalid",
+                          "start at Unknown", "start at Unknown"]
 
 
 # Of 2,230 heads of public scripts that Slurm 22.05 takes, the first release took 1,966. These rows have the others, by their first
@@ -201,6 +231,14 @@ def test_a_hint_warns_and_what_would_change_the_result_is_refused(slurm):
             "sbatch: warning: --switches has no effect in Meseta", "sbatch: warning: --sockets-per-node has no effect in Meseta",
             "sbatch: error: --licenses is not supported: nobody counts licences; --dependency=singleton runs jobs in turn",
             "srun: error: --x11 is not supported: displays are not forwarded; use `ssh -X` to the job's node"]
+
+
+def test_a_warning_of_sbatch_has_the_id_where_clients_look_for_it(slurm):
+    *warnings, last = lines(slurm.shell("sbatch -H -J warned --qos=long -N9 --wrap=true; scancel --me -n warned"))
+    start = "sbatch: warning: job %s was submitted; " % last.removeprefix("Submitted batch job ")
+    assert warnings == [start + "--qos has no effect in Meseta", start + "the job waits until the cluster has enough agents of that size"]
+    assert lines(slurm.shell("sbatch --qos=long -p none --wrap=true"))[:2] == [
+        "sbatch: warning: --qos has no effect in Meseta", "sbatch: error: invalid partition specified: none"]
 
 
 # ---- files ----
@@ -260,6 +298,45 @@ def test_an_allocation_ends_with_salloc_and_salloc_hears_of_its_end(slurm):
         salloc -Q nothing; salloc -I -H true 2>&1 | grep -o 'nodes are busy'""")) == [
             "COMPLETED|0:0", str(128 + signal.SIGTERM), "salloc: Job allocation N has been revoked.",
             'salloc: error: Unable to exec command "nothing": No such file or directory', "nodes are busy"]
+
+
+def test_a_hangup_fails_an_allocation_but_not_under_nohup(slurm):
+    assert lines(slurm.shell(r"""
+        WORK='echo $SLURM_JOB_ID > id; until [ -e go ]; do sleep 0.1; done'
+        env --default-signal=HUP salloc -Q sh -c "$WORK" & await '[ -s id ]'; kill -HUP $!; wait $!; echo $?
+        ended $(cat id); states $(cat id); rm id
+        for command in 'salloc -Q' 'srun -Q'; do
+            nohup $command sh -c "$WORK; sleep 0.3; echo done" & await '[ -s id ]'; kill -HUP $!; touch go; wait $!; echo $?; rm id go
+        done
+        nohup salloc -Q -H -J patient echo started & await 'squeue -h -n patient | grep PD'; kill -HUP $!
+        scontrol release $(squeue -h -n patient -o %i); wait $!""")) == [
+            "129", "FAILED|129:0", "done", "0", "done", "0", "started"]
+
+
+def test_a_step_under_salloc_outlasts_a_restart_of_the_master(cluster):
+    slurm = SlurmCluster(cluster, 1, registry="replicated_log", quorum=1)
+    relay, answers = Proxy(slurm.service.address), []
+    relay.alter = lambda data, _: answers.append(data) or data
+    script = "echo up; until [ -e go ]; do sleep 0.1; done; srun echo step"
+    salloc = cluster.popen(["salloc", "-Q", "sh", "-c", script], stdout=subprocess.PIPE,
+                           env={**slurm.environment, "MESOS_SLURM_SERVICE": relay.address}, cwd=cluster.directory)
+    try:
+        assert salloc.stdout.readline() == b"up\n"
+        slurm.master.kill()
+        open(cluster.path("go"), "wb").close()
+        wait_for(lambda: any(b"not connected to a master" in data for data in answers), 30, "the service to refuse the step")
+        slurm.master.restart()
+        assert (salloc.communicate(timeout=60 * PATIENCE)[0], salloc.returncode) == (b"step\n", 0)
+    finally:
+        relay.close()
+
+
+def test_prolog_and_epilog_run_where_srun_is_called(slurm):
+    assert lines(slurm.shell(r"""
+        printf '#!/bin/sh\necho hook ${SLURMD_NODENAME-outside} ${SLURM_JOB_ID:+job} $1\n' > hook; chmod +x hook
+        srun -Q --prolog=./hook --epilog=./hook echo task; SLURM_EPILOG=./hook salloc -Q srun true
+        sbatch -Q -W -w n1 -o out --wrap='srun --prolog=./hook true'; cat out""")) == [
+            "hook outside job echo", "task", "hook outside job echo", "hook outside job true", "hook n1 job true"]
 
 
 def test_many_visitors_at_once_and_one_for_an_element(slurm):

@@ -2,6 +2,7 @@
 """The commands of Slurm that show and change jobs. They know only the service. What Debian's Slurm prints alike is in slurm_scripts.txt."""
 
 import getpass
+import json
 import re
 from datetime import datetime
 
@@ -40,18 +41,25 @@ def submit(slurm, user, **fields):
     return answer.json()["number"]
 
 
-def test_scancel_does_not_read_the_elements_that_its_filters_select(slurm):
-    numbers = [submit(slurm, user, hold=True, array="1-200000") for user in ("ann", "bob", "ann")]
-    relay, sizes = Proxy(slurm.service.address), []
-    relay.alter = lambda data, _: sizes.append(len(data)) or data
+def watch(slurm, script):
+    """Returns the script's output, what it has sent to the service, and the size of the answers."""
+    relay, pieces = Proxy(slurm.service.address), []
+    relay.alter = lambda data, is_clients: pieces.append((is_clients, data)) or data
     try:
-        assert slurm.shell("scancel -u bob -t R; scancel -u bob -w n1; scancel -u ann; scancel -u bob -t PD '%d_[2-9]' %d"
-                           % (numbers[1], numbers[0]), MESOS_SLURM_SERVICE=relay.address) == ""
+        output = slurm.shell(script, MESOS_SLURM_SERVICE=relay.address)
     finally:
         relay.close()
+    sent = b"".join(data for is_clients, data in pieces if is_clients).decode()
+    return output, sent, sum(len(data) for is_clients, data in pieces if not is_clients)
+
+
+def test_scancel_does_not_read_the_elements_that_its_filters_select(slurm):
+    numbers = [submit(slurm, user, hold=True, array="1-200000") for user in ("ann", "bob", "ann")]
+    output, _, size = watch(slurm, "scancel -u bob -t R; scancel -u bob -w n1; scancel -u ann; scancel -u bob -t PD '%d_[2-9]' %d"
+                            % (numbers[1], numbers[0]))
     assert [slurm.service.get("/v1/runs/%d" % number)["counts"] for number in numbers] == [
         {"CANCELLED": 200000}, {"PENDING": 199992, "CANCELLED": 8}, {"CANCELLED": 200000}]
-    assert sum(sizes) < 50000
+    assert output == "" and size < 50000
 
 
 def test_scancel_selects_by_state_and_host_and_lets_no_later_job_start(slurm):
@@ -62,6 +70,28 @@ def test_scancel_selects_by_state_and_host_and_lets_no_later_job_start(slurm):
         scancel -w n2; await '[ $(squeue -h -j $id | wc -l) = 1 ]'; squeue -h -j $id -o %N
         scancel -v --me 2>&1 | sed "s/ $id$/ array/; s/ $next$/ next/"; ended $id; sacct -nXP -j $next -o Start""")) == [
             "1 R", "2 R", "n1", "scancel: Terminating job next", "scancel: Terminating job array", "Unknown"]
+
+
+@pytest.mark.parametrize("names_ids", [False, True])
+def test_scancel_takes_all_waiting_elements_before_any_that_runs(slurm, names_ids):
+    waiting, mixed, running = slurm.shell("""submit -H --wrap=true
+        for size in --array=1-2%1 -n1; do submit $size -o /dev/null --wrap='exec sleep 1000'; done
+        await '[ $(squeue -h -t R | wc -l) = 2 ]'""").split()
+    _, sent, _ = watch(slurm, "scancel --me " + " ".join([waiting, mixed, running] * names_ids))
+    calls = re.findall(r"POST /v1/runs/(\d+)/actions/cancel.*?(\{.*?\})", sent, re.DOTALL)
+    assert [(number, json.loads(body)["states"]) for number, body in calls] == [
+        (mixed, ["PENDING"]), (waiting, ["active"]), (running, ["active"]), (mixed, ["active"])]
+
+
+def test_scancel_kills_at_once_also_with_a_filter_of_states(slurm):
+    assert slurm.shell("""id=$(submit -o /dev/null --wrap='trap "sleep 10; exit" TERM; touch up; while :; do sleep 0.1; done')
+        await 'ls up'; scancel -s KILL -t R --me; ended $id; sacct -nP -j $id -o ExitCode | tail -n 1""") == "0:9\n"
+
+
+def test_squeue_prints_as_it_reads_in_the_order_of_ids(slurm):
+    number = submit(slurm, "ann", hold=True, array="1-100000")
+    output, sent, _ = watch(slurm, "squeue --sort=i -o %i | head -n 3")
+    assert output.split() == ["JOBID", "%d_1" % number, "%d_2" % number] and sent.count("GET /v1/runs") < 10  # of 20 pages
 
 
 def test_squeue_repeats_itself_and_names_what_is_wrong(slurm):
@@ -84,20 +114,35 @@ def test_a_running_job_gets_a_new_limit_and_a_refusal_says_why(slurm):
         id=$(submit -t 5 -A eng -o out --wrap='touch up; exec sleep 1000'); array=$(submit -H -a 1-2 --wrap=true); await 'ls up'
         try() { scontrol update "$@" 2>&1 | sed "s/job $id:/job ID:/; s/$array/ARRAY/g" | cut -c1-${WIDTH-200}; }
         try JobId=$id TimeLimit+=10 Name=longer; squeue -h -j $id -o '%l %j %a'
-        try JobId=$id TimeLimit-=20; try JobId=${array}_2 Name=x; try JobId=$id; try JobId=$id Nice=1 Priority=2; try JobId=$id Requeue=2
+        try JobId=$id TimeLimit-=20; try JobId=${array}_2 Name=x; try JobId=$id; try JobId=$id Requeue=2
+        WIDTH=56 try JobId=$id Priority=1; try JobId=$id TimeLimit+=UNLIMITED; WIDTH=33 try JobId=$id Nice-=5
+        try JobId=$id TimeLimit-=1; squeue -h -j $id -o %l; scontrol delete JobId=$id
         WIDTH=55 try JobId=$id Account=other; WIDTH=55 try JobId=$id NumNodes=2; WIDTH=65 try NodeName=n1 State=DRAIN
         try JobId=99999999,$array Account=new; squeue -h -j $array -A new -o %a | uniq
-        try JobId=$array Account= StartTime=now+1hour Priority=9; squeue -h -j ${array}_1 -o '%a %y %r'
+        try JobId=$array Account= StartTime=now+1hour Nice=-9; scontrol release $array; squeue -h -j ${array}_1 -o '%a %y %r'
         try JobId=$array Priority=0; squeue -h -j ${array}_1 -o '%Q %r'
         scancel $id; ended $id; try JobId=$id Name=x""")) == [
             "15:00 longer eng", "scontrol: error: update of job ID: Its time limit is only 00:15:00",
             "scontrol: error: update of job ARRAY_2: Only a whole array can be updated: give JobId=ARRAY",
-            "scontrol: error: No changes specified", "scontrol: error: update of job ID: Give Nice or Priority, not both",
-            "scontrol: error: update of job ID: Invalid Requeue value: '2'",
+            "scontrol: error: No changes specified", "scontrol: error: update of job ID: Invalid Requeue value: '2'",
+            "scontrol: error: update of job ID: Priority takes only 0",
+            "scontrol: error: update of job ID: Invalid TimeLimit value: '+UNLIMITED'",
+            "scontrol: error: Nice takes no -=", "14:00", "scontrol: error: delete is not for jobs: use scancel",
             "scontrol: error: update of job ID: The service refuses:", "scontrol: error: 'NumNodes=2' is not supported. These a",
             "scontrol: error: update needs JobId=JOB or ReservationName=NAME.",
             "scontrol: error: update of job 99999999: Invalid job id specified", "new", "(null) -9 BeginTime", "0 JobHeldUser",
             "scontrol: error: update of job ID: Job has already finished"]
+
+
+def test_a_hold_comes_before_the_rest_of_its_update(slurm):
+    number = slurm.shell("submit --begin=now+1hour --wrap=true").strip()
+    output, sent, _ = watch(slurm, "scontrol update JobId=%s Priority=0 StartTime=now; squeue -h -o %%r" % number)
+    assert (output, re.findall(r"/actions/(\w+)", sent)) == ("JobHeldUser\n", ["hold", "update"])
+
+
+def test_a_renamed_job_shows_the_file_that_it_writes(slurm):
+    assert slurm.shell("""id=$(submit -H -J first -o %x.out --wrap=true); scontrol update JobId=$id JobName=second; scontrol release $id
+        ended $id; ls; basename $(squeue -h -t all -j $id -O StdOut:0)""").split() == ["first.out"] * 2
 
 
 # The task of rank 0 holds 40 MB, and that of rank 1 twice as much. Each uses 0.3 s of a processor.
@@ -140,6 +185,20 @@ def test_used_memory_and_processor_time(slurm, nodes, count):
     assert "Memory Efficiency" in early and early.endswith("may be misleading for RUNNING jobs.")
 
 
+def test_seff_does_not_count_one_process_for_each_task_beyond_the_jobs_memory(slurm):
+    used = slurm.shell("""touch go; id=$(submit -n4 --mem=150M -o out --wrap='python3 -c "$WORK"'); ended $id
+        seff $id | grep 'Memory Utilized'""", WORK=WORK)
+    assert 40 <= float(re.fullmatch(r"Memory Utilized: (.*) MB \(largest process\)\n", used)[1]) < 80
+
+
+def test_sstat_asks_once_for_an_array(slurm):
+    number = slurm.shell("""submit -a 1-4%3 -o /dev/null --wrap='touch up$SLURM_ARRAY_TASK_ID; exec sleep 1000'
+        await 'ls up1 up2 up3'""").strip()
+    output, sent, _ = watch(slurm, "for id in {0} {0}_2; do sstat -nP -j $id --fields=JobID,MaxRSS; done".format(number))
+    assert re.findall(r"(?m)^\d+_(\d)\.batch\|[\d.]+K$", output) == ["1", "2", "3", "2"], output
+    assert re.findall(r"/v1/runs/(\w+)/actions/measure", sent) == [number, number + "_2"]
+
+
 def test_a_job_that_has_not_run_has_no_use(slurm):
     assert lines(slurm.shell("""id=$(submit -H -a 3-4 --wrap=true)
         { seff ${id}_4 | grep -v '^User'; sstat -n -j $id; } 2>&1 | sed "s/$((id + 1))$/NEXT/; s/$id/ID/" """)) == [
@@ -151,7 +210,7 @@ def test_the_signal_before_the_limit_follows_an_update(slurm):
     assert lines(slurm.shell("""
         job() { submit --signal=B:USR1@599 "${@:2}" --wrap="trap 'touch warned-$1' USR1; touch up-$1; sleep 1000 & wait; wait"; }
         running=$(job running -t 60); waiting=$(job waiting -t 60 -H); longer=$(job longer -t 10 -H); endless=$(job endless -t 10 -H)
-        scontrol update JobId=$longer TimeLimit=60 Priority=1; scontrol update JobId=$endless TimeLimit=UNLIMITED Priority=1
+        scontrol update JobId=$longer TimeLimit=60; scontrol update JobId=$endless TimeLimit=UNLIMITED; scontrol release $longer $endless
         await 'ls up-running up-longer up-endless'
         scontrol update JobId=$running,$waiting TimeLimit=10; scontrol release $waiting; await 'ls warned-running warned-waiting'
         ls warned-*""")) == ["warned-running", "warned-waiting"]
@@ -214,8 +273,10 @@ def test_users_and_accounts(cluster):
         sacctmgr -P show assoc format=account,user,fairshare,grptres,maxjobs
         sacctmgr -n show user WithDeleted; sacctmgr -nP list account where user=bob format=account; sacctmgr -nP show account
         sacctmgr -nP show qos format=name,maxjobspu; sacctmgr -nP show qos other; sacctmgr -nP show assoc user=; sacctmgr -n show wckey
+        sacctmgr -nP show qos format=name,MaxSubmitJobsPerUser,MaxNodesPerUser,MaxTRESPerAccount
+        sacctmgr -nP show user ann partition=batch qos=normal format=user,MaxCPUsPerUser,MaxCPUs,Coordinators; sacctmgr -n show user qos=x
         for user in ann eve; do sacctmgr -n -s list user $user format=account%5; sshare -U -u $user --format Account%5 --noheader; done
-        for wrong in 'add user x' 'show wheel' 'show user format=x' 'show user qos=x'; do
+        for wrong in 'add user x' 'show wheel' 'show user format=x' 'show user age=x'; do
             sacctmgr $wrong
         done 2>&1 | cut -c18-45""")) == lines("""
 Accoun User  RawShares  FairShare
@@ -241,6 +302,8 @@ eng
 art||
 eng||
 normal|100
+normal|||
+ann|8||
   art
   eng
   art
@@ -248,7 +311,7 @@ normal|100
 Only 'list' and 'show' work,
 There is no list of 'wheel',
 Invalid field requested: "x"
-'qos=x' is not supported. Th""")
+'age=x' is not supported. Th""")
 
 
 def test_a_reservation_keeps_others_off_its_nodes(slurm):
@@ -262,8 +325,11 @@ def test_a_reservation_keeps_others_off_its_nodes(slurm):
         squeue -h -R ann_1 -o %v; squeue -h -R other; scontrol release $id; ended $id; cat out; sacct -nXP -j $id -o Reservation
         new() { scontrol create reservation StartTime=now Users=bob "$@" 2>&1 | cut -c18-72; }
         new ReservationName=ann_1; new Nodes=n2; new Duration=5; new Duration=5 Nodes=n9; new Duration=5 Nodes=n2 Flags=maint
+        for wrong in Duration-=1 Duration=-1 Duration=0:00 Accounts+=eng; do scontrol update res ann_1 $wrong 2>&1 | cut -c18-49; done
         scontrol delete ReservationName=ann_1; scontrol show res""")) == [
             "ann_1", "Reservation updated.", "Reservation updated.", "Duration=02:00:00 Nodes=n1 NodeCnt=1 CoreCnt=4", "Users=bob",
             "State=ACTIVE", "ann_1", "n1", "ann_1", "Duplicate reservation name: ann_1",
             "A reservation needs StartTime, and EndTime or Duration", "A reservation needs Nodes: a list of them, or ALL",
-            "Invalid node name specified: n9", "'Flags=maint' is not supported. These are: ReservationN", "No reservations in the system"]
+            "Invalid node name specified: n9", "'Flags=maint' is not supported. These are: ReservationN",
+            "Duration takes no -=: give its n", "Invalid Duration value: '-1'", "Invalid Duration value: '0:00'",
+            "Give Users or Accounts, not both", "No reservations in the system"]

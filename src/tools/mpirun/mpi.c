@@ -57,6 +57,13 @@ static bool has_text(const char *data, size_t size, const char *text)
     return memmem(data, size, text, strlen(text)) != NULL;
 }
 
+static bool is_own_program(const struct stat *info)
+{
+    struct stat own;
+    return stat("/proc/self/exe", &own) == 0 && own.st_dev == info->st_dev &&
+           own.st_ino == info->st_ino;
+}
+
 bool mpirun_find_kind(const char *program, enum mpirun_kind *ret_kind)
 {
     AUTO_FREE char *file = find_file(program);
@@ -66,6 +73,8 @@ bool mpirun_find_kind(const char *program, enum mpirun_kind *ret_kind)
     if (file == NULL || stat(file, &info) < 0 || !S_ISREG(info.st_mode) || access(file, X_OK) < 0 ||
         file_read(file, PROGRAM_SIZE_MAX, &data, &size, NULL) < 0 || size < 4 ||
         memcmp(data, "\177ELF", 4) != 0)
+        return false;
+    if (is_own_program(&info)) // it has the names below, as in `srun squeue`
         return false;
     // Libraries with MPICH's ABI are named libmpi.so.12.
     bool is_mpich = has_text(data, size, "libmpich.so") || has_text(data, size, "libmpi.so.12");

@@ -31,6 +31,8 @@ enum {
     OFFER_S = 2,        // even a job that fits at once waits for the master's next offer
     ASK_FIRST_MS = 200, // until a request for a call is repeated; the pause then grows
     JOIN_S = 30,
+    AWAY_S = 60, // for the service and its master
+    RETRY_US = 500000,
     END_S = 10,
 };
 
@@ -189,7 +191,7 @@ static int catch_ending_signals(void)
     sigemptyset(&ending);
     sigaddset(&ending, SIGINT);
     sigaddset(&ending, SIGTERM);
-    sigaddset(&ending, SIGHUP);
+    slurm_add_hangup(&ending);
     sigprocmask(SIG_BLOCK, &ending, NULL);
     return signalfd(-1, &ending, SFD_CLOEXEC);
 }
@@ -334,13 +336,20 @@ static int get_call(struct slurm *s, const char *id, struct target *t, struct sl
                      address);
 }
 
+// The service passes no request on while the masters fail over, and a second request does no harm.
 int slurm_join(struct slurm *s, const char *id, struct slurm_link *ret_link,
                struct words *ret_variables, struct error *err)
 {
     struct target t = {0};
-    int r = find_target(s, id, &t, err);
-    if (r == 0)
-        r = get_call(s, id, &t, ret_link, err);
+    int r;
+    for (double deadline = cli_now() + AWAY_S;; usleep(RETRY_US)) {
+        r = find_target(s, id, &t, err);
+        if (r == 0)
+            r = get_call(s, id, &t, ret_link, err);
+        if (r != CLI_ERROR_UNREACHABLE || cli_now() >= deadline)
+            break;
+        s->cli.has_leader = false;
+    }
     if (r != 0)
         return r == CLI_ERROR_UNREACHABLE
                    ? r

@@ -66,7 +66,8 @@ static const struct slurm_field *find_field(const struct slurm_field *fields, co
             continue;
         if (one->name[size] == '\0')
             return one;
-        found = found == NULL && takes_start ? one : found;
+        if (takes_start && (found == NULL || (found->yields && !one->yields)))
+            found = one;
     }
     return found;
 }

@@ -268,12 +268,10 @@ int slurm_options_parse_foreign(struct slurm_options *o, const char *script, str
         if (!text_starts_with(at, mark))
             continue;
         const char *rest = at + strlen(mark);
-        if (rest[strspn(rest, " \t")] != '-') // "#PBS settings" is a comment
+        if (!slurm_starts_with_option(rest))
             continue;
         if (has_command) {
-            words_addf(warnings,
-                       "the %s in line %zu is only a comment, because a command comes before it",
-                       mark, number);
+            words_addf(warnings, SLURM_LATE_LINE, mark, number);
             break;
         }
         struct error cause;

@@ -106,7 +106,13 @@ struct fitting {
     const struct slurm_needs *needs;
     const struct slurm_node *nodes, *end;
     struct slurm_size *size;
+    bool takes_absent; // nodes that are down or closed count too
 };
+
+static bool counts(const struct fitting *f, const struct slurm_node *node)
+{
+    return f->takes_absent || (!node->is_down && !node->is_closed);
+}
 
 static bool names_memory(const struct slurm_needs *n)
 {
@@ -118,7 +124,7 @@ static bool fits(const struct fitting *f, const struct slurm_node *node)
 {
     struct slurm_size size = *f->size;
     size.memory = names_memory(f->needs) ? size.memory : 0;
-    return slurm_size_fits(&size, node);
+    return counts(f, node) && slurm_size_fits(&size, node);
 }
 
 static int64_t count_fitting(const struct fitting *f)
@@ -129,12 +135,14 @@ static int64_t count_fitting(const struct fitting *f)
     return count;
 }
 
-// Takes further nodes while the job's tasks or GPUs are too many for each.
+// Takes further nodes while the job's tasks or GPUs are too many for each. If no number of nodes
+// helps, the size stays as it was asked for.
 static void spread(const struct fitting *f)
 {
     const struct slurm_needs *n = f->needs;
     if (n->nodes + n->per_node > 0 || n->hosts.count > 0)
         return;
+    const struct slurm_size asked = *f->size;
     int64_t most = fixed_tasks(n) > 0 ? fixed_tasks(n) : n->gpus;
     most = most < NODES_MAX ? most : NODES_MAX;
     while (count_fitting(f) < f->size->nodes && f->size->nodes < most &&
@@ -142,6 +150,8 @@ static void spread(const struct fitting *f)
         f->size->nodes++;
         size_nodes(n, f->size);
     }
+    if (count_fitting(f) < f->size->nodes)
+        *f->size = asked;
 }
 
 static bool is_alike(const struct slurm_node *a, const struct slurm_node *b)
@@ -168,7 +178,7 @@ static bool is_usable_kind(const struct fitting *f, const struct slurm_node *kin
     int64_t alike = 0, above = 0;
     for (const struct slurm_node *node = f->nodes; node < f->end; node++) {
         alike += is_alike(node, kind) && fits(f, node);
-        above += is_larger(node, kind);
+        above += counts(f, node) && is_larger(node, kind);
     }
     return alike >= wanted && above <= TOO_LARGE_MAX;
 }
@@ -199,25 +209,46 @@ static void fill_nodes(const struct fitting *f)
     f->size->gpus = kind->gpus;
     size_memory(f->needs, f->size);
     for (const struct slurm_node *node = f->nodes; node < f->end; node++)
-        if (is_larger(node, kind))
+        if (counts(f, node) && is_larger(node, kind))
+            words_add(&f->size->too_large, node->name);
+    // The others may return while the job waits.
+    for (const struct slurm_node *node = f->nodes; node < f->end; node++)
+        if (!counts(f, node) && is_larger(node, kind) && f->size->too_large.count < TOO_LARGE_MAX)
             words_add(&f->size->too_large, node->name);
 }
 
-bool slurm_size_fit(const struct slurm_needs *needs, const struct slurm_node *nodes, size_t count,
-                    struct slurm_size *size)
+static bool fit(const struct fitting *f)
 {
-    const struct fitting f = {needs, nodes, nodes + count, size};
-    spread(&f);
+    const struct slurm_needs *needs = f->needs;
+    struct slurm_size *size = f->size;
+    spread(f);
     if (needs->is_exclusive)
-        fill_nodes(&f);
-    if (count_fitting(&f) < size->nodes)
+        fill_nodes(f);
+    if (count_fitting(f) < size->nodes)
         return false;
     if (names_memory(needs))
         return true;
     int64_t least = needs->takes_all_memory ? INT64_MAX : size->memory;
-    for (const struct slurm_node *node = nodes; node < f.end; node++)
-        if (fits(&f, node) && node->memory < least)
+    for (const struct slurm_node *node = f->nodes; node < f->end; node++)
+        if (fits(f, node) && node->memory < least)
             least = node->memory;
     size->memory = least;
     return true;
+}
+
+enum slurm_fit slurm_size_fit(const struct slurm_needs *needs, const struct slurm_node *nodes,
+                              size_t count, struct slurm_size *size)
+{
+    struct slurm_size later = *size;
+    const struct fitting present = {needs, nodes, nodes + count, size, .takes_absent = false};
+    const struct fitting all = {needs, nodes, nodes + count, &later, .takes_absent = true};
+    if (fit(&present))
+        return SLURM_FITS;
+    if (fit(&all)) {
+        *size = later;
+        return SLURM_FITS_LATER;
+    }
+    if (count_fitting(&present) == 0)
+        *size = later;
+    return SLURM_MISFITS;
 }

@@ -87,7 +87,8 @@ static const char *path_of(const struct slurm_job *job, const char *label)
     words_addf(&values, "a=%" PRId64, job->index >= 0 ? job->index : 4294967294);
     words_addf(&values, "j=%" PRId64, json_tree_integer(job->element, "number"));
     words_addf(&values, "J=%s", words_get(&values, "j"));
-    words_addf(&values, "x=%s", json_tree_text(run, "name"));
+    words_addf(&values, "x=%s",
+               either(slurm_label(run, "first-name"), json_tree_text(run, "name")));
     words_addf(&values, "u=%s", json_tree_text(run, "user"));
     const char *path =
         slurm_expand(&values, either(slurm_label(run, label), json_tree_text(run, label)));

@@ -14,8 +14,20 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "env/machine.h"
 #include "slurm/slurm.h"
+
+#define WARNING "warning: "
+
+void slurm_say_held(const struct slurm *s, const char *start)
+{
+    if (s->held == NULL)
+        return;
+    WORDS_FOREACH (s->held, text)
+        fprintf(stderr, "%s: " WARNING "%s%s\n", s->options.command, start, text);
+    *s->held = (struct words){.arena = s->held->arena};
+}
 
 void slurm_say(const struct slurm *s, const char *format, ...)
 {
@@ -24,8 +36,14 @@ void slurm_say(const struct slurm *s, const char *format, ...)
     va_start(args, format);
     buf_vprintf(&text, format, args);
     va_end(args);
+    const char *clean = cli_clean(s->cli.arena, text.data);
+    if (s->held != NULL && text_starts_with(clean, WARNING)) {
+        words_addf(s->held, "%s", clean + strlen(WARNING));
+        return;
+    }
     fflush(stdout);
-    fprintf(stderr, "%s: %s\n", s->options.command, cli_clean(s->cli.arena, text.data));
+    slurm_say_held(s, "");
+    fprintf(stderr, "%s: %s\n", s->options.command, clean);
 }
 
 int slurm_check_options(const struct slurm *s, struct error *err)

@@ -192,16 +192,6 @@ static const char *name_gpus(const struct words *names, uint64_t set)
     return words_join(&chosen, ",");
 }
 
-// The agent also sets the variables of AMD and Intel if the GPUs may be theirs.
-static void put_devices(const struct node *node, const char *list, struct words *environment)
-{
-    static const char *const others[] = {"GPU_DEVICE_ORDINAL", "ZE_AFFINITY_MASK"};
-    words_putf(environment, "CUDA_VISIBLE_DEVICES=%s", list);
-    for (size_t i = 0; i < ARRAY_COUNT(others); i++)
-        if (words_get(&node->own, others[i]) != NULL)
-            words_putf(environment, "%s=%s", others[i], list);
-}
-
 // The spec has the set of the step's GPUs, and then that of each task.
 static void put_gpus(const struct node *node, const struct words *spec, size_t index,
                      struct words *environment)
@@ -211,7 +201,7 @@ static void put_gpus(const struct node *node, const struct words *spec, size_t i
         return;
     uint64_t own = strtoull(sets.items[index + 1], NULL, 16);
     if (node->knows_devices || own != node_whole_room(node).gpus)
-        put_devices(node, name_gpus(&node->devices, own), environment);
+        slurm_put_devices(&node->own, name_gpus(&node->devices, own), environment);
     words_putf(environment, "SLURM_STEP_GPUS=%s", name_gpus(&node->numbers, own));
     words_putf(environment, "SLURM_GPUS_ON_NODE=%d",
                __builtin_popcountll(strtoull(sets.items[0], NULL, 16)));
@@ -238,7 +228,7 @@ static void become_task(const struct node *node, const struct node_step *step, s
     words_putf(&environment, "SLURM_TASK_PID=%d", (int)getpid());
     put_gpus(node, &step->spec, index, &environment);
     if (words_get(&step->spec, "devices") != NULL)
-        put_devices(node, words_get(&step->spec, "devices"), &environment);
+        slurm_put_devices(&node->own, words_get(&step->spec, "devices"), &environment);
     node_execute(node, NULL, &step->spec, &environment);
 }
 

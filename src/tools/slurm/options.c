@@ -2,6 +2,7 @@
 
 #include "slurm/options.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
@@ -180,32 +181,40 @@ static int parse_line(struct slurm_options *o, const char *line, struct error *e
     return r;
 }
 
-// "#SLURM settings" is a comment.
+bool slurm_starts_with_option(const char *text)
+{
+    text += strspn(text, " \t");
+    size_t dashes = strspn(text, "-");
+    return (dashes == 1 || dashes == 2) && isalpha((unsigned char)text[dashes]);
+}
+
 static bool is_old_directive(const char *line)
 {
     _Static_assert(sizeof(OLD_DIRECTIVE) == sizeof(DIRECTIVE), "their options begin alike");
-    if (!text_starts_with(line, OLD_DIRECTIVE))
-        return false;
-    line += strlen(OLD_DIRECTIVE);
-    return line[strspn(line, " \t")] == '-';
+    return text_starts_with(line, OLD_DIRECTIVE) &&
+           slurm_starts_with_option(line + strlen(OLD_DIRECTIVE));
 }
 
-int slurm_options_parse_script(struct slurm_options *o, const char *script, size_t *ret_late,
+int slurm_options_parse_script(struct slurm_options *o, const char *script, struct words *warnings,
                                struct error *err)
 {
     bool has_command = false;
     size_t number = 0;
-    *ret_late = 0;
-    for (const char *at = script; *at != '\0' && *ret_late == 0;) {
-        size_t size = strcspn(at, "\n"), start = strlen(DIRECTIVE);
+    for (const char *at = script, *end; *at != '\0'; at = end + (*end != '\0')) {
+        bool is_old = is_old_directive(at);
+        const char *mark = is_old ? "#SLURM" : DIRECTIVE;
+        end = strchrnul(at, '\n');
         number++;
-        if (!text_starts_with(at, DIRECTIVE) && !is_old_directive(at))
-            has_command = has_command || strchr("#\n", at[strspn(at, " \t")]) == NULL;
-        else if (has_command)
-            *ret_late = number;
-        else if (parse_line(o, arena_strndup(o->words.arena, at + start, size - start), err) < 0)
-            return error_wrap(err, -EINVAL, DIRECTIVE " in line %zu", number);
-        at += size + (at[size] != '\0');
+        has_command = has_command || strchr("#\n", at[strspn(at, " \t")]) == NULL;
+        if (!is_old && !text_starts_with(at, DIRECTIVE))
+            continue;
+        if (has_command) {
+            words_addf(warnings, SLURM_LATE_LINE, mark, number);
+            break;
+        }
+        const char *rest = at + strlen(DIRECTIVE);
+        if (parse_line(o, arena_strndup(o->words.arena, rest, (size_t)(end - rest)), err) < 0)
+            return error_wrap(err, -EINVAL, "%s in line %zu", mark, number);
     }
     return 0;
 }

@@ -41,14 +41,17 @@ struct slurm_options slurm_options_make(struct arena *arena, const char *command
                                         const struct slurm_option *table);
 // Every command has --help and --version, too. `args` ends with NULL.
 int slurm_options_parse(struct slurm_options *o, const char *const *args, struct error *err);
-// Reads the #SBATCH lines before a script's first command. An error names the line. Sets
-// `ret_late` to the number of the first such line after that command, or to 0.
-int slurm_options_parse_script(struct slurm_options *o, const char *script, size_t *ret_late,
+// Reads the #SBATCH and #SLURM lines before a script's first command. An error names the line.
+// Adds the first such line after that command to `warnings`.
+#define SLURM_LATE_LINE "the %s in line %zu is only a comment, because a command comes before it"
+int slurm_options_parse_script(struct slurm_options *o, const char *script, struct words *warnings,
                                struct error *err);
 // Reads the #PBS and #BSUB lines before a script's first command (foreign_lines.c). Adds to
 // `warnings` what has no effect.
 int slurm_options_parse_foreign(struct slurm_options *o, const char *script, struct words *warnings,
                                 struct error *err);
+// After any mark but #SBATCH, other text is a comment: "#PBS settings", "#SLURM ------".
+bool slurm_starts_with_option(const char *text);
 // Splits a line as a shell does. '#' outside of quotes starts a comment.
 int slurm_split_line(const char *line, struct words *words, struct error *err);
 // salloc reads SALLOC_X where the table has SBATCH_X.

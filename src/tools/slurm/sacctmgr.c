@@ -11,7 +11,8 @@
 #include "base/text.h"
 #include "slurm/views.h"
 
-#define KEYS "Names Users Accounts Clusters Format"
+// Each association holds in all partitions.
+#define KEYS "Names Users Accounts Clusters Partitions QOSLevel Format"
 #define LISTS_NOT_KEPT                                                                             \
     "configuration events federations problems reservations resources runawayjobs stats "          \
     "transactions tres wckeys"
@@ -36,6 +37,8 @@ static const struct slurm_field fields[] = {
     {"MaxTRESPerUser", .title = "MaxTRESPU", .width = 13, .what = LIMITS},
     {"MaxJobsPU", .width = 9, .what = MAX_JOBS},
     {"MaxJobsPerUser", .title = "MaxJobsPU", .width = 9, .what = MAX_JOBS},
+    {"MaxCPUsPU", .width = 9, .what = MAX_CPUS, .yields = true},
+    {"MaxCPUsPerUser", .title = "MaxCPUsPU", .width = 9, .what = MAX_CPUS, .yields = true},
     // Meseta has none of these.
     {"AdminLevel", .title = "Admin", .width = 9, .fixed = ""},
     {"DefaultAccount", .title = "Def Acct", .width = 10, .fixed = ""},
@@ -74,6 +77,45 @@ static const struct slurm_field fields[] = {
     EMPTY("Priority", 10),
     EMPTY("RPC", 5),
     EMPTY("UsageFactor", 11),
+    // These come last, so that a name that is cut short means one of the above.
+    EMPTY("Classification", 14),
+    EMPTY("Coordinators", 12),
+    EMPTY("DefaultWCKey", 12),
+    EMPTY("Features", 8),
+    EMPTY("Federation", 10),
+    EMPTY("FedState", 8),
+    EMPTY("FedStateRaw", 11),
+    EMPTY("GrpJobsAccrue", 13),
+    EMPTY("LFT", 6),
+    EMPTY("LimitFactor", 11),
+    EMPTY("MaxJobsAccrue", 13),
+    EMPTY("MaxJobsAccruePA", 15),
+    EMPTY("MaxJobsAccruePerAccount", 23),
+    EMPTY("MaxJobsAccruePerUser", 20),
+    EMPTY("MaxJobsAccruePU", 15),
+    EMPTY("MaxJobsPerAccount", 17),
+    EMPTY("MaxNodesPerJob", 14),
+    EMPTY("MaxNodesPerUser", 15),
+    EMPTY("MaxNodesPU", 10),
+    EMPTY("MaxSubmitJobsPA", 15),
+    EMPTY("MaxSubmitJobsPerAccount", 23),
+    EMPTY("MaxSubmitJobsPerUser", 20),
+    EMPTY("MaxSubmitJobsPU", 15),
+    EMPTY("MaxTRESMinsPerJob", 17),
+    EMPTY("MaxTRESPerAccount", 17),
+    EMPTY("MinCPUs", 7),
+    EMPTY("MinNodes", 8),
+    EMPTY("MinPrioThreshold", 16),
+    EMPTY("MinTRESPerJob", 13),
+    EMPTY("NodeCount", 9),
+    EMPTY("NodeNames", 9),
+    EMPTY("ParentID", 8),
+    EMPTY("PluginIDSelect", 14),
+    EMPTY("PreemptExemptTime", 17),
+    EMPTY("QOSRaw", 6),
+    EMPTY("RGT", 6),
+    EMPTY("TRES", 6),
+    EMPTY("UsageThreshold", 14),
     {0},
 };
 
@@ -199,7 +241,7 @@ static int read_request(struct slurm *s, struct request *q, struct error *err)
     }
     if (names.count > 0)
         words_addf(&given, "Names=%s", words_join(&names, ","));
-    return slurm_settings_parse(&given, KEYS, &q->settings, err);
+    return slurm_settings_parse(&given, KEYS, "", &q->settings, err);
 }
 
 // An empty list selects nothing.
@@ -260,7 +302,7 @@ static int run(struct slurm *s, struct error *err)
     if (r != 0)
         return r;
     slurm_table_print_header(&table);
-    if (!allows(&q, "Clusters", SLURM_CLUSTER))
+    if (!allows(&q, "Clusters", SLURM_CLUSTER) || !allows(&q, "QOSLevel", "normal"))
         return 0;
     // The default limits stand for those of the cluster, and of its one quality of service.
     struct json_tree *defaults = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);

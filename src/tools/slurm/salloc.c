@@ -129,7 +129,7 @@ static int await_command(struct allocation *a, int signals)
             (info.ssi_signo == SIGTERM || info.ssi_signo == SIGHUP))
             kill(a->command, (int)info.ssi_signo);
         if (info.ssi_signo == SIGHUP)
-            return 0;
+            return 128 + SIGHUP;
         int status;
         if (waitpid(a->command, &status, WNOHANG) == a->command)
             return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
@@ -152,8 +152,7 @@ static void release(struct allocation *a, int status)
 
 static int use(struct allocation *a, struct error *err)
 {
-    static const int caught[] = {SIGCHLD, SIGHUP,  SIGINT,  SIGQUIT,
-                                 SIGTERM, SIGUSR1, SIGUSR2, SIGTTOU};
+    static const int caught[] = {SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGTTOU};
     struct words environment = slurm_without_job(a->s);
     int r = start_holder(a, &environment, err);
     if (r != 0)
@@ -163,6 +162,7 @@ static int use(struct allocation *a, struct error *err)
     sigemptyset(&set);
     for (size_t i = 0; i < ARRAY_COUNT(caught); i++)
         sigaddset(&set, caught[i]);
+    slurm_add_hangup(&set);
     signal(SIGCHLD, SIG_DFL);
     sigprocmask(SIG_BLOCK, &set, NULL);
     AUTO_CLOSE int signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);

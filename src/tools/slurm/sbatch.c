@@ -121,12 +121,11 @@ static int read_options(struct slurm *s, const char *script, struct slurm_needs 
     struct error err;
     struct slurm_options *o = &s->options;
     struct words warnings = {.arena = s->arena};
-    size_t late = 0;
     o->rank = 1;
     slurm_options_read_variables(o, &s->environment);
     o->rank = 0;
     bool is_wrapped = slurm_has(o, "wrap");
-    int r = is_wrapped ? 0 : slurm_options_parse_script(o, script, &late, &err);
+    int r = is_wrapped ? 0 : slurm_options_parse_script(o, script, &warnings, &err);
     if (r == 0 && !is_wrapped && slurm_has(o, "wrap"))
         r = error_set(&err, -EINVAL, "--wrap is not allowed in a script");
     o->rank = -1;
@@ -141,15 +140,11 @@ static int read_options(struct slurm *s, const char *script, struct slurm_needs 
         return r;
     WORDS_FOREACH (&warnings, one)
         slurm_say(s, "warning: %s", one);
-    if (late > 0)
-        slurm_say(s,
-                  "warning: the #SBATCH in line %zu is only a comment, because a command "
-                  "comes before it",
-                  late);
     return 0;
 }
 
-static int run(struct slurm *s, struct error *err)
+// Returns SLURM_BAD_OPTION after saying what is wrong.
+static int submit(struct slurm *s, int64_t *ret_number, struct error *err)
 {
     const struct slurm_options *o = &s->options;
     const char *path = o->words.count > 0 ? o->words.items[0] : NULL;
@@ -166,16 +161,30 @@ static int run(struct slurm *s, struct error *err)
     if (r != 0)
         return r;
     struct words spec = make_spec(s, script, needs.appends);
-    int64_t number;
     r = slurm_submit(s, &needs,
                      path != NULL      ? basename(path)
                      : wrapped != NULL ? "wrap"
                                        : "sbatch",
-                     path != NULL ? absolute(s->arena, path) : NULL, &spec, &number, err);
-    if (r != 0)
-        return r == CLI_ERROR_UNREACHABLE ? r : error_wrap(err, r, "Batch job submission failed");
-    if (slurm_has(o, "test-only"))
-        return 0;
+                     path != NULL ? absolute(s->arena, path) : NULL, &spec, ret_number, err);
+    if (r == 0 || r == CLI_ERROR_UNREACHABLE)
+        return r;
+    return error_wrap(err, r, "Batch job submission failed");
+}
+
+// batchtools joins both streams, and takes the fourth word for the job's id. So a warning before
+// "Submitted batch job 17" has the id there, too.
+static int run(struct slurm *s, struct error *err)
+{
+    const struct slurm_options *o = &s->options;
+    int64_t number = 0;
+    s->held = &(struct words){.arena = s->arena};
+    int r = submit(s, &number, err);
+    bool names_job = number > 0 && !slurm_has(o, "parsable") && !slurm_has(o, "quiet");
+    slurm_say_held(s, names_job ? arena_printf(s->arena, "job %" PRId64 " was submitted; ", number)
+                                : "");
+    s->held = NULL;
+    if (r != 0 || slurm_has(o, "test-only"))
+        return r;
     if (slurm_has(o, "parsable"))
         cli_print("%" PRId64 "\n", number);
     else if (!slurm_has(o, "quiet"))

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "slurm/slurm.h"
@@ -12,15 +13,23 @@
 // What is done to each job.
 struct order {
     int signal;          // 0: cancel
+    bool ends;           // it cancels, perhaps with SIGKILL
     struct words states; // only to elements in these; none: to all
 };
 
-static struct json_tree *make_body(struct slurm *s, const struct order *order)
+// A job as the user or a filter has named it.
+struct target {
+    const char *word;
+    int64_t number;
+    bool has_waiting, has_launched; // elements
+};
+
+static struct json_tree *make_body(struct slurm *s, const struct words *wanted)
 {
     struct arena *arena = s->cli.arena;
     struct json_tree *body = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
     struct json_tree *states = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
-    WORDS_FOREACH (&order->states, state)
+    WORDS_FOREACH (wanted, state)
         json_tree_add(states, json_tree_new(arena, JSON_TREE_TEXT, state));
     if (states->count > 0)
         json_tree_set(body, "states", states);
@@ -30,8 +39,11 @@ static struct json_tree *make_body(struct slurm *s, const struct order *order)
 static int send_signal(struct slurm *s, const struct slurm_id *id, const struct order *order,
                        struct error *err)
 {
-    struct json_tree *run, *body = make_body(s, order);
+    struct json_tree *run, *body = make_body(s, &order->states);
     int signal = order->signal;
+    if (order->ends && words_has(&order->states, "RUNNING")) // the cancel has changed their state
+        json_tree_add(json_tree_find(body, "states"),
+                      json_tree_new(s->cli.arena, JSON_TREE_TEXT, "COMPLETING"));
     int r = slurm_get_run(s, id->number, &run, err);
     if (r != 0)
         return r;
@@ -52,20 +64,25 @@ static int send_signal(struct slurm *s, const struct slurm_id *id, const struct 
     return slurm_act(s, id, "signal", body, err);
 }
 
+static int send_cancel(struct slurm *s, const struct slurm_id *id, const struct words *states,
+                       struct error *err)
+{
+    struct json_tree *body = make_body(s, states);
+    json_tree_set(body, "by", json_tree_new(s->cli.arena, JSON_TREE_TEXT, s->user));
+    return slurm_act(s, id, "cancel", body, err);
+}
+
 // Returns 1 if the job may not be changed. A job that has ended or never existed is no error.
 static int cancel(struct slurm *s, const char *word, const struct slurm_id *id,
                   const struct order *order, struct error *err)
 {
     int signal = order->signal;
     bool is_verbose = slurm_has(&s->options, "verbose");
-    bool ends = signal == 0 || (signal == SIGKILL && !slurm_has(&s->options, "batch"));
-    if (is_verbose && ends)
+    if (is_verbose && order->ends)
         slurm_say(s, "Terminating job %s", word);
     else if (is_verbose)
         slurm_say(s, "Signal %d to job %s", signal, word);
-    struct json_tree *body = make_body(s, order);
-    json_tree_set(body, "by", json_tree_new(s->cli.arena, JSON_TREE_TEXT, s->user));
-    int r = ends ? slurm_act(s, id, "cancel", body, err) : 0;
+    int r = order->ends ? send_cancel(s, id, &order->states, err) : 0;
     if (r >= 0 && signal != 0) {
         int signalled = send_signal(s, id, order, err);
         r = signalled != 0 ? signalled : r;
@@ -77,6 +94,49 @@ static int cancel(struct slurm *s, const char *word, const struct slurm_id *id,
         slurm_say(s, "error: Kill job error on job id %s: %s", word,
                   r < 0 ? err->text : "Job/step already completing or completed");
     return is_refused;
+}
+
+// Takes the target's waiting elements if `is_early`, and otherwise the others. A target that only
+// waits gets the whole order early, since it may have started meanwhile.
+static int visit(struct slurm *s, const struct target *t, const struct order *order, bool is_early,
+                 struct error *err)
+{
+    struct slurm_id id;
+    slurm_parse_id(s->cli.arena, t->word, &id);
+    bool goes_first = t->has_waiting && !t->has_launched;
+    if (is_early == goes_first)
+        return cancel(s, t->word, &id, order, err);
+    if (!is_early || !t->has_waiting || !order->ends)
+        return 0;
+    if (!words_has(&order->states, "PENDING") && !words_has(&order->states, "active"))
+        return 0;
+    struct words waiting = words_split(s->cli.arena, "PENDING", ',');
+    int r = send_cancel(s, &id, &waiting, err);
+    return r == CLI_ERROR_UNREACHABLE ? r : 0; // the late call tells of a refusal
+}
+
+// Returns 1 if a job may not be changed.
+static int visit_all(struct slurm *s, const struct buf *targets, const struct order *order,
+                     bool is_early, struct error *err)
+{
+    const struct target *all = (const void *)targets->data;
+    int r = 0, status = 0;
+    for (size_t i = 0; i < targets->size / sizeof(*all) && r >= 0; i++) {
+        AUTO_ARENA struct arena *page = arena_new(0, 0);
+        s->cli.arena = page;
+        r = visit(s, &all[i], order, is_early, err);
+        s->cli.arena = s->arena;
+        status |= r > 0;
+    }
+    return r < 0 ? r : status;
+}
+
+static void add_targets(const struct words *ids, struct buf *targets)
+{
+    WORDS_FOREACH (ids, word) {
+        const struct target one = {word, strtoll(word, NULL, 10), .has_launched = true};
+        buf_append(targets, &one, sizeof(one));
+    }
 }
 
 // The jobs on some hosts. The elements of an array are cancelled by one call.
@@ -120,8 +180,8 @@ static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
 }
 
 // Only launched elements have hosts, so this does not read those that wait.
-static int choose_by_hosts(struct slurm *s, struct slurm_query *q, struct words *ids,
-                           struct error *err)
+static int choose_by_hosts(struct slurm *s, struct slurm_query *q, const struct words *ids,
+                           struct buf *targets, struct error *err)
 {
     struct chosen c = {.ids = {.arena = s->arena}};
     struct words wanted = q->states;
@@ -133,45 +193,56 @@ static int choose_by_hosts(struct slurm *s, struct slurm_query *q, struct words 
     q->ids = *ids;
     int r = q->states.count > 0 ? slurm_walk(s, q, on_job, &c, err) : 0;
     end_run(&c);
-    *ids = c.ids;
+    add_targets(&c.ids, targets);
     return r;
 }
+
+struct search {
+    struct arena *arena;
+    const char *word; // NULL: each run is named by its number
+    struct buf *targets;
+};
 
 static int on_run(void *ctx, const struct slurm_job *job, struct error *err)
 {
     (void)err;
-    words_addf(ctx, "%" PRId64, job->number);
+    const struct search *search = ctx;
+    const struct json_tree *counts = json_tree_get(job->run, "counts");
+    const struct target one = {
+        .word = search->word != NULL ? search->word
+                                     : arena_printf(search->arena, "%" PRId64, job->number),
+        .number = job->number,
+        .has_waiting = json_tree_integer(counts, "PENDING") > 0,
+        .has_launched =
+            json_tree_integer(counts, "RUNNING") + json_tree_integer(counts, "COMPLETING") > 0};
+    buf_append(search->targets, &one, sizeof(one));
     return 0;
 }
 
 // Reads no elements, of which there may be millions. The service applies the filter of states.
-static int choose_runs(struct slurm *s, struct slurm_query *q, struct words *ids, struct error *err)
+static int choose_runs(struct slurm *s, struct slurm_query *q, const struct words *ids,
+                       struct buf *targets, struct error *err)
 {
-    struct words chosen = {.arena = s->arena};
-    int r = ids->count == 0 ? slurm_walk_runs(s, q, on_run, &chosen, err) : 0;
+    struct search search = {.arena = s->arena, .targets = targets};
+    int r = ids->count == 0 ? slurm_walk_runs(s, q, on_run, &search, err) : 0;
     for (size_t i = 0; i < ids->count && r == 0; i++) {
-        struct words found = {.arena = s->arena};
+        search.word = ids->items[i];
         q->ids = words_split(s->arena, ids->items[i], ',');
-        r = slurm_walk_runs(s, q, on_run, &found, err);
-        if (found.count > 0)
-            words_add(&chosen, ids->items[i]);
+        r = slurm_walk_runs(s, q, on_run, &search, err);
     }
-    *ids = chosen;
     return r;
 }
 
-// The newest job comes first. Otherwise a job could start when the one before it has been
-// cancelled.
-static void reverse(struct words *ids)
+// The newest job comes first. Otherwise the cancel of a job could meet the dependency of a later
+// one.
+static int compare_targets(const void *a, const void *b)
 {
-    for (size_t i = 0; i < ids->count / 2; i++) {
-        const char *id = ids->items[i];
-        ids->items[i] = ids->items[ids->count - 1 - i];
-        ids->items[ids->count - 1 - i] = id;
-    }
+    int64_t first = ((const struct target *)a)->number, second = ((const struct target *)b)->number;
+    return (first < second) - (first > second);
 }
 
-static int choose(struct slurm *s, struct words *ids, struct order *order, struct error *err)
+static int choose(struct slurm *s, const struct words *ids, struct order *order,
+                  struct buf *targets, struct error *err)
 {
     struct slurm_query q;
     int r = slurm_query_make(s, "state", &q, err);
@@ -180,16 +251,19 @@ static int choose(struct slurm *s, struct words *ids, struct order *order, struc
                      q.reservations.count;
     if (r == 0 && filters + ids->count == 0)
         return error_set(err, -EINVAL, "No job identification provided");
+    if (r == 0 && filters == 0)
+        add_targets(ids, targets);
     if (r != 0 || filters == 0)
         return r;
     q.since = s->now;
     if (q.states.count == 0)
         words_add(&q.states, "active");
     order->states = slurm_states_of_service(&q.states);
-    bool has_ids = ids->count > 0;
-    r = q.hosts.count > 0 ? choose_by_hosts(s, &q, ids, err) : choose_runs(s, &q, ids, err);
-    if (!has_ids)
-        reverse(ids);
+    r = q.hosts.count > 0 ? choose_by_hosts(s, &q, ids, targets, err)
+                          : choose_runs(s, &q, ids, targets, err);
+    if (targets->size > 0)
+        qsort(targets->data, targets->size / sizeof(struct target), sizeof(struct target),
+              compare_targets);
     return r;
 }
 
@@ -206,9 +280,9 @@ static int run(struct slurm *s, struct error *err)
 {
     const char *name = slurm_option(&s->options, "signal");
     struct order order = {0};
-    int status = 0;
     if (name != NULL && !slurm_parse_signal(name, &order.signal))
         return error_set(err, -EINVAL, "Unknown job signal: %s", name);
+    order.ends = order.signal == 0 || (order.signal == SIGKILL && !slurm_has(&s->options, "batch"));
     struct slurm_id id;
     struct words ids = words_split(s->arena, words_join(&s->options.words, ","), ',');
     if (ids.count == 0 && s->options.words.count > 0) // the filters alone would select more
@@ -222,16 +296,16 @@ static int run(struct slurm *s, struct error *err)
             return error_set(err, -EINVAL, "%s: a single step cannot be named; signal its srun",
                              word);
     }
-    int r = choose(s, &ids, &order, err);
-    for (size_t i = 0; i < ids.count && r >= 0; i++) {
-        AUTO_ARENA struct arena *page = arena_new(0, 0);
-        s->cli.arena = page;
-        slurm_parse_id(page, ids.items[i], &id);
-        r = cancel(s, ids.items[i], &id, &order, err);
-        s->cli.arena = s->arena;
-        status |= r > 0;
-    }
-    return r < 0 ? r : status;
+    AUTO_BUF struct buf targets = BUF_INIT;
+    int r = choose(s, &ids, &order, &targets, err);
+    if (r != 0)
+        return r;
+    // Those that wait go first, or they would start in the room of the others.
+    int early = visit_all(s, &targets, &order, true, err);
+    if (early < 0)
+        return early;
+    r = visit_all(s, &targets, &order, false, err);
+    return r != 0 ? r : early;
 }
 
 static const struct slurm_option options[] = {
@@ -248,7 +322,7 @@ static const struct slurm_option options[] = {
     {"partition", 'p', SLURM_LIST, .help = "only jobs in these partitions",
      .variable = "SCANCEL_PARTITION"},
     {"qos", 'q', SLURM_LIST, .help = "only jobs with these qualities of service",
-     .variable = "SCANCEL_QOS"},
+     .variable = "SCANCEL_QOS", .yields = true},
     {"quiet", 'Q', SLURM_SWITCH,
      .help = "say nothing of jobs that have ended, as without --verbose"},
     {"reservation", 'R', SLURM_LIST, .help = "only jobs of these reservations"},

@@ -328,11 +328,13 @@ static int edit(struct slurm *s, const char *verb, struct error *err)
         return slurm_delete_reservation(s, &given, err);
     if (names(words, "ReservationName"))
         return slurm_put_reservation(s, &given, creates, err);
-    return error_set(
-        err, -EINVAL,
-        "%s needs JobId=JOB or ReservationName=NAME. For a node, use `mesos agent drain` "
-        "and `mesos agent reactivate`. Partitions follow from the agents' attributes",
-        verb);
+    if (names(words, "JobId") || names(words, "JobName"))
+        return error_set(err, -EINVAL, "%s is not for jobs: use %s", verb,
+                         creates ? "sbatch" : "scancel");
+    return error_set(err, -EINVAL,
+                     "%s needs %sReservationName=NAME. For a node, use `mesos agent drain` "
+                     "and `mesos agent reactivate`. Partitions follow from the agents' attributes",
+                     verb, slurm_is(verb, "update") ? "JobId=JOB or " : "");
 }
 
 static int run(struct slurm *s, struct error *err)

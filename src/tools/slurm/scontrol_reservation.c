@@ -171,11 +171,20 @@ static int check_hosts(struct slurm *s, const char **text, struct error *err)
     return r;
 }
 
+static bool parse_duration(const char *text, int64_t *ret_seconds)
+{
+    enum { UNLIMITED_S = 365 * 86400 }; // as in Slurm
+    if (text_is_equal_nocase(text, "UNLIMITED") || text_is_equal_nocase(text, "INFINITE")) {
+        *ret_seconds = UNLIMITED_S;
+        return true;
+    }
+    return slurm_parse_limit(text, ret_seconds) && *ret_seconds > 0;
+}
+
 // A new start keeps the duration, unless that or the end is given too.
 static int put_times(struct slurm *s, const struct words *settings, const struct json_tree *former,
                      struct json_tree *body, struct error *err)
 {
-    enum { UNLIMITED_S = 365 * 86400 }; // as in Slurm
     const char *start_text = words_get(settings, "StartTime"),
                *end_text = words_get(settings, "EndTime");
     const char *duration_text = words_get(settings, "Duration");
@@ -185,17 +194,34 @@ static int put_times(struct slurm *s, const struct words *settings, const struct
         return error_set(err, -EINVAL, "Invalid StartTime value: '%s'", start_text);
     if (end_text != NULL && duration_text != NULL)
         return error_set(err, -EINVAL, "Give EndTime or Duration, not both");
-    if (duration_text != NULL &&
-        (!slurm_parse_limit(duration_text, &duration) || strcmp(duration_text, "0") == 0))
+    if (duration_text != NULL && !parse_duration(duration_text, &duration))
         return error_set(err, -EINVAL, "Invalid Duration value: '%s'", duration_text);
-    if (start == 0 || (duration == 0 && end_text == NULL && duration_text == NULL))
+    if (start == 0 || (duration == 0 && end_text == NULL))
         return error_set(err, -EINVAL, "A reservation needs StartTime, and EndTime or Duration");
-    end = start + (duration > 0 ? duration : UNLIMITED_S);
+    end = start + duration;
     if (end_text != NULL && !slurm_parse_begin(end_text, s->now, &end))
         return error_set(err, -EINVAL, "Invalid EndTime value: '%s'", end_text);
     json_tree_set(body, "start", json_tree_new_integer(s->arena, start * 1000));
     json_tree_set(body, "end", json_tree_new_integer(s->arena, end * 1000));
     return 0;
+}
+
+static bool adds_names(const struct words *settings, const char *key)
+{
+    const char *text = words_get(settings, key);
+    return text != NULL && text[0] != '\0' && text[0] != '-';
+}
+
+// In Slurm a job has to match both lists, and for the service one of them is enough.
+static int check_people(const struct words *settings, const struct json_tree *body,
+                        struct error *err)
+{
+    if (!adds_names(settings, "Users") && !adds_names(settings, "Accounts"))
+        return 0;
+    if (json_tree_get(body, "users")->count == 0 || json_tree_get(body, "accounts")->count == 0)
+        return 0;
+    return error_set(err, -EINVAL,
+                     "Give Users or Accounts, not both: here either list would admit a user");
 }
 
 static int make_body(struct slurm *s, const struct words *settings, const struct json_tree *former,
@@ -213,7 +239,7 @@ static int make_body(struct slurm *s, const struct words *settings, const struct
         r = put_list(s, words_get(settings, "Accounts"), former, "accounts", body, err);
     if (r == 0 && json_tree_get(body, "hosts")->count == 0)
         return error_set(err, -EINVAL, "A reservation needs Nodes: a list of them, or ALL");
-    return r;
+    return r == 0 ? check_people(settings, body, err) : r;
 }
 
 // As in Slurm: its first user or account, and a number.
@@ -236,7 +262,7 @@ int slurm_put_reservation(struct slurm *s, const struct words *given, bool is_ne
     struct json_tree *body = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);
     const struct json_tree *all;
     struct words settings;
-    int r = slurm_settings_parse(given, KEYS, &settings, err);
+    int r = slurm_settings_parse(given, KEYS, "Nodes Users Accounts", &settings, err);
     if (r == 0)
         r = slurm_get_reservations(s, &all, err);
     if (r != 0)
@@ -265,7 +291,7 @@ int slurm_put_reservation(struct slurm *s, const struct words *given, bool is_ne
 int slurm_delete_reservation(struct slurm *s, const struct words *given, struct error *err)
 {
     struct words settings;
-    int r = slurm_settings_parse(given, "ReservationName", &settings, err);
+    int r = slurm_settings_parse(given, "ReservationName", "", &settings, err);
     if (r != 0)
         return r;
     const char *name = words_get(&settings, "ReservationName");

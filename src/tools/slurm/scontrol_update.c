@@ -19,7 +19,7 @@ struct update {
     struct slurm *s;
     const struct json_tree *run;
     struct json_tree *body;
-    const char *action; // that follows the update, or NULL
+    bool holds;
 };
 
 static void set_number(struct update *u, const char *field, int64_t number)
@@ -94,17 +94,18 @@ static int set_nice(struct update *u, const char *field, const char *value, stru
     return 0;
 }
 
-// As in Slurm, the priority 0 holds a job, and any other releases it.
+// As in Slurm, the priority 0 holds a job. The others that squeue shows follow from its place.
 static int set_priority(struct update *u, const char *field, const char *value, struct error *err)
 {
+    (void)field;
     int64_t priority;
     if (!slurm_parse_number(value, &priority))
         return -EINVAL;
-    if (json_tree_has(u->body, field))
-        return error_set(err, -EINVAL, "Give Nice or Priority, not both");
     if (priority > 0)
-        set_number(u, field, priority);
-    u->action = priority > 0 ? "release" : "hold";
+        return error_set(err, -EINVAL,
+                         "Priority takes only 0, which holds the job. Use `scontrol release`, "
+                         "Nice=N to put it back, or as an admin Nice=-N to put it first");
+    u->holds = true;
     return 0;
 }
 
@@ -121,8 +122,8 @@ static int set_begin(struct update *u, const char *field, const char *value, str
 static int set_limit(struct update *u, const char *field, const char *value, struct error *err)
 {
     int64_t seconds, former = json_tree_integer(u->run, field);
-    bool is_step = (value[0] == '+' || value[0] == '-') && strcmp(value, "-1") != 0;
-    if (!slurm_parse_limit(value + is_step, &seconds))
+    bool is_step = value[0] == '+' || value[0] == '-';
+    if (!slurm_parse_limit(value + is_step, &seconds) || (is_step && seconds == 0))
         return -EINVAL;
     if (is_step && former == 0)
         return error_set(err, -EINVAL, "It has no time limit to add to or take from");
@@ -197,20 +198,23 @@ static int update_job(struct slurm *s, const char *word, const struct words *set
         return error_set(err, -EALREADY, "Job has already finished");
     struct update u = {.s = s, .run = run, .body = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL)};
     r = make_body(&u, settings, err);
-    if (r == 0 && u.body->count > 0) {
-        r = slurm_act(s, &id, "update", u.body, err);
-        if (r == CLI_ERROR_NOT_FOUND)
-            return error_set(err, r, "The service is of an earlier release, which updates no jobs");
-    }
-    if (r >= 0 && u.action != NULL)
-        r = slurm_act(s, &id, u.action, NULL, err);
+    if (r == 0 && u.holds) // first, since the update may let the job start
+        r = slurm_act(s, &id, "hold", NULL, err);
+    if (r < 0 || u.body->count == 0)
+        return r < 0 ? r : 0;
+    bool has_held = r > 0;
+    r = slurm_act(s, &id, "update", u.body, err);
+    if (r == CLI_ERROR_NOT_FOUND)
+        error_set(err, r, "The service is of an earlier release, which updates no jobs");
+    if (r < 0 && has_held)
+        return error_wrap(err, r, "It is held, but not changed");
     return r < 0 ? r : 0;
 }
 
 int slurm_update_jobs(struct slurm *s, const struct words *given, struct error *err)
 {
     struct words settings;
-    int r = slurm_settings_parse(given, KEYS, &settings, err);
+    int r = slurm_settings_parse(given, KEYS, "TimeLimit", &settings, err);
     if (r != 0)
         return r;
     struct words ids = words_split(s->arena, words_get(&settings, "JobId"), ',');

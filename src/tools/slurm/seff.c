@@ -59,18 +59,24 @@ static void print_processors(const struct slurm_job *job)
 }
 
 // As in Slurm, the largest task counts for all. A kill for memory has the figure of a whole node.
+// Many scripts ask for tasks and start one process, so more than the job had is no estimate.
 static void print_memory(const struct slurm_job *job)
 {
     struct arena *arena = job->arena;
     int64_t nodes = slurm_job_nodes(job);
     int64_t count = strcmp(job->state, "OUT_OF_MEMORY") == 0 ? nodes : slurm_job_tasks(job);
     double used = job->memory.most * (double)count, asked = json_tree_number(job->run, "mem");
+    const char *remark = count > 1 ? " (estimated maximum)" : "";
+    if (count > nodes && used > asked * (double)nodes) {
+        used = job->memory.most * (double)nodes;
+        remark = nodes > 1 ? " (largest process, once for each node)" : " (largest process)";
+    }
     if (job->memory.most < 0) {
         cli_print("Memory Utilized: unknown\n");
         return;
     }
     cli_print("Memory Utilized: %s%s\nMemory Efficiency: %.2f%% of %s", size_text(arena, used),
-              count > 1 ? " (estimated maximum)" : "", percent(used, asked * (double)nodes),
+              remark, percent(used, asked * (double)nodes),
               size_text(arena, asked * (double)nodes));
     if (nodes > 1)
         cli_print(" (%s/node)", size_text(arena, asked));

@@ -30,10 +30,11 @@ static const char *find_key(const struct words *keys, const char *word, size_t s
     return found;
 }
 
-int slurm_settings_parse(const struct words *given, const char *keys, struct words *ret_settings,
-                         struct error *err)
+int slurm_settings_parse(const struct words *given, const char *keys, const char *with_steps,
+                         struct words *ret_settings, struct error *err)
 {
     struct words names = words_split(given->arena, keys, ' '), settings = {.arena = given->arena};
+    struct words stepping = words_split(given->arena, with_steps, ' ');
     for (size_t i = 0; i < given->count; i++) {
         const char *word = given->items[i];
         size_t size = strcspn(word, "+-=");
@@ -44,9 +45,13 @@ int slurm_settings_parse(const struct words *given, const char *keys, struct wor
         if (words_get(&settings, key) != NULL)
             return error_set(err, -EINVAL, "%s is given twice", key);
         bool has_next = i + 1 < given->count && strchr(given->items[i + 1], '=') == NULL;
+        bool is_step = rest[0] != '\0' && rest[0] != '=' && rest[1] == '=';
+        if (is_step && !words_has(&stepping, key))
+            return error_set(err, -EINVAL, "%s takes no %.2s: give its new value, as in %s=VALUE",
+                             key, rest, key);
         if (rest[0] == '=')
             words_addf(&settings, "%s%s", key, rest);
-        else if (rest[0] != '\0' && rest[1] == '=')
+        else if (is_step)
             words_addf(&settings, "%s=%c%s", key, rest[0], rest + 2);
         else if (rest[0] == '\0' && key == names.items[0] && has_next)
             words_addf(&settings, "%s=%s", key, given->items[++i]);

@@ -31,7 +31,8 @@ struct slurm {
     const char *const *args;  // as given, without the command's name
     struct words environment; // of this process
     const char *user;
-    int64_t now; // seconds since 1970
+    int64_t now;        // seconds since 1970
+    struct words *held; // warnings that wait for slurm_say_held; NULL: they are said at once
 };
 
 struct slurm_command {
@@ -53,6 +54,8 @@ int slurm_main(int argc, char **argv);
 // Prints "sbatch: <text>" to standard error.
 void slurm_say(const struct slurm *s, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+// Says the warnings in `s->held`, with `start` before each. Any other message does that first, too.
+void slurm_say_held(const struct slurm *s, const char *start);
 // Refuses other clusters, and names the options that have no effect.
 int slurm_check_options(const struct slurm *s, struct error *err);
 void slurm_print_line(const struct slurm_columns *columns, slurm_value_fn *value, const void *ctx);

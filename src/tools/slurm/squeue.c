@@ -134,9 +134,12 @@ struct view {
 };
 
 struct listing {
+    const struct slurm *s;
     struct arena *arena;
     struct slurm_rows rows;
     bool folds;
+    bool streams;   // the lines come in their order, so none is kept
+    bool has_begun; // to print
     // The pending elements of one array that wait for the same reason. They make one line.
     struct slurm_job first;
     struct words ranges;
@@ -149,6 +152,17 @@ static const char *value_of(const void *job, int what)
     bool is_list = what == JOB_HOSTS || what == JOB_HOSTS_OR_REASON || what == JOB_WANTED_HOSTS ||
                    what == JOB_EXCLUDED_HOSTS;
     return value[0] != '\0' || is_list ? value : "(null)";
+}
+
+static void begin_output(struct listing *l)
+{
+    const struct slurm_options *o = &l->s->options;
+    bool needs_header = !l->has_begun && !slurm_has(o, "noheader");
+    l->has_begun = true;
+    if (needs_header && (slurm_has(o, "long") || slurm_has(o, "iterate")))
+        slurm_print_date();
+    if (needs_header)
+        slurm_print_line(l->rows.columns, NULL, NULL);
 }
 
 static void end_range(struct listing *l)
@@ -184,6 +198,11 @@ static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
 {
     (void)err;
     struct listing *l = ctx;
+    if (l->streams) {
+        begin_output(l);
+        slurm_print_line(l->rows.columns, value_of, job);
+        return 0;
+    }
     if (!l->folds || job->index < 0 || strcmp(job->state, "PENDING") != 0) {
         slurm_rows_add(&l->rows, job, value_of, job);
         return 0;
@@ -261,21 +280,31 @@ static int read_view(struct slurm *s, struct view *v, struct error *err)
     return r;
 }
 
+// Whether the service sends the jobs in the order that is wanted.
+static bool is_in_order(const struct view *v)
+{
+    if (v->folds || v->query.ids.count > 1 || v->order.count == 0)
+        return false;
+    int what = v->order.keys[0].what;
+    return (what == JOB_ID || what == JOB_NUMBER) && !v->order.keys[0].is_falling;
+}
+
 // Prints nothing before the service has answered, so that an error never looks like an empty queue.
 static int list(struct slurm *s, void *view, struct error *err)
 {
     const struct view *v = view;
-    const struct slurm_options *o = &s->options;
-    struct listing l = {.arena = s->arena,
+    struct listing l = {.s = s,
+                        .arena = s->arena,
                         .rows = {.arena = s->arena, .columns = &v->columns, .order = &v->order},
-                        .folds = v->folds};
+                        .folds = v->folds,
+                        .streams = is_in_order(v)};
     struct slurm_query query = v->query;
     query.since = (int64_t)cli_now() - SLURM_MIN_JOB_AGE_S;
     query.states.arena = s->arena;
     int r = slurm_walk(s, &query, on_job, &l, err);
     print_folded(&l);
     // Only a single id has to be known. Clients name an id twice to avoid this error.
-    if (r == 0 && l.rows.count == 0 && query.ids.count == 1) {
+    if (r == 0 && l.rows.count == 0 && !l.has_begun && query.ids.count == 1) {
         r = slurm_walk(s, &(struct slurm_query){.ids = query.ids, .since = query.since}, on_any,
                        NULL, err);
         if (r == 0) {
@@ -285,10 +314,7 @@ static int list(struct slurm *s, void *view, struct error *err)
     }
     if (r < 0)
         return r;
-    if (!slurm_has(o, "noheader") && (slurm_has(o, "long") || slurm_has(o, "iterate")))
-        slurm_print_date();
-    if (!slurm_has(o, "noheader"))
-        slurm_print_line(&v->columns, NULL, NULL);
+    begin_output(&l);
     slurm_rows_print(&l.rows);
     return 0;
 }
@@ -308,10 +334,10 @@ static const struct slurm_option options[] = {
     {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER, .variable = "SLURM_CLUSTERS"},
     {"format", 'o', SLURM_VALUE, .help = "the columns, as in \"%.18i %t\""},
     {"Format", 'O', SLURM_LIST, .help = "the columns, as in JobID:.18,State"},
-    {"hide", 0, SLURM_SWITCH, .help = "no hidden partitions; there are none"},
+    {"hide", 0, SLURM_SWITCH, .help = "no hidden partitions; there are none", .yields = true},
     {"iterate", 'i', SLURM_VALUE, .help = "show it again after so many seconds, for ever"},
     {"jobs", 'j', SLURM_LIST, .help = "only these jobs"},
-    {"local", 0, SLURM_SWITCH, .help = "only this cluster, as always"},
+    {"local", 0, SLURM_SWITCH, .help = "only this cluster, as always", .yields = true},
     {"long", 'l', SLURM_SWITCH, .help = "more columns"},
     {"me", 0, SLURM_SWITCH, .help = "only your own jobs"},
     {"name", 'n', SLURM_LIST, .help = "only jobs with these names", .variable = "SQUEUE_NAMES"},
@@ -320,13 +346,15 @@ static const struct slurm_option options[] = {
     {"noheader", 'h', SLURM_SWITCH, .help = "no header"},
     {"partition", 'p', SLURM_LIST, .help = "only jobs in these partitions",
      .variable = "SQUEUE_PARTITION"},
-    {"priority", 'P', SLURM_SWITCH, .help = "the priority counts across partitions, as always"},
+    {"priority", 'P', SLURM_SWITCH, .help = "the priority counts across partitions, as always",
+     .yields = true},
     {"qos", 'q', SLURM_LIST, .help = "only jobs with these qualities of service",
      .variable = "SQUEUE_QOS"},
     {"reservation", 'R', SLURM_LIST, .help = "only jobs of these reservations"},
     {"sort", 'S', SLURM_VALUE, .help = "the order, by letters of --format; default: " ORDER,
      .variable = "SQUEUE_SORT"},
-    {"start", 0, SLURM_SWITCH, .help = "pending jobs, and when they will probably start"},
+    {"start", 0, SLURM_SWITCH, .help = "pending jobs, and when they will probably start",
+     .yields = true},
     {"states", 't', SLURM_LIST, .help = "only jobs in these states, or all",
      .variable = "SQUEUE_STATES"},
     {"user", 'u', SLURM_LIST, .help = "only jobs of these users", .variable = "SQUEUE_USERS"},

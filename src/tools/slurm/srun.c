@@ -75,16 +75,23 @@ static int greet_nodes(struct slurm_step *step, struct error *err)
     }
 }
 
-// Returns the GPUs that the script has chosen by hand for a step on one node, or NULL.
-static const char *find_chosen_devices(const struct slurm_step *step)
+// The script may have chosen GPUs by hand. On another node, their numbers may be those of another
+// job's GPUs.
+static void take_chosen_devices(struct slurm_step *step, const char *program)
 {
     const struct slurm *s = step->s;
+    size_t here = (size_t)words_get_number(&s->environment, "MESOS_JOB_RANK");
     const char *chosen = words_get(&s->environment, "CUDA_VISIBLE_DEVICES");
-    if (step->needs.names_gpus || slurm_has(&s->options, "gpu-bind") || step->count > 1)
-        return NULL;
-    const char *all = words_get(&s->environment,
-                                arena_printf(s->arena, SLURM_DEVICES "%zu", step->parts[0].node));
-    return all != NULL && !text_is_equal(chosen, all) ? chosen : NULL;
+    const char *all = words_get(&s->environment, arena_printf(s->arena, SLURM_DEVICES "%zu", here));
+    if (step->needs.names_gpus || slurm_has(&s->options, "gpu-bind"))
+        return;
+    if (chosen == NULL || all == NULL || strcmp(chosen, all) == 0)
+        return;
+    if (step->count == 1 && step->parts[0].node == here)
+        step->devices = chosen;
+    else if (!slurm_is_mpi_daemon(program))
+        slurm_say(s, "warning: CUDA_VISIBLE_DEVICES has no effect on a step with other nodes than "
+                     "this one; use --gpus-per-node or --gpu-bind");
 }
 
 static int start_tasks(struct slurm_step *step, struct error *err)
@@ -98,8 +105,8 @@ static int start_tasks(struct slurm_step *step, struct error *err)
     words_addf(&spec, "step=%s", step->number);
     if (step->has_gpus)
         words_add(&spec, "has_gpus=1");
-    if (find_chosen_devices(step) != NULL)
-        words_addf(&spec, "devices=%s", find_chosen_devices(step));
+    if (step->devices != NULL)
+        words_addf(&spec, "devices=%s", step->devices);
     words_putf(&v, "SLURM_STEP_ID=%s", step->number);
     words_putf(&v, "SLURM_STEPID=%s", step->number);
     WORDS_FOREACH (&v, pair)
@@ -154,6 +161,11 @@ static void warn_of_job_options(const struct slurm_step *step)
         if (slurm_has(&s->options, of_jobs[i]))
             slurm_say(s, "warning: --%s has no effect on a step, which shares all of its job",
                       of_jobs[i]);
+    const char *type = step->needs.gpu_type;
+    if (type != NULL && !step->has_own_job &&
+        !text_is_equal(type, words_get(&s->environment, SLURM_GPU_TYPE)))
+        slurm_say(s, "warning: the type '%s' has no effect on a step, which gets GPUs of its job",
+                  type);
 }
 
 static int run_step(struct slurm_step *step, struct error *err)
@@ -166,11 +178,14 @@ static int run_step(struct slurm_step *step, struct error *err)
     AUTO_FREE char *mpiexec = mpi.mpiexec;
     if (r < 0)
         return r;
-    slurm_run_hook(step->s, "prolog");
+    take_chosen_devices(step, program);
+    if (!step->is_relayed)
+        slurm_run_hook(step->s, "prolog", step->job);
     if (mpiexec != NULL)
         return slurm_become_mpiexec(step, &mpi, err);
     r = start_tasks(step, err);
-    slurm_run_hook(step->s, "epilog");
+    if (!step->is_relayed)
+        slurm_run_hook(step->s, "epilog", step->job);
     return r;
 }
 
@@ -209,10 +224,13 @@ static int relay(struct slurm *s, const char *job, struct slurm_part *part,
     struct words spec = slurm_task_spec(s, args.items);
     for (size_t i = 0; variables != NULL && i < variables->count; i++)
         words_addf(&spec, "env=%s", variables->items[i]);
+    slurm_link_flush(&part->link); // the node waits only so long for the end of the handshake
+    slurm_run_hook(s, "prolog", job);
     int r = slurm_run_tasks(s, &(struct slurm_needs){0}, NULL, part, 1, &spec, err);
     slurm_link_close(&part->link);
     if (r == -EIO)
         slurm_explain_loss(s, job);
+    slurm_run_hook(s, "epilog", job);
     return r;
 }
 
@@ -264,6 +282,7 @@ static int run_as_guest(const struct slurm_step *step, struct error *err)
         if (!cli_app_withholds(&s->cli, pair))
             words_add(&v, pair);
     words_put(&v, GUEST "=1");
+    slurm_read_srun_variables(&s->options, &v, true); // such as SLURM_PROLOG
     return relay(s, step->job, &part, &v, err);
 }
 
@@ -278,6 +297,7 @@ static int run(struct slurm *s, struct error *err)
                                                                         : around,
                               .has_own_job = words_get(v, SLURM_OWN_JOB) != NULL,
                               .room.fd = -1};
+    step.is_relayed = step.has_own_job || is_guest;
     bool is_within =
         around != NULL && strcmp(around, step.job) == 0 && words_get(v, SLURM_NODES) != NULL;
     if (o->words.count == 0 && !slurm_has(o, "test-only"))
@@ -288,7 +308,7 @@ static int run(struct slurm *s, struct error *err)
     bool reads_variables = is_within ? !slurm_is_mpi_daemon(o->words.items[0]) : step.job == NULL;
     if (reads_variables)
         slurm_read_srun_variables(o, v, is_within);
-    int r = slurm_take_options(s, step.has_own_job || is_guest, &step.needs);
+    int r = slurm_take_options(s, step.is_relayed, &step.needs);
     if (r != 0)
         return r;
     slurm_allow_many_files(true);

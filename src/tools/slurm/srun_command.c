@@ -169,7 +169,7 @@ int slurm_step_make_command(struct slurm_step *step, const char **ret_program, s
     return 0;
 }
 
-void slurm_run_hook(const struct slurm *s, const char *option)
+void slurm_run_hook(const struct slurm *s, const char *option, const char *job)
 {
     const char *program = find_hook(s, option);
     if (program == NULL)
@@ -178,14 +178,25 @@ void slurm_run_hook(const struct slurm *s, const char *option)
     words_add(&args, program);
     WORDS_FOREACH (&s->options.words, word)
         words_add(&args, word);
+    struct words environment = {.arena = s->arena};
+    WORDS_FOREACH (&s->environment, pair)
+        words_add(&environment, pair);
+    words_putf(&environment, "SLURM_JOB_ID=%s", job);
     pid_t pid;
     int status = 0;
-    int code = slurm_spawn(&args, &s->environment, &pid);
+    int code = slurm_spawn(&args, &environment, &pid);
     if (code == 0)
         waitpid(pid, &status, 0);
     if (code != 0 || status != 0)
         slurm_say(s, "error: --%s %s: %s", option, program,
                   code != 0 ? strerror(-code) : "it has failed");
+}
+
+void slurm_add_hangup(sigset_t *set)
+{
+    struct sigaction action;
+    if (sigaction(SIGHUP, NULL, &action) < 0 || action.sa_handler != SIG_IGN)
+        sigaddset(set, SIGHUP);
 }
 
 int slurm_spawn(const struct words *args, const struct words *environment, pid_t *ret_pid)

@@ -115,7 +115,23 @@ static struct words make_variables(const struct slurm_step *step)
         words_putf(&v, "PATH=%s", words_get(&s->environment, "PATH"));
     if (step->needs.limit > 0)
         words_putf(&v, "MPIEXEC_TIMEOUT=%" PRId64, step->needs.limit);
+    if (step->devices != NULL)
+        slurm_put_devices(&s->environment, step->devices, &v);
     return v;
+}
+
+static void warn_of_options(const struct slurm_step *step)
+{
+    const struct slurm *s = step->s;
+    const char *limits = slurm_option(&s->options, "propagate");
+    if (slurm_has(&s->options, "pty"))
+        slurm_say(s, "warning: --pty has no effect on an MPI program");
+    if (step->needs.wait > 0)
+        slurm_say(s, "warning: --wait has no effect on an MPI program");
+    // The ranks get all limits of this srun. One outside the job has passed on only the named ones.
+    if (limits != NULL && limits[0] != '\0' && !text_is_equal_nocase(limits, "ALL") &&
+        !step->is_relayed)
+        slurm_say(s, "warning: --propagate has no effect on an MPI program");
 }
 
 int slurm_become_mpiexec(struct slurm_step *step, const struct mpirun_mpi *mpi, struct error *err)
@@ -126,11 +142,10 @@ int slurm_become_mpiexec(struct slurm_step *step, const struct mpirun_mpi *mpi, 
     struct slurm *s = step->s;
     bool is_mpich = mpi->kind == MPIRUN_MPICH;
     struct words v = make_variables(step), args = {.arena = s->arena};
-    if (slurm_has(&s->options, "epilog"))
+    if (slurm_has(&s->options, "epilog") && !step->is_relayed)
         return error_set(err, -EINVAL,
                          "--epilog does not go with an MPI program; run it after srun");
-    if (slurm_has(&s->options, "pty"))
-        slurm_say(s, "warning: --pty has no effect on an MPI program");
+    warn_of_options(step);
     words_addf(&args, "%s", mpi->mpiexec);
     if (slurm_has(&s->options, "label"))
         words_add(&args, is_mpich ? "-prepend-pattern" : "--tag-output");
@@ -143,7 +158,8 @@ int slurm_become_mpiexec(struct slurm_step *step, const struct mpirun_mpi *mpi, 
     const char *tasks = arena_printf(s->arena, "%" PRId64, step->tasks);
     add_words(&args, (const char *[]){"-n", tasks, "/bin/sh", "-c", shim, tasks}, 6);
     bool chooses = step->needs.names_gpus || slurm_has(&s->options, "gpu-bind");
-    if (step->has_gpus && (chooses || words_get(&v, "CUDA_VISIBLE_DEVICES") != NULL))
+    if (step->has_gpus && step->devices == NULL &&
+        (chooses || words_get(&v, "CUDA_VISIBLE_DEVICES") != NULL))
         add_choice_of_gpus(step, &args);
     add_words(&args, step->command.items, step->command.count);
     int r = redirect(step, "input", STDIN_FILENO, err);

@@ -366,8 +366,7 @@ int slurm_run_tasks(struct slurm *s, const struct slurm_needs *needs, const char
                     struct slurm_part *parts, size_t count, const struct words *spec,
                     struct error *err)
 {
-    static const int passed[] = {SIGHUP,  SIGINT,  SIGQUIT, SIGTERM,
-                                 SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH};
+    static const int passed[] = {SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH};
     struct tasks t = {.s = s,
                       .step = step,
                       .parts = parts,
@@ -388,6 +387,7 @@ int slurm_run_tasks(struct slurm *s, const struct slurm_needs *needs, const char
     sigemptyset(&set);
     for (size_t i = 0; i < ARRAY_COUNT(passed); i++)
         sigaddset(&set, passed[i]);
+    slurm_add_hangup(&set);
     sigprocmask(SIG_BLOCK, &set, NULL);
     AUTO_CLOSE int signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
     struct termios usual;

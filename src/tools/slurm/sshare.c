@@ -173,11 +173,11 @@ static int run(struct slurm *s, struct error *err)
 }
 
 static const struct slurm_option options[] = {
-    {"accounts", 'A', SLURM_LIST, .help = "only these accounts"},
+    {"accounts", 'A', SLURM_LIST, .help = "only these accounts", .yields = true},
     {"all", 'a', SLURM_SWITCH, .help = "all users, not only you"},
     {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER, .variable = "SLURM_CLUSTERS"},
     {"format", 'o', SLURM_LIST, .help = "the columns, as in User,FairShare"},
-    {"helpformat", 'e', SLURM_SWITCH, .help = "list the names for --format"},
+    {"helpformat", 'e', SLURM_SWITCH, .help = "list the names for --format", .yields = true},
     {"long", 'l', SLURM_SWITCH, .help = "more columns"},
     {"noheader", 'n', SLURM_SWITCH, .help = "no header"},
     {"parsable", 'p', SLURM_SWITCH, .help = "put | after each column"},

@@ -15,6 +15,8 @@
     ",TRESUsageOutAve,TRESUsageOutMax,TRESUsageOutMaxNode,TRESUsageOutMaxTask,"                    \
     "TRESUsageOutMin,TRESUsageOutMinNode,TRESUsageOutMinTask,TRESUsageOutTot"
 
+enum { MEASURED_MAX = 1000 }; // tasks in one request; the service's limit
+
 // ---- measuring ----
 
 static void add(struct slurm_measure *m, double amount, double peak, const char *host)
@@ -56,23 +58,56 @@ static void take_ranks(struct slurm_job *job, const struct json_tree *ranks)
     }
 }
 
-int slurm_measure(struct slurm *s, struct slurm_job *job, struct error *err)
+// The service's answer for some elements of one run.
+struct batch {
+    const struct json_tree *elements;
+    int64_t last; // the number of the last element that was asked for
+};
+
+// Asks for the job and those that follow it in its page, up to `most`. The service may walk the
+// whole array for each request, unless the path names one element.
+static int measure_batch(struct slurm *s, const struct slurm_job *job, size_t most,
+                         struct batch *ret_batch, struct error *err)
 {
     struct json_tree *answer, *body = json_tree_new(job->arena, JSON_TREE_OBJECT, NULL);
-    if (job->started == 0)
-        return 0;
-    json_tree_set(body, "indices",
-                  json_tree_new(job->arena, JSON_TREE_TEXT, json_tree_text(job->element, "index")));
-    int r =
-        slurm_ask(s, arena_printf(job->arena, "/v1/runs/%" PRId64 "/actions/measure", job->number),
-                  body, &answer, err);
+    struct words indices = {.arena = job->arena};
+    int64_t last = 0;
+    for (const struct json_tree *one = job->element; one != NULL && indices.count < most;
+         one = one->next) {
+        words_add(&indices, json_tree_text(one, "index"));
+        last = json_tree_integer(one, "number");
+    }
+    const char *id = arena_printf(job->arena, "%" PRId64, job->number);
+    if (indices.count > 1)
+        json_tree_set(body, "indices",
+                      json_tree_new(job->arena, JSON_TREE_TEXT, words_join(&indices, ",")));
+    else if (job->index >= 0)
+        id = arena_printf(job->arena, "%s_%" PRId64, id, job->index);
+    int r = slurm_ask(s, arena_printf(job->arena, "/v1/runs/%s/actions/measure", id), body, &answer,
+                      err);
     if (r == CLI_ERROR_NOT_FOUND)
         return error_set(err, r, "The service is of an earlier release, which measures no jobs");
-    if (r != 0)
-        return r;
-    JSON_TREE_FOREACH (json_tree_get(answer, "elements"), element)
-        take_ranks(job, json_tree_get(element, "ranks"));
-    return 0;
+    if (r == 0)
+        *ret_batch =
+            (struct batch){json_tree_copy(s->arena, json_tree_get(answer, "elements")), last};
+    return r;
+}
+
+static void take_from_batch(struct slurm_job *job, const struct batch *batch)
+{
+    int64_t number = json_tree_integer(job->element, "number");
+    JSON_TREE_FOREACH (batch->elements, element)
+        if (json_tree_integer(element, "number") == number)
+            take_ranks(job, json_tree_get(element, "ranks"));
+}
+
+int slurm_measure(struct slurm *s, struct slurm_job *job, struct error *err)
+{
+    struct batch batch = {0};
+    int r = job->started != 0 ? measure_batch(s, job, 1, &batch, err) : 0;
+    if (batch.elements != NULL)
+        take_from_batch(job, &batch);
+    return r;
 }
 
 // ---- the command ----
@@ -81,6 +116,7 @@ struct listing {
     struct slurm *s;
     struct slurm_table table;
     size_t count;
+    struct batch batch;
 };
 
 static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
@@ -89,9 +125,13 @@ static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
     struct slurm_job step = *job;
     if (job->started == 0)
         return 0;
-    int r = slurm_measure(l->s, &step, err);
-    if (r != 0)
-        return r;
+    if (json_tree_integer(job->element, "number") > l->batch.last) {
+        int r =
+            measure_batch(l->s, job, (size_t)(MEASURED_MAX / slurm_job_nodes(job)), &l->batch, err);
+        if (r != 0)
+            return r;
+    }
+    take_from_batch(&step, &l->batch);
     l->count++;
     step.is_step = true;
     slurm_table_print(&l->table, slurm_job_value, &step);
@@ -128,13 +168,16 @@ static int run(struct slurm *s, struct error *err)
     struct words ids = words_split(s->arena, words_join(&s->options.words, ","), ',');
     WORDS_FOREACH (&query.ids, id)
         words_add(&ids, id);
+    const char *format =
+        slurm_has(&s->options, "fields") ? slurm_option(&s->options, "fields") : FORMAT;
     r = check_ids(s, &ids, err);
     if (r == 0)
-        r = slurm_table_open(s, FORMAT, slurm_accounting_fields, &l.table, err);
+        r = slurm_table_open(s, format, slurm_accounting_fields, &l.table, err);
     query.states = words_split(s->arena, "RUNNING,COMPLETING", ',');
     for (size_t i = 0; i < ids.count && r == 0; i++) {
         query.ids = words_split(s->arena, ids.items[i], ',');
         l.count = 0;
+        l.batch = (struct batch){0};
         r = slurm_walk(s, &query, on_job, &l, err);
         if (r == 0 && l.count == 0) {
             slurm_table_print_header(&l.table);
@@ -146,6 +189,7 @@ static int run(struct slurm *s, struct error *err)
 
 static const struct slurm_option options[] = {
     {"allsteps", 'a', SLURM_SWITCH, .help = "all steps; \"batch\" stands for them, as always"},
+    {"fields", 0, SLURM_LIST, .help = "the same as --format", .yields = true},
     {"format", 'o', SLURM_LIST, .help = "the columns, as in JobID,MaxRSS,AveCPU"},
     {"help", 'h', SLURM_SWITCH, .help = "show this help"},
     {"helpformat", 'e', SLURM_SWITCH, .help = "list the names for --format"},

@@ -24,6 +24,8 @@ enum { SLURM_SPEC_PART_SIZE = 96 * 1024 };
 #define SLURM_TASKS "MESOS_SLURM_TASKS" // the job's number of tasks
 // The job's GPUs on a node, as CUDA names them. The node's number completes the variable's name.
 #define SLURM_DEVICES "MESOS_SLURM_DEVICES_"
+// The type that the job has asked for. By its prefix it goes wherever Slurm's own variables go.
+#define SLURM_GPU_TYPE "SLURM_JOB_GPU_TYPE"
 
 // MPICH sends all variables in plain text. So in a secure cluster the key is in a file, and this
 // variable names it instead. The node's number completes the variable's name, because MPICH gives
@@ -133,6 +135,8 @@ void slurm_allow_many_files(bool is_wanted);
 bool slurm_is_limit_list(struct arena *arena, const char *list);
 void slurm_put_limits(struct words *spec, const char *list); // this process's soft limits
 void slurm_set_limits(const struct words *spec);             // as far as the hard limits allow
+// Sets CUDA's variable to `list`, and those of AMD and Intel if the agent has set them for the job.
+void slurm_put_devices(const struct words *of_job, const char *list, struct words *environment);
 // Like open, but a file that is to be created gets its folders, too. Returns -errno.
 int slurm_open(const char *path, int flags);
 

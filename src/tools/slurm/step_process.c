@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a script or a task starts with: the limits of its submitter, and its files.
+// What a script or a task starts with: the limits of its submitter, its GPUs and its files.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -81,6 +81,15 @@ void slurm_set_limits(const struct words *spec)
         if (wanted > own.rlim_cur || (wanted < own.rlim_cur && text[0] != '+'))
             setrlimit(limits[i].resource, &(struct rlimit){wanted, own.rlim_max});
     }
+}
+
+void slurm_put_devices(const struct words *of_job, const char *list, struct words *environment)
+{
+    static const char *const others[] = {"GPU_DEVICE_ORDINAL", "ZE_AFFINITY_MASK"};
+    words_putf(environment, "CUDA_VISIBLE_DEVICES=%s", list);
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++)
+        if (words_get(of_job, others[i]) != NULL)
+            words_putf(environment, "%s=%s", others[i], list);
 }
 
 int slurm_open(const char *path, int flags)

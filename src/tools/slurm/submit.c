@@ -33,7 +33,7 @@ struct job {
     struct slurm_size size;
     struct slurm_node *nodes; // those that it may use; a small job goes without the list
     size_t node_count;
-    bool has_warned; // that it is too large
+    bool has_warned; // that it has to wait for nodes
 };
 
 // ---- options ----
@@ -255,14 +255,27 @@ static int check_names(const struct job *job, const struct slurm_node *nodes, si
     return r != 0 ? r : check_gpu_type(job, nodes, count, err);
 }
 
+// The size of a node that is down may be unknown. It may be large enough if a new master still
+// expects it. One that a master has given up counts only if the job may use no other.
+static bool may_have_memory(const struct job *job)
+{
+    const struct slurm_needs *n = job->needs;
+    bool knows_a_size = false;
+    for (const struct slurm_node *node = job->nodes; node < job->nodes + job->node_count; node++) {
+        if (node->memory >= n->memory + n->memory_per_cpu + n->memory_per_gpu)
+            return true;
+        if (node->memory == 0 && node->is_down && node->since == 0) // a loss has a time
+            return true;
+        knows_a_size = knows_a_size || node->memory > 0;
+    }
+    return job->node_count > 0 && !knows_a_size;
+}
+
 // Too little memory is an error, as in Slurm. For anything else the job waits.
 static int judge_misfit(struct job *job, bool has_agents, struct error *err)
 {
     const struct slurm_needs *n = job->needs;
-    bool has_memory = false;
-    for (size_t i = 0; i < job->node_count; i++)
-        has_memory = has_memory || job->nodes[i].memory == 0 || // it is away
-                     job->nodes[i].memory >= n->memory + n->memory_per_cpu + n->memory_per_gpu;
+    bool has_memory = may_have_memory(job);
     if (job->node_count > 0 && !has_memory)
         slurm_say(job->s, "error: Memory specification can not be satisfied");
     if ((has_agents && !has_memory) || n->takes_all_memory ||
@@ -309,9 +322,14 @@ static int fit_to_agents(struct job *job, struct error *err)
         if (is_eligible(job, &job->nodes[i]))
             job->nodes[job->node_count++] = job->nodes[i];
     }
-    if (slurm_size_fit(job->needs, job->nodes, job->node_count, &job->size))
-        return 0;
-    return judge_misfit(job, has_agents, err);
+    enum slurm_fit fit = slurm_size_fit(job->needs, job->nodes, job->node_count, &job->size);
+    if (fit == SLURM_MISFITS)
+        return judge_misfit(job, has_agents, err);
+    if (fit == SLURM_FITS_LATER) {
+        slurm_say(job->s, "warning: the job waits for nodes that are down or drained");
+        job->has_warned = true;
+    }
+    return 0;
 }
 
 // The list of a large cluster's agents is long, so small jobs go without it.
@@ -529,6 +547,7 @@ static void put_variables(struct job *job, const char *name, const char *here)
         {"SLURM_GPUS_PER_NODE", filled(job, "gpus-per-node")},
         {"SLURM_GPUS_PER_SOCKET", filled(job, "gpus-per-socket")},
         {"SLURM_GPUS_PER_TASK", n->gpus_per_task > 0 ? filled(job, "gpus-per-task") : NULL},
+        {SLURM_GPU_TYPE, job->size.gpus > 0 ? n->gpu_type : NULL},
         {"SLURM_GPU_BIND",
          words_has(&n->hints, "gpu-bind=closest") ? "none" : filled(job, "gpu-bind")},
         {"SLURM_OPEN_MODE", n->appends ? "a" : NULL},
@@ -585,6 +604,12 @@ static int put_spec(struct job *job, struct words *spec, struct error *err)
     return 0;
 }
 
+static bool may_have_name(const char *pattern)
+{
+    const char *percent = pattern != NULL ? strchr(pattern, '%') : NULL;
+    return percent != NULL && strchr(percent, 'x') != NULL;
+}
+
 static void put_run(struct job *job, const char *name, const struct words *spec)
 {
     static const char *const notes[] = {"account",    "comment",    "qos",       "wckey",
@@ -615,6 +640,8 @@ static void put_run(struct job *job, const char *name, const struct words *spec)
     set_label(job, "chdir", words_get(spec, "cwd"));
     set_label(job, "stdout", words_get(spec, "out"));
     set_label(job, "stderr", words_get(spec, "err"));
+    if (may_have_name(words_get(spec, "out")) || may_have_name(words_get(spec, "err")))
+        set_label(job, "first-name", name); // its files keep that after an update
     if (job->needs->never_requeues || strcmp(s->options.command, "sbatch") != 0)
         set_label(job, "no-requeue", "1");
 }

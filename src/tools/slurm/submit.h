@@ -51,9 +51,15 @@ struct slurm_size {
 // The size that the options give without a look at the agents.
 int slurm_size_make(struct arena *arena, const struct slurm_needs *needs,
                     struct slurm_size *ret_size, struct error *err);
-// Adapts it to the nodes that the job may use. Returns false if too few of them are large enough.
-bool slurm_size_fit(const struct slurm_needs *needs, const struct slurm_node *nodes, size_t count,
-                    struct slurm_size *size);
+enum slurm_fit {
+    SLURM_FITS,
+    SLURM_FITS_LATER, // only with nodes that are down or closed
+    SLURM_MISFITS,    // too few nodes are large enough
+};
+// Adapts it to the nodes that the job may use. Those that are down or closed count only if the
+// others are not enough, since they may never return and a job's size cannot change.
+enum slurm_fit slurm_size_fit(const struct slurm_needs *needs, const struct slurm_node *nodes,
+                              size_t count, struct slurm_size *size);
 bool slurm_size_fits(const struct slurm_size *size, const struct slurm_node *node);
 
 // ---- submitting (submit.c, submit_trial.c) ----
@@ -111,6 +117,8 @@ struct slurm_step {
     const char *job, *key;
     struct words hosts, addresses; // of the job
     bool has_own_job;
+    bool is_relayed;        // this srun stands in for one outside the job
+    const char *devices;    // the GPUs that the script has chosen by hand, or NULL
     struct words command;   // of each task
     struct slurm_link room; // holds the step's CPUs and GPUs
     const char *number;
@@ -144,7 +152,10 @@ int slurm_parse_programs(struct arena *arena, const char *text, int64_t tasks,
 // program that the tasks run.
 int slurm_step_make_command(struct slurm_step *step, const char **ret_program, struct error *err);
 // Runs the program of --prolog or --epilog, if there is one.
-void slurm_run_hook(const struct slurm *s, const char *option);
+void slurm_run_hook(const struct slurm *s, const char *option, const char *job);
+// Adds SIGHUP to the signals that are to be blocked and read, unless nohup has had it ignored.
+// Linux keeps a blocked signal even then.
+void slurm_add_hangup(sigset_t *set);
 // Starts a program on this machine, with no signal blocked. Returns 0 or -errno.
 int slurm_spawn(const struct words *args, const struct words *environment, pid_t *ret_pid);
 

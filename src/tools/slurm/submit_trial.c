@@ -158,10 +158,16 @@ static int64_t find_start(struct trial *t)
     return fitting >= t->size->nodes ? start : NEVER;
 }
 
+// Nobody knows when a job is released, or its dependency is met.
+static bool waits_for_others(const struct slurm_options *o)
+{
+    return slurm_has(o, "hold") || slurm_option_list(o, "dependency").count > 0;
+}
+
 static void tell(struct trial *t, struct slurm_node *nodes, size_t count)
 {
     struct slurm *s = t->s;
-    int64_t start = find_start(t);
+    int64_t start = waits_for_others(&s->options) ? NEVER : find_start(t);
     struct words hosts = {.arena = s->arena};
     for (size_t i = 0; i < count && (int64_t)hosts.count < t->size->nodes; i++)
         if (has_room(t, &nodes[i]))

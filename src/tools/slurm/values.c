@@ -118,7 +118,12 @@ bool slurm_parse_time(const char *text, int64_t now, int64_t *ret_time)
         *ret_time = now + offset;
         return true;
     }
+    // strptime would take "3600" for 3/6/00.
+    size_t digits = strspn(text, "0123456789");
+    bool is_short_date = digits == strlen("MMDDYY") && text[digits] == '\0';
     for (size_t i = 0; i < ARRAY_COUNT(forms); i++) {
+        if (strcmp(forms[i], "%m%d%y") == 0 && !is_short_date)
+            continue;
         struct tm parts;
         localtime_r(&(time_t){now}, &parts);
         parts.tm_hour = parts.tm_min = parts.tm_sec = 0;
@@ -142,7 +147,7 @@ bool slurm_parse_begin(const char *text, int64_t now, int64_t *ret_time)
         {"fika", 15, -1},       {"teatime", 16, -1},      {"tomorrow", 0, 1},
         {"%H:%M", 0, -1},       {"%H:%M:%S", 0, -1},      {"%I:%M %p", 0, -1},
         {"%I:%M:%S %p", 0, -1}, {"%m/%d/%y-%H:%M", 0, 0}, {"%m/%d/%y-%H:%M:%S", 0, 0},
-        {"%m.%d.%y", 0, 0},     {"%m%d%y", 0, 0},
+        {"%m.%d.%y", 0, 0},
     };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
         struct tm parts;
@@ -152,7 +157,7 @@ bool slurm_parse_begin(const char *text, int64_t now, int64_t *ret_time)
         const char *end = strcasecmp(text, rows[i].form) == 0 && text[0] != '%'
                               ? ""
                               : strptime(text, rows[i].form, &parts);
-        if (end == NULL || *end != '\0' || (strcmp(rows[i].form, "%m%d%y") == 0 && end - text != 6))
+        if (end == NULL || *end != '\0')
             continue;
         parts.tm_isdst = -1;
         struct tm today = parts;

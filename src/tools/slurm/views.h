@@ -99,8 +99,9 @@ void slurm_print_association(struct slurm_table *table, slurm_value_fn *value,
 bool slurm_is(const char *word, const char *name); // in any case, and perhaps cut short
 // Reads words such as "TimeLimit=5", "timel=5", "TimeLimit+=5" or "job", "17" into pairs with the
 // names in `keys`, which blanks separate. The first key may have its value in the next word.
-int slurm_settings_parse(const struct words *given, const char *keys, struct words *ret_settings,
-                         struct error *err);
+// Only the keys in `with_steps` take "+=" and "-=", whose sign then begins the value.
+int slurm_settings_parse(const struct words *given, const char *keys, const char *with_steps,
+                         struct words *ret_settings, struct error *err);
 // Prints "Key=value" for each of the pairs. A pair that starts with '\n' begins a line.
 void slurm_print_record(const struct slurm *s, const struct words *pairs);
 

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# An array of two jobs, and two that are killed: one runs, and one waits. The template is the package's own.
+# An array of two jobs, and two that are killed: one runs, and one waits. The template is the package's own, and a line that sbatch warns of.
 suppressMessages(library(batchtools))
 options(batchtools.verbose = FALSE, batchtools.progress = FALSE)
 registry <- makeRegistry(file.dir = "registry", conf.file = NA)
-registry$cluster.functions <- makeClusterFunctionsSlurm("slurm-simple", scheduler.latency = 0.1, fs.latency = 1)
+writeLines(append(readLines(findTemplateFile("slurm-simple")), "#SBATCH --qos=long", after = 1), "slurm.tmpl")
+registry$cluster.functions <- makeClusterFunctionsSlurm("slurm.tmpl", scheduler.latency = 0.1, fs.latency = 1)
 resources <- list(walltime = 600, memory = 500, ncpus = 1)
 ids <- batchMap(function(x) if (x < 4) x * x else Sys.sleep(1000), x = 2:5)
 

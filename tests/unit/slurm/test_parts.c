@@ -13,6 +13,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 
 #include "base/mem.h"
@@ -62,23 +63,29 @@ static void test_script_lines(void **state)
     (void)state;
     static const char *const rows[][2] = {
         {"#!/bin/sh\n\n  # x\n#SBATCH -J \"a b\" -n2 # -n3\n#SBATCH --comment='#'\\ x",
-         "job-name=a b ntasks=2 comment=# x|0"},
-        {"#!/bin/sh\n##SBATCH -n2\n# SBATCH -n3\n #SBATCH -n4\n", "|0"},
-        {"#!/bin/sh\n#SBATCH -n2\ntrue\n#SBATCH --nonsense\n", "ntasks=2|4"},
+         "job-name=a b ntasks=2 comment=# x|"},
+        {"#!/bin/sh\n##SBATCH -n2\n# SBATCH -n3\n #SBATCH -n4\n", "|"},
+        {"#!/bin/sh\n#SBATCH -n2\ntrue\n#SBATCH --nonsense\n",
+         "ntasks=2|the #SBATCH in line 4 is only a comment, because a command comes before it"},
         {"#!/bin/sh\n#SBATCH --licence=x\n",
          "#SBATCH in line 2: unrecognized option '--licence=x'"},
-        {"#!/bin/sh\n#SBATCH -n 2 \\\n#SBATCH -J a\\\n", "ntasks=2 job-name=a|0"},
-        {"#!/bin/sh\n#SLURM settings\n#SLURM -n2\n", "ntasks=2|0"},
+        {"#!/bin/sh\n#SBATCH -n 2 \\\n#SBATCH -J a\\\n", "ntasks=2 job-name=a|"},
+        {"#!/bin/sh\n#SLURM settings\n#SLURM -n2\n", "ntasks=2|"},
+        {"#SLURM - our settings\n#SLURM ------\n#SLURM -- note\n##SLURM -N8\n", "|"},
+        {"#SLURM --note\n", "#SLURM in line 1: unrecognized option '--note'"},
+        {"true\n#SLURM -N8\n",
+         "|the #SLURM in line 2 is only a comment, because a command comes before it"},
         {"#!/bin/sh\n#SBATCH -J a b\n",
          "#SBATCH in line 2: Invalid directive found in batch script: b"},
         {"#!/bin/sh\n#SBATCH -J 'a\n", "#SBATCH in line 2: Unmatched '"},
     };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
         struct slurm_options o = slurm_options_make(arena, "sbatch", slurm_job_options);
-        size_t late;
-        int r = slurm_options_parse_script(&o, rows[i][0], &late, &err);
+        struct words warnings = {.arena = arena};
+        int r = slurm_options_parse_script(&o, rows[i][0], &warnings, &err);
         assert_string_equal(r < 0 ? err.text
-                                  : arena_printf(arena, "%s|%zu", words_join(&o.values, " "), late),
+                                  : arena_printf(arena, "%s|%s", words_join(&o.values, " "),
+                                                 words_join(&warnings, ",")),
                             rows[i][1]);
     }
 }
@@ -89,7 +96,7 @@ static void test_the_command_line_wins_over_variables_and_these_over_lines(void 
     struct slurm_options o = slurm_options_make(arena, "sbatch", slurm_job_options);
     struct words variables = words_split(arena, "SBATCH_TIMELIMIT=7 SBATCH_JOB_NAME=v", ' ');
     struct slurm_needs needs;
-    size_t late;
+    struct words warnings = {.arena = arena};
     o.rank = 2;
     assert_int_equal(
         slurm_options_parse(&o, (const char *[]){"-Jc", "--mem-per-cpu=5", NULL}, &err), 0);
@@ -97,7 +104,7 @@ static void test_the_command_line_wins_over_variables_and_these_over_lines(void 
     slurm_options_read_variables(&o, &variables);
     o.rank = 0;
     assert_int_equal(slurm_options_parse_script(
-                         &o, "#SBATCH -Js -t9 --mem=1G -N2-4 --signal=B:USR1", &late, &err),
+                         &o, "#SBATCH -Js -t9 --mem=1G -N2-4 --signal=B:USR1", &warnings, &err),
                      0);
     assert_int_equal(slurm_read_needs(&o, 0, &needs, &err), 0);
     assert_string_equal(slurm_option(&o, "job-name"), "c");
@@ -152,12 +159,19 @@ static void test_limits_and_sizes(void **state)
 static void test_times_are_local(void **state)
 {
     (void)state;
-    static const char *const rows[][2] = {
-        {"now", "2027-01-15T13:00:00"},        {"now-2days", "2027-01-13T13:00:00"},
-        {"now+90", "2027-01-15T13:01:30"},     {"midnight", "2027-01-15T00:00:00"},
-        {"2026-12-20", "2026-12-20T00:00:00"}, {"2026-12-20T08:05", "2026-12-20T08:05:00"},
-        {"08:05:06", "2027-01-15T08:05:06"},   {"now-2years", "bad"},
-        {"122026", "2026-12-20T00:00:00"},     {"2026-13-01", "bad"}};
+    static const char *const rows[][2] = {{"now", "2027-01-15T13:00:00"},
+                                          {"now-2days", "2027-01-13T13:00:00"},
+                                          {"now+90", "2027-01-15T13:01:30"},
+                                          {"midnight", "2027-01-15T00:00:00"},
+                                          {"2026-12-20", "2026-12-20T00:00:00"},
+                                          {"2026-12-20T08:05", "2026-12-20T08:05:00"},
+                                          {"08:05:06", "2027-01-15T08:05:06"},
+                                          {"now-2years", "bad"},
+                                          {"122026", "2026-12-20T00:00:00"},
+                                          {"2026-13-01", "bad"},
+                                          {"3600", "bad"},
+                                          {"2026", "bad"},
+                                          {"1 2 26", "bad"}};
     setenv("TZ", "EAST-5", true);
     tzset();
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
@@ -266,6 +280,82 @@ static void test_columns(void **state)
     }
 }
 
+// Returns the option that the start of a name selects, or "".
+static const char *find_option(const struct slurm_command *command, const char *start)
+{
+    struct slurm_options o = slurm_options_make(arena, command->name, command->options);
+    const char *args[] = {arena_printf(arena, "--%s", start), "value", NULL};
+    if (slurm_options_parse(&o, args, &err) < 0)
+        return "";
+    return arena_strndup(arena, o.values.items[0], strcspn(o.values.items[0], "="));
+}
+
+static size_t count_starts(const struct words *names, const char *start)
+{
+    size_t count = 0;
+    WORDS_FOREACH (names, name)
+        count += strncmp(name, start, strlen(start)) == 0;
+    return count;
+}
+
+static void test_the_short_options_of_the_first_release_mean_the_same(void **state)
+{
+    (void)state;
+    static const struct {
+        const struct slurm_command *command;
+        const char *names;
+    } rows[] = {
+        {&slurm_squeue, "account all array clusters format Format jobs long me name nodelist "
+                        "noheader partition sort states user"},
+        {&slurm_sacct, "accounts allocations allusers brief clusters delimiter duplicates endtime "
+                       "format helpformat jobs name nodelist noheader parsable parsable2 partition "
+                       "starttime state uid user"},
+        {&slurm_scancel,
+         "account batch clusters full me name nodelist partition quiet signal state user verbose"},
+        {&slurm_scontrol, "all clusters details oneliner"},
+        {&slurm_sacctmgr, "associations immediate noheader parsable parsable2"},
+        {&slurm_sshare, "all format noheader parsable parsable2 users Users"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct words names =
+            words_split(arena, arena_printf(arena, "%s help version", rows[i].names), ' ');
+        WORDS_FOREACH (&names, name) {
+            for (size_t size = 1; size <= strlen(name); size++) {
+                const char *start = arena_strndup(arena, name, size);
+                if (count_starts(&names, start) == 1)
+                    assert_string_equal(find_option(rows[i].command, start), name);
+            }
+        }
+    }
+}
+
+static void test_the_short_fields_of_the_first_release_mean_the_same(void **state)
+{
+    (void)state;
+    struct words names = words_split(
+        arena,
+        "Account AllocCPUS AllocNodes AllocTRES Cluster Comment Constraints CPUTime CPUTimeRAW "
+        "Elapsed ElapsedRaw End ExitCode JobID JobIDRaw JobName MaxRSS MaxVMSize NCPUS NNodes "
+        "NodeList NTasks Partition QOS Reason ReqCPUS ReqMem ReqNodes ReqTRES Start State Submit "
+        "Timelimit TotalCPU UID User WCKey WorkDir",
+        ' ');
+    WORDS_FOREACH (&names, name) {
+        for (size_t size = 1; size <= strlen(name); size++) {
+            const char *start = arena_strndup(arena, name, size), *first = NULL;
+            struct slurm_columns columns;
+            if (strcmp(start, "All") == 0) // as in Slurm, that is all fields
+                continue;
+            WORDS_FOREACH (&names, one)
+                if (first == NULL && strncasecmp(one, start, size) == 0)
+                    first = one;
+            assert_int_equal(slurm_columns_parse(arena, start, SLURM_SACCT, slurm_accounting_fields,
+                                                 &columns, &err),
+                             0);
+            assert_string_equal(columns.items[0].field->name, first);
+        }
+    }
+}
+
 static void test_settings(void **state)
 {
     (void)state;
@@ -273,6 +363,8 @@ static void test_settings(void **state)
         {"job 17 timel=5 NAME=a=b", "JobId=17 TimeLimit=5 Name=a=b"},
         {"JobId=1,2 Time+=5 Name=", "JobId=1,2 TimeLimit=+5 Name="},
         {"TimeLimit-=1-0 JobN=x", "TimeLimit=-1-0 JobName=x"},
+        {"JobName+=_v2", "JobName takes no +=: give its new value, as in JobName=VALUE"},
+        {"Name=-=", "Name=-="},
         {"job Name=x", "'job' needs a value, as in JobId=VALUE"},
         {"Name x", "'Name' needs a value, as in Name=VALUE"},
         {"Name=a nam=b", "Name is given twice"},
@@ -280,7 +372,8 @@ static void test_settings(void **state)
     };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
         struct words given = words_split(arena, rows[i][0], ' '), settings;
-        int r = slurm_settings_parse(&given, "JobId JobName Name TimeLimit", &settings, &err);
+        int r = slurm_settings_parse(&given, "JobId JobName Name TimeLimit", "TimeLimit", &settings,
+                                     &err);
         assert_string_equal(r == 0 ? words_join(&settings, " ") : err.text, rows[i][1]);
     }
 }
@@ -326,6 +419,8 @@ int main(void)
         cmocka_unit_test(test_host_lists),
         cmocka_unit_test(test_patterns_and_exports),
         cmocka_unit_test(test_columns),
+        cmocka_unit_test(test_the_short_options_of_the_first_release_mean_the_same),
+        cmocka_unit_test(test_the_short_fields_of_the_first_release_mean_the_same),
         cmocka_unit_test(test_settings),
         cmocka_unit_test(test_placement),
     };

@@ -30,26 +30,31 @@ static struct slurm_options parse(const char *command, const char *line)
     return o;
 }
 
-// Returns "NODESxTASKS CPUS MEMORY GPUS", or the error.
-static const char *size_of(const char *line)
+// Returns "NODESxTASKS CPUS MEMORY GPUS", or the error. `down` and `closed` name nodes.
+static const char *size_of(const char *line, const char *down, const char *closed)
 {
-    static const struct slurm_node nodes[] = {
+    static const char *const verdicts[] = {
+        [SLURM_FITS] = "", [SLURM_FITS_LATER] = "later ", [SLURM_MISFITS] = "waits "};
+    struct slurm_node nodes[] = {
         {.name = "c1", .cpus = 4, .memory = 8192},
         {.name = "c2", .cpus = 4, .memory = 3000},
         {.name = "big", .cpus = 16, .memory = 65536},
         {.name = "g1", .cpus = 8, .memory = 16384, .gpus = 4},
         {.name = "g2", .cpus = 8, .memory = 16384, .gpus = 4},
     };
+    for (size_t i = 0; i < ARRAY_COUNT(nodes); i++) {
+        nodes[i].is_down = strstr(down, nodes[i].name) != NULL;
+        nodes[i].is_closed = strstr(closed, nodes[i].name) != NULL;
+    }
     struct slurm_options o = parse("sbatch", line);
     struct slurm_needs needs;
     struct slurm_size size;
     if (slurm_read_needs(&o, NOW, &needs, &err) < 0 ||
         slurm_size_make(arena, &needs, &size, &err) < 0)
         return err.text;
-    if (!slurm_size_fit(&needs, nodes, ARRAY_COUNT(nodes), &size))
-        return "waits";
-    return arena_printf(arena, "%" PRId64 "x%" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 "%s%s",
-                        size.nodes, size.tasks, size.cpus, size.memory, size.gpus,
+    enum slurm_fit fit = slurm_size_fit(&needs, nodes, ARRAY_COUNT(nodes), &size);
+    return arena_printf(arena, "%s%" PRId64 "x%" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 "%s%s",
+                        verdicts[fit], size.nodes, size.tasks, size.cpus, size.memory, size.gpus,
                         size.too_large.count > 0 ? " not " : "", words_join(&size.too_large, ","));
 }
 
@@ -68,7 +73,7 @@ static void test_sizes(void **state)
         {"-n8 --gpus-per-task=1", "2x8 4 4096 4"},
         {"--gpus=6", "2x2 1 1024 3"},
         {"--gpus=4 --gpus-per-node=2", "2x2 1 1024 2"},
-        {"--gpus=9", "waits"},
+        {"--gpus=9", "waits 1x1 1 1024 9"},
         {"--sockets-per-node=2 --gpus-per-socket=2", "1x1 1 1024 4"},
         {"-n8 -N1 -O -c2", "1x8 2 2048 0"},
         {"--mincpus=3", "1x1 3 3000 0"},
@@ -78,7 +83,7 @@ static void test_sizes(void **state)
         {"--exclusive -N2", "2x2 4 3000 0 not big,g1,g2"},
         {"--exclusive --gpus=1 --mem=0", "1x1 8 16384 4"},
         {"--exclusive --gpus=1 --mem-per-gpu=1G", "1x1 8 4096 4"},
-        {"--exclusive -N3", "waits"},
+        {"--exclusive -N3", "waits 3x3 16 16384 0"},
         {"--mem-per-gpu=1G", "--mem-per-gpu needs GPUs, as by --gpus=1"},
         {"--mem=1 --mem-per-gpu=1", "--mem and --mem-per-gpu are mutually exclusive"},
         {"-c1 --cpus-per-gpu=1", "--cpus-per-task and --cpus-per-gpu are mutually exclusive"},
@@ -89,7 +94,25 @@ static void test_sizes(void **state)
         {"-N1001", "A job has at most 1000 nodes and 1000000 tasks"},
     };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
-        assert_string_equal(size_of(rows[i][0]), rows[i][1]);
+        assert_string_equal(size_of(rows[i][0], "", ""), rows[i][1]);
+}
+
+static void test_absent_nodes_decide_a_size_only_if_the_others_cannot(void **state)
+{
+    (void)state;
+    static const char *const rows[][4] = {
+        {"-n16", "big", "", "2x16 8 8192 0"},
+        {"-n16", "", "big", "2x16 8 8192 0"},
+        {"--exclusive", "big", "", "1x1 4 3000 0 not g1,g2,big"},
+        {"--exclusive", "big", "c1 c2", "1x1 8 8192 4"},
+        {"--mem=0", "c2", "", "1x1 1 8192 0"},
+        {"-c16", "big", "", "later 1x1 16 16384 0"},
+        {"--gpus=6", "", "g2", "later 2x2 1 1024 3"},
+        {"--exclusive -N3", "big", "", "waits 3x3 4 4096 0 not g1,g2,big"},
+        {"--exclusive -N3 -c9", "big", "", "waits 3x3 16 16384 0"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
+        assert_string_equal(size_of(rows[i][0], rows[i][1], rows[i][2]), rows[i][3]);
 }
 
 static void test_priority_and_requeue(void **state)
@@ -107,7 +130,9 @@ static void test_priority_and_requeue(void **state)
         struct slurm_options o = parse("sbatch", rows[i].line);
         struct slurm_needs needs;
         o.rank = 0;
-        assert_int_equal(slurm_options_parse_script(&o, rows[i].script, &(size_t){0}, &err), 0);
+        assert_int_equal(
+            slurm_options_parse_script(&o, rows[i].script, &(struct words){.arena = arena}, &err),
+            0);
         assert_int_equal(slurm_read_needs(&o, NOW, &needs, &err), 0);
         assert_int_equal(needs.priority, rows[i].priority);
         assert_int_equal(needs.requeues, rows[i].requeues);
@@ -129,6 +154,8 @@ static void test_begin(void **state)
                                           {"02/20/27-13:05", "2027-02-20T13:05:00"},
                                           {"2027-01-20T12:34:00", "2027-01-20T12:34:00"},
                                           {"25:00", "bad"},
+                                          {"3600", "bad"},
+                                          {"2130", "bad"},
                                           {"soon", "bad"}};
     setenv("TZ", "UTC", true);
     tzset();
@@ -154,6 +181,7 @@ static void test_foreign_lines(void **state)
          "array=[1-4]%2 job-name=a ntasks=2 time=1:30:00 output=%A.%a exclusive=|"},
         {"#PBS settings\ntrue\n#PBS -N late",
          "|the #PBS in line 3 is only a comment, because a command comes before it"},
+        {"#PBS ------\n#BSUB - our settings", "|"},
         {"#BSUB -R span", "#BSUB in line 1: -R is not supported. --ignore-pbs skips such lines"},
         {"#PBS -l nodes=1+2",
          "#PBS in line 1: -l nodes=1+2 is not supported. --ignore-pbs skips such lines"},
@@ -268,6 +296,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_sizes),
+        cmocka_unit_test(test_absent_nodes_decide_a_size_only_if_the_others_cannot),
         cmocka_unit_test(test_priority_and_requeue),
         cmocka_unit_test(test_begin),
         cmocka_unit_test(test_foreign_lines),
