@@ -339,7 +339,7 @@ static void take_processors(const struct order_record *record)
 {
     cpu_set_t set;
     CPU_ZERO(&set);
-    for (size_t i = 0; i < record->size / sizeof(int64_t); i++)
+    for (size_t i = 2; i < record->size / sizeof(int64_t); i++)
         CPU_SET((size_t)number_of(record, i), &set);
     (void)sched_setaffinity(0, sizeof(set), &set);
 }
@@ -366,7 +366,9 @@ static void take_record(struct plan *plan, const struct order_record *record)
         write_file(record->data, "0"); // enters the cgroup
         return;
     case ORDER_PRCTL:
-        if (prctl((int)number_of(record, 0), number_of(record, 1), 0, 0, 0) < 0)
+        if (number_of(record, 0) == ORDER_PRCTL_PROCESSORS)
+            take_processors(record);
+        else if (prctl((int)number_of(record, 0), number_of(record, 1), 0, 0, 0) < 0)
             contain_fail("Failed to prepare the process", NULL);
         return;
     case ORDER_SUPERVISE:
@@ -374,9 +376,6 @@ static void take_record(struct plan *plan, const struct order_record *record)
         plan->supervision.ends_with_agent = number_of(record, 0) == 0;
         plan->task = (struct order_reader){.at = record->data + sizeof(int64_t),
                                            .end = record->data + record->size};
-        return;
-    case ORDER_PROCESSORS:
-        take_processors(record);
         return;
     case ORDER_OOM_SCORE:
         plan->oom_score = record->data;

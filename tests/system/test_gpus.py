@@ -33,6 +33,7 @@ cp -a /dev/null /dev/zero /dev/full /dev/random /dev/urandom /dev/tty /dev/ptmx 
 mkdir -p {0}/pts {0}/shm; mount --bind /dev/pts {0}/pts; mount --bind /dev/shm {0}/shm
 mknod {0}/nvidia0 c 195 0; mknod {0}/nvidia1 c 195 1; mknod {0}/nvidiactl c 195 255
 mount --rbind {0} /dev
+{1}
 exec "$@"
 """
 
@@ -52,8 +53,8 @@ def start_agent(cluster, master):
         file.write('#!/bin/sh\ntest "$*" = "-u -c 0" && mknod /dev/nvidia-uvm c 195 254\n')
     os.chmod(cluster.path("nvidia-modprobe"), 0o755)
 
-    def begin(**flags):
-        script = DEVICES.format(cluster.path("dev"))
+    def begin(change="", **flags):
+        script = DEVICES.format(cluster.path("dev"), change)
         return cluster.start_agent(
             master, launcher="linux", environment={"LD_LIBRARY_PATH": cluster.directory, "PATH": cluster.directory + ":" + os.environ["PATH"]},
             prefix=["unshare", "--mount", "--propagation", "private", "sh", "-c", script, "sh"],
@@ -100,14 +101,20 @@ TELL = "echo $MESOS_GPUS/$CUDA_VISIBLE_DEVICES/$CUDA_DEVICE_ORDER/$GPU_DEVICE_OR
     ({"isolation": "filesystem/linux,gpu/nvidia"}, ["0/0/PCI_BUS_ID/", "1/1/PCI_BUS_ID/"]),
     ({"isolation": "posix/cpu", "resources": "gpus:2"}, ["0/0/PCI_BUS_ID/0", "1/1/PCI_BUS_ID/1"]),
     ({"isolation": "posix/cpu", "resources": "gpus:8"}, ["///", "///"]),
-], ids=["with cgroups/devices", "without it", "without gpu/nvidia", "shared GPUs"])
+    ({"isolation": "posix/cpu", "resources": "gpus:8", "change": "rm /dev/nvidia*; mkdir /dev/dri; touch /dev/dri/renderD128"}, ["///"]),
+    ({"isolation": "posix/cpu", "resources": "gpus:1", "nvidia_gpu_devices": "1"}, ["1/1/PCI_BUS_ID/1"]),
+    ({"isolation": "posix/cpu", "resources": "gpus:1", "nvidia_gpu_devices": "all"}, ["///"]),
+    ({"isolation": "posix/cpu", "resources": "gpus:2", "gpu_variables": "false"}, ["///"]),
+    ({"gpu_variables": "false"}, ["///"]),
+], ids=["with cgroups/devices", "without it", "without gpu/nvidia", "shared GPUs", "a shared GPU of another maker", "chosen GPUs",
+        "a bad choice", "turned off", "turned off with gpu/nvidia"])
 def test_a_task_is_told_its_gpus(cluster, master, start_agent, flags, expected):
     agent = start_agent(**flags)
     scheduler = cluster.scheduler(master, capabilities=[{"type": "GPU_RESOURCES"}], checkpoint=True, failover_timeout=60)
     for text in expected:
         task_id, _ = start(scheduler, TELL, **take_gpus(1))
         assert wait_for(lambda: output(cluster, agent, scheduler, task_id), what="its variables").splitlines()[-1] == text
-        if text is expected[0]:
+        if text is expected[0] and len(expected) > 1:
             agent.kill()
             agent.restart()
             cluster.wait_registered(agent, master)
@@ -128,6 +135,20 @@ def test_a_task_waits_for_the_gpus_of_one_that_has_ended(cluster, master, start_
     scheduler.wait_update(id_of(task), "TASK_RUNNING")
     assert wait_for(lambda: output(cluster, agent, scheduler, id_of(task)), what="its variables").splitlines()[-1] == "0,1/0,1/PCI_BUS_ID/"
     scheduler.teardown()
+
+
+@pytest.mark.soak
+def test_a_task_does_not_start_without_its_gpus(cluster, master, start_agent):
+    """It waits half a minute first."""
+    agent = start_agent(isolation="posix/cpu", resources="gpus:2")
+    scheduler = cluster.scheduler(master, capabilities=[{"type": "GPU_RESOURCES"}])
+    holder = {"value": "holder"}
+    assert call(agent, "LAUNCH_CONTAINER", container_id=holder, command={"value": "sleep 1000"}, **take_gpus(1)).status == 200
+    task = make_task("true", **take_gpus(2))
+    scheduler.launch(scheduler.take_offer(), [task])
+    assert "Requested 2 gpus but only 1 available" in scheduler.wait_end(id_of(task), 60)["message"]
+    assert call(agent, "KILL_CONTAINER", container_id=holder).status == 200
+    wait_for(lambda: agent.get("/containers").json() == [], what="the containers to go")
 
 
 def test_runs_get_an_agent_with_gpus_without_a_flag(cluster, master, start_agent):

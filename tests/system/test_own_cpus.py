@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Jobs get processors of their own. tests/unit/container/test_parts.c has the choice on larger machines."""
 
+import fcntl
 import os
 import pathlib
 
 import pytest
 
-from harness import make_task, scalar, wait_for
+import released
+from harness import BIN, make_task, scalar, wait_for
 from marathon_service import Marathon
 from pods import id_of
 from test_container_info import output
@@ -21,12 +23,16 @@ WIDEN = "taskset -pc %d,%d $$ >/dev/null; " % (TWO[0], TWO[-1])
 
 @pytest.fixture(name="start_agent")
 def prepare_agents(cluster, master):
-    """They may use two processors. They lock them in a folder of this test, so the agents of other tests are no rivals."""
+    """They may use two processors. They lock them in files of this test, so the agents of other tests are no rivals."""
     for number in TWO:
         os.makedirs(cluster.path("cpu/cpu%d" % number))
+    pathlib.Path(cluster.path("cpu/uevent")).touch(0o200)
     prefix = ["taskset", "-c", "%d,%d" % tuple(TWO), "unshare", "--mount", "sh", "-c",
-              'mount --bind "$0" /sys/devices/system/cpu && exec "$@"', cluster.path("cpu")]
-    return lambda cpus=2, **flags: cluster.start_agent(master, prefix=prefix, resources="cpus:%d;mem:1024" % cpus, **flags)
+              'mount --bind "$0" /sys/devices/system/cpu && mount -o "bind,$1" "$0/uevent" /sys/bus/cpu/uevent && shift && exec "$@"',
+              cluster.path("cpu")]
+    usual = {} if os.path.exists("/proc/sys/net/core/netdev_max_backlog") else {"pin_cpus": "true"}  # the tests run in a container
+    return lambda cpus=2, sys_mode="rw", **flags: cluster.start_agent(
+        master, prefix=prefix + [sys_mode], resources="cpus:%d;mem:1024" % cpus, **{**usual, **flags})
 
 
 def run(cluster, agent, scheduler, cpus=1, asks="1", command=TELL):
@@ -79,10 +85,44 @@ def test_some_agents_give_none(cluster, master, start_agent, flags):
     scheduler.teardown()
 
 
-def test_two_agents_of_a_machine_choose_different_ones(cluster, master, start_agent):
+@pytest.mark.parametrize("sys_mode", ["rw", "ro"], ids=["root's locks", "everybody's locks"])
+def test_two_agents_of_a_machine_choose_different_ones(cluster, master, start_agent, sys_mode):
     scheduler = cluster.scheduler(master)
     for expected in (FIRST, SECOND, BOTH):
-        assert run(cluster, start_agent(), scheduler)[1] == expected
+        agent = start_agent(sys_mode=sys_mode)
+        assert run(cluster, agent, scheduler)[1] == expected
+        assert agent.read_log().count("Another program has locked processor") == (expected != FIRST)
+    scheduler.teardown()
+
+
+def test_a_lock_that_any_user_can_take_does_not_count_for_root(cluster, master, start_agent):
+    folder = os.open(cluster.path("cpu/cpu%d" % TWO[0]), os.O_RDONLY)
+    try:
+        fcntl.flock(folder, fcntl.LOCK_EX)
+        scheduler = cluster.scheduler(master)
+        assert run(cluster, start_agent(), scheduler)[1] == FIRST
+        scheduler.teardown()
+    finally:
+        os.close(folder)
+
+
+@pytest.mark.skipif(len(os.sched_getaffinity(0)) < os.cpu_count(), reason="it needs all processors")
+@pytest.mark.parametrize("flags", [{}, {"pin_cpus": "true"}], ids=str)
+def test_an_agent_in_a_container_gives_them_only_when_told(cluster, master, flags):
+    apart = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+    agent = cluster.start_agent(master, wait=False, prefix=apart, resources="cpus:%d;mem:1024" % os.cpu_count(), **flags)
+    wait_for(lambda: "Connecting to the master" in agent.read_log(), what="its start")
+    assert ("agents in other containers might choose the same ones" in agent.read_log()) == (not flags)
+
+
+def test_the_helper_of_the_last_release_starts_such_a_job(cluster, master, start_agent):
+    """So it is between a downgrade and the agent's restart."""
+    old = released.build("3", ["bin/mesos-containerizer"])
+    os.mkdir(cluster.path("programs"))
+    for name in os.listdir(BIN):
+        os.symlink(os.path.join(old if name == "mesos-containerizer" else BIN, name), cluster.path("programs", name))
+    scheduler = cluster.scheduler(master)
+    assert run(cluster, start_agent(launcher_dir=cluster.path("programs")), scheduler)[1] == BOTH
     scheduler.teardown()
 
 

@@ -129,10 +129,14 @@ static const struct flag rows[] = {
               "\"mode\":\"RW\"}]} for a /tmp of their own (with filesystem/linux)."),
     CONTAINER(pin_cpus, FLAG_BOOL, "true", 0,
               "Not in Mesos. Submitted runs with whole cpus get processors of their own, as do "
-              "other command tasks with MESOS_PIN_CPUS=1."),
+              "other command tasks with MESOS_PIN_CPUS=1. In a container that may use all "
+              "processors, only if this flag is given."),
+    CONTAINER(gpu_variables, FLAG_BOOL, "true", 0,
+              "Not in Mesos. Tasks with gpus are told theirs by CUDA_VISIBLE_DEVICES and similar "
+              "variables."),
     CONTAINER(nvidia_gpu_devices, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-              "Which GPUs containers may have, by their numbers: 0,1 (with gpu/nvidia). Not "
-              "given: all."),
+              "Which GPUs containers may have, by their numbers: 0,1. Not "
+              "given: all, or without gpu/nvidia the first ones."),
     CONTAINER(docker_volume_checkpoint_dir, FLAG_TEXT, "/var/run/mesos/isolators/docker/volume",
               FLAG_NOT_EMPTY,
               "Where it is written down which volumes of Docker's drivers are mounted (with "
@@ -610,6 +614,7 @@ int agent_flags_parse(struct agent_flags *flags, int argc, char *const argv[],
     flags->daemon.tls.is_plain_locally = flags->daemon.membership != NULL;
     if (flags->container.fetcher_cache_dir == NULL)
         flags->container.fetcher_cache_dir = mem_printf("%s/fetch", flags->container.work_dir);
+    flags->container.insists_on_pinning = daemon_flags_is_given(tables, given, "pin_cpus");
     if (geteuid() != 0 && !daemon_flags_is_given(tables, given, "docker_store_dir") &&
         access(IMAGE_STORE_DEFAULT, W_OK) < 0) {
         mem_free((char *)(uintptr_t)flags->container.docker_store_dir);

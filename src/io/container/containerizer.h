@@ -94,7 +94,9 @@ struct containerizer_options {
     bool xfs_kill_containers;
     uint64_t xfs_quota_headroom;
     bool pin_cpus;                            // linux/affinity
-    const char *nvidia_gpu_devices;           // gpu/nvidia: "0,1"; NULL: all
+    bool insists_on_pinning;                  // that flag was given, and is not just the default
+    bool gpu_variables;                       // gpu/numbers
+    const char *nvidia_gpu_devices;           // "0,1"; NULL: all
     const char *docker_volume_checkpoint_dir; // docker/volume; NULL: in runtime_dir
     bool docker_volume_chown;
     const char *volume_gid_range; // "[10000-20000]", or NULL (volume_gids.h)

@@ -9,6 +9,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/prctl.h>
 
 // The helpers' descriptors after 0, 1 and 2. ORDER_RUN_FD exists only with ORDER_SUPERVISE.
 // ORDER_TTY_FD is a terminal's master side, which the supervisor keeps for a later agent.
@@ -84,7 +85,6 @@ enum order_tag {
     ORDER_SECCOMP,    // bytes: struct sock_filter, repeated
     ORDER_ROOT_TALLY, // texts: further members of struct contain_root
     ORDER_ROOT_PROJECT,
-    ORDER_PROCESSORS, // numbers: the processors to run on, for the supervisor too
     // These describe an early task, together with ORDER_FILE, _ARGUMENT, _ENVIRONMENT and
     // _DIRECTORY.
     ORDER_TASK_INFO,    // bytes: its TaskInfo, for the executor
@@ -92,7 +92,11 @@ enum order_tag {
     ORDER_TASK_STDOUT,  // texts: the files that the shell would open
     ORDER_TASK_STDERR,
 };
-_Static_assert(ORDER_TASK_STDERR == 56, "new tags go at the end");
+_Static_assert(ORDER_TASK_STDERR == 55, "new tags go at the end");
+
+// An ORDER_PRCTL with this option, which changes nothing, has further numbers: the processors to
+// run on, for the supervisor too. Earlier helpers ignore those.
+#define ORDER_PRCTL_PROCESSORS PR_GET_DUMPABLE
 
 // The file of a namespace to join may be followed by a NUL and this letter. Root then refuses every
 // namespace that a task has made. Earlier helpers ignore the letter, but would refuse a new tag.

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/fd.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "container/isolators/gpus.h"
 #include "container/isolators/isolator.h"
@@ -28,29 +29,80 @@ int gpus_begin(struct containerizer *c, struct error *err)
     return path_make_directories(c->gpus->folder, 0755, err);
 }
 
-static size_t count_devices(void)
+int gpus_read_choice(const char *text, bool is_chosen[GPUS_MAX], size_t *ret_count,
+                     struct error *err)
 {
-    glob_t found;
-    if (glob("/dev/nvidia[0-9]*", GLOB_NOSORT, NULL, &found) != 0)
-        return 0;
-    size_t count = found.gl_pathc;
-    globfree(&found);
-    return count;
+    *ret_count = 0;
+    for (const char *at = text; *at != '\0';) {
+        char *end;
+        unsigned long index = strtoul(at, &end, 10);
+        if (end == at || index >= GPUS_MAX || is_chosen[index] || (*end != ',' && *end != '\0')) {
+            return error_set(err, -EINVAL,
+                             "Flag 'nvidia_gpu_devices' must be a list of different numbers like "
+                             "0,1, not '%s'",
+                             text);
+        }
+        is_chosen[index] = true;
+        ++*ret_count;
+        at = *end == ',' ? end + 1 : end;
+    }
+    return 0;
 }
 
-// An operator may name more `gpus` than there are, so that tasks share them. The numbers would then
-// be wrong, so the tasks get none.
+// Returns 0 if that is not known. NVIDIA's device files may come only with the first use.
+static size_t count_devices(void)
+{
+    static const char *const patterns[] = {"/dev/nvidia[0-9]*", "/proc/driver/nvidia/gpus/*",
+                                           "/dev/dri/renderD*"};
+    for (size_t i = 0; i < ARRAY_COUNT(patterns); i++) {
+        glob_t found;
+        if (glob(patterns[i], GLOB_NOSORT, NULL, &found) != 0)
+            continue;
+        size_t count = found.gl_pathc;
+        globfree(&found);
+        return count;
+    }
+    return 0;
+}
+
+// Fails where the numbers would be wrong: an operator may name more `gpus` than there are, so that
+// tasks share them.
+static int choose_numbers(const char *choice, size_t count, unsigned numbers[GPUS_MAX],
+                          struct error *err)
+{
+    bool is_chosen[GPUS_MAX] = {false};
+    size_t found = 0, chosen, devices = count_devices();
+    int code = choice != NULL ? gpus_read_choice(choice, is_chosen, &chosen, err) : 0;
+    if (code < 0)
+        return code;
+    for (unsigned i = 0; i < GPUS_MAX && found < count; i++)
+        if ((choice == NULL || is_chosen[i]) && (devices == 0 || i < devices))
+            numbers[found++] = i;
+    if (found < count)
+        return error_set(err, -EINVAL, "The agent has %zu gpus, but numbers for only %zu", count,
+                         found);
+    if (choice == NULL && count < devices)
+        log_warning("Tasks get the first %zu of this machine's %zu GPUs. If another agent uses "
+                    "those, choose others with --nvidia_gpu_devices",
+                    count, devices);
+    return 0;
+}
+
+// Bad numbers do not stop the agent, since earlier releases started with these flags.
 int gpus_count_plainly(struct containerizer *c, int64_t count, struct error *err)
 {
-    if (c->gpus != NULL || count == 0 || count > GPUS_MAX)
+    unsigned numbers[GPUS_MAX] = {0};
+    struct error why;
+    if (c->gpus != NULL || count <= 0 || !c->options.gpu_variables)
         return 0;
-    size_t devices = count_devices();
-    if (devices > 0 && (size_t)count > devices)
+    if (choose_numbers(c->options.nvidia_gpu_devices, (size_t)count, numbers, &why) < 0) {
+        log_warning("Tasks are not told which GPUs to use: %s", why.text);
         return 0;
+    }
     int code = gpus_begin(c, err);
-    for (unsigned i = 0; i < count; i++) {
-        c->gpus->numbers[i] = i;
-        c->gpus->all[i].minor = i;
+    for (int64_t i = 0; i < count; i++) {
+        c->gpus->numbers[i] = numbers[i];
+        c->gpus->all[i].minor = numbers[i];
     }
     c->gpus->count = (size_t)count;
     return code;
@@ -81,7 +133,13 @@ static int write_down(const struct container *container, struct error *err)
     return file_replace(path, text.size > 0 ? text.data : "", text.size, 0600, err);
 }
 
-// Without gpu/nvidia the numbers are only a hint, so a container goes on with fewer.
+static int fail_for_lack(int64_t wanted, int64_t available, struct error *err)
+{
+    return error_set(err, -ENOSPC, "Requested %lld gpus but only %lld available", (long long)wanted,
+                     (long long)available);
+}
+
+// Without gpu/nvidia the numbers are only a hint, so a container that runs goes on with fewer.
 static int update(struct container *container, struct error *err)
 {
     struct gpus *gpus = container->owner->gpus;
@@ -102,8 +160,7 @@ static int update(struct container *container, struct error *err)
     }
     if (count < wanted && gpus->has_devices) {
         container->gpus = before;
-        return error_set(err, -ENOSPC, "Requested %lld gpus but only %lld available",
-                         (long long)wanted, (long long)count);
+        return fail_for_lack(wanted, count, err);
     }
     gpus->taken = (gpus->taken & ~before) | container->gpus;
     int code = write_down(container, err);
@@ -119,10 +176,10 @@ static int arrange(struct container *container, struct error *err)
     int64_t wanted = container->spec->limits.gpus;
     if (gpus == NULL || container->parent != NULL || wanted > (int64_t)gpus->count)
         return 0;
-    int64_t others = __builtin_popcountll(gpus->taken & ~container->gpus);
-    if (others + wanted > (int64_t)gpus->count && isolation_retry(container, PATIENCE_NS) > 0)
-        return 1;
-    return update(container, err);
+    int64_t available = (int64_t)gpus->count - __builtin_popcountll(gpus->taken & ~container->gpus);
+    if (wanted <= available)
+        return update(container, err);
+    return isolation_retry(container, PATIENCE_NS) > 0 ? 1 : fail_for_lack(wanted, available, err);
 }
 
 static int recover(struct container *container, struct error *err)
@@ -219,7 +276,7 @@ static int enter(struct container *container, struct buf *order, struct error *e
     AUTO_BUF struct buf numbers = BUF_INIT, visible = BUF_INIT;
     (void)order;
     (void)err;
-    if (root->gpus == 0)
+    if (root->gpus == 0 || !container->owner->options.gpu_variables)
         return 0;
     if (container == root && !spec->is_command_task && !spec->is_standalone)
         return 0;

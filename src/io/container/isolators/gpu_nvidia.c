@@ -120,27 +120,6 @@ static int find_gpus(struct containerizer *c, const bool *is_chosen, struct erro
     return take_report(c->gpus, result.output, is_chosen, err);
 }
 
-// --nvidia_gpu_devices: "0,2".
-static int read_choice(const char *text, bool is_chosen[GPUS_MAX], size_t *ret_count,
-                       struct error *err)
-{
-    *ret_count = 0;
-    for (const char *at = text; *at != '\0';) {
-        char *end;
-        unsigned long index = strtoul(at, &end, 10);
-        if (end == at || index >= GPUS_MAX || is_chosen[index] || (*end != ',' && *end != '\0')) {
-            return error_set(err, -EINVAL,
-                             "Flag 'nvidia_gpu_devices' must be a list of different numbers like "
-                             "0,1, not '%s'",
-                             text);
-        }
-        is_chosen[index] = true;
-        ++*ret_count;
-        at = *end == ',' ? end + 1 : end;
-    }
-    return 0;
-}
-
 static int start(struct containerizer *c, struct error *err)
 {
     const char *text = c->options.nvidia_gpu_devices;
@@ -152,7 +131,7 @@ static int start(struct containerizer *c, struct error *err)
     gpus->files = arena_calloc(gpus->arena, FILES_MAX, sizeof(gpus->files[0]));
     bool is_chosen[GPUS_MAX] = {false};
     size_t chosen = 0;
-    code = text != NULL ? read_choice(text, is_chosen, &chosen, err) : 0;
+    code = text != NULL ? gpus_read_choice(text, is_chosen, &chosen, err) : 0;
     if (code == 0)
         code = find_gpus(c, text != NULL ? is_chosen : NULL, err);
     if (code == 0 && text != NULL && gpus->count != chosen) {

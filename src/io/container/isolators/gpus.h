@@ -12,7 +12,7 @@ enum { GPUS_MAX = 64, GPU_DEVICES_MAX = GPUS_MAX + 8 };
 
 struct gpus {
     struct arena *arena;
-    bool has_devices; // gpu/nvidia has found them; else only `minor` is set, to the GPU's place
+    bool has_devices; // gpu/nvidia has found them; else only `minor` is set, to the GPU's number
     struct device all[GPUS_MAX];
     unsigned numbers[GPUS_MAX]; // on the machine, as nvidia-smi counts them; they rise
     size_t count;
@@ -26,6 +26,9 @@ struct gpus {
 
 // ---- gpu_numbers.c ----
 int gpus_begin(struct containerizer *c, struct error *err); // makes c->gpus, with no GPU yet
+// Reads --nvidia_gpu_devices, such as "0,2". The caller has cleared `is_chosen`.
+int gpus_read_choice(const char *text, bool is_chosen[GPUS_MAX], size_t *ret_count,
+                     struct error *err);
 
 // ---- gpu_nvidia.c ----
 // Lists the devices of a container's GPUs and the driver's control devices, and returns their

@@ -35,7 +35,7 @@
     ROW(docker_volume, "Mounts volumes of Docker's volume drivers")                                \
     ROW(filesystem_linux, "Mounts host volumes, in a mount namespace")                             \
     ROW(gpu_nvidia, "Gives containers whole NVIDIA GPUs, by the resource 'gpus'")                  \
-    ROW(gpu_numbers, "Tells a task its GPUs, as by CUDA_VISIBLE_DEVICES (always on)")              \
+    ROW(gpu_numbers, "Tells a task its GPUs, unless --no-gpu_variables (always on)")               \
     ROW(filesystem_posix, "Links persistent volumes into the sandbox (always on)")                 \
     ROW(environment_secret, "Passes secrets as environment variables (always on)")                 \
     ROW(volume_image, "Mounts another image as a volume (always on)")                              \

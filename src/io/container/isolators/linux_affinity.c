@@ -3,14 +3,16 @@
 // Gives a command task processors of its own, if it asks by MESOS_PIN_CPUS=1 and has whole cpus. It
 // is only a favour: a task that cannot have them runs on all, like any other.
 //
-// Agents that share a machine must not choose the same processor, so the holder's agent locks the
-// processor's folder in /sys. Nothing is stored: a later agent reads the supervisor's affinity.
+// Agents that share a machine must not choose the same processor, so the holder's agent takes a
+// lock in /sys. Each network namespace has its own /sys, with locks of its own. Nothing is stored:
+// a later agent reads the supervisor's affinity.
 
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <unistd.h>
 
 #include "base/fd.h"
 #include "base/log.h"
@@ -22,6 +24,8 @@
 #include "container/processors.h"
 
 #define FOLDER "/sys/devices/system/cpu/cpu%d"
+#define ROOTS_FILE "/sys/bus/cpu/uevent" // only root can open it; it is never written
+#define FIRST_NETWORK_FILE "/proc/sys/net/core/netdev_max_backlog" // other namespaces lack it
 #define PATIENCE_NS NS_PER_S // for the processors of a task that has ended
 
 enum { EXECUTOR_CPUS = 100 }; // thousandths that a command task's container has on top
@@ -30,6 +34,7 @@ struct processors {
     size_t count;
     size_t offered; // the agent's whole cpus
     size_t held;
+    bool has_told_of_rival;
     struct processor all[];
 };
 
@@ -43,8 +48,15 @@ static int read_place(int number, const char *name, int fallback)
     return file_read(path, 64, &text, &size, NULL) == 0 ? (int)strtol(text, NULL, 10) : fallback;
 }
 
-// An agent with a small part of the processors may share them with others that it cannot see, as in
-// a container. They would all choose the same ones.
+// Agents that cannot see each other's locks would all choose the same processors.
+static bool may_have_hidden_rivals(int64_t allowed_count)
+{
+    if (access(FIRST_NETWORK_FILE, F_OK) == 0)
+        return false;
+    return allowed_count >= sysconf(_SC_NPROCESSORS_ONLN); // fewer were chosen for this agent
+}
+
+// An agent with a small part of the processors probably shares them with other programs.
 void affinity_begin(struct containerizer *c, int64_t cpus)
 {
     cpu_set_t allowed;
@@ -55,6 +67,11 @@ void affinity_begin(struct containerizer *c, int64_t cpus)
         log_info("Jobs get no processors of their own here: the agent has %g cpus, and may use %d "
                  "processors",
                  (double)cpus / 1000, (int)count);
+        return;
+    }
+    if (!c->options.insists_on_pinning && may_have_hidden_rivals(count)) {
+        log_info("Jobs get no processors of their own here: agents in other containers might "
+                 "choose the same ones. Give --pin_cpus if there are none");
         return;
     }
     struct processors *p = c->processors =
@@ -78,16 +95,50 @@ static void stop(struct containerizer *c)
     mem_free(TAKE_PTR(c->processors));
 }
 
-// Returns false if another agent has it. Without /sys there is nobody to ask.
+static int lock_byte(int fd, int number, short type)
+{
+    struct flock byte = {.l_type = type, .l_whence = SEEK_SET, .l_start = number, .l_len = 1};
+    return fcntl(fd, F_OFD_SETLK, &byte);
+}
+
+// Returns false if another agent has it. Root locks a byte of a file, which no user can take from
+// it. Others lock the processor's folder. Without /sys there is nobody to ask.
 static bool lock(struct processor *one)
 {
-    char path[64];
-    text_format(path, sizeof(path), FOLDER, one->number);
-    AUTO_CLOSE int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK)
+    AUTO_CLOSE int fd = open(ROOTS_FILE, O_WRONLY | O_CLOEXEC);
+    int result;
+    if (fd >= 0) {
+        result = lock_byte(fd, one->number, F_WRLCK);
+    } else {
+        char path[64];
+        text_format(path, sizeof(path), FOLDER, one->number);
+        fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        result = fd >= 0 ? flock(fd, LOCK_EX | LOCK_NB) : 0;
+    }
+    if (result < 0 && errno == EAGAIN)
         return false;
     one->lock_fd = TAKE_FD(fd);
     return true;
+}
+
+// Closing is not enough, as a child may not have exec'ed yet.
+static void unlock(struct processor *one)
+{
+    if (one->lock_fd < 0)
+        return;
+    (void)lock_byte(one->lock_fd, one->number, F_UNLCK);
+    (void)flock(one->lock_fd, LOCK_UN);
+    fd_close_at(&one->lock_fd);
+    one->lock_fd = -1;
+}
+
+static void tell_of_rival(struct processors *p, const struct processor *one)
+{
+    if (!p->has_told_of_rival)
+        log_info("Another program has locked processor %d, probably another agent. Jobs get only "
+                 "those that are not locked; lslocks shows the locks",
+                 one->number);
+    p->has_told_of_rival = true;
 }
 
 // ---- a container ----
@@ -106,10 +157,7 @@ static void forget(struct container *container)
         struct processor *one = &p->all[i];
         if (one->holder != container)
             continue;
-        if (one->lock_fd >= 0)
-            (void)flock(one->lock_fd, LOCK_UN); // a child may not have exec'ed yet
-        fd_close_at(&one->lock_fd);
-        one->lock_fd = -1;
+        unlock(one);
         one->holder = NULL;
         p->held--;
     }
@@ -136,8 +184,10 @@ static void take(struct container *container, size_t wanted)
     struct processor *one;
     while (wanted > 0 && (one = processors_choose(p->all, p->count, container)) != NULL) {
         one->is_out = !lock(one);
-        if (one->is_out)
+        if (one->is_out) {
+            tell_of_rival(p, one);
             continue;
+        }
         hold(container, one);
         wanted--;
     }
@@ -185,13 +235,15 @@ static int enter(struct container *container, struct buf *order, struct error *e
     (void)err;
     if (!root->is_pinned)
         return 0;
-    AUTO_FREE int64_t *numbers = mem_calloc(p->count, sizeof(*numbers));
+    AUTO_FREE int64_t *record = mem_calloc(2 + p->count, sizeof(*record));
+    int64_t *numbers = record + 2;
+    record[0] = ORDER_PRCTL_PROCESSORS;
     for (size_t i = 0; i < p->count; i++)
         if (p->all[i].holder == root)
             numbers[count++] = p->all[i].number;
     if (container == root)
         confine(container, numbers, count);
-    order_put_numbers(order, ORDER_PROCESSORS, numbers, count);
+    order_put_numbers(order, ORDER_PRCTL, record, 2 + count);
     return 0;
 }
 
