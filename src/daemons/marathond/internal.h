@@ -72,6 +72,7 @@ struct marathon_server {
     bool lacks_task_list;           // that query fails, which has been logged
     struct look *listing;           // likewise, the query about agents
     struct node_query *node_query;  // likewise, the query about all nodes
+    struct node_holds *node_holds;  // the requests that wait for it; NULL until first used
     bool lacks_nodes;               // that query fails, which has been logged
     struct former_marathon *former; // --from_marathon, until the state is loaded; or NULL
     struct search *search;          // for the framework of a lost state; NULL: it is over

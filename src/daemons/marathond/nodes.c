@@ -11,12 +11,123 @@
 
 #define HOLD_NS (2 * NS_PER_S) // then a request does without the new list
 
+enum { HELD_MAX = 1000 }; // further requests do without it at once
+
+// ---- the requests that wait ----
+
+// Lives in the request's arena.
+struct node_hold {
+    struct list link;
+    struct node_holds *holds;
+    struct http_request *request;
+};
+
+struct node_holds {
+    struct marathon_server *server;
+    struct list waiting, released; // struct node_hold, in the order of arrival
+    size_t count;                  // of both
+    struct timer timer;            // releases those that wait
+    struct env_hook serving;       // serves the released ones, a few in each turn
+};
+
+static struct http_request *end_hold(struct node_hold *hold)
+{
+    list_remove(&hold->link);
+    hold->holds->count--;
+    http_on_abort(hold->request, NULL, NULL);
+    return hold->request;
+}
+
+static void on_abort(void *ctx, struct http_request *r)
+{
+    (void)r;
+    end_hold(ctx);
+}
+
+static void on_serving(struct env_hook *hook, struct instant now)
+{
+    (void)now;
+    struct node_holds *holds = CONTAINER_OF(hook, struct node_holds, serving);
+    while (!list_is_empty(&holds->released)) {
+        struct node_hold *first = LIST_ENTRY(holds->released.next, struct node_hold, link);
+        http_serve_now(holds->server, end_hold(first));
+        if (env_piece_is_over())
+            break;
+    }
+    if (!list_is_empty(&holds->released))
+        env_in_background(holds->server->env, hook);
+}
+
+static void release(struct node_holds *holds)
+{
+    if (holds == NULL || list_is_empty(&holds->waiting))
+        return;
+    env_timer_cancel(holds->server->env, &holds->timer);
+    LIST_FOREACH (&holds->waiting, struct node_hold, link, hold) {
+        list_remove(&hold->link);
+        list_append(&holds->released, &hold->link);
+    }
+    env_in_background(holds->server->env, &holds->serving);
+}
+
+static void on_hold_over(struct timer *timer, struct instant now)
+{
+    (void)now;
+    release(CONTAINER_OF(timer, struct node_holds, timer));
+}
+
+static struct node_holds *holds_new(struct marathon_server *server)
+{
+    struct node_holds *holds = mem_alloc(sizeof(*holds));
+    *holds =
+        (struct node_holds){.server = server, .timer.run = on_hold_over, .serving.run = on_serving};
+    list_init(&holds->waiting);
+    list_init(&holds->released);
+    list_init(&holds->serving.link);
+    return holds;
+}
+
+static void holds_free(struct node_holds *holds)
+{
+    if (holds == NULL)
+        return;
+    release(holds);
+    env_timer_cancel(holds->server->env, &holds->timer);
+    env_hook_cancel(&holds->serving);
+    while (!list_is_empty(&holds->released))
+        http_respond_text(end_hold(LIST_ENTRY(holds->released.next, struct node_hold, link)), 503,
+                          "This service is ending. Nothing was changed\n");
+    mem_free(holds);
+}
+
+bool node_query_hold(struct marathon_server *server, struct http_request *r)
+{
+    const struct marathon_request request = {.method = http_method(r), .path = http_own_path(r)};
+    if (!marathon_awaits_nodes(server->core, &request, env_now(server->env)))
+        return false;
+    if (server->node_holds == NULL)
+        server->node_holds = holds_new(server);
+    struct node_holds *holds = server->node_holds;
+    if (holds->count == HELD_MAX)
+        return false;
+    struct node_hold *hold = arena_alloc(http_arena(r), sizeof(*hold));
+    *hold = (struct node_hold){.holds = holds, .request = r};
+    list_init(&hold->link);
+    if (list_is_empty(&holds->waiting))
+        env_timer_set(server->env, &holds->timer, HOLD_NS);
+    list_append(&holds->waiting, &hold->link);
+    holds->count++;
+    if (api_is_get(r)) // a change is made even if its client has gone
+        http_on_abort(r, on_abort, hold);
+    return true;
+}
+
+// ---- the query ----
+
 struct node_query {
     struct query query;
     struct node_list *list;
     bool has_agents; // the request under way is for the master's flags
-    struct buf held; // struct http_request *, in the order of arrival
-    struct timer timer;
 };
 
 static void free_query(struct query *q)
@@ -24,27 +135,6 @@ static void free_query(struct query *q)
     struct node_query *asked = CONTAINER_OF(q, struct node_query, query);
     node_list_free(asked->list);
     mem_free(asked);
-}
-
-// With `is_ending`, they get 503.
-static void let_go(struct node_query *asked, bool is_ending)
-{
-    struct marathon_server *server = asked->query.server;
-    AUTO_BUF struct buf held = asked->held;
-    asked->held = BUF_INIT;
-    env_timer_cancel(server->env, &asked->timer);
-    struct http_request **requests = (void *)held.data;
-    for (size_t i = 0; i < held.size / sizeof(*requests); i++)
-        if (is_ending)
-            http_respond_text(requests[i], 503, "This service is ending. Nothing was changed\n");
-        else
-            http_serve_now(server, requests[i]);
-}
-
-static void on_hold_over(struct timer *timer, struct instant now)
-{
-    (void)now;
-    let_go(CONTAINER_OF(timer, struct node_query, timer), false);
 }
 
 static void parse(struct query *q, const char *text, size_t size, struct error *err)
@@ -77,7 +167,7 @@ static void on_answer(struct query *q, const char *why)
     server->lacks_nodes = is_refused;
     marathon_take_nodes(server->core, why == NULL ? TAKE_PTR(asked->list) : NULL,
                         env_now(server->env));
-    let_go(asked, false);
+    release(server->node_holds);
     server_touch(server);
     query_end(q);
 }
@@ -91,30 +181,16 @@ void node_query_ask(void *ctx)
     struct node_query *asked = server->node_query = mem_zalloc(sizeof(*asked));
     asked->query = (struct query){.server = server, .kind = &kind};
     asked->list = node_list_new();
-    asked->timer.run = on_hold_over;
     AUTO_BUF struct buf target = BUF_INIT;
     buf_puts(&target, "/slaves?brief=true&without_framework=");
     text_percent_encode(&target, marathon_framework_id(server->core));
     query_send(&asked->query, "GET /slaves", target.data, NULL);
 }
 
-bool node_query_hold(struct marathon_server *server, struct http_request *r)
-{
-    const struct marathon_request request = {.method = http_method(r), .path = http_own_path(r)};
-    if (!marathon_awaits_nodes(server->core, &request, env_now(server->env)))
-        return false;
-    struct node_query *asked = server->node_query;
-    buf_append(&asked->held, (const void *)&r, sizeof(struct http_request *));
-    if (!timer_is_set(&asked->timer))
-        env_timer_set(server->env, &asked->timer, HOLD_NS);
-    return true;
-}
-
 void node_query_free(struct marathon_server *server)
 {
+    holds_free(TAKE_PTR(server->node_holds));
     struct node_query *asked = TAKE_PTR(server->node_query);
-    if (asked == NULL)
-        return;
-    let_go(asked, true);
-    query_end(&asked->query);
+    if (asked != NULL)
+        query_end(&asked->query);
 }

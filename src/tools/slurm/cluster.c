@@ -11,7 +11,7 @@
 
 #include "base/text.h"
 #include "model/attributes.h"
-#include "slurm/slurm.h"
+#include "slurm/views.h"
 #include "wire/shape.h"
 
 // ---- a node ----
@@ -24,7 +24,7 @@ static struct words split_attribute(struct arena *arena, const char *text)
     return words_split(arena, text, ',');
 }
 
-static void complete(struct slurm_node *node, double used_cpus)
+static void complete(struct slurm_node *node, double used_cpus, bool is_busy)
 {
     node->used_cpus = used_cpus < (double)node->cpus ? (int64_t)ceil(used_cpus) : node->cpus;
     if (!words_has(&node->partitions, SLURM_PARTITION))
@@ -32,7 +32,7 @@ static void complete(struct slurm_node *node, double used_cpus)
     if (node->is_down)
         node->state = "down";
     else if (node->is_closed)
-        node->state = used_cpus > 0 ? "draining" : "drained";
+        node->state = is_busy ? "draining" : "drained";
     else if (used_cpus == 0)
         node->state = node->is_in_maintenance ? "maint" : "idle";
     else
@@ -66,7 +66,7 @@ static struct slurm_node read_node(const struct slurm *s, const struct json_tree
     if (json_tree_has(window, "start") && s->now >= json_tree_integer(window, "start") / 1000)
         node.is_in_maintenance =
             !json_tree_has(window, "end") || s->now < json_tree_integer(window, "end") / 1000;
-    complete(&node, json_tree_number(used, "cpus"));
+    complete(&node, json_tree_number(used, "cpus"), json_tree_is_true(json, "busy"));
     return node;
 }
 
@@ -112,7 +112,9 @@ static struct slurm_node read_agent(struct arena *arena, const agent_message *ag
         node.reason = "Deactivated by an operator";
     else if (node.is_down)
         node.reason = "Not responding";
-    complete(&node, cli_scalar(used, used_count, "cpus"));
+    bool is_draining =
+        agent->drain_info != NULL && agent->drain_info->state == MESOS__V1__DRAIN_STATE__DRAINING;
+    complete(&node, cli_scalar(used, used_count, "cpus"), is_draining || used_count > 0);
     return node;
 }
 
@@ -140,8 +142,10 @@ static int ask_master(struct slurm *s, struct slurm_node **ret_nodes, size_t *re
     return 0;
 }
 
-int slurm_get_nodes_instead(struct slurm *s, int code, struct slurm_node **ret_nodes,
-                            size_t *ret_count, struct error *err)
+// After the service has failed with `code` and `err`: asks the master, and warns. If that fails
+// too, the service's error stays.
+static int ask_master_instead(struct slurm *s, int code, struct slurm_node **ret_nodes,
+                              size_t *ret_count, struct error *err)
 {
     struct error ignored;
     // A master that the user has not named may be of another cluster.
@@ -158,17 +162,20 @@ int slurm_get_nodes(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_
                     struct error *err)
 {
     struct json_tree *answer = NULL;
+    s->has_partial_nodes = false;
     int r = slurm_ask(s, "/v1/queue/nodes", NULL, &answer, err);
     if (r != 0 && r != CLI_ERROR_NOT_FOUND)
-        return slurm_get_nodes_instead(s, r, ret_nodes, ret_count, err);
+        return ask_master_instead(s, r, ret_nodes, ret_count, err);
     if (r != 0 || !json_tree_has(answer, "nodes")) // an earlier service takes it for /v1/queue
         return ask_master(s, ret_nodes, ret_count, err);
     if (!json_tree_is_true(answer, "complete")) {
         // The user's own login may see more than the service's.
         r = error_set(err, -EAGAIN, "the master does not list them for it");
-        if (slurm_get_nodes_instead(s, r, ret_nodes, ret_count, err) == 0)
+        if (ask_master_instead(s, r, ret_nodes, ret_count, err) == 0)
             return 0;
-        slurm_say(s, "warning: the master does not list its agents, so some may be missing");
+        slurm_say(
+            s, "warning: the master does not list its agents, so some may be missing or outdated");
+        s->has_partial_nodes = true;
     }
     const struct json_tree *list = json_tree_get(answer, "nodes");
     struct slurm_node *nodes = arena_calloc(s->arena, list->count + 1, sizeof(*nodes));
@@ -179,6 +186,26 @@ int slurm_get_nodes(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_
     *ret_nodes = nodes;
     *ret_count = count;
     return 0;
+}
+
+static int look(struct slurm *s, const struct json_tree **ret_reservations,
+                struct slurm_node **ret_nodes, size_t *ret_count, struct error *err)
+{
+    int r = ret_reservations != NULL ? slurm_get_reservations(s, ret_reservations, err) : 0;
+    return r == 0 ? slurm_get_nodes(s, ret_nodes, ret_count, err)
+                  : ask_master_instead(s, r, ret_nodes, ret_count, err);
+}
+
+int slurm_look_at_nodes(struct slurm *s, const struct json_tree **ret_reservations,
+                        struct slurm_node **ret_nodes, size_t *ret_count, struct error *err)
+{
+    s->is_hasty = true;
+    int r = look(s, ret_reservations, ret_nodes, ret_count, err);
+    s->is_hasty = false;
+    if (r != CLI_ERROR_UNREACHABLE)
+        return r;
+    s->cli.has_leader = false;
+    return look(s, ret_reservations, ret_nodes, ret_count, err);
 }
 
 struct words slurm_list_partitions(struct arena *arena, const struct slurm_node *nodes,

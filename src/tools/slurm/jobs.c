@@ -48,7 +48,7 @@ static int ask_once(struct slurm *s, const char *method, const char *target, con
 static int get_patiently(struct slurm *s, const char *target, struct json_tree **ret_json,
                          struct error *err)
 {
-    double deadline = cli_now() + PATIENCE_S;
+    double deadline = cli_now() + (s->is_hasty ? 0 : PATIENCE_S);
     int r;
     while ((r = ask_once(s, "GET", target, NULL, ret_json, err)) == CLI_ERROR_UNREACHABLE &&
            cli_now() < deadline) {

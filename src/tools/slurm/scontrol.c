@@ -164,7 +164,7 @@ static int show_nodes(struct slurm *s, const char *list, struct error *err)
     size_t count, shown = 0;
     int r = slurm_hosts_parse(s->arena, list, &names, err);
     if (r == 0)
-        r = slurm_get_nodes(s, &nodes, &count, err);
+        r = slurm_look_at_nodes(s, NULL, &nodes, &count, err);
     if (r != 0)
         return r;
     for (const struct slurm_node *node = nodes; node < nodes + count; node++) {
@@ -222,7 +222,7 @@ static int show_partitions(struct slurm *s, const char *name, struct error *err)
 {
     struct slurm_node *nodes;
     size_t count;
-    int r = slurm_get_nodes(s, &nodes, &count, err);
+    int r = slurm_look_at_nodes(s, NULL, &nodes, &count, err);
     if (r != 0)
         return r;
     struct words names = slurm_list_partitions(s->arena, nodes, count);

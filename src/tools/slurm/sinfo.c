@@ -459,10 +459,9 @@ static int show(struct slurm *s, void *view, struct error *err)
     struct slurm_node *nodes = NULL;
     size_t count = 0;
     s->now = time(NULL);
-    int r = slurm_get_reservations(s, &reservations, err);
-    if (!slurm_has(o, "reservation"))
-        r = r == 0 ? slurm_get_nodes(s, &nodes, &count, err)
-                   : slurm_get_nodes_instead(s, r, &nodes, &count, err);
+    int r = slurm_has(o, "reservation")
+                ? slurm_get_reservations(s, &reservations, err)
+                : slurm_look_at_nodes(s, &reservations, &nodes, &count, err);
     if (r != 0)
         return r;
     if (!slurm_has(o, "noheader") && (slurm_has(o, "long") || slurm_has(o, "iterate")))

@@ -31,8 +31,10 @@ struct slurm {
     const char *const *args;  // as given, without the command's name
     struct words environment; // of this process
     const char *user;
-    int64_t now;        // seconds since 1970
-    struct words *held; // warnings that wait for slurm_say_held; NULL: they are said at once
+    int64_t now;            // seconds since 1970
+    struct words *held;     // warnings that wait for slurm_say_held; NULL: they are said at once
+    bool is_hasty;          // a question does not wait for a service that is away
+    bool has_partial_nodes; // the last list of nodes may lack some
 };
 
 struct slurm_command {
@@ -239,10 +241,10 @@ struct slurm_node {
 // All agents, sorted by name. This asks the master only if the service cannot tell.
 int slurm_get_nodes(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_count,
                     struct error *err);
-// After the service has failed with `code` and `err`: asks the master, and warns. If that fails
-// too, the service's error stays.
-int slurm_get_nodes_instead(struct slurm *s, int code, struct slurm_node **ret_nodes,
-                            size_t *ret_count, struct error *err);
+// The same for a command that only shows them: it waits for a service that is away only if the
+// master cannot tell either. `ret_reservations` may be NULL, and stays if the master tells.
+int slurm_look_at_nodes(struct slurm *s, const struct json_tree **ret_reservations,
+                        struct slurm_node **ret_nodes, size_t *ret_count, struct error *err);
 // The names of their partitions; the default comes first.
 struct words slurm_list_partitions(struct arena *arena, const struct slurm_node *nodes,
                                    size_t count);

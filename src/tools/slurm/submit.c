@@ -275,7 +275,7 @@ static bool may_have_memory(const struct job *job)
 static int judge_misfit(struct job *job, bool has_agents, struct error *err)
 {
     const struct slurm_needs *n = job->needs;
-    bool has_memory = may_have_memory(job);
+    bool has_memory = job->s->has_partial_nodes || may_have_memory(job);
     if (job->node_count > 0 && !has_memory)
         slurm_say(job->s, "error: Memory specification can not be satisfied");
     if ((has_agents && !has_memory) || n->takes_all_memory ||
@@ -308,7 +308,7 @@ static int fit_to_agents(struct job *job, struct error *err)
     size_t all = 0;
     struct words reserved = {.arena = job->s->arena};
     int r = slurm_get_nodes(job->s, &job->nodes, &all, err);
-    if (r == 0)
+    if (r == 0 && !job->s->has_partial_nodes)
         r = check_names(job, job->nodes, all, err);
     if (r == 0)
         r = find_reserved(job, &reserved, err);

@@ -99,6 +99,58 @@ static void test_states_and_windows(void **state)
     world_close(&w);
 }
 
+static void test_an_old_instance_counts_with_its_own_size(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    assert_int_equal(post(&w, "/v2/apps", "{'id':'/web','cmd':'x','cpus':1.5,'instances':2}"), 201);
+    turn(&w, 5);
+    expect_answer(&w, "PUT", "/v2/apps/web", "{'cpus':0.5,'constraints':[['rack','IS','none']]}",
+                  200, "");
+    turn(&w, 5);
+    assert_int_equal(world_count(&w, "/web"), 2);
+    expect_nodes(&w, "{'allocated':{'cpus':3}}");
+    world_close(&w);
+}
+
+static void test_a_closed_node_is_busy_with_any_resource(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    world_use(&w, 0, "mem:100", false);
+    w.agents[0].is_deactivated = true;
+    assert_int_equal(world_ask(&w, "PUT", "/v2/drains/a1", NULL), 200);
+    expect_nodes(&w, "{'state':'deactivated','busy':true},{'state':'draining','busy':false}");
+    const char *text =
+        requote(&w, "{'slaves':[{'id':'a','used_resources':{'cpus':0,'cpus_revocable':1}},"
+                    "{'id':'b','drain_info':{'state':'DRAINING'}},{'id':'c','has_tasks':true},"
+                    "{'id':'d','used_resources':{'cpus':0},'drain_info':{'state':'DRAINED'}}]}");
+    struct node_list *list = node_list_new();
+    assert_int_equal(node_list_read(list, text, strlen(text), NULL), 0);
+    for (size_t i = 0; i < 4; i++)
+        assert_int_equal(list->nodes[i].is_busy, i < 3);
+    node_list_free(list);
+    world_close(&w);
+}
+
+static void test_a_lost_agent_of_unknown_size_counts_for_nothing(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    world_lose_agent(&w, 1);
+    expect_nodes(&w, "{'lost':null},{'state':'unreachable','lost':true,'total':{'cpus':0}}");
+    expect_answer(&w, "POST", "/v1/runs", "{'run':{'cmd':'x','mem':99999}}", 201, "cannot start");
+    // After a failover, it may be back in a moment.
+    const char *text =
+        requote(&w, "{'slaves':[],'recovered_slaves':[{'id':'a1','hostname':'a1'}]}");
+    struct node_list *list = node_list_new();
+    assert_int_equal(node_list_read(list, text, strlen(text), NULL), 0);
+    marathon_take_nodes(w.core, list, w.now);
+    submit(&w, ",'mem':99999", "");
+    assert_false(json_tree_has(w.json, "warning"));
+    world_close(&w);
+}
+
 static void test_constraints_are_tried_without_an_offer(void **state)
 {
     static const struct {
@@ -185,6 +237,26 @@ static void test_offers_stand_in_for_a_list_that_is_refused(void **state)
     world_close(&w);
 }
 
+static void test_an_old_list_is_not_complete(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    turn(&w, 1);
+    expect_at(&w, NODES, "{'complete':true}");
+    world_pass(&w, 8);
+    world_get(&w, "/v2/apps"); // tells the core the time
+    assert_false(nodes_are_current(w.core));
+    expect_at(&w, NODES, "{'complete':true}");
+    marathon_disconnected(w.core, w.now);
+    w.is_connected = false;
+    expect_at(&w, NODES, "{'complete':false,'nodes':[{'host':'a0'}]}");
+    submit(&w, ",'mem':99999", "");
+    assert_false(json_tree_has(w.json, "warning"));
+    world_connect(&w);
+    expect_at(&w, NODES, "{'complete':true}");
+    world_close(&w);
+}
+
 // ---- agents with GPUs ----
 
 #define WITH_GPUS "cpus:4;mem:4096;gpus:2;ports:[31000-31099]"
@@ -215,16 +287,30 @@ static void test_runs_get_agents_with_gpus_without_a_flag(void **state)
 
 static void test_a_submitters_own_gpus_do_not_count(void **state)
 {
-    struct world w;
-    open_world(&w, 1, state);
-    world_add_agent_as(&w, WITH_GPUS, NULL);
-    submit(&w, ",'gpus':1,'env':{'CUDA_VISIBLE_DEVICES':'7','MESOS_GPUS':'7'}", "");
-    submit(&w, ",'env':{'CUDA_VISIBLE_DEVICES':'7'}", "");
-    world_pass(&w, 1);
-    assert_null(world_variable(task_of(&w, 1, 0), "CUDA_VISIBLE_DEVICES"));
-    assert_null(world_variable(task_of(&w, 1, 0), "MESOS_GPUS"));
-    assert_string_equal(world_variable(task_of(&w, 2, 0), "CUDA_VISIBLE_DEVICES"), "7");
-    world_close(&w);
+    static const struct {
+        int gpus;
+        const char *given, *seen;
+    } rows[] = {
+        {1, "'7','MESOS_GPUS':'7'", "unset"}, // from a task with GPUs
+        {0, "'7','MESOS_GPUS':'7'", ""},
+        {1, "''", "unset"}, // from one without
+        {1, "'3'", "3"},    // the user's choice
+        {0, "'3'", "3"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct world w;
+        open_world(&w, 0, state);
+        world_add_agent_as(&w, WITH_GPUS, NULL);
+        submit(
+            &w,
+            FORMAT(&w, ",'gpus':%d,'env':{'CUDA_VISIBLE_DEVICES':%s}", rows[i].gpus, rows[i].given),
+            "");
+        world_pass(&w, 1);
+        const char *seen = world_variable(task_of(&w, 1, 0), "CUDA_VISIBLE_DEVICES");
+        assert_string_equal(seen != NULL ? seen : "unset", rows[i].seen);
+        assert_null(world_variable(task_of(&w, 1, 0), "MESOS_GPUS"));
+        world_close(&w);
+    }
 }
 
 static void test_a_cluster_without_gpus_sees_no_new_capability(void **state)
@@ -309,6 +395,30 @@ static void test_apps_get_such_agents_only_as_before(void **state)
     }
 }
 
+static void test_apps_stay_off_a_new_agent_whose_gpus_are_not_on_offer(void **state)
+{
+    struct world w;
+    open_world(&w, 0, state);
+    world_add_agent_as(&w, WITH_GPUS, NULL);
+    submit(&w, ",'gpus':2", "");
+    world_pass(&w, 3);
+    EXPECT(&w, 1, "R");
+    world_add_agent_as(&w, "cpus:4;mem:4096;gpus(ml):4;ports:[31000-31099]", NULL);
+    world_add_agent(&w);
+    assert_int_equal(post(&w, "/v2/apps", "{'id':'/all','cmd':'x','scheduler':'daemon'}"), 201);
+    world_pass(&w, 5);
+    assert_int_equal(world_count(&w, "/all"), 1);
+    assert_int_equal(world_task(&w, "/all", 0)->agent, 2);
+    size_t count = w.node_lists;
+    world_pass(&w, 20);
+    assert_int_equal(w.node_lists, count);
+    w.hides_nodes = true; // then offers have to do
+    world_add_agent(&w);
+    world_pass(&w, 5);
+    assert_int_equal(world_count(&w, "/all"), 2);
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -316,16 +426,21 @@ int main(void)
         cmocka_unit_test(test_a_role_gets_its_own_and_its_parents_reservations),
         cmocka_unit_test(test_what_is_kept_for_a_volume_is_not_for_runs),
         cmocka_unit_test(test_states_and_windows),
+        TWICE(test_an_old_instance_counts_with_its_own_size),
+        cmocka_unit_test(test_a_closed_node_is_busy_with_any_resource),
+        cmocka_unit_test(test_a_lost_agent_of_unknown_size_counts_for_nothing),
         cmocka_unit_test(test_constraints_are_tried_without_an_offer),
         cmocka_unit_test(test_the_master_is_asked_only_while_runs_wait),
         cmocka_unit_test(test_an_offer_adds_its_agent_at_once),
         cmocka_unit_test(test_offers_stand_in_for_a_list_that_is_refused),
+        cmocka_unit_test(test_an_old_list_is_not_complete),
         cmocka_unit_test(test_runs_get_agents_with_gpus_without_a_flag),
         cmocka_unit_test(test_a_submitters_own_gpus_do_not_count),
         cmocka_unit_test(test_a_cluster_without_gpus_sees_no_new_capability),
         cmocka_unit_test(test_runs_without_gpus_take_such_agents_last),
         cmocka_unit_test(test_a_run_gets_its_type_of_gpu),
         cmocka_unit_test(test_apps_get_such_agents_only_as_before),
+        cmocka_unit_test(test_apps_stay_off_a_new_agent_whose_gpus_are_not_on_offer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -120,7 +120,7 @@ static enum why find_reason(const struct placing *p, const struct offer *o)
     const Mesos__V1__Resource__AllocationInfo *allocation = o->offer->allocation_info;
     if (allocation != NULL && allocation->role != NULL && strcmp(allocation->role, spec->role) != 0)
         return WHY_ROLE;
-    if (o->has_gpus && !p->app->owner->is_planned && nodes_are_closed_to_apps(p->marathon))
+    if (!p->app->owner->is_planned && nodes_keep_from_apps(p->marathon, o->offer->agent_id->value))
         return WHY_SCARCE;
     if ((spec->is_daemon && o->here > 0) || !is_allowed(p, o))
         return WHY_CONSTRAINT;

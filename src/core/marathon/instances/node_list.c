@@ -171,6 +171,17 @@ static void read_state(struct arena *arena, const struct json_tree *json, struct
     }
 }
 
+// Revocable and custom resources count too, and so do tasks that ACLs hide.
+static bool is_busy(const struct json_tree *json)
+{
+    if (json_tree_is_true(json, "has_tasks"))
+        return true;
+    JSON_TREE_FOREACH (json_tree_get(json, "used_resources"), one)
+        if (one->type == JSON_TREE_NUMBER && strtod(one->text, NULL) > 0)
+            return true;
+    return strcmp(json_tree_text(json_tree_get(json, "drain_info"), "state"), "DRAINING") == 0;
+}
+
 static const char *read_place(struct arena *arena, const struct json_tree *json, const char *key)
 {
     const struct json_tree *domain = json_tree_get(json_tree_get(json, "domain"), "fault_domain");
@@ -185,7 +196,7 @@ static const char *read_address(struct arena *arena, const char *pid)
     return end != NULL ? arena_strndup(arena, at + 1, (size_t)(end - at) - 1) : NULL;
 }
 
-static void read_agents(struct node_list *list, const struct json_tree *agents)
+static void read_agents(struct node_list *list, const struct json_tree *agents, bool are_lost)
 {
     struct arena *arena = list->arena;
     JSON_TREE_FOREACH (agents, json) {
@@ -197,6 +208,8 @@ static void read_agents(struct node_list *list, const struct json_tree *agents)
         node->address = read_address(arena, json_tree_text(json, "pid"));
         node->region = read_place(arena, json, "region");
         node->zone = read_place(arena, json, "zone");
+        node->is_lost = are_lost;
+        node->is_busy = is_busy(json);
         read_state(arena, json, node);
         read_attributes(arena, json_tree_get(json, "attributes"), node);
         read_resources(arena, json, node);
@@ -229,7 +242,7 @@ int node_list_read(struct node_list *list, const char *text, size_t size, struct
     list->is_without_own = json_tree_has(json, "without_framework");
     read_gpu_rule(list, json);
     for (size_t i = 0; i < ARRAY_COUNT(keys); i++)
-        read_agents(list, json_tree_get(json, keys[i]));
+        read_agents(list, json_tree_get(json, keys[i]), strcmp(keys[i], "unreachable_slaves") == 0);
     return 0;
 }
 

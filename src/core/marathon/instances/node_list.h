@@ -36,6 +36,9 @@ struct node {
     enum node_state state;     // by the master; node_state_of also knows the service's drains
     const char *reason;        // for that state; NULL while it is active
     int64_t since;             // ms: in that state; 0: not known
+    bool is_lost;              // the master has given it up, so it may never come back
+    bool is_busy;              // by the master: something runs there, even if no amount shows it
+    bool is_unchecked;         // an offer has shown it since the master's last answer
     size_t attribute_count;
     struct node_attribute *attributes;
     struct amounts total;    // all zero: not known

@@ -8,6 +8,7 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/offers.h"
 #include "marathon/instances/placing.h"
+#include "marathon/instances/queue.h"
 
 // How old the list may get. A long list costs the master more, so it lasts longer.
 #define FOLLOW_NS (5 * NS_PER_S) // while it is needed
@@ -26,6 +27,12 @@ struct tenancy {
     char agent_id[];
 };
 
+// What an instance holds by its definition.
+struct footprint {
+    struct amounts amounts;
+    bool has_volumes;
+};
+
 struct nodes {
     struct marathon *marathon;
     struct node_list *list; // its arena also has the nodes that were added to it
@@ -39,9 +46,14 @@ struct nodes {
     bool is_asked;
     bool has_failed;     // the last question
     bool is_outdated;    // an offer has shown that
+    bool apps_wait;      // for an answer that tells whether a new agent has GPUs
     int64_t asked_at;    // monotonic
     int64_t answered_at; // monotonic; 0: never
     struct timer timer;  // only makes a step due
+    // The earlier version of an app that was parsed last. An app's instances are read in a row.
+    char *parsed_app; // NULL: none
+    int64_t parsed_time;
+    struct footprint parsed;
 };
 
 static void on_timer(struct timer *timer, struct instant now)
@@ -63,11 +75,26 @@ void nodes_free(struct marathon *m)
     map_free(&m->nodes->tenancies);
     map_free(&m->nodes->by_id);
     node_list_free(m->nodes->list);
+    mem_free(m->nodes->parsed_app);
+}
+
+static int64_t find_period(const struct nodes *all)
+{
+    int64_t period_ns = (int64_t)all->by_id.count * FOLLOW_NS_PER_NODE;
+    return period_ns > FOLLOW_NS ? period_ns : FOLLOW_NS;
 }
 
 bool nodes_are_known(const struct marathon *m)
 {
     return m->nodes->is_known;
+}
+
+bool nodes_are_current(const struct marathon *m)
+{
+    const struct nodes *all = m->nodes;
+    if (!all->is_known || !m->is_subscribed || all->answered_at == 0)
+        return false;
+    return m->now.mono - all->answered_at <= find_period(all) + PATIENCE_NS;
 }
 
 const struct map *nodes_all(const struct marathon *m)
@@ -114,6 +141,36 @@ void nodes_release(struct instance *i)
         mem_free(map_remove(&i->marathon->nodes->tenancies, t->agent_id));
 }
 
+static struct footprint footprint_of(const struct spec *spec)
+{
+    return (struct footprint){amounts_of_spec(spec), spec->volume_count > 0};
+}
+
+// If the instance's own version is no longer kept, the current one has to do.
+static struct footprint find_footprint(const struct instance *i)
+{
+    struct nodes *all = i->marathon->nodes;
+    const struct app *app = i->app;
+    const struct kept_version *own =
+        i->configured_at != app->current.configured_at ? app_version_at(app, i->version) : NULL;
+    if (own == NULL)
+        return footprint_of(&app->current.spec);
+    if (own->time == all->parsed_time && text_is_equal(all->parsed_app, app->id))
+        return all->parsed;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Marathon__App *definition = app_parse(own->text, arena);
+    struct spec spec = {0};
+    if (definition == NULL)
+        return footprint_of(&app->current.spec);
+    spec_read(arena, definition, &spec);
+    mem_free(all->parsed_app);
+    all->parsed_app = mem_strdup(app->id);
+    all->parsed_time = own->time;
+    all->parsed = footprint_of(&spec);
+    spec_free(&spec);
+    return all->parsed;
+}
+
 void nodes_count(struct instance *i)
 {
     struct map *all = &i->marathon->nodes->tenancies;
@@ -130,12 +187,12 @@ void nodes_count(struct instance *i)
         memcpy(t->agent_id, i->agent_id, size);
         map_put(all, i->agent_id, t);
     }
-    const struct spec *spec = &i->app->current.spec;
+    const struct footprint footprint = find_footprint(i);
     i->tenancy = t;
     i->tenant = i->app->owner->is_planned ? TENANT_RUN : TENANT_APP;
-    if (spec->volume_count > 0)
+    if (footprint.has_volumes)
         i->tenant = TENANT_RESERVED;
-    i->held = amounts_of_spec(spec);
+    i->held = footprint.amounts;
     t->of[i->tenant] = amounts_sum(t->of[i->tenant], i->held);
     t->count++;
 }
@@ -216,9 +273,17 @@ bool marathon_takes_gpus(const struct marathon *m)
     return m->options.has_gpus || m->nodes->takes_gpus;
 }
 
-bool nodes_are_closed_to_apps(const struct marathon *m)
+bool nodes_keep_from_apps(struct marathon *m, const char *agent_id)
 {
-    return m->nodes->takes_gpus && !m->nodes->is_open_to_all;
+    if (!m->nodes->takes_gpus || m->nodes->is_open_to_all)
+        return false;
+    if (nodes_has_gpus(m, agent_id))
+        return true;
+    const struct node *node = nodes_find(m, agent_id);
+    if (m->effects.list_nodes == NULL || (node != NULL && !node->is_unchecked))
+        return false;
+    m->nodes->apps_wait = true;
+    return true;
 }
 
 bool nodes_has_gpus(const struct marathon *m, const char *agent_id)
@@ -259,7 +324,7 @@ static uint64_t find_digest(const struct nodes *all)
     uint64_t sum = all->is_known;
     MAP_FOREACH (&all->by_id, entry) {
         const struct node *node = entry->value;
-        const int64_t numbers[] = {node->state, node->window_start, node->window_end,
+        const int64_t numbers[] = {node->state, node->is_lost, node->window_start, node->window_end,
                                    (int64_t)node->attribute_count};
         uint64_t digest = mix(mix(0, node->id, strlen(node->id)), numbers, sizeof(numbers));
         for (size_t i = 0; i < node->pool_count; i++) {
@@ -306,9 +371,11 @@ static struct node *find_offered(struct nodes *all, const struct offer *o)
         return NULL;
     if (node == NULL || amounts_are_zero(node->total)) {
         node = node_of_offer(all->list->arena, o->offer);
+        node->is_unchecked = true;
         map_put(&all->by_id, node->id, node);
     }
     node->state = NODE_ACTIVE;
+    node->is_lost = false;
     node->reason = NULL;
     node->since = 0;
     all->is_outdated = true;
@@ -389,6 +456,8 @@ static struct node *complete(const struct marathon *m, struct node_list *list, s
     kept->state = node->state;
     kept->reason = node->reason;
     kept->since = node->since;
+    kept->is_lost = node->is_lost;
+    kept->is_busy = false;
     kept->foreign = (struct amounts){0};
     for (size_t i = 0; i < kept->pool_count; i++)
         kept->pools[i].foreign = (struct amounts){0};
@@ -442,6 +511,11 @@ void marathon_take_nodes(struct marathon *m, struct node_list *list, struct inst
     note_gpus(all, list);
     if (list != NULL)
         adopt(m, list);
+    MAP_FOREACH (&all->by_id, entry) // after a refusal, offers have to do
+        ((struct node *)entry->value)->is_unchecked = false;
+    if (all->apps_wait)
+        queue_want_offers(m);
+    all->apps_wait = false;
     uint64_t digest = find_digest(all);
     if (digest != all->digest)
         all->version++;
@@ -478,13 +552,11 @@ void nodes_follow(struct marathon *m, bool is_needed)
     struct nodes *all = m->nodes;
     if (is_needed)
         take_gpus(m);
-    if (!is_needed || all->is_asked || !can_ask(m))
+    if ((!is_needed && !all->apps_wait) || all->is_asked || !can_ask(m))
         return;
-    int64_t count = (int64_t)all->by_id.count, lasts_ns = count * FOLLOW_NS_PER_NODE;
-    if (all->is_outdated)
-        lasts_ns = count * REQUEST_NS_PER_NODE + SUBMISSION_NS;
-    else if (lasts_ns < FOLLOW_NS)
-        lasts_ns = FOLLOW_NS;
+    int64_t lasts_ns = find_period(all);
+    if (all->is_outdated || all->apps_wait)
+        lasts_ns = (int64_t)all->by_id.count * REQUEST_NS_PER_NODE + SUBMISSION_NS;
     int64_t end = find_end(all, lasts_ns);
     if (m->now.mono >= end)
         ask(m);

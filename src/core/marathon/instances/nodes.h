@@ -22,6 +22,8 @@
 // ---- the list ----
 // Returns whether the list is the master's. If not, never conclude that something cannot fit.
 bool nodes_are_known(const struct marathon *m);
+// Returns whether it is also up to date, as it must be to refuse a request or to warn.
+bool nodes_are_current(const struct marathon *m);
 const struct map *nodes_all(const struct marathon *m);                         // id -> struct node
 const struct node *nodes_find(const struct marathon *m, const char *agent_id); // or NULL
 // Grows when the list has changed in what a plan depends on. A step follows each such change. The
@@ -36,8 +38,9 @@ void nodes_note_loss(struct marathon *m, const char *agent_id); // the master ha
 // ---- agents with GPUs ----
 // A master keeps these for frameworks with the capability GPU_RESOURCES. Without Marathon's flag,
 // the service takes that on once runs wait and the cluster may have such an agent. Apps then stay
-// off them, as if they had not been offered.
-bool nodes_are_closed_to_apps(const struct marathon *m);
+// off them, as if they had not been offered. An offer need not show its agent's GPUs, so apps also
+// stay off a new agent until the master has answered. This then has it asked.
+bool nodes_keep_from_apps(struct marathon *m, const char *agent_id);
 bool nodes_has_gpus(const struct marathon *m, const char *agent_id); // free or not
 
 // ---- a node ----

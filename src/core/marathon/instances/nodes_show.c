@@ -34,6 +34,10 @@ static void show_state(const struct marathon *m, const struct node *node, struct
     DOC_KEY_OPTIONAL(w, "reason", is_own_drain ? "Drained by an operator" : node->reason);
     if (since != 0)
         JSON_KEY_I64(w, "since", since);
+    if (node->is_lost)
+        JSON_KEY_BOOL(w, "lost", true);
+    if (state != NODE_ACTIVE && state != NODE_UNREACHABLE)
+        JSON_KEY_BOOL(w, "busy", node->is_busy || !amounts_are_zero(node_allocated(m, node)));
 }
 
 static void show_node(const struct marathon *m, const struct node *node, struct json_writer *w)
@@ -75,7 +79,7 @@ void rest_nodes(struct rest_call *c)
         return;
     }
     rest_open_object(c, &w);
-    JSON_KEY_BOOL(&w, "complete", nodes_are_known(m));
+    JSON_KEY_BOOL(&w, "complete", nodes_are_current(m));
     DOC_OPEN_ARRAY(&w, "nodes");
     MAP_FOREACH (nodes_all(m), entry)
         show_node(m, entry->value, &w);

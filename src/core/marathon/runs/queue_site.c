@@ -360,7 +360,7 @@ static bool could_take(const struct run *run, const struct amounts *size, const 
     if (fit == FIT_IN_TIME)
         room = amounts_rest(room, node_others(run->marathon, node, run->role));
     if (fit != FIT_IN_TIME && amounts_are_zero(node->total))
-        return true; // its size is not known
+        return !node->is_lost; // its size is not known, as after a failover
     return amounts_hold(&room, size);
 }
 

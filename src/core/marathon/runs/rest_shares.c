@@ -370,7 +370,7 @@ static void check_hosts(struct rest_call *c, struct problems *p, Marathon__Queue
         if (other != NULL)
             problem_add_member(p, NULL, "hosts", "'%s' is in the reservation '%s' at that time",
                                host, other->name);
-        if (nodes_are_known(c->marathon) && !map_has(&known, host))
+        if (nodes_are_current(c->marathon) && !map_has(&known, host))
             problem_add_member(p, NULL, "hosts",
                                "'%s' is no host of an agent. GET /v1/queue/nodes lists them", host);
         if (map_put(&seen, host, host) == NULL)
@@ -535,7 +535,7 @@ const char *queue_find_warning(struct run *run, struct arena *arena)
         !booking_lets_start(run, booking->given->start > now ? booking->given->start : now))
         return "The run cannot start: its time limit goes beyond the end of its reservation. It "
                "waits until one of them is changed";
-    if (!nodes_are_known(m) || run_find_fit(run) != FIT_NEVER)
+    if (!nodes_are_current(m) || run_find_fit(run) != FIT_NEVER)
         return NULL;
     return arena_printf(arena, "The run cannot start: %s. It waits until such agents join",
                         tell_misfit(run, arena));

@@ -75,15 +75,33 @@ static bool describes_task(const char *name, bool has_ports)
            name[4 + strspn(name + 4, "S_0123456789")] == '\0';
 }
 
-// The submitter's own GPUs would be other tasks' there.
-static bool names_gpus(const char *name, const Marathon__Run *work)
+// Whether the variable tells of the GPUs of the task that submits. They would be other tasks'
+// GPUs in the new run. A task with GPUs has MESOS_GPUS, and one without has an empty list.
+static bool names_inherited_gpus(const char *name, const char *value, const Marathon__Run *work,
+                                 bool submitter_has_gpus)
 {
     static const char *const names[] = {"CUDA_VISIBLE_DEVICES", "CUDA_DEVICE_ORDER",
                                         "GPU_DEVICE_ORDINAL", "ZE_AFFINITY_MASK", "MESOS_GPUS"};
-    for (size_t i = 0; work->gpus > 0 && i < ARRAY_COUNT(names); i++)
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         if (strcmp(name, names[i]) == 0)
-            return true;
+            return submitter_has_gpus || (work->gpus > 0 && text_is_equal(value, ""));
     return false;
+}
+
+static void drop_inherited(Marathon__Submission *given)
+{
+    Marathon__Run *work = given->run;
+    size_t kept = 0;
+    bool submitter_has_gpus = false;
+    WIRE_FOREACH (work, env, one)
+        submitter_has_gpus = submitter_has_gpus || strcmp(one->key, "MESOS_GPUS") == 0;
+    WIRE_FOREACH (work, env, one) {
+        if (describes_task(one->key, given->ports > 0))
+            continue;
+        if (!names_inherited_gpus(one->key, one->value->text, work, submitter_has_gpus))
+            work->env[kept++] = one;
+    }
+    work->n_env = kept;
 }
 
 static void check_size(struct problems *p, const char *member, const char *text)
@@ -95,13 +113,9 @@ static void check_size(struct problems *p, const char *member, const char *text)
 static void check_command(struct problems *p, Marathon__Submission *given)
 {
     Marathon__Run *work = given->run;
-    size_t kept = 0;
-    WIRE_FOREACH (work, env, one) {
+    WIRE_FOREACH (work, env, one)
         check_size(p, "run/env", one->value->text);
-        if (!describes_task(one->key, given->ports > 0) && !names_gpus(one->key, work))
-            work->env[kept++] = one;
-    }
-    work->n_env = kept;
+    drop_inherited(given);
     check_size(p, "run/cmd", work->cmd);
     WIRE_FOREACH (work, args, one)
         check_size(p, "run/args", one);

@@ -399,12 +399,26 @@ static void visit_brief(void *made, enum master_record kind, void *record)
     AUTO_RESOURCES struct resources *rest = use != NULL ? resources_copy(a->used) : NULL;
     if (use != NULL)
         resources_subtract_available(rest, use->used); // ACLs may have hidden some of it
+    const struct agent *whole = map_get(&shown->server->core->agents, a->id); // `a` may be a sight
     struct json_writer w = rope_put_begin(&shown->agents);
-    master_v0_put_brief_agent(&w, shown->texts, a, use != NULL ? rest : a->used);
+    master_v0_put_brief_agent(&w, shown->texts, a, use != NULL ? rest : a->used,
+                              whole != NULL && !list_is_empty(&whole->tasks));
     rope_put_end(&shown->agents);
 }
 
-// Unreachable agents are in no snapshot, so they are as of now.
+// Unreachable agents are in no snapshot, so they are as of now. They are written in one piece, and
+// a cluster that scales itself collects very many. So only the latest are told.
+static void put_unreachable_agents(struct json_writer *w, const struct map *all)
+{
+    enum { TOLD_MAX = 1000 };
+    size_t left = all->count;
+    json_array_open(w);
+    MAP_FOREACH (all, entry)
+        if (left-- <= TOLD_MAX)
+            master_v0_put_unreachable_agent(w, entry->value);
+    json_array_close(w);
+}
+
 static struct http_blob *finish_brief(void *made)
 {
     struct shown *shown = made;
@@ -414,10 +428,7 @@ static struct http_blob *finish_brief(void *made)
     put_agents(&out, shown);
     put_text(&out, ",\"unreachable_slaves\":");
     json_begin(&w, &out.buf);
-    json_array_open(&w);
-    MAP_FOREACH (&shown->server->core->unreachable, entry)
-        master_v0_put_unreachable_agent(&w, entry->value);
-    json_array_close(&w);
+    put_unreachable_agents(&w, &shown->server->core->unreachable);
     buf_printf(&out.buf, ",\"filter_gpu_resources\":%s",
                shown->server->core->options.filter_gpu_resources ? "true" : "false");
     if (shown->framework_id != NULL) {

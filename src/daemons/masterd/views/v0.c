@@ -271,7 +271,7 @@ void master_v0_put_agent_members(struct json_writer *w, struct v0_texts *texts,
 }
 
 void master_v0_put_brief_agent(struct json_writer *w, struct v0_texts *texts, const struct agent *a,
-                               const struct resources *used)
+                               const struct resources *used, bool has_tasks)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     json_object_open(w);
@@ -282,6 +282,9 @@ void master_v0_put_brief_agent(struct json_writer *w, struct v0_texts *texts, co
         JSON_KEY_BOOL(w, "deactivated", true);
     else if (a->obstacle != NULL)
         JSON_KEY_STRING(w, "obstacle", a->obstacle);
+    // Whoever waits for a closed agent to be empty must not be misled, as by a drain's state.
+    if (has_tasks && (master_agent_is_deactivated(a) || a->obstacle != NULL))
+        JSON_KEY_BOOL(w, "has_tasks", true);
     put_drain(w, a, arena);
     JSON_KEY(w, "resources");
     put_text(w, v0_texts_resources(texts, a->total));

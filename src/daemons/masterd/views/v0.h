@@ -20,9 +20,10 @@ Mesos__V1__ExecutorInfo *master_v0_executor(struct arena *arena, const struct ex
 // `full` adds the "..._full" lists. The caller opens and closes the object.
 void master_v0_put_agent_members(struct json_writer *w, struct v0_texts *texts,
                                  const struct agent *a, bool full);
-// For /slaves?brief=true. `used` replaces the agent's own.
+// For /slaves?brief=true. `used` replaces the agent's own. `has_tasks` includes those that ACLs
+// hide.
 void master_v0_put_brief_agent(struct json_writer *w, struct v0_texts *texts, const struct agent *a,
-                               const struct resources *used);
+                               const struct resources *used, bool has_tasks);
 void master_v0_put_unreachable_agent(struct json_writer *w, const struct unreachable_agent *u);
 void master_v0_put_recovered_agent(struct json_writer *w, const struct recovered_agent *r);
 void master_v0_put_framework_summary_members(struct json_writer *w, const struct framework *f);

@@ -247,6 +247,9 @@ static int run_nodes(struct cli *cli, struct error *err)
     int r = ask(cli, "GET", "/v1/queue/nodes", NULL, &json, err);
     if (r != 0)
         return r;
+    if (!json_tree_is_true(json, "complete"))
+        fputs("Warning: the master does not list its agents, so some may be missing or outdated\n",
+              stderr);
     if (cli->output == CLI_JSON) {
         cli_app_put_json(cli, json_tree_get(json, "nodes"));
         return 0;
