@@ -376,3 +376,29 @@ def test_a_kill_for_memory_leaves_a_line(cluster):
     slurm = SlurmCluster(cluster, 0)
     cluster.start_agent(slurm.master, hostname="n1", resources="cpus:4;mem:8192;disk:1024", launcher="linux", container_limits="mem")
     assert slurm.shell("srun -Q --mem=50 tail /dev/zero 2>&1 | grep -qi 'out of memory.* --mem' && echo told") == "told\n"
+    assert lines(slurm.shell(r"""
+        for next in 'exec sleep 1000' true; do
+            id=$(submit --mem=50 -o out --wrap="tail /dev/zero; $next"); ended $id; states $id
+            grep -c 'slurmstepd-n1: error: Detected 1 oom-kill event' out
+        done""")) == ["OUT_OF_MEMORY|0:125", "1"] * 2
+
+
+@pytest.mark.root
+@pytest.mark.cgroups
+def test_a_kill_for_memory_on_the_second_node_and_after_a_restart(cluster):
+    slurm = SlurmCluster(cluster, 0)
+    agents = [cluster.start_agent(slurm.master, ip="127.0.0.%d" % (i + 1), hostname="n%d" % i, launcher="linux", container_limits="mem",
+                                  cgroups_root="%s/n%d" % (cluster.cgroups_root, i),
+                                  resources="cpus:4;mem:8192;disk:1024;ports:[%d-%d]" % (port, port))
+              for i, port in enumerate([find_port(), find_port()], 1)]
+    assert lines(slurm.shell(r"""
+        id=$(submit -N2 --mem=50 -o out --wrap='srun sh -c "test \$SLURM_NODEID = 0 || tail /dev/zero"; echo done')
+        ended $id; states $id; grep -c 'error: Detected 1 oom-kill event' out""")) == ["OUT_OF_MEMORY|0:125", "1"]
+    number = slurm.shell("""cd
+        submit -w n1 --mem=50 -o out --wrap='echo waits; until test -e go; do sleep 0.1; done; tail /dev/zero; sleep 1000'
+        await 'grep waits out'""").strip()
+    agents[0].kill()
+    agents[0].restart()
+    cluster.wait_registered(agents[0], slurm.master)
+    seen = slurm.shell("cd; touch go; ended $ID; states $ID; grep -c 'Detected 1 oom-kill' out", ID=number)
+    assert lines(seen) == ["OUT_OF_MEMORY|0:125", "1"]

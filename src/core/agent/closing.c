@@ -39,7 +39,9 @@ static bool end_executors(struct agent_framework *framework, struct instant now)
         is_running |= executor->state != EXECUTOR_TERMINATED;
         if (executor->state >= EXECUTOR_TERMINATING)
             continue;
-        if (list_is_empty(&executor->launched) || is_overdue(executor, now))
+        // A task is still queued if it may have begun early. Its kill waits for the executor.
+        bool is_idle = list_is_empty(&executor->launched) && list_is_empty(&executor->queued);
+        if (is_idle || is_overdue(executor, now))
             agent_executor_shutdown(executor, now);
     }
     return is_running;

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "model/framework.h"
 #include "model/resources.h"
+#include "model/task_start.h"
 #include "wire/wire.h"
 
 struct run {
@@ -123,6 +124,8 @@ struct container_spec *agent_executor_describe(const struct agent_executor *exec
     spec->limits = agent_executor_limits(executor);
     spec->outlives_agent = agent_framework_is_durable(executor->framework);
     spec->is_command_task = executor->is_generated;
+    spec->has_grace_at_oom =
+        executor->is_generated && task_has_grace_at_oom(executor->info->command);
     spec->is_among_strangers = acls_has_roster(executor->framework->agent->options.acls);
     spec->is_of_member = agent_is_members_user(executor->framework->agent, executor->user);
     spec->is_docker = agent_executor_is_docker(executor);

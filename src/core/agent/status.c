@@ -322,8 +322,10 @@ static bool is_overtaken(const struct agent_executor *executor, Mesos__V1__TaskS
 {
     const struct agent *agent = executor->framework->agent;
     bool has_failed = state == MESOS__V1__TASK_STATE__TASK_FAILED;
-    // A shell may exit with 0 after one of its children was killed.
-    bool is_doubtful = state == MESOS__V1__TASK_STATE__TASK_FINISHED && executor->is_generated;
+    // A shell may exit with 0 after one of its children was killed. A framework may ask for a kill
+    // during the grace period at the memory limit.
+    bool is_doubtful = executor->is_generated && (state == MESOS__V1__TASK_STATE__TASK_FINISHED ||
+                                                  state == MESOS__V1__TASK_STATE__TASK_KILLED);
     if (agent->ops.is_over_limit == NULL || !(has_failed || is_doubtful))
         return false;
     return agent->ops.is_over_limit(agent->ctx, executor->container_id);

@@ -20,6 +20,11 @@ static const char *find_value(const Mesos__V1__CommandInfo *command, const char 
     return NULL;
 }
 
+bool task_has_grace_at_oom(const Mesos__V1__CommandInfo *command)
+{
+    return command != NULL && text_is_equal(find_value(command, TASK_GRACE_AT_OOM_VARIABLE), "1");
+}
+
 static bool has_special_container(const Mesos__V1__ContainerInfo *container)
 {
     if (container == NULL)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The variables with which a command task asks for a cheaper start. An agent is free to ignore
-// them, and earlier releases do. So the task's command must be complete without them.
+// The variables with which a command task asks the agent for a cheaper start, or for last words.
+// An agent is free to ignore them, and earlier releases do. So the task's command must be complete
+// without them.
 //
 // An *early start*: mesos-containerizer starts the command itself. It executes mesos-executor only
 // if the command fails, or still runs after a moment (src/programs/contain_task.c).
@@ -27,5 +28,9 @@
 
 enum { TASK_PREPARE_SHELL_WORDS = 4 }; // the arguments before PROGRAM
 
+// With the value 1, a container lives for up to a second after a kill at its memory limit.
+#define TASK_GRACE_AT_OOM_VARIABLE "MESOS_GRACE_AT_OOM"
+
+bool task_has_grace_at_oom(const Mesos__V1__CommandInfo *command);
 // Whether the task asks for an early start, and needs nothing of an executor in its first moment.
 bool task_starts_early(const Mesos__V1__TaskInfo *task);

@@ -150,6 +150,7 @@ struct container {
     pid_t pid;
     struct env_child *child; // NULL before it was started and after it was reaped
     struct container_watch reply, oom;
+    struct timer oom_timer;            // ends the grace period of spec->has_grace_at_oom
     struct container_watch supervisor; // a pidfd, if an earlier agent launched it
     char reply_data[sizeof(struct order_reply)];
     size_t reply_size;
@@ -283,6 +284,8 @@ void container_set_variable(struct container *container, const char *format, ...
 // executor's, and `goes_on` is the number of ORDER_SUPERVISE.
 void container_put_early_task(struct container *container, char *const *variables, int64_t goes_on,
                               struct buf *order);
+// Takes what the helper says of that task out of its reply so far. True: the reply is complete.
+bool container_take_early_news(struct container *container);
 // Adds what has become of that task to `end`, once no process is left.
 void container_read_early_task(struct container *container);
 

@@ -20,6 +20,8 @@ static const int64_t STEP_DELAY_FIRST_NS = 500 * NS_PER_US;
 static const int64_t STEP_DELAY_MAX_NS = 50 * NS_PER_MS;
 static const int64_t STEP_DELAY_OVERDUE_NS = NS_PER_S;
 
+enum { REPLY_READS_MAX = 3 }; // news of an early task, a failure, and the end
+
 static void on_step(struct timer *timer, struct instant now);
 
 void container_fail(struct container *container, const char *format, ...)
@@ -70,6 +72,7 @@ static void stop_waiting(struct container *container)
     container->resolver = program_cancel(container->resolver);
     image_wait_cancel(&container->image_wait);
     env_timer_cancel(container->owner->env, &container->pull_timer);
+    env_timer_cancel(container->owner->env, &container->oom_timer);
     container->pulling = NULL;
     container_close_files(container);
 }
@@ -104,10 +107,10 @@ void container_on_exit(void *ctx, pid_t pid, int status)
         session_leader_gone(container->session);
         container_read_end(container);
     }
-    while (container->reply.fd >= 0 && container->state == CONTAINER_STARTING) {
-        // The other end is closed, so this ends in an error text or in on_launched.
-        container->reply.run(container);
-    }
+    // This ends in an error text or in on_launched, unless another process holds the other end.
+    for (int i = 0; i < REPLY_READS_MAX; i++)
+        if (container->reply.fd >= 0 && container->state == CONTAINER_STARTING)
+            container->reply.run(container);
     if (container->state == CONTAINER_DESTROYING) {
         env_timer_set(container->owner->env, &container->step_timer, 0);
         return;

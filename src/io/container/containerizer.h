@@ -284,7 +284,8 @@ bool containerizer_find_networks(const struct containerizer *c, const char *cont
 struct task_use containerizer_find_use(const struct containerizer *c, const char *container_id);
 
 // Whether the container has exceeded a limit, and is being destroyed for that. It asks the kernel,
-// so it also knows of a kill whose event has not arrived yet.
+// so it also knows of a kill whose event has not arrived yet. Ask only when the task has ended,
+// because this cuts a grace period at the memory limit short.
 bool containerizer_is_over_limit(struct containerizer *c, const char *container_id);
 // Whether the kernel has killed a process of the container for lack of memory, at whatever limit.
 bool containerizer_has_oom_kills(const struct containerizer *c, const char *container_id);

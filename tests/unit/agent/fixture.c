@@ -152,6 +152,12 @@ static bool has_begun_task(void *ctx, const char *container_id)
     return ((struct fixture *)ctx)->has_begun_task;
 }
 
+static bool is_over_limit(void *ctx, const char *container_id)
+{
+    (void)container_id;
+    return ((struct fixture *)ctx)->is_over_limit;
+}
+
 static int remove_path(void *ctx, const char *path)
 {
     struct fixture *f = ctx;
@@ -205,6 +211,7 @@ static void make_agent(struct fixture *f)
         .container_destroy = container_destroy,
         .withhold_task = withhold_task,
         .has_begun_task = has_begun_task,
+        .is_over_limit = is_over_limit,
         .remove_path = remove_path,
         .volume_make = volume_make,
         .volume_remove = volume_remove,

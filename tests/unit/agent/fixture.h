@@ -35,6 +35,7 @@ struct fixture {
     bool is_launched_early; // its spec had an early task
     bool is_too_late;       // to withhold an early task
     bool has_begun_task;    // the helper's word, once it has launched
+    bool is_over_limit;
     size_t withheld_count;
     Mesos__V1__CommandInfo *launched_command;
     size_t launched_count;

@@ -249,6 +249,54 @@ static void test_a_shutdown_leaves_a_begun_task_its_grace_period(void **state)
     assert_int_equal(f->destroyed_count, 1);
 }
 
+static void close_while_it_starts(struct fixture *f, bool has_begun)
+{
+    run(f);
+    f->is_too_late = true;
+    agent_close(f->agent, "The machine shuts down", f->now);
+    f_advance(f, NS_PER_S);
+    launch(f, has_begun);
+    f_advance(f, NS_PER_S);
+}
+
+static void expect_drained(struct fixture *f)
+{
+    const struct agent_task *task = f_task(f, "t");
+    const Mesos__V1__TaskStatus *last = task->statuses[task->status_count - 1]->message;
+    assert_int_equal(last->state, MESOS__V1__TASK_STATE__TASK_KILLED);
+    assert_int_equal(last->reason, MESOS__V1__TASK_STATUS__REASON__REASON_AGENT_DRAINING);
+}
+
+static void test_a_machine_shuts_down_as_it_begins(void **state)
+{
+    struct fixture *f = *state;
+    close_while_it_starts(f, true);
+    subscribe(f, ITS_TASK);
+    assert_int_equal(f_last_event(f)->type, EVENT(KILL));
+    assert_int_equal(f_update(f, "t", "t", "TASK_KILLED", 1), 0);
+    expect_drained(f);
+}
+
+static void test_a_machine_shuts_down_as_it_is_left_to_the_executor(void **state)
+{
+    struct fixture *f = *state;
+    close_while_it_starts(f, false);
+    subscribe(f, "");
+    assert_int_equal(count_events(f, EVENT(LAUNCH)), 0);
+    expect_drained(f);
+}
+
+static void test_a_kill_does_not_hide_a_limit(void **state)
+{
+    struct fixture *f = *state;
+    run(f);
+    subscribe(f, ITS_TASK);
+    f->is_over_limit = true;
+    kill_task(f);
+    assert_int_equal(f_update(f, "t", "t", "TASK_KILLED", 1), 0);
+    expect_states(f, "STARTING RUNNING"); // the container's end tells the reason
+}
+
 // The service would launch it again if this reason came without a start.
 static void test_a_registration_timeout_does_not_hide_the_start(void **state)
 {
@@ -316,6 +364,9 @@ int main(void)
         CASE(test_a_late_kill_of_a_task_that_has_begun),
         CASE(test_a_late_kill_of_a_task_that_has_not),
         CASE(test_a_shutdown_leaves_a_begun_task_its_grace_period),
+        CASE(test_a_machine_shuts_down_as_it_begins),
+        CASE(test_a_machine_shuts_down_as_it_is_left_to_the_executor),
+        CASE(test_a_kill_does_not_hide_a_limit),
         CASE(test_a_registration_timeout_does_not_hide_the_start),
         CASE(test_it_has_finished_while_no_agent_ran),
         CASE(test_it_has_begun_while_no_agent_ran),

@@ -291,6 +291,33 @@ static void test_which_rank_ends_an_element(void **state)
     world_close(&w);
 }
 
+static void test_a_kill_for_memory_overrules_an_exit(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    w.ends_slowly = true;
+    for (int i = 0; i < 4; i++)
+        submit(&w, "", ",'nodes':2,'endsWith':'first'");
+    turn(&w, 30);
+    end(&w, 1, 0);
+    end(&w, 2, 137);
+    act(&w, "3", "cancel", "");
+    end_as(&w, task_of(&w, 4, 0), TASK(FAILED), REASON(MAX_COMPLETION_TIME_REACHED), NULL);
+    turn(&w, 1);
+    for (unsigned number = 1; number <= 4; number++)
+        end_as(&w, task_of(&w, number, 1), TASK(FAILED), REASON(CONTAINER_LIMITATION_MEMORY),
+               "Memory limit exceeded");
+    w.ends_slowly = false;
+    turn(&w, 30);
+    for (unsigned number = 1; number <= 2; number++)
+        expect_element(
+            &w, number,
+            "{'state':'OUT_OF_MEMORY','exitCode':null,'message':'Memory limit exceeded'}");
+    EXPECT(&w, 3, "X");
+    EXPECT(&w, 4, "T");
+    world_close(&w);
+}
+
 static void test_a_lost_order_to_start_is_repeated(void **state)
 {
     for (unsigned deaf = 1; deaf < 8; deaf++) { // a bit for each rank
@@ -700,6 +727,7 @@ int main(void)
         TWICE(test_a_requeued_task_is_killed_when_it_returns),
         TWICE(test_who_gets_a_signal),
         TWICE(test_which_rank_ends_an_element),
+        TWICE(test_a_kill_for_memory_overrules_an_exit),
         cmocka_unit_test(test_a_lost_order_to_start_is_repeated),
         TWICE(test_an_array_on_several_nodes),
         cmocka_unit_test(test_what_becomes_of_an_element_that_yields),

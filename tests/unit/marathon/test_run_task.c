@@ -308,6 +308,14 @@ static void test_what_an_agent_may_do_without_the_shell(void **state)
     expect_file("o", "0\n");
 }
 
+static void test_who_gets_grace_at_the_memory_limit(void **state)
+{
+    (void)state;
+    assert_null(world_variable(launch("'cmd':'x'", ""), "MESOS_GRACE_AT_OOM"));
+    const struct world_task *task = launch("'cmd':'x','env':{'MESOS_GRACE_AT_LIMIT':'1'}", "");
+    assert_string_equal(world_variable(task, "MESOS_GRACE_AT_OOM"), "1");
+}
+
 static void test_files_and_scripts(void **state)
 {
     (void)state;
@@ -378,6 +386,7 @@ int main(void)
         STORY(test_where_output_goes),
         STORY(test_the_work_directory),
         STORY(test_what_an_agent_may_do_without_the_shell),
+        STORY(test_who_gets_grace_at_the_memory_limit),
         STORY(test_files_and_scripts),
         STORY(test_the_index_in_arguments),
         STORY(test_agents_hosts_and_addresses_are_told_apart),

@@ -2,7 +2,7 @@
 //
 // The life of an element: what the end of a task means for it, and what users may do to it. The
 // first event that settles the outcome decides its fate. Its remaining tasks are then killed, and
-// the fate applies when none is left.
+// the fate applies when none is left. Only a kill for memory can still overrule an exit.
 
 #include <math.h>
 #include <stdlib.h>
@@ -246,6 +246,14 @@ static void take_failure(struct run *run, struct instance *i, const struct outco
         e->flags |= ELEMENT_WAS_KILLED;
 }
 
+// The script of rank 0 may end because another rank has run out of memory, and may be heard first.
+static bool overrules_fate(const struct element *e, const struct outcome *outcome)
+{
+    if (outcome->kind != OUTCOME_OUT_OF_MEMORY || e->state != ELEMENT_COMPLETING)
+        return false;
+    return e->fate == ELEMENT_COMPLETED || e->fate == ELEMENT_FAILED;
+}
+
 static void take_use(struct element *e, struct task_use used)
 {
     e->cpu_ms = element_limit_figure(e->cpu_ms + ceil(used.cpu_seconds * 1000.0));
@@ -270,6 +278,10 @@ void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
         if (is_decisive && (e->state == ELEMENT_RUNNING || was_yielding))
             decide(run, i->position, ELEMENT_COMPLETED);
     } else if (e->state == ELEMENT_RUNNING) {
+        take_failure(run, i, &outcome);
+    } else if (overrules_fate(e, &outcome)) {
+        e->flags &= (uint8_t)~ELEMENT_HAS_EXIT;
+        e->exit_code = e->signal = 0;
         take_failure(run, i, &outcome);
     } else if (e->fate == ELEMENT_CANCELLED && i->rank == 0) {
         take_exit(e, &outcome);

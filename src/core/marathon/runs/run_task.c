@@ -81,6 +81,9 @@ static void set_variables(struct making *t)
     set_ranks(t);
     if (run->marathon->options.roster != NULL)
         set(t, "MESOS_JOB_SECURE", "1");
+    // The service asks for this, not sbatch: an earlier service would miss the late end of a rank.
+    if (run->overtime_s > 0)
+        set(t, TASK_GRACE_AT_OOM_VARIABLE, "1");
     if (run->nodes > 1)
         set(t, TASK_MESSAGE_VARIABLE, "message");
     else

@@ -15,6 +15,8 @@
 #include "container/isolators/isolator.h"
 #include "container/order_write.h"
 
+#define OOM_GRACE_NS NS_PER_S
+
 // Version 2 would kill processes to meet a limit below their use, so that is refused.
 static int lower(struct cgroup *cgroup, uint64_t bytes, struct error *err)
 {
@@ -114,13 +116,34 @@ static int clean(struct container *container, struct error *err)
     return 0;
 }
 
+static void on_grace_over(struct timer *timer, struct instant now)
+{
+    (void)now;
+    container_begin_destroy(CONTAINER_OF(timer, struct container, oom_timer));
+}
+
+// With a grace period, a job of sbatch can say in its output that it has run out of memory.
+static bool gets_grace(const struct container *container)
+{
+    if (!container->spec->has_grace_at_oom)
+        return false;
+    if (container->state == CONTAINER_STARTING)
+        return container->may_begin_task;
+    return container->state == CONTAINER_RUNNING;
+}
+
 static void on_event(struct container *container)
 {
     clean(container, NULL);
-    if (has_run_out(container->cgroup)) {
-        container_unwatch(container, &container->oom);
+    if (!has_run_out(container->cgroup))
+        return;
+    container_unwatch(container, &container->oom);
+    if (!gets_grace(container)) {
         container_begin_destroy(container);
+        return;
     }
+    container->oom_timer.run = on_grace_over;
+    env_timer_set(container->owner->env, &container->oom_timer, OOM_GRACE_NS);
 }
 
 bool containerizer_is_over_limit(struct containerizer *c, const char *container_id)
@@ -130,6 +153,8 @@ bool containerizer_is_over_limit(struct containerizer *c, const char *container_
         return false;
     if (container->oom.fd >= 0 && container->cgroup != NULL)
         on_event(container);
+    if (container->cgroup != NULL && container->cgroup->oomed)
+        container_begin_destroy(container); // its task has ended
     return container->state == CONTAINER_DESTROYING && container->end.limited != NULL;
 }
 
