@@ -16,6 +16,8 @@
 _Noreturn void contain_fail(const char *what, const char *object);
 // The same with the text "<before> '<object>'<after>".
 _Noreturn void contain_refuse(const char *before, const char *object, const char *after);
+// Writes ORDER_REPLY_NOT_BEGUN or ORDER_REPLY_FINISHED, and returns.
+void contain_tell_agent(int32_t news);
 
 // ---- mounts ----
 
@@ -145,9 +147,12 @@ struct contain_user {
     uint64_t bounding, effective;
 };
 void contain_become_user(const struct contain_user *user);
+// After that: leaves no capability effective that the next exec would take away. False: it failed.
+bool contain_lower_capabilities(const struct contain_user *user);
 
 // ---- an early task (contain_task.c) ----
 
 // Starts the task that these records describe, and exits if it needs no executor. Otherwise returns
 // the executor's last argument; ORDER_REPLY_FD may then be closed. NULL: the task has not begun.
-char *contain_start_task(struct order_reader reader, const char *order_start);
+char *contain_start_task(struct order_reader reader, const char *order_start,
+                         const struct contain_user *user);

@@ -4,7 +4,7 @@
 // the task's user and limits. It starts the task as its child, and waits a moment:
 //
 //   the task cannot be executed             the executor tries that again, and reports why it fails
-//   it succeeds, and leaves no process      the run file says so, and no executor is needed
+//   it succeeds, and leaves no process      the supervisor notes it, and no executor is needed
 //   it fails, leaves one, or is still there the executor adopts it
 //
 // The executor replaces this process, so the task stays its child. Kills, limits and the texts of
@@ -23,6 +23,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -35,7 +36,14 @@
 // The agent hears of the start only after this. A task that is quicker costs it one write, not two.
 #define SILENCE_NS (NS_PER_S / 100)
 
-enum { STACK_SIZE = 32 * 1024, NOT_EXECUTED = 127 };
+enum { STACK_SIZE = 64 * 1024, NOT_EXECUTED = 127 };
+
+// The first to leave UNDECIDED decides who reports a program that cannot be executed.
+enum verdict {
+    UNDECIDED,
+    GIVEN_UP, // by the child: the executor tries again
+    ADOPTED,  // by the parent, which waits no longer: the child has to say why it fails
+};
 
 struct task {
     const char *file;
@@ -44,7 +52,9 @@ struct task {
     const char *directory, *out, *err; // what that shell would do; each may be NULL
     bool appends;
     struct order_record info; // for the executor
-    atomic_bool has_failed;   // the child could execute nothing
+    bool is_unknown;          // a later agent asks for more than this can do
+    const struct contain_user *user;
+    _Atomic enum verdict verdict;
 };
 
 // ---- the order ----
@@ -82,7 +92,7 @@ static void take_record(struct task *task, const struct order_record *record,
         task->info = *record;
         break;
     default:
-        atomic_store(&task->has_failed, true); // a later agent asks for more than this can do
+        task->is_unknown = true;
     }
 }
 
@@ -100,38 +110,86 @@ static bool read_task(struct order_reader reader, struct task *task)
     int more;
     while ((more = order_next(&reader, &record)) > 0)
         take_record(task, &record, &argument_count, &variable_count);
-    if (more < 0 || atomic_load(&task->has_failed))
+    if (more < 0 || task->is_unknown)
         return false;
     return task->file != NULL && task->info.data != NULL && task->shell_words < argument_count;
 }
 
+static bool decide(struct task *task, enum verdict verdict)
+{
+    enum verdict expected = UNDECIDED;
+    return atomic_compare_exchange_strong(&task->verdict, &expected, verdict);
+}
+
 // ---- the child, which shares the memory of its parent until it executes ----
 
-static const char *find_search_path(char *const *environment)
+// `prefix` is "NAME=". The agent sets PATH and MESOS_SANDBOX for every container.
+static const char *find_variable(const struct task *task, const char *prefix)
 {
-    for (; *environment != NULL; environment++)
-        if (strncmp(*environment, "PATH=", 5) == 0)
-            return *environment + 5;
+    for (char *const *at = task->environment; *at != NULL; at++)
+        if (strncmp(*at, prefix, strlen(prefix)) == 0)
+            return *at + strlen(prefix);
     return "";
 }
 
-// Returns at anything unusual. The shell or the executor then searches by its own rules.
-static void execute(const char *file, char *const *arguments, char *const *environment)
+// Returns 0 for a regular, executable file, or else an errno.
+static int check_program(const char *path)
 {
-    if (strchr(file, '/') != NULL) {
-        execve(file, arguments, environment);
-        return;
-    }
-    for (const char *at = find_search_path(environment); *at == '/';) {
-        char path[PATH_MAX];
+    struct stat file;
+    if (stat(path, &file) < 0)
+        return errno;
+    return S_ISREG(file.st_mode) && access(path, X_OK) == 0 ? 0 : EACCES;
+}
+
+// Searches by the executor's rules (command_find_program). Returns 0 or an errno.
+static int find_program(const struct task *task, const char *name, char ret_path[PATH_MAX])
+{
+    if (strchr(name, '/') != NULL)
+        return snprintf(ret_path, PATH_MAX, "%s", name) < PATH_MAX ? 0 : ENAMETOOLONG;
+    int result = ENOENT;
+    for (const char *at = find_variable(task, "PATH="); at != NULL && name[0] != '\0';) {
         int size = (int)strcspn(at, ":");
-        if (snprintf(path, sizeof(path), "%.*s/%s", size, at, file) >= (int)sizeof(path))
-            return;
-        execve(path, arguments, environment);
-        if (errno != ENOENT && errno != ENOTDIR)
-            return;
-        at += size + (at[size] == ':');
+        int length = snprintf(ret_path, PATH_MAX, "%.*s%s/%s", size, at, size > 0 ? "" : ".", name);
+        int code = length < PATH_MAX ? check_program(ret_path) : ENAMETOOLONG;
+        if (code == 0)
+            return 0;
+        if (code == EACCES)
+            result = code;
+        at = at[size] == ':' ? at + size + 1 : NULL;
     }
+    return result;
+}
+
+// Does what the shell's `exec` would. It returns after a failure.
+static void execute_program(const struct task *task)
+{
+    char **program = task->arguments + task->shell_words;
+    char path[PATH_MAX];
+    if (find_program(task, program[0], path) == 0)
+        execve(path, program, task->environment);
+}
+
+// Does what the executor would, so a script finds its absolute path in $0. Returns an errno.
+static int execute_command(const struct task *task)
+{
+    char found[PATH_MAX], path[2 * PATH_MAX];
+    int code = find_program(task, task->file, found);
+    if (code != 0)
+        return code;
+    size_t size = found[0] != '/' && getcwd(path, PATH_MAX) != NULL ? strlen(path) : 0;
+    snprintf(path + size, sizeof(path) - size, "%s%s", size > 0 ? "/" : "", found);
+    execve(path, task->arguments, task->environment);
+    return errno;
+}
+
+// The executor adds this file's line to the task's message.
+static void write_failure(const struct task *task, int code)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/mesos-failure.txt", find_variable(task, "MESOS_SANDBOX="));
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0666);
+    dprintf(fd >= 0 ? fd : STDERR_FILENO, "Failed to execute '%s': %s\n", task->file,
+            strerror(code));
 }
 
 static bool redirect(const struct task *task, const char *path, int target)
@@ -156,16 +214,16 @@ static int be_task(void *argument)
 {
     struct task *task = argument;
     // A path that hangs must not keep these open, and no path may lead to them through /proc.
-    for (int fd = ORDER_FD; fd <= ORDER_RUN_FD; fd++)
-        close(fd);
-    if (setsid() >= 0) {
-        char **program = task->arguments + task->shell_words;
-        if (task->shell_words > 0 && prepare(task))
-            execute(program[0], program, task->environment);
-        // After a failure the shell does it all again, and tells the user what was wrong.
-        execute(task->file, task->arguments, task->environment);
-    }
-    atomic_store(&task->has_failed, true);
+    close(ORDER_FD);
+    close(ORDER_REPLY_FD);
+    // The shell would open the paths after an exec, which takes capabilities away.
+    bool is_ready = contain_lower_capabilities(task->user) && setsid() >= 0;
+    if (is_ready && task->shell_words > 0 && prepare(task))
+        execute_program(task);
+    // After a failure the shell does it all again, and tells the user what was wrong.
+    int code = is_ready ? execute_command(task) : errno;
+    if (!decide(task, GIVEN_UP))
+        write_failure(task, code);
     _exit(NOT_EXECUTED);
 }
 
@@ -200,7 +258,7 @@ static pid_t start(struct task *task, int64_t began, int *ret_pidfd)
         return -1;
     if (!await(*ret_pidfd, began + SILENCE_NS))
         (void)await(executed[0], began + PATIENCE_NS);
-    if (!atomic_load(&task->has_failed))
+    if (decide(task, ADOPTED))
         return pid;
     (void)waitpid(pid, NULL, 0);
     return -1;
@@ -215,7 +273,7 @@ static bool is_alone(void)
     return pid < 0 && errno == ECHILD;
 }
 
-// Writes the processor time of all its processes, and the memory of the largest.
+// Notes the processor time of all its processes, and the memory of the largest.
 static bool note_success(void)
 {
     struct rusage u;
@@ -223,32 +281,37 @@ static bool note_success(void)
         return false;
     int64_t us = (u.ru_utime.tv_sec + u.ru_stime.tv_sec) * INT64_C(1000000) + u.ru_utime.tv_usec +
                  u.ru_stime.tv_usec;
-    return supervise_note_task(ORDER_TASK_FINISHED, us, u.ru_maxrss);
+    supervise_note_task(ORDER_TASK_FINISHED, us, u.ru_maxrss);
+    return true;
 }
 
-char *contain_start_task(struct order_reader reader, const char *order_start)
+char *contain_start_task(struct order_reader reader, const char *order_start,
+                         const struct contain_user *user)
 {
     static struct task task; // the child may use it after this has returned
     static char argument[160];
     if (!read_task(reader, &task) || prctl(PR_SET_CHILD_SUBREAPER, 1UL) < 0)
         return NULL;
-    // This comes first, so that no agent can take a task that has run for one that has not.
-    if (!supervise_note_task(ORDER_TASK_BEGUN, 0, 0))
-        return NULL;
+    task.user = user;
+    supervise_note_task(ORDER_TASK_BEGUN, 0, 0);
     int64_t began = read_clock();
     int pidfd, status = -1;
     pid_t pid = start(&task, began, &pidfd);
-    if (pid < 0 && !supervise_note_task(ORDER_TASK_NOT_BEGUN, 0, 0))
-        contain_fail("Failed to write the run file", NULL);
-    if (pid < 0)
+    if (pid < 0) {
+        supervise_note_task(ORDER_TASK_NOT_BEGUN, 0, 0);
         return NULL;
-    if (waitpid(pid, &status, WNOHANG) != pid) {
+    }
+    bool is_quick = waitpid(pid, &status, WNOHANG) == pid;
+    if (!is_quick) {
         close(ORDER_REPLY_FD); // the container has launched
         (void)await(pidfd, began + PATIENCE_NS);
         (void)waitpid(pid, &status, WNOHANG);
     }
-    if (status == 0 && is_alone() && note_success())
+    if (status == 0 && is_alone() && note_success()) {
+        if (is_quick)
+            contain_tell_agent(ORDER_REPLY_FINISHED);
         _exit(0);
+    }
     (void)fcntl(ORDER_FD, F_SETFD, 0);
     snprintf(argument, sizeof(argument), ORDER_EARLY_TASK_FORMAT, (int)pid, status,
              (long long)began, (size_t)(task.info.data - order_start), task.info.size);

@@ -70,3 +70,25 @@ void contain_become_user(const struct contain_user *user)
     if (user->has_effective && set_capabilities(user->effective) < 0)
         contain_fail("Failed to set the capabilities", NULL);
 }
+
+// The permitted set stays, so processes with fewer capabilities still cannot trace this one.
+bool contain_lower_capabilities(const struct contain_user *user)
+{
+    if (user->has_effective)
+        return true; // set_capabilities has left no others
+    bool is_root = geteuid() == 0;
+    if (is_root && !user->has_bounding)
+        return true;
+    uint64_t kept = is_root ? user->bounding : 0;
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct data[_LINUX_CAPABILITY_U32S_3];
+    if (syscall(SYS_capget, &header, data) < 0)
+        return false;
+    bool has_more = false;
+    for (int i = 0; i < _LINUX_CAPABILITY_U32S_3; i++) {
+        uint32_t part = (uint32_t)(kept >> (32 * i));
+        has_more |= (data[i].effective & ~part) != 0;
+        data[i].effective &= part;
+    }
+    return !has_more || syscall(SYS_capset, &header, data) == 0;
+}

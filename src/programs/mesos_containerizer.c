@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,6 +50,13 @@ void contain_refuse(const char *before, const char *object, const char *after)
     int room = (int)(sizeof(reply.text) - strlen(before) - strlen(after) - sizeof(" ''"));
     snprintf(reply.text, sizeof(reply.text), "%s '%.*s'%s", before, room, object, after);
     end_with(&reply);
+}
+
+void contain_tell_agent(int32_t news)
+{
+    signal(SIGPIPE, SIG_IGN); // the agent may have ended
+    (void)write(ORDER_REPLY_FD, &news, sizeof(news));
+    signal(SIGPIPE, SIG_DFL);
 }
 
 static _Noreturn void fail_malformed(void)
@@ -108,6 +116,8 @@ static void make_room(struct plan *plan, struct order_reader reader)
         arguments += record.tag == ORDER_ARGUMENT;
         variables += record.tag == ORDER_ENVIRONMENT;
         groups += record.tag == ORDER_GROUP;
+        if (record.tag == ORDER_SUPERVISE && record.size > sizeof(int64_t))
+            plan->supervision.has_task = true; // the fork may come before this record
     }
     if (more < 0)
         fail_malformed();
@@ -535,18 +545,25 @@ static void set_oom_score(int proc, const char *score)
     close(fd);
 }
 
+static char *try_early(const struct plan *plan, const char *order_start)
+{
+    // Without an executor the launch must fail, while the task can still go to another agent.
+    if (access(plan->file, X_OK) < 0)
+        return NULL;
+    // This process speaks to the agent and the supervisor, so the task's user must not trace it.
+    if (plan->user.has_user && prctl(PR_SET_DUMPABLE, 0UL) < 0)
+        return NULL;
+    return contain_start_task(plan->task, order_start, &plan->user);
+}
+
 // Returns only if the task is left to the executor's own start.
 static void start_early(struct plan *plan, const char *order_start)
 {
-    // Without an executor the launch must fail, while the task can still go to another agent.
-    if (plan->task.at == plan->task.end || access(plan->file, X_OK) < 0)
+    char *argument = try_early(plan, order_start);
+    if (argument == NULL) {
+        contain_tell_agent(ORDER_REPLY_NOT_BEGUN);
         return;
-    // This process holds the run file, so the task's user must not be able to trace it.
-    if (plan->user.has_user && prctl(PR_SET_DUMPABLE, 0UL) < 0)
-        return;
-    char *argument = contain_start_task(plan->task, order_start);
-    if (argument == NULL)
-        return;
+    }
     plan->arguments[plan->argument_count++] = argument;
     find_and_run(plan);
     dprintf(STDERR_FILENO, "Failed to execute '%s': %s\n", plan->file, strerror(errno));
@@ -592,13 +609,19 @@ int main(void)
     close(proc); // or the command's path could lead through it
     if (plan.has_terminal && ioctl(STDIN_FILENO, TIOCSCTTY, 0) < 0)
         contain_fail("Failed to take the terminal", NULL);
+    // This comes first, so that no agent can take a task that has run for one that has not.
+    bool may_start_early = supervise_announce_task();
+    // The agent trusts the run file, so no process of the task's user may hold it.
+    if (plan.is_supervised)
+        close(ORDER_RUN_FD);
     // The filter comes before the change of user, whose system calls any usual profile allows.
     if (plan.filter != NULL)
         contain_filter_calls(plan.filter, plan.filter_size);
     contain_become_user(&plan.user);
     if (plan.is_supervised)
         supervise_bind(plan.supervisor);
-    start_early(&plan, start.at);
+    if (may_start_early)
+        start_early(&plan, start.at);
     // Signals need no reset: the agent's spawn left them at their defaults, and unblocked.
     find_and_run(&plan);
     if (plan.is_file_outside && errno == ENOENT)

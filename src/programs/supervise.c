@@ -20,6 +20,13 @@
 
 static pid_t inner_pid; // of the supervised process, as the agent sees it
 
+// In memory that the supervisor shares with its child, which may not keep the run file.
+static struct task_note {
+    bool is_announced;
+    enum order_task_state state;
+    int64_t cpu_us, memory_kib;
+} *task_note; // NULL: there is no early task
+
 struct inner_end {
     bool is_known;
     int status;
@@ -70,6 +77,20 @@ static int watch(void)
     return signalfd(-1, &signals, SFD_CLOEXEC);
 }
 
+// Both lines go in one write, so no reader takes the pid 0 for that of a live container.
+static void write_end(int status)
+{
+    char text[128];
+    int size = 0;
+    struct task_note note = task_note != NULL ? *task_note : (struct task_note){0};
+    if (note.is_announced && note.state != ORDER_TASK_BEGUN) {
+        size = snprintf(text, sizeof(text), "%c0 %d %lld %lld\n", ORDER_RUN_INNER, (int)note.state,
+                        (long long)note.cpu_us, (long long)note.memory_kib);
+    }
+    size += snprintf(text + size, sizeof(text) - (size_t)size, "%d\n", status);
+    (void)write(ORDER_RUN_FD, text, (size_t)size);
+}
+
 struct stay {
     pid_t child;
     pid_t agent; // the parent that this process must not outlive, or 0
@@ -108,7 +129,7 @@ static _Noreturn void stay(const struct stay *how)
         if (pid == child) {
             has_ended = true;
             child_status = how->end != NULL && how->end->is_known ? how->end->status : status;
-            dprintf(ORDER_RUN_FD, "%d\n", child_status);
+            write_end(child_status);
         }
         if (has_ended && waitpid(-1, NULL, WNOHANG | __WALL) < 0 && errno == ECHILD) {
             is_gone = true; // the usual case, which needs no look at /proc
@@ -174,6 +195,11 @@ pid_t supervise_fork(const struct supervision *how)
     if (fcntl(ORDER_RUN_FD, F_SETFD, FD_CLOEXEC) < 0 || dprintf(ORDER_RUN_FD, "%d\n", parent) < 0 ||
         prctl(PR_SET_CHILD_SUBREAPER, 1UL) < 0)
         contain_fail(failure, NULL);
+    if (how->has_task) {
+        void *page = mmap(NULL, sizeof(*task_note), PROT_READ | PROT_WRITE,
+                          MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+        task_note = page != MAP_FAILED ? page : NULL;
+    }
     struct inner_end *end = how->processes != NULL ? begin_namespace(how->processes) : NULL;
     pid_t child = fork();
     if (child > 0)
@@ -195,10 +221,18 @@ pid_t supervise_fork(const struct supervision *how)
     return parent;
 }
 
-bool supervise_note_task(enum order_task_state state, int64_t cpu_us, int64_t memory_kib)
+bool supervise_announce_task(void)
 {
-    return dprintf(ORDER_RUN_FD, "%c%d %d %lld %lld\n", ORDER_RUN_INNER, inner_pid, (int)state,
-                   (long long)cpu_us, (long long)memory_kib) > 0;
+    if (task_note == NULL)
+        return false;
+    *task_note = (struct task_note){.is_announced = true, .state = ORDER_TASK_NOT_BEGUN};
+    return dprintf(ORDER_RUN_FD, "%c%d %d 0 0\n", ORDER_RUN_INNER, inner_pid, ORDER_TASK_BEGUN) > 0;
+}
+
+void supervise_note_task(enum order_task_state state, int64_t cpu_us, int64_t memory_kib)
+{
+    *task_note = (struct task_note){
+        .is_announced = true, .state = state, .cpu_us = cpu_us, .memory_kib = memory_kib};
 }
 
 void supervise_bind(pid_t supervisor)

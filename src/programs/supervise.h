@@ -19,6 +19,7 @@ struct supervision {
     // The pid namespace for the new process. A path: join that one. "": make a new one, with an
     // init process that reaps orphans. NULL: stay in the current one.
     const char *processes;
+    bool has_task; // the order has an early task
 };
 // Forks, and returns only in the child, with its parent's pid. Both functions exit on failure
 // (contain.h).
@@ -26,5 +27,8 @@ pid_t supervise_fork(const struct supervision *how);
 // Makes this process die with the supervisor. Call it after the last change of user, which clears
 // the setting.
 void supervise_bind(pid_t supervisor);
-// In the child: writes to the run file what has become of an early task. False: that failed.
-bool supervise_note_task(enum order_task_state state, int64_t cpu_us, int64_t memory_kib);
+// In the child, before the change of user: writes to the run file that an early task may begin.
+// False: that failed, so it must not.
+bool supervise_announce_task(void);
+// After that: says what has become of the task. The supervisor writes it when the child has ended.
+void supervise_note_task(enum order_task_state state, int64_t cpu_us, int64_t memory_kib);

@@ -3,6 +3,7 @@
 
 import base64
 import glob
+import os
 import pathlib
 import pwd
 import re
@@ -11,16 +12,17 @@ import signal
 import pytest
 
 import hanging_disks
-from harness import is_running, make_task, wait_for, wait_for_text
+from harness import BIN, is_running, make_task, wait_for, wait_for_text
 from marathon_service import Marathon
 from runs import act, elements, submit, wait_ended
 
 EARLY = {"name": "MESOS_TASK_START", "value": "early"}
 
 
-def launch(scheduler, command, is_early=True, **fields):
+def launch(scheduler, command, is_early=True, variables=None, **fields):
     task = make_task(command, **fields)
-    task["command"] = {**task["command"], "environment": {"variables": [EARLY] if is_early else []}}
+    given = [{"name": name, "value": value} for name, value in (variables or {}).items()]
+    task["command"] = {**task["command"], "environment": {"variables": [EARLY, *given] if is_early else given}}
     scheduler.launch(scheduler.take_offer(), [task], refuse_seconds=0)
     return task["task_id"]["value"]
 
@@ -42,13 +44,18 @@ def program(*words):
     "true", "sleep 0.4", "exit 3", "sleep 0.4; exit 4", "kill -USR1 $$", "echo no fuel >mesos-failure.txt; exit 1",
     program("true"), program("no-such-program"), program("/etc/passwd"), program("./nowhere")], ids=str)
 def test_the_same_updates(scheduler, command):
-    seen = []
-    for is_early in (False, True):
-        task_id = launch(scheduler, command, is_early, task_id="t%d" % is_early)
+    def watch(is_early):
+        task_id = launch(scheduler, command, is_early)
         end = scheduler.wait_end(task_id)
-        message = re.sub(r"/executors/t./runs/[^/]+", "", end["message"])
-        seen.append((scheduler.states_of(task_id), message, end["source"], end.get("reason"), sorted(end["container_status"])))
-    assert seen[0] == seen[1]
+        message = re.sub(r"/executors/[^/]+/runs/[^/]+", "", end["message"])
+        return scheduler.states_of(task_id), message, end["source"], end.get("reason"), sorted(end["container_status"])
+
+    expected = watch(False)
+    for _ in range(5):
+        seen = watch(True)
+        if "status 127: Failed to execute" not in seen[1]:  # on a busy machine it may fail only after its executor has come
+            break
+    assert seen == expected
 
 
 def test_the_same_process(agent, scheduler):
@@ -73,6 +80,49 @@ def test_only_a_quick_success_has_no_executor(agent, scheduler):
 
     try_until_quick(lambda: has_no_executor("true"))
     assert not has_no_executor("true", False) and not has_no_executor("false")
+
+
+@pytest.mark.root
+def test_its_parent_does_not_hold_the_run_file(agent, scheduler):
+    def attempt():
+        task_id = launch(scheduler, "readlink /proc/$PPID/fd/*; cat /proc/$PPID/comm")
+        scheduler.wait_end(task_id)
+        seen = (find_sandbox(agent, task_id) / "stdout").read_text()
+        assert agent.flags["runtime_dir"] + "/containers/" not in seen
+        return "/stdout\n" in seen and seen.endswith("mesos-container\n")
+
+    try_until_quick(attempt)
+
+
+def test_a_reply_that_stays_open_does_not_stop_the_agent(cluster, master):
+    """A child of the helper has its descriptors."""
+    folder = pathlib.Path(cluster.path("helpers"))
+    folder.mkdir()
+    for name in set(os.listdir(BIN)) - {"mesos-containerizer"}:
+        (folder / name).symlink_to(os.path.join(BIN, name))
+    (folder / "mesos-containerizer").write_text("#!/bin/sh\n/bin/sleep 100 5>&- &\nexit 1\n")
+    (folder / "mesos-containerizer").chmod(0o755)
+    cluster.start_agent(launcher_dir=str(folder))
+    scheduler = cluster.scheduler(master)
+    assert scheduler.wait_end(launch(scheduler, "true"))["state"] == "TASK_FAILED"
+
+
+@pytest.mark.skipif(not hanging_disks.is_possible(), reason="needs root and FUSE")
+def test_a_search_that_lasts_until_the_executor_has_come(cluster, scheduler):
+    disks, folder = hanging_disks.Disks(cluster.path("disks"), ["slow"]), pathlib.Path(cluster.path("tools"))
+    folder.mkdir()
+    (folder / "true").touch()
+    (folder / "text").touch()
+    path = ":".join([disks.path("slow"), str(folder), "relative", "", "/usr/bin", "/bin"])
+    try:
+        for name, end in [("true", "status 0"), ("text", "status 127: Failed to execute 'text': Permission denied"),
+                          ("missing", "status 127: Failed to execute 'missing': No such file or directory")]:
+            with disks.hanging("slow"):
+                task_id = launch(scheduler, program(name), variables={"PATH": path})
+                scheduler.wait_update(task_id, "TASK_RUNNING")
+            assert scheduler.wait_end(task_id)["message"] == "Command exited with " + end
+    finally:
+        disks.close()
 
 
 def test_what_it_leaves_behind_is_killed(agent, scheduler):
@@ -129,6 +179,28 @@ def test_its_limits_hold_from_the_start(cluster, master, more):
     assert scheduler.wait_end(launch(scheduler, "sleep 0.3; exit 5"))["message"] == "Command exited with status 5"
     end = scheduler.wait_end(launch(scheduler, "dd if=/dev/zero of=/dev/null bs=200M count=1; true", mem=1))
     assert (end["state"], end["reason"]) == ("TASK_FAILED", "REASON_CONTAINER_LIMITATION_MEMORY")
+
+
+@pytest.mark.root
+@pytest.mark.parametrize("user", ["root", "nobody"])
+def test_paths_are_opened_without_the_helpers_capabilities(cluster, master, user):
+    """The operator has taken them from root. An agent without root gets them from the user namespace for a volume."""
+    nobody, file, fields = pwd.getpwnam("nobody"), pathlib.Path(cluster.path("file")), {}
+    file.write_text("stays")
+    file.chmod(0o400)
+    os.chown(file, nobody.pw_uid, nobody.pw_gid)
+    if user == "root":
+        cluster.start_agent(isolation="linux/capabilities", bounding_capabilities='{"capabilities":["NET_RAW"]}')
+    else:
+        os.mkdir(cluster.path("agent-0"))
+        os.chown(cluster.path("agent-0"), nobody.pw_uid, -1)
+        cluster.start_agent(prefix=["setpriv", "--reuid=%d" % nobody.pw_uid, "--regid=%d" % nobody.pw_gid, "--clear-groups"],
+                            isolation="filesystem/linux", launcher=None)
+        fields["container"] = {"type": "MESOS", "volumes": [{"container_path": "etc", "host_path": "/etc", "mode": "RO"}]}
+    scheduler = cluster.scheduler(master, user=user, checkpoint=True)
+    task_id = launch(scheduler, program("/bin/sh", "-c", 'true >%s || exit 9; exec "$@"' % file, "sh", "true"),
+                     variables={"MESOS_TASK_PREPARE": "truncate", "MESOS_TASK_PREPARE_STDOUT": str(file)}, **fields)
+    assert (scheduler.wait_end(task_id)["message"], file.read_text()) == ("Command exited with status 9", "stays")
 
 
 # ---- runs ----

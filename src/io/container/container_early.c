@@ -91,6 +91,25 @@ void container_put_early_task(struct container *container, char *const *variable
 
 // ---- what became of it ----
 
+bool container_take_early_news(struct container *container)
+{
+    int32_t news;
+    if (!container->may_begin_task || container->reply_size < sizeof(news))
+        return false;
+    memcpy(&news, container->reply_data, sizeof(news));
+    if (news == ORDER_REPLY_FINISHED) {
+        container->end.early = EARLY_FINISHED;
+        container->reply_size = 0;
+        return true;
+    }
+    container->may_begin_task = false; // a helper also reports failures only before the start
+    if (news == ORDER_REPLY_NOT_BEGUN) {
+        container->reply_size -= sizeof(news);
+        memmove(container->reply_data, container->reply_data + sizeof(news), container->reply_size);
+    }
+    return false;
+}
+
 bool containerizer_withhold_task(struct containerizer *c, const char *container_id)
 {
     struct container *container = map_get(&c->containers, container_id);
@@ -105,6 +124,8 @@ bool containerizer_has_begun_task(const struct containerizer *c, const char *con
     const struct container *container = map_get(&c->containers, container_id);
     if (container == NULL || !container->may_begin_task)
         return false;
+    if (container->end.early == EARLY_FINISHED)
+        return false;
     struct run_file file;
     run_file_read(c->containers_dir, container_id, &file);
     return file.early == EARLY_BEGUN;
@@ -116,7 +137,8 @@ void container_read_early_task(struct container *container)
         return;
     struct run_file file;
     run_file_read(container->owner->containers_dir, container->id, &file);
-    container->end.early = file.early;
+    if (container->end.early != EARLY_FINISHED) // a kill may have met the supervisor
+        container->end.early = file.early;
     if (file.early == EARLY_FINISHED && container->end.used.mem_mb == 0)
         container->end.used = file.used;
 }

@@ -236,11 +236,10 @@ static void on_reply(struct container *container)
     ssize_t n = read(container->reply.fd, container->reply_data + container->reply_size, room);
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return;
-    if (n > 0 && (size_t)n < room) {
-        container->reply_size += (size_t)n;
-        return;
-    }
     container->reply_size += n > 0 ? (size_t)n : 0;
+    bool is_complete = container_take_early_news(container);
+    if (!is_complete && n > 0 && (size_t)n < room)
+        return;
     container_unwatch(container, &container->reply);
     if (container->state != CONTAINER_STARTING)
         return;

@@ -109,7 +109,8 @@ _Static_assert(ORDER_TASK_STDERR == 55, "new tags go at the end");
 // written before that process execs.
 #define ORDER_RUN_INNER 'i'
 // For an early task that line is repeated, with three more numbers that earlier agents ignore: one
-// of these, microseconds of processor time, and KiB of memory. The last such line counts.
+// of these, microseconds of processor time, and KiB of memory. The last such line counts. If the
+// task has not begun after all, or has finished, the supervisor adds that at the end, with pid 0.
 enum order_task_state { ORDER_TASK_NOT_BEGUN, ORDER_TASK_BEGUN, ORDER_TASK_FINISHED };
 // This letter starts a line that the supervisor writes last, if no process of the container is
 // left. The number after it means nothing.
@@ -149,6 +150,10 @@ struct order_reply {
     int32_t code; // errno, or 0
     char text[508];
 };
+
+// Instead, or before that, it may write one of these as an int32_t, which is no errno. They tell of
+// an early task before the supervisor can. Nothing follows the second.
+enum { ORDER_REPLY_NOT_BEGUN = -1, ORDER_REPLY_FINISHED = -2 };
 
 struct order_reader {
     const char *at;
