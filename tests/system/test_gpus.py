@@ -148,7 +148,7 @@ def test_a_task_does_not_start_without_its_gpus(cluster, master, start_agent):
     scheduler.launch(scheduler.take_offer(), [task])
     assert "Requested 2 gpus but only 1 available" in scheduler.wait_end(id_of(task), 60)["message"]
     assert call(agent, "KILL_CONTAINER", container_id=holder).status == 200
-    wait_for(lambda: agent.get("/containers").json() == [], what="the containers to go")
+    wait_for(lambda: os.listdir(os.path.join(agent.flags["runtime_dir"], "gpus")) == [], what="the containers to go")
 
 
 def test_runs_get_an_agent_with_gpus_without_a_flag(cluster, master, start_agent):
