@@ -395,6 +395,37 @@ static void test_old_wide_runs_follow_each_other_for_a_day(void **state)
     world_close(&w);
 }
 
+// Her backlog is older than his, and each of her runs ages while the one before it runs.
+static void test_ageing_gives_long_runs_no_more_than_their_share(void **state)
+{
+    static const struct {
+        int length_h;
+        const char *terms;
+        int least, most; // per cent
+    } rows[] = {{25, "{}", 45, 58}, {100, "{}", 45, 66}, {10, "{'weight':0.001}", 5, 16}};
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct world w;
+        int anns_h = 0, all_h = 0;
+        open_world(&w, 1, state);
+        put(&w, "users/ann", rows[i].terms);
+        job(&w, "ann", 4, 0, MANY);
+        world_turn(&w, 3);
+        job(&w, "bob", 4, 0, MANY);
+        while (all_h < 1000) {
+            int length_h = count_of(&w, "ann") > 0 ? rows[i].length_h : 2;
+            anns_h += count_of(&w, "ann") > 0 ? length_h : 0;
+            all_h += length_h;
+            skip_time(&w, length_h * HOUR);
+            end_all(&w);
+            if (all_h % 7 == 0)
+                world_crash(&w);
+            world_turn(&w, 3);
+        }
+        assert_in_range(100 * anns_h / all_h, rows[i].least, rows[i].most);
+        world_close(&w);
+    }
+}
+
 // ---- priorities ----
 
 static void test_a_members_priority_orders_only_her_own_runs(void **state)
@@ -520,6 +551,32 @@ static void test_a_limit_on_gpus_stops_no_run_without_them(void **state)
     world_close(&w);
 }
 
+static void test_her_later_runs_leave_her_limit_to_one_that_waits_for_room(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    put(&w, "users/ann", "{'maxCpus':4}");
+    job(&w, "bob", 3, HOUR, ",'array':'1-2'");
+    world_turn(&w, 3);
+    unsigned large = job(&w, "ann", 4, HOUR, "");
+    job(&w, "ann", 1, 2 * HOUR, MANY);
+    world_turn(&w, 3);
+    assert_int_equal(count_of(&w, "ann"), 0);
+    end_oldest(&w, "bob");
+    IS(&w, large, "RUNNING");
+    world_close(&w);
+}
+
+static void test_a_weight_within_an_account_gets_a_warning(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    put(&w, "accounts/lab", "{'users':['ann']}");
+    put(&w, "users/ann", "{'weight':2}");
+    assert_non_null(strstr(w.answer.warning, "only among its users"));
+    world_close(&w);
+}
+
 // ---- places ----
 
 static void test_places_follow_the_shares_far_back(void **state)
@@ -638,6 +695,9 @@ int main(void)
         cmocka_unit_test(test_places_follow_the_shares_far_back),
         cmocka_unit_test(test_bad_settings_are_refused),
         TWICE(test_shares_show_work_and_limits),
+        cmocka_unit_test(test_ageing_gives_long_runs_no_more_than_their_share),
+        cmocka_unit_test(test_her_later_runs_leave_her_limit_to_one_that_waits_for_room),
+        cmocka_unit_test(test_a_weight_within_an_account_gets_a_warning),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 // Backfill: the plan of the first run that waits, windows and reservations, and what waiting runs
 // are told.
 
+#include "marathon/runs/queue_parts.h"
 #include "queue_stories.h"
 
 #define MANY ",'array':'1-100000'"
@@ -250,6 +251,8 @@ static void test_a_run_that_cannot_start_holds_no_plan(void **state)
         unsigned bob =
             job(&w, "bob", 4, HOUR, FORMAT(&w, ",'nodes':%d%s", row == TOO_LARGE ? 3 : 2, more));
         skip_time(&w, 10);
+        if (row == AWAY) // it may come back soon
+            skip_time(&w, 10 * MINUTE);
         unsigned ann = job(&w, "ann", 1, 0, "");
         world_turn(&w, 3);
         IS(&w, bob, reasons[row]);
@@ -287,6 +290,170 @@ static void test_runs_that_never_fit_use_up_no_plans(void **state)
     world_close(&w);
 }
 
+// ---- no plan stops the cluster for ever ----
+
+static void test_her_own_endless_run_lets_her_stop_only_herself(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    job(&w, "ann", 0.1, 0, "");
+    world_turn(&w, 3);
+    job(&w, "ann", 4, 0, ",'nodes':2");
+    unsigned later = job(&w, "ann", 1, 0, "");
+    world_turn(&w, 3);
+    unsigned bob = job(&w, "bob", 1, 0, "");
+    world_turn(&w, 3);
+    IS(&w, bob, "RUNNING");
+    IS(&w, later, "Priority");
+    world_close(&w);
+}
+
+static void test_longer_runs_pass_as_an_endless_task_grows_old(void **state)
+{
+    struct world w;
+    unsigned bob = wait_for_all(&w, 2, 0, state);
+    unsigned slow = job(&w, "ann", 1, HOUR, ""), endless = job(&w, "dan", 1, 0, "");
+    skip_time(&w, 50 * MINUTE);
+    IS(&w, slow, "Priority");
+    skip_time(&w, 11 * MINUTE);
+    IS(&w, slow, "RUNNING");
+    end_oldest(&w, "ann");
+    skip_time(&w, 22 * HOUR);
+    IS(&w, endless, "Priority");
+    skip_time(&w, 2 * HOUR);
+    IS(&w, endless, "RUNNING");
+    end_all(&w);
+    IS(&w, bob, "RUNNING");
+    world_close(&w);
+}
+
+// Each takes 30 hours, and they never end together.
+static void test_long_runs_without_a_limit_starve_no_wide_one(void **state)
+{
+    enum { LENGTH_H = 30 };
+    struct world w;
+    int started_h[100] = {0}, hours = 0;
+    unsigned bob = 0;
+    open_world(&w, 2, state);
+    job(&w, "cid", 4, 0, "");
+    for (size_t seen = 0; count_of(&w, "bob") == 0 && hours < 300; hours++) {
+        if (hours == 15)
+            job(&w, "ann", 4, 0, MANY);
+        if (hours == 16)
+            bob = job(&w, "bob", 4, HOUR, ",'nodes':2");
+        for (size_t i = 0; i < seen; i++)
+            if (!w.tasks[i].is_over && hours - started_h[i] >= LENGTH_H)
+                exit_task(&w, &w.tasks[i], 0);
+        world_turn(&w, 3);
+        for (; seen < w.task_count; seen++)
+            started_h[seen] = hours;
+        skip_time(&w, HOUR);
+    }
+    IS(&w, bob, "RUNNING");
+    world_close(&w);
+}
+
+static void test_a_far_plan_stops_no_run_without_a_limit(void **state)
+{
+    for (int is_closed = 0; is_closed <= 1; is_closed++) {
+        struct world w;
+        open_world(&w, 2, state);
+        if (is_closed)
+            world_set_window(&w, 0, MINUTE, 90 * DAY);
+        else
+            job(&w, "cid", 0.1, 90 * DAY, "");
+        world_turn(&w, 3);
+        job(&w, "bob", 4, HOUR, ",'nodes':2");
+        world_turn(&w, 3);
+        unsigned slow = job(&w, "dan", 1, 91 * DAY, "");
+        for (int i = 0; i < 2; i++) {
+            unsigned endless = job(&w, "ann", 1, 0, "");
+            world_turn(&w, 3);
+            IS(&w, endless, "RUNNING");
+        }
+        assert_string_not_equal(word_of(&w, slow), "RUNNING");
+        world_close(&w);
+    }
+}
+
+static void test_a_plan_outlasts_a_short_interruption(void **state)
+{
+    for (int is_away = 0; is_away <= 1; is_away++) {
+        struct world w;
+        unsigned bob = wait_for_all(&w, 3, HOUR, state);
+        job(&w, "ann", 1, 0, MANY);
+        for (int i = 0; i < 4; i++) {
+            if (is_away)
+                world_lose_agent(&w, 2);
+            else
+                assert_int_equal(post(&w, "/v2/apps", "{'id':'/web','cmd':'x','user':'web'}"), 201);
+            world_pass(&w, 12);
+            job(&w, FORMAT(&w, "new%d", i), 1, 0, ""); // it brings a round
+            world_turn(&w, 3);
+            if (is_away)
+                world_return_agent(&w, 2);
+            else
+                expect_answer(&w, "DELETE", "/v2/apps/web?force=true", "", 200, "");
+            world_pass(&w, 12);
+            skip_time(&w, 5 * MINUTE);
+        }
+        assert_int_equal(count_of(&w, "ann"), 0);
+        end_oldest(&w, "cid");
+        IS(&w, bob, "RUNNING");
+        world_close(&w);
+    }
+}
+
+static void test_a_cancel_does_not_extend_the_limit(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    w.ends_slowly = true;
+    unsigned ann = submit(
+        &w, ",'user':'ann','maxCompletionTime':3600,'taskKillGracePeriodSeconds':1000000", "");
+    world_turn(&w, 3);
+    job(&w, "bob", 4, HOUR, ",'nodes':2");
+    skip_time(&w, 10 * MINUTE);
+    act(&w, FORMAT(&w, "%u", ann), "cancel", "");
+    world_turn(&w, 3);
+    assert_in_range(w.tasks[0].grace_ns / NS_PER_S, 50 * MINUTE - 5, 50 * MINUTE);
+    world_close(&w);
+}
+
+static void test_the_grace_period_of_a_kill_is_a_gap(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    w.ends_slowly = true;
+    unsigned ann = submit(&w, ",'user':'ann','taskKillGracePeriodSeconds':3600", "");
+    world_turn(&w, 3);
+    unsigned bob = job(&w, "bob", 4, HOUR, ",'nodes':2");
+    act(&w, FORMAT(&w, "%u", ann), "cancel", "");
+    STARTS_AT(&w, bob, now_ms(&w) + HOUR * 1000);
+    unsigned quick = job(&w, "dan", 1, 30 * MINUTE, "");
+    world_turn(&w, 3);
+    IS(&w, quick, "RUNNING");
+    world_close(&w);
+}
+
+// One round cannot try all these kinds, neither in turn nor for the gap.
+static void test_a_sweep_comes_to_rest(void **state)
+{
+    struct world w;
+    open_world(&w, 8, state);
+    job(&w, "cid", 4, HOUR, ",'nodes':7");
+    world_turn(&w, 5);
+    job(&w, "bob", 4, HOUR, ",'nodes':7");
+    world_turn(&w, 3);
+    for (int i = 0; i < 13000; i++)
+        submit(&w,
+               FORMAT(&w, ",'user':'u%d','mem':%g,'maxCompletionTime':60", i % 20, 10 + i / 8.0),
+               ",'nodes':2");
+    world_turn(&w, 12);
+    assert_false(order_of(w.core)->is_sweeping);
+    world_close(&w);
+}
+
 // ---- offers ----
 
 static void test_a_plan_keeps_no_offer_and_apps_go_first(void **state)
@@ -303,7 +470,9 @@ static void test_a_plan_keeps_no_offer_and_apps_go_first(void **state)
     assert_int_equal(post(&w, "/v2/apps", "{'id':'/web','cmd':'x','cpus':1,'user':'web'}"), 201);
     world_turn(&w, 5);
     assert_int_equal(count_of(&w, "web"), 1);
-    world_pass(&w, 15); // bob could now only start after the app
+    world_pass(&w, 15);
+    assert_int_equal(count_of(&w, "ann"), 0);
+    skip_time(&w, 10 * MINUTE); // bob could now only start after the app
     assert_int_equal(count_of(&w, "ann"), 11);
     world_close(&w);
 }
@@ -489,6 +658,8 @@ static void test_who_may_use_a_reservation(void **state)
     world_turn(&w, 3);
     IS(&w, bob, "RUNNING");
     IS(&w, ann, "Reservation");
+    reserve(&w, "r", 0, HOUR, "'name':'r','hosts':['a0']");
+    expect_answer(&w, "PUT", "/v1/queue/reservations/r", "{'name':'s'}", 422, "name");
     expect_answer(&w, "DELETE", "/v1/queue/reservations/r", "", 204, "");
     world_turn(&w, 3);
     IS(&w, ann, "RUNNING");
@@ -573,6 +744,14 @@ int main(void)
         cmocka_unit_test(test_who_may_use_a_reservation),
         cmocka_unit_test(test_a_run_that_never_fits_is_told_at_once),
         cmocka_unit_test(test_an_array_without_a_limit_is_expected_by_its_past),
+        cmocka_unit_test(test_her_own_endless_run_lets_her_stop_only_herself),
+        cmocka_unit_test(test_longer_runs_pass_as_an_endless_task_grows_old),
+        cmocka_unit_test(test_long_runs_without_a_limit_starve_no_wide_one),
+        cmocka_unit_test(test_a_far_plan_stops_no_run_without_a_limit),
+        cmocka_unit_test(test_a_plan_outlasts_a_short_interruption),
+        cmocka_unit_test(test_a_cancel_does_not_extend_the_limit),
+        cmocka_unit_test(test_the_grace_period_of_a_kill_is_a_gap),
+        cmocka_unit_test(test_a_sweep_comes_to_rest),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -298,6 +298,28 @@ char *instance_next_task_id(const struct instance *i, size_t *at, struct arena *
     return arena_strdup(arena, id.data);
 }
 
+static int64_t find_grace_end(const struct instance *i)
+{
+    enum { GRACE_DEFAULT_S = 3 };
+    const Marathon__App *definition = i->app->current.definition;
+    int64_t seconds = definition->has_task_kill_grace_period_seconds
+                          ? definition->task_kill_grace_period_seconds
+                          : GRACE_DEFAULT_S;
+    return i->killed_at + seconds * 1000;
+}
+
+int64_t instance_kill_end(const struct instance *i)
+{
+    const struct owner *owner = i->app->owner;
+    int64_t end = find_grace_end(i);
+    if (i->due_at != 0 && (i->due_at < end || owner->extends_grace))
+        end = i->due_at;
+    int64_t deadline = owner->find_deadline != NULL ? owner->find_deadline(i) : INT64_MAX;
+    if (deadline < end)
+        end = deadline > i->killed_at ? deadline : i->killed_at;
+    return end;
+}
+
 static void send_kill(struct marathon *m, const struct instance *i)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -310,8 +332,10 @@ static void send_kill(struct marathon *m, const struct instance *i)
     kill.agent_id = &agent_id;
     // Mesos' executors count the grace period from the first kill.
     int64_t grace_ms = i->app->current.definition->task_kill_grace_period_seconds * 1000;
-    if (i->due_at != 0 && (i->due_at - i->killed_at < grace_ms || i->app->owner->extends_grace))
-        kill.kill_policy = task_kill_policy((i->due_at - i->killed_at) * NS_PER_MS, arena);
+    int64_t end = instance_kill_end(i);
+    if (i->due_at != 0 ? i->due_at - i->killed_at < grace_ms || i->app->owner->extends_grace
+                       : end < find_grace_end(i))
+        kill.kill_policy = task_kill_policy((end - i->killed_at) * NS_PER_MS, arena);
     call.kill = &kill;
     for (size_t at = 0; (task_id.value = instance_next_task_id(i, &at, arena)) != NULL;)
         marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__KILL);

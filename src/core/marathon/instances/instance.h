@@ -115,6 +115,7 @@ void instance_kill(struct marathon *m, struct instance *i, bool for_good);
 void instance_end_task(struct marathon *m, struct instance *i);
 // Kills the instance for good, with a deadline. This also shortens a kill that is under way.
 void instance_hurry(struct marathon *m, struct instance *i, int64_t within_ms);
+int64_t instance_kill_end(const struct instance *i); // when a kill's grace period ends, in ms
 void instance_kill_again(struct marathon *m, struct instance *i); // only if a kill is under way
 
 // ---- questions ----

@@ -18,9 +18,12 @@ struct owner {
     // Required: the kind of key that its instances are stored under.
     const struct stored_kind *instance_kind;
     bool shows_unused_offers; // the API shows the offers that its apps could not use
-    bool extends_grace;       // a kill's deadline holds even beyond the definition's grace period
+    // Returns the time beyond which no grace period of a killed task may last, or INT64_MAX. It may
+    // be NULL.
+    int64_t (*find_deadline)(const struct instance *i);
+    bool extends_grace; // a kill's deadline holds even beyond the definition's grace period
     bool has_progress;        // a task that is given up loses work, so its agent gets more time
-    bool is_planned;          // its tasks count as runs in nodes.h
+    bool is_planned;    // its tasks count as runs in nodes.h
 
     // ---- its apps ----
     struct app *(*find)(const struct marathon *m, const char *id); // also a removed one; or NULL

@@ -100,15 +100,28 @@ bool booking_admits(const struct order *order, const struct booking *booking, co
     return false;
 }
 
+// A round asks for each of her lines, and the lists may be long.
+static bool admits_run(const struct order *order, const struct booking *booking,
+                       const struct run *run)
+{
+    struct share *share = run->share;
+    if (share == NULL)
+        return booking_admits(order, booking, run->user);
+    if (share->admitted_version != order->settings_version || share->asked_for != booking) {
+        share->asked_for = booking;
+        share->admitted_version = order->settings_version;
+        share->is_admitted = booking_admits(order, booking, run->user);
+    }
+    return share->is_admitted;
+}
+
 bool booking_lets_start(const struct run *run, int64_t at)
 {
     const struct order *order = order_of(run->marathon);
     const struct booking *booking = map_get(&order->bookings, run->reservation);
-    if (booking == NULL || !booking_admits(order, booking, run->user))
+    if (booking == NULL || at < booking->given->start || at >= booking->given->end)
         return false;
-    if (at < booking->given->start || at >= booking->given->end)
-        return false;
-    return at + run_want(run).length_ms <= booking->given->end;
+    return at + run_want(run).length_ms <= booking->given->end && admits_run(order, booking, run);
 }
 
 int64_t bookings_find_edge(const struct order *order, int64_t now)

@@ -105,7 +105,7 @@ static void guess_stays(struct play *p)
     MAP_FOREACH (&p->survey.sites, entry) {
         struct site *site = entry->value;
         p->forecast->looks += (int64_t)site->stay_count;
-        for (struct stay *at = site->stays; at < site->stays + site->stay_count; at++) {
+        for (struct stay *at = site->stays; at != site_stays_end(site); at++) {
             if (at->end != NO_END)
                 continue;
             at->end = guess_end(p, at->run, at->started_at != 0 ? at->started_at : p->survey.now);

@@ -17,6 +17,7 @@
 #define HOUR_MS (60 * MINUTE_MS)
 #define DAY_MS (24 * HOUR_MS)
 #define NO_END INT64_MAX // a time that is not known, or never comes
+#define WIDE_PART 0.5    // of the cluster
 
 // What the order and the plan need to know of a run.
 struct want {
@@ -38,6 +39,13 @@ enum fit {
     FIT_NEVER,
 };
 
+// Which runs of a kind cannot start in one pass of a sweep of the offers (queue_round.c).
+struct failure {
+    uint64_t sweep;
+    int64_t length_ms; // none with at least this limit; NO_END: not known
+    bool has_endless;  // none without a limit
+};
+
 // Runs that fit the same nodes. It exists while one of them is queued.
 struct kind {
     uint64_t serial;
@@ -45,11 +53,9 @@ struct kind {
     // The last verdict, and what it rests on.
     enum fit fit;
     uint64_t nodes_version, settings_version;
-    int64_t judged_at; // monotonic
-    // No run of at least this length can start in that sweep of the offers (queue_round.c).
-    uint64_t failed_sweep;
-    bool failed_in_gaps;
-    int64_t failed_ms;
+    int64_t judged_at;      // monotonic
+    int64_t interrupted_at; // monotonic: FIT_NOT_NOW has followed FIT_IN_TIME; 0: it has not
+    struct failure in_turn, in_gaps;
     // Monotonic: the first and the last time that a plan found room which was then not offered.
     int64_t stalled_since, stalled_at;
     char name[];
@@ -99,13 +105,19 @@ struct share {
     // Ageing.
     int64_t moved_at;  // her first run has waited since; 0: none is queued
     int64_t full_at;   // when she last had her share
+    int64_t held_at;   // when she last had her share, and also half of the cluster
     int64_t series_at; // her wide runs have followed each other since
     int64_t series_ms; // what is left of that series, for their limits
+    // Whether the reservation that was last asked for admits her, by that version of the settings.
+    const struct booking *asked_for;
+    uint64_t admitted_version;
+    bool is_admitted;
     // For one round, or one forecast.
     const struct line *blocked; // her first line that waits for other runs; NULL: none yet
     struct amounts ended;       // of `running`, as the offers show
     unsigned plan_tries;
     size_t passed_lines; // behind `blocked`, that have not started either
+    size_t aside_lines;  // that wait for something else than other runs
     unsigned lacks;      // a bit for each limit that an earlier run waits for
     struct prospect *prospect;
     char name[];
@@ -140,6 +152,7 @@ struct order {
     struct list active, unwritten;
     uint64_t last_share;
     bool has_stale_dues;
+    size_t active_count;    // as of shares_review
     struct amounts total;   // of the cluster
     uint64_t total_version; // of the nodes, plus 1
     struct timer write_timer, sweep_timer;
@@ -226,6 +239,8 @@ struct terms share_terms(const struct order *order, const struct share *share); 
 unsigned terms_find_excess(const struct terms *terms, const struct amounts *running,
                            int64_t running_count, const struct want *want);
 unsigned share_find_excess(const struct share *share, const struct want *want);
+// The same for the line's head. It leaves room for her earlier run that waits in this round.
+unsigned line_find_excess(const struct line *line);
 bool share_has_terms(const struct share *share);
 bool share_never_allows(const struct share *share, const struct want *want);
 void share_set_terms(struct share *share, const Marathon__QueueUser *given); // NULL: none

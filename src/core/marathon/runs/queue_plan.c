@@ -6,6 +6,9 @@
 // If runs without a limit are in the way, there is no start. The plan then holds the sites on which
 // least is lacking. No such run starts there any more, so the lack can only shrink.
 //
+// No plan may keep the cluster idle for ever. The longer a task has been in the way, the longer are
+// the runs that pass. Runs without a limit pass a plan that is more than a day away.
+//
 // A later plan must be over before an earlier one takes its sites, or lie on other sites.
 
 #include <math.h>
@@ -28,6 +31,10 @@ struct candidate {
     int64_t ready; // by its stays
     int64_t start; // also by its closures
     double lack;   // the part of a task that runs without a limit hold; INFINITY: it is of no use
+    // Of the runs without a limit that are in the way.
+    int64_t age_ms;
+    bool is_stuck; // they seem never to end
+    bool is_own;   // her own are enough for that
     bool is_chosen;
 };
 
@@ -37,7 +44,9 @@ struct draft {
     const char *role;
     struct candidate *candidates;
     size_t count;
-    int64_t start; // or NO_END
+    int64_t start;       // or NO_END
+    bool has_intruders;  // only apps or other frameworks rule some site out
+    bool is_interrupted; // it holds what it can, until those have gone or lost agents are back
 };
 
 // ---- drafting ----
@@ -51,6 +60,27 @@ static double find_lack(const struct draft *d, const struct candidate *c)
         if (size->of[i] > 0)
             most = fmax(most, (double)(size->of[i] - left.of[i]) / (double)size->of[i]);
     return most;
+}
+
+// The stays are sorted. A run that has waited long needs older tasks to call them stuck. Or else
+// tasks that last some days would keep it out for ever.
+static void judge_endless(const struct draft *d, struct candidate *c)
+{
+    const struct want *want = &d->line->want;
+    int64_t now = d->round->survey.now;
+    struct amounts left = c->room, beside_own = c->room;
+    for (const struct stay *at = c->site->stays; at != site_stays_end(c->site); at++) {
+        if (at->end != NO_END || site_keeps_apart(c->site, at->run->role, d->role))
+            continue;
+        if (amounts_hold(&left, &want->size))
+            c->age_ms = at->started_at != 0 ? now - at->started_at : 0;
+        amounts_change(&left, &at->size, -1);
+        if (at->run->share == d->line->share)
+            amounts_change(&beside_own, &at->size, -1);
+    }
+    c->is_own = !amounts_hold(&beside_own, &want->size);
+    c->is_stuck = c->age_ms >= DAY_MS && c->age_ms > (now - want->since) / 2;
+    c->lack = find_lack(d, c) + (c->is_own || c->is_stuck ? 1 : 0); // such sites come last
 }
 
 // Returns NO_END if an earlier plan or a closure leaves no time.
@@ -72,12 +102,21 @@ static void find_candidates(struct draft *d, bool by_offers)
         if (find_opening(d, c.site, s->now) == NO_END)
             continue;
         c.room = site_room(s, c.site, d->role, by_offers);
+        bool is_invaded = !amounts_hold(&c.room, &d->line->want.size);
+        if (is_invaded)
+            c.room = node_most(c.site->node, d->role);
         if (!amounts_hold(&c.room, &d->line->want.size) || !picker_suits(&p, c.site->node))
             continue;
+        d->has_intruders = d->has_intruders || is_invaded;
+        if (is_invaded && !d->is_interrupted)
+            continue;
         c.ready = site_ready_at(s, c.site, d->role, c.room, &d->line->want.size);
+        if (c.ready == NO_END)
+            judge_endless(d, &c);
+        if (is_invaded)
+            c.ready = NO_END;
         if (c.ready == NO_END && c.site->promised_at != NO_END)
             continue;
-        c.lack = c.ready == NO_END ? find_lack(d, &c) : 0;
         d->candidates[d->count++] = c;
     }
     picker_end(&p);
@@ -140,6 +179,23 @@ static bool find_start(struct draft *d, bool by_offers)
     return false;
 }
 
+// A short task of an app, or an agent that restarts, must not undo what has drained for hours.
+static bool hold_on(struct draft *d)
+{
+    struct round *r = d->round;
+    struct kind *kind = d->line->kind;
+    if (d->has_intruders && kind->fit == FIT_IN_TIME)
+        line_renew_fit(d->line);
+    if (!kind_is_interrupted(kind, r->marathon->now.mono))
+        return false;
+    order_wake(r->order, kind->interrupted_at + INTERRUPTION_NS);
+    d->is_interrupted = true;
+    find_candidates(d, false);
+    choose(d, r->survey.now);
+    d->start = NO_END;
+    return true;
+}
+
 // Call when the run could start now by the list of nodes, but has not.
 static bool has_stalled(struct kind *kind, int64_t now)
 {
@@ -163,7 +219,7 @@ static bool plan_within_role(const struct draft *d)
         const struct site *site = entry->value;
         if (text_is_equal(site->offered_role, d->role))
             amounts_change(&all.offered, &site->offered, 1);
-        for (const struct stay *at = site->stays; at < site->stays + site->stay_count; at++)
+        for (const struct stay *at = site->stays; at != site_stays_end(site); at++)
             if (strcmp(at->run->role, d->role) == 0)
                 site_add_stay(s, &all, at);
     }
@@ -188,7 +244,7 @@ static bool make_draft(struct draft *d)
     bool is_found = find_start(d, false);
     if (!is_found || d->start != d->round->survey.now) {
         kind->stalled_since = 0;
-        return is_found;
+        return is_found || hold_on(d);
     }
     if (!has_stalled(kind, m->now.mono)) {
         runs_keep_offers(m, NULL, 0); // its offers may have been declined
@@ -203,15 +259,37 @@ static bool make_draft(struct draft *d)
 
 // ---- adopting a draft ----
 
-static int64_t find_horizon(const struct draft *d)
+// Returns when the run could start there if all runs without a limit ended now.
+static int64_t find_earliest(const struct draft *d, const struct candidate *c)
 {
-    int64_t horizon = d->round->survey.now + BRIEF_MS;
-    if (d->start != NO_END)
-        return d->start;
-    for (const struct candidate *c = d->candidates; c < d->candidates + d->count; c++)
-        if (c->is_chosen && c->start != NO_END && c->start > horizon)
-            horizon = c->start;
-    return horizon;
+    const struct survey *s = &d->round->survey;
+    if (c->start != NO_END)
+        return c->start;
+    const struct amounts endless = site_left_at(c->site, d->role, (struct amounts){0}, NO_END - 1);
+    struct amounts room = c->room;
+    amounts_change(&room, &endless, -1);
+    int64_t ready = site_ready_at(s, c->site, d->role, room, &d->line->want.size);
+    int64_t start = site_open_at(s, c->site, d->line, ready, NULL);
+    return start != NO_END ? start : s->now;
+}
+
+// A task without a limit is expected to last as long again as it has run.
+static struct plan find_horizon(const struct draft *d)
+{
+    int64_t now = d->round->survey.now;
+    struct plan plan = {.role = d->role, .horizon = d->start != NO_END ? d->start : now + BRIEF_MS};
+    for (const struct candidate *c = d->candidates; c < d->candidates + d->count; c++) {
+        if (!c->is_chosen || d->start != NO_END)
+            continue;
+        int64_t expected = now + (c->is_stuck || c->age_ms < DAY_MS ? c->age_ms : DAY_MS);
+        int64_t earliest = find_earliest(d, c);
+        plan.horizon = expected > plan.horizon ? expected : plan.horizon;
+        plan.horizon = earliest > plan.horizon ? earliest : plan.horizon;
+        if (c->is_own)
+            plan.only_for = d->line->share; // or she could stop all others at no cost
+    }
+    plan.is_far = plan.horizon - now > DAY_MS;
+    return plan;
 }
 
 // A run without a limit may never end, or end long before the plan's start. So the longer the first
@@ -229,7 +307,7 @@ static size_t count_extra_sites(const struct draft *d)
 static void adopt(const struct draft *d)
 {
     struct round *r = d->round;
-    struct plan plan = {.role = d->role, .horizon = find_horizon(d)};
+    struct plan plan = find_horizon(d);
     bool takes_any = d->start != NO_END && !line_head(d->line)->counts_tasks;
     size_t extra = count_extra_sites(d);
     for (struct candidate *c = d->candidates; c < d->candidates + d->count; c++) {
@@ -247,9 +325,11 @@ static void adopt(const struct draft *d)
         }
         stake->spare = site_left_at(c->site, d->role, c->room, plan.horizon);
         amounts_change(&stake->spare, &d->line->want.size, -1);
-        if (c->is_chosen)
+        if (c->is_chosen && plan.only_for == NULL)
             c->site->promised_at = d->start != NO_END ? d->start : r->survey.now;
     }
+    if (d->start == NO_END) // its horizon grows
+        order_wake(r->order, r->marathon->now.mono + BRIEF_MS * NS_PER_MS);
     r->plans[r->plan_count++] = plan;
     r->is_summed = false;
 }
@@ -272,11 +352,18 @@ void plans_make(struct round *r)
 
 // ---- what the plans leave ----
 
-// Returns whether a task of the line, if it ends then, takes from what the plan counts on.
-static bool is_in_way(const struct round *r, size_t plan, const struct line *line,
-                      const struct site *site, int64_t end)
+bool plan_has_gap(const struct plan *plan, const struct want *want, int64_t now)
 {
-    if (end <= r->plans[plan].horizon)
+    return want->length_ms > 0 ? want_end(want, now) <= plan->horizon : plan->is_far;
+}
+
+// Returns whether a task of the line takes from what the plan counts on.
+static bool is_in_way(const struct round *r, size_t plan, const struct line *line,
+                      const struct site *site, bool heeds_length)
+{
+    if (heeds_length && plan_has_gap(&r->plans[plan], &line->want, r->survey.now))
+        return false;
+    if (r->plans[plan].only_for != NULL && r->plans[plan].only_for != line->share)
         return false;
     if (r->plans[plan].is_of_role)
         return strcmp(line_head(line)->role, r->plans[plan].role) == 0;
@@ -289,11 +376,10 @@ static bool is_in_way(const struct round *r, size_t plan, const struct line *lin
 bool plans_allow(const struct round *r, const struct line *line, const struct site *site,
                  struct toll *toll)
 {
-    int64_t end = r->fills_gaps ? want_end(&line->want, r->survey.now) : NO_END;
     struct toll after = *toll;
     for (size_t i = 0; i < r->plan_count; i++) {
         const struct stake *stake = &site->stakes[i];
-        if (!is_in_way(r, i, line, site, end))
+        if (!is_in_way(r, i, line, site, r->fills_gaps))
             continue;
         if (r->plans[i].is_of_role) {
             struct amounts size = {0};
@@ -315,7 +401,7 @@ void plans_note_launch(struct round *r, const struct line *line, struct site *si
 {
     for (size_t i = 0; i < r->plan_count; i++) {
         struct stake *stake = &site->stakes[i];
-        if (!is_in_way(r, i, line, site, want_end(&line->want, r->survey.now)))
+        if (!is_in_way(r, i, line, site, true))
             continue;
         if (r->plans[i].is_of_role) {
             amounts_change(&r->plans[i].spare, &line->want.size, -1);
@@ -332,6 +418,8 @@ struct amounts plans_leave(const struct round *r, const struct site *site, struc
 {
     for (size_t i = 0; i < r->plan_count && site->node->pool_count < 2; i++) {
         const struct stake *stake = &site->stakes[i];
+        if (r->plans[i].only_for != NULL)
+            continue;
         if (stake->is == STAKE_THIS || (stake->is == STAKE_ANY && r->plans[i].slack == 0))
             left = amounts_least(left, stake->spare);
     }

@@ -14,6 +14,7 @@
 
 enum {
     LOOKS_MAX = 1000000,       // at offers and sites, by lines that then do not start
+    GAP_LOOKS_MIN = 100000,    // for the gaps, if the first pass has left fewer
     LOOKS_PER_TRY = 2000,      // reading a definition costs about as much
     LOOKS_PER_SITE = 10,       // and so does counting the tasks of one
     VERDICT_LOOKS_MAX = 20000, // at nodes
@@ -30,6 +31,7 @@ struct walk {
     size_t count;
     size_t depth;        // for each user
     struct buf gaps;     // struct turn
+    size_t aside_lines;  // of all users
     unsigned idle_lines; // that it has looked at without room
 };
 
@@ -45,15 +47,15 @@ static void begin_round(struct round *r, struct marathon *m, bool has_offers)
     LIST_FOREACH (&r->order->active, struct share, in_active, share) {
         share->blocked = NULL;
         share->plan_tries = share->lacks = 0;
-        share->passed_lines = 0;
+        share->passed_lines = share->aside_lines = 0;
     }
     r->order->verdict_looks = VERDICT_LOOKS_MAX;
+    for (const struct list *at = offers->next; has_offers && at != offers; at = at->next)
+        count++;
+    r->spots = arena_calloc(r->survey.arena, count + 1, sizeof(*r->spots));
     if (!has_offers)
         return;
     r->order->sweep += !r->order->is_sweeping;
-    for (const struct list *at = offers->next; at != offers; at = at->next)
-        count++;
-    r->spots = arena_calloc(r->survey.arena, count + 1, sizeof(*r->spots));
     LIST_FOREACH (offers, struct offer, link, o) {
         struct spot *spot = &r->spots[r->spot_count++];
         spot->offer = o;
@@ -147,6 +149,10 @@ bool round_bars(struct round *r, const struct line *line)
     if (want->names_reservation && !booking_lets_start(line_head(line), r->survey.now))
         return true;
     unsigned excess = share_find_excess(share, want);
+    if (excess == 0 && line_find_excess(line) != 0) {
+        r->order->is_holding = true;
+        return true;
+    }
     if (excess == 0 && share->lacks == 0)
         return false;
     if (share_never_allows(share, want))
@@ -158,29 +164,33 @@ bool round_bars(struct round *r, const struct line *line)
     return true;
 }
 
-static int64_t find_length(const struct round *r, const struct line *line)
+static struct failure *failure_of(const struct round *r, const struct line *line)
 {
-    // A closure takes a run without a limit for a shorter one, so nothing follows from its failure.
-    if (line->want.length_ms == 0)
-        return r->survey.has_closures ? -1 : NO_END;
-    return line->want.length_ms;
+    return r->fills_gaps ? &line->kind->in_gaps : &line->kind->in_turn;
 }
 
 bool round_knows_failure(const struct round *r, const struct line *line)
 {
-    const struct kind *kind = line->kind;
-    if (kind->failed_sweep != r->order->sweep || kind->failed_in_gaps != r->fills_gaps)
+    const struct failure *failure = failure_of(r, line);
+    if (failure->sweep != r->order->sweep)
         return false;
-    if (kind->failed_ms == -1 || find_length(r, line) == -1)
-        return kind->failed_ms == find_length(r, line);
-    return find_length(r, line) >= kind->failed_ms || !(r->fills_gaps || r->survey.has_closures);
+    if (!r->fills_gaps && !r->survey.has_closures)
+        return true; // lengths play no part
+    // A run without a limit may count as a day, so it is neither shorter nor longer than others.
+    if (line->want.length_ms == 0)
+        return failure->has_endless;
+    return line->want.length_ms >= failure->length_ms;
 }
 
 void round_note_failure(const struct round *r, const struct line *line)
 {
-    line->kind->failed_sweep = r->order->sweep;
-    line->kind->failed_in_gaps = r->fills_gaps;
-    line->kind->failed_ms = find_length(r, line);
+    struct failure *failure = failure_of(r, line);
+    if (failure->sweep != r->order->sweep)
+        *failure = (struct failure){.sweep = r->order->sweep, .length_ms = NO_END};
+    if (line->want.length_ms == 0)
+        failure->has_endless = true;
+    else if (line->want.length_ms < failure->length_ms)
+        failure->length_ms = line->want.length_ms;
 }
 
 // Counts the free sites too whose offers are not here, since it may be worth asking for them.
@@ -263,12 +273,15 @@ static bool fits_gap(struct round *r, struct line *line, bool is_sure)
 {
     bool is_short = false;
     for (size_t i = 0; i < r->plan_count; i++)
-        is_short = is_short || want_end(&line->want, r->survey.now) <= r->plans[i].horizon;
+        is_short = is_short || plan_has_gap(&r->plans[i], &line->want, r->survey.now);
     if (!is_short || !is_sure)
         return is_short;
     r->fills_gaps = true;
-    r->looks -= (int64_t)r->spot_count;
-    bool fits = line->want.nodes == 1 ? round_open_offers(r, line) : has_free_sites(r, line);
+    bool fits = !round_knows_failure(r, line);
+    if (fits) {
+        r->looks -= (int64_t)r->spot_count;
+        fits = line->want.nodes == 1 ? round_open_offers(r, line) : has_free_sites(r, line);
+    }
     r->fills_gaps = false;
     return fits;
 }
@@ -280,7 +293,8 @@ static void note_waiting(struct round *r, struct line *line, bool wants_plan)
     if (share->blocked != NULL && !wants_plan)
         return;
     enum fit fit = line_find_fit(line);
-    if (fit != FIT_IN_TIME && fit != FIT_UNKNOWN)
+    if (fit != FIT_IN_TIME && fit != FIT_UNKNOWN &&
+        !kind_is_interrupted(line->kind, r->marathon->now.mono))
         return;
     if (share->blocked == NULL)
         share->blocked = line;
@@ -308,6 +322,16 @@ static bool may_start(struct round *r, const struct line *line)
     return !round_knows_failure(r, line);
 }
 
+// Steps over a line that waits for something else than other runs. A user may have any number of
+// those, until all users together have too many.
+static struct line *step_over(struct walk *w, const struct line *line)
+{
+    w->aside_lines++;
+    if (line->share->aside_lines++ >= w->depth && w->aside_lines > DEPTH_ALL)
+        return NULL;
+    return line_at(line->in_share.next);
+}
+
 // Returns the user's line that is to be looked at next, or NULL.
 static struct line *serve(struct walk *w, struct line *line)
 {
@@ -315,7 +339,7 @@ static struct line *serve(struct walk *w, struct line *line)
     struct share *share = line->share;
     const struct want want = line->want;
     if (round_bars(r, line))
-        return (share->lacks & ~(1U << LIMIT_GPUS)) == 0 ? line_at(line->in_share.next) : NULL;
+        return (share->lacks & ~(1U << LIMIT_GPUS)) == 0 ? step_over(w, line) : NULL;
     bool has_room = round_has_room(r, &want.size), has_refused = false;
     if (has_room && may_start(r, line) && try_line(r, line, find_batch(w), &has_refused) > 0)
         return share_seek(share, &want);
@@ -328,9 +352,11 @@ static struct line *serve(struct walk *w, struct line *line)
         wants_plan = false;
     }
     note_waiting(r, line, wants_plan);
-    if (share->blocked != NULL && share->passed_lines++ >= w->depth)
+    if (share->blocked == NULL)
+        return step_over(w, line);
+    if (share->passed_lines++ >= w->depth)
         return NULL;
-    if (share->blocked != NULL && !round_has_room(r, &share->least)) {
+    if (!round_has_room(r, &share->least)) {
         if (share->plan_tries > 0 || r->waiting_count == PLAN_TRIES_MAX)
             return NULL;
     }
@@ -388,7 +414,7 @@ static bool fill_gap(struct walk *w, struct line *line)
     size_t most = w->count == 1 ? SIZE_MAX : 1 + (size_t)line->share->running_count / BATCH_PART;
     if (!round_has_room(r, &line->want.size) || round_knows_failure(r, line))
         return false;
-    if (share_find_excess(line->share, &line->want) != 0)
+    if (line_find_excess(line) != 0)
         return false;
     plans_make(r);
     return try_line(r, line, most, &has_refused) > 0 && (has_more || run->line != NULL);
@@ -415,7 +441,11 @@ static void place_fairly(struct round *r)
 {
     struct walk w = {.round = r};
     place_in_turn(&w);
+    bool is_cut_short = r->looks <= 0;
+    r->looks = r->looks > GAP_LOOKS_MIN ? r->looks : GAP_LOOKS_MIN;
     fill_gaps(&w);
+    if (is_cut_short)
+        r->looks = 0;
     buf_free(&w.gaps);
     r->order->needs_review = false;
 }

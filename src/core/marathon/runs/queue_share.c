@@ -5,7 +5,7 @@
 // All of it is counted by user. A run's name, kind or account changes nothing of it, so she gains
 // nothing by splitting her work.
 //
-//   queue-user/SERIAL   {"user", "terms", "at", "used", "running", "moved"}
+//   queue-user/SERIAL   {"user", "terms", "at", "used", "running", "moved", "held"}
 //   queue-account/NAME  {"weight", "users"}
 //
 // A record has what she was running, so her use can be counted on from there. It is therefore
@@ -218,8 +218,11 @@ static void review_activity(struct order *order, struct share *share)
 
 static void note_fullness(struct share *share, const struct marathon *m)
 {
-    if (share->running_count > 0 && share->now >= share->due)
-        share->full_at = marathon_now_ms(m);
+    if (share->running_count == 0 || share->now < share->due)
+        return;
+    share->full_at = marathon_now_ms(m);
+    if (share->now >= WIDE_PART)
+        share->held_at = share->full_at;
 }
 
 static void find_now(const struct order *order, struct share *share)
@@ -316,6 +319,16 @@ unsigned terms_find_excess(const struct terms *terms, const struct amounts *runn
 unsigned share_find_excess(const struct share *share, const struct want *want)
 {
     return terms_find_excess(&share->in_force, &share->running, share->running_count, want);
+}
+
+unsigned line_find_excess(const struct line *line)
+{
+    const struct share *share = line->share;
+    struct amounts running = share->running;
+    if (share->blocked == NULL || share->blocked == line)
+        return share_find_excess(share, &line->want);
+    amounts_change(&running, &share->blocked->want.size, share->blocked->want.nodes);
+    return terms_find_excess(&share->in_force, &running, share->running_count + 1, &line->want);
 }
 
 bool share_never_allows(const struct share *share, const struct want *want)
@@ -444,8 +457,11 @@ double shares_weigh(struct order *order, bool is_of_all)
 static void find_dues(struct order *order)
 {
     double sum = shares_weigh(order, false);
-    LIST_FOREACH (&order->active, struct share, in_active, share)
+    order->active_count = 0;
+    LIST_FOREACH (&order->active, struct share, in_active, share) {
         share->due = share->part / sum;
+        order->active_count++;
+    }
     order->has_stale_dues = false;
 }
 
@@ -481,8 +497,11 @@ void shares_review(struct marathon *m)
         share->past = share_find_past(order, share);
         sum += share->past;
         note_fullness(share, m);
+        // The clock may have been set back.
         if (share->moved_at != 0)
-            marathon_age_ms(m, &share->moved_at); // the clock may have been set back
+            marathon_age_ms(m, &share->moved_at);
+        if (share->held_at != 0)
+            marathon_age_ms(m, &share->held_at);
     }
     LIST_FOREACH (&order->active, struct share, in_active, share)
         share->usage = sum > 0 ? share->past / sum : 0;
@@ -505,6 +524,7 @@ static char *write_share(const struct marathon *m, const char *id)
     json_object_close(&w);
     JSON_KEY_I64(&w, "at", marathon_now_ms(m));
     JSON_KEY_I64(&w, "moved", share->moved_at);
+    JSON_KEY_I64(&w, "held", share->held_at);
     DOC_OPEN_OBJECT(&w, "used");
     for (size_t i = 0; i < ROOM_KINDS; i++) {
         json_key(&w, room_names[i]);
@@ -541,6 +561,7 @@ static int read_share(struct marathon *m, const struct stored_record *record, st
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const char *user = json_tree_text(record->json, "user");
     int64_t moved_at = json_tree_integer(record->json, "moved");
+    int64_t held_at = json_tree_integer(record->json, "held");
     uint64_t serial;
     if (text_parse_u64(record->id, &serial, NULL) < 0 || map_has(&order_of(m)->shares, user))
         return error_set(err, -EBADMSG, "it is damaged");
@@ -549,6 +570,7 @@ static int read_share(struct marathon *m, const struct stored_record *record, st
                     shape_load(arena, &shape_queue_user, json_tree_get(record->json, "terms")));
     read_use(m, share, record->json);
     share->moved_at = moved_at > 0 ? moved_at : 0;
+    share->held_at = held_at > 0 ? held_at : 0;
     share->written_at = m->now.mono;
     return 0;
 }

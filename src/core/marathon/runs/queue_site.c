@@ -101,7 +101,9 @@ static void add_instance(struct survey *s, const struct instance *i)
     const struct run *run = run_of(i->app);
     const struct want want = run_want(run);
     int64_t start = i->started_at != 0 ? i->started_at : s->now, end = want_end(&want, start);
-    if (i->is_killing || end <= s->now)
+    if (i->is_killing && instance_kill_end(i) < end)
+        end = instance_kill_end(i);
+    if (end <= s->now)
         end = s->now + 1;
     site_add_stay(s, site, &(struct stay){end, want.size, run, i->started_at});
 }
@@ -136,7 +138,7 @@ bool site_keeps_apart(const struct site *site, const char *other, const char *ro
 struct amounts site_left_at(const struct site *site, const char *role, struct amounts room,
                             int64_t time)
 {
-    for (const struct stay *at = site->stays; at < site->stays + site->stay_count; at++)
+    for (const struct stay *at = site->stays; at != site_stays_end(site); at++)
         if (at->end > time && !site_keeps_apart(site, at->run->role, role))
             amounts_change(&room, &at->size, -1);
     return room;
@@ -176,7 +178,7 @@ bool site_is_free(const struct site *site, const char *role, struct amounts left
 static const struct stay *find_newest(const struct site *site, const struct stay *before)
 {
     const struct stay *found = NULL;
-    for (const struct stay *at = site->stays; at < site->stays + site->stay_count; at++) {
+    for (const struct stay *at = site->stays; at != site_stays_end(site); at++) {
         if (before != NULL && at->started_at > before->started_at)
             continue;
         if (before != NULL && at->started_at == before->started_at && at <= before)
@@ -222,6 +224,8 @@ static int compare_stays(const void *left, const void *right)
     const struct stay *a = left, *b = right;
     if (a->end != b->end)
         return a->end < b->end ? -1 : 1;
+    if (a->started_at != b->started_at) // 0 is the latest
+        return (uint64_t)a->started_at - 1 < (uint64_t)b->started_at - 1 ? -1 : 1;
     return run_compare_numbers(a->run, b->run);
 }
 
@@ -234,7 +238,7 @@ int64_t site_ready_at(const struct survey *s, struct site *site, const char *rol
     if (!site->is_sorted && site->stay_count > 1)
         qsort(site->stays, site->stay_count, sizeof(*site->stays), compare_stays);
     site->is_sorted = true;
-    for (const struct stay *at = site->stays; at < site->stays + site->stay_count; at++) {
+    for (const struct stay *at = site->stays; at != site_stays_end(site); at++) {
         if (!site_keeps_apart(site, at->run->role, role))
             amounts_change(&left, &at->size, 1);
         if (amounts_hold(&left, size))
@@ -403,6 +407,17 @@ static bool is_fresh(const struct order *order, const struct kind *kind)
     return kind->fit == FIT_NEVER || m->now.mono - kind->judged_at < VERDICT_NS;
 }
 
+void line_renew_fit(struct line *line)
+{
+    line->kind->judged_at -= VERDICT_NS;
+    line_find_fit(line);
+}
+
+bool kind_is_interrupted(const struct kind *kind, int64_t now_mono)
+{
+    return kind->interrupted_at != 0 && now_mono - kind->interrupted_at < INTERRUPTION_NS;
+}
+
 enum fit line_find_fit(struct line *line)
 {
     enum { LOOKS_PER_APP = 200 }; // reading a definition costs about as much
@@ -413,7 +428,12 @@ enum fit line_find_fit(struct line *line)
         return kind->fit;
     size_t cost = run->has_constraints && run->app == NULL ? LOOKS_PER_APP : 1;
     order->verdict_looks -= order->verdict_looks < cost ? order->verdict_looks : cost;
-    kind->fit = run_find_fit(run);
+    enum fit fit = run_find_fit(run);
+    if (fit != FIT_NOT_NOW)
+        kind->interrupted_at = 0;
+    else if (kind->fit == FIT_IN_TIME)
+        kind->interrupted_at = run->marathon->now.mono;
+    kind->fit = fit;
     kind->nodes_version = nodes_version(run->marathon);
     kind->settings_version = order->settings_version;
     kind->judged_at = run->marathon->now.mono;

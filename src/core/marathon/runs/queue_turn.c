@@ -15,7 +15,6 @@
 
 #define PAST_MAX 3.0
 #define IDLE_LOAD (1 / (1 + PAST_MAX)) // lets the past order those who run nothing
-#define WIDE_PART 0.5                  // of the cluster
 #define GREEDY_USAGE (2.0 / 3)         // of all use: such a user gets no more than a start a day
 
 #define OLD_MS DAY_MS
@@ -66,16 +65,47 @@ void turn_note_start(struct order *order, struct share *share, const struct want
     share->series_ms = later(0, share->series_ms - later(want->length_ms, SERIES_STEP_MS));
 }
 
+// Returns her weight against the mean of the active users, but at most 1.
+static double find_standing(const struct order *order, const struct share *share)
+{
+    return fmin(1, share->due * (double)order->active_count);
+}
+
+// The bound is lower for a light weight, and beside only one other user.
+static bool is_greedy(const struct order *order, const struct share *share)
+{
+    double bound = order->active_count > 2 ? GREEDY_USAGE : 0.5;
+    return share->usage > share->due && share->usage >= bound * find_standing(order, share);
+}
+
+// A run does not age while its user holds much of the cluster. The others then get it for as long,
+// if she is greedy.
+static bool has_rested(const struct order *order, const struct share *share, double least_ms)
+{
+    int64_t rest_ms = marathon_now_ms(order->marathon) - later(share->moved_at, share->held_at);
+    if ((double)rest_ms < least_ms)
+        return false;
+    return !is_greedy(order, share) || rest_ms >= share->held_at - share->moved_at;
+}
+
+static bool is_starved(const struct order *order, const struct share *share,
+                       const struct want *want)
+{
+    if (marathon_now_ms(order->marathon) - want->since < STARVED_MS)
+        return false;
+    return has_rested(order, share, STARVED_MS);
+}
+
 static bool is_overdue(const struct order *order, const struct share *share,
                        const struct want *want)
 {
     int64_t now = marathon_now_ms(order->marathon);
     if (now - want->since < OLD_MS)
         return false;
-    if (now - share->moved_at >= OLD_MS)
+    if (is_greedy(order, share))
+        return has_rested(order, share, OLD_MS / find_standing(order, share));
+    if (has_rested(order, share, OLD_MS))
         return true;
-    if (share->usage >= GREEDY_USAGE)
-        return false;
     if (share->series_ms > 0 && may_be_in_series(order, want))
         return true;
     return now - later(share->moved_at, share->full_at) >= PAUSE_MS;
@@ -105,7 +135,7 @@ struct turn turn_find(struct order *order, struct line *line, const struct want 
     const struct share *share = line->share;
     int64_t since = later(share->moved_at, want->since);
     struct turn turn = {.rank = want->rank, .number = want->number, .line = line};
-    if (is_first && marathon_now_ms(order->marathon) - since >= STARVED_MS) {
+    if (is_first && is_starved(order, share, want)) {
         turn.tier = TIER_STARVED;
         turn.key = (double)since;
     } else if (is_first && is_overdue(order, share, want)) {
@@ -126,9 +156,10 @@ struct turn turn_find(struct order *order, struct line *line, const struct want 
 // Short runs first, as most of them fit. The load keeps one user from taking all gaps.
 struct turn turn_for_gap(struct line *line)
 {
+    int64_t length_ms = line->want.length_ms > 0 ? line->want.length_ms : DAY_MS;
     return (struct turn){
         .rank = line->want.rank,
-        .key = (double)line->want.length_ms * find_load(line->share, line->share->now),
+        .key = (double)length_ms * find_load(line->share, line->share->now),
         .tie = -(double)line->want.priority,
         .number = line->want.number,
         .line = line,

@@ -89,9 +89,11 @@ static void *read_body(struct rest_call *c, struct problems *p, const struct sha
                               BODY_SIZE_MAX, c->request->size);
         return NULL;
     }
-    const struct json_tree *body = rest_body(c);
+    struct json_tree *body = rest_body(c);
     if (body == NULL)
         return NULL;
+    if (shape == &shape_queue_reservation && doc_is(body, "name", c->id))
+        json_tree_remove(body, "name"); // as a GET has given it
     void *given = shape_read(p, shape, body, NULL);
     if (rest_refuse(c, p))
         return NULL;
@@ -241,6 +243,9 @@ static void put_terms(struct rest_call *c)
     if (rest_refuse(c, &p))
         return;
     set_terms(c, given);
+    if (given->has_weight && share_get(c->marathon, c->id)->account_count > 0)
+        rest_warn(c, "The user is in an account, so her weight counts only among its users. The "
+                     "account's weight counts against others");
     show_terms(c);
 }
 
@@ -419,7 +424,7 @@ static void warn_of_stays(struct rest_call *c, const Marathon__QueueReservation 
         const struct site *site = entry->value;
         if (!booking_has_host(order_of(c->marathon), c->id, site->node->host))
             continue;
-        for (const struct stay *at = site->stays; at < site->stays + site->stay_count; at++)
+        for (const struct stay *at = site->stays; at != site_stays_end(site); at++)
             count += at->end > given->start && !text_is_equal(at->run->reservation, c->id);
     }
     survey_end(&s);

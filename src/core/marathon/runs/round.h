@@ -14,6 +14,8 @@
 
 enum { PLANS_MAX = 4, PLAN_TRIES_MAX = 16 }; // in a round
 
+#define INTERRUPTION_NS (600 * NS_PER_S) // a plan outlasts others' tasks and lost agents so long
+
 // A running task of a run.
 struct stay {
     int64_t end; // at the latest, or NO_END
@@ -50,6 +52,11 @@ struct site {
     struct stake stakes[PLANS_MAX];
 };
 
+static inline const struct stay *site_stays_end(const struct site *site)
+{
+    return site->stay_count > 0 ? site->stays + site->stay_count : site->stays; // it may be NULL
+}
+
 struct survey {
     struct marathon *marathon;
     struct arena *arena;
@@ -69,8 +76,10 @@ struct picker {
 
 struct plan {
     const char *role;
-    int64_t horizon; // a run that ends by then does not delay it
-    size_t slack;    // sites with STAKE_ANY that it can do without
+    int64_t horizon;              // a run that ends by then does not delay it
+    bool is_far;                  // it is more than a day away, so runs without a limit may pass
+    const struct share *only_for; // it holds back only this user's runs; NULL: everybody's
+    size_t slack;                 // sites with STAKE_ANY that it can do without
     // Under a quota, it needs a part of all that its role has, and no sites.
     bool is_of_role;
     struct amounts spare; // of that, at the horizon
@@ -140,9 +149,14 @@ bool picker_suits(const struct picker *p, const struct node *node); // as its fi
 bool picker_take(struct picker *p, const struct node *node);        // false: beside the others, no
 enum fit run_find_fit(struct run *run);
 enum fit line_find_fit(struct line *line); // the same, but it may be some seconds old
+void line_renew_fit(struct line *line);
+// Returns whether apps, other frameworks or lost agents have only just come into the kind's way.
+bool kind_is_interrupted(const struct kind *kind, int64_t now_mono);
 
 // ---- queue_plan.c ----
 void plans_make(struct round *r); // for the waiting lines that have none yet
+// Returns whether a task that starts now may pass the plan by its length.
+bool plan_has_gap(const struct plan *plan, const struct want *want, int64_t now);
 // Returns whether a task of the line may start on the site. If so, it adds to the toll.
 bool plans_allow(const struct round *r, const struct line *line, const struct site *site,
                  struct toll *toll);

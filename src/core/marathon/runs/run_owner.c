@@ -4,7 +4,7 @@
 
 #include "marathon/instances/nodes.h"
 #include "marathon/instances/yield.h"
-#include "marathon/runs/run.h"
+#include "marathon/runs/queue_parts.h"
 
 // ---- making room for other roles: runs with `yields` ----
 
@@ -72,10 +72,24 @@ static void set_variables(const struct instance *i, struct variables *v)
         variables_set(v, "CUDA_VISIBLE_DEVICES", "");
 }
 
+// Plans count on the limit, but an executor drops it when it kills the task.
+static int64_t find_deadline(const struct instance *i)
+{
+    const struct run *run = run_of(i->app);
+    int64_t start = i->started_at != 0 ? i->started_at : i->killed_at;
+    int64_t length_ms = run_want(run).length_ms;
+    if (length_ms == 0)
+        return INT64_MAX;
+    if (run->overtime_s > 0 && (i->killed_at - start) / 1000 >= run->time_limit_s)
+        return INT64_MAX; // it is in the grace period of its limit, which no kill extends
+    return start + length_ms;
+}
+
 // It has no `settle` and no `place`, because runs have their own lists: see runs_settle and
 // runs_place.
 const struct owner runs_owner = {
     .instance_kind = &stored_run_task,
+    .find_deadline = find_deadline,
     .extends_grace = true,
     .has_progress = true,
     .is_planned = true,

@@ -160,7 +160,7 @@ static bool may_launch(const struct run *run)
         return false;
     if (!offers_allow_launch(run->marathon))
         return false;
-    return share_find_excess(run->share, &run->line->want) == 0;
+    return line_find_excess(run->line) == 0;
 }
 
 size_t run_place(struct round *r, struct run *run, size_t most, bool *ret_has_refused)
