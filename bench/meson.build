@@ -13,7 +13,13 @@ benches += {'bench-round': {'sources': files('round_bench.c', 'queue_cluster.c')
 benches += {'replay_bench': {'sources': files('replay_bench.c', 'queue_cluster.c'), 'dependencies': [master_dep, marathon_dep]}}
 bench_needs = []
 foreach name, parts : benches
-  bench_needs += executable(name, parts['sources'], dependencies: parts['dependencies'], include_directories: inc)
+  program = executable(name, parts['sources'], dependencies: parts['dependencies'], include_directories: inc)
+  bench_needs += program
+  if name == 'bench-round' # it checks what starts in each scene
+    test('bench-round', program, args: ['--runs=200', '--users=10', '--agents=8', '--rounds=3'], suite: 'unit')
+  elif name == 'replay_bench'
+    test('bench-replay', find_program('test_replay.sh'), args: [program], suite: 'unit')
+  endif
 endforeach
 foreach name, target : program_targets
   bench_needs += target

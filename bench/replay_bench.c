@@ -9,7 +9,8 @@
 // MaxProcs or MaxNodes. --jobs writes a line for each job: its submission, user, nodes, limit,
 // length and wait.
 //
-// Jobs without nodes or length, and those larger than the cluster, are left out. A job ends at its
+// Jobs without nodes or length, and those larger than the cluster, are left out. A log with a job
+// on more than 1,000 processors is refused, since no run can have so many nodes. A job ends at its
 // limit at the latest. The slowdown is the mean of (wait + length) / length, where a length counts
 // as at least 10 s, and a ratio as at least 1.
 
@@ -105,7 +106,7 @@ static void keep_valid_jobs(struct replay *r)
         struct job job = r->jobs[i];
         if (job.submitted < 0 || job.length < 0 || job.nodes < 1)
             continue;
-        if ((uint64_t)job.nodes > r->nodes || job.nodes > RANKS_MAX)
+        if ((uint64_t)job.nodes > r->nodes)
             continue;
         if (job.limit > 0 && job.length > job.limit)
             job.length = job.limit;
@@ -116,6 +117,21 @@ static void keep_valid_jobs(struct replay *r)
     r->count = kept;
     if (kept > 0)
         qsort(r->jobs, kept, sizeof(*r->jobs), compare_jobs);
+}
+
+// Leaving such jobs out would make the figures look too good. Returns false after it has said why.
+static bool check_widths(const struct replay *r)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        if (r->jobs[i].nodes <= RANKS_MAX)
+            continue;
+        fprintf(stderr,
+                "The job in line %zu has %lld processors, and a run has at most %d nodes. Divide "
+                "the log's processors by those of a node\n",
+                r->jobs[i].line, (long long)r->jobs[i].nodes, RANKS_MAX);
+        return false;
+    }
+    return true;
 }
 
 // Returns false after it has said why.
@@ -148,7 +164,7 @@ static bool read_log(struct replay *r)
         fprintf(stderr, "Give --nodes, from 1 to %d\n", AGENTS_MAX);
     else if (r->count == 0)
         fprintf(stderr, "The log has no job that fits\n");
-    return is_valid && r->nodes <= AGENTS_MAX && r->count > 0;
+    return is_valid && r->nodes <= AGENTS_MAX && r->count > 0 && check_widths(r);
 }
 
 // ---- the replay ----

@@ -8,6 +8,8 @@
 //   distinct  no two runs have the same size and limit
 //   plan      the same, but a run for all nodes comes first and half of the cluster is idle. No
 //             other run ends in time, so each round refuses all of them.
+//   gaps      a plan leaves one node free. All runs are short enough for its gap, but need two
+//   nodes. aside     the same cluster. No run ever fits, and they belong to ten users.
 //
 // The query asks for 1,000 waiting elements with their places and starts, when no forecast is kept.
 // --runs, --users and --agents set the size; --json=FILE writes a JSON object as well.
@@ -22,8 +24,8 @@
 #include "queue_cluster.h"
 
 enum { CPUS = 16, HOUR_S = 3600 };
-enum scene { SCENE_ALIKE, SCENE_DISTINCT, SCENE_PLAN, SCENES };
-static const char *const scene_names[SCENES] = {"alike", "distinct", "plan"};
+enum scene { SCENE_ALIKE, SCENE_DISTINCT, SCENE_PLAN, SCENE_GAPS, SCENE_ASIDE, SCENES };
+static const char *const scene_names[SCENES] = {"alike", "distinct", "plan", "gaps", "aside"};
 
 struct bench {
     uint64_t runs, users, agents, rounds;
@@ -83,6 +85,26 @@ static void fill(struct cluster *c, const struct bench *b, enum scene scene)
     pass(c, 1);
 }
 
+// Each node has a small task, and all but one have a large one. Only the small ones will end.
+static void fill_all_but_one(struct cluster *c, const struct bench *b, enum scene scene)
+{
+    AUTO_FREE char *nodes = mem_printf("\"nodes\":%llu,", (unsigned long long)b->agents - 1);
+    AUTO_FREE char *array = mem_printf("\"array\":\"1-%llu\",", (unsigned long long)b->agents);
+    submit(c, array, b->users, 1, 600 * CPUS, HOUR_S);
+    pass(c, 1);
+    submit(c, nodes, b->users, CPUS - 1, 128, HOUR_S);
+    pass(c, 2);
+    CHECK(cluster_count_tasks(c) == 2 * b->agents - 1);
+    submit(c, nodes, b->users + 1, CPUS - 1, 128, HOUR_S);
+    pass(c, 1);
+    for (uint64_t i = 0; i < b->runs; i++)
+        if (scene == SCENE_GAPS)
+            submit(c, "\"nodes\":2,", i % b->users, 2, 512 + (double)i / 1000, 60);
+        else
+            submit(c, "", i % 10, CPUS + 1, 512 + (double)i / 1000, 60);
+    pass(c, 1);
+}
+
 static int compare_doubles(const void *left, const void *right)
 {
     double a = *(const double *)left, b = *(const double *)right;
@@ -94,7 +116,10 @@ static struct figures measure(struct bench *b, enum scene scene)
     struct cluster *c = cluster_new(&(struct cluster_options){
         .agents = b->agents, .cpus = CPUS, .start_task = start_task, .ctx = b});
     AUTO_FREE double *times = mem_calloc(b->rounds, sizeof(*times));
-    fill(c, b, scene);
+    if (scene <= SCENE_PLAN)
+        fill(c, b, scene);
+    else
+        fill_all_but_one(c, b, scene);
     b->started = 0;
     for (uint64_t i = 0; i < b->rounds; i++) {
         cluster_take_longest_step(c);
@@ -102,7 +127,7 @@ static struct figures measure(struct bench *b, enum scene scene)
         pass(c, 1);
         times[i] = cluster_take_longest_step(c);
     }
-    CHECK((b->started == 0) == (scene == SCENE_PLAN));
+    CHECK((b->started == 0) == (scene >= SCENE_PLAN));
     double start = cluster_clock_ms();
     struct marathon_answer answer =
         cluster_ask(c, "GET", "/v1/runs", "state=pending&embed=elements", "", 200);
