@@ -18,6 +18,7 @@ HADOOP := tests/system/hadoop/lib/.ready
 OFFICIAL := $(VENV)/.official
 SLURM := .venv-slurm
 KUBERNETES := build-kubernetes/.ready
+NOMAD := build-nomad/.ready
 JNI := /usr/lib/jvm/default-java/include/jni.h
 PYTHON := $(VENV)/bin/python
 PIP := $(PYTHON) -m pip install --quiet --quiet --disable-pip-version-check
@@ -99,7 +100,7 @@ fuzz:
 	/usr/bin/python3 tests/fuzz/run --seconds=$(SECONDS) $(TARGETS)
 
 # On programs as users get them.
-bench: $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers
+bench: $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(NOMAD)
 	[ -f build-release/build.ninja ] || meson setup build-release -Db_lto=true
 	ninja -C build-release benchmarks
 	$(PYTHON) bench/run $(ARGS)
@@ -157,6 +158,10 @@ $(SLURM)/.peers: tests/system/fetch-slurm $(VENV)/.ready
 # Not where micromamba is missing: the script says so, and leaves no mark.
 $(KUBERNETES): tests/system/fetch-kubernetes
 	$(call fetch,Kubernetes and etcd from conda-forge,$< $(@D))
+
+# Likewise. Only a benchmark needs it.
+$(NOMAD): bench/fetch-nomad
+	$(call fetch,Nomad from conda-forge,$< $(@D))
 
 # mesos-framework, the second client.
 $(NODE): tests/system/node/package.json tests/system/node/package-lock.json
