@@ -16,7 +16,7 @@ foreach name, parts : benches
   program = executable(name, parts['sources'], dependencies: parts['dependencies'], include_directories: inc)
   bench_needs += program
   if name == 'bench-round' # it checks what starts in each scene
-    test('bench-round', program, args: ['--runs=200', '--users=10', '--agents=8', '--rounds=3'], suite: 'unit')
+    test('bench-round', program, args: ['--runs=200', '--users=10', '--agents=20', '--rounds=3'], suite: 'unit')
   elif name == 'replay_bench'
     test('bench-replay', find_program('test_replay.sh'), args: [program], suite: 'unit')
   endif

@@ -24,6 +24,7 @@
 struct cluster_agent {
     struct master_channel channel;
     char *id, *host;
+    int64_t window_start, window_end; // ms; an end of 0: none
 };
 
 struct cluster_task {
@@ -260,6 +261,8 @@ static void tell_nodes(struct cluster *c)
             .total = total,
             .pool_count = 1,
             .pools = arena_dup(list->arena, &pool, sizeof(pool)),
+            .window_start = agent->window_start,
+            .window_end = agent->window_end,
         };
     }
     c->owes_nodes = false;
@@ -341,6 +344,33 @@ void cluster_run_until(struct cluster *c, int64_t time_ns, int64_t lateness_ns)
 int64_t cluster_now(const struct cluster *c)
 {
     return c->now.mono - START_NS;
+}
+
+int64_t cluster_wall_ms(const struct cluster *c)
+{
+    return c->now.wall / NS_PER_MS;
+}
+
+void cluster_set_windows(struct cluster *c, size_t count, int64_t start_ms, int64_t length_ms)
+{
+    AUTO_BUF struct buf json = BUF_INIT;
+    struct error err;
+    buf_puts(&json, "{\"windows\":[");
+    for (size_t i = 0; i < count; i++) {
+        struct cluster_agent *agent = &c->agents[i];
+        agent->window_start = start_ms + 1000 * (int64_t)i;
+        agent->window_end = agent->window_start + length_ms;
+        buf_printf(&json,
+                   "%s{\"machine_ids\":[{\"hostname\":\"%s\"}],\"unavailability\":{\"start\":"
+                   "{\"nanoseconds\":%lld},\"duration\":{\"nanoseconds\":%lld}}}",
+                   i > 0 ? "," : "", agent->host, (long long)agent->window_start * NS_PER_MS,
+                   (long long)length_ms * NS_PER_MS);
+    }
+    buf_puts(&json, "]}");
+    CHECK(master_update_schedule(
+              c->master, read_json(c, &mesos__v1__maintenance__schedule__descriptor, json.data),
+              NULL, c->now, &err) == 0);
+    settle(c);
 }
 
 void cluster_end_tasks(struct cluster *c, size_t count)

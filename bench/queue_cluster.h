@@ -22,7 +22,11 @@ struct cluster_options {
 
 struct cluster *cluster_new(const struct cluster_options *options);
 void cluster_free(struct cluster *c);
-int64_t cluster_now(const struct cluster *c); // ns since its start
+int64_t cluster_now(const struct cluster *c);     // ns since its start
+int64_t cluster_wall_ms(const struct cluster *c); // since 1970
+// Gives the first `count` agents a maintenance window, each a second later than the one before. The
+// hosts are named n0, n1 and so on.
+void cluster_set_windows(struct cluster *c, size_t count, int64_t start_ms, int64_t length_ms);
 // The answer must have that status. The caller frees it.
 struct marathon_answer cluster_ask(struct cluster *c, const char *method, const char *path,
                                    const char *query, const char *body, int status);

@@ -122,6 +122,23 @@ static void test_a_run_on_several_nodes_fills_a_gap(void **state)
 // ---- the first run gets its nodes ----
 
 // As ann's tasks end, she comes to have less than bob has had.
+// What has refused one run must not refuse another that needs less of it.
+static void test_a_shortage_refuses_only_runs_that_meet_it(void **state)
+{
+    struct world w;
+    wait_for_all(&w, 3, HOUR, state);
+    job(&w, "eve", 2, 30 * MINUTE, "");
+    world_turn(&w, 3);
+    unsigned large = job(&w, "ann", 3, MINUTE, ",'nodes':2");
+    unsigned wide = job(&w, "ann", 1, MINUTE, ",'nodes':3");
+    unsigned small = job(&w, "ann", 2, MINUTE, ",'nodes':2");
+    world_turn(&w, 5);
+    IS(&w, large, "Priority");
+    IS(&w, wide, "Priority");
+    IS(&w, small, "RUNNING");
+    world_close(&w);
+}
+
 static void test_a_run_for_all_nodes_is_not_starved(void **state)
 {
     for (int row = 0; row < 4; row++) {
@@ -724,6 +741,7 @@ int main(void)
         cmocka_unit_test(test_the_shortest_run_gets_the_gap),
         cmocka_unit_test(test_users_share_a_gap),
         cmocka_unit_test(test_a_run_on_several_nodes_fills_a_gap),
+        cmocka_unit_test(test_a_shortage_refuses_only_runs_that_meet_it),
         cmocka_unit_test(test_a_run_for_all_nodes_is_not_starved),
         cmocka_unit_test(test_only_brief_runs_pass_while_no_start_is_known),
         cmocka_unit_test(test_a_run_that_waits_long_holds_more_agents),

@@ -33,6 +33,7 @@ static void add_hosts(struct order *order, struct booking *booking)
 static void free_booking(struct order *order, struct booking *booking)
 {
     map_remove(&order->bookings, booking->name);
+    map_free(&booking->users);
     arena_free(booking->arena);
 }
 
@@ -63,6 +64,9 @@ void booking_define(struct marathon *m, const char *name, const Marathon__QueueR
     booking->arena = arena;
     booking->name = arena_strdup(arena, name);
     booking->given = WIRE_COPY(arena, Marathon__QueueReservation, given);
+    WIRE_FOREACH (booking->given, users, user)
+        if (!map_has(&booking->users, user))
+            map_add_borrowed(&booking->users, user, booking);
     map_add_borrowed(&order->bookings, booking->name, booking);
     add_hosts(order, booking);
 }
@@ -89,9 +93,8 @@ bool booking_has_host(const struct order *order, const char *name, const char *h
 
 bool booking_admits(const struct order *order, const struct booking *booking, const char *user)
 {
-    WIRE_FOREACH (booking->given, users, one)
-        if (strcmp(one, user) == 0)
-            return true;
+    if (map_has(&booking->users, user))
+        return true;
     WIRE_FOREACH (booking->given, accounts, name) {
         const struct account *account = map_get(&order->accounts, name);
         if (account != NULL && account_lists(account, user))
@@ -100,28 +103,59 @@ bool booking_admits(const struct order *order, const struct booking *booking, co
     return false;
 }
 
-// A round asks for each of her lines, and the lists may be long.
-static bool admits_run(const struct order *order, const struct booking *booking,
-                       const struct run *run)
+const struct booking *booking_of_scope(struct scope *scope)
 {
-    struct share *share = run->share;
-    if (share == NULL)
-        return booking_admits(order, booking, run->user);
+    const struct order *order = scope->order;
+    if (scope->reservation == NULL)
+        return NULL;
+    if (scope->booking == NULL || scope->settings_version != order->settings_version)
+        scope->booking = map_get(&order->bookings, scope->reservation);
+    scope->settings_version = order->settings_version;
+    return scope->booking;
+}
+
+// A round asks for each of her lines, and a reservation may name many accounts.
+static bool admits_share(const struct order *order, const struct booking *booking,
+                         struct share *share)
+{
     if (share->admitted_version != order->settings_version || share->asked_for != booking) {
         share->asked_for = booking;
         share->admitted_version = order->settings_version;
-        share->is_admitted = booking_admits(order, booking, run->user);
+        share->is_admitted = booking_admits(order, booking, share->name);
     }
     return share->is_admitted;
+}
+
+static bool has_time(const struct booking *booking, int64_t at, int64_t length_ms)
+{
+    if (booking == NULL || at < booking->given->start || at >= booking->given->end)
+        return false;
+    return at + length_ms <= booking->given->end;
 }
 
 bool booking_lets_start(const struct run *run, int64_t at)
 {
     const struct order *order = order_of(run->marathon);
     const struct booking *booking = map_get(&order->bookings, run->reservation);
-    if (booking == NULL || at < booking->given->start || at >= booking->given->end)
+    if (!has_time(booking, at, run_want(run).length_ms))
         return false;
-    return at + run_want(run).length_ms <= booking->given->end && admits_run(order, booking, run);
+    if (run->share == NULL)
+        return booking_admits(order, booking, run->user);
+    return admits_share(order, booking, run->share);
+}
+
+bool booking_lets_line_start(struct line *line, int64_t at)
+{
+    const struct order *order = line->scope->order;
+    const struct booking *booking = booking_of_scope(line->scope);
+    if (!has_time(booking, at, line->want.length_ms))
+        return false;
+    if (line->admitted_version == order->settings_version + 1)
+        return true;
+    if (!admits_share(order, booking, line->share))
+        return false;
+    line->admitted_version = order->settings_version + 1;
+    return true;
 }
 
 int64_t bookings_find_edge(const struct order *order, int64_t now)

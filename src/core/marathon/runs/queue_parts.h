@@ -3,7 +3,8 @@
 // Private to this room: who waits, what each user is due, and what admins have set (docs/queue.md).
 //
 //   share (a user) ──> lines, by the turn of their first runs ──> runs, by turn
-//                        └──> kind: shared by the lines of all users that fit the same nodes
+//                        ├──> kind: shared by the lines of all users that fit the same nodes
+//                        └──> scope: shared by those with the same role and reservation
 //
 // Times are ms since 1970, and amounts are thousandths.
 
@@ -61,12 +62,29 @@ struct kind {
     char name[];
 };
 
-// One user's queued runs of one kind and one length. Only the first, its head, is looked at.
+// Runs with the same role and reservation. It exists while one of them is queued.
+struct scope {
+    struct order *order;
+    size_t line_count;
+    char *role;
+    char *reservation;             // NULL: none
+    const struct booking *booking; // of that name, by that version of the settings; NULL: none
+    uint64_t settings_version;
+    struct sieve *sieves; // of that round (queue_sieve.c)
+    uint64_t round;
+    char key[];
+};
+
+// One user's queued runs of one kind and one length. Only the first, its head, is looked at. A
+// round passes thousands of lines, so it refuses most of them without reading their runs or their
+// kinds.
 struct line {
     struct tree_node in_share;
     struct want want; // the head's
     struct kind *kind;
     struct share *share;
+    struct scope *scope;
+    uint64_t admitted_version; // of the settings, plus 1: its reservation admits its user
     struct tree runs;
 };
 
@@ -86,6 +104,7 @@ struct share {
     uint64_t serial; // the id of its stored record
     struct terms terms;
     struct terms in_force; // with the defaults, as of shares_review
+    bool has_limits;       // among those
     size_t account_count;  // that list her
     // Her work.
     struct tree lines, runs;
@@ -127,6 +146,7 @@ struct account {
     double weight;
     size_t user_count;
     struct share **users;
+    struct map listed; // their names
     char name[];
 };
 
@@ -135,13 +155,15 @@ struct booking {
     struct arena *arena; // of `given` and the name
     const char *name;
     const Marathon__QueueReservation *given;
+    struct map users; // the names in `given`
 };
 
 struct order {
     struct marathon *marathon;
     // run_queue.c
-    struct map kinds; // name -> struct kind
-    struct map lines; // see line_key -> struct line
+    struct map kinds;  // name -> struct kind
+    struct map scopes; // key -> struct scope
+    struct map lines;  // see line_key -> struct line
     struct slab line_slab;
     uint64_t last_kind;
     uint64_t changes; // counts what makes a forecast outdated
@@ -167,7 +189,7 @@ struct order {
     bool has_seen_closures;     // in a round, since the nodes last changed
     bool is_sweeping;           // the last round ran out of looks
     size_t verdict_looks;       // nodes that may still be looked at, for the verdicts of kinds
-    uint64_t sweep, nodes_version;
+    uint64_t round, sweep, nodes_version;
     struct timer wake_timer;
     // queue_forecast.c
     struct forecast *forecast; // NULL: none
@@ -261,8 +283,10 @@ struct booking *const *bookings_of_host(const struct order *order, const char *h
                                         size_t *ret_count);
 bool booking_admits(const struct order *order, const struct booking *booking, const char *user);
 bool booking_has_host(const struct order *order, const char *name, const char *host);
+const struct booking *booking_of_scope(struct scope *scope); // or NULL
 // Returns whether the reservation that the run names is its user's, and lasts for an element.
 bool booking_lets_start(const struct run *run, int64_t at);
+bool booking_lets_line_start(struct line *line, int64_t at);        // its head
 int64_t bookings_find_edge(const struct order *order, int64_t now); // the next start or end
 
 // ---- queue_turn.c ----

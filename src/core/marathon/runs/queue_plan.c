@@ -27,6 +27,7 @@ enum { SEARCHES_MAX = 16 }; // for a start that all closures allow
 
 struct candidate {
     struct site *site;
+    size_t id_place; // the site's
     struct amounts room;
     int64_t ready; // by its stays
     int64_t start; // also by its closures
@@ -117,6 +118,9 @@ static void find_candidates(struct draft *d, bool by_offers)
             c.ready = NO_END;
         if (c.ready == NO_END && c.site->promised_at != NO_END)
             continue;
+        if (c.ready != NO_END && find_opening(d, c.site, c.ready) == NO_END)
+            continue;
+        c.id_place = c.site->id_place;
         d->candidates[d->count++] = c;
     }
     picker_end(&p);
@@ -130,7 +134,15 @@ static int compare_candidates(const void *left, const void *right)
         return a->start < b->start ? -1 : 1;
     if (a->lack != b->lack)
         return a->lack < b->lack ? -1 : 1;
-    return strcmp(a->site->node->id, b->site->node->id);
+    return (a->id_place > b->id_place) - (a->id_place < b->id_place);
+}
+
+static bool is_sorted(const struct draft *d)
+{
+    for (size_t i = 1; i < d->count; i++)
+        if (compare_candidates(&d->candidates[i - 1], &d->candidates[i]) > 0)
+            return false;
+    return true;
 }
 
 // Chooses the sites that are ready first, from that time on. Returns false if there are too few.
@@ -144,7 +156,8 @@ static bool choose(struct draft *d, int64_t from)
         if (c->start == NO_END && c->ready != NO_END)
             c->lack = INFINITY;
     }
-    qsort(d->candidates, d->count, sizeof(*d->candidates), compare_candidates);
+    if (!is_sorted(d))
+        qsort(d->candidates, d->count, sizeof(*d->candidates), compare_candidates);
     picker_begin(&p, line_head(d->line));
     for (struct candidate *c = d->candidates; c < d->candidates + d->count; c++) {
         if (count == d->line->want.nodes || isinf(c->lack))
@@ -338,7 +351,7 @@ void plans_make(struct round *r)
 {
     if (r->planned_count == r->waiting_count || r->plan_count == PLANS_MAX)
         return;
-    survey_complete(&r->survey);
+    survey_order_ids(&r->survey);
     AUTO_FREE struct candidate *candidates =
         mem_calloc(r->survey.sites.count + 1, sizeof(*candidates));
     while (r->planned_count < r->waiting_count && r->plan_count < PLANS_MAX) {
@@ -357,13 +370,19 @@ bool plan_has_gap(const struct plan *plan, const struct want *want, int64_t now)
     return want->length_ms > 0 ? want_end(want, now) <= plan->horizon : plan->is_far;
 }
 
+bool plan_holds_back(const struct plan *plan, const struct line *line, int64_t now,
+                     bool heeds_length)
+{
+    if (heeds_length && plan_has_gap(plan, &line->want, now))
+        return false;
+    return plan->only_for == NULL || plan->only_for == line->share;
+}
+
 // Returns whether a task of the line takes from what the plan counts on.
 static bool is_in_way(const struct round *r, size_t plan, const struct line *line,
                       const struct site *site, bool heeds_length)
 {
-    if (heeds_length && plan_has_gap(&r->plans[plan], &line->want, r->survey.now))
-        return false;
-    if (r->plans[plan].only_for != NULL && r->plans[plan].only_for != line->share)
+    if (!plan_holds_back(&r->plans[plan], line, r->survey.now, heeds_length))
         return false;
     if (r->plans[plan].is_of_role)
         return strcmp(line_head(line)->role, r->plans[plan].role) == 0;
@@ -422,6 +441,18 @@ struct amounts plans_leave(const struct round *r, const struct site *site, struc
             continue;
         if (stake->is == STAKE_THIS || (stake->is == STAKE_ANY && r->plans[i].slack == 0))
             left = amounts_least(left, stake->spare);
+    }
+    return left;
+}
+
+struct amounts plans_leave_to(const struct round *r, unsigned plans, const char *role,
+                              const struct site *site, struct amounts left)
+{
+    for (size_t i = 0; i < r->plan_count; i++) {
+        if ((plans & 1U << i) == 0 || site->stakes[i].is == STAKE_NONE)
+            continue;
+        if (!site_keeps_apart(site, role, r->plans[i].role))
+            left = amounts_least(left, site->stakes[i].spare);
     }
     return left;
 }

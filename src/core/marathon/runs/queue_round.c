@@ -6,6 +6,7 @@
 //    length. The first lines that cannot start get plans.
 // 2. Into the gaps: the lines that end before the plans in their way begin, the shortest first.
 //
+// The sieves refuse most lines that cannot start. The others need a look at each site.
 // A round looks at a bounded number of sites. If that is not enough, it asks for the offers again,
 // and the next round leaves out the kinds that have failed. Such rounds form one *sweep*.
 
@@ -13,10 +14,11 @@
 #include "marathon/runs/round.h"
 
 enum {
-    LOOKS_MAX = 1000000,       // at offers and sites, by lines that then do not start
-    GAP_LOOKS_MIN = 100000,    // for the gaps, if the first pass has left fewer
-    LOOKS_PER_TRY = 2000,      // reading a definition costs about as much
-    LOOKS_PER_SITE = 10,       // and so does counting the tasks of one
+    LOOKS_MAX = 1000000,    // at offers and sites, by lines that then do not start
+    GAP_LOOKS_MIN = 100000, // for the gaps, if the first pass has left fewer
+    LOOKS_PER_TRY = 2000,   // reading a definition costs about as much
+    LOOKS_PER_SITE = 50,    // and so does counting the tasks of one
+    SIEVE_STEPS_MAX = 2000000,
     VERDICT_LOOKS_MAX = 20000, // at nodes
     IDLE_LINES_MAX = 1000,     // on a full cluster, in search of the first run that waits
     DEPTH_ALL = 20000,         // lines behind the first that waits, divided among the users
@@ -41,7 +43,8 @@ static void begin_round(struct round *r, struct marathon *m, bool has_offers)
 {
     struct list *offers = offers_of_round(m);
     size_t count = 0;
-    *r = (struct round){.marathon = m, .order = order_of(m), .looks = LOOKS_MAX};
+    *r = (struct round){
+        .marathon = m, .order = order_of(m), .looks = LOOKS_MAX, .sieve_steps = SIEVE_STEPS_MAX};
     survey_begin(&r->survey, m);
     shares_review(m);
     LIST_FOREACH (&r->order->active, struct share, in_active, share) {
@@ -49,6 +52,7 @@ static void begin_round(struct round *r, struct marathon *m, bool has_offers)
         share->plan_tries = share->lacks = 0;
         share->passed_lines = share->aside_lines = 0;
     }
+    r->order->round++;
     r->order->verdict_looks = VERDICT_LOOKS_MAX;
     for (const struct list *at = offers->next; has_offers && at != offers; at = at->next)
         count++;
@@ -131,6 +135,7 @@ void round_note_launch(struct round *r, struct run *run, struct offer *const *of
         if (r->survey.is_whole)
             site_add_stay(&r->survey, spot->site, &stay);
         plans_note_launch(r, line, spot->site);
+        sieves_note_launch(r, spot->site);
     }
     r->is_summed = false;
     line->kind->stalled_since = 0;
@@ -140,14 +145,16 @@ void round_note_launch(struct round *r, struct run *run, struct offer *const *of
 // ---- one line ----
 
 // While one of her runs waits for a limit, her later ones may not take what it waits for.
-bool round_bars(struct round *r, const struct line *line)
+bool round_bars(struct round *r, struct line *line)
 {
     struct share *share = line->share;
     const struct want *want = &line->want;
     if (want->yields && map_has(&r->marathon->runs->yielding, line->kind->name))
         return true;
-    if (want->names_reservation && !booking_lets_start(line_head(line), r->survey.now))
+    if (want->names_reservation && !booking_lets_line_start(line, r->survey.now))
         return true;
+    if (!share->has_limits)
+        return false;
     unsigned excess = share_find_excess(share, want);
     if (excess == 0 && line_find_excess(line) != 0) {
         r->order->is_holding = true;
@@ -274,13 +281,15 @@ static bool fits_gap(struct round *r, struct line *line, bool is_sure)
     bool is_short = false;
     for (size_t i = 0; i < r->plan_count; i++)
         is_short = is_short || plan_has_gap(&r->plans[i], &line->want, r->survey.now);
-    if (!is_short || !is_sure)
-        return is_short;
+    if (!is_short)
+        return false;
     r->fills_gaps = true;
-    bool fits = !round_knows_failure(r, line);
-    if (fits) {
+    bool fits = sieves_pass(r, line) && !round_knows_failure(r, line);
+    if (fits && is_sure) {
         r->looks -= (int64_t)r->spot_count;
         fits = line->want.nodes == 1 ? round_open_offers(r, line) : has_free_sites(r, line);
+        if (!fits) // or each round of a sweep would spend its looks on the same lines
+            round_note_failure(r, line);
     }
     r->fills_gaps = false;
     return fits;
@@ -314,7 +323,7 @@ static bool may_start(struct round *r, const struct line *line)
     sum_up(r);
     if (r->plan_count > 0)
         r->order->is_holding = true;
-    if (!amounts_hold(&r->most_lasting, &line->want.size))
+    if (!amounts_hold(&r->most_lasting, &line->want.size) || !sieves_pass(r, line))
         return false;
     // The first run is tried in each round of a sweep.
     if (r->order->is_sweeping && r->waiting_count == 0 && line->kind->fit == FIT_IN_TIME)
@@ -376,9 +385,19 @@ static bool may_go_on(struct walk *w)
     return r->waiting_count == 0 && w->idle_lines++ < IDLE_LINES_MAX;
 }
 
+// Most lines are not in the processor's caches. The next one gets there while others have their
+// turn.
+static void prefetch_next(const struct line *line)
+{
+    const char *next = (const char *)line_at(line->in_share.next);
+    for (size_t at = 0; next != NULL && at < sizeof(*line); at += SLAB_LINE)
+        __builtin_prefetch(next + at);
+}
+
 static struct turn find_turn(const struct walk *w, struct line *line)
 {
     const struct share *share = line->share;
+    prefetch_next(line);
     return turn_find(w->round->order, line, &line->want, share->now, share->blocked == NULL);
 }
 
@@ -417,6 +436,8 @@ static bool fill_gap(struct walk *w, struct line *line)
     if (line_find_excess(line) != 0)
         return false;
     plans_make(r);
+    if (!sieves_pass(r, line))
+        return false;
     return try_line(r, line, most, &has_refused) > 0 && (has_more || run->line != NULL);
 }
 

@@ -74,6 +74,15 @@ static const char *serial_text(const struct share *share, char text[SERIAL_SIZE]
     return text;
 }
 
+static void apply_terms(const struct order *order, struct share *share)
+{
+    share->in_force = share_terms(order, share);
+    share->has_limits = false;
+    for (size_t i = 0; i < LIMITS; i++)
+        if (share->in_force.most[i] >= 0)
+            share->has_limits = true;
+}
+
 static struct share *add_share(struct marathon *m, const char *user, uint64_t serial)
 {
     char id[SERIAL_SIZE];
@@ -84,7 +93,7 @@ static struct share *add_share(struct marathon *m, const char *user, uint64_t se
     list_init(&share->in_unwritten);
     share->serial = serial;
     share->terms = TERMS_NONE;
-    share->in_force = share_terms(order, share);
+    apply_terms(order, share);
     share->lines = TREE_INIT(line_compare);
     share->runs = TREE_INIT(run_compare_in_share);
     share->counted_at = m->now.mono;
@@ -185,6 +194,7 @@ static void free_account(struct order *order, struct account *account)
     for (size_t i = 0; i < account->user_count; i++)
         account->users[i]->account_count--;
     map_remove(&order->accounts, account->name);
+    map_free(&account->listed);
     mem_free(account->users);
     mem_free(account);
 }
@@ -379,7 +389,6 @@ void account_define(struct marathon *m, const char *name, const Marathon__QueueA
 {
     struct order *order = order_of(m);
     struct account *account = map_get(&order->accounts, name);
-    struct map seen = MAP_INIT;
     if (account != NULL)
         free_account(order, account);
     marathon_keep(m, &stored_account, name);
@@ -391,21 +400,17 @@ void account_define(struct marathon *m, const char *name, const Marathon__QueueA
     account->weight = given->weight > 0 ? given->weight : 1;
     account->users = mem_calloc(given->n_users + 1, sizeof(*account->users));
     WIRE_FOREACH (given, users, user) {
-        if (map_put(&seen, user, account) != NULL)
+        if (map_put(&account->listed, user, account) != NULL)
             continue;
         struct share *share = account->users[account->user_count++] = share_get(m, user);
         share->account_count++;
     }
     map_add_borrowed(&order->accounts, account->name, account);
-    map_free(&seen);
 }
 
 bool account_lists(const struct account *account, const char *user)
 {
-    for (size_t i = 0; i < account->user_count; i++)
-        if (strcmp(account->users[i]->name, user) == 0)
-            return true;
-    return false;
+    return map_has(&account->listed, user);
 }
 
 void account_put(const struct account *account, struct json_writer *w)
@@ -443,7 +448,7 @@ double shares_weigh(struct order *order, bool is_of_all)
     double sum = 0;
     MAP_FOREACH (&order->shares, entry) {
         struct share *share = entry->value;
-        share->in_force = share_terms(order, share);
+        apply_terms(order, share);
         share->part =
             share->account_count == 0 && counts(share, is_of_all) ? share->in_force.weight : 0;
     }

@@ -69,7 +69,10 @@ struct site *survey_add_offer(struct survey *s, const struct offer *o, const str
         end = window->duration != NULL ? start + window->duration->nanoseconds / NS_PER_MS : NO_END;
     set_window(s, site, start, end);
     amounts_change(&site->offered, left, 1);
-    site->offered_role = WIRE_GET(o->offer->allocation_info, role);
+    const char *role = WIRE_GET(o->offer->allocation_info, role);
+    if (!text_is_equal(s->last_role, role))
+        s->last_role = role;
+    site->offered_role = s->last_role;
     return site;
 }
 
@@ -124,6 +127,26 @@ void survey_complete(struct survey *s)
     survey_add_nodes(s);
     MAP_FOREACH (instances_all(s->marathon), entry)
         add_instance(s, entry->value);
+}
+
+static int compare_ids(const void *left, const void *right)
+{
+    return strcmp((*(struct site *const *)left)->node->id,
+                  (*(struct site *const *)right)->node->id);
+}
+
+void survey_order_ids(struct survey *s)
+{
+    if (s->has_id_places)
+        return;
+    s->has_id_places = true;
+    survey_complete(s);
+    AUTO_FREE struct site **sites = mem_calloc(s->sites.count + 1, sizeof(*sites));
+    MAP_FOREACH (&s->sites, entry)
+        sites[((struct site *)entry->value)->index] = entry->value;
+    qsort(sites, s->sites.count, sizeof(*sites), compare_ids);
+    for (size_t i = 0; i < s->sites.count; i++)
+        sites[i]->id_place = i;
 }
 
 // ---- room ----
@@ -249,15 +272,40 @@ int64_t site_ready_at(const struct survey *s, struct site *site, const char *rol
 
 // ---- windows and reservations ----
 
+int64_t want_length_for_closures(const struct want *want)
+{
+    return want->length_ms > 0 ? want->length_ms : UNLIMITED_MS;
+}
+
+static int64_t find_closing(const struct survey *s, const struct site *site)
+{
+    return site->window_start - s->marathon->options.draining_ns / NS_PER_MS;
+}
+
+int64_t site_open_for(const struct survey *s, const struct site *site, const struct booking *own)
+{
+    int64_t until = NO_END;
+    bool has_own = false;
+    if (s->now < site->window_end)
+        until = s->now < find_closing(s, site) ? site->window_start : s->now;
+    for (size_t i = 0; i < site->booking_count; i++) {
+        const Marathon__QueueReservation *given = site->bookings[i]->given;
+        if (site->bookings[i] == own)
+            has_own = given->start <= s->now;
+        else if (s->now < given->end && given->start < until)
+            until = given->start;
+    }
+    return own == NULL || has_own ? until - s->now : 0;
+}
+
 // Returns when the first closure that is in the way ends, or `start` if there is none.
 static int64_t skip_closure(const struct survey *s, const struct site *site,
                             const struct line *line, int64_t start, enum closure *ret_closure)
 {
-    const char *own = line->want.names_reservation ? line_head(line)->reservation : NULL;
-    int64_t end = time_add(start, line->want.length_ms > 0 ? line->want.length_ms : UNLIMITED_MS);
-    int64_t closes_at = site->window_start - s->marathon->options.draining_ns / NS_PER_MS;
+    const char *own = line->want.names_reservation ? line->scope->reservation : NULL;
+    int64_t end = time_add(start, want_length_for_closures(&line->want));
     *ret_closure = CLOSURE_MAINTENANCE;
-    if (start < site->window_end && (end > site->window_start || start >= closes_at))
+    if (start < site->window_end && (end > site->window_start || start >= find_closing(s, site)))
         return site->window_end;
     *ret_closure = CLOSURE_RESERVATION;
     for (size_t i = 0; i < site->booking_count; i++) {
@@ -273,7 +321,7 @@ static int64_t skip_closure(const struct survey *s, const struct site *site,
 static const struct booking *find_own_booking(const struct site *site, const struct line *line)
 {
     for (size_t i = 0; i < site->booking_count; i++)
-        if (strcmp(site->bookings[i]->name, line_head(line)->reservation) == 0)
+        if (strcmp(site->bookings[i]->name, line->scope->reservation) == 0)
             return site->bookings[i];
     return NULL;
 }
@@ -355,8 +403,13 @@ bool picker_take(struct picker *p, const struct node *node)
 static bool could_take(const struct run *run, const struct amounts *size, const struct node *node,
                        enum fit fit)
 {
-    enum node_state state = node_state_of(run->marathon, node);
     struct amounts room = node_most(node, run->role);
+    if (!amounts_hold(&room, size) && !amounts_are_zero(node->total))
+        return false;
+    if (run->reservation != NULL &&
+        !booking_has_host(order_of(run->marathon), run->reservation, node->host))
+        return false;
+    enum node_state state = node_state_of(run->marathon, node);
     if (fit == FIT_IN_TIME && state != NODE_ACTIVE)
         return false;
     if (fit == FIT_NOT_NOW && state != NODE_ACTIVE && state != NODE_UNREACHABLE)
@@ -421,11 +474,11 @@ bool kind_is_interrupted(const struct kind *kind, int64_t now_mono)
 enum fit line_find_fit(struct line *line)
 {
     enum { LOOKS_PER_APP = 200 }; // reading a definition costs about as much
-    struct run *run = line_head(line);
-    struct order *order = order_of(run->marathon);
+    struct order *order = line->scope->order;
     struct kind *kind = line->kind;
     if (order->verdict_looks == 0 || is_fresh(order, kind))
         return kind->fit;
+    struct run *run = line_head(line);
     size_t cost = run->has_constraints && run->app == NULL ? LOOKS_PER_APP : 1;
     order->verdict_looks -= order->verdict_looks < cost ? order->verdict_looks : cost;
     enum fit fit = run_find_fit(run);

@@ -37,7 +37,8 @@ struct stake {
 // A node, as runs see it.
 struct site {
     const struct node *node;
-    size_t index;                     // in its survey
+    size_t id_place; // among the survey's sites, by their ids; see survey_order_ids
+    size_t index;    // in its survey
     int64_t window_start, window_end; // of its maintenance; an end of 0: none
     size_t booking_count;
     struct booking *const *bookings;
@@ -61,8 +62,10 @@ struct survey {
     struct marathon *marathon;
     struct arena *arena;
     int64_t now;
-    struct map sites;  // agent id -> struct site
-    bool is_whole;     // it has all active nodes, and their stays
+    struct map sites;      // agent id -> struct site
+    bool is_whole;         // it has all active nodes, and their stays
+    const char *last_role; // of an offer; sites share that text, which keeps it in the caches
+    bool has_id_places;
     bool has_closures; // some site has a window or a reservation
     int64_t edge;      // the next end of a window, or NO_END
 };
@@ -107,6 +110,8 @@ struct round {
     struct amounts most_lasting; // the same for runs that outlast all plans
     bool is_summed;              // these two are up to date
     int64_t looks;               // how many more sites it may look at
+    struct sieve *sieves;        // those that lines have needed so far
+    int64_t sieve_steps;         // how much more they may cost; then all lines pass them
     // The plans, in their order. Those of `waiting` are made when a later run could start.
     struct plan plans[PLANS_MAX];
     size_t plan_count;
@@ -121,6 +126,7 @@ void survey_end(struct survey *s);
 struct site *survey_add_offer(struct survey *s, const struct offer *o, const struct amounts *left);
 void survey_add_nodes(struct survey *s);  // all that are active
 void survey_complete(struct survey *s);   // also their stays
+void survey_order_ids(struct survey *s);  // completes it, and sets each site's `id_place`
 void survey_find_ended(struct survey *s); // tasks whose room is offered, but whose end is not told
 int64_t want_end(const struct want *want, int64_t start); // at the latest, or NO_END
 void site_add_stay(struct survey *s, struct site *site, const struct stay *stay);
@@ -138,6 +144,10 @@ bool site_is_free(const struct site *site, const char *role, struct amounts left
 // Returns when the task fits into the room at the latest, or NO_END.
 int64_t site_ready_at(const struct survey *s, struct site *site, const char *role,
                       struct amounts room, const struct amounts *size);
+int64_t want_length_for_closures(const struct want *want); // also without a limit
+// Returns how long a task that starts now may last there, by windows and reservations; 0 or less if
+// none may start. `own` is the reservation that it names, or NULL. That one's end does not count.
+int64_t site_open_for(const struct survey *s, const struct site *site, const struct booking *own);
 enum closure { CLOSURE_NONE, CLOSURE_MAINTENANCE, CLOSURE_RESERVATION };
 // Returns the first time from `from` on at which windows and reservations let an element run there,
 // or NO_END. `ret_first` gets the first closure in its way, and may be NULL.
@@ -157,18 +167,28 @@ bool kind_is_interrupted(const struct kind *kind, int64_t now_mono);
 void plans_make(struct round *r); // for the waiting lines that have none yet
 // Returns whether a task that starts now may pass the plan by its length.
 bool plan_has_gap(const struct plan *plan, const struct want *want, int64_t now);
+// Returns whether the line has to leave the plan what it needs.
+bool plan_holds_back(const struct plan *plan, const struct line *line, int64_t now,
+                     bool heeds_length);
 // Returns whether a task of the line may start on the site. If so, it adds to the toll.
 bool plans_allow(const struct round *r, const struct line *line, const struct site *site,
                  struct toll *toll);
 void plans_note_launch(struct round *r, const struct line *line, struct site *site);
 // Returns what of `left` a task could have there that outlasts all plans, at most.
 struct amounts plans_leave(const struct round *r, const struct site *site, struct amounts left);
+// Returns what of `left` a task of the role could have there beside those plans, a bit for each.
+struct amounts plans_leave_to(const struct round *r, unsigned plans, const char *role,
+                              const struct site *site, struct amounts left);
+
+// ---- queue_sieve.c ----
+bool sieves_pass(struct round *r, const struct line *line); // false: it cannot start in this pass
+void sieves_note_launch(struct round *r, struct site *site);
 
 // ---- queue_round.c ----
 bool round_has_room(struct round *r, const struct amounts *size); // in some offer, perhaps
 // Returns whether the line waits for something that no offer gives: its user's limit, its
 // reservation, or another role's guarantee.
-bool round_bars(struct round *r, const struct line *line);
+bool round_bars(struct round *r, struct line *line);
 // Sets `is_claimed` in the offers that the line may not take. Returns whether one is left that
 // fits.
 bool round_open_offers(struct round *r, const struct line *line);

@@ -131,6 +131,31 @@ static struct kind *get_kind(struct order *order, const char *name)
     return kind;
 }
 
+static struct scope *get_scope(struct order *order, const struct run *run)
+{
+    // No role has a space.
+    AUTO_FREE char *key = mem_printf("%s%s%s", run->role, run->reservation != NULL ? " " : "",
+                                     run->reservation != NULL ? run->reservation : "");
+    struct scope *scope = map_get(&order->scopes, key);
+    if (scope != NULL)
+        return scope;
+    scope = mem_zalloc(sizeof(*scope) + strlen(key) + 1);
+    scope->order = order;
+    scope->role = mem_strdup(run->role);
+    scope->reservation = mem_strdup(run->reservation);
+    memcpy(scope->key, key, strlen(key) + 1);
+    map_add_borrowed(&order->scopes, scope->key, scope);
+    return scope;
+}
+
+static void free_scope(struct order *order, struct scope *scope)
+{
+    map_remove(&order->scopes, scope->key);
+    mem_free(scope->role);
+    mem_free(scope->reservation);
+    mem_free(scope);
+}
+
 static const char *line_key(const struct kind *kind, const struct share *share, int64_t length_ms,
                             char key[LINE_KEY_SIZE])
 {
@@ -149,6 +174,8 @@ static struct line *get_line(struct order *order, const struct run *run)
         return line;
     line = slab_take(&order->line_slab);
     *line = (struct line){.kind = kind, .share = run->share, .runs = TREE_INIT(compare_queued)};
+    line->scope = get_scope(order, run);
+    line->scope->line_count++;
     kind->line_count++;
     map_put(&order->lines, key, line);
     return line;
@@ -160,6 +187,8 @@ static void free_line(struct order *order, struct line *line)
     map_remove(&order->lines, line_key(line->kind, line->share, line->want.length_ms, key));
     if (--line->kind->line_count == 0)
         mem_free(map_remove(&order->kinds, line->kind->name));
+    if (--line->scope->line_count == 0)
+        free_scope(order, line->scope);
     if (line->share->blocked == line)
         line->share->blocked = NULL;
     slab_give(&order->line_slab, line);
@@ -314,6 +343,7 @@ void order_free(struct marathon *m)
     bookings_free(order);
     shares_free(order);
     map_free(&order->kinds);
+    map_free(&order->scopes);
     map_free(&order->lines);
 }
 
