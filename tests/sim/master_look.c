@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "master/records.h"
+#include "masterd/views/v0.h"
 #include "model/task_state.h"
 #include "sim/services.h"
 #include "sim/sim.h"
@@ -208,6 +209,65 @@ void master_put_agents(const struct master_host *host, struct buf *out)
                    a->info->hostname);
     }
     buf_putc(out, ']');
+}
+
+// For v0.c. No simulated framework has a driver.
+const char *master_driver_address(const struct framework *f)
+{
+    (void)f;
+    return NULL;
+}
+
+static void put_node(struct json_writer *w, struct v0_texts *texts, const struct agent *a,
+                     const char *without)
+{
+    const struct agent_use *use = without != NULL ? map_get(&a->uses, without) : NULL;
+    AUTO_RESOURCES struct resources *used = resources_copy(a->used);
+    if (use != NULL)
+        resources_subtract_available(used, use->used);
+    master_v0_put_brief_agent(w, texts, a, used, !list_is_empty(&a->tasks));
+}
+
+void master_put_nodes(const struct master_host *host, const char *without, struct buf *out)
+{
+    struct v0_texts *texts = v0_texts_new();
+    struct json_writer w;
+    json_begin(&w, out);
+    json_object_open(&w);
+    JSON_KEY(&w, "slaves");
+    json_array_open(&w);
+    MAP_FOREACH (&host->core->agents, entry)
+        put_node(&w, texts, entry->value, without);
+    json_array_close(&w);
+    JSON_KEY(&w, "recovered_slaves");
+    json_array_open(&w);
+    MAP_FOREACH (&host->core->recovered, entry)
+        master_v0_put_recovered_agent(&w, entry->value);
+    json_array_close(&w);
+    JSON_KEY(&w, "unreachable_slaves");
+    json_array_open(&w);
+    MAP_FOREACH (&host->core->unreachable, entry)
+        master_v0_put_unreachable_agent(&w, entry->value);
+    json_array_close(&w);
+    if (without != NULL)
+        JSON_KEY_STRING(&w, "without_framework", without);
+    json_object_close(&w);
+    v0_texts_free(texts);
+}
+
+size_t master_count_agents_with(const struct sim *sim, int64_t cpus)
+{
+    const struct master *m = leading_core(sim);
+    size_t count = 0;
+    if (m == NULL)
+        return 0;
+    MAP_FOREACH (&m->agents, entry) {
+        const struct agent *a = entry->value;
+        AUTO_RESOURCES struct resources *total = resources_unreserved(a->total);
+        AUTO_RESOURCES struct resources *used = resources_unreserved(a->used);
+        count += resources_scalar(total, "cpus") - resources_scalar(used, "cpus") >= cpus;
+    }
+    return count;
 }
 
 void master_count_marks(struct master_host *host)

@@ -181,6 +181,7 @@ static void note_launch(struct service_host *host, const Mesos__V1__TaskInfo *in
     if (service_has_come_back(s))
         service_restore_launch(host, task_id);
     if (work_has_task(task_id)) {
+        work_queue_check_launch(host, info);
         work_books_launch(s, info);
         return;
     }

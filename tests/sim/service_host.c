@@ -308,6 +308,7 @@ static void recover(struct service_host *host, const struct marathon_item *items
     service_restore_resume(host);
     users_look_at_read(host);
     service_books_begin(host);
+    work_queue_read(host);
     service_link_begin(host);
     service_host_touch(host);
 }
@@ -377,6 +378,7 @@ static void make_core(struct service_host *host)
                                                     .call = on_call,
                                                     .probe = on_probe,
                                                     .list_tasks = service_tasks_ask,
+                                                    .list_nodes = service_nodes_ask,
                                                     .publish = on_publish,
                                                     .is_heard = is_heard};
     struct marathon_options options;
@@ -429,6 +431,7 @@ static void forget(struct service_host *host, bool is_crash)
         free_probe(probe);
     service_link_end(host, is_crash);
     service_tasks_end(host);
+    service_nodes_end(host);
     host->election = election_free(host->election);
     host->store = store_free(host->store);
     host->core = marathon_free(host->core);
@@ -582,6 +585,8 @@ void services_begin(struct sim *sim, bool has_work)
     after(sim, &s->act, service_spread(s, NS_PER_S, 20 * NS_PER_S));
     after(sim, &s->trouble, service_spread(s, 10 * NS_PER_S, 10 * NS_PER_MIN));
     s->has_work = has_work;
+    s->has_queue = has_work && sim->seed % 3 != 0;
+    prng_seed(&s->nodes_prng, sim->seed ^ UINT64_C(0x6e6f646573));
     s->work.run = work_act;
     if (has_work)
         after(sim, &s->work, service_spread(s, NS_PER_S, 20 * NS_PER_S));
@@ -606,6 +611,7 @@ void services_free(struct sim *sim)
     timer_cancel(&sim->timers, &s->trouble);
     timer_cancel(&sim->timers, &s->drainer);
     service_restore_free(s);
+    work_queue_free(s);
     users_free(s);
     disk_free(&s->disk);
     mem_free(s);

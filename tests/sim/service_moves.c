@@ -149,6 +149,13 @@ void service_moves_offers(struct service_host *host, const Mesos__V1__Scheduler_
     }
 }
 
+bool service_moves_meets_window(struct service_host *host, const char *agent_id, int64_t length_ms)
+{
+    const struct notice *notice = notice_of(host, agent_id);
+    int64_t now_ms = host->all->sim->now.wall / NS_PER_MS;
+    return host->all->has_moves && now_ms < notice->end && now_ms + length_ms > notice->start;
+}
+
 static size_t count_on(const struct service_host *host, size_t app, const char *agent_id)
 {
     size_t count = 0;

@@ -16,7 +16,7 @@
 #define WORK_POD "pair"
 #define WORK_COMMAND "work " // followed by the nanoseconds that it takes
 
-enum { SERVICE_HOSTS_MAX = 3, SERVICE_APPS = 6, FRACTIONS = 3 };
+enum { SERVICE_HOSTS_MAX = 3, SERVICE_APPS = 6, FRACTIONS = 3, WORK_RESERVATIONS = 2 };
 
 enum { SERVICE_PER_HOST_MAX = 4 }; // with `has_moves`; no app has more instances
 
@@ -59,6 +59,12 @@ struct app_bounds {
     int64_t changed_at; // monotonic: the last of them
 };
 
+// A reservation of one host.
+struct reserved_host {
+    char name[32];      // "": there is no such reservation
+    int64_t start, end; // ms since 1970
+};
+
 struct service_host {
     struct services *all;
     size_t index;
@@ -89,6 +95,11 @@ struct service_host {
     // ---- the master's list of tasks: service_tasks.c ----
     struct timer list_timer;                // on env
     struct buf listed_tasks, listed_agents; // JSON; empty: it has not come
+    // ---- the master's list of nodes: service_nodes.c ----
+    struct timer nodes_timer; // on env
+    struct buf listed_nodes;  // JSON; empty: it has not come
+    // ---- what its core has shown last: work_queue.c ----
+    struct reserved_host reserved[WORK_RESERVATIONS];
 };
 
 struct services {
@@ -129,6 +140,10 @@ struct services {
     unsigned last_run;         // its name
     struct map confirmed_runs; // their names
     struct map work_tasks;     // id -> struct work_task
+    // ---- runs that compete: service_nodes.c, work_queue.c ----
+    struct prng nodes_prng;
+    bool has_queue;
+    struct map demands; // name of a run -> struct demand
 };
 
 extern const double service_fractions[FRACTIONS];
@@ -167,6 +182,10 @@ void service_link_send(struct service_host *host, Mesos__V1__Scheduler__Call__Ty
 // ---- service_tasks.c ----
 void service_tasks_ask(void *ctx, bool is_whole);
 void service_tasks_end(struct service_host *host);
+
+// ---- service_nodes.c ----
+void service_nodes_ask(void *ctx);
+void service_nodes_end(struct service_host *host);
 
 // ---- service_restore.c ----
 void service_restore_begin(struct services *s);
@@ -216,10 +235,25 @@ void service_moves_clear(struct service_host *host);
 bool service_release_crashes(const struct sim *sim, const char *command); // soon after its start
 void service_moves_offers(struct service_host *host,
                           const Mesos__V1__Scheduler__Event__Offers *all);
+// Returns whether a task that starts now, and lasts so long, meets the window in the last offer.
+bool service_moves_meets_window(struct service_host *host, const char *agent_id, int64_t length_ms);
 void service_moves_launch(struct service_host *host, const struct belief *belief);
 void service_moves_kill(struct service_host *host, const struct belief *killed);
 
+// ---- work_queue.c ----
+void work_queue_free(struct services *s);
+void work_queue_read(struct service_host *host); // its reservations
+void work_queue_act(struct service_host *host);
+// Appends the members of the run with that name: its `run`, and perhaps more.
+void work_queue_put_run(struct service_host *host, unsigned name, struct buf *body);
+// After the faults, returns whether the waiting run cannot start, whatever the service does.
+bool work_queue_is_hopeless(struct service_host *host, const struct json_tree *run);
+void work_queue_check_launch(struct service_host *host, const Mesos__V1__TaskInfo *info);
+
 // ---- work_users.c ----
+// Returns the status. `body` is JSON with single quotes. Only 2xx and `refusal` may come.
+int work_ask(struct service_host *host, const char *method, const char *path, const char *body,
+             int refusal);
 void work_act(struct timer *timer, struct instant now);
 // The pod runs as it is defined, and all runs have ended. Else returns what lacks.
 const char *work_lack(struct service_host *host);

@@ -370,6 +370,10 @@ size_t master_list_tasks(const struct sim *sim, const char *agent_id, struct are
 // The lists of /tasks and /slaves, as far as mesos-marathon reads them.
 void master_put_tasks(const struct master_host *host, const char *framework_id, struct buf *out);
 void master_put_agents(const struct master_host *host, struct buf *out);
+// GET /slaves?brief=true. It leaves out what the framework `without` uses, unless that is NULL.
+void master_put_nodes(const struct master_host *host, const char *without, struct buf *out);
+// Those of the leader that have so many thousandths of unreserved CPUs unused.
+size_t master_count_agents_with(const struct sim *sim, int64_t cpus);
 void master_count_marks(struct master_host *host);
 // What is booked on each agent, for the text of a failure.
 void master_put_books(const struct sim *sim, struct buf *out);

@@ -2,7 +2,8 @@
 //
 // Users of a simulated mesos-marathon who have work besides apps. They submit, cancel, requeue and
 // hold runs, start and stop a job, and change a pod. In the end they only release what is held,
-// remove the pod, and submit one array if an agent is bad. Every run must then end by itself.
+// cancel what can never start, remove the pod, and submit one array if an agent is bad. Every other
+// run must then end by itself.
 
 #include <string.h>
 
@@ -13,11 +14,11 @@
 #define SMALL "'cpus':0.01,'mem':1"
 #define RETRY ",'restart':{'policy':'ON_FAILURE','retries':2}"
 
-enum { ACTIVE_MAX = 4 }; // unfinished runs, and likewise the job's
+enum { ACTIVE_MAX = 4 };  // unfinished runs, and likewise the job's
+enum { QUEUED_MAX = 10 }; // in worlds with a queue
 
-// Returns the status. `body` is JSON with single quotes. Only 2xx and `refusal` may come.
-static int ask(struct service_host *host, const char *method, const char *path, const char *body,
-               int refusal)
+int work_ask(struct service_host *host, const char *method, const char *path, const char *body,
+             int refusal)
 {
     struct sim *sim = host->all->sim;
     char *json = arena_strdup(sim->scratch, body);
@@ -79,9 +80,13 @@ static void submit(struct services *s, struct service_host *host)
 {
     const struct json_tree *active = list_runs(host, "state=active");
     AUTO_BUF struct buf body = BUF_INIT;
-    if (active->count >= ACTIVE_MAX)
+    if (active->count >= (s->has_queue ? QUEUED_MAX : ACTIVE_MAX))
         return;
-    buf_printf(&body, "{'name':'%u','run':{%s}", ++s->last_run, draw_command(s));
+    buf_printf(&body, "{'name':'%u',", ++s->last_run);
+    if (s->has_queue)
+        work_queue_put_run(host, s->last_run, &body);
+    else
+        buf_printf(&body, "'run':{%s}", draw_command(s));
     if (service_chance(s, 0.5))
         buf_printf(&body, ",'nodes':%u", 1 + (unsigned)service_draw(s, s->sim->config.agent_count));
     if (service_chance(s, 0.2))
@@ -94,15 +99,15 @@ static void submit(struct services *s, struct service_host *host)
                    service_chance(s, 0.5) ? "end" : "success");
     }
     buf_putc(&body, '}');
-    ask(host, "POST", "/v1/runs", body.data, 0);
+    work_ask(host, "POST", "/v1/runs", body.data, 0);
     service_answer_later(host, on_submitted, s->last_run);
 }
 
 static void act_on(struct service_host *host, int64_t number, const char *action)
 {
     struct arena *arena = host->all->sim->scratch;
-    ask(host, "POST", arena_printf(arena, "/v1/runs/%lld/actions/%s", (long long)number, action),
-        "", 0);
+    work_ask(host, "POST",
+             arena_printf(arena, "/v1/runs/%lld/actions/%s", (long long)number, action), "", 0);
 }
 
 static void note_requeue(struct service_host *host, const char *name)
@@ -145,20 +150,20 @@ static void start_job(struct services *s, struct service_host *host)
 {
     const char *body =
         arena_printf(s->sim->scratch, "{'id':'" WORK_JOB "','run':{%s}}", draw_command(s));
-    if (ask(host, "PUT", "/v1/jobs/" WORK_JOB, body, 404) == 404)
-        ask(host, "POST", "/v1/jobs", body, 0);
+    if (work_ask(host, "PUT", "/v1/jobs/" WORK_JOB, body, 404) == 404)
+        work_ask(host, "POST", "/v1/jobs", body, 0);
     if (list_job_runs(host)->count < ACTIVE_MAX)
-        ask(host, "POST", "/v1/jobs/" WORK_JOB "/runs", "", 0);
+        work_ask(host, "POST", "/v1/jobs/" WORK_JOB "/runs", "", 0);
 }
 
 static void stop_job(struct services *s, struct service_host *host)
 {
     const struct json_tree *run = draw_item(s, list_job_runs(host));
     if (run != NULL)
-        ask(host, "POST",
-            arena_printf(s->sim->scratch, "/v1/jobs/" WORK_JOB "/runs/%s/actions/stop",
-                         json_tree_text(run, "id")),
-            "", 0);
+        work_ask(host, "POST",
+                 arena_printf(s->sim->scratch, "/v1/jobs/" WORK_JOB "/runs/%s/actions/stop",
+                              json_tree_text(run, "id")),
+                 "", 0);
 }
 
 static void change_pod(struct services *s, struct service_host *host)
@@ -172,8 +177,8 @@ static void change_pod(struct services *s, struct service_host *host)
         "{'id':'/" WORK_POD "','containers':[{'name':'a',%s},{'name':'b',%s}],"
         "'executorResources':{'cpus':0.01,'disk':1},'scaling':{'kind':'fixed','instances':%u}}",
         rest, rest, (unsigned)service_draw(s, 3));
-    if (ask(host, "PUT", "/v2/pods/" WORK_POD, body, 404) == 404)
-        ask(host, "POST", "/v2/pods", body, 0);
+    if (work_ask(host, "PUT", "/v2/pods/" WORK_POD, body, 404) == 404)
+        work_ask(host, "POST", "/v2/pods", body, 0);
 }
 
 // ---- acting ----
@@ -194,31 +199,47 @@ static void act_in_trouble(struct services *s, struct service_host *host)
     else if (choice < 19)
         change_pod(s, host);
     else
-        ask(host, "DELETE", "/v2/pods/" WORK_POD, "", 404);
+        work_ask(host, "DELETE", "/v2/pods/" WORK_POD, "", 404);
 }
 
 // Its retries come at once, while other elements still run.
 static void submit_calm_array(struct services *s, struct service_host *host)
 {
     s->has_calm_array = true;
-    ask(host, "POST", "/v1/runs",
-        "{'name':'" WORK_CALM_RUN "','array':'1-8','run':{'cmd':'" WORK_COMMAND
-        "1','user':'joe'," SMALL
-        ",'restart':{'policy':'ON_FAILURE','retries':2,'delaySeconds':0}}}",
-        0);
+    work_ask(host, "POST", "/v1/runs",
+             "{'name':'" WORK_CALM_RUN "','array':'1-8','run':{'cmd':'" WORK_COMMAND
+             "1','user':'joe'," SMALL
+             ",'restart':{'policy':'ON_FAILURE','retries':2,'delaySeconds':0}}}",
+             0);
+}
+
+static void cancel_hopeless(struct services *s, struct service_host *host)
+{
+    const struct json_tree *active = list_runs(host, "state=active");
+    JSON_TREE_FOREACH (active, run)
+        if (strcmp(json_tree_text(run, "state"), "PENDING") != 0)
+            return; // it may hold what the others wait for
+    JSON_TREE_FOREACH (active, run) {
+        if (!work_queue_is_hopeless(host, run))
+            continue;
+        act_on(host, json_tree_integer(run, "number"), "cancel");
+        work_books_cancel(s, json_tree_text(run, "name"));
+    }
 }
 
 static void act_calmly(struct services *s, struct service_host *host)
 {
     if (work_has_bad_agent(s->sim) && !s->has_calm_array && !s->is_draining)
         submit_calm_array(s, host);
+    if (s->has_queue)
+        cancel_hopeless(s, host);
     // What a restored service holds has ended before.
     if (!service_is_on_backup(s) || s->is_draining)
         JSON_TREE_FOREACH (list_runs(host, "state=pending"), run)
             act_on(host, json_tree_integer(run, "number"),
                    service_is_on_backup(s) ? "cancel" : "release");
     if (s->is_draining)
-        ask(host, "DELETE", "/v2/pods/" WORK_POD, "", 404);
+        work_ask(host, "DELETE", "/v2/pods/" WORK_POD, "", 404);
 }
 
 void work_act(struct timer *timer, struct instant now)
@@ -226,6 +247,8 @@ void work_act(struct timer *timer, struct instant now)
     (void)now;
     struct services *s = CONTAINER_OF(timer, struct services, work);
     struct service_host *host = service_leading(s);
+    if (host != NULL && s->has_queue)
+        work_queue_act(host);
     if (host != NULL && s->sim->calm)
         act_calmly(s, host);
     else if (host != NULL)
