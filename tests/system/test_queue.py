@@ -93,20 +93,18 @@ def test_a_run_for_all_nodes_starts_on_time_and_gaps_are_filled(cluster):
     wait_ended(service, submit_as(service, "dan", "true", limit=60, array="1-6"))
     assert (element(service, ann)["reason"], count(service, ann, "PENDING")) == ("Priority", 100000)
 
-    # The nodes that wait for bob are not kept from apps.
+    # The nodes that wait for bob are not kept from apps. His plan outlasts a short one.
     service.change("POST", "/v2/apps", {"id": "/web", "cmd": "sleep 1000", "cpus": 0.5, "mem": 16}, 201)
-    wait_for(lambda: count(service, ann, "COMPLETED") > 0, what="ann, since bob could only start after the app")
-    act(service, ann, "hold")
+    wait_for(lambda: service.get("/v2/apps/web")["app"]["tasksRunning"] == 1, what="the app")
+    wait_for(lambda: "expectedStart" not in element(service, bob), what="bob to lose his start")
     service.change("DELETE", "/v2/apps/web")
-    wait_for(lambda: "expectedStart" in element(service, bob) and not count(service, ann, "RUNNING"), what="bob's plan")
-    before = count(service, ann, "COMPLETED")
-    act(service, ann, "release")
+    wait_for(lambda: "expectedStart" in element(service, bob), what="bob's start")
 
     (folder / ("end.%d" % cid)).touch()
     started = wait_ended(service, bob)[0]["started"]
     act(service, ann, "cancel")
     done = service.get("/v1/runs/%d?embed=elements&state=completed" % ann)["elements"]
-    assert started <= promised and sum(one["started"] < started for one in done) == before
+    assert started <= promised and not any(one["started"] < started for one in done)
 
 
 @pytest.mark.soak
