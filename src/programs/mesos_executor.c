@@ -30,6 +30,7 @@
 #include "model/framework.h"
 #include "model/image_runtime.h"
 #include "model/task_message.h"
+#include "model/task_start.h"
 #include "one_task.h"
 #include "wire/wire.h"
 
@@ -273,7 +274,7 @@ static void end_at_once(struct one_task *t)
     struct command_executor *e = CONTAINER_OF(t, struct command_executor, one);
     // A job of sbatch gets its grace period. A queued signal tells it why it has to end.
     int64_t grace_ns = 0;
-    if (t->phase == TASK_RUNS && has_variable(t->task->command, "MESOS_GRACE_AT_LIMIT", "1")) {
+    if (t->phase == TASK_RUNS && task_has_grace_at_limit(t->task->command)) {
         grace_ns = one_task_grace_ns(t, NULL);
         sigqueue(e->pid, SIGTERM, (union sigval){0});
     } else {
@@ -360,7 +361,7 @@ static void launch(struct one_task *t)
     struct command_executor *e = CONTAINER_OF(t, struct command_executor, one);
     one_task_add_checks(t, has_image() ? NULL : e->launcher_dir, NULL);
     one_task_report_state(t, MESOS__V1__TASK_STATE__TASK_STARTING);
-    if (has_variable(t->task->command, TASK_MESSAGE_VARIABLE, "message"))
+    if (task_waits_for_start(t->task->command))
         t->phase = TASK_WAITS;
     else
         start(t);

@@ -99,6 +99,18 @@ void agent_checkpoint_executor(const struct agent_executor *executor)
     put(framework->agent, &message.base, "executor/%s/%s", framework->id, executor->id);
 }
 
+static void put_deadline(Meseta__Checkpoint__Task *message, const struct task_deadline *d)
+{
+    message->has_limit_ns = d->limit_ns != 0;
+    message->limit_ns = d->limit_ns;
+    message->has_started_at = d->started_at != 0;
+    message->started_at = d->started_at;
+    message->has_limit_changed_at = d->changed_at != 0;
+    message->limit_changed_at = d->changed_at;
+    message->has_kill_due = d->kill_due != 0;
+    message->kill_due = d->kill_due;
+}
+
 void agent_checkpoint_task(const struct agent_task *task)
 {
     const struct agent_framework *framework = task->executor->framework;
@@ -116,6 +128,7 @@ void agent_checkpoint_task(const struct agent_task *task)
     }
     message.has_group = task->group != 0;
     message.group = task->group;
+    put_deadline(&message, &task->deadline);
     if (task->stage == TASK_COMPLETED && task->status_count > 0)
         message.ended = task->statuses[task->status_count - 1]->message;
     put(framework->agent, &message.base, "task/%s/%s", framework->id, task->info->task_id->value);

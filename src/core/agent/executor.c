@@ -175,7 +175,8 @@ void agent_subscribe(struct agent *agent, const Mesos__V1__Executor__Call *call,
     if (has_work)
         send_subscribed(executor);
     for (size_t i = 0; i < call->subscribe->n_unacknowledged_updates; i++) {
-        Mesos__V1__TaskStatus status = *call->subscribe->unacknowledged_updates[i]->status;
+        const Mesos__V1__Executor__Call__Update *u = call->subscribe->unacknowledged_updates[i];
+        Mesos__V1__TaskStatus status = *u->status;
         status.has_source = true; // only the executor can have sent it
         status.source = MESOS__V1__TASK_STATUS__SOURCE__SOURCE_EXECUTOR;
         struct error err;
@@ -185,7 +186,8 @@ void agent_subscribe(struct agent *agent, const Mesos__V1__Executor__Call *call,
             agent->metrics.invalid_status_updates++;
             continue;
         }
-        agent_status_from_executor(executor, &status, (struct task_use){0}, now);
+        agent_status_from_executor(executor, &status,
+                                   task_use_make(u->used_cpu_seconds, u->used_mem_mb), now);
     }
     has_work = drop_unheard_tasks(executor, call->subscribe, now) && has_work;
     agent_recovery_executor_done(executor, now);
@@ -197,9 +199,10 @@ void agent_subscribe(struct agent *agent, const Mesos__V1__Executor__Call *call,
         return;
     }
     agent_early_release(executor);
-    agent_executor_resend_kills(executor);
+    agent_executor_resend_kills(executor, now);
     agent_drain_executor(executor, now);
     agent_executor_send_queued(executor);
+    agent_deadline_subscribed(executor, now);
 }
 
 void agent_stream_closed(struct agent *agent, const char *framework_id, const char *executor_id,
@@ -343,7 +346,7 @@ static void fail_task(struct agent_task *task, const struct container_terminatio
         .reason = MESOS__V1__TASK_STATUS__REASON__REASON_EXECUTOR_TERMINATED,
         .limited = termination->limited,
     };
-    if (executor->is_generated)
+    if (executor->is_generated && termination->used.mem_mb > 0)
         task->used = termination->used;
     struct buf text AUTO_BUF = BUF_INIT;
     if (executor->has_pending_termination) {
@@ -351,6 +354,7 @@ static void fail_task(struct agent_task *task, const struct container_terminatio
         update.reason = executor->pending_reason;
         buf_puts(&text, executor->pending_message);
     }
+    agent_deadline_explain(task, &update);
     if (termination->has_no_user)
         update.state = STATE_OR_LOST(framework, DROPPED);
     else if (termination->has_reason)

@@ -124,7 +124,8 @@ void agent_kill_queued(struct agent_task *task, struct instant now);
 // KILL_TASK from the master. The task keeps the order, in case its executor is not connected.
 void agent_take_kill(struct agent *agent, const Meseta__Link__ToAgent__KillTask *message,
                      struct instant now);
-void agent_executor_resend_kills(struct agent_executor *executor); // when it has subscribed
+// Call when the executor has subscribed.
+void agent_executor_resend_kills(struct agent_executor *executor, struct instant now);
 void agent_kill_task(struct agent *agent, const Meseta__Link__ToAgent__KillTask *kill,
                      struct instant now);
 void agent_shutdown_framework(struct agent *agent, struct agent_framework *framework,
@@ -133,6 +134,20 @@ void agent_executor_shutdown(struct agent_executor *executor, struct instant now
 // Destroys the container and remembers why.
 void agent_executor_fail(struct agent_executor *executor, Mesos__V1__TaskState state,
                          Mesos__V1__TaskStatus__Reason reason, const char *message);
+
+// ---- deadline.c: tasks that a built-in executor fails to end ----
+struct own_update;
+void agent_deadline_init(struct agent_task *task);
+void agent_deadline_cancel(struct agent_task *task);
+void agent_deadline_note_start(struct agent_task *task, struct instant now);
+void agent_deadline_subscribed(struct agent_executor *executor, struct instant now);
+// Call with each KILL and each message for an executor. `override` may be NULL.
+void agent_deadline_note_kill(struct agent_task *task, const Mesos__V1__KillPolicy *override,
+                              struct instant now);
+void agent_deadline_note_message(struct agent_executor *executor, const ProtobufCBinaryData *data,
+                                 struct instant now);
+// Sets the state and reason that the executor should have reported, if the task was overdue.
+void agent_deadline_explain(const struct agent_task *task, struct own_update *update);
 
 // ---- drain.c ----
 void agent_drain(struct agent *agent, const Mesos__V1__DrainConfig *config, struct instant now);

@@ -107,6 +107,7 @@ void agent_kill_task(struct agent *agent, const Meseta__Link__ToAgent__KillTask 
         Mesos__V1__Executor__Event__Kill kill = MESOS__V1__EXECUTOR__EVENT__KILL__INIT;
         kill.task_id = message->task_id;
         kill.kill_policy = message->kill_policy;
+        agent_deadline_note_kill(task, kill.kill_policy, now);
         agent_executor_send(executor, EXECUTOR_EVENT(KILL, .kill = &kill));
     }
 }
@@ -130,7 +131,7 @@ void agent_take_kill(struct agent *agent, const Meseta__Link__ToAgent__KillTask 
     agent_kill_task(agent, message, now);
 }
 
-void agent_executor_resend_kills(struct agent_executor *executor)
+void agent_executor_resend_kills(struct agent_executor *executor, struct instant now)
 {
     LIST_FOREACH (&executor->launched, struct agent_task, link, task) {
         if (!task->is_to_kill)
@@ -142,6 +143,7 @@ void agent_executor_resend_kills(struct agent_executor *executor)
         policy.grace_period = &grace;
         kill.task_id = task->info->task_id;
         kill.kill_policy = task->kill_grace_ns >= 0 ? &policy : NULL;
+        agent_deadline_note_kill(task, kill.kill_policy, now);
         agent_executor_send(executor, EXECUTOR_EVENT(KILL, .kill = &kill));
     }
 }

@@ -110,6 +110,7 @@ struct agent_task *agent_task_new(struct agent_executor *executor, const Mesos__
     task->starts_early = executor->is_generated && task_agent(task)->ops.withhold_task != NULL &&
                          task_starts_early(info);
     task->state = MESOS__V1__TASK_STATE__TASK_STAGING;
+    agent_deadline_init(task);
     task_agent(task)->task_states[task->state]++;
     if (!task_agent(task)->is_loading)
         agent_task_allocate(task);
@@ -125,6 +126,7 @@ struct agent_task *agent_task_free(struct agent_task *task)
         return NULL;
     if (task_is_live(task))
         task_agent(task)->task_states[task->state]--;
+    agent_deadline_cancel(task);
     list_remove(&task->link);
     for (size_t i = 0; i < task->status_count; i++)
         agent_status_unref(task->statuses[i]);
@@ -149,6 +151,7 @@ void agent_task_set_stage(struct agent_task *task, enum agent_task_stage stage)
     };
     list_append(lists[stage], &task->link);
     if (was_live && !task_is_live(task)) {
+        agent_deadline_cancel(task);
         task_agent(task)->task_states[task->state]--;
         if (!task_agent(task)->is_loading)
             task_deallocate(task);

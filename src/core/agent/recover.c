@@ -80,6 +80,8 @@ static void replay(struct agent_task *task, struct agent_status *status)
     Mesos__V1__TaskState state = status->message->state;
     agent_task_add_status(task, status);
     agent_task_set_state(task, state);
+    if (state == MESOS__V1__TASK_STATE__TASK_RUNNING)
+        task->deadline.has_run = task->deadline.started_at != 0;
     // Only an update from the executor proves that it got a task. The agent may have killed one in
     // the queue.
     if (status->message->source == MESOS__V1__TASK_STATUS__SOURCE__SOURCE_EXECUTOR)
@@ -108,6 +110,12 @@ static int load_task(struct loading *l, const ProtobufCMessage *message, struct 
         wire_unpin(&executor->info->base);
         executor->info->labels = WIRE_COPY(executor->arena, Mesos__V1__Labels, m->info->labels);
     }
+    task->deadline = (struct task_deadline){
+        .limit_ns = m->limit_ns,
+        .started_at = m->started_at,
+        .changed_at = m->limit_changed_at,
+        .kill_due = m->kill_due,
+    };
     task->group = m->group;
     if (l->agent->group_count < m->group)
         l->agent->group_count = m->group;

@@ -462,11 +462,13 @@ static void handle_shutdown_executor(struct agent *agent,
 }
 
 static void handle_framework_message(struct agent *agent,
-                                     const Meseta__Link__ToAgent__FrameworkMessage *message)
+                                     const Meseta__Link__ToAgent__FrameworkMessage *message,
+                                     struct instant now)
 {
     struct agent_executor *executor =
         agent_find_executor(agent, message->framework_id->value, message->executor_id->value);
     if (executor != NULL && agent_early_hold(executor, &message->data)) {
+        agent_deadline_note_message(executor, &message->data, now);
         agent->metrics.valid_framework_messages++;
         return;
     }
@@ -479,6 +481,7 @@ static void handle_framework_message(struct agent *agent,
     }
     Mesos__V1__Executor__Event__Message body = MESOS__V1__EXECUTOR__EVENT__MESSAGE__INIT;
     body.data = message->data;
+    agent_deadline_note_message(executor, &message->data, now);
     agent_executor_send(executor, EXECUTOR_EVENT(MESSAGE, .message = &body));
     agent->metrics.valid_framework_messages++;
 }
@@ -563,7 +566,7 @@ static void receive_registered(struct agent *agent, const Meseta__Link__ToAgent 
         handle_shutdown_executor(agent, message->shutdown_executor, now);
         break;
     case TYPE(FRAMEWORK_MESSAGE):
-        handle_framework_message(agent, message->framework_message);
+        handle_framework_message(agent, message->framework_message, now);
         break;
     case TYPE(UPDATE_FRAMEWORK):
         handle_update_framework(agent, message->update_framework, now);

@@ -34,6 +34,18 @@ struct agent_status {
     Mesos__V1__TaskStatus *message;
 };
 
+// When the agent ends a task that its executor has not (deadline.c). Times are monotonic; 0: none.
+struct task_deadline {
+    int64_t limit_ns; // as the executor was last told
+    int64_t started_at;
+    int64_t changed_at; // a shortened limit does not pass before this
+    int64_t kill_due;   // the end of the shortest grace period
+    bool has_run;       // `started_at` is that of TASK_RUNNING, and so is final
+    bool is_unkept;     // the checkpoint lacks `started_at`
+    bool is_missed;     // the container is destroyed for it
+    struct timer timer;
+};
+
 //            launch sent         terminal update      acknowledged
 //   QUEUED ---------------> LAUNCHED -----------> TERMINATED -----------> COMPLETED
 //      \______ killed before it was sent ____________/
@@ -57,6 +69,7 @@ struct agent_task {
     bool has_forwarded;    // an update was sent to the master; the last one is:
     Mesos__V1__TaskState forwarded_state;
     uint8_t forwarded_uuid[UUID_SIZE];
+    struct task_deadline deadline;
 };
 
 //               SUBSCRIBE            SHUTDOWN, timeout           container gone

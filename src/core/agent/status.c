@@ -60,7 +60,7 @@ static void task_end(struct agent_task *task)
 
 // Records the status in its task. False if the task may not change to that state; the caller then
 // drops the update.
-static bool task_apply(struct agent_task *task, struct agent_status *status)
+static bool task_apply(struct agent_task *task, struct agent_status *status, struct instant now)
 {
     Mesos__V1__TaskState state = status->message->state;
     const char *task_id = status->message->task_id->value;
@@ -78,6 +78,8 @@ static bool task_apply(struct agent_task *task, struct agent_status *status)
     }
     agent_task_add_status(task, status);
     agent_task_set_state(task, state);
+    if (state == MESOS__V1__TASK_STATE__TASK_RUNNING)
+        agent_deadline_note_start(task, now);
     if (task_state_is_terminal(state))
         task_end(task);
     return true;
@@ -133,7 +135,7 @@ void agent_status_make_own(struct agent *agent, const struct own_update *update,
     bool is_ending = framework != NULL && framework->is_terminating;
     if (is_ending && !is_asked) {
         agent->metrics.invalid_status_updates++;
-    } else if (is_ending || task == NULL || task_apply(task, status)) {
+    } else if (is_ending || task == NULL || task_apply(task, status, now)) {
         agent->metrics.valid_status_updates++;
         agent_stream_update(agent, update->framework_id, status, now);
     }
@@ -363,7 +365,7 @@ void agent_status_for_executor(struct agent_task *task, Mesos__V1__TaskState sta
     made.uuid = (ProtobufCBinaryData){UUID_SIZE, uuid.bytes};
     struct agent_status *status = complete_status(task->executor, &made, now);
     agent->metrics.valid_status_updates++;
-    if (task_apply(task, status))
+    if (task_apply(task, status, now))
         agent_stream_update(agent, framework->id, status, now);
     agent_status_unref(status);
 }
@@ -424,7 +426,7 @@ void agent_status_from_executor(struct agent_executor *executor, const Mesos__V1
         note_use(task, status, used);
     // Forward the update of an unknown task, since the master may know it. An update of a completed
     // task is a repetition, and is only acknowledged.
-    if (task != NULL ? task_apply(task, status) : !is_completed(executor, task_id))
+    if (task != NULL ? task_apply(task, status, now) : !is_completed(executor, task_id))
         agent_stream_update(agent, framework->id, status, now);
     acknowledge(executor, status->message);
     agent_status_unref(status);

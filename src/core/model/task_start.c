@@ -25,6 +25,16 @@ bool task_has_grace_at_oom(const Mesos__V1__CommandInfo *command)
     return command != NULL && text_is_equal(find_value(command, TASK_GRACE_AT_OOM_VARIABLE), "1");
 }
 
+bool task_has_grace_at_limit(const Mesos__V1__CommandInfo *command)
+{
+    return command != NULL && text_is_equal(find_value(command, "MESOS_GRACE_AT_LIMIT"), "1");
+}
+
+bool task_waits_for_start(const Mesos__V1__CommandInfo *command)
+{
+    return command != NULL && text_is_equal(find_value(command, TASK_MESSAGE_VARIABLE), "message");
+}
+
 static bool has_special_container(const Mesos__V1__ContainerInfo *container)
 {
     if (container == NULL)

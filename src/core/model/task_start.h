@@ -32,5 +32,7 @@ enum { TASK_PREPARE_SHELL_WORDS = 4 }; // the arguments before PROGRAM
 #define TASK_GRACE_AT_OOM_VARIABLE "MESOS_GRACE_AT_OOM"
 
 bool task_has_grace_at_oom(const Mesos__V1__CommandInfo *command);
+bool task_has_grace_at_limit(const Mesos__V1__CommandInfo *command); // MESOS_GRACE_AT_LIMIT=1
+bool task_waits_for_start(const Mesos__V1__CommandInfo *command);    // model/task_message.h
 // Whether the task asks for an early start, and needs nothing of an executor in its first moment.
 bool task_starts_early(const Mesos__V1__TaskInfo *task);

@@ -361,6 +361,9 @@ static void executor_subscribe(struct executor *x)
         Mesos__V1__Executor__Call__Update *one =
             WIRE_NEW(arena, Mesos__V1__Executor__Call__Update, mesos__v1__executor__call__update);
         one->status = update->status;
+        one->used_cpu_seconds = update->used.cpu_seconds;
+        one->used_mem_mb = update->used.mem_mb;
+        one->has_used_cpu_seconds = one->has_used_mem_mb = update->used.mem_mb > 0;
         subscribe.unacknowledged_updates[subscribe.n_unacknowledged_updates++] = one;
         if (update->state == UPDATE_QUEUED)
             update->state = UPDATE_SENT;

@@ -140,7 +140,7 @@ static void test_who_does_not_end_is_told_again(void **state)
 {
     struct fixture *f = *state;
     f_register(f);
-    start(f, "t", &stream, "");
+    start(f, "t", &stream, ",'kill_policy':{'grace_period':{'nanoseconds':900000000000}}");
     drain(f, "");
     assert_non_null(last_kill(f));
     f_update(f, "t", "t", "TASK_RUNNING", 2);

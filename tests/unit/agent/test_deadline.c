@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The agent ends a task whose built-in executor does not end it, at its limit or after a kill.
+
+#include "fixture.h"
+
+#define LIMIT_100 ",'max_completion_time':{'nanoseconds':100000000000}"
+#define GRACE_50 ",'kill_policy':{'grace_period':{'nanoseconds':50000000000}}"
+#define KILL "{'type':'KILL_TASK','kill_task':{'framework_id':{'value':'F'},'task_id':{'value':'t'}"
+
+enum { MARGIN_S = 10 };
+
+static int stream;
+
+static void subscribe(struct fixture *f, const char *executor_id)
+{
+    agent_container_launched(f->agent, f->launched[0], 77, f->now);
+    assert_int_equal(f_subscribe(f, executor_id, &stream), 0);
+}
+
+static void begin(struct fixture *f)
+{
+    f->is_checkpointing = true;
+    f_register(f);
+}
+
+static void run(struct fixture *f, const char *more)
+{
+    begin(f);
+    f_run_task(f, "t", more);
+    subscribe(f, "t");
+    assert_int_equal(f_update(f, "t", "t", "TASK_RUNNING", 1), 0);
+    f_acknowledge(f, "t");
+}
+
+static void run_with_variable(struct fixture *f, const char *name, const char *value)
+{
+    begin(f);
+    f_receive(f,
+              "{'type':'RUN_TASK','run_task':{'framework_info':{'id':{'value':'F'},'user':'u',"
+              "'name':'n'},'task':{'name':'n','task_id':{'value':'t'},'agent_id':{'value':'S1'},"
+              "'command':{'value':'x','environment':{'variables':[{'name':'%s','value':'%s'}]}}"
+              "%s}}}",
+              name, value, LIMIT_100 GRACE_50);
+    subscribe(f, "t");
+}
+
+static void pass(struct fixture *f, int seconds)
+{
+    for (int i = 0; i < seconds; i++) {
+        if (f->agent->state == AGENT_REGISTERED && i % 10 == 0)
+            f_receive(f, "{'type':'PING'}");
+        f_advance(f, NS_PER_S);
+    }
+}
+
+static void expect_end_in(struct fixture *f, int seconds)
+{
+    pass(f, seconds + MARGIN_S - 1);
+    assert_int_equal(f->destroyed_count, 0);
+    pass(f, 2);
+    assert_int_equal(f->destroyed_count, 1);
+}
+
+static const Mesos__V1__TaskStatus *last_status(struct fixture *f)
+{
+    f_terminate(f, 0, &(struct container_termination){.has_status = true, .status = 9});
+    const struct agent_task *task = f_task(f, "t");
+    return task->statuses[task->status_count - 1]->message;
+}
+
+static void tell(struct fixture *f, const char *base64)
+{
+    f_receive(f,
+              "{'type':'FRAMEWORK_MESSAGE','framework_message':{'framework_id':{'value':'F'},"
+              "'executor_id':{'value':'t'},'data':'%s'}}",
+              base64);
+}
+
+static void restart(struct fixture *f)
+{
+    assert_int_equal(f_restart(f, &(struct agent_recovery){.is_strict = true}, NULL), 0);
+    agent_recovery_start(f->agent, f->now);
+    subscribe(f, "t");
+}
+
+static void test_a_limit_has_no_grace_period(void **state)
+{
+    struct fixture *f = *state;
+    run(f, LIMIT_100 GRACE_50);
+    expect_end_in(f, 100);
+    const Mesos__V1__TaskStatus *status = last_status(f);
+    assert_int_equal(status->state, MESOS__V1__TASK_STATE__TASK_FAILED);
+    assert_int_equal(status->reason,
+                     MESOS__V1__TASK_STATUS__REASON__REASON_MAX_COMPLETION_TIME_REACHED);
+}
+
+// This executor is stopped before it says anything.
+static void test_grace_at_the_limit(void **state)
+{
+    run_with_variable(*state, "MESOS_GRACE_AT_LIMIT", "1");
+    expect_end_in(*state, 150);
+}
+
+static void test_a_waiting_task_counts_from_its_order(void **state)
+{
+    run_with_variable(*state, "MESOS_START_ON", "message");
+    pass(*state, 500);
+    tell(*state, "c3RhcnQ="); // start
+    expect_end_in(*state, 100);
+}
+
+static void test_a_longer_limit_outlives_the_process(void **state)
+{
+    run(*state, LIMIT_100);
+    pass(*state, 1);
+    tell(*state, "bGltaXQgMzAw"); // limit 300
+    pass(*state, 199);
+    restart(*state);
+    expect_end_in(*state, 100);
+}
+
+static void test_the_start_outlives_the_process(void **state)
+{
+    struct fixture *f = *state;
+    run(f, LIMIT_100);
+    size_t kept = f->kept_count;
+    pass(f, 1);
+    assert_int_equal(f->kept_count, kept); // a short task costs no record
+    pass(f, 59);
+    restart(f);
+    expect_end_in(f, 40);
+}
+
+static void test_a_removed_limit(void **state)
+{
+    struct fixture *f = *state;
+    run(f, LIMIT_100);
+    tell(f, "bGltaXQgMA=="); // limit 0
+    restart(f);
+    pass(f, 500);
+    assert_int_equal(f->destroyed_count, 0);
+}
+
+static void test_a_limit_in_the_past_counts_from_now(void **state)
+{
+    run(*state, "");
+    pass(*state, 500);
+    tell(*state, "bGltaXQgMzAw"); // limit 300
+    pass(*state, 5);
+    tell(*state, "bGltaXQgMzAw");
+    expect_end_in(*state, -5);
+}
+
+static void test_a_repeated_kill_gives_no_more_time(void **state)
+{
+    struct fixture *f = *state;
+    run(f, GRACE_50);
+    f_receive(f, KILL "}}");
+    pass(f, 30);
+    f_receive(f, KILL "}}");
+    restart(f);
+    expect_end_in(f, 20);
+    assert_int_equal(last_status(f)->state, MESOS__V1__TASK_STATE__TASK_KILLED);
+}
+
+static void test_a_kill_replaces_the_limit(void **state)
+{
+    run(*state, LIMIT_100 GRACE_50);
+    pass(*state, 90);
+    f_receive(*state, KILL "}}");
+    expect_end_in(*state, 50);
+}
+
+static void test_a_drain_shortens_the_grace_period(void **state)
+{
+    struct fixture *f = *state;
+    run(f, GRACE_50);
+    f_receive(f, KILL "}}");
+    f_receive(f, "{'type':'DRAIN_AGENT','drain_agent':{'config':{'max_grace_period':"
+                 "{'nanoseconds':1000000000}}}}");
+    expect_end_in(f, 1);
+    assert_int_equal(last_status(f)->reason, MESOS__V1__TASK_STATUS__REASON__REASON_AGENT_DRAINING);
+}
+
+// The executor's report may be waiting in the socket.
+static void test_an_agent_that_stood_still_listens_first(void **state)
+{
+    struct fixture *f = *state;
+    run(f, LIMIT_100);
+    f_stand_still(f, 500 * NS_PER_S);
+    assert_int_equal(f_update(f, "t", "t", "TASK_FINISHED", 2), 0);
+    pass(f, 100);
+    assert_int_equal(f->destroyed_count, 0);
+}
+
+static void run_with_executor(struct fixture *f, const char *executor)
+{
+    begin(f);
+    f_receive(f,
+              "{'type':'RUN_TASK_GROUP','run_task_group':{'framework_info':{'id':{'value':'F'},"
+              "'user':'u','name':'n'},'executor_info':{'executor_id':{'value':'e'},"
+              "'framework_id':{'value':'F'},%s},'launch_executor':true,"
+              "'task_group':{'tasks':[{'name':'n',"
+              "'task_id':{'value':'t'},'agent_id':{'value':'S1'},'command':{'value':'x'}%s}]}}}",
+              executor, LIMIT_100);
+    subscribe(f, "e");
+    assert_int_equal(f_update(f, "e", "t", "TASK_RUNNING", 1), 0);
+    f_receive(f, KILL "}}");
+}
+
+static void test_the_default_executor(void **state)
+{
+    run_with_executor(*state, "'type':'DEFAULT'");
+    expect_end_in(*state, 3);
+}
+
+static void test_a_custom_executor_decides_itself(void **state)
+{
+    struct fixture *f = *state;
+    run_with_executor(f, "'type':'CUSTOM','command':{'value':'./exec'}");
+    pass(f, 500);
+    assert_int_equal(f->destroyed_count, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define CASE(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
+        CASE(test_a_limit_has_no_grace_period),
+        CASE(test_grace_at_the_limit),
+        CASE(test_a_waiting_task_counts_from_its_order),
+        CASE(test_a_longer_limit_outlives_the_process),
+        CASE(test_the_start_outlives_the_process),
+        CASE(test_a_removed_limit),
+        CASE(test_a_limit_in_the_past_counts_from_now),
+        CASE(test_a_repeated_kill_gives_no_more_time),
+        CASE(test_a_kill_replaces_the_limit),
+        CASE(test_a_drain_shortens_the_grace_period),
+        CASE(test_an_agent_that_stood_still_listens_first),
+        CASE(test_the_default_executor),
+        CASE(test_a_custom_executor_decides_itself),
+#undef CASE
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
