@@ -7,6 +7,7 @@ import os
 import signal
 import sqlite3
 import subprocess
+import time
 
 import pytest
 
@@ -172,6 +173,57 @@ def test_a_reboot_is_a_failure_of_the_node(cluster, number):
         db.commit()
     agent.restart()
     assert [(one["state"], one["attempt"]) for run in runs for one in wait_ended(service, run, 90)] == [("NODE_FAIL", 0), ("COMPLETED", 1)]
+
+
+def start_job(cluster, service, rest, run=None, **more):
+    """Returns the run's number and the pid of its executor, once that is there."""
+    folder = cluster.path("work")
+    os.makedirs(folder, exist_ok=True)
+    command = "test $MESOS_JOB_ATTEMPT = 1 && exit; sleep 1; echo $PPID end >$MESOS_JOB_ID; " + rest
+    number = submit(service, run={"args": ["sh", "-c", command], **(run or {})}, workDir=folder, **more)
+    wait_for_text("%s/%d" % (folder, number), "end", 30)
+    with open("%s/%d" % (folder, number)) as file:
+        return number, int(file.read().split()[0])
+
+
+def test_the_agent_ends_a_job_that_stops_its_executor(cluster):
+    """tests/unit/agent/test_deadline.c has the rules."""
+    service, _ = start(cluster)
+    stop = "kill -STOP $PPID; exec sleep 500"
+    limited, first = start_job(cluster, service, stop, {"maxCompletionTime": 4})
+    cancelled, second = start_job(cluster, service, stop)
+    act(service, cancelled, "cancel")
+    assert [wait_ended(service, number, 40)[0]["state"] for number in (limited, cancelled)] == ["TIMEOUT", "CANCELLED"]
+    assert not is_running(first) and not is_running(second)
+
+
+def test_a_job_that_dies_with_its_agent_is_requeued_but_not_one_that_kills_its_executor(cluster):
+    service, agent = start(cluster)
+    killer, _ = start_job(cluster, service, "kill -KILL $PPID; exec sleep 100", requeue=True)
+    assert [(one["state"], one["attempt"]) for one in wait_ended(service, killer)] == [("FAILED", 0)]
+    runs = [start_job(cluster, service, "exec sleep 100", requeue=requeue)[0] for requeue in (False, True)]
+    agent.kill_machine()
+    agent.restart()
+    assert [(one["state"], one["attempt"]) for run in runs for one in wait_ended(service, run, 90)] == [("NODE_FAIL", 0), ("COMPLETED", 1)]
+
+
+@pytest.mark.parametrize("absent", ["service", "agent"])
+def test_an_outage_is_not_a_jobs_time(cluster, absent):
+    service, agent = start(cluster)
+    number, _ = start_job(cluster, service, "echo $$ end >pid; until test -e stop; do sleep 0.1; done")
+    wait_for_text(cluster.path("work") + "/pid", "end", 30)
+    with open(cluster.path("work") + "/pid") as file:
+        pid = int(file.read().split()[0])
+    wait_running(service, number)
+    (service if absent == "service" else agent).kill()
+    open(cluster.path("work") + "/stop", "w").close()
+    wait_for(lambda: not is_running(pid), what="the job's end")
+    time.sleep(2)  # the outage
+    back_ms = time.time() * 1000
+    (service.start if absent == "service" else agent.restart)()
+    ended, = wait_ended(service, number, 60)
+    assert ended["state"] == "COMPLETED" and ended["started"] < ended["ended"] < back_ms
+    assert absent == "service" or ended["maxMem"] > 0
 
 
 @pytest.mark.root

@@ -37,4 +37,5 @@ def test_an_array_over_an_upgrade_and_back(cluster, master):
     ended = wait_ended(service, number, 60)
     assert count_starts() == {str(one["index"]): 1 for one in ended if one["state"] == "COMPLETED"}
     # The first release does not launch a container that the agent before it had only planned.
-    assert {one["message"] for one in ended if one["state"] != "COMPLETED"} <= {"Abnormal executor termination: unknown container"}
+    causes = {one["message"].split(";")[0] for one in ended if one["state"] != "COMPLETED"}
+    assert causes <= {"Abnormal executor termination: unknown container"}

@@ -360,6 +360,9 @@ void master_task_copy_condition(const struct task *t, struct arena *arena,
                         NULL, &message, NULL) < 0)
         return;
     const Mesos__V1__TaskStatus *last = (Mesos__V1__TaskStatus *)message;
+    // An answer may overtake the update of an end, and is then all that a framework reads of it.
+    if (last->state == status->state && task_state_is_terminal(last->state) && last->has_timestamp)
+        status->timestamp = last->timestamp;
     status->has_healthy = last->has_healthy;
     status->healthy = last->healthy;
     status->check_status = last->check_status;

@@ -6,3 +6,4 @@
 
 #define END_UNKNOWN_TEXT "Abnormal executor termination: unknown container" // Mesos' words
 #define END_REBOOTED_TEXT END_UNKNOWN_TEXT "; the machine has restarted"
+#define END_VANISHED_TEXT END_UNKNOWN_TEXT "; it vanished while the agent was down"

@@ -313,6 +313,8 @@ static void go_on_or_end(struct container *container, bool is_rebooted)
     note_status(container, &file);
     if (is_rebooted && (!file.has_status || is_end_by_shutdown(file.status)))
         container->end.message = END_REBOOTED_TEXT;
+    else if (!file.has_status) // a supervisor notes each end that it lives to see
+        container->end.message = END_VANISHED_TEXT;
     // A supervisor writes its pid before it does anything else.
     container->end.never_began = !is_rebooted && !file.is_alive && file.pid == 0;
     container->is_swept = file.is_gone;

@@ -241,14 +241,14 @@ static void test_the_times_of_a_run(void **state)
     int64_t late = json_tree_integer(elements_of(&w, 1)->first, "started");
     assert_in_range(late, 1700000001000, 1700000001300);
     expect_json(&w, w.json,
-                "{'started':1700000000100,'ended':1700000003100,'elements':["
-                "{'ended':1700000002100},{'started':1700000000100,'ended':1700000003100}]}");
+                "{'started':1700000000100,'ended':1700000003000,'elements':["
+                "{'ended':1700000002000},{'started':1700000000100,'ended':1700000003000}]}");
     // A run that is no array shows its last start.
     late = json_tree_integer(elements_of(&w, 3)->first, "started");
     assert_true(late > 1700000001000);
     assert_int_equal(json_tree_integer(w.json, "started"), late);
-    assert_string_equal(ask(&w, "since=1700000003100&until=1700000000000"), "1 3");
-    assert_string_equal(ask(&w, "since=1700000003101"), "3");
+    assert_string_equal(ask(&w, "since=1700000003000&until=1700000000000"), "1 3");
+    assert_string_equal(ask(&w, "since=1700000003001"), "3");
     assert_string_equal(ask(&w, "until=1699999999999"), "");
     world_close(&w);
 }

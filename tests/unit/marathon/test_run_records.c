@@ -50,6 +50,42 @@ static void test_bad_fields_are_refused(void **state)
     world_close(&w);
 }
 
+static void test_a_members_grace_period_is_bounded(void **state)
+{
+    static const char more[] = "{'run':{'cmd':'x','user':'ann','taskKillGracePeriodSeconds':601}}";
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "ann", "POST", "/v1/runs", more, 403, "a grace period above 600 seconds");
+    as(&w, "ann", "POST", "/v1/runs", "{'run':{'cmd':'x','taskKillGracePeriodSeconds':600}}", 201,
+       "");
+    as(&w, "zoe", "POST", "/v1/runs", more, 201, "");
+    close_cluster(&w);
+}
+
+// The agent's clock is behind, right or ahead. The news of the end comes a minute late.
+static void test_an_element_has_the_length_of_its_task(void **state)
+{
+    static const struct {
+        double skew_s, told_s;
+        bool is_believed;
+    } rows[] = {{0, 2, true}, {-3600, 2, true}, {3600, 2, true}, {0, -5, false}, {0, 999, false}};
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct world w;
+        open_world(&w, 1, state);
+        double begin_s = (double)(w.now.wall / NS_PER_S) + rows[i].skew_s;
+        w.status_time_s = begin_s;
+        submit(&w, "", "");
+        turn(&w, 3);
+        world_turn(&w, 600);
+        w.status_time_s = begin_s + rows[i].told_s;
+        end(&w, 1, 0);
+        const struct json_tree *element = elements_of(&w, 1)->first;
+        int64_t ms = json_tree_integer(element, "ended") - json_tree_integer(element, "started");
+        assert_true(rows[i].is_believed ? ms == 2000 : ms >= 60000 && ms < 900000);
+        world_close(&w);
+    }
+}
+
 static void test_only_admins_give_a_priority(void **state)
 {
     static const char high[] = "{'run':{'cmd':'x','user':'ann'},'priority':1}";
@@ -322,6 +358,8 @@ int main(void)
         TWICE(test_the_fields_are_kept_and_shown),
         cmocka_unit_test(test_bad_fields_are_refused),
         cmocka_unit_test(test_only_admins_give_a_priority),
+        cmocka_unit_test(test_a_members_grace_period_is_bounded),
+        TWICE(test_an_element_has_the_length_of_its_task),
         TWICE(test_nothing_starts_before_its_time),
         cmocka_unit_test(test_begin_follows_a_clock_that_is_set),
         TWICE(test_requeue_after_a_lost_node_is_bounded),

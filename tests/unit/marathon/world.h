@@ -53,8 +53,8 @@ struct world_agent {
     const char *role;       // that it was offered to last
     bool is_offered;
     bool is_away;
-    bool is_forgotten;   // the master does not know its tasks
-    bool is_inactive; // disconnected or deactivated: it has no offers, and its tasks seem to run
+    bool is_forgotten; // the master does not know its tasks
+    bool is_inactive;  // disconnected or deactivated: it has no offers, and its tasks seem to run
     bool has_gpus;
     bool is_deactivated;                 // the master's list says so; it has no offers
     const char *attributes;              // like "gpu_type:a100;rack:2"; NULL: none
@@ -66,6 +66,7 @@ struct world {
     struct marathon *core;
     struct marathon_options options;
     struct instant now;
+    double status_time_s; // the timestamp of status updates; 0: they have none
     struct arena *arena;
     struct map stored;      // key -> text
     struct map unstored;    // likewise, of the last step; "" stands for a key that goes

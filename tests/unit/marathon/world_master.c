@@ -104,6 +104,8 @@ static void send_status(struct world *w, const struct world_task *task, const ch
     task_id.value = (char *)(uintptr_t)id;
     status.task_id = &task_id;
     status.state = state;
+    status.has_timestamp = w->status_time_s != 0;
+    status.timestamp = w->status_time_s;
     if (task != NULL) {
         agent_id.value = w->agents[task->agent].name;
         status.agent_id = &agent_id;

@@ -118,7 +118,7 @@ void instance_clear_task(struct instance *i)
     health_clear(i);
     i->is_killing = i->is_unanswered = i->is_reclaimed = false;
     i->killed_at = i->due_at = 0;
-    i->staged_at = i->started_at = i->unreachable_at = i->unknown_since = 0;
+    i->staged_at = i->started_at = i->told_start = i->unreachable_at = i->unknown_since = 0;
 }
 
 void instance_remove(struct marathon *m, struct instance *i)

@@ -30,6 +30,8 @@ static char *store_instance(const struct instance *i)
         JSON_KEY_I64(&w, "configured", i->configured_at);
         JSON_KEY_I64(&w, "staged", i->staged_at);
         JSON_KEY_I64(&w, "started", i->started_at);
+        if (i->told_start != 0)
+            JSON_KEY_I64(&w, "toldStart", i->told_start);
         JSON_KEY_I64(&w, "unreachable", i->unreachable_at);
         JSON_KEY_BOOL(&w, "killing", i->is_killing);
         if (i->is_killing)
@@ -99,6 +101,7 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
     i->configured_at = json_tree_integer(json, "configured");
     i->staged_at = json_tree_integer(json, "staged");
     i->started_at = json_tree_integer(json, "started");
+    i->told_start = json_tree_integer(json, "toldStart");
     i->unreachable_at = json_tree_integer(json, "unreachable");
     i->agent_id = read_text(json, "agent");
     i->host = read_text(json, "host");

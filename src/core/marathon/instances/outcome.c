@@ -63,12 +63,23 @@ static enum outcome_kind find_kind(const struct instance *i, const Mesos__V1__Ta
     return status->state == TASK(KILLED) ? OUTCOME_KILLED : OUTCOME_FAILED;
 }
 
+// Only an agent can know that. An executor's message may quote its task.
+static bool has_died_with_agent(const Mesos__V1__TaskStatus *status)
+{
+    if (status->message == NULL)
+        return false;
+    if (status->has_source && status->source == MESOS__V1__TASK_STATUS__SOURCE__SOURCE_EXECUTOR)
+        return false;
+    return text_ends_with(status->message, END_REBOOTED_TEXT) ||
+           text_ends_with(status->message, END_VANISHED_TEXT);
+}
+
 static bool is_lost(const Mesos__V1__TaskStatus *status)
 {
     if (status->state == TASK(KILLED))
         return status_has_reason(status, REASON(AGENT_DRAINING));
     if (status->state == TASK(FAILED))
-        return status->message != NULL && text_ends_with(status->message, END_REBOOTED_TEXT);
+        return has_died_with_agent(status);
     return status->state != TASK(FINISHED) && status->state != TASK(ERROR);
 }
 

@@ -136,6 +136,24 @@ static void take_addresses(struct instance *i, const Mesos__V1__TaskStatus *stat
         instance_keep(i);
 }
 
+int64_t status_time_ms(const Mesos__V1__TaskStatus *status)
+{
+    bool is_sane = status->has_timestamp && status->timestamp > 0 && status->timestamp < 1e12;
+    return is_sane ? (int64_t)(status->timestamp * 1000) : 0;
+}
+
+// The master's answers have the time of the question.
+static void take_start(struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (!i->app->owner->is_planned || i->told_start != 0)
+        return;
+    if (status->has_source && status->source == MESOS__V1__TASK_STATUS__SOURCE__SOURCE_MASTER)
+        return;
+    i->told_start = status_time_ms(status);
+    if (i->told_start != 0)
+        instance_keep(i);
+}
+
 static void move(struct marathon *m, struct instance *i, enum instance_state state)
 {
     // Ignore a step backwards: it is a stale reply to a reconciliation.
@@ -215,6 +233,7 @@ static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskSt
         break;
     case TASK(RUNNING):
         take_addresses(i, status);
+        take_start(i, status);
         move(m, i, INSTANCE_RUNNING);
         health_take_status(m, i, status);
         task_check_take(i, status);

@@ -52,3 +52,6 @@ struct outcome {
 struct outcome outcome_of(const struct instance *i, const Mesos__V1__TaskStatus *status);
 // Asks for all tasks now and then in the first minutes. Call it after a start with volumes.
 void status_watch_for_late_agents(struct marathon *m);
+
+// Returns the time of the status by its maker's clock, or 0 if it has none that can be a time.
+int64_t status_time_ms(const Mesos__V1__TaskStatus *status);

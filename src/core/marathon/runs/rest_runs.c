@@ -98,6 +98,9 @@ bool run_may_ask_for(struct rest_call *c, const Marathon__Submission *given)
     return forbidden == NULL;
 }
 
+// For this long, a member's run can outlast its time limit or an admin's cancel.
+enum { MEMBERS_GRACE_MAX_S = 600 };
+
 // Sets the run's user. Returns NULL after it has answered 403.
 static const char *choose_user(struct rest_call *c, Marathon__Submission *given)
 {
@@ -111,6 +114,10 @@ static const char *choose_user(struct rest_call *c, Marathon__Submission *given)
     if (asker_is_member(c) &&
         definition_find_text(given->labels, given->n_labels, MAKER_LABEL) != NULL) {
         asker_refuse(c, "give a run the label " MAKER_LABEL);
+        return NULL;
+    }
+    if (asker_is_member(c) && work->task_kill_grace_period_seconds > MEMBERS_GRACE_MAX_S) {
+        asker_refuse(c, "give a run a grace period above %d seconds", MEMBERS_GRACE_MAX_S);
         return NULL;
     }
     const char *user = doc_filled(work->user) != NULL ? work->user : c->marathon->options.user;

@@ -40,6 +40,28 @@ struct instance *run_instance(const struct run *run, uint32_t position)
     return i;
 }
 
+// An agent's clock may differ. The task has started between its launch and the news of that.
+static int64_t find_start(const struct instance *i)
+{
+    int64_t start = i->told_start < i->started_at ? i->told_start : i->started_at;
+    return start > i->staged_at ? start : i->staged_at;
+}
+
+// The news of an end is late after an outage. The task's length is right on any agent's clock.
+static int64_t find_end(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    int64_t now = marathon_now_ms(i->marathon), start = find_start(i);
+    int64_t end = status_time_ms(status);
+    bool is_by_master = status->source == MESOS__V1__TASK_STATUS__SOURCE__SOURCE_MASTER;
+    if (end == 0)
+        return now;
+    if (status->has_source && is_by_master && !status_has_reason(status, REASON(RECONCILIATION)))
+        return now;
+    if (i->told_start != 0)
+        end += start - i->told_start;
+    return end >= start && end <= now ? end : now;
+}
+
 // On one node the instance's own record has all this, so the page need not be written.
 void run_note_launch(struct instance *first)
 {
@@ -53,7 +75,7 @@ void run_note_launch(struct instance *first)
     run_set_note(run, &e->place, place.data);
     run_set_note(run, &e->message, NULL);
     e->launches = first->incarnation;
-    e->started_at = first->staged_at;
+    e->started_at = find_start(first);
     e->ended_at = 0;
     e->cpu_ms = e->max_mem_kib = 0;
     e->exit_code = e->signal = 0;
@@ -65,7 +87,12 @@ void run_note_state(struct instance *i)
     struct run *run = run_of(i->app);
     if (i->state == INSTANCE_RUNNING) {
         run->cannot_start = false;
-        run_mark_begun(run, run_change_unstored(run, i->position));
+        struct element *e = run_change_unstored(run, i->position);
+        if (run->nodes == 1) {
+            e->started_at = find_start(i);
+            run_count(run, e, e->state); // a run that is no array has its element's start
+        }
+        run_mark_begun(run, e);
         run_tell_followers(run, i->position);
         run_touch(run);
     }
@@ -153,7 +180,8 @@ static void conclude(struct run *run, uint32_t position)
     struct element *e = run_change(run, position);
     enum element_state fate = e->state == ELEMENT_RUNNING ? ELEMENT_COMPLETED : e->fate;
     bool has_failed = is_failure(fate);
-    e->ended_at = marathon_now_ms(run->marathon);
+    if (e->ended_at == 0 || e->ended_at < e->started_at) // no task has told of it
+        e->ended_at = marathon_now_ms(run->marathon);
     e->failures += has_failed;
     if (fate == ELEMENT_COMPLETED) {
         e->flags |= ELEMENT_HAS_EXIT;
@@ -260,6 +288,16 @@ static void take_use(struct element *e, struct task_use used)
     e->max_mem_kib = element_limit_figure(fmax(e->max_mem_kib, ceil(used.mem_mb * 1024.0)));
 }
 
+static void take_times(struct element *e, const struct instance *i,
+                       const Mesos__V1__TaskStatus *status)
+{
+    int64_t end = find_end(i, status);
+    if (i->rank == 0)
+        e->started_at = find_start(i);
+    if (end > e->ended_at)
+        e->ended_at = end;
+}
+
 void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (status->state == TASK(FAILED) && status_has_reason(status, REASON(RECONCILIATION)))
@@ -271,6 +309,7 @@ void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     struct element *e = run_change(run, i->position);
     struct outcome outcome = outcome_of(i, status);
     take_use(e, i->used);
+    take_times(e, i, status);
     if (outcome.kind == OUTCOME_FINISHED) {
         bool is_decisive = run->nodes == 1 || (run->ends_with_first && i->rank == 0);
         // An element that finishes before it could make room does not start again.
