@@ -109,7 +109,17 @@ static bool is_proof(const struct marathon *m, const struct json_tree *task)
     return runs_lack_task(m, id) || jobs_lack_task(m, id);
 }
 
-static void end_instance(struct instance *i, const char *task_id, Mesos__V1__TaskState state)
+// Returns seconds since 1970, or 0 if the list does not have the status of its success.
+static double find_finish(const struct json_tree *task)
+{
+    JSON_TREE_FOREACH (json_tree_get(task, "statuses"), status)
+        if (doc_is(status, "state", "TASK_FINISHED"))
+            return json_tree_number(status, "timestamp");
+    return 0;
+}
+
+static void end_instance(struct instance *i, const char *task_id, Mesos__V1__TaskState state,
+                         double timestamp)
 {
     Mesos__V1__TaskStatus status = MESOS__V1__TASK_STATUS__INIT;
     Mesos__V1__TaskID id = MESOS__V1__TASK_ID__INIT;
@@ -120,6 +130,8 @@ static void end_instance(struct instance *i, const char *task_id, Mesos__V1__Tas
     status.task_id = &id;
     status.agent_id = &agent;
     status.state = state;
+    status.has_timestamp = timestamp != 0;
+    status.timestamp = timestamp;
     status.has_reason = true;
     status.reason = REASON(RECONCILIATION);
     status_take(i->marathon, &status);
@@ -138,9 +150,9 @@ static void take_known(struct marathon *m, const struct json_tree *task)
     if (is_live(task))
         runs_note_running(i);
     else if (i->app->owner != &apps_owner && doc_is(task, "state", "TASK_FINISHED"))
-        end_instance(i, id, TASK(FINISHED));
+        end_instance(i, id, TASK(FINISHED), find_finish(task));
     else if (i->app->owner == &apps_owner && has_ended(task) && inherit_has_tasks(m, i->app->id))
-        end_instance(i, id, TASK(GONE)); // so that its successor gets the place in this step
+        end_instance(i, id, TASK(GONE), 0); // so that its successor gets the place in this step
 }
 
 // A new master lists no task that ended before its time. Where it lists a newer task of the app on
@@ -163,7 +175,7 @@ static void end_forgotten(struct listing *l, const struct json_tree *task, const
         AUTO_BUF struct buf id = BUF_INIT;
         instance_put_task_id(i, &id);
         if (!map_has(listed, id.data))
-            end_instance(i, id.data, TASK(GONE));
+            end_instance(i, id.data, TASK(GONE), 0);
     }
 }
 

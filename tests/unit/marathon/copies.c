@@ -26,9 +26,13 @@ static void put_task(const struct story *s, size_t at, struct buf *out)
         task->info->discovery != NULL ? task->info->discovery->ports : NULL;
     buf_printf(out,
                "%s{\"id\":\"%s\",\"state\":\"%s\",\"slave_id\":\"%s\",\"statuses\":[{\"state\":"
-               "\"TASK_RUNNING\",\"timestamp\":%.3f}],\"discovery\":{\"ports\":{\"ports\":[",
+               "\"TASK_RUNNING\",\"timestamp\":%.3f}",
                out->size > 1 ? "," : "", task->id, task_state_name(task->state),
                s->w.agents[task->agent].name, (double)s->started_at[at] / 1e9);
+    if (task->is_over && s->length_s != 0)
+        buf_printf(out, ",{\"state\":\"%s\",\"timestamp\":%.3f}", task_state_name(task->state),
+                   (double)s->started_at[at] / 1e9 + s->length_s);
+    buf_puts(out, "],\"discovery\":{\"ports\":{\"ports\":[");
     for (size_t i = 0; ports != NULL && i < ports->n_ports; i++)
         buf_printf(out,
                    "%s{\"number\":%u,\"labels\":{\"labels\":[{\"key\":\"network-scope\",\"value\":"

@@ -18,6 +18,7 @@ struct story {
     bool is_slow;     // it does not answer a question for the whole list
     size_t forgotten; // the master's list lacks so many of the first tasks, once they have ended
     const char *role; // that the list gives each task; NULL: none
+    int length_s;     // from the first status of an ended task to its last; 0: the list has no last
     struct map copy;
     int64_t started_at[STORY_TASKS_MAX]; // wall
 };

@@ -36,6 +36,24 @@ static int64_t submit(struct story *s)
 
 // ---- runs ----
 
+static void test_a_listed_end_has_its_own_time(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    submit(&s);
+    story_pass(&s, 10);
+    story_save(&s);
+    finish_newest(&s);
+    story_pass(&s, 60);
+    s.length_s = 10;
+    story_restore(&s);
+    assert_string_equal(show_elements(&s), "C");
+    const struct json_tree *run = world_get(w, "/v1/runs/1");
+    assert_in_range(json_tree_integer(run, "ended") - json_tree_integer(run, "started"), 9000,
+                    11000);
+    story_end(&s);
+}
+
 static void test_finished_elements_do_not_run_again(void **state)
 {
     struct story s;
@@ -641,6 +659,7 @@ int main(void)
         WITH(backup, test_a_new_app_ends_no_late_task_of_another_user),
         WITH(backup, test_no_task_of_an_unknown_user_is_replaced),
         WITH(backup, test_a_task_of_another_user_delays_no_launch),
+        WITH(backup, test_a_listed_end_has_its_own_time),
         WITH(backup, test_a_restore_hides_no_hold_of_a_user),
         WITH(backup, test_a_member_is_told_how_to_end_an_unlisted_task),
     };
