@@ -91,6 +91,7 @@ struct marathon_options {
     int64_t history_age_ns;      // how long ended runs are kept
     uint64_t history_size;       // how many bytes of them
     bool keeps_arrival_order;    // --run_order=arrival
+    bool keeps_members_to_queue; // --members_queue_only
     uint64_t seed;
     int64_t trial_ns;       // the default of upgradeStrategy.minReadySeconds
     bool heeds_maintenance; // instances avoid and leave machines with a maintenance window

@@ -77,6 +77,9 @@ static const struct flag rows[] = {
     ROW(http_submitters, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Marathon. With --http_writers: further users who may submit runs, as the Unix user "
         "with their own name, and change those. Separated by commas, or * for all."),
+    ROW(members_queue_only, FLAG_BOOL, "false", 0,
+        "Not in Marathon. Members of a secure cluster may only submit runs. They start no apps and "
+        "no defined jobs, which the queue's limits do not count."),
     ROW(run_order, FLAG_TEXT, "fair", FLAG_NOT_EMPTY,
         "Not in Marathon. The order in which submitted runs start: 'fair' between users, with "
         "backfill, or by 'arrival'."),

@@ -73,6 +73,7 @@ struct marathon_flags {
     int64_t zk_timeout;
     uint64_t max_answers_size;
     char *http_submitters;
+    bool members_queue_only;
     char *run_order;
     int64_t run_history_age;
     uint64_t run_history_size;

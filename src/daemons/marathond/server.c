@@ -569,6 +569,7 @@ static struct marathon *make_core(struct marathon_server *server)
     options.versions_max = (size_t)flags->zk_max_versions;
     options.user = framework_user(flags);
     text_format(server->user, sizeof(server->user), "%s", options.user);
+    options.keeps_members_to_queue = flags->members_queue_only;
     options.keeps_arrival_order = strcmp(flags->run_order, "arrival") == 0;
     options.history_age_ns = flags->run_history_age;
     options.history_size = flags->run_history_size;

@@ -393,6 +393,7 @@ const char *cli_text_container_id(struct arena *arena, const Mesos__V1__Containe
 size_t cli_text_width(const char *text); // in terminal columns
 // Parses a flag's value like "1mins". The CLI_ERROR_USAGE text names the flag.
 int cli_read_duration(const char *flag, const char *text, int64_t *ret_ns, struct error *err);
+bool cli_parse_size(const char *text, double *ret_megabytes); // with a unit: "4G" or "4GB"
 // Parses "now" or NULL, a duration from now like "2hrs", or a local time. The result is since 1970.
 int cli_read_time(const char *flag, const char *text, int64_t *ret_ns, struct error *err);
 

@@ -237,6 +237,7 @@ static int run_agent_drain(struct cli *cli, struct error *err)
     drain.has_mark_gone = drain.mark_gone = cli_has_flag(cli, "mark-gone");
     struct cli_drain moves = {
         .agents = (const char *[]){id.value}, .count = 1, .grace_ns = text != NULL ? &ns : NULL};
+    cli_warn_of_runs(cli, id.value);
     r = cli_drain_move(cli, &moves, err);
     if (r == 0)
         r = send_call(cli, MASTER_CALL(DRAIN_AGENT, .drain_agent = &drain), id.value, "is draining",
@@ -320,7 +321,8 @@ const struct cli_command cli_agent_commands[] = {
      .help = "First mesos-marathon starts replacements for the instances of its apps, and the "
              "command waits for them. It refuses if an app would fall below its "
              "minimumHealthCapacity, or lose its last instance. Then the master stops offering the "
-             "agent's resources and kills the remaining tasks. The agent stays "
+             "agent's resources and kills the remaining tasks. That ends running jobs, too; `mesos "
+             "agent deactivate` lets them finish. The agent stays "
              "drained until you run `mesos agent reactivate`. `mesos agent info` shows when "
              "draining has finished.",
      .words = {ONE("AGENT", CLI_AGENT)},

@@ -31,6 +31,8 @@ int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, struct error 
 
 int cli_check_cluster(struct cli *cli, struct error *err); // by the flag IN_CLUSTER
 const char *cli_leader_text(struct cli *cli); // the master that has answered, as HOST:PORT
+// Says how many submitted runs a drain of the agent ends. At a terminal it leaves time for Ctrl-C.
+void cli_warn_of_runs(struct cli *cli, const char *agent_id);
 // "3 tasks", of a framework or on some agents, for cli_confirm. With --yes they are not counted.
 const char *cli_tasks_at_stake(struct cli *cli, const char *framework_id,
                                const char *const *agent_ids, size_t agent_count);

@@ -3,8 +3,11 @@
 // What a command checks and says before it ends tasks: in which cluster, and how many.
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/text.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 
@@ -55,4 +58,29 @@ const char *cli_tasks_at_stake(struct cli *cli, const char *framework_id,
         return "all tasks";
     return arena_printf(cli->arena, "%zu task%s", stake.task_count,
                         stake.task_count == 1 ? "" : "s");
+}
+
+// An element has at most one task on an agent.
+static void count_run(void *ctx, enum cli_task_list list, const Mesos__V1__Task *task)
+{
+    if (text_starts_with(task->task_id->value, "Run."))
+        count_task(ctx, list, task);
+}
+
+// It asks no question, because scripts rely on the command.
+void cli_warn_of_runs(struct cli *cli, const char *agent_id)
+{
+    enum { PAUSE_S = 5 };
+    struct stake stake = {.agent_ids = &agent_id, .agent_count = 1};
+    struct error ignored;
+    if (cli_master_walk_tasks(cli, count_run, &stake, &ignored) != 0 || stake.task_count == 0)
+        return;
+    fprintf(stderr,
+            "Warning: this drain ends %zu running job%s. `mesos agent deactivate` lets jobs "
+            "finish instead\n",
+            stake.task_count, stake.task_count == 1 ? "" : "s");
+    if (cli_has_flag(cli, "now") || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+        return;
+    fprintf(stderr, "It begins in %d seconds. Ctrl-C stops it\n", PAUSE_S);
+    sleep(PAUSE_S);
 }

@@ -188,6 +188,19 @@ int cli_read_duration(const char *flag, const char *text, int64_t *ret_ns, struc
     return 0;
 }
 
+bool cli_parse_size(const char *text, double *ret_megabytes)
+{
+    size_t digits = strspn(text, "0123456789");
+    bool is_short = text[digits] != '\0' && strchr("KMGTkmgt", text[digits]) != NULL &&
+                    text[digits + 1] == '\0';
+    AUTO_FREE char *whole = mem_printf("%s%s", text, is_short ? "B" : "");
+    uint64_t bytes;
+    if (text_parse_bytes(whole, &bytes, NULL) < 0)
+        return false;
+    *ret_megabytes = (double)bytes / (1024 * 1024);
+    return true;
+}
+
 int cli_read_time(const char *flag, const char *text, int64_t *ret_ns, struct error *err)
 {
     int64_t from_now = 0;
@@ -199,8 +212,9 @@ int cli_read_time(const char *flag, const char *text, int64_t *ret_ns, struct er
         return 0;
     }
     const char *end = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
+    int month = tm.tm_mon; // mktime would make March of February 30
     time_t when = end != NULL && *end == '\0' ? mktime(&tm) : (time_t)-1;
-    if (when == (time_t)-1) {
+    if (when == (time_t)-1 || tm.tm_mon != month) {
         return error_set(err, CLI_ERROR_USAGE,
                          "--%s: '%s' is neither now, nor a duration such as 2hrs, nor a time "
                          "such as 2026-12-01T08:00:00",

@@ -44,6 +44,8 @@ static const char *reason_of(const struct slurm_job *job)
                                           {"UserLimit", "AssociationResourceLimit"},
                                           {"NeverFits", "PartitionConfig"}};
     const char *reason = json_tree_text(job->element, "reason");
+    if (json_tree_is_true(job->element, "heldByAdmin"))
+        return "JobHeldAdmin";
     if (json_tree_is_true(job->element, "heldByRestore"))
         return "JobHeldRestore";
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++)

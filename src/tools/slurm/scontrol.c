@@ -285,6 +285,15 @@ static int show(struct slurm *s, const char *entity, const char *which, struct e
     return 0;
 }
 
+static int hold_for_user(struct slurm *s, const struct slurm_id *id, struct error *err)
+{
+    struct json_tree *body = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);
+    json_tree_set(body, "releasable", json_tree_new_bool(s->arena, true));
+    int r = slurm_act(s, id, "hold", body, err);
+    // An earlier service refuses the member, and has no other kind of hold.
+    return r < 0 && s->cli.status == 422 ? slurm_act(s, id, "hold", NULL, err) : r;
+}
+
 static int change(struct slurm *s, const char *verb, const char *word, struct error *err)
 {
     struct slurm_id id;
@@ -297,8 +306,10 @@ static int change(struct slurm *s, const char *verb, const char *word, struct er
         r = error_set(err, -EPERM, "Requested operation is presently disabled");
     if (strcmp(verb, "requeuehold") == 0)
         json_tree_set(body, "hold", json_tree_new_bool(s->arena, true));
-    if (r == 0)
-        r = slurm_act(s, &id, requeues ? "requeue" : verb[0] == 'u' ? "hold" : verb, body, err);
+    if (r == 0 && strcmp(verb, "uhold") == 0)
+        r = hold_for_user(s, &id, err);
+    else if (r == 0)
+        r = slurm_act(s, &id, requeues ? "requeue" : verb, body, err);
     if (r == 0 && !slurm_is_active(json_tree_text(run, "state")))
         r = error_set(err, -EALREADY, "Job has already finished");
     return r < 0 ? error_wrap(err, r, "%s of job %s", verb, word) : 0;
@@ -331,10 +342,12 @@ static int edit(struct slurm *s, const char *verb, struct error *err)
     if (names(words, "JobId") || names(words, "JobName"))
         return error_set(err, -EINVAL, "%s is not for jobs: use %s", verb,
                          creates ? "sbatch" : "scancel");
-    return error_set(err, -EINVAL,
-                     "%s needs %sReservationName=NAME. For a node, use `mesos agent drain` "
-                     "and `mesos agent reactivate`. Partitions follow from the agents' attributes",
-                     verb, slurm_is(verb, "update") ? "JobId=JOB or " : "");
+    return error_set(
+        err, -EINVAL,
+        "%s needs %sReservationName=NAME. For a node, `mesos agent deactivate` lets its jobs "
+        "finish, as State=DRAIN does. `mesos agent drain` ends them, and `mesos agent reactivate` "
+        "is State=RESUME. Partitions follow from the agents' attributes",
+        verb, slurm_is(verb, "update") ? "JobId=JOB or " : "");
 }
 
 static int run(struct slurm *s, struct error *err)
@@ -382,7 +395,7 @@ const struct slurm_command slurm_scontrol = {
     "COMMAND\n\n  show job [JOB] | node [NODES] | partition [NAME] | reservation [NAME] | "
     "licenses\n"
     "  show hostnames [NODES] | hostlist NODES | config\n"
-    "  hold | release | requeue | requeuehold JOB ...\n"
+    "  hold | uhold | release | requeue | requeuehold JOB ...\n"
     "  update JobId=JOB KEY=VALUE ...; a wrong key gets the list of keys\n"
     "  create | update ReservationName=NAME StartTime=TIME Duration=SPAN Nodes=NODES Users=LIST\n"
     "  delete ReservationName=NAME\n  ping",

@@ -278,10 +278,20 @@ static int judge_misfit(struct job *job, bool has_agents, struct error *err)
     bool has_memory = job->s->has_partial_nodes || may_have_memory(job);
     if (job->node_count > 0 && !has_memory)
         slurm_say(job->s, "error: Memory specification can not be satisfied");
-    if ((has_agents && !has_memory) || n->takes_all_memory ||
-        slurm_has(&job->s->options, "test-only"))
+    const char *reservation = filled(job, "reservation");
+    bool is_refused = (has_agents && !has_memory) || n->takes_all_memory ||
+                      slurm_has(&job->s->options, "test-only");
+    if (is_refused && reservation != NULL)
+        return error_set(err, -EINVAL, NO_SUCH_NODES " in the reservation %s", reservation);
+    if (is_refused)
         return error_set(err, -EINVAL, NO_SUCH_NODES);
-    slurm_say(job->s, "warning: the job waits until the cluster has enough agents of that size");
+    if (reservation != NULL)
+        slurm_say(job->s,
+                  "warning: the job waits until the reservation %s has enough nodes of that size",
+                  reservation);
+    else
+        slurm_say(job->s,
+                  "warning: the job waits until the cluster has enough agents of that size");
     job->has_warned = true;
     return 0;
 }
@@ -411,9 +421,11 @@ struct words slurm_without_job(const struct slurm *s)
 {
     static const char *const kept[] = {"SLURM_CONF=", "SLURM_TIME_FORMAT=", "SLURM_MPI_TYPE="};
     static const char *const always[] = {
-        "MESOS_JOB_",    "CUDA_VISIBLE_DEVICES=", SLURM_KEY,          SLURM_NODES "=",
-        SLURM_HOSTS "=", SLURM_PARENT "=",        SLURM_DEVICES,      SLURM_OWN_JOB "=",
-        "MESOS_GPUS=",   "GPU_DEVICE_ORDINAL=",   "ZE_AFFINITY_MASK="};
+        "MESOS_JOB_",           "CUDA_VISIBLE_DEVICES=", SLURM_KEY,
+        SLURM_NODES "=",        SLURM_HOSTS "=",         SLURM_PARENT "=",
+        SLURM_DEVICES,          SLURM_OWN_JOB "=",       "MESOS_GPUS=",
+        "GPU_DEVICE_ORDINAL=",  "ZE_AFFINITY_MASK=",     "HIP_VISIBLE_DEVICES=",
+        "ROCR_VISIBLE_DEVICES="};
     struct words own = {.arena = s->arena};
     bool is_in_job = words_get(&s->environment, SLURM_TASKS) != NULL;
     WORDS_FOREACH (&s->environment, pair) {

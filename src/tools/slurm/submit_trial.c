@@ -26,6 +26,7 @@ struct trial {
     const struct slurm_size *size;
     struct map nodes;   // name -> struct slurm_node, whose amounts are those that are free
     struct buf endings; // struct ending
+    int64_t length;     // in seconds, with the grace period; 0: it has no limit
     int64_t earliest, waiting, next_number;
 };
 
@@ -67,7 +68,31 @@ static bool admits(const struct slurm *s, const struct json_tree *reservation,
     return lists(json_tree_get(reservation, "users"), s->user);
 }
 
-// Checks the account and the reservation.
+static int check_limits(const struct trial *t, const struct json_tree *shares, struct error *err)
+{
+    const struct slurm_size *size = t->size;
+    const struct json_tree *own = find_item(shares, "users", "user", t->s->user);
+    const struct json_tree *limits =
+        own != NULL ? json_tree_get(own, "limits") : json_tree_get(shares, "defaults");
+    const struct {
+        const char *key;
+        int64_t needed;
+    } rows[] = {{"maxCpus", size->nodes * size->cpus},
+                {"maxMem", size->nodes * size->memory},
+                {"maxGpus", size->nodes * size->gpus},
+                {"maxRunning", 1}};
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        double most = json_tree_number(limits, rows[i].key);
+        if (json_tree_has(limits, rows[i].key) && (double)rows[i].needed > most)
+            return error_set(err, -EINVAL,
+                             "The job cannot start: it exceeds the limit %s=%.12g of %s. An admin "
+                             "can raise that",
+                             rows[i].key, most, t->s->user);
+    }
+    return 0;
+}
+
+// Checks her limits, the account and the reservation.
 static int apply_rules(struct trial *t, struct error *err)
 {
     struct slurm *s = t->s;
@@ -76,6 +101,9 @@ static int apply_rules(struct trial *t, struct error *err)
     struct json_tree *shares, *all;
     int r = ask_queue(s, "/v1/queue/shares", &shares, err);
     if (r != 0 || (r = ask_queue(s, "/v1/queue/reservations", &all, err)) != 0)
+        return r;
+    r = check_limits(t, shares, err);
+    if (r != 0)
         return r;
     const struct json_tree *defined =
         find_item(shares, "accounts", "account", account != NULL ? account : "");
@@ -90,6 +118,10 @@ static int apply_rules(struct trial *t, struct error *err)
         return error_set(err, -EINVAL, "Access denied to requested reservation");
     int64_t start = json_tree_integer(own, "start") / 1000;
     t->earliest = start > t->earliest ? start : t->earliest;
+    if (t->earliest + t->length > json_tree_integer(own, "end") / 1000)
+        return error_set(
+            err, -EINVAL,
+            "The job cannot start: its time limit goes beyond the end of the reservation %s", name);
     return 0;
 }
 
@@ -189,6 +221,7 @@ int slurm_try(struct slurm *s, const struct slurm_needs *needs, const struct slu
     struct trial t = {.s = s,
                       .size = size,
                       .nodes = MAP_INIT,
+                      .length = needs->limit > 0 ? needs->limit + SLURM_KILL_WAIT_S : 0,
                       .earliest = needs->begin > s->now ? needs->begin : s->now,
                       .next_number = 1};
     struct slurm_node *free = arena_calloc(s->arena, count + 1, sizeof(*free));

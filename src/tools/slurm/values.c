@@ -108,6 +108,15 @@ static bool parse_offset(const char *text, int64_t *ret_seconds)
     return false;
 }
 
+// strptime takes February 30, and mktime would make March of it.
+static bool is_real_day(struct tm parts)
+{
+    int day = parts.tm_mday;
+    parts.tm_sec = 0;
+    timegm(&parts);
+    return parts.tm_mday == day;
+}
+
 bool slurm_parse_time(const char *text, int64_t now, int64_t *ret_time)
 {
     static const char *const forms[] = {
@@ -128,7 +137,7 @@ bool slurm_parse_time(const char *text, int64_t now, int64_t *ret_time)
         localtime_r(&(time_t){now}, &parts);
         parts.tm_hour = parts.tm_min = parts.tm_sec = 0;
         const char *end = strptime(text, forms[i], &parts);
-        if (end != NULL && *end == '\0') {
+        if (end != NULL && *end == '\0' && is_real_day(parts)) {
             parts.tm_isdst = -1;
             *ret_time = mktime(&parts);
             return true;
@@ -157,7 +166,7 @@ bool slurm_parse_begin(const char *text, int64_t now, int64_t *ret_time)
         const char *end = strcasecmp(text, rows[i].form) == 0 && text[0] != '%'
                               ? ""
                               : strptime(text, rows[i].form, &parts);
-        if (end == NULL || *end != '\0')
+        if (end == NULL || *end != '\0' || !is_real_day(parts))
             continue;
         parts.tm_isdst = -1;
         struct tm today = parts;

@@ -435,6 +435,23 @@ static void test_a_restore_hides_no_hold_of_a_user(void **state)
     story_end(&s);
 }
 
+static void test_an_admins_hold_and_a_restores_are_both_kept(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", ARRAY, 201);
+    story_save(&s);
+    story_restore(&s);
+    w->login = "zoe";
+    w->is_writer = true;
+    change(&s, "POST", "/v1/runs/1/actions/hold", NULL, 200);
+    story_save(&s);
+    story_restore(&s);
+    assert_non_null(
+        strstr(show(&s, "/v1/runs?embed=elements"), "\"heldByAdmin\":true,\"heldByRestore\":true"));
+    story_end(&s);
+}
+
 // ---- in a secure cluster ----
 
 static struct roster *make_roster(void)
@@ -661,6 +678,7 @@ int main(void)
         WITH(backup, test_a_task_of_another_user_delays_no_launch),
         WITH(backup, test_a_listed_end_has_its_own_time),
         WITH(backup, test_a_restore_hides_no_hold_of_a_user),
+        WITH(backup, test_an_admins_hold_and_a_restores_are_both_kept),
         WITH(backup, test_a_member_is_told_how_to_end_an_unlisted_task),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -135,6 +135,8 @@ static bool check_number(struct rest_call *c, const struct app *app, const Marat
     size_t most = app->current.spec.instances;
     if (next->instances <= (int64_t)most)
         return true;
+    if (!member_may_pass_queue(c))
+        return false;
     const char *found = find_foreign_measure(c, next) != NULL
                             ? "`autoscale` by another user's app"
                             : member_find_forbidden(c, next, true);
@@ -157,7 +159,7 @@ static bool check_definition(struct rest_call *c, const char *id, const Marathon
     const char *measured = find_foreign_measure(c, next);
     if (measured != NULL)
         return asker_refuse(c, "scale by '%s', which is another user's", measured);
-    return member_check(c, next);
+    return member_may_pass_queue(c) && member_check(c, next);
 }
 
 // An app keeps its maker while its definition stays, but for the number. A rollback to an admin's

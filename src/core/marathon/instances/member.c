@@ -125,3 +125,12 @@ bool member_check(struct rest_call *c, const Marathon__App *definition)
     const char *found = member_find_forbidden(c, definition, false);
     return found == NULL || asker_refuse(c, "ask for %s", found);
 }
+
+bool member_may_pass_queue(struct rest_call *c)
+{
+    if (!asker_is_member(c) || !c->marathon->options.keeps_members_to_queue)
+        return true;
+    return asker_refuse(c,
+                        "start apps or defined jobs, since the service has --members_queue_only. "
+                        "Use `mesos job submit` or sbatch");
+}

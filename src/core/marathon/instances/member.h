@@ -17,7 +17,9 @@ void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***
                  size_t *label_count);
 // Returns false after it has answered 403. `definition` is normalized.
 bool member_check(struct rest_call *c, const Marathon__App *definition);
-// Returns what that would refuse, or NULL. It does not answer. `allows_volumes` lets persistent
-// volumes pass.
+// For work that the queue does not count. Returns false after it has answered 403.
+bool member_may_pass_queue(struct rest_call *c);
+// Returns what member_check would refuse, or NULL. It does not answer. `allows_volumes` lets
+// persistent volumes pass.
 const char *member_find_forbidden(struct rest_call *c, const Marathon__App *definition,
                                   bool allows_volumes);

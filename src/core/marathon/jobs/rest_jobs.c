@@ -91,7 +91,7 @@ static bool check_member(struct rest_call *c, const Marathon__Job *definition)
     if (!asker_is_member(c))
         return true;
     const Marathon__App *app = job_app_read(c->marathon, &p, definition, "/job", NULL);
-    return !rest_refuse(c, &p) && member_check(c, app);
+    return !rest_refuse(c, &p) && member_may_pass_queue(c) && member_check(c, app);
 }
 
 bool job_take_definition(struct rest_call *c, Marathon__Job *definition)

@@ -245,6 +245,7 @@ void order_note_settings(struct marathon *m);           // an admin has changed 
 // ---- queue_share.c ----
 void shares_begin(struct order *order);
 void shares_free(struct order *order);
+void shares_forget_idle(struct marathon *m); // those without work, settings and recent use
 struct share *share_get(struct marathon *m, const char *user);  // makes it, if need be
 void share_follow(struct run *run);                             // call when its counts have changed
 void share_note_queue(struct share *share, struct marathon *m); // its lines have changed

@@ -163,19 +163,30 @@ static bool is_forgotten(const struct share *share)
     return share->used[ROOM_CPUS] < FORGOTTEN_CPUS;
 }
 
+void shares_forget_idle(struct marathon *m)
+{
+    struct order *order = order_of(m);
+    forecast_free(order); // it points to shares
+    MAP_FOREACH (&order->shares, entry) {
+        struct share *share = entry->value;
+        count_use(share, m->now.mono);
+        if (!is_forgotten(share))
+            continue;
+        share_keep(m, share);
+        free_share(order, share);
+    }
+}
+
 static void on_sweep_timer(struct timer *timer, struct instant now)
 {
     struct order *order = CONTAINER_OF(timer, struct order, sweep_timer);
     struct marathon *m = order->marathon;
     m->now = now;
-    forecast_free(order); // it points to shares
+    shares_forget_idle(m);
     MAP_FOREACH (&order->shares, entry) {
         struct share *share = entry->value;
-        count_use(share, now.mono);
-        if (share->running_count > 0 || is_forgotten(share))
+        if (share->running_count > 0)
             share_keep(m, share);
-        if (is_forgotten(share))
-            free_share(order, share);
     }
     if (order->shares.count > 0)
         timer_set(&m->timers, timer, now.mono + SWEEP_NS);

@@ -443,7 +443,39 @@ struct action {
     const Marathon__RunAction *given;
     const char *text; // who cancels, or the order for the executors
     unsigned states;
+    enum hold hold; // that it leaves
+    bool is_by_admin;
 };
+
+// A login from a file has no account, so it owns what it has submitted.
+static bool is_askers_own(const struct rest_call *c, const struct run *run)
+{
+    const char *login = c->request->login;
+    if (c->request->user != NULL)
+        return strcmp(c->request->user, run->user) == 0;
+    return login == NULL || strcmp(login, run->user) == 0 || text_is_equal(login, run->owner);
+}
+
+static enum hold choose_hold(const struct rest_call *c, const struct run *run,
+                             const struct action *a)
+{
+    if (a->verb != VERB_HOLD && !a->given->hold)
+        return HOLD_NONE;
+    return a->is_by_admin && !a->given->releasable && !is_askers_own(c, run) ? HOLD_ADMIN
+                                                                             : HOLD_USER;
+}
+
+// scancel sends the local user, who may have another name than the login. So that is no refusal.
+static const char *choose_canceller(struct rest_call *c, const struct action *a)
+{
+    const char *by = a->given->by, *login = c->request->login;
+    if (by == NULL)
+        return login;
+    if (a->is_by_admin || text_is_equal(by, login) || text_is_equal(by, c->request->user))
+        return by;
+    rest_warn(c, "The cancel is noted as that of '%s'. Only an admin may name another user", login);
+    return login;
+}
 
 static void read_signal(struct problems *p, struct run *run, struct action *a)
 {
@@ -485,7 +517,12 @@ static bool read_action(struct rest_call *c, struct run *run, struct action *a,
     if (json_tree_get(body, "states")->type == JSON_TREE_ARRAY && a->states == 0)
         problem_add_member(&p, NULL, "states", "is empty: leave it out for all states");
     a->states = a->states != 0 ? a->states : ALL_STATES;
-    a->text = given->by != NULL ? given->by : c->request->login;
+    a->is_by_admin = c->request->rights == MARATHON_ADMIN;
+    a->hold = choose_hold(c, run, a);
+    if (a->verb == VERB_CANCEL)
+        a->text = choose_canceller(c, a);
+    if (given->has_releasable && a->hold == HOLD_NONE)
+        problem_add_member(&p, NULL, "releasable", "goes only with a hold");
     if ((given->has_hold && a->verb != VERB_REQUEUE) ||
         (given->by != NULL && a->verb != VERB_CANCEL) ||
         ((given->signal != NULL || given->to != NULL || given->has_value) &&
@@ -516,17 +553,23 @@ static bool is_chosen(const struct span *span, const struct action *a,
     return (a->states & 1U << run_element(run, position)->state) != 0;
 }
 
+static bool meets_admins_hold(const struct action *a, const struct element *e)
+{
+    return e->has_admins_hold && !a->is_by_admin;
+}
+
 static bool apply(const struct action *a, struct run *run, uint32_t position)
 {
+    bool stays_held = meets_admins_hold(a, run_element(run, position));
     switch (a->verb) {
     case VERB_CANCEL:
         return run_cancel(run, position, a->text);
     case VERB_REQUEUE:
-        return run_requeue(run, position, a->given->hold);
+        return run_requeue(run, position, stays_held ? HOLD_ADMIN : a->hold);
     case VERB_SIGNAL:
         return run_signal(run, position, a->text);
     default:
-        return run_hold(run, position, a->verb == VERB_HOLD);
+        return !stays_held && run_hold(run, position, a->hold);
     }
 }
 
@@ -554,8 +597,17 @@ static bool refuse_second_task(struct rest_call *c, const struct span *span, con
 // Returns false after it has answered with an error.
 static bool may_requeue(struct rest_call *c, const struct run *run)
 {
+    const Marathon__Submission *given = run_load_given(run, c->arena);
+    if (doc_filled(definition_find_text(given->labels, given->n_labels, "slurm.no-requeue")) !=
+        NULL) {
+        marathon_answer_error(c->answer, 409,
+                              "Run %llu may not start again: it has --no-requeue, or is of srun or "
+                              "salloc. Submit it anew",
+                              (unsigned long long)run->number);
+        return false;
+    }
     // An admin may have given her run more than she could ask for.
-    if (asker_is_member(c) && !run_may_ask_for(c, run_load_given(run, c->arena)))
+    if (asker_is_member(c) && !run_may_ask_for(c, given))
         return false;
     if (run->priority > 0 && c->request->rights != MARATHON_ADMIN)
         return asker_refuse(c, "requeue a run with a priority above 0; lower it first");
@@ -593,14 +645,25 @@ static void change_elements(struct rest_call *c, const struct span *span, const 
                             const struct indices *indices)
 {
     struct json_writer w;
-    size_t changed = 0, undoubted = 0;
+    size_t changed = 0, undoubted = 0, kept = 0;
     for (uint32_t at = span->begin; at < span->end; at++) {
-        bool was_doubted = element_is_held_by_restore(run_element(span->run, at));
-        bool is_changed = is_chosen(span, a, indices, at) && apply(a, span->run, at);
+        const struct element *e = run_element(span->run, at);
+        bool was_doubted = element_is_held_by_restore(e);
+        bool is_meant = is_chosen(span, a, indices, at);
+        if (is_meant && meets_admins_hold(a, e))
+            kept += a->verb == (element_has_ended(e) ? VERB_REQUEUE : VERB_RELEASE);
+        bool is_changed = is_meant && apply(a, span->run, at);
         changed += is_changed;
         undoubted += is_changed && was_doubted;
         run_fold_page(span->run, at);
     }
+    if (kept > 0 && changed == 0) {
+        asker_refuse(c, "release what an admin has held");
+        return;
+    }
+    if (kept > 0)
+        rest_warn(c, "%zu %s held, until an admin releases that hold", kept,
+                  kept == 1 ? "element stays" : "elements stay");
     if (a->verb == VERB_RELEASE && undoubted > 0 && inherit_is_early(c->marathon))
         rest_warn(c,
                   "The state was restored less than 15 minutes ago, and that held %zu of these "

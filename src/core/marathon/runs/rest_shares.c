@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "auth/roster.h"
 #include "marathon/runs/round.h"
 #include "marathon/state/asker.h"
 
@@ -123,6 +124,69 @@ static const char **sort_keys(struct rest_call *c, const struct map *map)
     return keys;
 }
 
+// ---- warnings ----
+
+// She may be added later, so it is no refusal. Admins' runs may have users that are no members.
+static void warn_of_strangers(struct rest_call *c, const char *const *users, size_t count)
+{
+    const struct marathon *m = c->marathon;
+    for (size_t i = 0; m->options.roster != NULL && i < count; i++) {
+        if (roster_find_member_by_user(m->options.roster, users[i]) != NULL)
+            continue;
+        if (!map_has(&m->runs->backlogs, users[i]))
+            rest_warn(c, "'%.100s' is no member of this cluster, and has no runs", users[i]);
+    }
+}
+
+static void warn_of_side_doors(struct rest_call *c, const Marathon__QueueUser *given)
+{
+    const struct marathon *m = c->marathon;
+    if (m->options.roster == NULL || m->options.keeps_members_to_queue)
+        return;
+    if (given->has_max_cpus || given->has_max_mem || given->has_max_gpus || given->has_max_running)
+        rest_warn(c, "Limits count only submitted runs. A member can get around them by apps, "
+                     "defined jobs and frameworks. The service's --members_queue_only and an ACL "
+                     "close that: see queue.md");
+}
+
+// The run names a reservation. That need not exist.
+static bool is_stranded(const struct run *run)
+{
+    const struct booking *booking = map_get(&order_of(run->marathon)->bookings, run->reservation);
+    if (booking == NULL)
+        return true;
+    int64_t at = marathon_now_ms(run->marathon);
+    at = booking->given->start > at ? booking->given->start : at;
+    return !booking_lets_start(run, run->begin_at > at ? run->begin_at : at);
+}
+
+// Returns the waiting runs that their reservations would let start. The list ends with NULL.
+static const struct run **list_booked(struct rest_call *c)
+{
+    AUTO_BUF struct buf list = BUF_INIT;
+    const struct run *none = NULL;
+    TREE_FOREACH (&c->marathon->runs->active, node) {
+        const struct run *run = CONTAINER_OF(node, struct run, in_active);
+        if (run->reservation != NULL && run->counts[ELEMENT_PENDING] > 0 && !is_stranded(run))
+            buf_append(&list, &run, sizeof(run));
+    }
+    buf_append(&list, &none, sizeof(none));
+    return arena_dup(c->arena, list.data, list.size);
+}
+
+// `booked` is of list_booked, from before the change.
+static void warn_of_stranded(struct rest_call *c, const struct run **booked)
+{
+    size_t count = 0;
+    for (; *booked != NULL; booked++)
+        count += is_stranded(*booked);
+    if (count > 0)
+        rest_warn(c,
+                  "%zu waiting %s can no longer start, for lack of a reservation. Change or cancel "
+                  "%s; `mesos queue list` shows the reason Reservation",
+                  count, count == 1 ? "run" : "runs", count == 1 ? "it" : "them");
+}
+
 // ---- shares ----
 
 struct sums {
@@ -227,6 +291,7 @@ static void set_terms(struct rest_call *c, const Marathon__QueueUser *given)
     share_set_terms(share, given);
     share_keep(c->marathon, share);
     order_note_settings(c->marathon);
+    shares_forget_idle(c->marathon);
 }
 
 static void put_terms(struct rest_call *c)
@@ -243,6 +308,9 @@ static void put_terms(struct rest_call *c)
     if (rest_refuse(c, &p))
         return;
     set_terms(c, given);
+    if (strcmp(c->id, "*") != 0)
+        warn_of_strangers(c, (const char *[]){c->id}, 1);
+    warn_of_side_doors(c, given);
     if (given->has_weight && share_get(c->marathon, c->id)->account_count > 0)
         rest_warn(c, "The user is in an account, so her weight counts only among its users. The "
                      "account's weight counts against others");
@@ -279,6 +347,14 @@ static void show_settings(struct rest_call *c)
     json_object_close(&w);
 }
 
+static void set_account(struct rest_call *c, const Marathon__QueueAccount *given)
+{
+    const struct run **booked = list_booked(c);
+    account_define(c->marathon, c->id, given);
+    warn_of_stranded(c, booked);
+    shares_forget_idle(c->marathon);
+}
+
 static void put_account(struct rest_call *c)
 {
     const struct order *order = order_of(c->marathon);
@@ -296,7 +372,8 @@ static void put_account(struct rest_call *c)
         return;
     if (given->n_users == 0)
         rest_warn(c, "The account lists no user, so it refuses all runs that name it");
-    account_define(c->marathon, c->id, given);
+    set_account(c, given);
+    warn_of_strangers(c, (const char *const *)given->users, given->n_users);
     show_settings(c);
 }
 
@@ -313,7 +390,7 @@ void rest_accounts(struct rest_call *c)
     } else if (rest_is_get(c)) {
         show_settings(c);
     } else {
-        account_define(c->marathon, c->id, NULL);
+        set_account(c, NULL);
         c->answer->status = 204;
     }
 }
@@ -435,6 +512,13 @@ static void warn_of_stays(struct rest_call *c, const Marathon__QueueReservation 
                   count, count == 1 ? "task" : "tasks");
 }
 
+static void set_booking(struct rest_call *c, const Marathon__QueueReservation *given)
+{
+    const struct run **booked = list_booked(c);
+    booking_define(c->marathon, c->id, given);
+    warn_of_stranded(c, booked);
+}
+
 static void put_booking(struct rest_call *c)
 {
     struct problems p = {.arena = c->arena};
@@ -444,8 +528,11 @@ static void put_booking(struct rest_call *c)
     check_booking(c, &p, given);
     if (rest_refuse(c, &p))
         return;
-    booking_define(c->marathon, c->id, given);
+    set_booking(c, given);
     warn_of_stays(c, given);
+    if (given->n_users + given->n_accounts == 0)
+        rest_warn(c, "The reservation lists no user and no account, so no run can use its hosts");
+    warn_of_strangers(c, (const char *const *)given->users, given->n_users);
     show_bookings(c);
 }
 
@@ -460,7 +547,7 @@ void rest_bookings(struct rest_call *c)
     } else if (rest_is_get(c)) {
         show_bookings(c);
     } else {
-        booking_define(c->marathon, c->id, NULL);
+        set_booking(c, NULL);
         c->answer->status = 204;
     }
 }
@@ -535,13 +622,19 @@ const char *queue_find_warning(struct run *run, struct arena *arena)
                "raises that limit";
     const struct booking *booking =
         run->reservation != NULL ? map_get(&order_of(m)->bookings, run->reservation) : NULL;
-    int64_t now = marathon_now_ms(m);
-    if (booking != NULL &&
-        !booking_lets_start(run, booking->given->start > now ? booking->given->start : now))
+    if (booking != NULL && run->begin_at >= booking->given->end)
+        return "The run cannot start: it begins after the end of its reservation. It waits until "
+               "one of them is changed";
+    if (booking != NULL && is_stranded(run))
         return "The run cannot start: its time limit goes beyond the end of its reservation. It "
                "waits until one of them is changed";
     if (!nodes_are_current(m) || run_find_fit(run) != FIT_NEVER)
         return NULL;
+    if (booking != NULL)
+        return arena_printf(
+            arena,
+            "The run cannot start in its reservation '%s': %s. It waits until that has such hosts",
+            booking->name, tell_misfit(run, arena));
     return arena_printf(arena, "The run cannot start: %s. It waits until such agents join",
                         tell_misfit(run, arena));
 }

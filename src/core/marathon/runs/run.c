@@ -170,7 +170,8 @@ static bool are_equal(const struct element *a, const struct element *b)
     if (a->launches > 0 || b->launches > 0)
         return false;
     return a->state == b->state && a->flags == b->flags && a->attempt == b->attempt &&
-           a->ended_at == b->ended_at && a->message == b->message;
+           a->ended_at == b->ended_at && a->message == b->message &&
+           a->has_admins_hold == b->has_admins_hold;
 }
 
 void run_fold_page(struct run *run, uint32_t position)
@@ -220,7 +221,7 @@ void run_set_state(struct run *run, uint32_t position, enum element_state state)
     if (!run->in_active.is_in)
         activate(run);
     struct element *e = run_change_unstored(run, position);
-    if (state == ELEMENT_PENDING && (e->flags & ELEMENT_IS_DOUBTED))
+    if (state == ELEMENT_PENDING && ((e->flags & ELEMENT_IS_DOUBTED) || e->has_admins_hold))
         e->flags |= ELEMENT_IS_HELD;
     run_count(run, e, state);
     run_refresh(run, position);

@@ -74,7 +74,9 @@ struct element {
     uint32_t attempt;
     uint16_t failures; // since it was submitted or requeued
     uint8_t state;
-    uint8_t fate; // while COMPLETING: the state that follows
+    uint8_t fate : 7; // while COMPLETING: the state that follows
+    // It is held whenever it is pending. That outlasts a cancel, so it is none of the flags.
+    bool has_admins_hold : 1;
     uint8_t flags, exit_code, signal;
     uint8_t failed_starts; // in a row; not stored
 };
@@ -331,10 +333,11 @@ void run_note_state(struct instance *i);
 void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status); // may free it
 void run_examine(struct run *run, uint32_t position);                       // a launched element
 void run_yield(struct instance *i);                                         // and its other ranks
+enum hold { HOLD_NONE, HOLD_USER, HOLD_ADMIN };
 // Each returns whether it applied to the element. `by` may be NULL.
 bool run_cancel(struct run *run, uint32_t position, const char *by);
-bool run_hold(struct run *run, uint32_t position, bool is_held);
-bool run_requeue(struct run *run, uint32_t position, bool is_held);
+bool run_hold(struct run *run, uint32_t position, enum hold hold);
+bool run_requeue(struct run *run, uint32_t position, enum hold hold);
 bool run_signal(struct run *run, uint32_t position, const char *order);
 
 // ---- run_limits.c ----

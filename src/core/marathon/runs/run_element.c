@@ -452,7 +452,14 @@ void runs_confirm(struct marathon *m, uint64_t number, bool is_accepted)
     }
 }
 
-bool run_hold(struct run *run, uint32_t position, bool is_held)
+static enum hold hold_of(const struct element *e)
+{
+    if (e->has_admins_hold)
+        return HOLD_ADMIN;
+    return e->flags & ELEMENT_IS_HELD ? HOLD_USER : HOLD_NONE;
+}
+
+bool run_hold(struct run *run, uint32_t position, enum hold hold)
 {
     const struct element *now = run_element(run, position);
     bool returns = now->state == ELEMENT_COMPLETING && now->fate == ELEMENT_PENDING;
@@ -460,16 +467,19 @@ bool run_hold(struct run *run, uint32_t position, bool is_held)
         run_change(run, position)->flags |= ELEMENT_WAS_HELD;
         return true;
     }
-    if ((now->state != ELEMENT_PENDING && !returns) ||
-        ((now->flags & ELEMENT_IS_HELD) != 0) == is_held)
+    if ((now->state != ELEMENT_PENDING && !returns) || hold_of(now) == hold)
         return false;
     struct element *e = run_change(run, position);
-    e->flags = (e->flags ^ ELEMENT_IS_HELD) & (uint8_t)~(ELEMENT_IS_DOUBTED | ELEMENT_WAS_HELD);
+    e->has_admins_hold = hold == HOLD_ADMIN;
+    if (hold != HOLD_NONE && (e->flags & ELEMENT_IS_HELD))
+        return true; // only the holder changes, so a restore's doubt stays
+    e->flags &= (uint8_t)~(ELEMENT_IS_HELD | ELEMENT_IS_DOUBTED | ELEMENT_WAS_HELD);
+    e->flags |= hold != HOLD_NONE ? ELEMENT_IS_HELD : 0;
     run_refresh(run, position);
     return true;
 }
 
-bool run_requeue(struct run *run, uint32_t position, bool is_held)
+bool run_requeue(struct run *run, uint32_t position, enum hold hold)
 {
     const struct element *now = run_element(run, position);
     if (now->state == ELEMENT_PENDING ||
@@ -480,7 +490,8 @@ bool run_requeue(struct run *run, uint32_t position, bool is_held)
     e->failures = e->failed_starts = 0;
     run->cannot_start = false;
     run_set_note(run, &e->message, NULL);
-    e->flags = (e->flags & ELEMENT_HAS_BEGUN) | (is_held ? ELEMENT_IS_HELD : 0);
+    e->flags = (e->flags & ELEMENT_HAS_BEGUN) | (hold != HOLD_NONE ? ELEMENT_IS_HELD : 0);
+    e->has_admins_hold = hold == HOLD_ADMIN;
     if (element_has_ended(e))
         run_set_state(run, position, ELEMENT_PENDING);
     else

@@ -132,6 +132,8 @@ void show_element(const struct run *run, uint32_t position, struct json_writer *
     JSON_KEY_U64(w, "attempt", e->attempt);
     if (e->state == ELEMENT_PENDING)
         JSON_KEY_STRING(w, "reason", run_reason(run, position));
+    if (e->state == ELEMENT_PENDING && e->has_admins_hold)
+        JSON_KEY_BOOL(w, "heldByAdmin", true);
     if (element_is_held_by_restore(e) && !(e->flags & ELEMENT_WAS_HELD))
         JSON_KEY_BOOL(w, "heldByRestore", true);
     if (e->state == ELEMENT_PENDING && run->in_queue.is_in)

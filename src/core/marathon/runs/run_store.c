@@ -38,6 +38,8 @@ enum column {
     COLUMNS,
 };
 
+enum { STORED_ADMINS_HOLD = 256 }; // in COLUMN_FLAGS, above the element's flags
+
 // A difference is shorter than a time. 0 stays 0, which means none.
 static int64_t pack_time(int64_t ms, int64_t base)
 {
@@ -134,6 +136,7 @@ static char *store_page(const struct run *run, uint32_t page)
         int64_t row[COLUMNS] = {open[COLUMN_REPEAT], e->state,  e->fate,     e->flags,
                                 e->exit_code,        e->signal, e->launches, e->attempt,
                                 e->failures};
+        row[COLUMN_FLAGS] |= e->has_admins_hold ? STORED_ADMINS_HOLD : 0;
         row[COLUMN_STARTED] = pack_time(e->started_at, run->submitted_at);
         row[COLUMN_ENDED] = pack_time(e->ended_at, base_of_end(run, e));
         row[COLUMN_PLACE] = number_note(&notes, e->place);
@@ -203,6 +206,7 @@ static void read_element(struct run *run, struct element *e, const int64_t row[C
 {
     e->fate = (uint8_t)row[COLUMN_FATE];
     e->flags = (uint8_t)row[COLUMN_FLAGS];
+    e->has_admins_hold = (row[COLUMN_FLAGS] & STORED_ADMINS_HOLD) != 0;
     e->exit_code = (uint8_t)row[COLUMN_EXIT_CODE];
     e->signal = (uint8_t)row[COLUMN_SIGNAL];
     e->launches = (uint32_t)row[COLUMN_LAUNCHES];

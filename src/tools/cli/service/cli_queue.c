@@ -276,7 +276,6 @@ static int take_number(struct cli *cli, const struct setting *setting, struct js
                        struct error *err)
 {
     const char *text = cli_flag_value(cli, setting->flag);
-    uint64_t bytes;
     double value;
     if (text == NULL)
         return 0;
@@ -284,10 +283,8 @@ static int take_number(struct cli *cli, const struct setting *setting, struct js
         json_tree_remove(body, setting->key);
         return 0;
     }
-    if (strcmp(setting->key, "maxMem") == 0 && text_parse_double(text, &value, NULL) < 0 &&
-        text_parse_bytes(text, &bytes, NULL) == 0)
-        value = (double)bytes / (1024 * 1024);
-    else if (text_parse_double(text, &value, NULL) < 0)
+    bool is_size = strcmp(setting->key, "maxMem") == 0 && cli_parse_size(text, &value);
+    if (!is_size && text_parse_double(text, &value, NULL) < 0)
         return error_set(err, CLI_ERROR_USAGE, "--%s: '%s' is neither a number nor none",
                          setting->flag, text);
     json_tree_set(body, setting->key,

@@ -58,14 +58,11 @@ static int set_number(const struct order *o, const char *flag, struct json_tree 
                       const char *key, struct error *err)
 {
     const char *text = cli_flag_value(o->cli, flag);
-    uint64_t bytes;
     double value;
     if (text == NULL)
         return 0;
-    if (strcmp(flag, "mem") == 0 && text_ends_with(text, "B") &&
-        text_parse_bytes(text, &bytes, NULL) == 0)
-        value = (double)bytes / (1024 * 1024);
-    else if (text_parse_double(text, &value, NULL) < 0 || value < 0 || value > 1e15)
+    bool is_size = strcmp(flag, "mem") == 0 && cli_parse_size(text, &value);
+    if (!is_size && (text_parse_double(text, &value, NULL) < 0 || value < 0 || value > 1e15))
         return error_set(err, CLI_ERROR_USAGE, "--%s: '%s' is no %s", flag, text,
                          strcmp(flag, "mem") == 0 ? "size like 512 or 2GB" : "number from 0 up");
     json_tree_set(object, key,
@@ -241,6 +238,22 @@ static int add_repeated(struct order *o, struct error *err)
 
 // ---- the program, and where it runs ----
 
+// The agent tells a task its own GPUs. The shell's would be those of another task there.
+static bool names_gpus(const char *pair)
+{
+    static const char *const starts[] = {"CUDA_VISIBLE_DEVICES=",
+                                         "CUDA_DEVICE_ORDER=",
+                                         "GPU_DEVICE_ORDINAL=",
+                                         "HIP_VISIBLE_DEVICES=",
+                                         "ROCR_VISIBLE_DEVICES=",
+                                         "ZE_AFFINITY_MASK=",
+                                         "MESOS_GPUS="};
+    for (size_t i = 0; i < ARRAY_COUNT(starts); i++)
+        if (text_starts_with(pair, starts[i]))
+            return true;
+    return false;
+}
+
 // The elements run as if they had been started from this shell.
 static int take_surroundings(const struct order *o, struct error *err)
 {
@@ -253,7 +266,7 @@ static int take_surroundings(const struct order *o, struct error *err)
     if (user != NULL)
         json_tree_set(o->run, "user", text_of(o, arena_strdup(o->cli->arena, user->pw_name)));
     for (char **one = environ; *one != NULL; one++)
-        if (!cli_app_withholds(o->cli, *one))
+        if (!names_gpus(*one) && !cli_app_withholds(o->cli, *one))
             add_variable(o, *one, NULL);
     return 0;
 }

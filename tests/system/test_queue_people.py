@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the commands of the shared queue tell an admin and a member. tests/unit/marathon/test_queue_members.c has the service's rules."""
+
+import json
+
+import pytest
+
+import harness
+from harness import wait_for
+from secure import run_secure
+from slurm_cluster import PRELUDE
+
+# The recipe of docs/queue.md.
+ACLS = {"register_frameworks": [{"principals": {"values": ["ann", "bob"]}, "roles": {"type": "NONE"}}]}
+
+cluster = pytest.fixture(scope="module")(harness.run_cluster)
+bare = pytest.fixture(scope="module")(run_secure)
+
+
+@pytest.fixture(scope="module")
+def secure(bare):
+    bare.start(services=True, master_flags={"allocation_interval": "50ms", "acls": json.dumps(ACLS)},
+               agent_flags={"hostname": "n1", "resources": "cpus:4;mem:8192;gpus:2"}, service_flags={"members_queue_only": "true"})
+    wait_for(lambda: shell(bare, "ann", "sinfo -h -o %N") == "n1\n", 30, "the node")
+    yield bare
+    shell(bare, "ada", """scancel -u ann; await '[ -z "$(squeue -h)" ]'""")
+
+
+def shell(secure, who, script):
+    return secure.run(who, "bash", "-c", PRELUDE + script).stdout
+
+
+def test_the_recipe_keeps_a_member_to_the_queue(secure):
+    script = """echo '{"id": "side", "run": {"cmd": "true"}}' >job.json; mesos job add job.json"""
+    assert "--members_queue_only" in shell(secure, "ann", script)
+    done = secure.run("ann", "mesos-execute", "--name=side", "--command=true", "--resources=cpus:1;mem:32")
+    assert done.returncode != 0 and "authorized" in done.stdout + done.stderr, done
+    nameless = {"type": "SUBSCRIBE", "subscribe": {"framework_info": {"user": "ann", "name": "side"}}}
+    answer = secure.request("ann", "POST", "/api/v1/scheduler", nameless)
+    assert "authorized" in answer.text, answer.text
+
+
+def test_an_admins_hold(secure):
+    job = shell(secure, "ann", "submit -H --wrap true").strip()
+    assert shell(secure, "ada", "scontrol hold %s; squeue -h -o %%r -j %s" % (job, job)) == "JobHeldAdmin\n"
+    assert "an admin has held" in shell(secure, "ann", "scontrol release %s && echo released" % job)
+    assert shell(secure, "ada", "scontrol uhold %s; squeue -h -o %%r -j %s" % (job, job)) == "JobHeldUser\n"
+    assert shell(secure, "ann", "scontrol release %s; ended %s; states %s" % (job, job, job)) == "COMPLETED|0:0\n"
+
+
+def test_the_shells_gpus_are_not_the_jobs(secure):
+    script = """export CUDA_VISIBLE_DEVICES=7 HIP_VISIBLE_DEVICES=7
+                mesos job submit --gpus=1 --mem=1G --wait --stdout=gpus %s -- env &>/dev/null; grep _VISIBLE_ gpus"""
+    assert shell(secure, "ann", script % "") == "CUDA_VISIBLE_DEVICES=0\n"
+    assert shell(secure, "ann", script % "--env=CUDA_VISIBLE_DEVICES") == "CUDA_VISIBLE_DEVICES=7\n"
+
+
+def test_jobs_that_cannot_start(secure):
+    secure.mesos("ada", "queue", "user", "bob", "--max-cpus=1", "--max-mem=4G")
+    assert secure.service.get("/v1/queue/users/bob")["maxMem"] == 4096
+    assert "exceeds the limit maxCpus" in shell(secure, "bob", "sbatch --test-only -c2 --wrap true")
+    assert "to start at" in shell(secure, "bob", "sbatch --test-only --wrap true")
+    assert "is neither now" in shell(secure, "ada", "mesos queue reserve course --hosts=n1 --start=2127-02-30T08:00:00 --duration=1hrs")
+    secure.mesos("ada", "queue", "reserve", "course", "--hosts=n1", "--start=2days", "--duration=1hrs", "--users=ann")
+    assert "the reservation course has" in shell(secure, "ann", "sbatch --reservation=course -N2 --wrap true")
+    assert "beyond the end" in shell(secure, "ann", "sbatch --test-only --reservation=course -t 120 --wrap true")
+    assert "1 waiting run can no longer start" in shell(secure, "ada", "mesos queue unreserve course")
+
+
+def test_a_drain_says_what_it_ends(secure):
+    shell(secure, "ann", """j=$(submit --wrap 'touch runs; sleep 1000'); await 'test -e runs'""")
+    assert "`mesos agent deactivate`" in shell(secure, "ada", "scontrol update NodeName=n1 State=DRAIN")
+    done = secure.run("ada", "mesos", "agent", "drain", "n1", "--grace=1secs")
+    assert done.returncode == 0 and "ends 1 running job" in done.stderr and "mesos agent deactivate" in done.stderr, done
