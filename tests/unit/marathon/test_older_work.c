@@ -445,10 +445,17 @@ static void test_an_admins_hold_and_a_restores_are_both_kept(void **state)
     w->login = "zoe";
     w->is_writer = true;
     change(&s, "POST", "/v1/runs/1/actions/hold", NULL, 200);
-    story_save(&s);
-    story_restore(&s);
-    assert_non_null(
-        strstr(show(&s, "/v1/runs?embed=elements"), "\"heldByAdmin\":true,\"heldByRestore\":true"));
+    for (int round = 0; round < 2; round++) {
+        assert_non_null(strstr(show(&s, "/v1/runs?embed=elements"), "heldByAdmin"));
+        assert_null(strstr(show(&s, "/v1/runs?embed=elements"), "heldByRestore"));
+        story_save(&s);
+        story_restore(&s);
+    }
+    change(&s, "POST", "/v1/runs/1/actions/hold", "{'releasable':true}", 200);
+    assert_null(strstr(show(&s, "/v1/runs?embed=elements"), "heldBy"));
+    assert_string_equal(show_elements(&s), "RHHH");
+    ask(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    assert_non_null(strstr(w->answer.warning, "may still return"));
     story_end(&s);
 }
 

@@ -463,16 +463,17 @@ bool run_hold(struct run *run, uint32_t position, enum hold hold)
 {
     const struct element *now = run_element(run, position);
     bool returns = now->state == ELEMENT_COMPLETING && now->fate == ELEMENT_PENDING;
-    if (is_held && element_is_held_by_restore(now) && !(now->flags & ELEMENT_WAS_HELD)) {
-        run_change(run, position)->flags |= ELEMENT_WAS_HELD;
-        return true;
-    }
-    if ((now->state != ELEMENT_PENDING && !returns) || hold_of(now) == hold)
+    bool is_only_restores = element_is_held_by_restore(now) && !(now->flags & ELEMENT_WAS_HELD);
+    if (now->state != ELEMENT_PENDING && !returns)
+        return false;
+    if (hold_of(now) == hold && !is_only_restores)
         return false;
     struct element *e = run_change(run, position);
     e->has_admins_hold = hold == HOLD_ADMIN;
-    if (hold != HOLD_NONE && (e->flags & ELEMENT_IS_HELD))
+    if (hold != HOLD_NONE && (e->flags & ELEMENT_IS_HELD)) {
+        e->flags |= e->flags & ELEMENT_IS_DOUBTED ? ELEMENT_WAS_HELD : 0;
         return true; // only the holder changes, so a restore's doubt stays
+    }
     e->flags &= (uint8_t)~(ELEMENT_IS_HELD | ELEMENT_IS_DOUBTED | ELEMENT_WAS_HELD);
     e->flags |= hold != HOLD_NONE ? ELEMENT_IS_HELD : 0;
     run_refresh(run, position);
