@@ -60,6 +60,9 @@ struct agent_framework *agent_framework_new(struct agent *agent,
 struct agent_framework *agent_framework_free(struct agent_framework *framework);
 void agent_framework_set_info(struct agent_framework *framework,
                               const Mesos__V1__FrameworkInfo *info);
+// Takes and stores what the master says of it now.
+void agent_framework_update(struct agent_framework *framework,
+                            const Mesos__V1__FrameworkInfo *info);
 bool agent_framework_is_partition_aware(const struct agent_framework *framework);
 // Sets the executor's own resources, and takes ownership of `own`.
 void agent_executor_allocate_own(struct agent_executor *executor, struct resources *own);

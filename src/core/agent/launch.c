@@ -407,6 +407,8 @@ static struct agent_framework *find_framework(struct agent *agent,
         agent_gc_unschedule(agent, agent_path_framework(agent, info->id->value, arena));
         framework = agent_framework_new(agent, info);
         agent_checkpoint_framework(framework);
+    } else if (!text_is_equal(framework->info->user, info->user)) {
+        agent_framework_update(framework, info); // the master may have taken us for idle
     }
     return framework;
 }

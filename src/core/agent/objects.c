@@ -386,6 +386,17 @@ static void adopt_completed(struct agent_framework *framework)
     }
 }
 
+void agent_framework_update(struct agent_framework *framework, const Mesos__V1__FrameworkInfo *info)
+{
+    // A new master may have taken another `checkpoint`, but our records rely on the first.
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Mesos__V1__FrameworkInfo *next = WIRE_COPY(arena, Mesos__V1__FrameworkInfo, info);
+    next->has_checkpoint = framework->info->has_checkpoint;
+    next->checkpoint = framework->info->checkpoint;
+    agent_framework_set_info(framework, next);
+    agent_checkpoint_framework(framework);
+}
+
 struct agent_framework *agent_framework_new(struct agent *agent,
                                             const Mesos__V1__FrameworkInfo *info)
 {

@@ -528,15 +528,8 @@ static void handle_update_framework(struct agent *agent,
     if (info->id == NULL)
         return;
     struct agent_framework *framework = map_get(&agent->frameworks, info->id->value);
-    if (framework != NULL && !wire_is_equal(&framework->info->base, &info->base)) {
-        // A new master may have taken another `checkpoint`, but our records rely on the first.
-        AUTO_ARENA struct arena *arena = arena_new(0, 0);
-        Mesos__V1__FrameworkInfo *next = WIRE_COPY(arena, Mesos__V1__FrameworkInfo, info);
-        next->has_checkpoint = framework->info->has_checkpoint;
-        next->checkpoint = framework->info->checkpoint;
-        agent_framework_set_info(framework, next);
-        agent_checkpoint_framework(framework);
-    }
+    if (framework != NULL && !wire_is_equal(&framework->info->base, &info->base))
+        agent_framework_update(framework, info);
     agent_streams_resume_framework(agent, info->id->value, now);
 }
 

@@ -224,6 +224,8 @@ void master_framework_take_account(struct framework *f, const Mesos__V1__Framewo
         // An admin who takes --mesos_user from a person must not have to restart the master too.
         if (is_service && framework_is_service(info) && master_member_user(f->master, info) == NULL)
             next.user = info->user;
+        if (f->privilege == NULL && strcmp(next.user, f->info->user) != 0)
+            f->privilege = other_account;
         if (!text_is_equal(f->info->principal, info->principal) ||
             strcmp(next.user, f->info->user) != 0)
             set_account(f, &next);

@@ -174,6 +174,18 @@ static void test_a_framework_keeps_its_checkpoints(void **state)
     assert_true(info->checkpoint);
 }
 
+// The master tells a change only to the agents on which it knows the framework to run something.
+static void test_a_launch_brings_the_frameworks_user(void **state)
+{
+    struct fixture *f = *state;
+    restart_secure(f, NULL);
+    f_run_custom(f, "own", "e");
+    f_receive(f, "{'type':'UPDATE_FRAMEWORK','update_framework':{'framework_info':{'user':'ann',"
+                 "'name':'test','id':{'value':'F'}}}}");
+    f_run_custom(f, "next", "e2");
+    assert_string_equal(f_executor(f, "e2")->framework->info->user, "joe");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
 
 int main(void)
@@ -191,6 +203,7 @@ int main(void)
         TEST(test_an_executor_speaks_only_of_its_tasks),
         TEST(test_what_an_executor_may_launch),
         TEST(test_a_framework_keeps_its_checkpoints),
+        TEST(test_a_launch_brings_the_frameworks_user),
         TEST(test_the_master_names_members_that_the_roster_lacks),
     };
     if (roster_parse(text, strlen(text), &roster, NULL) < 0)

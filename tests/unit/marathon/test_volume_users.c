@@ -234,7 +234,7 @@ static void test_another_mesos_user_changes_no_label(void **state)
     w->options.user = "bob";
     story_restart(&s);
     define_for(&s, NULL);
-    expect_warning(w, "is the account of the member 'bob'");
+    expect_warning(w, "is the account of 'bob'");
     const char *volume = live_volume(w);
     give_to(&s, "root", 422);
     stop(&s);
@@ -259,6 +259,21 @@ static void test_only_an_admin_gets_a_volume_of_an_unknown_user(void **state)
     story_lose_state(&s);
     define_for(&s, "ann");
     expect_kept_for(&s, volume, NULL, "(user unknown)");
+}
+
+static void test_a_member_as_mesos_user_gets_no_volume_of_an_unknown_user(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    define_for(&s, "ann");
+    const char *volume = live_volume(w);
+    stop(&s);
+    w->options.user = "bob";
+    lock(&s);
+    story_lose_state(&s);
+    define_for(&s, NULL);
+    expect_kept_for(&s, volume, "root", "(user unknown)");
 }
 
 static void test_a_live_task_tells_the_user(void **state)
@@ -410,6 +425,7 @@ int main(void)
         cmocka_unit_test(test_an_open_cluster_lets_the_user_change),
         cmocka_unit_test(test_another_mesos_user_changes_no_label),
         cmocka_unit_test(test_only_an_admin_gets_a_volume_of_an_unknown_user),
+        cmocka_unit_test(test_a_member_as_mesos_user_gets_no_volume_of_an_unknown_user),
         cmocka_unit_test(test_a_live_task_tells_the_user),
         cmocka_unit_test(test_the_user_of_an_ended_task_still_counts),
         cmocka_unit_test(test_that_user_counts_while_its_agent_is_away),

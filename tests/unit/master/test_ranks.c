@@ -444,6 +444,24 @@ static void test_tasks_outlast_a_lock_in_place(void **state)
     assert_true(waits_for_framework(c, "true", true));
 }
 
+// Nothing has watched what it ran as root.
+static void test_a_service_that_was_roots_shuts_out_members(void **state)
+{
+    static const char label[] = ",\"labels\":{\"labels\":[{\"key\":\"marathon_state\"}]}";
+    struct scene *c = *state;
+    struct stream third = {0};
+    set_roster(c, ROSTER("admin"));
+    assert_string_equal(subscribe(c, &c->s[0], "ann", "ann", label), "");
+    const char *more = arena_printf(c->w.arena, ",\"id\":{\"value\":\"%s\"}%s",
+                                    c->s[0].events[0]->subscribed->framework_id->value, label);
+    assert_string_equal(subscribe(c, &c->s[1], "ann", "root", more), "");
+    assert_string_equal(subscribe(c, &third, "ann", "ann", more), "");
+    stream_break(&c->w, &third);
+    set_roster(c, ROSTER("member"));
+    third = (struct stream){0};
+    expect_part(subscribe(c, &third, "ann", "ann", more), "has had another account");
+}
+
 static void test_the_services_name_is_taken(void **state)
 {
     struct scene *c = *state;
@@ -527,6 +545,7 @@ int main(void)
         TEST(test_tasks_outlast_a_removed_account),
         TEST(test_tasks_outlast_a_lock_in_place),
         TEST(test_a_launch_names_its_members),
+        TEST(test_a_service_that_was_roots_shuts_out_members),
         TEST(test_the_services_name_is_taken),
         TEST(test_a_members_executor_runs_only_her_tasks),
     };

@@ -180,7 +180,7 @@ static void warn_of_usual_user(struct rest_call *c, const struct app *app)
     const Meseta__Roster__Roster__Account *member = roster_find_member_by_user(roster, usual);
     if (member != NULL)
         rest_warn(c,
-                  "%s: --mesos_user is the account of the member '%s', who can therefore read and "
+                  "%s: --mesos_user is the account of '%s', who can therefore read and "
                   "change its volumes. Give that flag an account that no person or login uses, by "
                   "the steps under 'Whose a volume is' in docs/backup.md",
                   app->id, member->name);
@@ -197,7 +197,7 @@ static void warn_of_withheld(struct rest_call *c, const struct app *app)
     rest_warn(c,
               "%s: it does not get volumes with its id that are not known to be its user's. They "
               "are kept: %s. To get them back, an admin deletes the app, and defines it with their "
-              "paths and their 'user', or without a 'user' if that is unknown. The deletion "
+              "paths and their 'user', or with 'root' if that is unknown. The deletion "
               "destroys the app's own volumes, so save their data first",
               app->id, ids.data);
 }

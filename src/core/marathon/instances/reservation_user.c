@@ -167,9 +167,9 @@ bool reservation_is_withheld_from(const struct app *app, const Mesos__V1__Offer 
     if (!is_secure(m))
         return false;
     const char *user = read_user(m, offer, label);
-    bool is_own = user != NULL
-                      ? is_same_user(m, user, reservation_user_of(app))
-                      : roster_find_member_by_user(m->options.roster, app_user(app)) == NULL;
+    const char *account = app_user(app) != NULL ? app_user(app) : m->options.user;
+    bool is_own = user != NULL ? is_same_user(m, user, reservation_user_of(app))
+                               : roster_find_member_by_user(m->options.roster, account) == NULL;
     if (is_own)
         mem_free(map_remove(&m->reservations->withheld, label));
     else
