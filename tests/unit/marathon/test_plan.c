@@ -119,9 +119,6 @@ static void test_a_run_on_several_nodes_fills_a_gap(void **state)
     world_close(&w);
 }
 
-// ---- the first run gets its nodes ----
-
-// As ann's tasks end, she comes to have less than bob has had.
 // What has refused one run must not refuse another that needs less of it.
 static void test_a_shortage_refuses_only_runs_that_meet_it(void **state)
 {
@@ -139,6 +136,9 @@ static void test_a_shortage_refuses_only_runs_that_meet_it(void **state)
     world_close(&w);
 }
 
+// ---- the first run gets its nodes ----
+
+// As ann's tasks end, she comes to have less than bob has had.
 static void test_a_run_for_all_nodes_is_not_starved(void **state)
 {
     for (int row = 0; row < 4; row++) {
@@ -450,6 +450,72 @@ static void test_the_grace_period_of_a_kill_is_a_gap(void **state)
     unsigned quick = job(&w, "dan", 1, 30 * MINUTE, "");
     world_turn(&w, 3);
     IS(&w, quick, "RUNNING");
+    world_close(&w);
+}
+
+// An old agent does not end a task whose executor is stuck.
+static void test_no_plan_counts_on_a_task_that_outlives_its_end(void **state)
+{
+    for (int is_killed = 0; is_killed < 2; is_killed++) {
+        struct world w;
+        open_world(&w, 2, state);
+        w.ends_slowly = true;
+        unsigned cid = job(&w, "cid", 4, is_killed ? 0 : 5 * HOUR, "");
+        world_turn(&w, 3);
+        skip_time(&w, 5 * HOUR);
+        w.loses_calls = is_killed;
+        if (is_killed)
+            act(&w, FORMAT(&w, "%u", cid), "cancel", "");
+        world_turn(&w, 1);
+        w.loses_calls = false;
+        unsigned bob = job(&w, "bob", 4, HOUR, ",'nodes':2");
+        unsigned brief = job(&w, "ann", 1, 5 * MINUTE, ""), slow = job(&w, "ann", 1, HOUR, "");
+        world_pass(&w, 50);
+        IS(&w, brief, "Priority");
+        STARTS_AT(&w, bob, now_ms(&w));
+        world_pass(&w, 15);
+        IS(&w, brief, "RUNNING");
+        IS(&w, slow, "Priority");
+        assert_false(json_tree_has(element(&w, bob), "expectedStart"));
+        skip_time(&w, HOUR);
+        IS(&w, slow, "RUNNING");
+        world_close(&w);
+    }
+}
+
+// It may have ended while no service was there.
+static void test_a_new_service_waits_a_minute_for_a_late_task(void **state)
+{
+    struct world w;
+    wait_for_all(&w, 2, HOUR, state);
+    skip_time(&w, 2 * HOUR);
+    world_crash(&w);
+    unsigned brief = job(&w, "ann", 1, 5 * MINUTE, "");
+    world_pass(&w, 50);
+    IS(&w, brief, "Priority");
+    world_pass(&w, 15);
+    IS(&w, brief, "RUNNING");
+    world_close(&w);
+}
+
+// ---- sweeps ----
+
+// The runs are short enough for the gap, and it has two nodes.
+static void test_a_sweep_gets_past_runs_that_a_constraint_keeps_off_a_gap(void **state)
+{
+    struct world w;
+    wait_for_all(&w, WORLD_AGENTS_MAX, HOUR, state);
+    for (int i = 0; i < 3000; i++)
+        submit(&w,
+               FORMAT(&w,
+                      ",'user':'ann','mem':%g,'maxCompletionTime':60,'placement':{'constraints':["
+                      "{'attribute':'@hostname','operator':'IS','value':'a1'}]}",
+                      10 + i / 8.0),
+               ",'nodes':2");
+    unsigned later = job(&w, "ann", 1, MINUTE, "");
+    world_turn(&w, 20);
+    IS(&w, later, "RUNNING");
+    assert_false(order_of(w.core)->is_sweeping);
     world_close(&w);
 }
 
@@ -769,6 +835,9 @@ int main(void)
         cmocka_unit_test(test_a_plan_outlasts_a_short_interruption),
         cmocka_unit_test(test_a_cancel_does_not_extend_the_limit),
         cmocka_unit_test(test_the_grace_period_of_a_kill_is_a_gap),
+        cmocka_unit_test(test_no_plan_counts_on_a_task_that_outlives_its_end),
+        cmocka_unit_test(test_a_new_service_waits_a_minute_for_a_late_task),
+        cmocka_unit_test(test_a_sweep_gets_past_runs_that_a_constraint_keeps_off_a_gap),
         cmocka_unit_test(test_a_sweep_comes_to_rest),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

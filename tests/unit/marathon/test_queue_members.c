@@ -95,8 +95,16 @@ static void test_no_requeue_holds_for_every_client(void **state)
     struct world w;
     open_world(&w, 0, state);
     submit(&w, "", ",'labels':{'slurm.no-requeue':'1'}");
+    expect_answer(&w, "POST", "/v1/runs/1/actions/update", "{'requeue':true}", 422, "Requeue=1");
+    act(&w, "1", "update", "{'requeue':false}");
     act(&w, "1", "cancel", "");
     expect_answer(&w, "POST", "/v1/runs/1/actions/requeue", "", 409, "--no-requeue");
+    expect_answer(&w, "POST", "/v1/runs/1/actions/update", "{'name':'x'}", 409, "Submit it anew");
+    submit(&w, "", ",'requeue':true");
+    expect_answer(&w, "POST", "/v1/runs/2/actions/update", "{'labels':{'slurm.no-requeue':'1'}}",
+                  422, "slurm.no-requeue");
+    act(&w, "2", "update", "{'requeue':false,'labels':{'slurm.no-requeue':'1'}}");
+    act(&w, "2", "update", "{'requeue':true,'labels':{'slurm.no-requeue':''}}");
     world_close(&w);
 }
 

@@ -301,6 +301,25 @@ static void test_a_longer_limit_opens_a_gap(void **state)
     world_close(&w);
 }
 
+static void test_a_task_has_a_minute_to_meet_a_lowered_limit(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    job(&w, "cid", 4, DAY, "");
+    world_turn(&w, 3);
+    job(&w, "bob", 4, HOUR, ",'nodes':2");
+    skip_time(&w, 5 * HOUR);
+    update(&w, "1", "{'timeLimit':60}", 409, "");
+    say(&w, task_of(&w, 1, 0), "limit 86400");
+    update(&w, "1", "{'timeLimit':60}", 200, "");
+    unsigned ann = job(&w, "ann", 1, 5 * MINUTE, "");
+    world_pass(&w, 50);
+    IS(&w, ann, "Priority");
+    world_pass(&w, 15);
+    IS(&w, ann, "RUNNING");
+    world_close(&w);
+}
+
 // ---- the time limit of running elements ----
 
 static void test_a_new_limit_needs_the_word_of_each_executor(void **state)
@@ -447,6 +466,7 @@ int main(void)
         cmocka_unit_test(test_a_changed_run_keeps_its_waiting_time),
         cmocka_unit_test(test_a_run_that_waits_is_not_paused_for_its_executors),
         cmocka_unit_test(test_a_longer_limit_opens_a_gap),
+        cmocka_unit_test(test_a_task_has_a_minute_to_meet_a_lowered_limit),
         cmocka_unit_test(test_a_new_limit_needs_the_word_of_each_executor),
         cmocka_unit_test(test_a_new_limit_is_sent_until_it_is_confirmed),
         cmocka_unit_test(test_an_element_that_is_ending_keeps_its_limit),

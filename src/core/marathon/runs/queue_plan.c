@@ -347,6 +347,17 @@ static void adopt(const struct draft *d)
     r->is_summed = false;
 }
 
+// Declined offers must come back if a task does not end as the plans expect.
+static void await_lapse(const struct round *r)
+{
+    int64_t now = r->survey.now, lapse = r->survey.lapse;
+    for (const struct plan *plan = r->plans; plan < r->plans + r->plan_count; plan++)
+        if (time_add(plan->horizon, LAPSE_MS) < lapse)
+            lapse = time_add(plan->horizon, LAPSE_MS);
+    if (r->plan_count > 0 && lapse - now <= DAY_MS) // or another round comes before
+        order_wake(r->order, r->marathon->now.mono + (lapse - now) * NS_PER_MS);
+}
+
 void plans_make(struct round *r)
 {
     if (r->planned_count == r->waiting_count || r->plan_count == PLANS_MAX)
@@ -361,6 +372,7 @@ void plans_make(struct round *r)
         if (make_draft(&d))
             adopt(&d);
     }
+    await_lapse(r);
 }
 
 // ---- what the plans leave ----

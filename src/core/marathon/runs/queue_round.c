@@ -125,7 +125,8 @@ bool round_open_offers(struct round *r, const struct line *line)
 void round_note_launch(struct round *r, struct run *run, struct offer *const *offers)
 {
     const struct line *line = run->line;
-    const struct stay stay = {want_end(&line->want, r->survey.now), line->want.size, run, 0};
+    const struct stay stay = {
+        .end = want_end(&line->want, r->survey.now), .size = line->want.size, .run = run};
     for (uint32_t rank = 0; rank < run->nodes; rank++) {
         struct spot *spot = r->spots;
         while (spot->offer != offers[rank])

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What a node can give to a waiting run, and when. It counts on nothing but limits: the tasks of
-// apps and of other frameworks never end, and neither do runs without a limit.
+// apps and of other frameworks never end, and neither do runs without a limit, or tasks that have
+// outlived theirs.
 
 #include <stdlib.h>
 
+#include "marathon/instances/age.h"
 #include "marathon/instances/closing.h"
 #include "marathon/runs/round.h"
 
@@ -20,8 +22,11 @@
 
 void survey_begin(struct survey *s, struct marathon *m)
 {
-    *s = (struct survey){
-        .marathon = m, .arena = arena_new(0, 0), .now = marathon_now_ms(m), .edge = NO_END};
+    *s = (struct survey){.marathon = m,
+                         .arena = arena_new(0, 0),
+                         .now = marathon_now_ms(m),
+                         .edge = NO_END,
+                         .lapse = NO_END};
 }
 
 void survey_end(struct survey *s)
@@ -94,6 +99,27 @@ void site_add_stay(struct survey *s, struct site *site, const struct stay *stay)
     site->is_sorted = false;
 }
 
+// The stay's end has passed, as when an old agent cannot end a task.
+static void judge_late(struct survey *s, struct stay *stay)
+{
+    int64_t due = stay->end;
+    // A new limit may lie in the past, and a new service has yet to hear what has ended.
+    int64_t told = stay->run->limit_told_at;
+    if (told != 0 && time_add(told, stay->run->overtime_s * 1000) > due)
+        due = time_add(told, stay->run->overtime_s * 1000);
+    if (s->marathon->age->loaded_at > due)
+        due = s->marathon->age->loaded_at;
+    int64_t lapse = time_add(due, LAPSE_MS);
+    if (s->now < lapse) {
+        stay->end = s->now + 1;
+        s->lapse = lapse < s->lapse ? lapse : s->lapse;
+        return;
+    }
+    stay->end = NO_END;
+    stay->started_at = due;
+    stay->is_lapsed = true;
+}
+
 static void add_instance(struct survey *s, const struct instance *i)
 {
     if (i->app->owner != &runs_owner || i->agent_id == NULL || i->state >= INSTANCE_UNREACHABLE)
@@ -106,9 +132,10 @@ static void add_instance(struct survey *s, const struct instance *i)
     int64_t start = i->started_at != 0 ? i->started_at : s->now, end = want_end(&want, start);
     if (i->is_killing && instance_kill_end(i) < end)
         end = instance_kill_end(i);
+    struct stay stay = {.end = end, .size = want.size, .run = run, .started_at = i->started_at};
     if (end <= s->now)
-        end = s->now + 1;
-    site_add_stay(s, site, &(struct stay){end, want.size, run, i->started_at});
+        judge_late(s, &stay);
+    site_add_stay(s, site, &stay);
 }
 
 void survey_add_nodes(struct survey *s)

@@ -598,11 +598,10 @@ static bool refuse_second_task(struct rest_call *c, const struct span *span, con
 static bool may_requeue(struct rest_call *c, const struct run *run)
 {
     const Marathon__Submission *given = run_load_given(run, c->arena);
-    if (doc_filled(definition_find_text(given->labels, given->n_labels, "slurm.no-requeue")) !=
-        NULL) {
+    if (run_forbids_requeue(given)) {
         marathon_answer_error(c->answer, 409,
-                              "Run %llu may not start again: it has --no-requeue, or is of srun or "
-                              "salloc. Submit it anew",
+                              "Run %llu may not start again: it has sbatch's --no-requeue, or is "
+                              "of srun or salloc. Submit it anew",
                               (unsigned long long)run->number);
         return false;
     }

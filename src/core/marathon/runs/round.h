@@ -15,6 +15,7 @@
 enum { PLANS_MAX = 4, PLAN_TRIES_MAX = 16 }; // in a round
 
 #define INTERRUPTION_NS (600 * NS_PER_S) // a plan outlasts others' tasks and lost agents so long
+#define LAPSE_MS MINUTE_MS               // a plan counts on a task's end until so long after it
 
 // A running task of a run.
 struct stay {
@@ -22,6 +23,7 @@ struct stay {
     struct amounts size;
     const struct run *run;
     int64_t started_at; // 0: it has not been reported as running
+    bool is_lapsed;     // it has outlived its end, and counts as an endless task that began then
 };
 
 // What one plan needs of one site.
@@ -68,6 +70,7 @@ struct survey {
     bool has_id_places;
     bool has_closures; // some site has a window or a reservation
     int64_t edge;      // the next end of a window, or NO_END
+    int64_t lapse;     // when the next of the stays that are late lapses, or NO_END
 };
 
 // Chooses nodes for one element, by its constraints.

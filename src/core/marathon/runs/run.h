@@ -118,6 +118,7 @@ struct run {
     int64_t begin_at;                       // ms: no element starts earlier; 0: at any time
     int64_t time_limit_s;                   // of an element; 0: none
     int64_t limit_changed_at; // ms: tasks launched until then began with another limit; or 0
+    int64_t limit_told_at;    // ms: running tasks last got a new limit; or 0. Not stored.
     int64_t overtime_s;       // that it may take beyond that limit
     int64_t disk;             // of a task, in thousandths
     bool has_constraints;
@@ -360,6 +361,7 @@ void run_drop_reports(struct run *run);
 
 // ---- run_update.c ----
 void run_update(struct rest_call *c, struct run *run); // for one who may change the run
+bool run_forbids_requeue(const Marathon__Submission *given);
 
 // ---- rest_runs.c: each returns false after it has answered with an error ----
 bool run_may_ask_for(struct rest_call *c, const Marathon__Submission *given); // it has its user

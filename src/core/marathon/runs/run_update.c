@@ -10,7 +10,15 @@
 
 enum { CONDITIONS_FOLLOWED_MAX = 200000 }; // in the search for a circle
 
+#define NO_REQUEUE_LABEL "slurm.no-requeue"
+
 // ---- the new definition ----
+
+bool run_forbids_requeue(const Marathon__Submission *given)
+{
+    const char *text = definition_find_text(given->labels, given->n_labels, NO_REQUEUE_LABEL);
+    return doc_filled(text) != NULL;
+}
 
 // An empty text removes the label.
 static void merge_labels(struct arena *arena, Marathon__Submission *to,
@@ -149,6 +157,12 @@ static Marathon__Submission *make_definition(struct rest_call *c, const struct r
     Marathon__Submission *given = run_load_given(run, c->arena);
     merge(c->arena, given, update);
     run_check_names(&p, given);
+    if ((update->has_requeue || update->labels != NULL) && given->requeue &&
+        run_forbids_requeue(given))
+        problem_add_member(&p, NULL, "requeue",
+                           "contradicts the label " NO_REQUEUE_LABEL ". For a job of sbatch, "
+                           "`scontrol update JobId=%llu Requeue=1` changes both",
+                           (unsigned long long)run->number);
     if (p.details == NULL)
         queue_check_names(c->marathon, &p, run->user, doc_filled(update->account),
                           doc_filled(update->reservation));
@@ -240,9 +254,10 @@ static bool can_take_effect(struct rest_call *c, const struct run *run,
     const char *field = find_field_of_start(run, update);
     bool only_lowers = update->has_priority && field == NULL && field_count == 1;
     if (!run->in_active.is_in && !only_lowers) {
-        marathon_answer_error(c->answer, 409,
-                              "Run %llu has ended. Requeue it with 'hold', and then change it",
-                              number);
+        marathon_answer_error(c->answer, 409, "Run %llu has ended. %s", number,
+                              run_forbids_requeue(run_load_given(run, c->arena))
+                                  ? "Submit it anew, since it may not be requeued"
+                                  : "Requeue it with 'hold', and then change it");
         return false;
     }
     if (field != NULL && run->counts[ELEMENT_PENDING] == 0) {
@@ -318,6 +333,7 @@ void run_update(struct rest_call *c, struct run *run)
         return;
     run_replace_record(run, record, update->after != NULL);
     if (has_new_limit && run_running(run) > 0) {
+        run->limit_told_at = marathon_now_ms(c->marathon);
         run_spread_limit(run);
         order_note_new_ends(c->marathon);
     }
