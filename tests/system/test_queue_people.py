@@ -38,6 +38,9 @@ def test_the_recipe_keeps_a_member_to_the_queue(secure):
     nameless = {"type": "SUBSCRIBE", "subscribe": {"framework_info": {"user": "ann", "name": "side"}}}
     answer = secure.request("ann", "POST", "/api/v1/scheduler", nameless)
     assert "authorized" in answer.text, answer.text
+    done = secure.run("ada", "mesos-execute", "--name=side", "--command=true", "--resources=cpus:1;mem:32",
+                      "--framework_capabilities=GPU_RESOURCES")  # the only agent has GPUs
+    assert done.returncode == 0, done
 
 
 def test_an_admins_hold(secure):
@@ -53,6 +56,21 @@ def test_the_shells_gpus_are_not_the_jobs(secure):
                 mesos job submit --gpus=1 --mem=1G --wait --stdout=gpus %s -- env &>/dev/null; grep _VISIBLE_ gpus"""
     assert shell(secure, "ann", script % "") == "CUDA_VISIBLE_DEVICES=0\n"
     assert shell(secure, "ann", script % "--env=CUDA_VISIBLE_DEVICES") == "CUDA_VISIBLE_DEVICES=7\n"
+
+
+def test_the_shells_gpus_reach_a_job_that_asks_for_none(secure):
+    def seen(command, more=""):
+        return shell(secure, "ann", "export HIP_VISIBLE_DEVICES=7 CUDA_DEVICE_ORDER=FASTEST_FIRST %s; %s" % (more, command))
+
+    show = "echo \"[$HIP_VISIBLE_DEVICES $CUDA_DEVICE_ORDER]\""
+    sbatch = "j=$(submit %%s -o seen --wrap '%s'); ended $j; cat seen" % show
+    own = "mesos job submit --wait --stdout=own -- sh -c '%s' 2>&1; cat own" % show
+    assert seen(sbatch % "") == "[7 FASTEST_FIRST]\n"
+    assert seen(sbatch % "--gpus=1") == "[ PCI_BUS_ID]\n"
+    assert seen(sbatch % "", "MESOS_GPUS=7") == "[ ]\n"
+    told = seen(own)
+    assert told.endswith("[7 FASTEST_FIRST]\n") and "gets your shell's HIP_VISIBLE_DEVICES" in told
+    assert seen(own, "MESOS_GPUS=7").endswith("[ ]\n")
 
 
 def test_jobs_that_cannot_start(secure):

@@ -153,7 +153,7 @@ static void release(struct allocation *a, int status)
 static int use(struct allocation *a, struct error *err)
 {
     static const int caught[] = {SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGTTOU};
-    struct words environment = slurm_without_job(a->s);
+    struct words environment = slurm_without_job(a->s, true);
     int r = start_holder(a, &environment, err);
     if (r != 0)
         return r;

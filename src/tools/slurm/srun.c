@@ -257,7 +257,7 @@ static struct words make_visitor(const struct slurm *s, const struct words *of_j
                                      "SLURM_CPUS_PER_TASK SLURM_GPUS_PER_TASK SLURM_NTASKS_PER_GPU "
                                      "SLURM_GPU_BIND",
                                      ' ');
-    struct words v = slurm_without_job(s);
+    struct words v = slurm_without_job(s, true);
     WORDS_FOREACH (of_job, pair)
         if (text_starts_with(pair, "SLURM_") &&
             !words_has(&sizes, arena_strndup(s->arena, pair, strcspn(pair, "="))))

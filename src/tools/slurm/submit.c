@@ -19,6 +19,7 @@
 #include "base/text.h"
 #include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
+#include "model/gpu_variables.h"
 #include "slurm/submit.h"
 
 #define NO_SUCH_NODES "Requested node configuration is not available"
@@ -417,19 +418,18 @@ static int put_dependency(struct job *job, struct error *err)
 
 // ---- what it finds ----
 
-struct words slurm_without_job(const struct slurm *s)
+struct words slurm_without_job(const struct slurm *s, bool gets_gpus)
 {
     static const char *const kept[] = {"SLURM_CONF=", "SLURM_TIME_FORMAT=", "SLURM_MPI_TYPE="};
-    static const char *const always[] = {
-        "MESOS_JOB_",           "CUDA_VISIBLE_DEVICES=", SLURM_KEY,
-        SLURM_NODES "=",        SLURM_HOSTS "=",         SLURM_PARENT "=",
-        SLURM_DEVICES,          SLURM_OWN_JOB "=",       "MESOS_GPUS=",
-        "GPU_DEVICE_ORDINAL=",  "ZE_AFFINITY_MASK=",     "HIP_VISIBLE_DEVICES=",
-        "ROCR_VISIBLE_DEVICES="};
+    static const char *const always[] = {"MESOS_JOB_",    "CUDA_VISIBLE_DEVICES=", SLURM_KEY,
+                                         SLURM_NODES "=", SLURM_HOSTS "=",         SLURM_PARENT "=",
+                                         SLURM_DEVICES,   SLURM_OWN_JOB "="};
     struct words own = {.arena = s->arena};
     bool is_in_job = words_get(&s->environment, SLURM_TASKS) != NULL;
+    bool drops_gpus = gets_gpus || words_get(&s->environment, GPUS_VARIABLE) != NULL;
     WORDS_FOREACH (&s->environment, pair) {
         bool is_dropped = is_in_job && text_starts_with(pair, "SLURM_");
+        is_dropped = is_dropped || (drops_gpus && variable_names_gpus(pair));
         for (size_t i = 0; i < ARRAY_COUNT(always); i++)
             is_dropped = is_dropped || text_starts_with(pair, always[i]);
         for (size_t i = 0; i < ARRAY_COUNT(kept); i++)
@@ -458,10 +458,11 @@ static int read_exported(struct job *job, const char *path, struct error *err)
     return 0;
 }
 
+// The job has its size. The variables that it has already stay.
 static int export_variables(struct job *job, struct error *err)
 {
     struct slurm *s = job->s;
-    struct words all = slurm_without_job(s), own = {.arena = s->arena};
+    struct words all = slurm_without_job(s, job->size.gpus > 0), own = {.arena = s->arena};
     WORDS_FOREACH (&all, pair)
         if (!cli_app_withholds(&s->cli, pair))
             words_add(&own, pair);
@@ -469,8 +470,12 @@ static int export_variables(struct job *job, struct error *err)
     const char *wanted = slurm_option(&s->options, "export");
     // Each srun under salloc brings its own variables.
     bool needs_none = path != NULL || strcmp(s->options.command, "salloc") == 0;
+    const struct words former = job->variables;
     job->variables = slurm_export(wanted == NULL && needs_none ? "NONE" : wanted, &own);
-    return path != NULL ? read_exported(job, path, err) : 0;
+    int r = path != NULL ? read_exported(job, path, err) : 0;
+    WORDS_FOREACH (&former, pair)
+        words_put(&job->variables, pair);
+    return r;
 }
 
 // "localhost" means nothing on an agent, so ask the master what others call it.
@@ -728,13 +733,14 @@ int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *n
         return error_errno(err, -errno, "getcwd failed");
     if (words_get(spec, "cwd") == NULL)
         words_addf(spec, "cwd=%s", here);
-    r = export_variables(&job, err);
-    if (r == 0)
-        r = put_array(&job, spec, err);
+    job.variables.arena = s->arena;
+    r = put_array(&job, spec, err);
     if (r == 0)
         r = put_dependency(&job, err);
     if (r == 0)
         r = choose_size(&job, err);
+    if (r == 0)
+        r = export_variables(&job, err);
     if (r == 0)
         r = put_master(&job, err);
     if (r != 0)

@@ -71,8 +71,9 @@ int slurm_take_options(struct slurm *s, bool is_silent, struct slurm_needs *ret_
 // --test-only it says when the job would start, and `ret_number` is 0.
 int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *name,
                  const char *command, struct words *spec, int64_t *ret_number, struct error *err);
-// This process's variables, without those that describe a job that it is in.
-struct words slurm_without_job(const struct slurm *s);
+// This process's variables, without those that describe a job that it is in. Those that choose
+// GPUs go too, if they are that job's or if the new one may get its own.
+struct words slurm_without_job(const struct slurm *s, bool gets_gpus);
 // --test-only, for a job that may use these nodes.
 int slurm_try(struct slurm *s, const struct slurm_needs *needs, const struct slurm_size *size,
               const struct slurm_node *nodes, size_t count, struct error *err);

@@ -7,6 +7,7 @@
 #include "marathon/definition/job_app.h"
 #include "marathon/instances/node_list.h"
 #include "marathon/runs/run.h"
+#include "model/gpu_variables.h"
 #include "model/validate.h"
 #include "model/value.h"
 
@@ -80,12 +81,9 @@ static bool describes_task(const char *name, bool has_ports)
 static bool names_inherited_gpus(const char *name, const char *value, const Marathon__Run *work,
                                  bool submitter_has_gpus)
 {
-    static const char *const names[] = {"CUDA_VISIBLE_DEVICES", "CUDA_DEVICE_ORDER",
-                                        "GPU_DEVICE_ORDINAL", "ZE_AFFINITY_MASK", "MESOS_GPUS"};
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (strcmp(name, names[i]) == 0)
-            return submitter_has_gpus || (work->gpus > 0 && text_is_equal(value, ""));
-    return false;
+    if (!variable_names_gpus(name))
+        return false;
+    return submitter_has_gpus || (work->gpus > 0 && text_is_equal(value, ""));
 }
 
 static void drop_inherited(Marathon__Submission *given)
@@ -94,7 +92,7 @@ static void drop_inherited(Marathon__Submission *given)
     size_t kept = 0;
     bool submitter_has_gpus = false;
     WIRE_FOREACH (work, env, one)
-        submitter_has_gpus = submitter_has_gpus || strcmp(one->key, "MESOS_GPUS") == 0;
+        submitter_has_gpus = submitter_has_gpus || strcmp(one->key, GPUS_VARIABLE) == 0;
     WIRE_FOREACH (work, env, one) {
         if (describes_task(one->key, given->ports > 0))
             continue;

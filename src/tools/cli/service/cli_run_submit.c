@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "cli/cli_parts.h"
 #include "cli/service/cli_runs.h"
+#include "model/gpu_variables.h"
 
 enum { FILES_SIZE_MAX = 512 * 1024 }; // in base64 they still fit into a definition
 
@@ -238,20 +239,25 @@ static int add_repeated(struct order *o, struct error *err)
 
 // ---- the program, and where it runs ----
 
-// The agent tells a task its own GPUs. The shell's would be those of another task there.
-static bool names_gpus(const char *pair)
+// A run without GPUs keeps the shell's choice, which is how users share GPUs that no agent counts.
+static void take_variables(const struct order *o)
 {
-    static const char *const starts[] = {"CUDA_VISIBLE_DEVICES=",
-                                         "CUDA_DEVICE_ORDER=",
-                                         "GPU_DEVICE_ORDINAL=",
-                                         "HIP_VISIBLE_DEVICES=",
-                                         "ROCR_VISIBLE_DEVICES=",
-                                         "ZE_AFFINITY_MASK=",
-                                         "MESOS_GPUS="};
-    for (size_t i = 0; i < ARRAY_COUNT(starts); i++)
-        if (text_starts_with(pair, starts[i]))
-            return true;
-    return false;
+    bool drops_gpus = json_tree_number(o->run, "gpus") > 0 || getenv(GPUS_VARIABLE) != NULL;
+    const char *choice = NULL;
+    for (char **one = environ; *one != NULL; one++) {
+        bool names_gpus = variable_names_gpus(*one);
+        if ((names_gpus && drops_gpus) || cli_app_withholds(o->cli, *one))
+            continue;
+        add_variable(o, *one, NULL);
+        if (names_gpus && !text_ends_with(*one, "=") &&
+            !text_starts_with(*one, "CUDA_DEVICE_ORDER="))
+            choice = *one;
+    }
+    if (choice != NULL)
+        fprintf(stderr,
+                "Warning: the run has no GPUs of its own, but gets your shell's %s. That may be "
+                "another job's GPU. Use --gpus where agents count them, or unset the variable\n",
+                cli_clean(o->cli->arena, choice));
 }
 
 // The elements run as if they had been started from this shell.
@@ -265,9 +271,7 @@ static int take_surroundings(const struct order *o, struct error *err)
     free(here);
     if (user != NULL)
         json_tree_set(o->run, "user", text_of(o, arena_strdup(o->cli->arena, user->pw_name)));
-    for (char **one = environ; *one != NULL; one++)
-        if (!names_gpus(*one) && !cli_app_withholds(o->cli, *one))
-            add_variable(o, *one, NULL);
+    take_variables(o);
     return 0;
 }
 
@@ -383,9 +387,9 @@ int cli_run_submit(struct cli *cli, struct error *err)
     o.after = add_member(&o, o.body, "after", JSON_TREE_ARRAY);
     o.is_in_sandbox = cli_has_flag(cli, "sandbox") || cli_has_flag(cli, "copy") ||
                       cli_has_flag(cli, "fetch") || cli_has_flag(cli, "image");
-    int r = o.is_in_sandbox ? 0 : take_surroundings(&o, err);
-    if (r == 0)
-        r = set_amounts(&o, err);
+    int r = set_amounts(&o, err);
+    if (r == 0 && !o.is_in_sandbox)
+        r = take_surroundings(&o, err);
     if (r == 0)
         r = set_array(&o, err);
     if (r == 0)
