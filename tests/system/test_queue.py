@@ -166,3 +166,8 @@ def test_commands(cluster):
         mesos("queue " + words)
     wait_for(lambda: count(service, ann, "RUNNING") == 3, what="ann, without her limit")
     assert mesos.json("queue reservations") == [] and mesos.json("queue shares")["accounts"] == []
+
+
+def test_an_open_cluster_warns_that_it_keeps_nobody_to_the_queue(cluster):
+    service, _ = start(cluster, 0, 0, members_queue_only="true")
+    assert "--members_queue_only has no effect" in service.read_log()

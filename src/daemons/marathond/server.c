@@ -531,6 +531,9 @@ static int listen_for_requests(struct marathon_server *server, struct error *err
                     flags->daemon.tls.serves_plain_too
                         ? "takes plain requests too. --http_tls=required refuses those"
                         : "refuses plain requests. --http_tls=optional takes those too");
+    if (r == 0 && flags->members_queue_only && membership_roster() == NULL)
+        log_warning("--members_queue_only has no effect, since only a secure cluster has members. "
+                    "--http_writers and --http_submitters keep other users to the queue");
     if (r == 0 && !has_login)
         api_warn_open(flags->http_address, marathon_server_port(server));
     return r;
