@@ -99,8 +99,9 @@ asan: $(CLIENTS) $(NODE) $(JARS) $(SLURM)/.ready
 fuzz:
 	/usr/bin/python3 tests/fuzz/run --seconds=$(SECONDS) $(TARGETS)
 
-# On programs as users get them.
-bench: $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(NOMAD)
+# On programs as users get them. Nomad is fetched only for its own benchmark.
+BENCHES = $(or $(filter-out --quick,$(ARGS)),nomad)
+bench: $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(if $(filter nomad,$(BENCHES)),$(NOMAD))
 	[ -f build-release/build.ninja ] || meson setup build-release -Db_lto=true
 	ninja -C build-release benchmarks
 	$(PYTHON) bench/run $(ARGS)

@@ -10,7 +10,7 @@
 //             other run ends in time, so each round refuses all of them.
 //   gaps      a plan leaves one node free. All runs end in its gap, but need two nodes.
 //   aside     the same cluster. No run ever fits, and they belong to ten users.
-//   picky     the gap has two nodes, but a constraint keeps the runs off them. They have 300 sizes.
+//   picky     the gap has two nodes, but by a constraint the runs never fit. They have 300 sizes.
 //   closed    half of the nodes await a maintenance window, and the others have reservations. Two
 //             thirds of the runs are too long for the idle nodes. The others name a reservation
 //             that has one free node, and need two.

@@ -158,7 +158,8 @@ ROWS = [
         ("a round, ms", "round", lambda document: document.get("alike", {}).get("round_ms"), 20, False),
         ("a round in which a plan refuses them, ms", "round", lambda document: document.get("plan", {}).get("round_ms"), 20, False),
         ("the worst round of all scenes, ms", "round",
-         lambda document: max((one["worst_ms"] for one in document.values() if isinstance(one, dict)), default=None), 20, False)]),
+         lambda document: max((one["worst_ms"] for one in document.values() if isinstance(one, dict) and "worst_ms" in one),
+                              default=None), 20, False)]),
     ("cold start to serving; idle memory", "70 ms; 74 MiB each", [
         ("start of the master, ms", "tasks", figure("master_start_ms"), 50, False),
         ("start of the agent, ms", "tasks", figure("agent_start_ms"), 50, False),
