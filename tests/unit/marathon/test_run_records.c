@@ -68,7 +68,12 @@ static void test_an_element_has_the_length_of_its_task(void **state)
     static const struct {
         double skew_s, told_s;
         bool is_believed;
-    } rows[] = {{0, 2, true}, {-3600, 2, true}, {3600, 2, true}, {0, -5, false}, {0, 999, false}};
+        int reason;
+    } rows[] = {
+        {0, 2, true, 0},    {-3600, 2, true, 0},
+        {3600, 2, true, 0}, {0, -5, false, 0},
+        {0, 999, false, 0}, {0, 2, true, MESOS__V1__TASK_STATUS__REASON__REASON_AGENT_REREGISTERED},
+    };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
         struct world w;
         open_world(&w, 1, state);
@@ -78,12 +83,50 @@ static void test_an_element_has_the_length_of_its_task(void **state)
         turn(&w, 3);
         world_turn(&w, 600);
         w.status_time_s = begin_s + rows[i].told_s;
+        task_of(&w, 1, 0)->reason = rows[i].reason;
         end(&w, 1, 0);
         const struct json_tree *element = elements_of(&w, 1)->first;
         int64_t ms = json_tree_integer(element, "ended") - json_tree_integer(element, "started");
         assert_true(rows[i].is_believed ? ms == 2000 : ms >= 60000 && ms < 900000);
         world_close(&w);
     }
+}
+
+static void test_an_element_lasts_until_its_last_rank_is_lost(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    submit(&w, "", ",'nodes':2");
+    turn(&w, 30);
+    exit_task(&w, task_of(&w, 1, 1), 0);
+    turn(&w, 3);
+    skip_time(&w, 36000);
+    int64_t lost_at = now_ms(&w);
+    world_lose_agent(&w, task_of(&w, 1, 0)->agent);
+    turn(&w, 3);
+    skip_time(&w, 301);
+    turn(&w, 3);
+    expect_json(&w, elements_of(&w, 1)->first, "{'state':'NODE_FAIL'}");
+    assert_true(json_tree_integer(elements_of(&w, 1)->first, "ended") >= lost_at);
+    world_close(&w);
+}
+
+static void test_a_run_stays_five_minutes_after_late_news(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    w.core->options.history_age_ns = 60 * NS_PER_S;
+    w.status_time_s = (double)(w.now.wall / NS_PER_S);
+    submit(&w, "", "");
+    turn(&w, 3);
+    skip_time(&w, 600);
+    w.status_time_s += 2;
+    end(&w, 1, 0);
+    skip_time(&w, 290);
+    assert_int_equal(world_ask(&w, "GET", "/v1/runs/1", ""), 200);
+    skip_time(&w, 70);
+    assert_int_equal(world_ask(&w, "GET", "/v1/runs/1", ""), 404);
+    world_close(&w);
 }
 
 static void test_only_admins_give_a_priority(void **state)
@@ -360,6 +403,8 @@ int main(void)
         cmocka_unit_test(test_only_admins_give_a_priority),
         cmocka_unit_test(test_a_members_grace_period_is_bounded),
         TWICE(test_an_element_has_the_length_of_its_task),
+        TWICE(test_an_element_lasts_until_its_last_rank_is_lost),
+        cmocka_unit_test(test_a_run_stays_five_minutes_after_late_news),
         TWICE(test_nothing_starts_before_its_time),
         cmocka_unit_test(test_begin_follows_a_clock_that_is_set),
         TWICE(test_requeue_after_a_lost_node_is_bounded),

@@ -121,6 +121,9 @@ static void send_status(struct world *w, const struct world_task *task, const ch
         status.message = (char *)(uintptr_t)task->message;
         status.has_reason = task->reason != 0;
         status.reason = (Mesos__V1__TaskStatus__Reason)task->reason;
+        status.has_source =
+            status.reason == MESOS__V1__TASK_STATUS__REASON__REASON_AGENT_REREGISTERED;
+        status.source = MESOS__V1__TASK_STATUS__SOURCE__SOURCE_MASTER;
     }
     if (healthy != NULL) {
         status.has_healthy = true;

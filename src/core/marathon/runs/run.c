@@ -224,6 +224,7 @@ void run_set_state(struct run *run, uint32_t position, enum element_state state)
     if (state == ELEMENT_PENDING && ((e->flags & ELEMENT_IS_DOUBTED) || e->has_admins_hold))
         e->flags |= ELEMENT_IS_HELD;
     run_count(run, e, state);
+    run->kept_until = time_add(run->marathon->now.mono, KEPT_MIN_MS * NS_PER_MS);
     run_refresh(run, position);
     run_tell_followers(run, position);
 }
@@ -387,6 +388,8 @@ static void on_expiry(struct timer *timer, struct instant now)
         bool is_old = age_ms >= m->options.history_age_ns / NS_PER_MS;
         if (age_ms < KEPT_MIN_MS || (!is_old && !runs_exceed_history(m)))
             break;
+        if (now.mono < run->kept_until)
+            continue; // the news of its end came late
         if (!is_old && !run_exceeds_history(run))
             continue;
         if (!list_is_empty(&run->followers) || !list_is_empty(&run->element_followers))

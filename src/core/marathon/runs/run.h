@@ -143,6 +143,7 @@ struct run {
     uint32_t ready_count, ready_from;
     struct buf delayed;                         // positions, as uint32_t
     int64_t submitted_at, started_at, ended_at; // ms; 0: not yet
+    int64_t kept_until;                         // monotonic: it does not expire before this
     size_t size;                                // bytes, for the limits
     // Waiting.
     bool is_unconfirmed;  // its client has not been told yet that it is stored

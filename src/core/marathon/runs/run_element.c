@@ -53,9 +53,11 @@ static int64_t find_end(const struct instance *i, const Mesos__V1__TaskStatus *s
     int64_t now = marathon_now_ms(i->marathon), start = find_start(i);
     int64_t end = status_time_ms(status);
     bool is_by_master = status->source == MESOS__V1__TASK_STATUS__SOURCE__SOURCE_MASTER;
+    bool is_relayed = status_has_reason(status, REASON(RECONCILIATION)) ||
+                      status_has_reason(status, REASON(AGENT_REREGISTERED));
     if (end == 0)
         return now;
-    if (status->has_source && is_by_master && !status_has_reason(status, REASON(RECONCILIATION)))
+    if (status->has_source && is_by_master && !is_relayed)
         return now;
     if (i->told_start != 0)
         end += start - i->told_start;
@@ -393,6 +395,7 @@ void run_examine(struct run *run, uint32_t position)
         if (run->nodes > 1)
             start_together(run, first);
     } else if (away != NULL) {
+        run_change(run, position)->ended_at = marathon_now_ms(run->marathon);
         instance_remove(run->marathon, away); // if its task comes back, it is killed as unknown
         run_touch_element(run, position);
     } else {
