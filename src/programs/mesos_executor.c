@@ -34,7 +34,6 @@
 #include "one_task.h"
 #include "wire/wire.h"
 
-#define KILL_GRACE_PERIOD_NS (3 * NS_PER_S)
 #define SWEEP_INTERVAL_NS (20 * NS_PER_MS)
 #define CAUSE_FILE "mesos-failure.txt"
 
@@ -431,7 +430,7 @@ static void begin(struct command_executor *e, const struct early_task *early)
         .take_message = take_message,
     };
     e->one.environment.task = early->task;
-    e->one.kill_grace_ns = KILL_GRACE_PERIOD_NS;
+    e->one.kill_grace_ns = TASK_DEFAULT_GRACE_NS;
     e->kill_timer.run = run_kill;
     e->sweep_timer.run = run_sweep;
     e->release_timer.run = run_release;

@@ -190,6 +190,24 @@ def test_end_while_a_sync_hangs(cluster, master, sync):
     assert scheduler.wait_end(task_id)["state"] == "TASK_FINISHED"
 
 
+def test_a_kill_that_waits_for_the_disk_keeps_its_grace_period(cluster, master, sync):
+    skip_under_sanitizers()
+    agent = cluster.start_agent(master, environment=sync.environment)
+    scheduler = cluster.scheduler(master, checkpoint=True)
+    saver = start_task(scheduler, "trap 'sleep 0.2; touch %s; exit' TERM; while :; do sleep 100 & wait; done" % cluster.path("saved"))
+    other = start_task(scheduler, "while [ ! -e %s ]; do sleep 0.05; done" % cluster.path("go"))
+    for task_id in (saver, other):
+        scheduler.wait_update(task_id, "TASK_RUNNING")
+    sync("hang")
+    open(cluster.path("go"), "w", encoding="ascii").close()
+    wait_for(lambda: find_state(agent, other) == "TASK_FINISHED", what="the agent to hear of the end")
+    scheduler.kill(saver)
+    time.sleep(15)  # more than the grace period and the agent's margin
+    sync("")
+    assert scheduler.wait_end(saver)["source"] == "SOURCE_EXECUTOR"
+    assert os.path.exists(cluster.path("saved"))
+
+
 def begin_to_hang(cluster, master, sync):
     """The disk hangs while the agent writes down that a first task ended; then it is given a second one."""
     agent = cluster.start_agent(master, environment=sync.environment)

@@ -66,6 +66,23 @@ def test_one_is_killed_and_the_others_with_it(agent, scheduler):
     pods.wait_gone(agent, executor)
 
 
+def test_the_agent_ends_an_overdue_task_alone(agent, scheduler):
+    tasks = make_tasks("sleep 1000", "sleep 1000")
+    pods.launch(scheduler, tasks)
+    running = [scheduler.wait_update(id_of(task), "TASK_RUNNING") for task in tasks]
+    supervisor = running[0]["container_status"]["executor_pid"]
+    executor_pid = int(pathlib.Path("/proc/%d/task/%d/children" % (supervisor, supervisor)).read_text())
+    os.kill(executor_pid, signal.SIGSTOP)
+    try:
+        scheduler.kill(id_of(tasks[0]), grace_seconds=0)
+        harness.wait_for(lambda: "because its task has not ended in time" in agent.read_log(), timeout=40)
+    finally:
+        os.kill(executor_pid, signal.SIGCONT)
+    ends = [scheduler.wait_end(id_of(task)) for task in tasks]
+    assert [end["source"] for end in ends] == ["SOURCE_EXECUTOR"] * 2
+    assert [end["message"] for end in ends] == ["Command terminated with signal " + name for name in ("Killed", "Terminated")]
+
+
 def test_finished_tasks_leave_the_others_alone(agent, scheduler):
     tasks = make_tasks("true", "sleep 1000")
     executor = pods.launch(scheduler, tasks)

@@ -28,6 +28,10 @@ struct acls_decision;
 
 // ---- effects ----
 
+struct agent_effect_count {
+    uint64_t asked, done;
+};
+
 // None of them calls back into the core. Messages are valid during the call only.
 struct agent_ops {
     void (*send_to_master)(void *ctx, const Meseta__Link__ToMaster *message);
@@ -60,6 +64,9 @@ struct agent_ops {
     // Whether some checkpoint is not durable yet. If NULL, all are durable at the end of their
     // turn.
     bool (*is_writing)(void *ctx);
+    // How many effects were asked for so far, and how many of them no longer wait for a checkpoint.
+    // They leave in order. If NULL, none waits.
+    struct agent_effect_count (*count_effects)(void *ctx);
     // Creates the directory of a persistent volume, unless it exists. With `is_mount` the volume is
     // a whole disk, which must exist. The four volume effects may be NULL: then volumes have no
     // directories.

@@ -57,6 +57,7 @@ void agent_checkpoint_self(struct agent *agent)
     message.drain = agent->drain;
     message.ip = agent->kept_ip;
     message.first_info = agent->first_info;
+    message.has_follows_limits = message.follows_limits = true;
     put(agent, agent->info->id != NULL ? &message.base : NULL, "agent");
 }
 
@@ -103,12 +104,10 @@ static void put_deadline(Meseta__Checkpoint__Task *message, const struct task_de
 {
     message->has_limit_ns = d->limit_ns != 0;
     message->limit_ns = d->limit_ns;
-    message->has_started_at = d->started_at != 0;
+    message->has_started_at = d->has_run;
     message->started_at = d->started_at;
     message->has_limit_changed_at = d->changed_at != 0;
     message->limit_changed_at = d->changed_at;
-    message->has_kill_due = d->kill_due != 0;
-    message->kill_due = d->kill_due;
 }
 
 void agent_checkpoint_task(const struct agent_task *task)

@@ -5,16 +5,22 @@
 // executors decide for themselves, as in Mesos.
 //
 // The rule: a deadline here is never earlier than the executor's own. So this file follows what the
-// executor is told, and then waits for a margin in which the agent has been listening.
+// executor is told. An order that gives more time counts at once. One that takes time away counts
+// once it has left the agent, which a slow disk may delay. Then follows a margin in which the agent
+// has been listening and answering.
+
+#include <string.h>
 
 #include "agent/internal.h"
+#include "base/log.h"
 #include "model/task_message.h"
 #include "model/task_start.h"
 
-#define MARGIN_NS (10 * NS_PER_S)
-#define DEFAULT_GRACE_NS (3 * NS_PER_S) // as in the command executor and the default executor
-#define KEEP_AFTER_NS (2 * NS_PER_S)    // a shorter task does not pay for a record of its start
+#define LOOK_NS (100 * NS_PER_MS)    // whether the orders have left
+#define KEEP_AFTER_NS (2 * NS_PER_S) // a shorter task does not pay for a record of its start
 #define NEVER INT64_MAX
+
+enum { MARGIN_S = 10 };
 
 static int64_t earlier(int64_t a, int64_t b)
 {
@@ -26,10 +32,50 @@ static int64_t later(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
-static bool is_built_in(const struct agent_executor *executor)
+// A Docker executor runs outside its task's reach. It alone can end a container without the engine.
+static bool is_watched(const struct agent_executor *executor)
 {
-    return executor->is_generated ||
-           executor->info->type == MESOS__V1__EXECUTOR_INFO__TYPE__DEFAULT;
+    return agent_executor_is_built_in(executor) && !agent_executor_is_docker(executor);
+}
+
+// ---- whether executors hear the agent ----
+
+static struct agent_effect_count count_effects(const struct agent *agent)
+{
+    if (agent->ops.count_effects == NULL)
+        return (struct agent_effect_count){0};
+    return agent->ops.count_effects(agent->ctx);
+}
+
+// A recovering agent refuses the calls by which a pod's executor signals its tasks.
+static bool has_served(const struct agent *agent, uint64_t effects)
+{
+    return !agent->is_recovering && count_effects(agent).done >= effects;
+}
+
+// Does nothing if that margin runs already.
+static void begin_margin(struct agent *agent, struct agent_margin *margin,
+                         void (*on_second)(struct timer *, struct instant), struct instant now)
+{
+    if (margin->timer.run == on_second && timer_is_set(&margin->timer))
+        return;
+    margin->seconds = 0;
+    margin->effects = count_effects(agent).asked;
+    margin->timer.run = on_second;
+    timer_set_timeout(&agent->timers, &margin->timer, now, NS_PER_S);
+}
+
+// Returns whether the margin is over. A second counts only if the effects before it have left.
+static bool count_second(struct agent *agent, struct agent_margin *margin, struct instant now)
+{
+    if (has_served(agent, margin->effects)) {
+        margin->seconds++;
+        margin->effects = count_effects(agent).asked;
+    }
+    if (margin->seconds == MARGIN_S)
+        return true;
+    timer_set_timeout(&agent->timers, &margin->timer, now, NS_PER_S);
+    return false;
 }
 
 // ---- when ----
@@ -41,9 +87,7 @@ static int64_t find_grace_ns(const struct agent_task *task, const Mesos__V1__Kil
         return later(override->grace_period->nanoseconds, 0);
     if (own != NULL && own->grace_period != NULL)
         return later(own->grace_period->nanoseconds, 0);
-    if (agent_executor_is_docker(task->executor))
-        return NEVER; // --docker_stop_timeout may have any length
-    return DEFAULT_GRACE_NS;
+    return TASK_DEFAULT_GRACE_NS;
 }
 
 // An executor drops the limit for a kill of its own: for bad health, or with the rest of a group.
@@ -70,34 +114,76 @@ static int64_t find_due(const struct agent_task *task)
     return d->kill_due != 0 ? earlier(at_limit, d->kill_due) : at_limit;
 }
 
-// ---- the timer ----
+// ---- when it is over ----
 
-static void on_margin_over(struct timer *timer, struct instant now)
+static void destroy(struct agent_executor *executor, const char *why)
 {
-    (void)now;
-    struct agent_task *task = CONTAINER_OF(timer, struct agent_task, deadline.timer);
+    agent_executor_set_state(executor, EXECUTOR_TERMINATING);
+    agent_executor_fail(executor, MESOS__V1__TASK_STATE__TASK_FAILED,
+                        MESOS__V1__TASK_STATUS__REASON__REASON_EXECUTOR_TERMINATED, why);
+}
+
+// The container of a pod's task, or NULL if it is gone. The executor names it, and may be lying.
+static const char *find_own_container(const struct agent_task *task, struct arena *arena)
+{
+    const struct agent *agent = task->executor->framework->agent;
+    if (task->executor->is_generated || task->status_count == 0 || agent->ops.find_networks == NULL)
+        return NULL;
+    const Mesos__V1__ContainerStatus *status =
+        task->statuses[task->status_count - 1]->message->container_status;
+    const Mesos__V1__ContainerID *id = status != NULL ? status->container_id : NULL;
+    if (id == NULL || id->parent == NULL || id->parent->parent != NULL)
+        return NULL;
+    if (strcmp(id->parent->value, task->executor->container_id) != 0)
+        return NULL;
+    const char *text = agent_container_id_text(id, arena);
+    Mesos__V1__NetworkInfo *const *networks;
+    size_t count;
+    return agent->ops.find_networks(agent->ctx, text, &networks, &count) ? text : NULL;
+}
+
+static bool is_ending_otherwise(const struct agent_task *task)
+{
+    const struct agent_executor *executor = task->executor;
+    if (executor->state == EXECUTOR_TERMINATED || executor->has_pending_termination)
+        return true;
+    // A shutdown has its own grace period. It replaces the limit, but not an earlier kill.
+    return executor->state == EXECUTOR_TERMINATING && task->deadline.kill_due == 0;
+}
+
+// A pod's task ends alone. Its executor gets a whole margin more, once that container is gone.
+static void on_overdue_second(struct timer *timer, struct instant now)
+{
+    struct agent_task *task = CONTAINER_OF(timer, struct agent_task, deadline.margin.timer);
+    struct task_deadline *d = &task->deadline;
     struct agent_executor *executor = task->executor;
     struct agent *agent = executor->framework->agent;
-    if (executor->state == EXECUTOR_TERMINATED || executor->has_pending_termination)
+    if (is_ending_otherwise(task))
         return;
-    // A shutdown has its own grace period. It replaces the limit, but not an earlier kill.
-    if (executor->state == EXECUTOR_TERMINATING && task->deadline.kill_due == 0)
+    AUTO_ARENA struct arena *arena = arena_new(512, 0);
+    const char *own = find_own_container(task, arena);
+    if (own != NULL && d->is_missed)
+        d->margin.seconds = 0;
+    if (!count_second(agent, &d->margin, now))
         return;
-    task->deadline.is_missed = true;
+    d->is_missed = true;
+    if (own != NULL) {
+        log_warning("Destroying container %s, because its task has not ended in time", own);
+        agent->ops.container_destroy(agent->ctx, own);
+        begin_margin(agent, &d->margin, on_overdue_second, now);
+        return;
+    }
     if (executor->is_generated && agent->ops.find_use != NULL)
         task->used = agent->ops.find_use(agent->ctx, executor->container_id);
-    agent_executor_set_state(executor, EXECUTOR_TERMINATING);
-    agent_executor_fail(
-        executor, MESOS__V1__TASK_STATE__TASK_FAILED,
-        MESOS__V1__TASK_STATUS__REASON__REASON_EXECUTOR_TERMINATED,
-        "The agent ended the container, because its executor did not end a task in time");
+    destroy(executor,
+            "The agent ended the container, because its executor did not end a task in time");
 }
 
 static void arm(struct agent_task *task, struct instant now);
 
 static void on_due(struct timer *timer, struct instant now)
 {
-    struct agent_task *task = CONTAINER_OF(timer, struct agent_task, deadline.timer);
+    struct agent_task *task = CONTAINER_OF(timer, struct agent_task, deadline.margin.timer);
     if (task->deadline.is_unkept) {
         task->deadline.is_unkept = false;
         agent_checkpoint_task(task);
@@ -108,27 +194,112 @@ static void on_due(struct timer *timer, struct instant now)
 static void arm(struct agent_task *task, struct instant now)
 {
     struct task_deadline *d = &task->deadline;
-    struct timers *timers = &task->executor->framework->agent->timers;
+    struct agent *agent = task->executor->framework->agent;
     int64_t due = find_due(task);
     if (task->executor->is_recovering)
         return; // the task may have ended while the agent was away
     if (due == NEVER) {
-        timer_cancel(timers, &d->timer);
+        timer_cancel(&agent->timers, &d->margin.timer);
     } else if (due > now.mono) {
-        d->timer.run = on_due;
-        timer_set(timers, &d->timer,
+        d->margin.timer.run = on_due;
+        timer_set(&agent->timers, &d->margin.timer,
                   d->is_unkept ? earlier(due, d->started_at + KEEP_AFTER_NS) : due);
-    } else if (d->timer.run != on_margin_over || !timer_is_set(&d->timer)) {
-        d->timer.run = on_margin_over;
-        timer_set_timeout(timers, &d->timer, now, MARGIN_NS);
+    } else {
+        begin_margin(agent, &d->margin, on_overdue_second, now);
     }
 }
 
-static void keep_and_arm(struct agent_task *task, struct instant now)
+static void set_limit(struct agent_task *task, int64_t limit_ns, struct instant now)
 {
-    task->deadline.is_unkept = false;
+    struct task_deadline *d = &task->deadline;
+    if (d->limit_ns == limit_ns)
+        return;
+    d->changed_at = earlier(now.mono, find_limit_time(d));
+    d->limit_ns = limit_ns;
+    d->is_unkept = false;
     agent_checkpoint_task(task);
+}
+
+// ---- orders on their way ----
+
+static void on_orders_due(struct timer *timer, struct instant now)
+{
+    struct agent_task *task = CONTAINER_OF(timer, struct agent_task, deadline.orders.timer);
+    struct task_deadline *d = &task->deadline;
+    struct task_orders *orders = &d->orders;
+    struct agent *agent = task->executor->framework->agent;
+    if (orders->effects == 0)
+        orders->effects = count_effects(agent).asked;
+    if (!has_served(agent, orders->effects)) {
+        timer_set(&agent->timers, timer, now.mono + LOOK_NS);
+        return;
+    }
+    if (orders->has_start && d->started_at == 0)
+        d->started_at = now.mono;
+    if (orders->limit_ns != 0)
+        set_limit(task, orders->limit_ns, now);
+    if (orders->has_kill) {
+        int64_t due = time_add(now.mono, orders->grace_ns);
+        d->kill_due = d->kill_due != 0 ? earlier(d->kill_due, due) : due;
+    }
+    orders->has_start = orders->has_kill = false;
+    orders->limit_ns = 0;
     arm(task, now);
+}
+
+// The caller may send the order after this, so the effects are counted only at the first look.
+static void await_orders(struct agent_task *task, struct instant now)
+{
+    struct task_orders *orders = &task->deadline.orders;
+    orders->effects = 0;
+    orders->timer.run = on_orders_due;
+    if (!timer_is_set(&orders->timer))
+        timer_set(&task->executor->framework->agent->timers, &orders->timer, now.mono + LOOK_NS);
+}
+
+// A command can stop its executor before that has reported the start.
+static void order_start(struct agent_task *task, struct instant now)
+{
+    if (task->deadline.started_at != 0 || task->deadline.orders.has_start)
+        return;
+    task->deadline.orders.has_start = true;
+    await_orders(task, now);
+}
+
+static void order_limit(struct agent_task *task, int64_t limit_ns, struct instant now)
+{
+    struct task_deadline *d = &task->deadline;
+    bool is_shorter = limit_ns > 0 && (d->limit_ns <= 0 || limit_ns < d->limit_ns);
+    if (!is_shorter) {
+        d->orders.limit_ns = 0;
+        set_limit(task, limit_ns, now);
+        arm(task, now);
+    } else if (limit_ns != d->orders.limit_ns) {
+        d->orders.limit_ns = limit_ns;
+        await_orders(task, now);
+    }
+}
+
+// ---- an executor without tasks ----
+
+static bool is_idle(const struct agent_executor *executor)
+{
+    return executor->state == EXECUTOR_RUNNING && list_is_empty(&executor->launched) &&
+           list_is_empty(&executor->queued);
+}
+
+static void on_idle_second(struct timer *timer, struct instant now)
+{
+    struct agent_executor *executor = CONTAINER_OF(timer, struct agent_executor, idle.timer);
+    if (is_idle(executor) && count_second(executor->framework->agent, &executor->idle, now))
+        destroy(executor, "The executor did not exit after its last task");
+}
+
+// A task can report its own end in its executor's name, and run on.
+static void watch_idle(struct agent_executor *executor, struct instant now)
+{
+    if (is_watched(executor) && is_idle(executor))
+        begin_margin(executor->framework->agent, &executor->idle, on_idle_second, now);
 }
 
 // ---- what happens to a task ----
@@ -136,77 +307,85 @@ static void keep_and_arm(struct agent_task *task, struct instant now)
 void agent_deadline_init(struct agent_task *task)
 {
     const Mesos__V1__DurationInfo *limit = task->info->max_completion_time;
-    if (limit != NULL && is_built_in(task->executor))
+    if (limit != NULL && is_watched(task->executor))
         task->deadline.limit_ns = limit->nanoseconds;
 }
 
 void agent_deadline_cancel(struct agent_task *task)
 {
-    timer_cancel(&task->executor->framework->agent->timers, &task->deadline.timer);
+    struct timers *timers = &task->executor->framework->agent->timers;
+    timer_cancel(timers, &task->deadline.margin.timer);
+    timer_cancel(timers, &task->deadline.orders.timer);
 }
 
 void agent_deadline_note_start(struct agent_task *task, struct instant now)
 {
     if (task->deadline.has_run)
         return;
-    task->deadline.has_run = task->state == MESOS__V1__TASK_STATE__TASK_RUNNING;
+    task->deadline.has_run = true;
     task->deadline.started_at = now.mono;
     task->deadline.is_unkept = true;
     arm(task, now);
 }
 
-// A command can stop its executor before that has reported the start.
-static bool starts_at_once(const struct agent_task *task)
+void agent_deadline_note_end(struct agent_task *task, struct instant now)
 {
-    if (!task->executor->is_generated || agent_executor_is_docker(task->executor))
-        return false;
-    return !task_waits_for_start(task->info->command);
+    timer_cancel(&task->executor->framework->agent->timers, &task->executor->idle.timer);
+    watch_idle(task->executor, now);
 }
 
 void agent_deadline_subscribed(struct agent_executor *executor, struct instant now)
 {
-    if (!is_built_in(executor))
+    if (!is_watched(executor))
         return;
     LIST_FOREACH (&executor->launched, struct agent_task, link, task) {
-        bool is_running = task->state == MESOS__V1__TASK_STATE__TASK_RUNNING;
-        if (task->deadline.started_at == 0 && (is_running || starts_at_once(task)))
+        if (task->state == MESOS__V1__TASK_STATE__TASK_RUNNING)
             agent_deadline_note_start(task, now);
+        else if (executor->is_generated && !task_waits_for_start(task->info->command))
+            order_start(task, now);
         arm(task, now);
     }
+    watch_idle(executor, now);
 }
 
+// A kill without a connection counts too, or a task could escape by closing that. If the executor
+// comes back in time, the grace period begins anew.
 void agent_deadline_note_kill(struct agent_task *task, const Mesos__V1__KillPolicy *override,
                               struct instant now)
 {
     struct task_deadline *d = &task->deadline;
-    if (!is_built_in(task->executor) || task->stage != TASK_LAUNCHED)
+    if (!is_watched(task->executor) || task->stage != TASK_LAUNCHED)
         return;
-    int64_t due = time_add(now.mono, find_grace_ns(task, override));
-    if (d->kill_due != 0 && d->kill_due <= due)
-        return;
+    if (task->executor->stream != NULL && !d->was_kill_sent) {
+        d->was_kill_sent = true;
+        d->orders.has_kill = false;
+        d->kill_due = 0;
+    }
+    d->orders.limit_ns = 0;
     if (now.mono < find_limit_time(d))
-        d->limit_ns = 0; // the executor drops it too
-    d->kill_due = due;
-    keep_and_arm(task, now);
+        set_limit(task, 0, now); // the executor drops it too
+    int64_t grace_ns = find_grace_ns(task, override);
+    if (!d->orders.has_kill || grace_ns < d->orders.grace_ns) {
+        d->orders.has_kill = true;
+        d->orders.grace_ns = grace_ns;
+        await_orders(task, now);
+    }
+    arm(task, now);
 }
 
 void agent_deadline_note_message(struct agent_executor *executor, const ProtobufCBinaryData *data,
                                  struct instant now)
 {
-    if (!executor->is_generated || list_is_empty(&executor->launched))
+    if (!executor->is_generated || !is_watched(executor) || list_is_empty(&executor->launched))
         return;
     struct agent_task *task = LIST_ENTRY(executor->launched.next, struct agent_task, link);
-    struct task_deadline *d = &task->deadline;
     int64_t seconds;
-    if (d->started_at == 0 && task_message_read(data->data, data->len, TASK_MESSAGE_START, NULL, 0))
-        agent_deadline_note_start(task, now);
-    if (!task_message_read(data->data, data->len, TASK_MESSAGE_LIMIT, &seconds, 1))
+    if (task->deadline.kill_due != 0 || task->deadline.orders.has_kill)
         return;
-    if (d->kill_due != 0 || time_from_s(seconds) == d->limit_ns)
-        return;
-    d->changed_at = earlier(now.mono, find_limit_time(d));
-    d->limit_ns = time_from_s(seconds);
-    keep_and_arm(task, now);
+    if (task_message_read(data->data, data->len, TASK_MESSAGE_START, NULL, 0))
+        order_start(task, now);
+    else if (task_message_read(data->data, data->len, TASK_MESSAGE_LIMIT, &seconds, 1))
+        order_limit(task, time_from_s(seconds), now);
 }
 
 void agent_deadline_explain(const struct agent_task *task, struct own_update *update)

@@ -117,8 +117,7 @@ static bool drop_unheard_tasks(struct agent_executor *executor,
         }
     }
     map_free(&heard);
-    bool takes_more =
-        !executor->is_generated && executor->info->type != MESOS__V1__EXECUTOR_INFO__TYPE__DEFAULT;
+    bool takes_more = !agent_executor_is_built_in(executor);
     return !is_dropped || takes_more || !list_is_empty(&executor->launched) ||
            !list_is_empty(&executor->queued);
 }
@@ -399,6 +398,7 @@ void agent_container_terminated(struct agent *agent, const char *container_id,
     agent_executor_set_state(executor, EXECUTOR_TERMINATED);
     timer_cancel(&agent->timers, &executor->timer);
     timer_cancel(&agent->timers, &executor->heartbeat);
+    timer_cancel(&agent->timers, &executor->idle.timer);
     if (executor->stream != NULL)
         agent->ops.close_stream(agent->ctx, TAKE_PTR(executor->stream));
     if (!executor->is_generated) {

@@ -143,6 +143,7 @@ struct own_update;
 void agent_deadline_init(struct agent_task *task);
 void agent_deadline_cancel(struct agent_task *task);
 void agent_deadline_note_start(struct agent_task *task, struct instant now);
+void agent_deadline_note_end(struct agent_task *task, struct instant now);
 void agent_deadline_subscribed(struct agent_executor *executor, struct instant now);
 // Call with each KILL and each message for an executor. `override` may be NULL.
 void agent_deadline_note_kill(struct agent_task *task, const Mesos__V1__KillPolicy *override,

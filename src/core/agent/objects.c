@@ -314,6 +314,7 @@ struct agent_executor *agent_executor_free(struct agent_executor *executor)
     struct agent *agent = executor->framework->agent;
     timer_cancel(&agent->timers, &executor->timer);
     timer_cancel(&agent->timers, &executor->heartbeat);
+    timer_cancel(&agent->timers, &executor->idle.timer);
     if (executor->state != EXECUTOR_TERMINATED)
         agent->executor_states[executor->state]--;
     map_remove(&agent->containers, executor->container_id);

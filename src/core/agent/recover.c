@@ -80,8 +80,6 @@ static void replay(struct agent_task *task, struct agent_status *status)
     Mesos__V1__TaskState state = status->message->state;
     agent_task_add_status(task, status);
     agent_task_set_state(task, state);
-    if (state == MESOS__V1__TASK_STATE__TASK_RUNNING)
-        task->deadline.has_run = task->deadline.started_at != 0;
     // Only an update from the executor proves that it got a task. The agent may have killed one in
     // the queue.
     if (status->message->source == MESOS__V1__TASK_STATUS__SOURCE__SOURCE_EXECUTOR)
@@ -114,7 +112,7 @@ static int load_task(struct loading *l, const ProtobufCMessage *message, struct 
         .limit_ns = m->limit_ns,
         .started_at = m->started_at,
         .changed_at = m->limit_changed_at,
-        .kill_due = m->kill_due,
+        .has_run = m->started_at != 0,
     };
     task->group = m->group;
     if (l->agent->group_count < m->group)
@@ -344,6 +342,22 @@ static void sum_allocated(struct agent *agent)
     }
 }
 
+// An earlier release has run meanwhile, and may have passed on longer limits.
+static void forget_limits(struct agent *agent)
+{
+    MAP_FOREACH (&agent->frameworks, entry) {
+        struct agent_framework *framework =
+            CHECK_CAST(agent_framework, FRAMEWORK_MAGIC, entry->value);
+        MAP_FOREACH (&framework->tasks, inner) {
+            struct agent_task *task = inner->value;
+            if (task->deadline.limit_ns == 0)
+                continue;
+            task->deadline.limit_ns = 0;
+            agent_checkpoint_task(task);
+        }
+    }
+}
+
 static int take_over(struct loading *l, const Meseta__Checkpoint__Agent *self, struct instant now,
                      struct error *err)
 {
@@ -365,6 +379,8 @@ static int take_over(struct loading *l, const Meseta__Checkpoint__Agent *self, s
     if (r < 0)
         return r;
     sum_allocated(agent);
+    if (!self->follows_limits)
+        forget_limits(agent);
     for (size_t i = 0; i < l->bad_count; i++)
         agent_checkpoint_forget(agent, l->bad[i]);
     MAP_FOREACH (&agent->frameworks, entry) {

@@ -34,16 +34,34 @@ struct agent_status {
     Mesos__V1__TaskStatus *message;
 };
 
+// The last seconds that a late executor gets (deadline.c).
+struct agent_margin {
+    struct timer timer;
+    unsigned seconds; // that have counted
+    uint64_t effects; // so many must have left before the next one counts
+};
+
+// What an executor is told that shortens its task's time, until that has left the agent.
+struct task_orders {
+    struct timer timer;
+    uint64_t effects; // so many must have left; 0: not counted yet
+    bool has_start, has_kill;
+    int64_t grace_ns; // of the kill
+    int64_t limit_ns; // 0: no new one
+};
+
 // When the agent ends a task that its executor has not (deadline.c). Times are monotonic; 0: none.
 struct task_deadline {
     int64_t limit_ns; // as the executor was last told
     int64_t started_at;
     int64_t changed_at; // a shortened limit does not pass before this
-    int64_t kill_due;   // the end of the shortest grace period
+    int64_t kill_due;   // the end of the shortest grace period. Not stored: kills are repeated
     bool has_run;       // `started_at` is that of TASK_RUNNING, and so is final
-    bool is_unkept;     // the checkpoint lacks `started_at`
-    bool is_missed;     // the container is destroyed for it
-    struct timer timer;
+    bool is_unkept;     // the checkpoint is out of date
+    bool was_kill_sent; // while the executor was connected
+    bool is_missed;     // a container is destroyed for it
+    struct task_orders orders;
+    struct agent_margin margin; // its timer also waits for the deadline
 };
 
 //            launch sent         terminal update      acknowledged
@@ -119,6 +137,7 @@ struct agent_executor {
     int64_t mem_extra_bytes;                     // added to its memory limit
     struct timer timer; // registration timeout, later the shutdown grace period
     struct timer heartbeat;
+    struct agent_margin idle;     // a built-in executor must exit after its last task
     bool has_pending_termination; // the agent destroys the container; its tasks get:
     Mesos__V1__TaskState pending_state;
     Mesos__V1__TaskStatus__Reason pending_reason;
@@ -129,6 +148,12 @@ struct agent_executor {
         char address[64]; // of its last SUBSCRIBE
     } caller;
 };
+
+// Whether the agent itself supplies the executor's program. Such an executor sends its token.
+static inline bool agent_executor_is_built_in(const struct agent_executor *e)
+{
+    return e->is_generated || e->info->type == MESOS__V1__EXECUTOR_INFO__TYPE__DEFAULT;
+}
 
 // NULL: there is no such executor, or it has completed.
 struct agent_executor *agent_find_executor(const struct agent *agent, const char *framework_id,

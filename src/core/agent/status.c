@@ -45,11 +45,12 @@ void agent_task_add_status(struct agent_task *task, struct agent_status *status)
     task->statuses[task->status_count++] = agent_status_ref(status);
 }
 
-static void task_end(struct agent_task *task)
+static void task_end(struct agent_task *task, struct instant now)
 {
     struct agent_executor *executor = task->executor;
     executor->framework->agent->metrics.tasks_ended[task->state]++;
     agent_task_set_stage(task, TASK_TERMINATED);
+    agent_deadline_note_end(task, now);
     // A generated executor has only this task and is about to exit, so its limits need no update.
     if (executor->is_generated ||
         (executor->state != EXECUTOR_RUNNING && executor->state != EXECUTOR_TERMINATING)) {
@@ -81,7 +82,7 @@ static bool task_apply(struct agent_task *task, struct agent_status *status, str
     if (state == MESOS__V1__TASK_STATE__TASK_RUNNING)
         agent_deadline_note_start(task, now);
     if (task_state_is_terminal(state))
-        task_end(task);
+        task_end(task, now);
     return true;
 }
 

@@ -11,6 +11,7 @@
 
 #include <stdbool.h>
 
+#include "base/timer.h"
 #include "proto/mesos.pb-c.h"
 
 #define TASK_START_VARIABLE "MESOS_TASK_START"
@@ -30,6 +31,10 @@ enum { TASK_PREPARE_SHELL_WORDS = 4 }; // the arguments before PROGRAM
 
 // With the value 1, a container lives for up to a second after a kill at its memory limit.
 #define TASK_GRACE_AT_OOM_VARIABLE "MESOS_GRACE_AT_OOM"
+
+// Of a kill that names no grace period: in the command executor, the default executor and the
+// agent.
+#define TASK_DEFAULT_GRACE_NS (3 * NS_PER_S)
 
 bool task_has_grace_at_oom(const Mesos__V1__CommandInfo *command);
 bool task_has_grace_at_limit(const Mesos__V1__CommandInfo *command); // MESOS_GRACE_AT_LIMIT=1

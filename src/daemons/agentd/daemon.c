@@ -197,6 +197,7 @@ static void on_decided(void *ctx, const struct acls_decision *decision)
 static const struct agent_ops ops = {
     .checkpoint = agent_effects_keep,
     .is_writing = agent_effects_is_writing,
+    .count_effects = agent_effects_count,
     .send_to_master = send_to_master,
     .send_event = executor_api_send,
     .close_stream = executor_api_close,

@@ -361,6 +361,7 @@ struct agent_effect *agent_effects_add(struct agent_daemon *daemon, agent_effect
 void agent_effects_keep(void *ctx, const char *key, const ProtobufCMessage *message);
 // Whether some checkpoint is not durable yet.
 bool agent_effects_is_writing(void *ctx);
+struct agent_effect_count agent_effects_count(void *ctx);
 bool agent_effects_are_done(const struct agent_daemon *daemon);
 // Whether a write is a minute overdue. Logs that once.
 bool agent_effects_hang(struct agent_daemon *daemon);

@@ -46,7 +46,8 @@ struct agent_effects {
     uint64_t asked, writing, written;
     size_t asked_size, writing_size; // bytes of checkpoints
     int64_t since;                   // monotonic start of the write in progress
-    bool hangs;                      // the hang was logged
+    struct agent_effect_count count;
+    bool hangs; // the hang was logged
 };
 
 struct agent_effect *agent_effects_add(struct agent_daemon *d, agent_effect_fn *run, void *target)
@@ -56,6 +57,7 @@ struct agent_effect *agent_effects_add(struct agent_daemon *d, agent_effect_fn *
     effect->target = target;
     effect->bytes = BUF_INIT;
     list_append(&d->effects->turn, &effect->link);
+    d->effects->count.asked++;
     env_before_turn_end(d->env, &d->effects->hook);
     return effect;
 }
@@ -63,6 +65,7 @@ struct agent_effect *agent_effects_add(struct agent_daemon *d, agent_effect_fn *
 static void run_effect(struct agent_daemon *d, struct agent_effect *effect, bool is_wanted)
 {
     list_remove(&effect->link);
+    d->effects->count.done++;
     effect->run(d, effect, is_wanted);
     buf_free(&effect->bytes);
     mem_free(effect);
@@ -187,6 +190,12 @@ bool agent_effects_is_writing(void *ctx)
 {
     const struct agent_daemon *d = ctx;
     return d->effects->keeps || d->effects->asked != d->effects->written;
+}
+
+struct agent_effect_count agent_effects_count(void *ctx)
+{
+    const struct agent_daemon *d = ctx;
+    return d->effects->count;
 }
 
 bool agent_effects_are_done(const struct agent_daemon *d)

@@ -17,9 +17,9 @@
 #include "check/task_checks.h"
 #include "executor/agent_call.h"
 #include "executor/pod.h"
+#include "model/task_start.h"
 
-#define POD_RETRY_NS (1 * NS_PER_S)      // after a call without an answer
-#define POD_KILL_GRACE_NS (3 * NS_PER_S) // default grace period
+#define POD_RETRY_NS (1 * NS_PER_S) // after a call without an answer
 
 enum { POD_MAGIC = 0x504f4421, POD_TASK_MAGIC = 0x504f4454 };
 

@@ -163,7 +163,7 @@ int64_t pod_grace_of(const struct pod_task *task, const Mesos__V1__KillPolicy *p
     if (grace == NULL && task->info->kill_policy != NULL)
         grace = task->info->kill_policy->grace_period;
     if (grace == NULL)
-        return POD_KILL_GRACE_NS;
+        return TASK_DEFAULT_GRACE_NS;
     return grace->nanoseconds > 0 ? grace->nanoseconds : 0;
 }
 

@@ -200,6 +200,13 @@ static bool is_writing(void *ctx)
     return ((struct fixture *)ctx)->is_writing;
 }
 
+static struct agent_effect_count count_effects(void *ctx)
+{
+    const struct fixture *f = ctx;
+    return (struct agent_effect_count){f->event_count,
+                                       f->held_from != 0 ? f->held_from : f->event_count};
+}
+
 static void make_agent(struct fixture *f)
 {
     static const struct agent_ops ops = {
@@ -221,6 +228,7 @@ static void make_agent(struct fixture *f)
         .on_shut_down = on_shut_down,
         .checkpoint = checkpoint,
         .is_writing = is_writing,
+        .count_effects = count_effects,
     };
     const char *text =
         arena_printf(f->arena, "{\"hostname\":\"host\",\"port\":5051%s,\"resources\":[%s]}",

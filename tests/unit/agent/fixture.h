@@ -59,10 +59,11 @@ struct fixture {
     size_t closed_count, reconnect_count, shut_down_count;
     const char *refuse_launch; // text of a refusal, or NULL
     const char *refuse_update;
-    struct map kept;                              // key -> struct buf, what was to be written down
-    size_t kept_count;                            // how often
-    bool is_writing;                              // what was kept is not durable yet
-    bool is_checkpointing;                        // of framework F
+    struct map kept;       // key -> struct buf, what was to be written down
+    size_t kept_count;     // how often
+    bool is_writing;       // what was kept is not durable yet
+    size_t held_from;      // events from this one on wait for the disk; 0: none
+    bool is_checkpointing; // of framework F
     const char *boot_id, *resources, *attributes; // of the next agent that is made
     const char *cluster_id, *masters;             // the same; may be NULL
     bool is_rebooted;                             // f_restart found so

@@ -135,10 +135,10 @@ static void test_grace(void **state)
     (void)state;
     Mesos__V1__TaskInfo info = MESOS__V1__TASK_INFO__INIT;
     struct pod_task task = {.info = &info};
-    assert_int_equal(pod_grace_of(&task, NULL), POD_KILL_GRACE_NS);
+    assert_int_equal(pod_grace_of(&task, NULL), TASK_DEFAULT_GRACE_NS);
 
     Mesos__V1__KillPolicy empty = MESOS__V1__KILL_POLICY__INIT;
-    assert_int_equal(pod_grace_of(&task, &empty), POD_KILL_GRACE_NS);
+    assert_int_equal(pod_grace_of(&task, &empty), TASK_DEFAULT_GRACE_NS);
 
     Mesos__V1__DurationInfo seven = MESOS__V1__DURATION_INFO__INIT;
     seven.nanoseconds = 7 * NS_PER_S;

@@ -188,7 +188,7 @@ static void add_volume(struct container_spec *spec, const char *folder)
 int agent_contacts_add(struct agent_daemon *d, struct container_spec *spec, struct error *err)
 {
     struct agent_executor *e = map_get(&d->agent->containers, spec->id);
-    e->caller.uses_token = executor_is_built_in(e);
+    e->caller.uses_token = agent_executor_is_built_in(e);
     const Mesos__V1__ContainerInfo *info =
         spec->info != NULL ? spec->info : containerizer_default_info(d->containerizer);
     bool has_root = spec->is_docker ? !spec->is_command_task : container_image_of(info) != NULL;

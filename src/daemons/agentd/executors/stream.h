@@ -41,10 +41,5 @@ bool executor_api_check(struct agent_daemon *daemon, struct http_request *r,
 // The part of that check which is about the sender (caller.c).
 bool executor_caller_check(struct agent_daemon *daemon, struct http_request *r,
                            const Mesos__V1__Executor__Call *call);
-// Whether the agent itself supplies the executor's program. Such an executor sends its token.
-static inline bool executor_is_built_in(const struct agent_executor *e)
-{
-    return e->is_generated || e->info->type == MESOS__V1__EXECUTOR_INFO__TYPE__DEFAULT;
-}
 // Answers with 202, as an effect.
 void executor_api_answer(struct agent_daemon *daemon, struct http_request *r);

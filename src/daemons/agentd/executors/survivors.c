@@ -75,7 +75,7 @@ void agent_survivors_note(struct agent_daemon *d, struct http_request *r,
     bool follows = http_get_header(r, CONTACT_HEADER) != NULL;
     if (!e->framework->info->checkpoint)
         return;
-    if (follows && executor_is_built_in(e) && !has_note(d, e))
+    if (follows && agent_executor_is_built_in(e) && !has_note(d, e))
         return; // the usual case, which costs no file
     AUTO_BUF struct buf authority = BUF_INIT;
     AUTO_BUF struct buf certificate = BUF_INIT;
@@ -163,7 +163,7 @@ static bool guess_habits(const struct agent_daemon *d, struct habits *h)
     const struct agent_executor *e = h->executor;
     if (variables_get(h->environment, "MESOS_EXECUTOR_ID") == NULL)
         return false;
-    if (executor_is_built_in(e) && variables_get(h->environment, CONTACT_VARIABLE) != NULL)
+    if (agent_executor_is_built_in(e) && variables_get(h->environment, CONTACT_VARIABLE) != NULL)
         h->follows = "1";
     bool is_driver = agent_drivers_has(d, e->container_id);
     if (!is_driver) {
@@ -202,7 +202,7 @@ static bool turns_to_tls(const struct habits *h)
     AUTO_FREE char *path = mem_printf("/proc/%d/exe", (int)h->pid);
     AUTO_FREE char *program = NULL;
     size_t size;
-    return executor_is_built_in(h->executor) &&
+    return agent_executor_is_built_in(h->executor) &&
            file_read(path, PROGRAM_SIZE_MAX, &program, &size, NULL) == 0 &&
            memmem(program, size, mark, sizeof(mark) - 1) != NULL;
 }
@@ -242,7 +242,7 @@ static const char *judge_tls(const struct agent_daemon *d, const struct habits *
     bool speaks_tls = h->authority != NULL;
     if (!tls->enabled) {
         bool falls_back = is_on(h, "SUPPORT_DOWNGRADE") ||
-                          (executor_is_built_in(h->executor) && !is_on(h, "ENABLED"));
+                          (agent_executor_is_built_in(h->executor) && !is_on(h, "ENABLED"));
         return speaks_tls && !falls_back ? "it speaks only TLS, which is turned off" : NULL;
     }
     if (!speaks_tls && tls->support_downgrade)
@@ -259,7 +259,8 @@ static const char *judge_tls(const struct agent_daemon *d, const struct habits *
         return arena_printf(arena, "the certificate that it holds is refused: %s", err.text);
     // A custom executor that was never seen may have a certificate from anywhere.
     if (tls->require_client_cert && h->certificate == NULL &&
-        find_setting(h, "CERT_FILE") == NULL && (h->is_noted || executor_is_built_in(h->executor)))
+        find_setting(h, "CERT_FILE") == NULL &&
+        (h->is_noted || agent_executor_is_built_in(h->executor)))
         return "it has no certificate, and LIBPROCESS_SSL_REQUIRE_CLIENT_CERT is set";
     AUTO_BUF struct buf authority = BUF_INIT;
     tls_put_authority(NULL, &authority);
@@ -285,7 +286,7 @@ static const char *judge(struct agent_daemon *d, const struct habits *h, struct 
     // A path in an environment is the executor's claim, so the agent makes no new socket for it.
     if (h->socket != NULL && agent_sockets_open_former(d, h->socket, h->is_noted, &err) == 0)
         return NULL;
-    if (h->socket != NULL && (h->is_noted || executor_is_built_in(h->executor)))
+    if (h->socket != NULL && (h->is_noted || agent_executor_is_built_in(h->executor)))
         return arena_printf(arena, "it knows only a former domain socket: %s", err.text);
     return judge_tls(d, h, arena);
 }
@@ -314,7 +315,7 @@ static void admit(struct agent_daemon *d, struct agent_executor *e, const struct
     bool is_told = agent_contacts_renew(d, e, &err) == 0;
     if (!is_told)
         log_error("Executor '%s' cannot be told of new settings: %s", e->id, err.text);
-    e->caller.uses_token = h->token != NULL && (h->is_noted || executor_is_built_in(e));
+    e->caller.uses_token = h->token != NULL && (h->is_noted || agent_executor_is_built_in(e));
     if (h->follows != NULL && is_told)
         return;
     bool is_former = h->socket != NULL && map_has(&d->sockets, h->socket) &&
