@@ -226,6 +226,23 @@ def test_an_outage_is_not_a_jobs_time(cluster, absent):
     assert absent == "service" or ended["maxMem"] > 0
 
 
+def test_an_unreachable_agent_brings_the_exit_code(cluster):
+    master = cluster.start_master(registry="replicated_log", agent_ping_timeout="1secs", max_agent_ping_timeouts=2)
+    agent = cluster.start_agent(master)
+    service = Marathon(cluster, master).start()
+    number, _ = start_job(cluster, service, "echo $$ end >pid; until test -e stop; do sleep 0.1; done; exit 3")
+    wait_for_text(cluster.path("work") + "/pid", "end", 30)
+    with open(cluster.path("work") + "/pid") as file:
+        pid = int(file.read().split()[0])
+    wait_running(service, number)
+    agent.kill()
+    open(cluster.path("work") + "/stop", "w").close()
+    wait_for(lambda: not is_running(pid), what="the job's end")
+    wait_for(lambda: master.get("/tasks").json()["tasks"][0]["state"] == "TASK_UNREACHABLE", 30, "the agent's loss")
+    agent.restart()
+    assert [(one["state"], one["exitCode"]) for one in wait_ended(service, number, 60)] == [("FAILED", 3)]
+
+
 @pytest.mark.root
 def test_a_run_that_a_full_disk_refuses_does_not_start_later(cluster, master, agent):
     place = cluster.path("small")

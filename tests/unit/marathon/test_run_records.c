@@ -4,6 +4,7 @@
 
 #include "marathon/runs/run.h"
 #include "member_stories.h"
+#include "model/end_texts.h"
 
 static int64_t now_ms(const struct world *w)
 {
@@ -227,6 +228,46 @@ static void test_requeue_waits_for_a_task_that_may_still_run(void **state)
     world_close(&w);
 }
 
+// The master first names the bare state. The agent's own update follows.
+static void end_while_away(struct world *w, Mesos__V1__TaskState state, int reason,
+                           const char *message)
+{
+    submit(w, "", ",'requeue':true");
+    turn(w, 3);
+    struct world_task *task = task_of(w, 1, 0);
+    world_lose_agent(w, task->agent);
+    skip_time(w, 120);
+    task->is_over = true;
+    world_return_agent(w, task->agent);
+    task->reason = MESOS__V1__TASK_STATUS__REASON__REASON_AGENT_REREGISTERED;
+    task->message = "Unreachable agent re-reregistered";
+    world_send_state(w, task, state);
+    task->reason = reason;
+    task->message = message;
+    world_end_task(w, task, state);
+    turn(w, 3);
+}
+
+static void test_a_returning_agent_tells_how_a_task_has_ended(void **state)
+{
+    static const struct {
+        Mesos__V1__TaskState state;
+        int reason;
+        const char *message, *element;
+    } rows[] = {
+        {TASK(FAILED), 0, END_REBOOTED_TEXT, "{'attempt':1}"},
+        {TASK(KILLED), MESOS__V1__TASK_STATUS__REASON__REASON_AGENT_DRAINING, "", "{'attempt':1}"},
+        {TASK(FAILED), 0, "Command exited with status 3", "{'state':'FAILED','exitCode':3}"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct world w;
+        open_world(&w, 1, state);
+        end_while_away(&w, rows[i].state, rows[i].reason, rows[i].message);
+        expect_json(&w, elements_of(&w, 1)->first, rows[i].element);
+        world_close(&w);
+    }
+}
+
 // ---- use ----
 
 static void end_having_used(struct world *w, struct world_task *task, float seconds, float mb)
@@ -409,6 +450,7 @@ int main(void)
         cmocka_unit_test(test_begin_follows_a_clock_that_is_set),
         TWICE(test_requeue_after_a_lost_node_is_bounded),
         TWICE(test_requeue_waits_for_a_task_that_may_still_run),
+        TWICE(test_a_returning_agent_tells_how_a_task_has_ended),
         TWICE(test_an_element_keeps_what_its_ranks_have_used),
         cmocka_unit_test(test_each_user_leaves_room_for_the_next),
         cmocka_unit_test(test_a_long_history_costs_others_nothing_of_theirs),

@@ -147,6 +147,8 @@ size_t world_count(const struct world *w, const char *app);
 struct world_task *world_task(struct world *w, const char *app, size_t index); // of those
 const char *world_variable(const struct world_task *task, const char *name);   // NULL: it has none
 void world_end_task(struct world *w, struct world_task *task, Mesos__V1__TaskState state);
+// Only sends the update. The task keeps its resources.
+void world_send_state(struct world *w, const struct world_task *task, Mesos__V1__TaskState state);
 void world_lose_agent(struct world *w, unsigned agent);   // TASK_UNREACHABLE
 void world_return_agent(struct world *w, unsigned agent); // its tasks run on
 // It was made to forget its id: its tasks are over, and what is reserved on it stays.

@@ -507,6 +507,11 @@ void world_lose_agent(struct world *w, unsigned agent)
             send_status(w, &w->tasks[i], w->tasks[i].id, TASK(UNREACHABLE), NULL);
 }
 
+void world_send_state(struct world *w, const struct world_task *task, Mesos__V1__TaskState state)
+{
+    send_status(w, task, task->id, state, NULL);
+}
+
 void world_return_agent(struct world *w, unsigned agent)
 {
     w->agents[agent].is_away = false;

@@ -300,10 +300,18 @@ static void take_times(struct element *e, const struct instance *i,
         e->ended_at = end;
 }
 
+// The master's word lacks the exit code and the cause. The agent's update is still to come.
+static bool precedes_update(const Mesos__V1__TaskStatus *status)
+{
+    if (status_has_reason(status, REASON(AGENT_REREGISTERED)))
+        return status->state == TASK(FAILED) || status->state == TASK(KILLED);
+    return status->state == TASK(FAILED) && status_has_reason(status, REASON(RECONCILIATION));
+}
+
 void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    if (status->state == TASK(FAILED) && status_has_reason(status, REASON(RECONCILIATION)))
-        return; // this lacks the exit code, and the update that has it is still to come
+    if (precedes_update(status))
+        return;
     if (run_undo_twin(i, status))
         return;
     status_note_end(i, status);
