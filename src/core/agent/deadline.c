@@ -142,6 +142,18 @@ static const char *find_own_container(const struct agent_task *task, struct aren
     return agent->ops.find_networks(agent->ctx, text, &networks, &count) ? text : NULL;
 }
 
+// The executor of an earlier release may report no end until it has launched the whole group.
+static bool is_group_launching(const struct agent_task *task, struct arena *arena)
+{
+    LIST_FOREACH (&task->executor->launched, struct agent_task, link, other) {
+        if (other->group != task->group || other->deadline.has_run)
+            continue;
+        if (find_own_container(other, arena) != NULL)
+            return true;
+    }
+    return false;
+}
+
 static bool is_ending_otherwise(const struct agent_task *task)
 {
     const struct agent_executor *executor = task->executor;
@@ -164,12 +176,17 @@ static void on_overdue_second(struct timer *timer, struct instant now)
     const char *own = find_own_container(task, arena);
     if (own != NULL && d->is_missed)
         d->margin.seconds = 0;
+    if (own == NULL && is_group_launching(task, arena))
+        d->margin.seconds = 0;
     if (!count_second(agent, &d->margin, now))
         return;
+    bool has_second_margin = !executor->is_generated && !d->is_missed;
     d->is_missed = true;
     if (own != NULL) {
         log_warning("Destroying container %s, because its task has not ended in time", own);
         agent->ops.container_destroy(agent->ctx, own);
+    }
+    if (has_second_margin) {
         begin_margin(agent, &d->margin, on_overdue_second, now);
         return;
     }
@@ -292,7 +309,7 @@ static void on_idle_second(struct timer *timer, struct instant now)
 {
     struct agent_executor *executor = CONTAINER_OF(timer, struct agent_executor, idle.timer);
     if (is_idle(executor) && count_second(executor->framework->agent, &executor->idle, now))
-        destroy(executor, "The executor did not exit after its last task");
+        destroy(executor, "It is still there ten seconds after its last task");
 }
 
 // A task can report its own end in its executor's name, and run on.

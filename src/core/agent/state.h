@@ -59,7 +59,7 @@ struct task_deadline {
     bool has_run;       // `started_at` is that of TASK_RUNNING, and so is final
     bool is_unkept;     // the checkpoint is out of date
     bool was_kill_sent; // while the executor was connected
-    bool is_missed;     // a container is destroyed for it
+    bool is_missed;     // the first margin is over
     struct task_orders orders;
     struct agent_margin margin; // its timer also waits for the deadline
 };

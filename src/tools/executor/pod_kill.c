@@ -100,6 +100,8 @@ void pod_kill(struct pod_task *task, int64_t grace_ns)
     // The container may still be launching. Then pod_kill_again repeats the signal.
     send_kill(task, SIGTERM);
     env_timer_set(pod->env, &task->kill_timer, grace_ns);
+    if (task->launch == NULL && !timer_is_set(&task->launch_timer))
+        pod_wait(task); // its end need not wait for the other launches of its group
 }
 
 void pod_kill_again(struct pod_task *task)

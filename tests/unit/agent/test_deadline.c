@@ -339,6 +339,9 @@ static void test_an_idle_executor_after_a_restart(void **state)
     assert_int_equal(f_update(f, "t", "t", "TASK_FINISHED", 2), 0);
     restart(f);
     expect_end_in(f, 0);
+    // The executor may have exited long ago, if its container is slow to go.
+    assert_string_equal(f_task(f, "t")->executor->pending_message,
+                        "It is still there ten seconds after its last task");
 }
 
 // ---- other executors ----
@@ -375,19 +378,20 @@ static void test_the_default_executor(void **state)
 {
     run_with_executor(*state, POD);
     f_receive(*state, KILL "}}");
-    expect_end_in(*state, 3);
+    expect_end_in(*state, 3 + MARGIN_S);
 }
 
 // Returns the id of the container that the task is said to have.
-static const char *name_container(struct fixture *f, const char *parent)
+static const char *report_container(struct fixture *f, const char *task_id, const char *task_state,
+                                    const char *parent)
 {
     assert_int_equal(f_call(f, NULL,
                             "{'executor_id':{'value':'e'},'framework_id':{'value':'F'},"
-                            "'type':'UPDATE','update':{'status':{'task_id':{'value':'t'},"
-                            "'state':'TASK_RUNNING','source':'SOURCE_EXECUTOR',"
+                            "'type':'UPDATE','update':{'status':{'task_id':{'value':'%s'},"
+                            "'state':'%s','source':'SOURCE_EXECUTOR',"
                             "'uuid':'AAAAAAAAQAAAAAAAAA77AA==','container_status':"
                             "{'container_id':{'value':'c','parent':{'value':'%s'}}}}}}",
-                            parent),
+                            task_id, task_state, parent),
                      0);
     char *id = arena_printf(f->arena, "%s.c", parent);
     map_put(&f->addresses, id, id);
@@ -398,7 +402,7 @@ static void test_a_slow_task_of_a_pod_ends_alone(void **state)
 {
     struct fixture *f = *state;
     run_with_executor(f, POD);
-    const char *id = name_container(f, f->launched[0]);
+    const char *id = report_container(f, "t", "TASK_RUNNING", f->launched[0]);
     f_receive(f, KILL "}}");
     expect_end_in(f, 3);
     assert_string_equal(f->destroyed[0], id);
@@ -413,11 +417,55 @@ static void test_a_pod_cannot_name_anothers_container(void **state)
 {
     struct fixture *f = *state;
     run_with_executor(f, POD);
-    name_container(f, "bobs");
+    report_container(f, "t", "TASK_RUNNING", "bobs");
     f_receive(f, KILL "}}");
-    expect_end_in(f, 3);
+    expect_end_in(f, 3 + MARGIN_S);
     assert_string_equal(f->destroyed[0], f->launched[0]);
     map_free(&f->addresses);
+}
+
+// The task "t" is killed and gone, while "u" of its group is still being launched.
+static const char *kill_beside_a_launch(struct fixture *f)
+{
+    begin(f);
+    f_receive(f, "{'type':'RUN_TASK_GROUP','run_task_group':{'framework_info':{'id':{'value':'F'},"
+                 "'user':'u','name':'n','checkpoint':true},'executor_info':{'executor_id':"
+                 "{'value':'e'},'framework_id':{'value':'F'}," POD "},'launch_executor':true,"
+                 "'task_group':{'tasks':[{'name':'n','task_id':{'value':'t'},'agent_id':"
+                 "{'value':'S1'},'command':{'value':'x'}},{'name':'n','task_id':{'value':'u'},"
+                 "'agent_id':{'value':'S1'},'command':{'value':'x'}}]}}}");
+    subscribe(f, "e");
+    assert_int_equal(f_update(f, "e", "t", "TASK_STARTING", 1), 0);
+    const char *id = report_container(f, "u", "TASK_STARTING", f->launched[0]);
+    f_receive(f, KILL "}}");
+    assert_int_equal(f_update(f, "e", "t", "TASK_KILLING", 2), 0);
+    pass(f, 500);
+    assert_int_equal(f->destroyed_count, 0);
+    return id;
+}
+
+// The executor of an earlier release reports no end before that.
+static void test_a_pod_has_time_until_its_group_is_launched(void **state)
+{
+    struct fixture *f = *state;
+    kill_beside_a_launch(f);
+    assert_int_equal(f_update(f, "e", "u", "TASK_RUNNING", 3), 0);
+    expect_end_in(f, MARGIN_S - 1);
+    map_free(&f->addresses);
+}
+
+static void test_a_launch_does_not_escape_its_own_kill(void **state)
+{
+    struct fixture *f = *state;
+    const char *id = kill_beside_a_launch(f);
+    f_receive(f, "{'type':'KILL_TASK','kill_task':{'framework_id':{'value':'F'},"
+                 "'task_id':{'value':'u'}}}");
+    expect_end_in(f, 3);
+    assert_string_equal(f->destroyed[0], id);
+    f->destroyed_count = 0;
+    map_free(&f->addresses);
+    expect_end_in(f, -1);
+    assert_string_equal(f->destroyed[0], f->launched[0]);
 }
 
 // Until then the agent refuses the calls by which the executor ends its tasks.
@@ -436,7 +484,7 @@ static void test_a_pod_has_time_until_the_recovery_is_over(void **state)
     assert_int_equal(f->destroyed_count, 1);
     assert_string_equal(f->destroyed[0], f->launched[1]);
     f->destroyed_count = 0;
-    expect_end_in(f, -1);
+    expect_end_in(f, MARGIN_S - 1);
 }
 
 static void test_a_pod_that_gets_a_new_group_is_not_idle(void **state)
@@ -492,6 +540,8 @@ int main(void)
         CASE(test_the_default_executor),
         CASE(test_a_slow_task_of_a_pod_ends_alone),
         CASE(test_a_pod_cannot_name_anothers_container),
+        CASE(test_a_pod_has_time_until_its_group_is_launched),
+        CASE(test_a_launch_does_not_escape_its_own_kill),
         CASE(test_a_pod_has_time_until_the_recovery_is_over),
         CASE(test_a_pod_that_gets_a_new_group_is_not_idle),
         CASE(test_a_custom_executor_decides_itself),

@@ -383,6 +383,35 @@ static void test_kill_while_launching(void **state)
     expect(w, "a", STATE(KILLED), "Command terminated with signal Terminated");
 }
 
+static void test_kill_while_a_sibling_is_launching(void **state)
+{
+    struct world *w = start(state, "");
+    send_group(w, TASK("a", "") "," TASK("b", ""));
+    expect(w, "a", STATE(STARTING), NULL);
+    expect(w, "b", STATE(STARTING), NULL);
+    answer(w, LAUNCH, "a", NULL);
+    struct fake_call slow = fake_agent_take(&w->agent, LAUNCH, "b");
+    send_group(w, TASK("c", ""));
+    expect(w, "c", STATE(STARTING), NULL);
+    answer(w, LAUNCH, "c", NULL);
+    expect(w, "c", STATE(RUNNING), NULL);
+    const struct pod_task *a = map_get(&w->pod->tasks, "a");
+    assert_true(a->is_launched);
+    send_kill(w, "a", "");
+    assert_int_equal(take_signal(w, "a"), SIGTERM);
+    assert_non_null(a->wait);
+    answer(w, WAIT, "a", ENDED("\"exit_status\":15"));
+    expect(w, "a", STATE(KILLED), "Command terminated with signal Terminated");
+    assert_int_equal(take_signal(w, "b"), SIGTERM);
+    fake_agent_refuse(&slow, 400, "It was destroyed");
+    refuse(w, WAIT, "b", 404, "Container does not exist");
+    assert_int_equal(fake_agent_take_update(&w->agent, "b")->state, STATE(KILLED));
+    assert_false(fake_agent_has(&w->agent, KILL, "c"));
+    answer(w, WAIT, "c", ENDED("\"exit_status\":0"));
+    expect(w, "c", STATE(FINISHED), "Command exited with status 0");
+    assert_int_equal(fake_agent_wait_stop(&w->agent), EXIT_SUCCESS);
+}
+
 static void test_shutdown_ends_all(void **state)
 {
     struct world *w = start(state, "");
@@ -614,6 +643,7 @@ int main(void)
         TEST(test_a_shutdown_leaves_a_task_what_the_executor_has),
         TEST(test_a_refused_sigterm_is_sent_again),
         TEST(test_kill_while_launching),
+        TEST(test_kill_while_a_sibling_is_launching),
         TEST(test_shutdown_ends_all),
         TEST(test_completion_time),
         TEST(test_lost_answers_are_asked_for_again),
