@@ -81,7 +81,8 @@ def test_full_disk_at_start(cluster, master, disk):
     agent.start()
     status = scheduler.wait_end(task_id)
     assert (status["state"], status["message"]) == ("TASK_FAILED", "Command exited with status 3")
-    assert master.state()["slaves"][0]["obstacle"] == "The disk of the agent's work directory is full"
+    obstacle = wait_for(lambda: master.state()["slaves"][0].get("obstacle"), what="the agent's obstacle")
+    assert obstacle == "The disk of the agent's work directory is full"
     disk.free()
     assert scheduler.wait_end(start_task(scheduler, "true"))["state"] == "TASK_FINISHED"
     wait_for(lambda: agent.state()["frameworks"] == [], what="the executor to be done")
