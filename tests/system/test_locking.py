@@ -482,6 +482,7 @@ def test_the_first_master_is_lost_in_the_lock(cluster, secure):
     cluster.wait_registered(agent, masters.wait_leader(), 60)
     secure.mesos("admin", "group", "remove", first.address, machine=m2, environment={"MESOS_MEMBERSHIP": "", "MESOS_MASTER": masters.list})
     restart(service, leave_group=None)
+    wait_for(service.serves, what="mesos-marathon to serve")
     enter(("m2", second, service), ("m3", third), ("a1", None, None, agent))
     assert "not safe" not in operator.lock()
     assert is_running(pid) and read_pid(cluster.path("app")) == pid and "running" in operator.do("task", "list")
