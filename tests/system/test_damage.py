@@ -10,6 +10,7 @@ import sqlite3
 import pytest
 
 import cli as command_line
+import leftovers
 from harness import is_running, make_task, wait_for, wait_for_text
 from marathon_service import Marathon
 from test_group_life import read_pid
@@ -114,6 +115,7 @@ def test_an_agent_warns_of_each_container_that_an_older_copy_lacks(cluster, mast
     agent.start()
     wait_for_text(agent.log_path, "Destroying the orphaned container " + container)
     assert re.search(r"^W.*Destroying the orphaned container " + container, agent.read_log(), re.M)
+    wait_for(lambda: not leftovers.find_processes_in(agent.flags["work_dir"]), what="the container's end")
 
 
 @pytest.mark.parametrize("is_member", [True, False], ids=["member", "alone"])

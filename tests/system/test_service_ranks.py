@@ -210,6 +210,11 @@ COMMANDS = [
     ("salloc srun true", MEMBERS),
     ("salloc true", MEMBERS),
     ("mesos job update {measured} --name=other", OWNER),
+    *[("mesos queue " + verb, PEOPLE) for verb in ("list", "shares", "nodes", "reservations")],
+    ("mesos queue user bob --weight=2", ADMIN),
+    ("mesos queue account lab --users=bob", ADMIN),
+    ("mesos queue reserve course --hosts={host} --start=48hrs --duration=1hrs --users=bob", ADMIN),
+    ("mesos queue unreserve course", ADMIN),
     ("mesos package install tiny --catalogue={folder} --no-wait", ADMIN),
     ("mesos package list --catalogue={folder}", ANYBODY),  # the others get only the catalogue
     ("mesos package update tiny --catalogue={folder} --set=word=b --force --no-wait", ADMIN),
@@ -255,7 +260,8 @@ def prepare_commands(secure, n):
     wait_for(lambda: all(secure.service.get("/v1/runs/%d" % one)["state"] == state for one, state in states.items()), 30, "the runs")
     wait_for(lambda: any("/steps%d" % n in one["affectedApps"] and "pause" in one["currentActions"][0]
                          for one in secure.service.get("/v2/deployments")), 30, "the pause")
-    return {"n": n, "folder": folder, "run": run, "measured": measured, "done": done}
+    return {"n": n, "folder": folder, "run": run, "measured": measured, "done": done,
+            "host": secure.service.get("/v1/queue/nodes")["nodes"][0]["host"]}
 
 
 def test_commands(secure):
@@ -273,7 +279,7 @@ def test_commands(secure):
     for who, (user, machine) in CALLERS.items():
         done = secure.run(user, "mesos", "agent", "wake", "a1", machine=secure[machine])
         assert done.returncode != 0 and bool(re.search(REFUSED, done.stderr)) != (who in PEOPLE.split()), done.stderr
-    known = {"mesos " + name for area in ("app", "job", "package")
+    known = {"mesos " + name for area in ("app", "job", "package", "queue")
              for name in re.findall(r"^  (\w+ \w+)", secure.mesos("admin", "help", area), re.M)}
     tried = {" ".join(words.split()[:3 if words.startswith("mesos ") else 1]) for words, _ in COMMANDS}
     assert tried == known | {"mesos agent rests"} | set(os.listdir(os.path.join(BIN, "slurm")))
