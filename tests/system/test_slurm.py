@@ -211,6 +211,32 @@ def test_an_interrupted_srun_withdraws_its_job(slurm):
         kill $!; wait; sacct -nXP --name held -o State | cut -c1-9""") == "CANCELLED\n"
 
 
+def test_scontrol_goes_on_after_a_job_that_it_cannot_change(slurm):
+    assert lines(slurm.shell("""a=$(submit -H --no-requeue --wrap=true); b=$(submit -H --wrap=true); scancel $a $b; ended $b
+        scontrol requeuehold $a,x $b 2>errors; echo $?; grep -c '^scontrol: error: ' errors; squeue -h -j $b -o %T; scancel $b""")) == ["1", "2", "PENDING"]
+
+
+def test_a_shutdown_that_the_service_misses_lets_no_broken_job_succeed(cluster):
+    slurm = SlurmCluster(cluster, 2, agent_ping_timeout="2secs", max_agent_ping_timeouts=3)
+    work = cluster.path("work")
+    os.mkdir(work)
+    # The other node is whichever does not have the script, so each job looks for it.
+    slurm.shell("""cd %s; cat > step <<'END'
+trap 'exit 0' TERM; echo $SLURMD_NODENAME > began.$SLURM_JOB_ID; sleep 100 & wait
+END
+        submit -N2 -o /dev/null --wrap='srun -N1 -n1 -r1 sh step; touch over.$SLURM_JOB_ID'; await 'test -s began.1'""" % work)
+    other = slurm.agents[int(slurm.shell("cut -c2 %s/began.1" % work)) - 1]
+    slurm.service.kill()
+    other.send_signal(signal.SIGUSR2)
+    other.process.wait(60 * PATIENCE)
+    slurm.shell("await 'test -e %s/over.1'" % work)
+    wait_for(lambda: slurm.master.metrics()["master/slaves_unreachable"] == 1, 60, "the agent's loss")
+    slurm.service.start()
+    slurm.shell("await 'sacct -nXP -j 1 -o State | grep -v RUNNING'")
+    other.start()
+    assert slurm.shell("ended 1; sacct -nXP -j 1 -o State") == "NODE_FAIL\n"
+
+
 def test_a_login_and_a_service_that_is_away(cluster):
     user = pwd.getpwuid(os.getuid()).pw_name
     slurm = SlurmCluster(cluster, 1, login=user + ":secret")

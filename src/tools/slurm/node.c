@@ -427,6 +427,8 @@ static void terminate(struct node *node, bool is_out_of_time)
         dprintf(node->notes, "slurmstepd-%s: error: *** JOB %s %s ***\n", node->name, node->job,
                 what);
     node_steps_tell(node, what);
+    if (node->rank > 0 && !is_out_of_time)
+        node_steps_break(node);
     task_process_signal_all(SIGTERM, NULL); // with SIGCONT
 }
 
@@ -514,6 +516,26 @@ static int64_t find_warning_time(const struct node *node)
     return limit > before ? limit - before : limit / 2;
 }
 
+// The service may never hear that another node was shut down. After a failure it waits for that
+// node's word, and takes silence for a loss. So a script with a broken step must not succeed.
+static void deny_success(struct node *node)
+{
+    if (node->rank > 0 || node->count == 1 || node->status != 0)
+        return;
+    // What srun has sent before the script ended may still be unread.
+    AUTO_BUF struct buf polls = BUF_INIT;
+    node_steps_watch(node, &polls);
+    struct pollfd *items = (struct pollfd *)(void *)polls.data;
+    if (poll(items, polls.size / sizeof(*items), 0) > 0)
+        node_steps_run(node, items);
+    if (!node->has_broken_step)
+        return;
+    dprintf(node->notes,
+            "slurmstepd-%s: error: Job %s has not succeeded: another node has cancelled a step\n",
+            node->name, node->job);
+    node->status = SIGTERM;
+}
+
 static void serve(struct node *node, int signals, int listener)
 {
     AUTO_BUF struct buf polls = BUF_INIT;
@@ -551,6 +573,8 @@ static void serve(struct node *node, int signals, int listener)
         }
     }
     fd_close_at(&memory.event.fd);
+    if (!is_ending)
+        deny_success(node);
 }
 
 // Ends as the script did, so that the service learns its exit code or signal.

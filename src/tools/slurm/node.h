@@ -34,7 +34,8 @@ struct node {
     pid_t script; // 0 once it has ended
     bool is_over; // the script has ended, with `status`
     int status;
-    int notes; // the script's standard error
+    bool has_broken_step; // a node was told to end while a step ran there
+    int notes;            // the script's standard error
 };
 
 int slurm_node_main(void);
@@ -64,6 +65,8 @@ void node_steps_note_exit(struct node *node, pid_t pid, int status);
 void node_steps_signal(struct node *node, int signal);
 // Writes "*** STEP 1.0 ON n1 <what> ***" to each step's standard error.
 void node_steps_tell(struct node *node, const char *what);
+// Tells each srun that has tasks here that this node is ending.
+void node_steps_break(struct node *node);
 // Sends a line at once to each srun that does not write to the script's standard error.
 void node_steps_shout(struct node *node, const char *line);
 // Whether a task runs, or its output is still on the way.

@@ -326,6 +326,8 @@ static void take_frame(struct node *node, struct node_step *step, const struct s
         sigqueue(step->tasks[0].pid, (int)frame->task, (union sigval){0});
     } else if (frame->type == SLURM_SIGNAL) {
         signal_tasks(step, (int)frame->task);
+    } else if (frame->type == SLURM_BROKEN) {
+        node->has_broken_step = true;
     } else if (frame->type == SLURM_RESIZE && frame->size == sizeof(struct winsize) &&
                step->task_count > 0) {
         ioctl(step->tasks[0].fds[1], TIOCSWINSZ, frame->data);
@@ -451,6 +453,16 @@ void node_steps_tell(struct node *node, const char *what)
             arena_printf(step->arena, "slurmstepd-%s: error: *** STEP %s.%" PRId64 " %s ***\n",
                          node->name, node->job, words_get_number(&step->spec, "step"), what);
         slurm_link_send(&step->link, SLURM_ERROR, 0, text, strlen(text));
+    }
+}
+
+void node_steps_break(struct node *node)
+{
+    for (struct node_step *step = node->steps; step != NULL; step = step->next) {
+        if (step->running == 0)
+            continue;
+        slurm_link_send(&step->link, SLURM_BROKEN, 0, NULL, 0);
+        slurm_link_flush(&step->link);
     }
 }
 

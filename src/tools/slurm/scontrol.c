@@ -315,6 +315,26 @@ static int change(struct slurm *s, const char *verb, const char *word, struct er
     return r < 0 ? error_wrap(err, r, "%s of job %s", verb, word) : 0;
 }
 
+// A job that cannot be changed does not keep the later ones from it.
+static int change_all(struct slurm *s, const char *verb, struct error *err)
+{
+    const struct words *words = &s->options.words;
+    int status = 0;
+    for (size_t i = 1; i < words->count; i++) {
+        struct words ids = words_split(s->arena, words->items[i], ',');
+        WORDS_FOREACH (&ids, id) {
+            int r = change(s, verb, id, err);
+            if (r == CLI_ERROR_UNREACHABLE)
+                return r;
+            if (r < 0) {
+                slurm_say(s, "error: %s", err->text);
+                status = 1;
+            }
+        }
+    }
+    return status;
+}
+
 // Whether a word, such as "job" or "JobId=17", names that kind of thing.
 static bool names(const struct words *words, const char *key)
 {
@@ -374,13 +394,7 @@ static int run(struct slurm *s, struct error *err)
                          "invalid keyword, or wrong number of arguments: '%s'. "
                          "scontrol --help lists what there is",
                          verb);
-    int r = 0;
-    for (size_t i = 1; i < words->count; i++) {
-        struct words ids = words_split(s->arena, words->items[i], ',');
-        WORDS_FOREACH (&ids, id)
-            r = r == 0 ? change(s, verb, id, err) : r;
-    }
-    return r;
+    return change_all(s, verb, err);
 }
 
 static const struct slurm_option options[] = {

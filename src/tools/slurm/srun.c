@@ -117,7 +117,8 @@ static int start_tasks(struct slurm_step *step, struct error *err)
     if (r == 0)
         r = greet_nodes(step, err);
     if (r == 0)
-        r = slurm_run_tasks(s, &step->needs, step->number, step->parts, step->count, &spec, err);
+        r = slurm_run_tasks(s, &step->needs, step->number, &step->room, step->parts, step->count,
+                            &spec, err);
     for (size_t i = 0; i < step->count; i++)
         slurm_link_close(&step->parts[i].link);
     return r;
@@ -226,7 +227,7 @@ static int relay(struct slurm *s, const char *job, struct slurm_part *part,
         words_addf(&spec, "env=%s", variables->items[i]);
     slurm_link_flush(&part->link); // the node waits only so long for the end of the handshake
     slurm_run_hook(s, "prolog", job);
-    int r = slurm_run_tasks(s, &(struct slurm_needs){0}, NULL, part, 1, &spec, err);
+    int r = slurm_run_tasks(s, &(struct slurm_needs){0}, NULL, NULL, part, 1, &spec, err);
     slurm_link_close(&part->link);
     if (r == -EIO)
         slurm_explain_loss(s, job);

@@ -38,7 +38,8 @@ struct task {
 
 struct tasks {
     struct slurm *s;
-    const char *step; // NULL: pass everything on as it is
+    const char *step;        // NULL: pass everything on as it is
+    struct slurm_link *room; // to the job's first node; NULL without a step
     struct slurm_part *parts;
     size_t part_count;
     struct task *items;
@@ -173,6 +174,15 @@ static void end_task(struct tasks *t, size_t index, int status)
         end_step(t, "");
 }
 
+// This cannot wait for the step's end, because the script may kill srun before that.
+static void pass_on_break(struct tasks *t)
+{
+    if (t->room == NULL)
+        return;
+    slurm_link_send(t->room, SLURM_BROKEN, 0, NULL, 0);
+    slurm_link_flush(t->room);
+}
+
 static int take_frames(struct tasks *t, struct slurm_part *part, struct error *err)
 {
     bool is_open = slurm_link_pump(&part->link);
@@ -184,6 +194,8 @@ static int take_frames(struct tasks *t, struct slurm_part *part, struct error *e
             return error_set(err, -EIO, "%.*s", (int)frame.size, frame.data);
         if (frame.type == SLURM_TAKEN)
             part->has_input = false;
+        if (frame.type == SLURM_BROKEN)
+            pass_on_break(t);
         if (frame.type == SLURM_NOTICE)
             write_all(STDERR_FILENO, frame.data, frame.size);
         if (task == NULL || task->has_ended)
@@ -363,12 +375,13 @@ static int start(struct tasks *t, const struct slurm_needs *needs, const struct 
 }
 
 int slurm_run_tasks(struct slurm *s, const struct slurm_needs *needs, const char *step,
-                    struct slurm_part *parts, size_t count, const struct words *spec,
-                    struct error *err)
+                    struct slurm_link *room, struct slurm_part *parts, size_t count,
+                    const struct words *spec, struct error *err)
 {
     static const int passed[] = {SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH};
     struct tasks t = {.s = s,
                       .step = step,
+                      .room = room,
                       .parts = parts,
                       .part_count = count,
                       .files = MAP_INIT,

@@ -71,6 +71,9 @@ enum slurm_frame_type {
     SLURM_ERROR,
     SLURM_EXIT,   // the status of waitpid, as a text
     SLURM_NOTICE, // a line for srun's own standard error
+    // From a node that is told to end while tasks run there. srun passes it on to the first node.
+    // An earlier release ignores it.
+    SLURM_BROKEN,
 };
 
 struct slurm_frame {
