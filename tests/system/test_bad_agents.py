@@ -18,9 +18,11 @@ def test_an_array_gets_through_and_the_agent_is_named(cluster):
     cluster.start_agent(hostname="good", resources="cpus:2;mem:1000")
     cluster.start_agent(hostname="bad", resources="cpus:4;mem:1000")
     service = Marathon(cluster, master).start()
-    number = submit(service, 'test "$MESOS_JOB_HOSTS" = good || exit 127; sleep 0.3',
+    go = cluster.path("go")  # a rest ends with its run, so the last element waits
+    number = submit(service, 'test "$MESOS_JOB_HOSTS" = good || exit 127; sleep 0.3; '
+                    'until [ $MESOS_JOB_INDEX != 12 -o -e %s ]; do sleep 0.1; done' % go,
                     {"cpus": 1, "restart": {"policy": "ON_FAILURE", "retries": 2}}, array="1-12")
-    assert {(one["state"], *one["hosts"]) for one in wait_ended(service, number, 60)} == {("COMPLETED", "good")}
+    wait_for(lambda: service.get("/v1/runs/%d" % number)["counts"] == {"COMPLETED": 11, "RUNNING": 1}, 60, "the other elements")
     (rest,) = wait_for(lambda: service.get("/v2/rests")["rests"], what="the rest")
     assert (rest["host"], rest["work"]) == ("bad", "/Run/%d" % number)
     cli = Cli(cluster, master)
@@ -28,6 +30,8 @@ def test_an_array_gets_through_and_the_agent_is_named(cluster):
     cli.fails("agent wake good", NOT_FOUND, "No agent 'good' rests")
     assert cli.json("agent wake bad") == {"agent_id": rest["agentId"], "done": "wake"}
     assert service.get("/v2/rests") == {"rests": []}
+    os.mkdir(go)
+    assert {(one["state"], *one["hosts"]) for one in wait_ended(service, number, 60)} == {("COMPLETED", "good")}
 
 
 @pytest.mark.root

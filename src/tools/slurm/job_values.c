@@ -10,7 +10,6 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "model/task_start.h"
 #include "slurm/slurm.h"
 
 // Slurm's priority is the order of starts, so it follows from the place in the queue.
@@ -55,7 +54,7 @@ static const char *reason_of(const struct slurm_job *job)
     if (strcmp(job->state, "FAILED") != 0)
         return either(reason, "None");
     int64_t signal = json_tree_integer(job->element, "signal");
-    if (text_starts_with(json_tree_text(job->element, "message"), TASK_UNSTARTED_TEXT))
+    if (json_tree_is_true(job->element, "notStarted"))
         return "JobLaunchFailure";
     bool has_run = signal != 0 ? signal != SLURM_LAUNCH_FAILURE
                                : json_tree_integer(job->element, "exitCode") != 0;

@@ -2,7 +2,7 @@
 //
 // Agents that fail tasks: retries avoid them, they rest, and healthy ones never do.
 
-#include "run_stories.h"
+#include "member_stories.h"
 
 #define RETRIES(count) ",'restart':{'policy':'ON_FAILURE','retries':" #count "}"
 #define NO_USER "Failed to launch container: no user 'ana'"
@@ -76,9 +76,10 @@ static void an_array_gets_through_beside_a_bad_agent(void **state)
     for (unsigned life = 20; life <= 2000; life *= 100) { // short elements, and long ones
         struct world w;
         open_world(&w, 2, state);
-        submit(&w, ",'cpus':2" RETRIES(1), ",'array':'1-12'");
+        submit(&w, ",'cpus':2" RETRIES(1), ",'array':'1-13'");
+        expect_answer(&w, "POST", "/v1/runs/1_13/actions/hold", "", 200, ""); // so the run lasts
         play(&w, life * 7 / 10 + 5, FAULTS(EXITS), life);
-        EXPECT(&w, 1, "CCCCCCCCCCCC");
+        expect_at(&w, "/v1/runs/1", "{'counts':{'COMPLETED':12,'PENDING':1}}");
         expect_at(&w, "/v2/rests",
                   "{'rests':[{'agentId':'a0','host':'a0','work':'/Run/1',"
                   "'message':'Command exited with status 127'}]}");
@@ -411,6 +412,7 @@ static void a_backlog_waits_for_the_full_agents(void **state)
     play(&w, 30, FAULTS(NO_FOLDER), 10);
     EXPECT(&w, array, "CCCCCC");
     EXPECT(&w, single, "C");
+    assert_int_equal(count_rests(&w), 0); // they end with their runs
     world_close(&w);
 }
 
@@ -445,8 +447,36 @@ static void a_mistyped_folder_fails_soon(void **state)
                   "{'elements':[{'state':'FAILED','exitCode':126,'attempt':0,"
                   "'message':'Not started: cannot enter /shared'}]}");
         expect_at(&w, FORMAT(&w, "/v1/runs/%u", array), "{'counts':{'FAILED':100}}");
+        assert_int_equal(count_rests(&w), 0);
         world_close(&w);
     }
+}
+
+static void a_cancel_ends_the_rests_from_a_waiting_run(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    submit(&w, ",'cpus':4" ON("a1"), "");
+    turn(&w, 3);
+    unsigned single = submit(&w, ",'cpus':4", SHARED);
+    play(&w, 200, FAULTS(NO_FOLDER), 0);
+    assert_int_equal(count_rests(&w), 1);
+    expect_answer(&w, "POST", FORMAT(&w, "/v1/runs/%u/actions/cancel", single), "", 200, "");
+    turn(&w, 3);
+    assert_int_equal(count_rests(&w), 0);
+    world_close(&w);
+}
+
+static void others_see_that_an_element_has_not_started(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "bob", "POST", "/v1/runs", "{'run':{'cmd':'x','cpus':1}" SHARED "}", 201, "");
+    play(&w, 200, FAULTS(NO_FOLDER, NO_FOLDER, NO_FOLDER, NO_FOLDER), 0);
+    w.login = "ann";
+    expect_at(&w, "/v1/runs/1?embed=elements",
+              "{'elements':[{'state':'FAILED','notStarted':true,'message':null}]}");
+    close_cluster(&w);
 }
 
 static void the_first_refusal_shows_as_the_reason(void **state)
@@ -503,6 +533,8 @@ int main(void)
         cmocka_unit_test(a_backlog_waits_for_the_full_agents),
         cmocka_unit_test(a_plan_leaves_out_the_agent_without_the_folder),
         cmocka_unit_test(a_mistyped_folder_fails_soon),
+        cmocka_unit_test(a_cancel_ends_the_rests_from_a_waiting_run),
+        cmocka_unit_test(others_see_that_an_element_has_not_started),
         cmocka_unit_test(the_first_refusal_shows_as_the_reason),
         cmocka_unit_test(only_its_own_mark_proves_that_a_task_has_not_begun),
     };

@@ -666,6 +666,13 @@ void blame_forget_agent(struct marathon *m, const char *agent_id)
     free_agent(m->blame, agent);
 }
 
+void blame_forget_work(struct marathon *m, const char *app_id)
+{
+    struct work *work = map_get(&m->blame->works, app_id);
+    if (work != NULL)
+        drop_work(m->blame, work, "that work has ended");
+}
+
 // ---- life cycle ----
 
 static void on_offers_due(struct timer *timer, struct instant now)

@@ -31,6 +31,7 @@ bool blame_suspects(const struct instance *i, const Mesos__V1__TaskStatus *statu
 // Makes the instance SCHEDULED again, and has its next task avoid the agent of this one.
 void blame_start_elsewhere(struct instance *i);
 void blame_forget_agent(struct marathon *m, const char *agent_id); // the master has lost it
+void blame_forget_work(struct marathon *m, const char *app_id);    // it has ended
 
 // ---- blame_place.c ----
 // Returns whether the work has an agent to avoid, so that the order of offers matters.

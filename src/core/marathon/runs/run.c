@@ -4,6 +4,7 @@
 
 #include "marathon/runs/run.h"
 
+#include "marathon/instances/blame.h"
 #include "marathon/instances/yield.h"
 
 #define EXPIRY_NS (60 * NS_PER_S) // the interval of the search for expired runs
@@ -288,6 +289,8 @@ static void deactivate(struct run *run)
 static void finish(struct run *run)
 {
     struct marathon *m = run->marathon;
+    AUTO_FREE char *app_id = run_app_id(run);
+    blame_forget_work(m, app_id);
     deactivate(run);
     for (uint32_t at = 0; at < run_page_count(run); at++) {
         uint32_t end = (at + 1) * PAGE_ELEMENTS;

@@ -275,7 +275,8 @@ struct run *run_new(struct marathon *m, uint64_t number, const char *stored, siz
 Marathon__App *run_sample_app(const struct marathon *m, const Marathon__Submission *given,
                               struct arena *arena);
 Marathon__Submission *run_load_given(const struct run *run, struct arena *arena);
-struct app *run_app(struct run *run); // makes `app` and `given`, if need be
+struct app *run_app(struct run *run);    // makes `app` and `given`, if need be
+char *run_app_id(const struct run *run); // the caller frees it
 void run_drop_app(struct run *run);
 
 // ---- run_wait.c ----

@@ -406,11 +406,16 @@ static void define_app(struct run *run)
     app_define(run->app, make_app(run->marathon, &ignored, run->given, run->app->id, true));
 }
 
+char *run_app_id(const struct run *run)
+{
+    return mem_printf("/Run/%llu", (unsigned long long)run->number);
+}
+
 struct app *run_app(struct run *run)
 {
     if (run->app != NULL)
         return run->app;
-    AUTO_FREE char *id = mem_printf("/Run/%llu", (unsigned long long)run->number);
+    AUTO_FREE char *id = run_app_id(run);
     run->app = app_new(run->marathon, id, &runs_owner, run);
     run->app->current.time = run->app->current.configured_at = run->submitted_at;
     define_app(run);

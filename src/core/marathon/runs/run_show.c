@@ -5,6 +5,7 @@
 #include <math.h>
 
 #include "marathon/runs/run.h"
+#include "model/task_start.h"
 
 const char *const element_state_names[ELEMENT_STATES] = {
     "PENDING",   "RUNNING", "COMPLETING",    "COMPLETED", "FAILED",
@@ -122,6 +123,13 @@ static void show_place(const struct run *run, uint32_t position, struct json_wri
     JSON_KEY_I64(w, "started", e->started_at);
 }
 
+static bool has_not_started(const struct element *e)
+{
+    if (e->state != ELEMENT_FAILED || e->message == NULL)
+        return false;
+    return text_starts_with(e->message->text, TASK_UNSTARTED_TEXT);
+}
+
 void show_element(const struct run *run, uint32_t position, struct json_writer *w)
 {
     const struct element *e = run_element(run, position);
@@ -154,6 +162,8 @@ void show_element(const struct run *run, uint32_t position, struct json_writer *
             JSON_KEY_U64(w, "exitCode", e->exit_code);
             JSON_KEY_U64(w, "signal", e->signal);
         }
+        if (has_not_started(e)) // others do not see the message
+            JSON_KEY_BOOL(w, "notStarted", true);
         if (e->cpu_ms > 0)
             JSON_KEY_DOUBLE(w, "cpuSeconds", (double)e->cpu_ms / 1000);
         if (e->max_mem_kib > 0)

@@ -16,8 +16,8 @@ static const char fields[] =
     "scaling kind scheduler executorResources timeLimit maxCompletionTime array maxRunning "
     // Runs.
     "number state elements index attempt submitted started ended hosts agentId taskId exitCode "
-    "signal cancelledBy heldByAdmin heldByRestore next after on each afterAny singleton account "
-    "priority begin requeue "
+    "signal cancelledBy heldByAdmin heldByRestore notStarted next after on each afterAny singleton "
+    "account priority begin requeue "
     "reservation gpuType place expectedStart firstWaiting "
     // Tasks.
     "tasks appId slaveId host ports servicePorts ipAddresses ipAddress protocol stagedAt startedAt "

@@ -123,6 +123,8 @@ static const char *why_of(struct cli *cli, const struct json_tree *element)
                             text_of(cli, element, "message"));
     if (json_tree_has(element, "reason") || json_tree_has(element, "message"))
         return text_of(cli, element, json_tree_has(element, "reason") ? "reason" : "message");
+    if (json_tree_is_true(element, "notStarted"))
+        return "not started";
     if (json_tree_has(element, "cancelledBy"))
         return arena_printf(cli->arena, "by %s", text_of(cli, element, "cancelledBy"));
     if (json_tree_integer(element, "signal") != 0)
