@@ -5,18 +5,27 @@
 #include "member_stories.h"
 
 #define RETRIES(count) ",'restart':{'policy':'ON_FAILURE','retries':" #count "}"
+#define ON(hosts)                                                                                  \
+    ",'placement':{'constraints':[{'attribute':'hostname','operator':'LIKE','value':'" hosts "'}]" \
+    "}"
 #define NO_USER "Failed to launch container: no user 'ana'"
 
-enum fault { HEALTHY, EXITS, NO_CONTAINER, NO_ACCOUNT, NO_FOLDER };
+enum fault { HEALTHY, EXITS, NO_CONTAINER, NO_ACCOUNT, NO_FOLDER, NO_OWN_FOLDER };
 
 // Ends the task as its shell would after a failed `cd`.
-static void miss_folder(struct world *w, struct world_task *task, const char *script)
+static void miss_path(struct world *w, struct world_task *task, const char *script,
+                      const char *path)
 {
     static const char before[] = "printf '";
     const char *mark = strstr(script, before) + strlen(before);
-    task->message = FORMAT(w, "Command exited with status 126: %.*scannot enter /shared",
-                           (int)strcspn(mark, "%"), mark);
+    task->message = FORMAT(w, "Command exited with status 126: %.*scannot enter %s",
+                           (int)strcspn(mark, "%"), mark, path);
     world_end_task(w, task, TASK(FAILED));
+}
+
+static void miss_folder(struct world *w, struct world_task *task, const char *script)
+{
+    miss_path(w, task, script, "/shared");
 }
 
 static void break_task(struct world *w, struct world_task *task, enum fault fault)
@@ -27,6 +36,10 @@ static void break_task(struct world *w, struct world_task *task, enum fault faul
     }
     if (fault == NO_FOLDER) {
         miss_folder(w, task, task->info->command->arguments[2]);
+        return;
+    }
+    if (fault == NO_OWN_FOLDER) {
+        miss_path(w, task, task->info->command->arguments[2], FORMAT(w, "/%td", task - w->tasks));
         return;
     }
     task->message = fault == NO_ACCOUNT ? NO_USER : "Failed to launch container: no image";
@@ -46,7 +59,7 @@ static void play(struct world *w, unsigned seconds, const enum fault *faults, un
             bool is_running = task->state == TASK(RUNNING);
             if (task->is_over)
                 continue;
-            if (fault != HEALTHY && ((fault != EXITS && fault != NO_FOLDER) || is_running))
+            if (fault != HEALTHY && (fault == NO_CONTAINER || fault == NO_ACCOUNT || is_running))
                 break_task(w, task, fault);
             else if (is_running && life != 0 && at % life == 0)
                 exit_task(w, task, 0);
@@ -94,6 +107,25 @@ static void an_array_without_retries_loses_few_elements(void **state)
     submit(&w, ",'cpus':4", ",'array':'1-30'");
     play(&w, 40, FAULTS(EXITS), 10);
     expect_at(&w, "/v1/runs/1", "{'counts':{'COMPLETED':27,'FAILED':3}}");
+    world_close(&w);
+}
+
+static void a_requeued_array_remembers_its_bad_agent(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    submit(&w, ",'cpus':4", ",'array':'1-30'");
+    play(&w, 40, FAULTS(EXITS), 10);
+    submit(&w, ",'cpus':4" ON("a1"), "");
+    play(&w, 3, FAULTS(EXITS), 0);
+    assert_int_equal(count_rests(&w), 0);
+    expect_answer(&w, "POST", "/v1/runs/1/actions/requeue", "{'states':['FAILED']}", 200, "");
+    play(&w, 10, FAULTS(EXITS), 0);
+    assert_int_equal(launches_on(&w, 0), 3);
+    expect_at(&w, "/v2/rests", "{'rests':[{'agentId':'a0','work':'/Run/1'}]}");
+    play(&w, 6, FAULTS(EXITS), 10);
+    expect_at(&w, "/v1/runs/1", "{'counts':{'COMPLETED':30}}");
+    assert_int_equal(count_rests(&w), 0);
     world_close(&w);
 }
 
@@ -384,9 +416,6 @@ static void retries_without_a_limit_end_if_nothing_starts(void **state)
 // ---- a folder that is missing ----
 
 #define SHARED ",'workDir':'/shared'"
-#define ON(hosts)                                                                                  \
-    ",'placement':{'constraints':[{'attribute':'hostname','operator':'LIKE','value':'" hosts "'}]" \
-    "}"
 
 static void a_backlog_waits_for_the_full_agents(void **state)
 {
@@ -479,6 +508,19 @@ static void others_see_that_an_element_has_not_started(void **state)
     close_cluster(&w);
 }
 
+static void the_limit_of_messages_hides_no_failed_start(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    submit(&w, ",'cpus':1", SHARED ",'array':'1-110'");
+    play(&w, 100, FAULTS(NO_OWN_FOLDER), 0);
+    size_t count = 0;
+    for (const struct json_tree *e = elements_of(&w, 1)->first; e != NULL; e = e->next)
+        count += json_tree_is_true(e, "notStarted");
+    assert_int_equal(count, 110);
+    world_close(&w);
+}
+
 static void the_first_refusal_shows_as_the_reason(void **state)
 {
     struct world w;
@@ -514,6 +556,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_array_gets_through_beside_a_bad_agent),
         cmocka_unit_test(an_array_without_retries_loses_few_elements),
+        cmocka_unit_test(a_requeued_array_remembers_its_bad_agent),
         cmocka_unit_test(a_resting_agent_is_tried_ever_more_rarely_and_returns),
         cmocka_unit_test(a_user_ends_a_rest),
         cmocka_unit_test(a_rest_from_one_run_holds_no_other_back),
@@ -535,6 +578,7 @@ int main(void)
         cmocka_unit_test(a_mistyped_folder_fails_soon),
         cmocka_unit_test(a_cancel_ends_the_rests_from_a_waiting_run),
         cmocka_unit_test(others_see_that_an_element_has_not_started),
+        cmocka_unit_test(the_limit_of_messages_hides_no_failed_start),
         cmocka_unit_test(the_first_refusal_shows_as_the_reason),
         cmocka_unit_test(only_its_own_mark_proves_that_a_task_has_not_begun),
     };

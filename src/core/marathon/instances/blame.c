@@ -207,10 +207,15 @@ static void free_work(struct blame *all, struct work *work)
     mem_free(work);
 }
 
-static void drop_work(struct blame *all, struct work *work, const char *why)
+static void end_rests(struct blame *all, struct work *work, const char *why)
 {
     MAP_FOREACH (&work->scores, entry)
         end_rest(all, &((struct score *)entry->value)->streak, entry->key, work->id, why);
+}
+
+static void drop_work(struct blame *all, struct work *work, const char *why)
+{
+    end_rests(all, work, why);
     free_work(all, work);
 }
 
@@ -400,6 +405,8 @@ static void review_work(struct blame *all, struct work *work)
         drop_work(all, work, "it has not failed lately");
         return;
     }
+    if (work->has_ended)
+        return;
     bool has_finished = work_find_finisher(work, now) != NULL;
     MAP_FOREACH (&work->scores, entry) {
         struct score *score = entry->value;
@@ -666,11 +673,14 @@ void blame_forget_agent(struct marathon *m, const char *agent_id)
     free_agent(m->blame, agent);
 }
 
+// Only its rests are forgotten. The scores stay, because a run is usually requeued after its end.
 void blame_forget_work(struct marathon *m, const char *app_id)
 {
     struct work *work = map_get(&m->blame->works, app_id);
-    if (work != NULL)
-        drop_work(m->blame, work, "that work has ended");
+    if (work == NULL)
+        return;
+    work->has_ended = true;
+    end_rests(m->blame, work, "that work has ended");
 }
 
 // ---- life cycle ----

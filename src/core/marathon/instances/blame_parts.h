@@ -51,6 +51,7 @@ struct work {
     bool awaits_others; // it has refused an agent that cannot start it, and others are full
     bool was_given_up;  // a task could open its paths nowhere, and none has gone well
     bool has_news;      // a task has failed since offers were last asked for on its behalf
+    bool has_ended;     // and was not placed since; no agent is said to rest from it
     int64_t proven_at;  // in a review: the latest launch of a witness that has lived long enough
 };
 

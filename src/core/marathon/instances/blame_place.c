@@ -190,6 +190,8 @@ bool blame_refuses(struct placing *p, const struct offer *o, size_t needed)
 {
     struct marathon *m = p->marathon;
     struct work *work = work_of(p);
+    if (work != NULL)
+        work->has_ended = false;
     if (!should_wait(p, o->offer->agent_id->value, needed))
         return false;
     p->has_refused = true;
@@ -258,6 +260,7 @@ void blame_note_launch(struct placing *p, const struct offer *o)
     use_try(p->marathon->blame, score != NULL ? &score->streak : NULL);
     if (work == NULL || !work->has_attempts)
         return;
+    work->has_ended = false;
     work->knows_others = p->may_use != NULL;
     if (blame_doubts(p, o))
         work->is_cornered =

@@ -14,6 +14,7 @@
 #include "marathon/runs/run_fate.h"
 #include "model/end_texts.h"
 #include "model/task_message.h"
+#include "model/task_start.h"
 
 #define START_AGAIN_NS (2 * NS_PER_S) // messages to executors may get lost
 
@@ -145,8 +146,12 @@ static void set_message(struct run *run, struct element *e, const char *text)
 {
     AUTO_FREE char *cut = cut_message(text);
     bool is_new = !map_has(&run->marathon->runs->notes, cut);
-    if (is_new && run->note_count == MESSAGES_MAX)
+    if (is_new && run->note_count == MESSAGES_MAX) {
+        // Only its message tells that an element has not started.
+        if (text_starts_with(text, TASK_UNSTARTED_TEXT))
+            run_set_note(run, &e->message, TASK_UNSTARTED_TEXT "see the run's earlier messages");
         return;
+    }
     run->note_count += is_new;
     run_set_note(run, &e->message, cut);
 }
