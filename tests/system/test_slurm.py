@@ -216,6 +216,17 @@ def test_scontrol_goes_on_after_a_job_that_it_cannot_change(slurm):
         scontrol requeuehold $a,x $b 2>errors; echo $?; grep -c '^scontrol: error: ' errors; squeue -h -j $b -o %T; scancel $b""")) == ["1", "2", "PENDING"]
 
 
+def test_a_script_succeeds_although_it_leaves_a_step_behind(slurm):
+    assert slurm.shell("""id=$(submit -N2 -o out --wrap='srun sh -c "touch began.\\$SLURM_NODEID; exec sleep 1000" &
+        until [ -e began.0 -a -e began.1 ]; do sleep 0.1; done'); ended $id; states $id""") == "COMPLETED|0:0\n"
+
+
+def test_a_script_succeeds_although_its_user_has_terminated_a_step(slurm):
+    assert slurm.shell("""echo 'trap "exit 0" TERM; touch began.$SLURM_NODEID; sleep 1000 & wait' > step
+        id=$(submit -N2 -o out --wrap='srun sh step'); await 'ls began.0 began.1'
+        scancel -s TERM $id; ended $id; states $id""") == "COMPLETED|0:0\n"
+
+
 def test_a_shutdown_that_the_service_misses_lets_no_broken_job_succeed(cluster):
     slurm = SlurmCluster(cluster, 2, agent_ping_timeout="2secs", max_agent_ping_timeouts=3)
     work = cluster.path("work")
@@ -233,6 +244,9 @@ END
     wait_for(lambda: slurm.master.metrics()["master/slaves_unreachable"] == 1, 60, "the agent's loss")
     slurm.service.start()
     slurm.shell("await 'sacct -nXP -j 1 -o State | grep -v RUNNING'")
+    # A success would be final by the time that a later job has had the whole first node.
+    assert lines(slurm.shell("""next=$(submit -d afterok:1 --wrap=true); sbatch -Q -W --exclusive --wrap=true
+        squeue -h -j 1 -o %T; squeue -h -j $next -o %T""")) == ["COMPLETING", "PENDING"]
     other.start()
     assert slurm.shell("ended 1; sacct -nXP -j 1 -o State") == "NODE_FAIL\n"
 
