@@ -99,6 +99,7 @@ struct cli_command {
     struct cli_example examples[CLI_EXAMPLES_MAX];
     bool has_output;  // accepts -o
     bool has_ids;     // accepts -q
+    bool prints_data; // scripts read its plain output, so `core.output` does not apply
     bool passes_rest; // words after the first go unparsed to another program
     bool needs_no_master;
     // Returns an exit status, or a negative error code.
@@ -348,7 +349,8 @@ void cli_field(struct cli *cli, const char *name, const char *value);
 void cli_fieldf(struct cli *cli, const char *name, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void cli_heading(struct cli *cli, const char *text);
-// Prints a line that says what was done, unless -q was given.
+// Prints a line that says what was done, unless -q was given. With -o json it goes to standard
+// error.
 void cli_say(const struct cli *cli, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 // Reports a finished operation: as {"<key>": id, "done": verb} with -o json, else like cli_say.

@@ -15,6 +15,7 @@
 #include "cli/cli.h"
 #include "cli/cli_curl.h"
 #include "cli/cli_membership.h"
+#include "cli/cli_progress.h"
 #include "net/membership_client.h"
 #include "net/tls.h"
 #include "net/tls_session.h"
@@ -204,12 +205,15 @@ int cli_curl_error(CURLcode code, const char *text, const struct address *addres
 // ---- one request ----
 
 struct taking {
+    const struct cli *cli; // NULL: it is one of many
     const struct cli_request *request;
     CURL *curl;
     struct buf body;
     bool has_begun; // on_data was called
     int result;     // of on_data
     bool was_connected;
+    double began; // seconds since 1970
+    double noted; // seconds after that, when its progress was last noted
 };
 
 // libcurl calls this before it sends the request, also on a connection that it has kept.
@@ -288,20 +292,40 @@ static bool may_downgrade(CURLcode code, const struct address *address)
            settings_for(address)->support_downgrade;
 }
 
+// libcurl calls it about once a second, and whenever data have come. A stream is no wait.
+static int on_progress(void *ctx, curl_off_t size, curl_off_t taken, curl_off_t body_size,
+                       curl_off_t sent)
+{
+    (void)size, (void)body_size, (void)sent;
+    struct taking *taking = ctx;
+    double seconds = cli_now() - taking->began;
+    if (taking->has_begun || seconds < taking->noted + 1)
+        return 0;
+    taking->noted = seconds;
+    cli_progress_note_request(taking->cli, taking->request->address, seconds, (uint64_t)taken);
+    return 0;
+}
+
 static int ask_once(struct cli *cli, const struct cli_request *request,
                     struct cli_answer *ret_answer, struct error *err)
 {
     CURL *curl = cli->http->curl;
-    struct taking taking = {.request = request, .curl = curl};
+    struct taking taking = {.cli = cli, .request = request, .curl = curl, .began = cli_now()};
     char text[CURL_ERROR_SIZE] = "";
     struct curl_slist *headers = prepare(&taking);
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, text);
+    curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+    curl_easy_setopt(curl, CURLOPT_XFERINFODATA, &taking);
+    curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
     CURLcode code = curl_easy_perform(curl);
     if (may_downgrade(code, request->address)) {
         plain_one = *request->address;
         cli_curl_set_url(curl, request->address, request->target);
         code = curl_easy_perform(curl);
     }
+    curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 1L);
+    if (taking.noted > 0)
+        cli_progress_end_request();
     char *location = NULL;
     curl_easy_getinfo(curl, CURLINFO_REDIRECT_URL, &location);
     struct curl_header *warning;

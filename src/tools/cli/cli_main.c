@@ -20,6 +20,7 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_installed.h"
 #include "cli/cli_membership.h"
+#include "cli/cli_progress.h"
 #include "cli/packages/package.h"
 
 #define MASTER_DEFAULT "localhost:5050"
@@ -293,7 +294,7 @@ int cli_parse(struct cli *cli, int argc, char **argv, bool *ret_help, struct err
         return r;
     if (p.output != NULL)
         cli->output = strcmp(p.output, "json") == 0 ? CLI_JSON : CLI_TABLE;
-    else if (cli->config.is_json && cli->command->has_output)
+    else if (cli->config.is_json && cli->command->has_output && !cli->command->prints_data)
         cli->output = CLI_JSON;
     return check_words(&p);
 }
@@ -379,6 +380,7 @@ static int run(struct cli *cli, int argc, char **argv)
         fprintf(stderr, "mesos: %s\n", cli_clean(cli->arena, config_err.text));
     cli_apply_config(cli);
     r = cli->command->run(cli, &err);
+    cli_progress_end();
     cli_flush();
     return r < 0 ? complain(cli, r, &err) : r;
 }

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli.h"
+#include "cli/cli_progress.h"
 
 #define GAP "  "
 enum { CUT_MIN = 6, FIELD_WIDTH = 14, PIPE_CLOSED = 141 /* as a shell shows SIGPIPE */ };
@@ -32,6 +33,8 @@ static void no_reader(void)
 
 void cli_write(const void *data, size_t size)
 {
+    if (size > 0)
+        cli_progress_hide();
     if (size > 0 && fwrite(data, 1, size, stdout) != size)
         no_reader();
 }
@@ -39,6 +42,7 @@ void cli_write(const void *data, size_t size)
 void cli_print(const char *format, ...)
 {
     va_list args;
+    cli_progress_hide();
     va_start(args, format);
     if (vprintf(format, args) < 0)
         no_reader();
@@ -289,7 +293,10 @@ void cli_say(const struct cli *cli, const char *format, ...)
     va_start(args, format);
     buf_vprintf(&text, format, args);
     va_end(args);
-    cli_print("%s\n", cli_clean(cli->arena, text.data));
+    if (cli->output == CLI_JSON)
+        fprintf(stderr, "%s\n", cli_clean(cli->arena, text.data));
+    else
+        cli_print("%s\n", cli_clean(cli->arena, text.data));
     cli_flush();
 }
 

@@ -12,7 +12,7 @@ command_lib = static_library('meseta-command', files(
   'cli_agents.c', 'cli_auth.c', 'cli_cluster.c', 'cli_commands.c', 'cli_completion.c', 'cli_config_command.c', 'cli_events.c',
   'cli_find.c', 'cli_frameworks.c', 'cli_group.c', 'cli_help.c', 'cli_http.c', 'cli_images.c', 'cli_installed.c', 'cli_io.c',
   'cli_main.c', 'cli_maintenance.c', 'cli_master.c', 'cli_membership.c', 'cli_output.c', 'cli_race.c', 'cli_roles.c', 'cli_sandbox.c',
-  'cli_stakes.c', 'cli_backup.c', 'cli_drain.c', 'cli_restore.c',
+  'cli_progress.c', 'cli_stakes.c', 'cli_backup.c', 'cli_drain.c', 'cli_restore.c',
   'cli_task_files.c', 'cli_task_io.c', 'cli_tasks.c', 'cli_text.c', 'cli_usage.c', 'cli_walk.c',
   'access/cli_access.c', 'access/cli_accounts.c', 'access/cli_authority.c', 'access/cli_machines.c', 'access/cli_spread.c',
   'access/cli_tokens.c',
