@@ -16,6 +16,7 @@
 #include "base/text.h"
 #include "client/backoff.h"
 #include "client/poster.h"
+#include "client/reporter.h"
 #include "client/stream.h"
 #include "net/address.h"
 #include "net/http_client.h"
@@ -56,6 +57,9 @@ struct scheduler {
     struct backoff backoff;
     struct event_stream *stream;  // SUBSCRIBING, SUBSCRIBED
     struct poster *poster;        // SUBSCRIBED
+    char *stream_id;              // SUBSCRIBED
+    struct reporter *reporter;    // after scheduler_report_troubles()
+    bool is_named;                // the SUBSCRIBED event has come on this stream
     struct timer retry_timer;     // WAITING: until the next try; also breaks a stream
     struct timer heartbeat_timer; // SUBSCRIBED: until the silence is too long
     int64_t silence_max_ns;       // 0 until the master sends its heartbeat interval
@@ -71,6 +75,10 @@ static void scheduler_drop_connection(struct scheduler *s)
 {
     s->stream = event_stream_free(s->stream);
     s->poster = poster_free(s->poster);
+    mem_free(TAKE_PTR(s->stream_id));
+    s->is_named = false;
+    if (s->reporter != NULL)
+        reporter_disconnect(s->reporter);
     s->probe = http_client_free(s->probe);
     s->has_answered = false;
     s->pending = 0;
@@ -176,6 +184,7 @@ static void scheduler_on_open(void *ctx, const struct http_call *call)
         .content = s->content,
     };
     s->poster = poster_new(s->env, &order);
+    s->stream_id = mem_strdup(order.stream_id);
     s->state = SCHEDULER_SUBSCRIBED;
     s->redirects = 0;
     s->silence_max_ns = 0;
@@ -193,6 +202,18 @@ static void scheduler_on_other_status(void *ctx, const struct http_call *call)
         leader_watch_met_other(s->watch, &s->address, &claim);
 }
 
+static void scheduler_connect_reporter(struct scheduler *s)
+{
+    if (s->reporter == NULL || !s->is_named)
+        return;
+    const struct poster_order order = {
+        .address = &s->address,
+        .authorization = s->authorization,
+        .stream_id = s->stream_id,
+    };
+    reporter_connect(s->reporter, &order, scheduler_framework_id(s));
+}
+
 // Saves the framework id for the next subscription, and the heartbeat interval.
 static void scheduler_note_subscribed(struct scheduler *s,
                                       const Mesos__V1__Scheduler__Event__Subscribed *subscribed)
@@ -205,6 +226,8 @@ static void scheduler_note_subscribed(struct scheduler *s,
         info->id = WIRE_NEW(s->arena, Mesos__V1__FrameworkID, mesos__v1__framework_id);
         info->id->value = arena_strdup(s->arena, id);
     }
+    s->is_named = true;
+    scheduler_connect_reporter(s);
     double seconds = subscribed->heartbeat_interval_seconds;
     if (subscribed->has_heartbeat_interval_seconds && seconds > 0 && seconds < 86400)
         s->silence_max_ns = (int64_t)(seconds * (double)NS_PER_S) * SCHEDULER_HEARTBEATS_MISSED_MAX;
@@ -423,6 +446,7 @@ struct scheduler *scheduler_free(struct scheduler *s)
         return NULL;
     CHECK(s->magic == SCHEDULER_MAGIC);
     scheduler_drop_connection(s);
+    reporter_free(s->reporter);
     leader_watch_free(s->watch);
     env_timer_cancel(s->env, &s->retry_timer);
     arena_free(s->arena);
@@ -479,6 +503,15 @@ int scheduler_send_packed(struct scheduler *s, Mesos__V1__Scheduler__Call__Type 
     s->pending++;
     poster_send_body(s->poster, call, (int)type, scheduler_on_answer, s);
     return 0;
+}
+
+void scheduler_report_troubles(struct scheduler *s, const struct buf *report)
+{
+    if (s->reporter == NULL) {
+        s->reporter = reporter_new(s->env);
+        scheduler_connect_reporter(s);
+    }
+    reporter_set(s->reporter, report);
 }
 
 enum scheduler_state scheduler_get_state(const struct scheduler *s)

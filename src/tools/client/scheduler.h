@@ -97,6 +97,11 @@ int scheduler_send(struct scheduler *scheduler, const Mesos__V1__Scheduler__Call
 int scheduler_send_packed(struct scheduler *scheduler, Mesos__V1__Scheduler__Call__Type type,
                           struct buf *call, struct error *err);
 
+// Tells the master this framework's troubles, as written by troubles_put_report(). Call it at the
+// start, also without troubles, and whenever they change. The client repeats the last report at
+// each subscription and every ten seconds.
+void scheduler_report_troubles(struct scheduler *scheduler, const struct buf *report);
+
 enum scheduler_state scheduler_get_state(const struct scheduler *scheduler);
 const char *scheduler_framework_id(const struct scheduler *scheduler); // "" before the first one
 // The cluster that it stays with, known by the time of SUBSCRIBED. "": none, as under a master of

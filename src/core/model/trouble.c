@@ -1,0 +1,394 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The table of kinds, and the set. An entry moves to the end of its group's list whenever it is
+// raised. So the end of a survey looks only at the entries that it clears.
+
+#include "model/trouble.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "model/trouble_set.h"
+
+// ---- kinds and their texts ----
+
+const struct trouble_row *trouble_row(enum trouble_kind kind)
+{
+#define ROW(id, name, severity, part, text, remedy, command)                                       \
+    {name, TROUBLE_IS_##severity, part, text, remedy, command},
+    static const struct trouble_row rows[] = {TROUBLE_KINDS(ROW)};
+#undef ROW
+    CHECK((size_t)kind < ARRAY_COUNT(rows));
+    return &rows[kind];
+}
+
+const char *trouble_severity_name(enum trouble_severity severity)
+{
+    static const char *const names[] = {"critical", "warning", "unknown"};
+    return names[severity];
+}
+
+static void put_filled(struct buf *out, const char *pattern, const struct trouble *trouble,
+                       void (*put)(struct buf *out, const char *text))
+{
+    for (const char *at = pattern; *at != '\0'; at++) {
+        bool is_place =
+            at[0] == '{' && at[1] >= '0' && at[1] <= '0' + TROUBLE_VALUES_MAX && at[2] == '}';
+        if (!is_place) {
+            buf_putc(out, *at);
+            continue;
+        }
+        const char *value = at[1] == '0' ? trouble->subject : trouble->values[at[1] - '1'];
+        put(out, value != NULL ? value : "");
+        at += 2;
+    }
+}
+
+void trouble_put_text(struct buf *out, const char *pattern, const struct trouble *trouble)
+{
+    buf_puts(out, "");
+    put_filled(out, pattern, trouble, buf_puts);
+}
+
+void trouble_put_command(struct buf *out, const struct trouble *trouble)
+{
+    buf_puts(out, "");
+    put_filled(out, trouble_row(trouble->kind)->command, trouble, text_put_word);
+}
+
+// Appends `text` with hidden characters escaped, cut to TROUBLE_TEXT_SIZE_MAX bytes.
+static void put_clean(struct buf *out, const char *text)
+{
+    size_t start = out->size;
+    AUTO_FREE char *head = mem_strndup(text, strnlen(text, TROUBLE_TEXT_SIZE_MAX + UTF8_SIZE_MAX));
+    text_put_visible(out, head);
+    if (out->size - start <= TROUBLE_TEXT_SIZE_MAX)
+        return;
+    out->size = start + utf8_whole_size(out->data + start, TROUBLE_TEXT_SIZE_MAX - strlen("..."));
+    buf_puts(out, "...");
+}
+
+// ---- entries ----
+
+static bool is_shown(const struct trouble_entry *e)
+{
+    return !list_is_empty(&e->by_kind);
+}
+
+static void log_start(struct trouble_entry *e)
+{
+    const struct trouble_row *row = trouble_row(e->facts.kind);
+    __auto_type kind = &e->set->kinds[e->facts.kind];
+    if (kind->logged >= TROUBLES_LOGGED_MAX) {
+        if (!kind->is_flooded)
+            log_warning("Trouble %s: there are more than %d, and the log does not name the others",
+                        row->name, TROUBLES_LOGGED_MAX);
+        kind->is_flooded = true;
+        return;
+    }
+    kind->logged++;
+    e->is_logged = true;
+    AUTO_BUF struct buf line = BUF_INIT;
+    trouble_put_text(&line, row->text, &e->facts);
+    buf_putc(&line, ' ');
+    trouble_put_text(&line, row->remedy, &e->facts);
+    if (row->command[0] != '\0') {
+        buf_puts(&line, " (");
+        trouble_put_command(&line, &e->facts);
+        buf_putc(&line, ')');
+    }
+    LOG_AT(row->severity == TROUBLE_IS_UNKNOWN ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING,
+           "Trouble %s (%s): %s", row->name, trouble_severity_name(row->severity), line.data);
+}
+
+static void show(struct trouble_entry *e)
+{
+    struct troubles *set = e->set;
+    timer_cancel(&set->waits, &e->wait);
+    list_append(&set->kinds[e->facts.kind].shown, &e->by_kind);
+    set->kinds[e->facts.kind].shown_count += 1 + e->facts.more;
+    set->changes++;
+    log_start(e);
+}
+
+static void on_waited(struct timer *timer, struct instant now)
+{
+    (void)now;
+    show(CONTAINER_OF(timer, struct trouble_entry, wait));
+}
+
+static void entry_free(struct trouble_group *group, struct trouble_entry *e)
+{
+    struct troubles *set = e->set;
+    __auto_type kind = &set->kinds[e->facts.kind];
+    if (is_shown(e)) {
+        kind->shown_count -= 1 + e->facts.more;
+        set->changes++;
+    }
+    if (e->is_logged)
+        kind->logged--;
+    if (--kind->held == 0)
+        kind->is_flooded = false;
+    timer_cancel(&set->waits, &e->wait);
+    list_remove(&e->by_kind);
+    list_remove(&e->by_source);
+    map_remove(&group->by_id, e->id);
+    mem_free(e->texts);
+    mem_free(e->id);
+    mem_free(e);
+}
+
+static void entry_end(struct trouble_group *group, struct trouble_entry *e)
+{
+    if (e->is_logged)
+        log_info("Trouble %s has ended: %s", trouble_row(e->facts.kind)->name, e->facts.subject);
+    entry_free(group, e);
+}
+
+static bool has_same_texts(const struct trouble *a, const struct trouble *b)
+{
+    for (size_t i = 0; i < TROUBLE_VALUES_MAX; i++)
+        if (!text_is_equal(a->values[i], b->values[i]))
+            return false;
+    return text_is_equal(a->subject, b->subject) && text_is_equal(a->user, b->user);
+}
+
+// Returns whether they have changed.
+static bool set_texts(struct trouble_entry *e, const struct trouble *from)
+{
+    if (has_same_texts(&e->facts, from))
+        return false;
+    struct trouble to = *from;
+    const char **places[2 + TROUBLE_VALUES_MAX] = {&to.subject, &to.user};
+    for (size_t i = 0; i < TROUBLE_VALUES_MAX; i++) {
+        if (i > 0 && to.values[i - 1] == NULL)
+            to.values[i] = NULL;
+        places[2 + i] = &to.values[i];
+    }
+    size_t starts[ARRAY_COUNT(places)];
+    AUTO_BUF struct buf all = BUF_INIT;
+    for (size_t i = 0; i < ARRAY_COUNT(places); i++) {
+        starts[i] = all.size;
+        put_clean(&all, *places[i] != NULL ? *places[i] : "");
+        buf_putc(&all, '\0');
+    }
+    char *texts = mem_dup(all.data, all.size);
+    for (size_t i = 0; i < ARRAY_COUNT(places); i++)
+        if (*places[i] != NULL)
+            *places[i] = texts + starts[i];
+    bool has_changed = !has_same_texts(&e->facts, &to);
+    mem_free(e->texts);
+    e->texts = texts;
+    e->facts.subject = to.subject;
+    e->facts.user = to.user;
+    memcpy(e->facts.values, to.values, sizeof(to.values));
+    return has_changed;
+}
+
+static void put_id(struct buf *out, const struct trouble_group *group, enum trouble_kind kind,
+                   const char *key)
+{
+    buf_puts(out, trouble_row(kind)->name);
+    buf_putc(out, ':');
+    put_clean(out, key);
+    if (strnlen(key, TROUBLE_TEXT_SIZE_MAX) == TROUBLE_TEXT_SIZE_MAX) {
+        uint32_t sum = 0; // long keys may differ only in the part that was cut
+        for (const char *at = key; *at != '\0'; at++)
+            sum = sum * 31 + (unsigned char)*at;
+        buf_printf(out, "%08x", sum);
+    }
+    if (group->name != NULL) {
+        buf_putc(out, '@');
+        put_clean(out, group->name);
+    }
+}
+
+static struct trouble_entry *entry_new(struct troubles *set, struct trouble_group *group,
+                                       const struct trouble *trouble, const char *id,
+                                       struct instant now)
+{
+    struct trouble_entry *e = mem_zalloc(sizeof(*e));
+    e->set = set;
+    e->id = mem_strdup(id);
+    e->facts.kind = trouble->kind;
+    bool has_start = trouble->since_ns > 0 && trouble->since_ns < now.wall;
+    e->facts.since_ns = has_start ? trouble->since_ns : now.wall;
+    e->wait.run = on_waited;
+    list_init(&e->by_kind);
+    list_init(&e->by_source);
+    map_add_borrowed(&group->by_id, e->id, e);
+    set->kinds[trouble->kind].held++;
+    timer_set(&set->waits, &e->wait, time_add(now.mono, trouble->wait_ns));
+    return e;
+}
+
+static void raise_in(struct troubles *set, struct trouble_group *group,
+                     const struct trouble *trouble, struct instant now)
+{
+    CHECK(trouble->subject != NULL);
+    AUTO_BUF struct buf id = BUF_INIT;
+    put_id(&id, group, trouble->kind, trouble->key != NULL ? trouble->key : trouble->subject);
+    __auto_type kind = &set->kinds[trouble->kind];
+    struct trouble_entry *e = map_get(&group->by_id, id.data);
+    if (e == NULL && kind->held >= TROUBLES_PER_KIND_MAX)
+        return;
+    if (e == NULL)
+        e = entry_new(set, group, trouble, id.data, now);
+    e->round = group->round;
+    list_remove(&e->by_source);
+    list_append(&group->entries, &e->by_source);
+    bool has_changed = set_texts(e, trouble) || e->facts.more != trouble->more;
+    if (is_shown(e) && has_changed) {
+        kind->shown_count = kind->shown_count - e->facts.more + trouble->more;
+        set->changes++;
+    }
+    e->facts.more = trouble->more;
+    if (!is_shown(e) && e->wait.deadline <= now.mono)
+        show(e);
+}
+
+// ---- groups ----
+
+static void end_round(struct trouble_group *group)
+{
+    LIST_FOREACH (&group->entries, struct trouble_entry, by_source, e) {
+        if (e->round == group->round)
+            break;
+        entry_end(group, e);
+    }
+}
+
+static void group_empty(struct trouble_group *group)
+{
+    LIST_FOREACH (&group->entries, struct trouble_entry, by_source, e)
+        entry_free(group, e);
+    map_free(&group->by_id);
+}
+
+static void source_free(struct trouble_group *group)
+{
+    group_empty(group);
+    mem_free((char *)(uintptr_t)group->name);
+    mem_free(group);
+}
+
+void troubles_replace_source(struct troubles *set, const char *name, const struct trouble *troubles,
+                             size_t count, struct instant now)
+{
+    struct trouble_group *group = map_get(&set->sources, name);
+    if (group == NULL && count == 0)
+        return;
+    if (group == NULL) {
+        group = mem_zalloc(sizeof(*group));
+        group->name = mem_strdup(name);
+        list_init(&group->entries);
+        map_add_borrowed(&set->sources, group->name, group);
+    }
+    group->round++;
+    for (size_t i = 0; i < count; i++)
+        raise_in(set, group, &troubles[i], now);
+    end_round(group);
+    if (list_is_empty(&group->entries))
+        source_free(map_remove(&set->sources, name));
+}
+
+void troubles_drop_source(struct troubles *set, const char *name)
+{
+    troubles_replace_source(set, name, NULL, 0, (struct instant){0});
+}
+
+void troubles_each_of(const struct troubles *set, const char *name,
+                      void (*each)(void *ctx, const struct trouble *trouble), void *ctx)
+{
+    struct trouble_group *group = map_get(&set->sources, name);
+    if (group == NULL)
+        return;
+    LIST_FOREACH (&group->entries, struct trouble_entry, by_source, e)
+        each(ctx, &e->facts);
+}
+
+// ---- the set ----
+
+struct troubles *troubles_new(void)
+{
+    struct troubles *set = mem_zalloc(sizeof(*set));
+    list_init(&set->own.entries);
+    for (size_t i = 0; i < TROUBLE_KIND_COUNT; i++)
+        list_init(&set->kinds[i].shown);
+    return set;
+}
+
+struct troubles *troubles_free(struct troubles *set)
+{
+    if (set == NULL)
+        return NULL;
+    group_empty(&set->own);
+    MAP_FOREACH (&set->sources, entry)
+        source_free(entry->value);
+    map_free(&set->sources);
+    timers_free(&set->waits);
+    mem_free(set);
+    return NULL;
+}
+
+void troubles_raise(struct troubles *set, const struct trouble *trouble, struct instant now)
+{
+    raise_in(set, &set->own, trouble, now);
+}
+
+static struct trouble_entry *find(const struct troubles *set, enum trouble_kind kind,
+                                  const char *key)
+{
+    if (set->kinds[kind].held == 0)
+        return NULL;
+    AUTO_BUF struct buf id = BUF_INIT;
+    put_id(&id, &set->own, kind, key);
+    return map_get(&set->own.by_id, id.data);
+}
+
+void troubles_clear(struct troubles *set, enum trouble_kind kind, const char *key)
+{
+    struct trouble_entry *e = find(set, kind, key);
+    if (e != NULL)
+        entry_end(&set->own, e);
+}
+
+bool troubles_is_shown(const struct troubles *set, enum trouble_kind kind, const char *key)
+{
+    const struct trouble_entry *e = find(set, kind, key);
+    return e != NULL && is_shown(e);
+}
+
+void troubles_begin_survey(struct troubles *set)
+{
+    set->own.round++;
+}
+
+void troubles_end_survey(struct troubles *set)
+{
+    end_round(&set->own);
+}
+
+void troubles_step(struct troubles *set, struct instant now)
+{
+    timers_run(&set->waits, now);
+}
+
+int64_t troubles_next(const struct troubles *set)
+{
+    return timers_next(&set->waits);
+}
+
+size_t troubles_count(const struct troubles *set, enum trouble_kind kind)
+{
+    return set->kinds[kind].shown_count;
+}
+
+uint64_t troubles_changes(const struct troubles *set)
+{
+    return set->changes;
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The inside of `struct troubles`, for trouble.c and trouble_json.c.
+
+#pragma once
+
+#include "base/list.h"
+#include "base/map.h"
+#include "model/trouble.h"
+
+struct trouble_entry {
+    struct troubles *set;
+    struct trouble facts;  // its texts lie in `texts`; `key` is NULL, and `since_ns` is set
+    char *texts;           // one allocation
+    char *id;              // "KIND:KEY", and "@SOURCE" for a reported one
+    struct list by_kind;   // set->shown, once it is shown
+    struct list by_source; // its group's entries; the one that was raised last is the last
+    struct timer wait;     // set until it is shown
+    uint64_t round;        // its group's, when it was last raised
+    bool is_logged;        // its start is in the log, so its end will be
+};
+
+// The troubles of the daemon itself, or of one reporter.
+struct trouble_group {
+    struct map by_id;    // id -> struct trouble_entry
+    struct list entries; // trouble_entry.by_source
+    uint64_t round;      // counts surveys or reports
+    const char *name;    // of the reporter; NULL: the daemon itself
+};
+
+struct troubles {
+    struct trouble_group own;
+    struct map sources; // name -> struct trouble_group
+    struct timers waits;
+    uint64_t changes;
+    struct {
+        struct list shown;  // trouble_entry.by_kind, in the order in which they were shown
+        size_t held;        // entries, shown or waiting
+        size_t shown_count; // with the `more` of each
+        size_t logged;      // entries with `is_logged`
+        bool is_flooded;    // the log says that it does not name them all
+    } kinds[TROUBLE_KIND_COUNT];
+};
+
+// Replaces the troubles of a source by these.
+void troubles_replace_source(struct troubles *set, const char *name, const struct trouble *troubles,
+                             size_t count, struct instant now);

@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The set of troubles, its list and its reports.
+
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "model/trouble.h"
+#include "wire/json_tree.h"
+
+static struct troubles *set, *masters;
+static struct arena *arena;
+static size_t starts, ends;
+
+static void on_log(void *ctx, enum log_level level, const char *file, int line, const char *text,
+                   size_t size)
+{
+    (void)ctx, (void)level, (void)file, (void)line, (void)size;
+    if (strstr(text, "has ended") != NULL)
+        ends++;
+    else
+        starts++;
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    set = troubles_new();
+    masters = troubles_new();
+    arena = arena_new(0, 0);
+    starts = ends = 0;
+    log_set_sink(on_log, NULL);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    troubles_free(set);
+    troubles_free(masters);
+    arena_free(arena);
+    return 0;
+}
+
+static struct instant at(int64_t s)
+{
+    return (struct instant){.mono = s * NS_PER_S, .wall = (1000 + s) * NS_PER_S};
+}
+
+static const struct json_tree *list_of(const struct troubles *of, const struct trouble_view *view)
+{
+    AUTO_BUF struct buf out = BUF_INIT;
+    troubles_put_json(of, view, &out);
+    struct json_tree *json;
+    assert_int_equal(json_tree_read(arena, arena_strdup(arena, out.data), out.size, &json, NULL),
+                     0);
+    return json;
+}
+
+static const struct json_tree *first_of(const struct troubles *of)
+{
+    return json_tree_get(list_of(of, NULL), "troubles")->first;
+}
+
+static void raise_one(enum trouble_kind kind, const char *subject, const char *user, int64_t s)
+{
+    troubles_raise(set, &(struct trouble){kind, subject, .user = user, .values = {"S1"}}, at(s));
+}
+
+static int take(const char *report)
+{
+    const struct trouble_source source = {"f1", .count_max = TROUBLES_REPORTED_MAX};
+    return troubles_take_report(masters, &source, report, strlen(report), at(100), NULL);
+}
+
+static void send_report(void)
+{
+    AUTO_BUF struct buf report = BUF_INIT;
+    troubles_put_report(set, &report);
+    assert_int_equal(take(report.data), 0);
+}
+
+static void a_trouble_is_shown_after_its_wait_and_logged_once(void **state)
+{
+    (void)state;
+    struct trouble t = {TROUBLE_AGENT_UNREACHABLE, "n1", .wait_ns = 5 * NS_PER_S};
+    troubles_raise(set, &t, at(1));
+    troubles_clear(set, t.kind, "n1");
+    troubles_raise(set, &t, at(2));
+    troubles_raise(set, &t, at(6));
+    assert_null(first_of(set));
+    assert_int_equal(starts + ends + troubles_changes(set), 0);
+    assert_int_equal(troubles_next(set), at(7).mono);
+    troubles_step(set, at(7));
+    uint64_t changes = troubles_changes(set);
+    troubles_raise(set, &t, at(8));
+    assert_int_equal(troubles_changes(set), changes);
+    assert_int_equal(json_tree_integer(first_of(set), "since"), 1002000);
+    troubles_clear(set, t.kind, "n1");
+    assert_null(first_of(set));
+    assert_true(starts == 1 && ends == 1);
+}
+
+static void a_survey_clears_what_it_did_not_raise(void **state)
+{
+    (void)state;
+    raise_one(TROUBLE_AGENT_UNREACHABLE, "n1", NULL, 1);
+    raise_one(TROUBLE_AGENT_UNREACHABLE, "n2", NULL, 1);
+    troubles_begin_survey(set);
+    raise_one(TROUBLE_AGENT_UNREACHABLE, "n1", NULL, 2);
+    assert_int_equal(troubles_count(set, TROUBLE_AGENT_UNREACHABLE), 2);
+    troubles_end_survey(set);
+    assert_true(troubles_is_shown(set, TROUBLE_AGENT_UNREACHABLE, "n1"));
+    assert_false(troubles_is_shown(set, TROUBLE_AGENT_UNREACHABLE, "n2"));
+}
+
+static void many_of_a_kind_are_counted_behind_the_worst(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 3000; i++)
+        raise_one(TROUBLE_AGENT_UNREACHABLE, arena_printf(arena, "n%d", i), NULL, 1);
+    raise_one(TROUBLE_AGENT_DISK_FULL, "full", NULL, 9);
+    raise_one(TROUBLE_OTHER_UNKNOWN, "x", NULL, 9);
+    const struct json_tree *list = list_of(set, NULL);
+    assert_string_equal(json_tree_text(first_of(set), "subject"), "full");
+    assert_int_equal(json_tree_get(list, "troubles")->count, 1 + TROUBLES_LISTED_MAX);
+    assert_int_equal(json_tree_integer(list, "omitted"), 3000 - TROUBLES_LISTED_MAX);
+    assert_int_equal(json_tree_integer(json_tree_get(list, "counts"), "agent_unreachable"), 3000);
+    assert_int_equal(json_tree_get(list, "unknown")->count, 1);
+    assert_int_equal(starts, TROUBLES_LOGGED_MAX + 3);
+}
+
+static void texts_stay_text(void **state)
+{
+    (void)state;
+    char *long_one = arena_printf(arena, "%05000d", 1);
+    struct trouble t = {TROUBLE_AGENT_UNREACHABLE, "a\n\033[0m{1}", .values = {"x; y", long_one}};
+    troubles_raise(set, &t, at(1));
+    const struct json_tree *item = first_of(set);
+    assert_non_null(strstr(json_tree_text(item, "text"), "a\\n\\x1b[0m{1}"));
+    assert_true(text_ends_with(json_tree_text(item, "command"), " 'x; y'"));
+    assert_int_equal(strlen(json_tree_get(item, "values")->last->text), TROUBLE_TEXT_SIZE_MAX);
+}
+
+static bool is_bobs(void *ctx, const struct trouble *trouble)
+{
+    (void)ctx;
+    return text_is_equal(trouble->user, "bob");
+}
+
+static void a_report_keeps_the_counts_and_each_user(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 5000; i++)
+        raise_one(TROUBLE_AGENT_UNREACHABLE, arena_printf(arena, "%0390d", i),
+                  arena_printf(arena, "user%d", i % 100), 1);
+    raise_one(TROUBLE_AGENT_UNREACHABLE, "last", "bob", 2);
+    send_report();
+    assert_int_equal(troubles_count(masters, TROUBLE_AGENT_UNREACHABLE), 5001);
+    const struct json_tree *list = list_of(masters, &(struct trouble_view){.is_visible = is_bobs});
+    assert_int_equal(json_tree_integer(json_tree_get(list, "troubles")->first, "since"), 1002000);
+    assert_int_equal(json_tree_integer(list, "omitted"), 0);
+    troubles_begin_survey(set);
+    troubles_end_survey(set);
+    send_report();
+    assert_int_equal(troubles_count(masters, TROUBLE_AGENT_UNREACHABLE), 0);
+}
+
+static void a_report_brings_no_command_of_its_own(void **state)
+{
+    (void)state;
+    assert_int_equal(take("{\"troubles\":[{\"kind\":\"new\",\"severity\":\"critical\","
+                          "\"text\":\"T\",\"command\":\"rm\"}]}"),
+                     0);
+    assert_string_equal(json_tree_text(first_of(masters), "kind"), "other_critical");
+    assert_string_equal(json_tree_text(first_of(masters), "text"), "T");
+    assert_string_equal(json_tree_text(first_of(masters), "command"), "");
+    const char *bad[] = {"", "[]", "{\"troubles\":[1]}",
+                         "{\"troubles\":[{\"kind\":\"a\",\"more\":-1}]}",
+                         "{\"troubles\":[{\"kind\":\"agent_unreachable\",\"values\":[[]]}]}"};
+    for (size_t i = 0; i < ARRAY_COUNT(bad); i++)
+        assert_int_equal(take(bad[i]), -EINVAL);
+    troubles_begin_survey(masters);
+    troubles_end_survey(masters);
+    assert_non_null(first_of(masters));
+    troubles_drop_source(masters, "f1");
+    assert_null(first_of(masters));
+}
+
+static void each_kind_has_its_own_name_and_a_remedy(void **state)
+{
+    (void)state;
+    for (size_t a = 0; a < TROUBLE_KIND_COUNT; a++) {
+        assert_true(trouble_row(a)->text[0] != '\0' && trouble_row(a)->remedy[0] != '\0');
+        for (size_t b = 0; b < a; b++)
+            assert_string_not_equal(trouble_row(a)->name, trouble_row(b)->name);
+    }
+}
+
+int main(void)
+{
+#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        CASE(a_trouble_is_shown_after_its_wait_and_logged_once),
+        CASE(a_survey_clears_what_it_did_not_raise),
+        CASE(many_of_a_kind_are_counted_behind_the_worst),
+        CASE(texts_stay_text),
+        CASE(a_report_keeps_the_counts_and_each_user),
+        CASE(a_report_brings_no_command_of_its_own),
+        CASE(each_kind_has_its_own_name_and_a_remedy),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
