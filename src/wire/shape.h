@@ -24,15 +24,18 @@ struct shape_field {
     const struct shape *shape; // of a message
     double min, max;
     const char *infinite, *words, *refused;
+    const char *note, *pattern; // NULL: none
     shape_check_fn *verify;
     bool is_map, whole, internal, lax, bare, always, dropped, as_given, unshown, unstored, live;
+    bool nullable;
 };
 
 struct shape {
     const ProtobufCMessageDescriptor *type;
     const struct shape_field *fields; // in the order of the type's
     const char *const *reserved;      // ends with NULL
-    const char *closed;
+    const char *closed, *note;
+    const struct shape *base;
 };
 
 // ---- shape_read.c ----
