@@ -107,6 +107,7 @@ def make_routes(task, output):
         *[("PUT", path + "/bobs", {}, OWNER) for path in ("/v1/jobs", "/v0/scheduled-jobs", "/v1/scheduled-jobs")],
         *[("DELETE", path + "/task/kill/bobs", None, OWNER) for path in ("/v1/scheduler", "/scheduler")],
         ("POST", "/v1/runs", {}, MEMBERS),
+        ("GET", "/v1/runs/1/elements", None, PEOPLE),
         ("POST", "/v1/runs/1/actions/hold", None, OWNER),
         ("GET", "/agent?task=" + task["id"], None, PEOPLE),
         ("GET", output, None, OWNER),

@@ -30,7 +30,7 @@ marathon_sources += files('jobs/cron.c', 'jobs/job.c', 'jobs/job_chronos.c', 'jo
   'jobs/job_store.c', 'jobs/repetition.c', 'jobs/rest_chronos.c', 'jobs/rest_jobs.c', 'jobs/zone.c')
 marathon_sources += files('runs/indices.c', 'runs/rest_runs.c', 'runs/run.c', 'runs/run_definition.c', 'runs/run_element.c',
   'runs/run_owner.c', 'runs/run_place.c', 'runs/run_queue.c', 'runs/run_show.c', 'runs/run_store.c', 'runs/run_task.c', 'runs/run_wait.c')
-marathon_sources += files('runs/run_executors.c', 'runs/run_fate.c', 'runs/run_limits.c', 'runs/run_update.c')
+marathon_sources += files('runs/run_executors.c', 'runs/run_fate.c', 'runs/run_limits.c', 'runs/run_search.c', 'runs/run_summary.c', 'runs/run_update.c')
 marathon_sources += files('runs/queue_arrival.c', 'runs/queue_booking.c', 'runs/queue_forecast.c', 'runs/queue_plan.c', 'runs/queue_round.c',
   'runs/queue_share.c', 'runs/queue_sieve.c', 'runs/queue_site.c', 'runs/queue_turn.c', 'runs/rest_shares.c')
 marathon_sources += files('instances/age.c', 'apps/apps_restore.c', 'jobs/job_restore.c', 'runs/run_restore.c', 'restore.c')

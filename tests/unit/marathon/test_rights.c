@@ -138,6 +138,8 @@ static const struct row {
     {"GET", "/v1/runs?embed=elements,definition", .who = PEOPLE},
     {"POST", "/v1/runs", .who = MEMBERS, "{'run':{'cmd':'x'}}"},
     {"GET", "/v1/runs/1?embed=elements,definition,firstWaiting", .who = PEOPLE},
+    {"GET", "/v1/runs/1?embed=summary,picture", .who = PEOPLE},
+    {"GET", "/v1/runs/1/elements", .who = PEOPLE},
     {"POST", "/v1/runs/1/actions/cancel", .who = OWNER},
     {"POST", "/v1/runs/1/actions/hold", .who = OWNER},
     {"POST", "/v1/runs/1/actions/release", .who = OWNER},

@@ -6,7 +6,7 @@
 
 #include "marathon/definition/maker.h"
 #include "marathon/instances/member.h"
-#include "marathon/runs/run.h"
+#include "marathon/runs/run_views.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/rest.h"
 #include "model/task_message.h"
@@ -18,12 +18,6 @@ enum {
     ANSWER_SIZE_MAX = 4 << 20,
     ALL_STATES = (1 << ELEMENT_STATES) - 1,
     ACTIVE_STATES = (1 << ELEMENT_COMPLETED) - 1,
-};
-
-// The elements that an id names.
-struct span {
-    struct run *run;
-    uint32_t begin, end; // positions; `end` is not included
 };
 
 // Returns -1 for a text that is no id, and 0 if there is no such run or element.
@@ -236,10 +230,10 @@ struct query {
     uint64_t last; // only so many of the newest runs; 0: all
     uint64_t room; // rows
     uint64_t next; // the number at which the answer stopped; 0: it is complete
-    bool with_elements, with_definition, with_first_waiting;
+    bool with_elements, with_definition, with_first_waiting, with_summary, with_picture;
 };
 
-static bool read_number(struct rest_call *c, const char *name, uint64_t *value)
+bool runs_read_number(struct rest_call *c, const char *name, uint64_t *value)
 {
     const char *text = rest_query(c, name);
     if (text == NULL || text_parse_u64(text, value, NULL) == 0)
@@ -259,28 +253,43 @@ static const struct json_tree *words_of(struct rest_call *c, const char *name)
     return words;
 }
 
+bool runs_read_states(struct rest_call *c, unsigned *ret_states)
+{
+    unsigned states = 0;
+    JSON_TREE_FOREACH (words_of(c, "state"), word)
+        if (!add_state(c, word->text, &states))
+            return false;
+    *ret_states = states != 0 ? states : ALL_STATES;
+    return true;
+}
+
 // Returns false after it has answered 400.
 static bool read_query(struct rest_call *c, struct query *q)
 {
     size_t at = 0;
     *q = (struct query){.call = c, .until = INT64_MAX, .room = ROWS_DEFAULT};
-    JSON_TREE_FOREACH (words_of(c, "state"), word)
-        if (!add_state(c, word->text, &q->states))
-            return false;
+    if (!runs_read_states(c, &q->states))
+        return false;
     JSON_TREE_FOREACH (words_of(c, "embed"), word) {
         q->with_elements = q->with_elements || strcmp(word->text, "elements") == 0;
         q->with_definition = q->with_definition || strcmp(word->text, "definition") == 0;
         q->with_first_waiting = q->with_first_waiting || strcmp(word->text, "firstWaiting") == 0;
+        q->with_summary = q->with_summary || strcmp(word->text, "summary") == 0;
+        q->with_picture = q->with_picture || strcmp(word->text, "picture") == 0;
     }
-    if (!read_number(c, "since", &q->since) || !read_number(c, "until", &q->until) ||
-        !read_number(c, "from", &q->from) || !read_number(c, "last", &q->last) ||
-        !read_number(c, "limit", &q->room))
+    if ((q->with_summary || q->with_picture) && c->id == NULL) {
+        marathon_answer_error(c->answer, 400,
+                              "A summary or a picture is of one run: ask /v1/runs/ID for it");
+        return false;
+    }
+    if (!runs_read_number(c, "since", &q->since) || !runs_read_number(c, "until", &q->until) ||
+        !runs_read_number(c, "from", &q->from) || !runs_read_number(c, "last", &q->last) ||
+        !runs_read_number(c, "limit", &q->room))
         return false;
     if (q->room < 1 || q->room > ROWS_MAX) {
         marathon_answer_error(c->answer, 400, "'limit' must be from 1 to %d", ROWS_MAX);
         return false;
     }
-    q->states = q->states != 0 ? q->states : ALL_STATES;
     for (const char *user; (user = rest_query_next(c, "user", &at)) != NULL;)
         map_put(&q->users, user, q);
     at = 0;
@@ -329,6 +338,10 @@ static void put_run(struct query *q, const struct span *spans, size_t count)
     show_run(run, q->with_definition && may_change(q->call, run), &q->w);
     if (q->with_first_waiting)
         forecast_show_first(run, &q->w);
+    if (q->with_summary)
+        show_summary(spans, asker_reads(q->call, run->user), &q->w);
+    if (q->with_picture)
+        show_picture(spans, &q->w);
     q->room -= !q->with_elements;
     if (q->with_elements)
         DOC_OPEN_ARRAY(&q->w, "elements");
@@ -736,10 +749,13 @@ void rest_runs(struct rest_call *c)
     c->id = doc_filled(strsep(&rest, "/"));
     while (verb < VERBS && !text_is_equal(rest, verbs[verb]))
         verb++;
-    if (doc_filled(rest) != NULL && (verb == VERBS || c->id == NULL))
+    bool is_search = text_is_equal(rest, "elements");
+    if (doc_filled(rest) != NULL && ((verb == VERBS && !is_search) || c->id == NULL))
         rest_refuse_path(c);
     else if (c->id != NULL && find_span(c->marathon, c->id, &span) <= 0)
         marathon_answer_error(c->answer, 404, "There is no run '%s'", c->id);
+    else if (is_search && rest_is_get(c))
+        run_search(c, &span);
     else if (verb == VERBS && rest_is_get(c))
         query(c, c->id != NULL ? &span : NULL);
     else if (verb == VERBS && c->id != NULL)

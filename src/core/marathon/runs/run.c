@@ -93,6 +93,22 @@ static void drop_note(struct runs *all, struct note *note)
     mem_free(note);
 }
 
+// Words with a digit are indices, ids, sizes and times. They do not tell causes apart.
+static uint64_t find_shape(const char *text)
+{
+    uint64_t hash = UINT64_C(0xcbf29ce484222325); // FNV-1a
+    while (*text != '\0') {
+        size_t size = strcspn(text + 1, " /:'\"") + 1;
+        bool has_digit = false;
+        for (size_t i = 0; i < size; i++)
+            has_digit = has_digit || (text[i] >= '0' && text[i] <= '9');
+        for (size_t i = 0; i < size && !has_digit; i++)
+            hash = (hash ^ (uint8_t)text[i]) * UINT64_C(0x100000001b3);
+        text += size;
+    }
+    return hash | 1;
+}
+
 void run_set_note(struct run *run, struct note **slot, const char *text)
 {
     struct runs *all = run->marathon->runs;
@@ -100,6 +116,7 @@ void run_set_note(struct run *run, struct note **slot, const char *text)
     if (text != NULL && note == NULL) {
         note = mem_zalloc(sizeof(*note) + strlen(text) + 1);
         memcpy(note->text, text, strlen(text) + 1);
+        note->shape = find_shape(text);
         map_add_borrowed(&all->notes, note->text, note);
     }
     if (note != NULL)

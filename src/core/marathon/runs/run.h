@@ -62,6 +62,9 @@ enum {
 // A text that many elements share.
 struct note {
     size_t users;
+    uint64_t shape;       // a hash, equal for texts that differ only in words with digits; not 0
+    uint64_t searched_in; // the last search that has looked at it (run_search.c)
+    uint8_t found;        // a bit for each of its words that the text has
     char text[];
 };
 
@@ -186,6 +189,7 @@ struct runs {
     struct map namesakes;    // user and name -> struct tree of the active runs
     struct map roles;        // role -> how many active runs have it
     struct map notes;        // text -> struct note
+    uint64_t search_count;   // names each search, for the notes
     struct map yielding;     // kind -> any value: another role's guarantee comes first
     size_t yield_count;      // active runs with `yields`
     size_t picky_count;      // queued runs with `is_picky`
@@ -202,6 +206,12 @@ struct runs {
 static inline bool element_has_ended(const struct element *e)
 {
     return e->state >= ELEMENT_COMPLETED;
+}
+
+// This is what "failed" means to people, in each list, filter and action.
+static inline bool element_state_is_failure(enum element_state state)
+{
+    return state > ELEMENT_COMPLETED && state != ELEMENT_CANCELLED;
 }
 
 // Keeps a figure of use within what an int64_t holds.

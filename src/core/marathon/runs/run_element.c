@@ -165,11 +165,6 @@ static struct element *decide(struct run *run, uint32_t position, enum element_s
     return e;
 }
 
-static bool is_failure(enum element_state fate)
-{
-    return fate > ELEMENT_COMPLETED && fate != ELEMENT_CANCELLED;
-}
-
 static bool may_retry(const struct run *run, const struct element *e, int64_t failures)
 {
     const Marathon__Restart *restart = run->given->run->restart;
@@ -189,14 +184,14 @@ static bool starts_again(const struct run *run, const struct element *e)
 {
     if (e->fate == ELEMENT_PENDING)
         return true;
-    return is_failure(e->fate) && may_retry(run, e, (int64_t)e->failures + 1);
+    return element_state_is_failure(e->fate) && may_retry(run, e, (int64_t)e->failures + 1);
 }
 
 static void conclude(struct run *run, uint32_t position)
 {
     struct element *e = run_change(run, position);
     enum element_state fate = e->state == ELEMENT_RUNNING ? ELEMENT_COMPLETED : e->fate;
-    bool has_failed = is_failure(fate);
+    bool has_failed = element_state_is_failure(fate);
     if (e->ended_at == 0 || e->ended_at < e->started_at) // no task has told of it
         e->ended_at = marathon_now_ms(run->marathon);
     e->failures += has_failed;
@@ -272,12 +267,23 @@ static void take_exit(struct element *e, const struct outcome *outcome)
     e->flags |= ELEMENT_HAS_EXIT;
 }
 
+// The agent's message counts the executor's allowance as requested, and differs for each task.
+static void take_message(struct run *run, struct element *e, const struct outcome *outcome)
+{
+    if (e->fate == ELEMENT_OUT_OF_MEMORY && strstr(outcome->message, "Requested: ") != NULL) {
+        AUTO_FREE char *text =
+            mem_printf("Memory limit exceeded: it asked for %.12g MB", (double)run->mem / 1000);
+        set_message(run, e, text);
+    } else if (outcome->message[0] != '\0' && !outcome->is_only_exit) {
+        set_message(run, e, outcome->message);
+    }
+}
+
 static void describe_end(struct run *run, struct element *e, const struct instance *i,
                          const struct outcome *outcome)
 {
     take_exit(e, outcome);
-    if (outcome->message[0] != '\0' && !outcome->is_only_exit)
-        set_message(run, e, outcome->message);
+    take_message(run, e, outcome);
     if (outcome->is_lost && outcome->kind == OUTCOME_KILLED && run->nodes > 1) {
         AUTO_FREE char *cause = mem_printf("Its node %s was shut down or drained", i->host);
         set_message(run, e, cause);

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Views of all elements of a run: a summary, a picture and a search. Each is a pass over the
+// elements that reads no text, and its answer has a bounded size.
+
+#pragma once
+
+#include "marathon/runs/run.h"
+
+// The elements that an id names.
+struct span {
+    struct run *run;
+    uint32_t begin, end; // positions; `end` is not included
+};
+
+// How an element has ended. Elements with equal causes are shown together.
+struct cause {
+    uint64_t shape; // of its message; 0: it has none, or it does not count
+    uint8_t state, exit_code, signal;
+};
+
+// Messages count only for one who may read them.
+static inline struct cause cause_of(const struct element *e, bool with_message)
+{
+    struct cause cause = {.state = e->state};
+    if (e->state != ELEMENT_FAILED && e->state != ELEMENT_CANCELLED)
+        return cause; // the state says all, and the rest depends on how the kill went
+    if (e->state == ELEMENT_CANCELLED && !(e->flags & ELEMENT_WAS_KILLED))
+        cause.shape = (uintptr_t)e->message; // a user's name, in which digits count
+    else if (with_message && e->message != NULL)
+        cause.shape = e->message->shape;
+    if (e->state == ELEMENT_FAILED) {
+        cause.exit_code = e->exit_code;
+        cause.signal = e->signal;
+    }
+    return cause;
+}
+
+static inline bool cause_is_equal(struct cause a, struct cause b)
+{
+    return a.shape == b.shape && a.state == b.state && a.exit_code == b.exit_code &&
+           a.signal == b.signal;
+}
+
+// ---- run_summary.c: each writes one member into an open object ----
+void show_summary(const struct span *span, bool with_messages, struct json_writer *w);
+void show_picture(const struct span *span, struct json_writer *w);
+
+// ---- run_search.c ----
+void run_search(struct rest_call *c, const struct span *span); // GET /v1/runs/ID/elements
+
+// ---- rest_runs.c: each returns false after it has answered 400 ----
+// Leaves `value` as it is without that parameter.
+bool runs_read_number(struct rest_call *c, const char *name, uint64_t *value);
+bool runs_read_states(struct rest_call *c, unsigned *ret_states); // a bit for each; all by default
