@@ -143,6 +143,8 @@ ROWS = [
         ("/state for who sees a tenth, CPU to that of all", "tls", figure("state_ratio"), 1, False)]),
     ("a secure cluster", "", [
         ("command tasks per second, to those of an open one, ratio", "secure", figure("rate_ratio"), 0.8, True)]),
+    ("mesos status with 10,000 agents", "", [
+        ("the longest answer, ms", "status", key("longest_ms"), 1000, False)]),
     ("tasks in an image that is there", "", [
         ("more from ACCEPT to TASK_RUNNING, p50, ms", "tasks", figure("image_start_ms"), 3, False),
         ("per second", "tasks", figure("image_tasks_per_second"), 100, True)]),

@@ -124,6 +124,7 @@ COMMANDS = {
     "role list": (PEOPLE, ""), "quota list": (PEOPLE, ""), "quota set": (ADMIN, "web --limit=cpus:1"), "quota remove": (ADMIN, "web"),
     "weight list": (PEOPLE, ""), "weight set": (ADMIN, "web 2"), "offer list": (PEOPLE, ""),
     "state": (PEOPLE, ""), "events": (PEOPLE, ""), "usage": (PEOPLE, ""), "cluster-id": (PEOPLE, ""), "whoami": (PEOPLE, ""),
+    "status": (PEOPLE, "--timeout=20secs", "Troubles: "),
     "flags": (ADMIN, ""), "log-level": (ADMIN, "0"), "move": (ADMIN, ""), "dashboard": (PEOPLE, ""),
     "maintenance status": (PEOPLE, ""), "maintenance schedule": (ADMIN, "spare/127.0.0.9"),
     "maintenance start": (ADMIN, "spare/127.0.0.9 --yes"), "maintenance stop": (ADMIN, "spare/127.0.0.9"),

@@ -35,6 +35,8 @@ marathon_sources += files('runs/queue_arrival.c', 'runs/queue_booking.c', 'runs/
   'runs/queue_share.c', 'runs/queue_sieve.c', 'runs/queue_site.c', 'runs/queue_turn.c', 'runs/rest_shares.c')
 marathon_sources += files('instances/age.c', 'apps/apps_restore.c', 'jobs/job_restore.c', 'runs/run_restore.c', 'restore.c')
 marathon_sources += files('definition/maker.c', 'state/asker.c', 'state/outline.c', 'instances/member.c', 'apps/rest_rights.c')
+marathon_sources += files('state/findings.c', 'instances/blame_troubles.c', 'apps/watch.c', 'jobs/job_troubles.c', 'runs/run_troubles.c',
+  'inspection.c', 'stakes.c')
 marathon_sources += files('adopt.c', 'marathon.c', 'principal.c', 'rest_query.c', 'roles.c', 'routes.c', 'store.c')
 marathon_lib = static_library('meseta-marathon', marathon_sources, marathon_shapes[0], include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])
 marathon_dep = declare_dependency(link_with: marathon_lib, include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])

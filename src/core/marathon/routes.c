@@ -10,6 +10,7 @@
 #include "marathon/jobs/jobs.h"
 #include "marathon/rest_query.h"
 #include "marathon/runs/runs.h"
+#include "marathon/stakes.h"
 #include "marathon/state/asker.h"
 
 // What members and viewers may ask.
@@ -36,6 +37,7 @@ static const struct route {
     {"/v2/drains", rest_drains, NULL, FOR_READERS},
     {"/v2/eventSubscriptions", rest_subscribers, " ", FOR_ADMINS},
     {"/v1/jobs", rest_jobs, NULL, FOR_OWNERS},
+    {"/v1/stakes", rest_stakes, NULL, FOR_READERS},
     {"/v1/runs", rest_runs, NULL, FOR_OWNERS},
     {"/v0/scheduled-jobs", rest_jobs, NULL, FOR_OWNERS},
     {"/v1/scheduled-jobs", rest_jobs, NULL, FOR_OWNERS},

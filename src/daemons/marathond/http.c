@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "dashboard/assets.h"
 #include "marathond/internal.h"
+#include "marathond/troubles.h"
 #include "net/transport.h"
 
 #define JSON_TYPE "application/json"
@@ -578,6 +579,7 @@ static void prometheus(void *ctx, struct http_request *r)
         buf_printf(&body, "# TYPE %s %s\n%s %llu\n", name, n->is_counter ? "counter" : "gauge",
                    name, (unsigned long long)n->value);
     }
+    service_troubles_put_metrics(server, &body);
     respond(server, r, 200, "text/plain; version=0.0.4; charset=utf-8", &body);
 }
 
@@ -664,6 +666,10 @@ const struct api_route marathon_routes[] = {
     {"/v1/jobs", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Jobs, their schedules and runs."},
     {"/v1/runs", ACTION_ANY_PRINCIPAL, NULL, http_serve,
      "Not in Metronome. Submitted runs and arrays."},
+    {"/v1/troubles", ACTION_ANY_PRINCIPAL, "GET,HEAD", service_troubles_serve,
+     "Not in Metronome. What is wrong, as this service sees it."},
+    {"/v1/stakes", ACTION_ANY_PRINCIPAL, "GET,HEAD", http_serve,
+     "Not in Metronome. What runs on the agents that ?agent=ID names, and what runs elsewhere."},
     {"/v0/scheduled-jobs", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Jobs together with schedules."},
     {"/v1/scheduled-jobs", ACTION_ANY_PRINCIPAL, NULL, http_serve, "The same."},
     {"/v1/queue", ACTION_ANY_PRINCIPAL, "GET,HEAD", http_serve, "Runs that wait for resources."},

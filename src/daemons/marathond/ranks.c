@@ -20,6 +20,7 @@ static const struct rule {
     {"/metrics", RANK_VIEWER, RANK_ADMIN},
     {"/metrics/prometheus", RANK_VIEWER, RANK_ADMIN},
     {"/mesos_dns/v1/hosts", RANK_VIEWER, RANK_ADMIN},
+    {"/v1/troubles", RANK_VIEWER, RANK_ADMIN}, // a member gets only a part
     {"/members", RANK_VIEWER, RANK_ADMIN},
     {"/leader", RANK_VIEWER, RANK_ADMIN},
     {"/v2/leader", RANK_VIEWER, RANK_ADMIN},

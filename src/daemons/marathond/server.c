@@ -19,6 +19,7 @@
 #include "base/text.h"
 #include "marathond/asker.h"
 #include "marathond/internal.h"
+#include "marathond/troubles.h"
 #include "net/http_origin.h"
 #include "wire/wire.h"
 
@@ -340,6 +341,7 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
     struct marathon_counts counts = marathon_count(server->core);
     log_info("Read %zu apps with %zu instances", counts.apps, counts.instances);
     predecessor_begin(server);
+    service_troubles_renew(server);
     server_touch(server);
 }
 
@@ -350,6 +352,7 @@ static void on_leader(void *ctx, const Mesos__V1__MasterInfo *leader, bool is_se
     name_server_forget_leader(server);
     if (server->failed)
         return;
+    service_troubles_renew(server);
     if (server->leads && !is_self) {
         log_error("Lost leadership: %s; ending",
                   leader != NULL ? "another service leads" : replica_loss(server->replica));
@@ -616,6 +619,8 @@ int marathon_server_new(struct env *env, const struct marathon_flags *flags,
     tls_on_reloaded(framework_update, server); // a label names the certificate
     int r = listen_for_requests(server, err);
     if (r == 0)
+        service_troubles_begin(server);
+    if (r == 0)
         r = name_server_begin(server, err);
     if (r == 0)
         r = join_election(server, err);
@@ -650,6 +655,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     }
     LIST_FOREACH (&server->effects, struct effect, link, effect)
         free_effect(effect);
+    service_troubles_free(server);
     forward_free_all(server);
     name_server_free(server);
     look_free(server);

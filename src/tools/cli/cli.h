@@ -32,6 +32,7 @@ enum cli_exit {
     CLI_NOT_FOUND = 4,
     CLI_AMBIGUOUS = 5, // an id matches several things
     CLI_DENIED = 6,    // 401 and 403
+    CLI_DOUBTFUL = 7,  // `status` has only warnings, or does not know
     CLI_NOT_RUN = 125, // `task exec` itself failed, not the command it ran
 };
 

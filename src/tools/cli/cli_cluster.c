@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "cli/cli_commands.h"
+#include "cli/status/cli_status.h"
 #include "replica/follow/master_list.h"
 #include "wire/content.h"
 
@@ -133,6 +134,7 @@ int cli_state(struct cli *cli, struct error *err)
     if (master->get_master == NULL || metrics->get_metrics == NULL)
         return error_set(err, CLI_ERROR_FAILED, "The master's answer lacks what was asked for");
     put_summary(cli, master->get_master, metrics->get_metrics);
+    cli_status_put_brief(cli);
     return 0;
 }
 

@@ -11,6 +11,7 @@
 #include "cli/access/cli_access.h"
 #include "cli/browser/cli_dashboard.h"
 #include "cli/join/cli_login.h"
+#include "cli/status/cli_status.h"
 
 const struct cli_flag cli_global_flags[] = {
     {'m', "master", "MASTER",
@@ -30,11 +31,12 @@ const struct cli_flag cli_global_flags[] = {
 #define AT_AGENT {'a', "agent", "AGENT", "Ask this agent instead of the master.", NULL, CLI_AGENT}
 
 static const struct cli_command single_commands[] = {
+    CLI_STATUS,
     {.name = "state",
      .summary = "Show the cluster at a glance.",
      .help = "The output shows the leading master, the numbers of agents, frameworks and tasks, "
-             "and the resources in use. With -o json, it is the full response to the master's "
-             "GET_STATE call.",
+             "the resources in use, and the first troubles. With -o json, it is the full response "
+             "to the master's GET_STATE call.",
      .examples = {{"state", "a summary"}, {"state -o json", "the full state"}},
      .has_output = true,
      .run = cli_state},

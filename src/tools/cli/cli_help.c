@@ -23,6 +23,7 @@ static const struct {
     {CLI_NOT_FOUND, "there is no such agent, framework, task, file or role"},
     {CLI_AMBIGUOUS, "the id is ambiguous; the error message lists the matches"},
     {CLI_DENIED, "access was denied: the credentials are missing or wrong, or lack the permission"},
+    {CLI_DOUBTFUL, "only for `status`: there are warnings, or something is not known"},
     {CLI_NOT_RUN,
      "only for `task exec`: the command could not be run, for any of the reasons above"},
 };

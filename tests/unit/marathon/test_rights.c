@@ -93,6 +93,7 @@ static const struct row {
     {"POST", "/v2/tasks/delete", .who = OWNER, "{'ids':['$TASK']}"},
     {"GET", "/v2/queue", .who = PEOPLE},
     {"DELETE", "/v2/queue/waits/delay", .who = OWNER},
+    {"GET", "/v1/stakes?agent=a0&agent=a1", .who = PEOPLE},
     {"GET", "/v2/rests", .who = PEOPLE},
     {"DELETE", "/v2/rests/a0", .who = ADMIN, NULL, 404},
     {"GET", "/v2/deployments", .who = PEOPLE},

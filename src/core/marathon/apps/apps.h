@@ -7,6 +7,7 @@
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/owner.h"
 
+struct findings;
 struct rest_call;
 
 extern const struct owner apps_owner;
@@ -32,6 +33,7 @@ const struct map *apps_all(const struct marathon *m); // id -> struct app, also 
 struct app *app_find(const struct marathon *m, const char *id);   // NULL for a removed app, too
 void apps_add_roles(const struct marathon *m, struct map *roles); // as keys
 void apps_count(const struct marathon *m, struct marathon_counts *counts);
+bool apps_find_troubles(struct findings *f);                 // a findings_fn
 void deployments_cancel(struct marathon *m, const char *id); // if there is one; without a rollback
 
 // ---- the API ----

@@ -96,7 +96,8 @@ void app_note_once(struct app *app, const char *text)
 
 static void settle(struct app *app)
 {
-    const struct deployed *own = deployed(app);
+    struct deployed *own = deployed(app);
+    own->watch.is_well = false;
     app_settle(app->marathon, app);
     if (own->change != NULL)
         deployment_touch(app->marathon, own->change);

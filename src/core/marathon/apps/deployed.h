@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "marathon/apps/apps.h"
+#include "marathon/apps/watch.h"
 
 enum plan_type { PLAN_NONE, PLAN_STOP, PLAN_START, PLAN_SCALE, PLAN_RESTART };
 
@@ -32,6 +33,7 @@ struct deployed {
     int64_t crowded_since; // monotonic: since when only its old instances are in the way; or 0
     char *unknown;         // the unknown fields of its last request, as a JSON list; NULL: none
     char *undone; // what the service has undone or held back since the last change; NULL: nothing
+    struct watch watch;
 };
 
 static inline struct deployed *deployed(const struct app *app)

@@ -109,6 +109,8 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     bool is_agent_gone = status->state == TASK(GONE) || status->state == TASK(GONE_BY_OPERATOR);
     if (is_fault && (is_pod || status->state != TASK(FINISHED)))
         note_failure(i, status);
+    if (is_fault && !i->is_stopping)
+        watch_note_failure(i, status);
     if (is_fault || i->is_killing)
         move_note_failure(i);
     if (is_pod && status->state == TASK(UNKNOWN)) { // its other tasks may still run

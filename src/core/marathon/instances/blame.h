@@ -49,3 +49,7 @@ bool blame_shuns(struct app *app, const char *agent_id);
 // Adds to the map: agent id -> one of its rests in words, which live in `arena`.
 void blame_describe_rests(const struct rest_call *c, struct arena *arena, struct map *texts);
 void rest_rests(struct rest_call *c); // /v2/rests
+
+// ---- blame_troubles.c ----
+struct findings;
+bool blame_find_troubles(struct findings *f); // a findings_fn

@@ -181,6 +181,22 @@ static int64_t clock_back_ms(const struct schedule *s)
     return is_frequent ? 0 : CLOCK_BACK_MS;
 }
 
+void job_note_miss(struct job *job, int64_t due, bool lacks_room)
+{
+    if (job->missed_at == 0)
+        job->missed_at = due;
+    job->lacked_room = lacks_room;
+    marathon_keep(job->marathon, &stored_job, job->id);
+}
+
+void job_forget_misses(struct job *job)
+{
+    if (job->missed_at == 0)
+        return;
+    job->missed_at = 0;
+    marathon_keep(job->marathon, &stored_job, job->id);
+}
+
 static void on_due(struct timer *timer, struct instant instant)
 {
     struct job *job = CONTAINER_OF(timer, struct job, timer);
@@ -199,6 +215,8 @@ static void on_due(struct timer *timer, struct instant instant)
         if (is_free && is_in_time(job, now) && !job_is_barred(job)) {
             job->left -= job->left > 0;
             job_run_start(job, NULL, now + job->schedule.deadline_ms, NULL);
+        } else if (is_free && !job_is_barred(job)) {
+            job_note_miss(job, job->due, false);
         }
         set_due(job, job_next(job, now));
     } else if (now < job->due_since - clock_back_ms(&job->schedule)) {
@@ -242,6 +260,8 @@ struct job *job_define(struct marathon *m, const Marathon__Job *definition)
     arena_free(former);
     job->parent_count = copy->n_dependencies;
     schedule_read(m, copy, &job->schedule);
+    if (!job->schedule.is_enabled && job->parent_count == 0)
+        job_forget_misses(job);
     if (!is_same)
         begin_schedule(job);
     else if (!was_enabled)

@@ -18,6 +18,8 @@ enum { JOB_ID_SIZE_MAX = 150 }; // a task id contains it
 #define JOB_RESTORED                                                                               \
     "the state was restored, and " // begins the message of a run that a restore ends
 
+#define JOB_STOPPED_BY_USER "it was stopped by a user"
+
 struct schedule {
     bool is_there;
     bool is_enabled;
@@ -49,7 +51,9 @@ struct job {
     size_t active_count;
     uint64_t successes, failures, failures_in_row;
     int64_t last_success, last_failure; // ms; 0: never
-    struct timer timer;                 // when it is due
+    int64_t missed_at;  // ms: the first start that was missed since a task last ran; 0: none
+    bool lacked_room;   // for the last of them; otherwise the service was late
+    struct timer timer; // when it is due
 };
 
 enum job_run_state { JOB_RUN_STARTING, JOB_RUN_ACTIVE, JOB_RUN_SUCCESS, JOB_RUN_FAILED };
@@ -103,6 +107,8 @@ void job_set_timer(struct job *job);
 // Records the end of a run. That may start dependent jobs, or this job again.
 void job_note_end(struct job *job, const struct job_run *run);
 void job_note_success(struct job *job);
+void job_note_miss(struct job *job, int64_t due, bool lacks_room);
+void job_forget_misses(struct job *job);
 
 // ---- job_run.c ----
 // Starts a run, with `arguments` (or NULL) appended to its command. Returns NULL if there are

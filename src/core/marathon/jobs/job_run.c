@@ -303,6 +303,8 @@ static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     struct job_run *run = job_run_of(i->app);
     struct outcome outcome = outcome_of(i, status);
     status_note_end(i, status);
+    if (!run->is_stopping && outcome.kind != OUTCOME_LATE && outcome.kind != OUTCOME_NEVER_RAN)
+        job_forget_misses(run->job);
     // An agent repeats an end until some state has stored it, so only the master's word is in
     // doubt.
     if (age_is_doubted(i->marathon, run->created_at) &&
@@ -406,11 +408,14 @@ static void on_limit(struct timer *timer, struct instant now)
     int64_t limit = find_limit(run);
     if (limit == 0)
         return; // it has been started
-    if (limit > marathon_now_ms(run->job->marathon))
+    if (limit > marathon_now_ms(run->job->marathon)) {
         job_run_set_timer(run);
-    else
-        job_run_stop(run, run->failures == 0 ? "it could not be started in time"
-                                             : "it failed, and could not be started again in time");
+    } else if (run->failures == 0) {
+        job_note_miss(run->job, run->created_at, true);
+        job_run_stop(run, "it could not be started in time");
+    } else {
+        job_run_stop(run, "it failed, and could not be started again in time");
+    }
 }
 
 // ---- as an owner ----
@@ -427,6 +432,14 @@ static void settle(struct app *app)
         settle_run(run);
     if (app->is_removed && app->instance_count == 0)
         app_free(app);
+}
+
+static void take_state(struct instance *i)
+{
+    const struct job_run *run = job_run_of(i->app);
+    // After a restart, a run that is older than the miss says so again.
+    if (run != NULL && i->state == INSTANCE_RUNNING && i->started_at >= run->job->missed_at)
+        job_forget_misses(run->job);
 }
 
 static size_t place(struct app *app, size_t *room)
@@ -476,6 +489,7 @@ const struct owner jobs_owner = {
     .place = place,
     .set_variables = set_variables,
     .complete_task = complete_task,
+    .take_state = take_state,
     .take_end = take_end,
     .name_program = name_program,
     .lose_task = instance_set_inactive, // settle_run takes it from there

@@ -30,6 +30,10 @@ static char *job_store(const struct job *job)
     JSON_KEY_U64(&w, "failuresInRow", job->failures_in_row);
     JSON_KEY_I64(&w, "lastSuccess", job->last_success);
     JSON_KEY_I64(&w, "lastFailure", job->last_failure);
+    if (job->missed_at != 0) {
+        JSON_KEY_I64(&w, "missed", job->missed_at);
+        JSON_KEY_BOOL(&w, "lackedRoom", job->lacked_room);
+    }
     DOC_OPEN_ARRAY(&w, "done");
     MAP_FOREACH (&job->done, entry)
         json_string(&w, entry->key);
@@ -112,6 +116,8 @@ static int read_job(struct marathon *m, const struct stored_record *record, stru
     job->failures_in_row = (uint64_t)json_tree_integer(json, "failuresInRow");
     job->last_success = json_tree_integer(json, "lastSuccess");
     job->last_failure = json_tree_integer(json, "lastFailure");
+    job->missed_at = json_tree_integer(json, "missed");
+    job->lacked_room = json_tree_is_true(json, "lackedRoom");
     JSON_TREE_FOREACH (json_tree_get(json, "done"), one)
         if (one->type == JSON_TREE_TEXT)
             map_put(&job->done, one->text, job);

@@ -7,6 +7,7 @@
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/owner.h"
 
+struct findings;
 struct rest_call;
 
 extern const struct owner jobs_owner;
@@ -16,6 +17,7 @@ void jobs_begin(struct marathon *m);
 void jobs_resume(struct marathon *m); // call when the stored state is loaded
 void jobs_free(struct marathon *m);
 bool jobs_exist(const struct marathon *m);
+bool jobs_find_troubles(struct findings *f); // a findings_fn
 
 // ---- an older copy of the state ----
 void jobs_restore(struct marathon *m);

@@ -312,5 +312,9 @@ void turn_note_start(struct order *order, struct share *share,
 void turns_arrange(struct turn *turns, size_t count);
 void turns_settle(struct turn *turns, size_t count); // after the first one has been replaced
 
+// ---- rest_shares.c ----
+bool run_is_stranded(const struct run *run); // in the reservation that it names, which may be gone
+const char *run_tell_misfit(struct run *run, struct arena *arena); // of one that never fits
+
 // ---- queue_forecast.c ----
 void forecast_free(struct order *order);

@@ -149,8 +149,7 @@ static void warn_of_side_doors(struct rest_call *c, const Marathon__QueueUser *g
                      "close that: see queue.md");
 }
 
-// The run names a reservation. That need not exist.
-static bool is_stranded(const struct run *run)
+bool run_is_stranded(const struct run *run)
 {
     const struct booking *booking = map_get(&order_of(run->marathon)->bookings, run->reservation);
     if (booking == NULL)
@@ -167,7 +166,7 @@ static const struct run **list_booked(struct rest_call *c)
     const struct run *none = NULL;
     TREE_FOREACH (&c->marathon->runs->active, node) {
         const struct run *run = CONTAINER_OF(node, struct run, in_active);
-        if (run->reservation != NULL && run->counts[ELEMENT_PENDING] > 0 && !is_stranded(run))
+        if (run->reservation != NULL && run->counts[ELEMENT_PENDING] > 0 && !run_is_stranded(run))
             buf_append(&list, &run, sizeof(run));
     }
     buf_append(&list, &none, sizeof(none));
@@ -179,7 +178,7 @@ static void warn_of_stranded(struct rest_call *c, const struct run **booked)
 {
     size_t count = 0;
     for (; *booked != NULL; booked++)
-        count += is_stranded(*booked);
+        count += run_is_stranded(*booked);
     if (count > 0)
         rest_warn(c,
                   "%zu waiting %s can no longer start, for lack of a reservation. Change or cancel "
@@ -577,7 +576,7 @@ void queue_check_names(const struct marathon *m, struct problems *p, const char 
         problem_add_member(p, NULL, "reservation", "'%s' has ended", reservation);
 }
 
-static const char *tell_misfit(struct run *run, struct arena *arena)
+const char *run_tell_misfit(struct run *run, struct arena *arena)
 {
     static const char *const units[ROOM_KINDS] = {"CPUs", "MB of memory", "MB of disk", "GPUs"};
     const struct want want = run_want(run);
@@ -625,7 +624,7 @@ const char *queue_find_warning(struct run *run, struct arena *arena)
     if (booking != NULL && run->begin_at >= booking->given->end)
         return "The run cannot start: it begins after the end of its reservation. It waits until "
                "one of them is changed";
-    if (booking != NULL && is_stranded(run))
+    if (booking != NULL && run_is_stranded(run))
         return "The run cannot start: its time limit goes beyond the end of its reservation. It "
                "waits until one of them is changed";
     if (!nodes_are_current(m) || run_find_fit(run) != FIT_NEVER)
@@ -634,7 +633,7 @@ const char *queue_find_warning(struct run *run, struct arena *arena)
         return arena_printf(
             arena,
             "The run cannot start in its reservation '%s': %s. It waits until that has such hosts",
-            booking->name, tell_misfit(run, arena));
+            booking->name, run_tell_misfit(run, arena));
     return arena_printf(arena, "The run cannot start: %s. It waits until such agents join",
-                        tell_misfit(run, arena));
+                        run_tell_misfit(run, arena));
 }

@@ -7,6 +7,7 @@
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/owner.h"
 
+struct findings;
 struct rest_call;
 struct room;
 
@@ -41,6 +42,7 @@ void runs_follow_queue(struct marathon *m); // in each step, after any round
 void runs_add_roles(const struct marathon *m, struct map *roles);   // as keys
 void runs_note_asking(const struct marathon *m, struct room *room); // the roles in which they wait
 void runs_count(const struct marathon *m, struct marathon_counts *counts);
+bool runs_find_troubles(struct findings *f); // a findings_fn
 
 // ---- the API ----
 void rest_runs(struct rest_call *c);

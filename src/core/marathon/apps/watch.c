@@ -1,0 +1,365 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The troubles of apps and deployments. An app has at most one: it is below its number, for some
+// cause, or else its deployment is stuck. While it makes headway, it has none.
+
+#include "marathon/apps/watch.h"
+
+#include "base/text.h"
+#include "marathon/apps/deployment.h"
+#include "marathon/apps/settle.h"
+#include "marathon/instances/member.h"
+#include "marathon/instances/queue.h"
+#include "marathon/instances/reservation.h"
+#include "marathon/instances/status.h"
+#include "marathon/state/findings.h"
+
+#define PATIENCE_NS (30 * NS_PER_S)       // without headway, if a cause is known
+#define LONG_PATIENCE_NS (600 * NS_PER_S) // for instances that are only slow
+#define LONG_DELAY_NS (10 * NS_PER_S)     // a back-off that takes many failures
+
+enum {
+    MISHAPS_MIN = 3,       // make a loop
+    SHORT_LIFE_MS = 60000, // a later end is no mishap
+    PROOF_MIN_MS = 10000,  // after mishaps, an instance counts once it has lived so long
+    OFFERS_SEEN_MS = 5000, // an instance that waits longer has found no room
+};
+
+enum cause { CAUSE_NONE, CAUSE_CRASHES, CAUSE_UNHEALTHY, CAUSE_NO_ROOM, CAUSE_AWAY, CAUSE_SLOW };
+
+static struct watch *watch_of(const struct app *app)
+{
+    return &deployed(app)->watch;
+}
+
+// ---- mishaps ----
+
+static void describe_end(const struct outcome *outcome, char *how, size_t size)
+{
+    if (outcome->is_unstartable)
+        text_format(how, size, "it could not be started");
+    else if (outcome->kind == OUTCOME_OUT_OF_MEMORY)
+        text_format(how, size, "out of memory");
+    else if (outcome->kind == OUTCOME_FINISHED)
+        text_format(how, size, "exit status 0");
+    else if (outcome->exit != EXIT_UNKNOWN)
+        text_format(how, size, "%s %u", outcome->exit == EXIT_WITH_CODE ? "exit status" : "signal",
+                    (unsigned)outcome->number);
+    else
+        text_format(how, size, "no exit status");
+}
+
+static struct mishaps *get_mishaps(const struct app *app)
+{
+    struct mishaps *all = &watch_of(app)->mishaps;
+    if (all->configured_at != app->current.configured_at)
+        *all = (struct mishaps){.configured_at = app->current.configured_at};
+    return all;
+}
+
+void watch_note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    const struct outcome outcome = outcome_of(i, status);
+    int64_t life_ms = i->started_at != 0 ? marathon_now_ms(i->marathon) - i->started_at : 0;
+    bool is_health = i->is_condemned || (status->has_healthy && !status->healthy);
+    if (instance_is_outdated(i) || (outcome.is_lost && !outcome.is_unstartable))
+        return;
+    if (life_ms >= SHORT_LIFE_MS && !is_health)
+        return;
+    struct mishaps *all = get_mishaps(i->app);
+    if (all->count < MISHAPS_MIN && !app_is_delayed(i->app)) // tasks that fail together count once
+        all->count++;
+    all->last_at = i->marathon->now.mono;
+    all->is_health = is_health;
+    if (!is_health && life_ms > all->longest_ms)
+        all->longest_ms = life_ms;
+    describe_end(&outcome, all->how, sizeof(all->how));
+}
+
+// A new leader knows only the back-off.
+static void note_long_delay(const struct app *app)
+{
+    struct mishaps *all = get_mishaps(app);
+    if (all->count > 0 || !app_is_delayed(app))
+        return;
+    if (app->delay_ns < LONG_DELAY_NS || app->delay_ns <= 2 * app->current.spec.backoff_ns)
+        return;
+    all->count = MISHAPS_MIN;
+    all->last_at = app->marathon->now.mono;
+}
+
+static int64_t proof_ms(const struct mishaps *all)
+{
+    return 2 * all->longest_ms > PROOF_MIN_MS ? 2 * all->longest_ms : PROOF_MIN_MS;
+}
+
+// ---- one look at the instances ----
+
+struct look {
+    size_t wanted;
+    size_t ready;    // in a loop, without those that may be about to crash
+    size_t unproven; // those, and all of the current definition that are not ready
+    size_t fresh_ready, old;
+    size_t sick, away;
+    bool waits_by_design; // for a grace period or a trial to end
+    bool is_looping;
+};
+
+static void look_at_instance(const struct instance *i, int64_t proof, struct look *look)
+{
+    int64_t now = marathon_now_ms(i->marathon);
+    bool is_old = instance_is_outdated(i);
+    look->old += is_old;
+    look->waits_by_design |= i->is_killing && instance_kill_end(i) > now;
+    if (!instance_is_alive(i))
+        return;
+    look->sick += i->state == INSTANCE_RUNNING && i->health == HEALTH_BAD;
+    look->away += i->state == INSTANCE_UNREACHABLE;
+    look->away += i->state == INSTANCE_SCHEDULED && reservation_agent_with_data(i) != NULL;
+    bool is_young = !is_old && now - i->started_at < proof && now >= i->started_at;
+    bool is_ready = instance_seems_ready(i);
+    look->unproven += !is_old && (!is_ready || is_young);
+    if (!is_ready || (is_young && look->is_looping))
+        return;
+    look->ready++;
+    bool is_on_trial = instance_trial_left_ms(i, &i->app->current) > 0;
+    look->waits_by_design |= is_on_trial;
+    look->fresh_ready += !is_old && !is_on_trial;
+}
+
+static size_t count_wanted(const struct app *app, const struct look *look)
+{
+    const struct deployed *own = deployed(app);
+    size_t wanted = app->is_removed ? 0 : app->current.spec.instances;
+    if (app->current.spec.is_daemon && !app->is_removed) { // its number is that of its tasks
+        bool lacks_one = look->is_looping || !queue_has_only_spare(app);
+        return lacks_one && wanted <= look->ready ? look->ready + 1 : wanted;
+    }
+    bool awaits_step = own->change != NULL && own->plan == PLAN_NONE;
+    return awaits_step && app_count_alive(app) < wanted ? app_count_alive(app) : wanted;
+}
+
+// Forgets the mishaps once the tasks that followed them have lasted.
+static void review_mishaps(const struct app *app, struct look *look)
+{
+    struct mishaps *all = get_mishaps(app);
+    int64_t quiet_ns = app->marathon->now.mono - all->last_at - app->delay_ns;
+    bool has_lasted = look->unproven == 0;
+    if (app->current.spec.is_daemon) // its spare instance always waits
+        has_lasted = look->unproven <= 1 && quiet_ns > proof_ms(all) * NS_PER_MS;
+    if (has_lasted || quiet_ns > LONG_PATIENCE_NS) {
+        *all = (struct mishaps){.configured_at = all->configured_at};
+        look->is_looping = false;
+    }
+}
+
+static struct look look_at_app(const struct app *app)
+{
+    note_long_delay(app);
+    const struct mishaps *mishaps = get_mishaps(app);
+    struct look look = {.is_looping = mishaps->count >= MISHAPS_MIN};
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        look_at_instance(i, proof_ms(mishaps), &look);
+    review_mishaps(app, &look);
+    look.wanted = count_wanted(app, &look);
+    return look;
+}
+
+// ---- causes ----
+
+// Returns for how long there has been no headway.
+static int64_t follow(struct headway *headway, int64_t value, int64_t now)
+{
+    if (headway->since == 0 || value > headway->best)
+        *headway = (struct headway){.since = now, .best = value};
+    return now - headway->since;
+}
+
+static bool finds_no_room(const struct app *app)
+{
+    if (app->scheduled_count == 0 || queue_has_only_spare(app) || !app->marathon->is_subscribed)
+        return false;
+    return marathon_now_ms(app->marathon) - app->waiting_since >= OFFERS_SEEN_MS;
+}
+
+static enum cause find_cause(const struct app *app, const struct look *look, int64_t waited_ns)
+{
+    const struct mishaps *mishaps = &watch_of(app)->mishaps;
+    enum cause of_mishaps = mishaps->is_health ? CAUSE_UNHEALTHY : CAUSE_CRASHES;
+    bool lacks_room = finds_no_room(app) && !app_is_delayed(app);
+    bool has_just_failed = app->marathon->now.mono - mishaps->last_at - app->delay_ns < PATIENCE_NS;
+    if (look->is_looping && (has_just_failed || !lacks_room))
+        return of_mishaps;
+    if (waited_ns < PATIENCE_NS)
+        return CAUSE_NONE;
+    if (look->sick > 0)
+        return CAUSE_UNHEALTHY;
+    if (app_is_delayed(app))
+        return of_mishaps;
+    if (look->away > 0)
+        return CAUSE_AWAY;
+    if (lacks_room)
+        return CAUSE_NO_ROOM;
+    return mishaps->count > 1 ? of_mishaps : CAUSE_SLOW;
+}
+
+static const char *tell_lack(const struct app *app)
+{
+    static const char *const texts[WHY_COUNT] = {
+        [WHY_NOT] = "no agent has anything free for its role",
+        [WHY_ROLE] = "no agent has anything free for its role",
+        [WHY_CONSTRAINT] = "no agent with room meets its constraints",
+        [WHY_RESERVATION] = "no agent offers its reservation",
+        [WHY_MAINTENANCE] = "the agents are drained, or in maintenance",
+        [WHY_CPUS] = "too few CPUs are free",
+        [WHY_MEMORY] = "too little memory is free",
+        [WHY_DISK] = "too little disk is free",
+        [WHY_GPUS] = "too few GPUs are free",
+        [WHY_PORTS] = "its ports are not free",
+        [WHY_SCARCE] = "only agents with GPUs are free",
+    };
+    // The checks have an order. The offers that got furthest are the nearest to a fit.
+    for (int why = WHY_PORTS; why > WHY_NOT; why--)
+        if (app->offers[why] > 0)
+            return texts[why];
+    return texts[app->offers[WHY_SCARCE] > 0 ? WHY_SCARCE : WHY_NOT];
+}
+
+static const char *tell_detail(const struct app *app, enum cause cause)
+{
+    const char *how = watch_of(app)->mishaps.how;
+    if (cause == CAUSE_CRASHES)
+        return how[0] != '\0' ? how : "see its last failure";
+    return cause == CAUSE_NO_ROOM ? tell_lack(app) : NULL;
+}
+
+// ---- an app below its number ----
+
+static void raise_about(struct findings *f, const struct app *app, struct trouble trouble,
+                        int64_t waited_ns)
+{
+    trouble.subject = app->id;
+    trouble.user = findings_user(f, app_user(app));
+    trouble.since_ns = f->marathon->now.wall - waited_ns;
+    findings_raise(f, &trouble);
+}
+
+static void examine_shortage(struct findings *f, const struct app *app, const struct look *look)
+{
+    static const enum trouble_kind kinds[][2] = {
+        [CAUSE_CRASHES] = {TROUBLE_APP_DOWN_CRASHES, TROUBLE_APP_SHORT_CRASHES},
+        [CAUSE_UNHEALTHY] = {TROUBLE_APP_DOWN_UNHEALTHY, TROUBLE_APP_SHORT_UNHEALTHY},
+        [CAUSE_NO_ROOM] = {TROUBLE_APP_DOWN_NO_ROOM, TROUBLE_APP_SHORT_NO_ROOM},
+        [CAUSE_AWAY] = {TROUBLE_APP_DOWN_AGENT_AWAY, TROUBLE_APP_SHORT_AGENT_AWAY},
+        [CAUSE_SLOW] = {TROUBLE_APP_DOWN_NOT_READY, TROUBLE_APP_SHORT_NOT_READY},
+    };
+    struct watch *watch = watch_of(app);
+    int64_t waited_ns = follow(&watch->ready, (int64_t)look->ready, f->marathon->now.mono);
+    enum cause cause = find_cause(app, look, waited_ns);
+    bool is_deployed = deployed(app)->change != NULL || deployed(app)->scaling != NULL;
+    bool may_be_slow = is_deployed || look->ready > 0;
+    char ready[24], wanted[24];
+    if (cause == CAUSE_NONE && !watch->is_known) // it may have been short under the former leader
+        raise_about(f, app, (struct trouble){.kind = TROUBLE_APP_NOT_JUDGED}, waited_ns);
+    if (cause == CAUSE_NONE)
+        return;
+    watch->is_known = true;
+    if (cause == CAUSE_SLOW && may_be_slow &&
+        (waited_ns < LONG_PATIENCE_NS || look->waits_by_design))
+        return;
+    text_format(ready, sizeof(ready), "%zu", look->ready);
+    text_format(wanted, sizeof(wanted), "%zu", look->wanted);
+    struct trouble trouble = {.kind = kinds[cause][look->ready > 0],
+                              .values = {ready, wanted, tell_detail(app, cause)}};
+    raise_about(f, app, trouble, waited_ns);
+}
+
+// ---- a deployment ----
+
+// Returns the entry whose action is at work on the app, or NULL.
+static const struct changed_app *find_action(const struct app *app)
+{
+    const struct deployed *own = deployed(app);
+    const struct changed_app *changed = own->change != NULL ? own->change : own->scaling;
+    if (changed == NULL || changed->action == NULL)
+        return NULL;
+    return !changed->action->is_done && changed->action->paused_at == 0 ? changed : NULL;
+}
+
+static void examine_deployment(struct findings *f, const struct app *app, const struct look *look)
+{
+    static const char *const texts[] = {
+        [CAUSE_CRASHES] = "its new instances crash",
+        [CAUSE_UNHEALTHY] = "its new instances fail their health checks",
+        [CAUSE_NO_ROOM] = "its new instances find no room",
+        [CAUSE_AWAY] = "an agent of its instances is away",
+        [CAUSE_SLOW] = "its new instances do not become ready",
+    };
+    const struct changed_app *changed = find_action(app);
+    struct watch *watch = watch_of(app);
+    if (changed == NULL || changed->deployment->version != watch->deployment)
+        watch->replaced.since = 0;
+    if (changed == NULL)
+        return;
+    watch->deployment = changed->deployment->version;
+    int64_t done = (int64_t)look->fresh_ready - (int64_t)look->old;
+    if (changed->action->type != PLAN_RESTART)
+        done = -(int64_t)app->instance_count; // it has its number, so the others are to end
+    int64_t waited_ns = follow(&watch->replaced, done, f->marathon->now.mono);
+    enum cause cause = find_cause(app, look, waited_ns);
+    if (cause == CAUSE_SLOW && look->waits_by_design)
+        watch->replaced.since = 0;
+    if (cause == CAUSE_NONE || (cause == CAUSE_SLOW && waited_ns < LONG_PATIENCE_NS))
+        return;
+    struct trouble trouble = {.kind = TROUBLE_DEPLOYMENT_STUCK,
+                              .values = {changed->deployment->id, texts[cause]}};
+    if (cause == CAUSE_SLOW && app->stopping_count > 0)
+        trouble = (struct trouble){.kind = TROUBLE_DEPLOYMENT_NOT_ENDING,
+                                   .values = {changed->deployment->id}};
+    else if (changed->action->type != PLAN_RESTART)
+        return; // nothing of it is missing or overdue
+    raise_about(f, app, trouble, waited_ns);
+}
+
+// ---- all apps ----
+
+static void examine(struct findings *f, const struct app *app)
+{
+    struct watch *watch = watch_of(app);
+    const struct look look = look_at_app(app);
+    bool is_short = look.ready < look.wanted;
+    f->looks -= (int64_t)app->instance_count + 4;
+    f->figures.instances_wanted += look.wanted;
+    f->figures.instances_missing += is_short ? look.wanted - look.ready : 0;
+    f->figures.apps_short += is_short;
+    if (!is_short)
+        watch->ready.since = 0;
+    if (!is_short || marathon_now_ms(f->marathon) - app->current.time < PATIENCE_NS / NS_PER_MS)
+        watch->is_known = true;
+    if (app->scheduled_count > 0 && !queue_has_only_spare(app) && app_is_barred(app))
+        raise_about(f, app, (struct trouble){.kind = TROUBLE_APP_BARRED}, 0);
+    else if (is_short)
+        examine_shortage(f, app, &look);
+    else
+        examine_deployment(f, app, &look);
+    if (is_short)
+        watch->replaced.since = 0;
+    bool is_deployed = deployed(app)->change != NULL || deployed(app)->scaling != NULL;
+    watch->is_well = !is_short && !is_deployed && watch->mishaps.count == 0 &&
+                     (app->scheduled_count == 0 || queue_has_only_spare(app));
+}
+
+bool apps_find_troubles(struct findings *f)
+{
+    while (f->looks > 0) {
+        const struct map_entry *entry = findings_next(f, apps_all(f->marathon));
+        if (entry == NULL)
+            return true;
+        const struct app *app = entry->value;
+        if (watch_of(app)->is_well)
+            f->figures.instances_wanted += app->current.spec.instances;
+        else
+            examine(f, app);
+    }
+    return false;
+}

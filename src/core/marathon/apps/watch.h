@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What is known of an app that is not well, or is being deployed. Its troubles follow from that.
+// Nothing of it is stored. Times are monotonic.
+
+#pragma once
+
+#include "marathon/instances/instance.h"
+
+// Tasks of one configuration that have failed soon after their start, or for their health.
+struct mishaps {
+    unsigned count;
+    int64_t configured_at;
+    int64_t last_at;
+    int64_t longest_ms; // the longest life among those that crashed
+    bool is_health;     // the last one was killed for it
+    char how[40];       // it has ended otherwise
+};
+
+// A number that should grow, and when it last did.
+struct headway {
+    int64_t since; // 0: nothing is awaited
+    int64_t best;
+};
+
+struct watch {
+    bool is_well;  // and has not been settled since, so an inspection passes it over
+    bool is_known; // this leader has seen it whole, or has seen it change
+    struct mishaps mishaps;
+    struct headway ready;    // towards its number
+    struct headway replaced; // in a deployment
+    int64_t deployment;      // the version of that
+};
+
+// Call for an end that counts against the app, before its back-off grows.
+void watch_note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status);

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/inspection.h"
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "marathon/apps/apps.h"
+#include "marathon/instances/blame.h"
+#include "marathon/jobs/jobs.h"
+#include "marathon/runs/runs.h"
+
+enum { LOOKS_PER_SLICE = 2000 };
+
+static findings_fn *const parts[] = {apps_find_troubles, jobs_find_troubles, runs_find_troubles,
+                                     blame_find_troubles};
+
+struct inspection {
+    struct findings findings;
+    size_t part; // whose turn it is
+    struct work_figures figures;
+};
+
+static void begin_part(struct inspection *inspection, size_t part)
+{
+    struct findings *f = &inspection->findings;
+    MAP_FOREACH (&f->texts, entry)
+        mem_free(entry->value);
+    map_free(&f->texts);
+    *f = (struct findings){.marathon = f->marathon,
+                           .troubles = f->troubles,
+                           .figures = f->figures,
+                           .before = f->figures,
+                           .looks = f->looks};
+    inspection->part = part;
+}
+
+struct inspection *inspection_new(struct marathon *m)
+{
+    struct inspection *inspection = mem_zalloc(sizeof(*inspection));
+    inspection->findings = (struct findings){.marathon = m, .troubles = troubles_new()};
+    return inspection;
+}
+
+struct inspection *inspection_free(struct inspection *inspection)
+{
+    if (inspection == NULL)
+        return NULL;
+    begin_part(inspection, 0);
+    troubles_free(inspection->findings.troubles);
+    mem_free(inspection);
+    return NULL;
+}
+
+struct troubles *inspection_troubles(const struct inspection *inspection)
+{
+    return inspection->findings.troubles;
+}
+
+const struct work_figures *inspection_figures(const struct inspection *inspection)
+{
+    return &inspection->figures;
+}
+
+void inspection_begin(struct inspection *inspection)
+{
+    inspection->findings.figures = (struct work_figures){0};
+    begin_part(inspection, inspection->findings.marathon->is_recovered ? 0 : ARRAY_COUNT(parts));
+    troubles_begin_survey(inspection->findings.troubles);
+}
+
+bool inspection_go_on(struct inspection *inspection, struct instant now)
+{
+    struct findings *f = &inspection->findings;
+    f->marathon->now = now;
+    f->looks = LOOKS_PER_SLICE;
+    while (inspection->part < ARRAY_COUNT(parts)) {
+        if (!parts[inspection->part](f))
+            return false;
+        begin_part(inspection, inspection->part + 1);
+    }
+    troubles_end_survey(f->troubles);
+    inspection->figures = f->figures;
+    return true;
+}
+
+static bool is_hers(void *ctx, const struct trouble *trouble)
+{
+    const struct marathon_request *asker = ctx;
+    return trouble->user == NULL || text_is_equal(trouble->user, asker->user);
+}
+
+void inspection_put_json(const struct inspection *inspection, const struct marathon_request *asker,
+                         struct buf *out)
+{
+    struct marathon_request member = *asker;
+    const struct trouble_view view = {.is_visible = is_hers, .ctx = &member};
+    troubles_put_json(inspection->findings.troubles,
+                      asker->rights == MARATHON_MEMBER ? &view : NULL, out);
+}

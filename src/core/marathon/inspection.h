@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The service's troubles (docs/status.md). An inspection looks at all work, raises what is wrong
+// now, and clears the rest. It decides nothing about tasks, and writes nothing.
+
+#pragma once
+
+#include "marathon/state/findings.h"
+
+struct inspection;
+
+struct inspection *inspection_new(struct marathon *m);             // free it before `m`
+struct inspection *inspection_free(struct inspection *inspection); // NULL is fine; returns NULL
+struct troubles *inspection_troubles(const struct inspection *inspection);
+const struct work_figures *inspection_figures(
+    const struct inspection *inspection); // of the last whole one
+
+// The shell raises its own troubles after this call. Without a state, there is no work to look at.
+void inspection_begin(struct inspection *inspection);
+// Does a slice of well under a millisecond. Returns true once the inspection has ended.
+bool inspection_go_on(struct inspection *inspection, struct instant now);
+// Appends the list for that asker. A member gets the cluster's troubles, and those of her work.
+void inspection_put_json(const struct inspection *inspection, const struct marathon_request *asker,
+                         struct buf *out);

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Each rest of an agent is a trouble.
+
+#include "base/text.h"
+#include "marathon/instances/blame_parts.h"
+#include "marathon/state/findings.h"
+
+// `work_id` is NULL for a rest from all work.
+static void raise_rest(struct findings *f, const char *agent_id, const char *work_id,
+                       const struct streak *streak)
+{
+    f->looks--;
+    if (streak->rests_since_ms == 0)
+        return;
+    const struct known_agent *agent = map_get(&f->marathon->blame->agents, agent_id);
+    AUTO_FREE char *key = mem_printf("%s%s", agent_id, work_id != NULL ? work_id : "");
+    findings_raise(f, &(struct trouble){
+                          .kind = work_id != NULL ? TROUBLE_AGENT_RESTS_FROM : TROUBLE_AGENT_RESTS,
+                          .subject = agent != NULL ? agent->host : agent_id,
+                          .key = key,
+                          .values = {agent_id, work_id},
+                          .since_ns = streak->rests_since_ms * NS_PER_MS,
+                      });
+}
+
+bool blame_find_troubles(struct findings *f)
+{
+    const struct blame *all = f->marathon->blame;
+    while (f->looks > 0) {
+        const struct map_entry *entry = findings_next(f, &all->works);
+        if (entry == NULL)
+            break;
+        const struct work *work = entry->value;
+        MAP_FOREACH (&work->scores, one)
+            raise_rest(f, one->key, work->id, &((const struct score *)one->value)->streak);
+    }
+    if (f->looks <= 0)
+        return false;
+    if (all->resting_count > 0)
+        MAP_FOREACH (&all->agents, entry)
+            raise_rest(f, entry->key, NULL, &((const struct known_agent *)entry->value)->streak);
+    return true;
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The troubles of submitted runs: those that can never start, as things are. A run that only waits
+// for its turn has none, however long that takes.
+
+#include "base/text.h"
+#include "marathon/instances/nodes.h"
+#include "marathon/runs/round.h"
+#include "marathon/state/asker.h"
+#include "marathon/state/findings.h"
+
+#define PATIENCE_NS (10 * NS_PER_S) // agents may be about to join
+
+enum {
+    NODE_LOOKS_MAX = 1000000, // in an inspection; then the former verdicts count
+    TEXTS_MAX = 20,           // kinds of runs whose misfit is worked out
+};
+
+static bool never_fits(struct findings *f, struct run *run)
+{
+    struct order *order = order_of(f->marathon);
+    const struct kind *kind = run->line->kind;
+    bool is_current = kind->fit != FIT_UNKNOWN &&
+                      kind->nodes_version == nodes_version(f->marathon) &&
+                      kind->settings_version == order->settings_version;
+    if (!is_current && f->spent < NODE_LOOKS_MAX) {
+        size_t kept = order->verdict_looks;
+        order->verdict_looks = NODE_LOOKS_MAX;
+        line_find_fit(run->line);
+        int64_t cost = NODE_LOOKS_MAX - (int64_t)order->verdict_looks;
+        f->spent += cost;
+        f->looks -= cost;
+        order->verdict_looks = kept;
+    }
+    return kind->fit == FIT_NEVER;
+}
+
+static const char *tell_misfit(struct findings *f, struct run *run)
+{
+    const char *name = run->line->kind->name;
+    if (!map_has(&f->texts, name) && f->texts.count < TEXTS_MAX) {
+        AUTO_ARENA struct arena *arena = arena_new(0, 0);
+        map_put(&f->texts, name, mem_strdup(run_tell_misfit(run, arena)));
+        f->looks -= (int64_t)nodes_all(f->marathon)->count;
+    }
+    return map_has(&f->texts, name) ? map_get(&f->texts, name) : "no agents fit it";
+}
+
+// Returns false if the run can start some day.
+static bool find_trouble(struct findings *f, struct run *run, struct trouble *trouble)
+{
+    if (account_is_barred(f->marathon, run->owner, run->user)) {
+        trouble->kind = TROUBLE_RUN_BARRED;
+    } else if (run->verdict == VERDICT_NEVER) {
+        trouble->kind = TROUBLE_RUN_DEPENDENCY_FAILED;
+    } else if (run->reservation != NULL && run_is_stranded(run)) {
+        trouble->kind = TROUBLE_RUN_RESERVATION_OVER;
+        trouble->values[1] = run->reservation;
+    } else if (run->line == NULL) {
+        return false;
+    } else if (share_never_allows(run->share, &run->line->want)) {
+        trouble->kind = TROUBLE_RUN_OVER_LIMIT;
+    } else if (never_fits(f, run)) {
+        trouble->kind = TROUBLE_RUN_NEVER_FITS;
+        trouble->values[1] = tell_misfit(f, run);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+static void examine(struct findings *f, struct run *run)
+{
+    struct work_figures *figures = &f->figures;
+    char number[24];
+    struct trouble trouble = {
+        .subject = number, .user = run->user, .values = {run->user}, .wait_ns = PATIENCE_NS};
+    figures->elements_running += run_running(run);
+    figures->elements_pending += run->counts[ELEMENT_PENDING];
+    if (run->counts[ELEMENT_PENDING] == 0)
+        return;
+    if (find_trouble(f, run, &trouble)) {
+        text_format(number, sizeof(number), "%llu", (unsigned long long)run->number);
+        findings_raise(f, &trouble);
+    } else if (run->line != NULL) {
+        int64_t wait_ms = marathon_now_ms(f->marathon) - run_want(run).since;
+        figures->elements_queued += run->ready_count;
+        if (wait_ms > figures->longest_wait_ms)
+            figures->longest_wait_ms = wait_ms;
+    }
+}
+
+bool runs_find_troubles(struct findings *f)
+{
+    struct tree_node *node = runs_seek(f->marathon->runs, true, f->number);
+    for (; node != NULL && f->looks > 0; node = node->next) {
+        struct run *run = CONTAINER_OF(node, struct run, in_active);
+        f->number = run->number + run->indices.count;
+        f->looks -= 2;
+        examine(f, run);
+    }
+    return node == NULL;
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the rooms find in an inspection (inspection.h). Each room goes through its work in slices,
+// raises what is wrong now, and adds to the figures. A trouble's texts hold nothing that a user's
+// program or definition has said, since they go to the master and into logs.
+
+#pragma once
+
+#include "marathon/state/state.h"
+#include "model/trouble.h"
+
+struct work_figures {
+    uint64_t instances_wanted, instances_missing; // of apps and pods; missing: not ready
+    uint64_t apps_short;                          // that miss an instance
+    uint64_t jobs, job_runs_waiting;              // defined jobs, and their runs without a task
+    uint64_t elements_pending, elements_running;  // of submitted runs
+    uint64_t elements_queued;                     // pending ones that wait only for their turn
+    int64_t longest_wait_ms;                      // of a run with such elements
+};
+
+struct findings {
+    struct marathon *marathon;
+    struct troubles *troubles;
+    struct work_figures figures;
+    struct work_figures before; // the room's turn
+    int64_t looks;              // left in this slice
+    // For the room whose turn it is. They are zero when that begins.
+    size_t position, moves; // in a map
+    uint64_t number;        // of a run
+    int64_t spent;          // looks at nodes
+    struct map texts;       // of the room's choice; the values are from mem_alloc
+};
+
+// A room's part. It returns true when it is through, and false if the slice is used up.
+typedef bool findings_fn(struct findings *f);
+
+// Returns the next entry of a map that may change between slices, or NULL at its end. After the map
+// has moved its entries, it begins anew.
+struct map_entry *findings_next(struct findings *f, const struct map *map);
+void findings_raise(struct findings *f, const struct trouble *trouble);
+// For `user` of a trouble. Work that names none is not the cluster's, but the service's user's.
+const char *findings_user(const struct findings *f, const char *user);

@@ -1,0 +1,443 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos status`: joins the daemons' lists of troubles into one. The leading master has nearly all
+// of them. The others add what only they know, and what matters when none leads.
+
+#include "cli/status/cli_status.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/cli_parts.h"
+#include "cli/status/roll_call.h"
+#include "model/trouble.h"
+
+#define STANDBY_KIND "master_stands_by" // it sends the reader to this command
+
+enum { LABEL_WIDTH = 17, BRIEF_MAX = 10, BRIEF_MS = 3000 };
+
+struct report {
+    struct cli *cli;
+    struct buf items;         // pointers to the troubles, and to what is not known
+    struct json_tree *counts; // kind -> the highest number that a daemon has named
+};
+
+static const struct json_tree **items_of(const struct report *report)
+{
+    return (const struct json_tree **)(void *)report->items.data;
+}
+
+static size_t count_items(const struct report *report)
+{
+    return report->items.size / sizeof(struct json_tree *);
+}
+
+static bool has(const struct json_tree *item, const char *key, const char *value)
+{
+    return strcmp(json_tree_text(item, key), value) == 0;
+}
+
+// A severity of a later release counts as a warning.
+static enum trouble_severity severity_of(const struct json_tree *item)
+{
+    if (has(item, "severity", "critical"))
+        return TROUBLE_IS_CRITICAL;
+    return has(item, "severity", "unknown") ? TROUBLE_IS_UNKNOWN : TROUBLE_IS_WARNING;
+}
+
+// ---- joining the lists ----
+
+// A master adds "@SOURCE" to the id of a trouble that was reported to it.
+static bool is_reported_as(const char *own, const char *id)
+{
+    return text_starts_with(id, own) && (id[strlen(own)] == '\0' || id[strlen(own)] == '@');
+}
+
+static bool is_same(const struct json_tree *a, const struct json_tree *b)
+{
+    const char *x = json_tree_text(a, "id"), *y = json_tree_text(b, "id");
+    return has(a, "subject", json_tree_text(b, "subject")) &&
+           (is_reported_as(x, y) || is_reported_as(y, x));
+}
+
+static void add_item(struct report *report, const struct json_tree *item)
+{
+    for (size_t i = 0; i < count_items(report); i++)
+        if (is_same(items_of(report)[i], item))
+            return;
+    buf_append(&report->items, (const void *)&item, sizeof(struct json_tree *));
+}
+
+static void add_list(struct report *report, const struct json_tree *list)
+{
+    struct arena *arena = report->cli->arena;
+    JSON_TREE_FOREACH (json_tree_get(list, "troubles"), item)
+        add_item(report, item);
+    JSON_TREE_FOREACH (json_tree_get(list, "unknown"), item)
+        if (!has(item, "kind", STANDBY_KIND))
+            add_item(report, item);
+    const struct json_tree *counts = json_tree_get(list, "counts");
+    JSON_TREE_FOREACH (counts, one) {
+        int64_t count = one->key != NULL ? json_tree_integer(counts, one->key) : 0;
+        if (count <= 0 || strcmp(one->key, STANDBY_KIND) == 0)
+            continue;
+        if (count > json_tree_integer(report->counts, one->key))
+            json_tree_set(report->counts, one->key, json_tree_new_integer(arena, count));
+    }
+}
+
+static size_t count_listed(const struct report *report, const char *kind)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < count_items(report); i++)
+        count += has(items_of(report)[i], "kind", kind);
+    return count;
+}
+
+// Returns how many further troubles the item stands for: the last of its kind has them all.
+static size_t count_omitted(const struct report *report, size_t at)
+{
+    const char *kind = json_tree_text(items_of(report)[at], "kind");
+    size_t all = (size_t)json_tree_integer(report->counts, kind);
+    for (size_t i = at + 1; i < count_items(report); i++)
+        if (has(items_of(report)[i], "kind", kind))
+            return 0;
+    return all > count_listed(report, kind) ? all - count_listed(report, kind) : 0;
+}
+
+static size_t count_of(const struct report *report, enum trouble_severity severity)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < count_items(report); i++)
+        if (severity_of(items_of(report)[i]) == severity)
+            count += 1 + count_omitted(report, i);
+    return count;
+}
+
+// Without masters or services nothing else can be mended, so they go first.
+static int rank_part(const struct json_tree *item)
+{
+    return has(item, "part", "master") ? 0 : has(item, "part", "service") ? 1 : 2;
+}
+
+static int compare_items(const void *left, const void *right)
+{
+    const struct json_tree *a = *(const struct json_tree *const *)left;
+    const struct json_tree *b = *(const struct json_tree *const *)right;
+    int64_t x = json_tree_integer(a, "since"), y = json_tree_integer(b, "since");
+    if (severity_of(a) != severity_of(b))
+        return severity_of(a) < severity_of(b) ? -1 : 1;
+    if (rank_part(a) != rank_part(b))
+        return rank_part(a) - rank_part(b);
+    if (x != y)
+        return x < y ? -1 : 1;
+    return strcmp(json_tree_text(a, "id"), json_tree_text(b, "id"));
+}
+
+// ---- what only the command sees ----
+
+static bool names(const struct report *report, const char *subject)
+{
+    for (size_t i = 0; i < count_items(report); i++)
+        if (has(items_of(report)[i], "subject", subject))
+            return true;
+    return false;
+}
+
+static bool has_critical(const struct report *report, const char *part)
+{
+    for (size_t i = 0; i < count_items(report); i++)
+        if (has(items_of(report)[i], "part", part) &&
+            has(items_of(report)[i], "severity", "critical"))
+            return true;
+    return false;
+}
+
+struct attendance {
+    size_t count, answering;
+    bool has_leader;
+};
+
+static struct attendance count_daemons(const struct roll_call *roll, bool of_services)
+{
+    struct attendance a = {0};
+    DAEMONS_FOREACH(roll, of_services, one)
+    {
+        a.count++;
+        a.answering += one->silence == NULL;
+        a.has_leader |= one->leads;
+    }
+    return a;
+}
+
+static void raise_own(struct troubles *own, struct trouble trouble)
+{
+    troubles_raise(own, &trouble, (struct instant){.wall = (int64_t)(cli_now() * NS_PER_S)});
+}
+
+static void find_gaps(const struct report *report, const struct roll_call *roll,
+                      struct troubles *own)
+{
+    const struct attendance services = count_daemons(roll, true);
+    const char *masters = cli_master_shown(report->cli);
+    for (const struct daemon *one = roll->daemons; one < roll->daemons + roll->count; one++) {
+        if (one->is_alias || one->troubles != NULL)
+            continue;
+        if (one->silence != NULL && names(report, one->name))
+            continue;
+        raise_own(own, (struct trouble){.kind = one->is_service ? TROUBLE_SERVICE_NOT_HEARD
+                                                                : TROUBLE_MASTER_NOT_HEARD,
+                                        .subject = one->name,
+                                        .values = {one->refusal.text}});
+    }
+    if (roll->election_error != NULL)
+        raise_own(own, (struct trouble){.kind = TROUBLE_NO_MASTER_ELECTED,
+                                        .subject = masters,
+                                        .values = {roll->election_error}});
+    else if (roll->leader == NULL && !has_critical(report, "master"))
+        raise_own(own, (struct trouble){.kind = TROUBLE_NO_MASTER_FOUND,
+                                        .subject = masters,
+                                        .values = {report->cli->master_source}});
+    if (!roll->knows_services)
+        raise_own(own, (struct trouble){.kind = TROUBLE_SERVICE_NOT_FOUND, .subject = "marathon"});
+    else if (services.answering > 0 && !services.has_leader && !has_critical(report, "service"))
+        raise_own(
+            own, (struct trouble){.kind = TROUBLE_SERVICE_NOT_SEEN_LEADING, .subject = "marathon"});
+}
+
+static void add_gaps(struct report *report, const struct roll_call *roll)
+{
+    struct troubles *own = troubles_new();
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_tree *list;
+    find_gaps(report, roll, own);
+    troubles_put_json(own, NULL, &text);
+    if (json_tree_read(report->cli->arena, text.data, text.size, &list, NULL) == 0)
+        add_list(report, list);
+    troubles_free(own);
+}
+
+static void join_lists(struct report *report, const struct roll_call *roll)
+{
+    if (roll->leader != NULL && roll->leader->troubles != NULL)
+        add_list(report, roll->leader->troubles);
+    for (const struct daemon *one = roll->daemons; one < roll->daemons + roll->count; one++)
+        if (one != roll->leader && one->troubles != NULL)
+            add_list(report, one->troubles);
+    add_gaps(report, roll);
+    if (count_items(report) > 1)
+        qsort((void *)items_of(report), count_items(report), sizeof(struct json_tree *),
+              compare_items);
+}
+
+// ---- for people ----
+
+void status_put_line(struct cli *cli, const char *label, const char *colour, const char *text)
+{
+    enum { TEXT_WIDTH_MIN = 30 };
+    size_t width = cli->width > LABEL_WIDTH + TEXT_WIDTH_MIN ? cli->width - LABEL_WIDTH : SIZE_MAX;
+    size_t column = 0;
+    char *words = arena_strdup(cli->arena, cli_clean(cli->arena, text));
+    if (colour != NULL && cli->has_colours)
+        cli_print("\033[%sm%-*s\033[0m", colour, LABEL_WIDTH, label);
+    else
+        cli_print("%-*s", LABEL_WIDTH, label);
+    for (char *rest = NULL, *word = strtok_r(words, " ", &rest); word != NULL;
+         word = strtok_r(NULL, " ", &rest)) {
+        size_t size = cli_text_width(word);
+        if (column > 0 && column + 1 + size >= width) {
+            cli_print("\n%*s", LABEL_WIDTH, "");
+            column = 0;
+        }
+        cli_print("%s%s", column > 0 ? " " : "", word);
+        column += size + (column > 0);
+    }
+    cli_print("\n");
+}
+
+void status_put_command(struct cli *cli, const char *command)
+{
+    if (command[0] != '\0')
+        cli_print("%*s$ %s\n", LABEL_WIDTH, "", cli_clean(cli->arena, command));
+}
+
+static void put_item(struct cli *cli, const struct json_tree *item, size_t omitted)
+{
+    static const char *const colours[] = {"1;31", "33", "33"};
+    double since = json_tree_number(item, "since") / 1000;
+    const char *age = since > 0 && cli_now() - since >= 1 ? cli_text_since(cli->arena, since) : "";
+    const char *severity = trouble_severity_name(severity_of(item));
+    cli_print("\n");
+    status_put_line(cli, arena_printf(cli->arena, "%-8s %7s ", severity, age),
+                    colours[severity_of(item)], json_tree_text(item, "text"));
+    if (!has(item, "remedy", ""))
+        status_put_line(cli, "", NULL, json_tree_text(item, "remedy"));
+    status_put_command(cli, json_tree_text(item, "command"));
+    if (omitted > 0)
+        status_put_line(cli, "", NULL,
+                        arena_printf(cli->arena, "There are %zu more of this kind (%s).", omitted,
+                                     json_tree_text(item, "kind")));
+}
+
+static const char *tell_counts(const struct report *report)
+{
+    size_t critical = count_of(report, TROUBLE_IS_CRITICAL);
+    size_t warnings = count_of(report, TROUBLE_IS_WARNING);
+    size_t unknown = count_of(report, TROUBLE_IS_UNKNOWN);
+    AUTO_BUF struct buf text = BUF_INIT;
+    if (critical > 0)
+        buf_printf(&text, ", %zu critical", critical);
+    if (warnings > 0)
+        buf_printf(&text, ", %zu warning%s", warnings, warnings == 1 ? "" : "s");
+    if (unknown > 0)
+        buf_printf(&text, ", %zu unknown", unknown);
+    return arena_strdup(report->cli->arena, text.size > 0 ? text.data + 2 : "none");
+}
+
+static void put_attendance(const struct roll_call *roll, bool of_services)
+{
+    const struct attendance a = count_daemons(roll, of_services);
+    const char *leader = a.has_leader ? "one" : "none";
+    if (!of_services && roll->leader != NULL)
+        leader = roll->leader->name;
+    if (a.count > 0)
+        cli_fieldf(roll->cli, of_services ? "Services" : "Masters",
+                   "%zu of %zu answer%s, and %s leads", a.answering, a.count,
+                   a.answering == 1 ? "s" : "", leader);
+}
+
+static void put_text(const struct report *report, const struct roll_call *roll)
+{
+    struct cli *cli = report->cli;
+    put_attendance(roll, false);
+    put_attendance(roll, true);
+    cli_field(cli, "Troubles", count_items(report) > 0 ? tell_counts(report) : "none; all is well");
+    for (size_t i = 0; i < count_items(report); i++)
+        put_item(cli, items_of(report)[i], count_omitted(report, i));
+}
+
+// ---- for programs ----
+
+static const char *name_state(const struct report *report)
+{
+    if (count_items(report) == 0)
+        return "well";
+    return trouble_severity_name(severity_of(items_of(report)[0]));
+}
+
+static void put_daemons(const struct roll_call *roll, bool of_services, struct json_writer *w)
+{
+    json_key(w, of_services ? "services" : "masters");
+    json_array_open(w);
+    DAEMONS_FOREACH(roll, of_services, one)
+    {
+        json_object_open(w);
+        JSON_KEY_STRING(w, "address", one->name);
+        JSON_KEY_BOOL(w, "answers", one->silence == NULL);
+        json_object_close(w);
+    }
+    json_array_close(w);
+}
+
+static void put_items(const struct report *report, bool are_unknown, struct json_writer *w)
+{
+    json_key(w, are_unknown ? "unknown" : "troubles");
+    json_array_open(w);
+    for (size_t i = 0; i < count_items(report); i++)
+        if ((severity_of(items_of(report)[i]) == TROUBLE_IS_UNKNOWN) == are_unknown)
+            json_tree_put(w, items_of(report)[i]);
+    json_array_close(w);
+}
+
+static void put_json(const struct report *report, const struct roll_call *roll)
+{
+    AUTO_BUF struct buf out = BUF_INIT;
+    struct json_writer w;
+    size_t omitted = 0;
+    json_begin(&w, &out);
+    json_object_open(&w);
+    JSON_KEY_STRING(&w, "state", name_state(report));
+    JSON_KEY(&w, "leader");
+    if (roll->leader != NULL)
+        json_string(&w, roll->leader->name);
+    else
+        json_null(&w);
+    put_daemons(roll, false, &w);
+    put_daemons(roll, true, &w);
+    put_items(report, false, &w);
+    put_items(report, true, &w);
+    JSON_KEY(&w, "counts");
+    json_object_open(&w);
+    JSON_TREE_FOREACH (report->counts, one) {
+        size_t all = (size_t)json_tree_integer(report->counts, one->key);
+        size_t listed = count_listed(report, one->key);
+        json_key_u64(&w, one->key, all > listed ? all : listed);
+        omitted += all > listed ? all - listed : 0;
+    }
+    json_object_close(&w);
+    JSON_KEY_U64(&w, "omitted", omitted);
+    json_object_close(&w);
+    cli_print("%s\n", out.data);
+}
+
+// ---- the commands ----
+
+static int find_exit_status(const struct report *report, const struct roll_call *roll)
+{
+    if (roll->leader == NULL)
+        return CLI_UNREACHABLE;
+    if (count_items(report) == 0)
+        return CLI_DONE;
+    return count_of(report, TROUBLE_IS_CRITICAL) > 0 ? CLI_FAILED : CLI_DOUBTFUL;
+}
+
+int cli_status(struct cli *cli, struct error *err)
+{
+    struct roll_call *roll;
+    int r = roll_call_take(cli, &roll, err);
+    if (r != 0)
+        return r;
+    if (cli_has_flag(cli, "may-stop"))
+        return status_may_stop(roll, err);
+    if (roll->leader != NULL && roll->leader->refusal.code == CLI_ERROR_DENIED)
+        return error_set(err, CLI_ERROR_DENIED, "The master %s: %s", roll->leader->name,
+                         roll->leader->refusal.text);
+    struct report report = {.cli = cli,
+                            .counts = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL)};
+    join_lists(&report, roll);
+    if (cli->output == CLI_JSON)
+        put_json(&report, roll);
+    else
+        put_text(&report, roll);
+    r = find_exit_status(&report, roll);
+    buf_free(&report.items);
+    return r;
+}
+
+void cli_status_put_brief(struct cli *cli)
+{
+    struct cli_request request = {.method = "GET", .target = "/troubles", .timeout_ms = BRIEF_MS};
+    struct report report = {.cli = cli,
+                            .counts = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL)};
+    struct cli_answer answer;
+    struct json_tree *list;
+    struct error why;
+    if (cli_master_ask(cli, &request, &answer, &why) != 0 ||
+        json_tree_read(cli->arena, answer.body, answer.size, &list, NULL) != 0) {
+        cli_field(cli, "Troubles", "not known; `mesos status` says why");
+        return;
+    }
+    add_list(&report, list);
+    size_t count = count_items(&report);
+    cli_fieldf(cli, "Troubles", "%s%s", tell_counts(&report),
+               count > 0 ? "; `mesos status` says what to do" : "");
+    for (size_t i = 0; i < count && i < BRIEF_MAX; i++) {
+        const struct json_tree *item = items_of(&report)[i];
+        status_put_line(cli,
+                        arena_printf(cli->arena, "  %s", trouble_severity_name(severity_of(item))),
+                        NULL, json_tree_text(item, "text"));
+    }
+    buf_free(&report.items);
+}

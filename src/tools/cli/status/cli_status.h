@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos status`: its row in the table of commands, and its part of `mesos state`.
+
+#pragma once
+
+#include "cli/cli_commands.h"
+
+int cli_status(struct cli *cli, struct error *err);
+void cli_status_put_brief(struct cli *cli); // the leading master's troubles, one line each
+
+#define CLI_STATUS                                                                                 \
+    {.name = "status",                                                                             \
+     .summary = "Say what is wrong with the cluster, and what to do.",                             \
+     .help = "The command asks all masters and services at once, and lists their troubles, the "   \
+             "worst first. The exit status is 0 if all is well, 1 with a critical trouble, 3 if "  \
+             "no master leads, and 7 with only warnings or if something is not known. With "       \
+             "--may-stop, it is 0 for yes, 1 for no, and 7 if that is not known. The command "     \
+             "changes nothing.",                                                                   \
+     .flags = {{0, "may-stop", "MACHINE",                                                          \
+                "Say instead whether this machine may be stopped now: a host name, an IP address " \
+                "or an agent's id. Repeat it for machines that stop together.",                    \
+                NULL, CLI_TEXTS},                                                                  \
+               {0, "timeout", "DURATION", "Wait this long for each answer. Default: 3secs.", NULL, \
+                0},                                                                                \
+               AT_SERVICE},                                                                        \
+     .examples = {{"status", "is the cluster well?"},                                              \
+                  {"status --may-stop=node7", "before a reboot"},                                  \
+                  {"status -o json", "for a script"}},                                             \
+     .has_output = true,                                                                           \
+     .run = cli_status}

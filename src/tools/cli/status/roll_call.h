@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A roll call asks all masters and services at once, and also those that their answers name. A
+// daemon that is silent delays it by one timeout.
+
+#pragma once
+
+#include "cli/cli.h"
+#include "replica/follow/master_list.h"
+#include "wire/json_tree.h"
+
+enum { ROLL_DAEMONS_MAX = 3 * MASTER_LIST_MAX };
+
+// One process. Its texts are in the command's arena.
+struct daemon {
+    bool is_service;
+    struct address address;
+    const char *name;                 // "host:port"
+    const char *ip;                   // at which it has answered; NULL: it has not
+    const char *self;                 // its name for itself; NULL: not known
+    const char *silence;              // why it has not answered; NULL: it has
+    bool leads;                       // a master that serves, or a service that knows a leader
+    bool is_alias;                    // another entry is the same process
+    const struct json_tree *members;  // its view of its group; NULL: none
+    bool is_alone;                    // it has said that it is in no group
+    const struct json_tree *troubles; // NULL: it has given no list
+    struct error refusal;             // why not, if it has answered
+};
+
+struct roll_call {
+    struct cli *cli;
+    int64_t timeout_ns;
+    struct daemon daemons[ROLL_DAEMONS_MAX];
+    size_t count;
+    const struct daemon *leader; // the master; NULL: none
+    const char *election_error;  // why ZooKeeper names no leader; NULL: it does, or is not used
+    bool knows_services;         // false: there may be one that was not found
+    Mesos__V1__Master__Response__GetFrameworks *frameworks; // NULL: not known
+};
+
+// Fails only for the command's settings, or without a pass. Sets the leader of `cli`.
+int roll_call_take(struct cli *cli, struct roll_call **ret_roll, struct error *err);
+
+// Iterates over the masters or the services, each process once.
+#define DAEMONS_FOREACH(roll, of_services, one)                                                    \
+    for (const struct daemon *one = (roll)->daemons; one < (roll)->daemons + (roll)->count; one++) \
+        if (one->is_service == (of_services) && !one->is_alias)
+
+// ---- may_stop.c ----
+int status_may_stop(const struct roll_call *roll, struct error *err); // returns the exit status
+
+// ---- cli_status.c ----
+// Prints the text behind a label, wrapped to the terminal. `colour` may be NULL.
+void status_put_line(struct cli *cli, const char *label, const char *colour, const char *text);
+void status_put_command(struct cli *cli, const char *command); // on one line; "" prints nothing

@@ -1,0 +1,542 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The troubles of apps, jobs, runs and resting agents: each is named, its remedy ends it, and
+// ordinary work raises none. Also /v1/stakes.
+
+#include "marathon/inspection.h"
+#include "member_stories.h"
+
+#define HEALTH(failures)                                                                           \
+    ",'portDefinitions':[{}],'healthChecks':[{'path':'/up','intervalSeconds':1,"                   \
+    "'delaySeconds':0,'gracePeriodSeconds':2,'maxConsecutiveFailures':" #failures "}]"
+
+static struct inspection *inspection;
+static size_t slice_count;     // of the last inspection
+static unsigned crash_after_s; // a task with the command "crash" lives so long
+static bool must_be_quiet;     // after each second
+static unsigned ages[WORLD_TASKS_MAX];
+
+static void begin(struct world *w, size_t agents, void **state)
+{
+    open_world(w, agents, state);
+    inspection = inspection_new(w->core);
+    crash_after_s = 0;
+    must_be_quiet = false;
+    memset(ages, 0, sizeof(ages));
+}
+
+static void finish(struct world *w)
+{
+    inspection = inspection_free(inspection);
+    world_close(w);
+}
+
+static void restart(struct world *w)
+{
+    world_turn(w, 1);
+    inspection_free(inspection);
+    world_crash(w);
+    inspection = inspection_new(w->core);
+}
+
+static const struct json_tree *list_for(struct world *w, const struct marathon_request *asker)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    inspection_begin(inspection);
+    for (slice_count = 1; !inspection_go_on(inspection, w->now);)
+        slice_count++;
+    inspection_put_json(inspection, asker, &text);
+    return doc_parse(w->arena, arena_strdup(w->arena, text.data));
+}
+
+static const struct json_tree *list(struct world *w)
+{
+    return list_for(w, &(struct marathon_request){0});
+}
+
+// "KIND SUBJECT" of each, with commas between them.
+static const char *sum_up(struct world *w, const struct json_tree *all)
+{
+    const char *text = "";
+    for (int is_unknown = 0; is_unknown <= 1; is_unknown++)
+        JSON_TREE_FOREACH (json_tree_get(all, is_unknown ? "unknown" : "troubles"), one)
+            text = FORMAT(w, "%s%s%s %s", text, text[0] != '\0' ? ", " : "",
+                          json_tree_text(one, "kind"), json_tree_text(one, "subject"));
+    return text;
+}
+
+#define NAMES(w, text) assert_string_equal(sum_up((w), list(w)), (text))
+#define SAYS(w, key, text)                                                                         \
+    assert_string_equal(json_tree_text(json_tree_get(list(w), "troubles")->first, (key)), (text))
+
+static bool is_command(const struct world_task *task, const char *command)
+{
+    return task->info->command != NULL && text_is_equal(task->info->command->value, command);
+}
+
+// There is an inspection in each second, as in the service.
+static void play(struct world *w, unsigned seconds)
+{
+    for (; seconds > 0; seconds--) {
+        world_turn(w, 10);
+        for (size_t i = 0; i < w->task_count; i++) {
+            struct world_task *task = &w->tasks[i];
+            if (task->is_over || task->state != TASK(RUNNING))
+                continue;
+            if (is_command(task, "sick"))
+                task->bad_path = "/up";
+            if (is_command(task, "work") && ++ages[i] > 5)
+                exit_task(w, task, (int)(i % 2));
+            else if (is_command(task, "crash") && ++ages[i] > crash_after_s)
+                exit_task(w, task, 3);
+            else if (is_command(task, "picky") && task->agent == 0)
+                exit_task(w, task, 127);
+        }
+        const char *names = sum_up(w, list(w));
+        if (must_be_quiet)
+            assert_string_equal(names, "");
+    }
+}
+
+static void put_app(struct world *w, const char *id, const char *members)
+{
+    world_ask(w, "PUT", FORMAT(w, "/v2/apps/%s?force=true", id),
+              requote(w, FORMAT(w, "{%s}", members)));
+    assert_in_range(w->answer.status, 200, 201);
+}
+
+// ---- apps ----
+
+static void a_crash_loop_is_named_without_a_gap(void **state)
+{
+    for (unsigned life = 0; life <= 20; life += 20) {
+        struct world w;
+        begin(&w, 2, state);
+        crash_after_s = life;
+        put_app(&w, "web", "'cmd':'crash','instances':2");
+        play(&w, 10 + 3 * life);
+        for (unsigned i = 0; i < 60; i++) {
+            play(&w, 1);
+            NAMES(&w, "app_down_crashes /web");
+        }
+        SAYS(&w, "text",
+             "/web is down, with none of 2 instances ready, since its tasks keep ending (exit "
+             "status 3).");
+        assert_int_equal(inspection_figures(inspection)->instances_missing, 2);
+        put_app(&w, "web", "'cmd':'serve'");
+        play(&w, 3);
+        NAMES(&w, "");
+        assert_int_equal(inspection_figures(inspection)->instances_missing, 0);
+        assert_int_equal(inspection_figures(inspection)->instances_wanted, 2);
+        finish(&w);
+    }
+}
+
+static void a_crash_loop_ends_when_its_tasks_last(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web", "'cmd':'crash','backoffFactor':2");
+    play(&w, 40);
+    restart(&w);
+    NAMES(&w, "app_down_crashes /web"); // by the stored back-off
+    crash_after_s = 100000;
+    play(&w, 60);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void an_app_on_every_agent_that_crashes_is_named(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    put_app(&w, "logs", "'cmd':'picky','scheduler':'daemon'");
+    play(&w, 40);
+    assert_non_null(strstr(sum_up(&w, list(&w)), "app_short_crashes /logs"));
+    put_app(&w, "logs", "'cmd':'serve'");
+    play(&w, 60);
+    assert_null(strstr(sum_up(&w, list(&w)), "app_"));
+    finish(&w);
+}
+
+static void an_app_without_room_is_named_until_an_agent_joins(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web", "'cmd':'serve','cpus':3,'instances':2");
+    play(&w, 20);
+    NAMES(&w, "");
+    play(&w, 15);
+    NAMES(&w, "app_short_no_room /web");
+    SAYS(&w, "text",
+         "/web has only 1 of 2 instances ready, since the others find no room: too few CPUs are "
+         "free.");
+    restart(&w);
+    NAMES(&w, "app_not_judged /web");
+    play(&w, 35);
+    NAMES(&w, "app_short_no_room /web");
+    world_add_agent(&w);
+    play(&w, 2);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void an_unhealthy_app_is_named(void **state)
+{
+    static const char *const checks[] = {HEALTH(0), HEALTH(2)}; // it is spared, or killed
+    for (size_t i = 0; i < ARRAY_COUNT(checks); i++) {
+        struct world w;
+        begin(&w, 1, state);
+        put_app(&w, "web", FORMAT(&w, "'cmd':'sick'%s", checks[i]));
+        play(&w, 45);
+        NAMES(&w, "app_down_unhealthy /web");
+        put_app(&w, "web", "'cmd':'serve'");
+        play(&w, 10);
+        NAMES(&w, "");
+        finish(&w);
+    }
+}
+
+static void an_app_whose_agent_is_away_is_named(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web", "'cmd':'serve','unreachableStrategy':'disabled'");
+    play(&w, 5);
+    world_lose_agent(&w, 0);
+    play(&w, 35);
+    NAMES(&w, "app_down_agent_away /web");
+    world_return_agent(&w, 0);
+    play(&w, 1);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void a_slow_start_is_named_only_after_ten_minutes(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web",
+            "'cmd':'sick','portDefinitions':[{}],'healthChecks':[{'path':'/up',"
+            "'gracePeriodSeconds':3600}]");
+    must_be_quiet = true;
+    play(&w, 590);
+    must_be_quiet = false;
+    play(&w, 20);
+    NAMES(&w, "app_down_not_ready /web");
+    finish(&w);
+}
+
+static void a_stuck_deployment_is_named_until_it_is_taken_back(void **state)
+{
+    static const char *const changes[][2] = {{"'cmd':'crash'", "crash"},
+                                             {"'cpus':64", "find no room"},
+                                             {"'cmd':'sick'", "fail their health checks"}};
+    for (size_t i = 0; i < ARRAY_COUNT(changes); i++) {
+        struct world w;
+        begin(&w, 2, state);
+        put_app(
+            &w, "web",
+            "'cmd':'serve','cpus':1,'instances':2,'upgradeStrategy':{'minReadySeconds':3}" HEALTH(
+                2));
+        play(&w, 10);
+        put_app(&w, "web", changes[i][0]);
+        play(&w, 45);
+        NAMES(&w, "deployment_stuck /web");
+        SAYS(&w, "text",
+             FORMAT(&w,
+                    "The deployment of /web is stuck, since its new instances %s. The old ones "
+                    "still serve.",
+                    changes[i][1]));
+        put_app(&w, "web", "'cmd':'serve','cpus':1");
+        play(&w, 2);
+        NAMES(&w, "");
+        finish(&w);
+    }
+}
+
+static void an_instance_that_does_not_end_is_named(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web", "'cmd':'serve'");
+    play(&w, 5);
+    w.ends_slowly = true;
+    expect_answer(&w, "DELETE", "/v2/apps/web", "", 200, "");
+    play(&w, 630);
+    NAMES(&w, "deployment_not_ending /web");
+    world_end_task(&w, &w.tasks[0], TASK(KILLED));
+    play(&w, 1);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+// ---- jobs ----
+
+static void put_job(struct world *w, const char *method, const char *run)
+{
+    world_ask(w, method, strcmp(method, "PUT") == 0 ? "/v1/scheduled-jobs/j" : "/v1/scheduled-jobs",
+              requote(w, FORMAT(w,
+                                "{'id':'j','run':{%s},'schedules':[{'id':'s','cron':'0 * * * *',"
+                                "'startingDeadlineSeconds':60,'concurrencyPolicy':'FORBID'}]}",
+                                run)));
+    assert_in_range(w->answer.status, 200, 201);
+}
+
+static void run_job(struct world *w)
+{
+    expect_answer(w, "POST", "/v1/jobs/j/runs", "", 201, "");
+    play(w, 3);
+}
+
+static void skip_to_hour(struct world *w)
+{
+    skip_time(w, 3600 - w->now.wall / NS_PER_S % 3600);
+}
+
+static void a_job_that_keeps_failing_is_named_until_it_succeeds(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_job(&w, "POST", "'cmd':'crash'");
+    run_job(&w);
+    run_job(&w);
+    NAMES(&w, "");
+    run_job(&w);
+    restart(&w);
+    SAYS(&w, "text", "The job j has failed 3 times in a row.");
+    put_job(&w, "PUT", "'cmd':'serve'");
+    run_job(&w);
+    exit_task(&w, &w.tasks[w.task_count - 1], 0);
+    play(&w, 1);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void a_job_that_is_stopped_or_has_no_schedule_is_no_trouble(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    must_be_quiet = true;
+    put_job(&w, "POST", "'cmd':'serve'");
+    expect_answer(&w, "POST", "/v1/jobs", "{'id':'k','run':{'cmd':'crash'}}", 201, "");
+    for (int i = 0; i < 4; i++) {
+        run_job(&w);
+        expect_answer(&w, "DELETE", "/scheduler/task/kill/j", "", 204, "");
+        expect_answer(&w, "POST", "/v1/jobs/k/runs", "", 201, "");
+        play(&w, 3);
+    }
+    finish(&w);
+}
+
+static void a_missed_start_is_named_until_the_job_runs(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_job(&w, "POST", "'cmd':'serve'");
+    skip_time(&w, 3600); // the service was away
+    NAMES(&w, "job_missed j");
+    restart(&w);
+    NAMES(&w, "job_missed j");
+    run_job(&w);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void a_job_without_room_is_named_until_it_runs(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_job(&w, "POST", "'cmd':'serve','cpus':64");
+    skip_to_hour(&w);
+    play(&w, 10);
+    assert_int_equal(inspection_figures(inspection)->job_runs_waiting, 1);
+    play(&w, 60);
+    NAMES(&w, "job_no_room j");
+    put_job(&w, "PUT", "'cmd':'serve','cpus':1");
+    run_job(&w);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void a_run_that_keeps_its_job_from_starting_is_named(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_job(&w, "POST", "'cmd':'serve'");
+    run_job(&w);
+    skip_to_hour(&w);
+    NAMES(&w, "");
+    skip_to_hour(&w);
+    NAMES(&w, "job_overruns j");
+    expect_answer(&w, "DELETE", "/scheduler/task/kill/j", "", 204, "");
+    play(&w, 2);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+// ---- runs and rests ----
+
+static void runs_that_can_never_start_are_named(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    int64_t end = w.now.wall / NS_PER_MS + 3600000;
+    expect_answer(&w, "PUT", "/v1/queue/users/ann", "{'maxCpus':1}", 200, "");
+    expect_answer(&w, "PUT", "/v1/queue/reservations/r",
+                  FORMAT(&w, "{'start':%lld,'end':%lld,'hosts':['a1'],'users':['root']}",
+                         (long long)end - 60000, (long long)end),
+                  200, "");
+    submit(&w, ",'cpus':64", "");
+    submit(&w, ",'cpus':2,'user':'ann'", "");
+    expect_answer(&w, "POST", "/v1/runs", "{'run':{'cmd':'crash'}}", 201, "");
+    submit(&w, "", ",'after':[{'run':3}],'ifImpossible':'wait'");
+    submit(&w, "", ",'reservation':'r'");
+    play(&w, 15);
+    expect_answer(&w, "DELETE", "/v1/queue/reservations/r", "", 204, "");
+    play(&w, 12);
+    assert_int_equal(json_tree_get(list(&w), "troubles")->count, 4);
+    assert_int_equal(inspection_figures(inspection)->elements_pending, 4);
+    assert_int_equal(inspection_figures(inspection)->elements_queued, 0);
+    expect_answer(&w, "PUT", "/v1/queue/users/ann", "{'maxCpus':2}", 200, "");
+    play(&w, 1);
+    NAMES(&w, "run_never_fits 1, run_dependency_failed 4, run_reservation_over 5");
+    SAYS(&w, "text",
+         "Run 1 of root can never start: it needs 64 CPUs on a node, and no agent for it has more "
+         "than 4.");
+    world_add_agent_as(&w, "cpus:64;mem:4096", NULL);
+    act(&w, "4", "cancel", "{}");
+    act(&w, "5", "cancel", "{}");
+    play(&w, 10);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void a_resting_agent_is_named_until_it_is_woken(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    expect_answer(&w, "POST", "/v1/runs", "{'array':'1-20','run':{'cmd':'picky','cpus':2}}", 201,
+                  "");
+    play(&w, 15);
+    NAMES(&w, "agent_rests_from a0");
+    SAYS(&w, "text", "Agent a0 rests from /Run/1, whose tasks fail only there.");
+    expect_answer(&w, "DELETE", "/v2/rests/a0", "", 204, "");
+    NAMES(&w, "");
+    finish(&w);
+}
+
+// ---- all of it ----
+
+static void ordinary_work_raises_nothing(void **state)
+{
+    struct world w;
+    begin(&w, 3, state);
+    must_be_quiet = true;
+    put_app(&w, "web", "'cmd':'serve','cpus':0.5,'instances':3" HEALTH(3));
+    put_app(&w, "logs", "'cmd':'serve','cpus':0.1,'scheduler':'daemon'");
+    put_app(&w, "off", "'cmd':'serve','instances':0");
+    play(&w, 5);
+    submit(&w, ",'cpus':2", ",'array':'1-300'"); // a long queue
+    for (int round = 0; round < 3; round++) {
+        put_app(&w, "web", FORMAT(&w, "'env':{'ROUND':'%d'}", round));
+        play(&w, 30);
+        exit_task(&w, world_task(&w, "/web", 0), 1);
+        put_app(&w, "web", FORMAT(&w, "'instances':%d", 2 + round));
+        play(&w, 20);
+    }
+    expect_answer(&w, "PUT", "/v2/drains/a2", "", 200, "");
+    play(&w, 40);
+    assert_true(inspection_figures(inspection)->elements_queued > 100);
+    assert_true(inspection_figures(inspection)->longest_wait_ms > 60000);
+    finish(&w);
+}
+
+static void a_inspection_goes_in_slices_while_work_changes(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    for (int i = 0; i < 300; i++)
+        submit(&w, ",'cpus':64", "");
+    play(&w, 12);
+    const struct json_tree *all = list(&w);
+    assert_true(slice_count > 2);
+    assert_int_equal(json_tree_integer(json_tree_get(all, "counts"), "run_never_fits"), 300);
+    inspection_begin(inspection);
+    assert_false(inspection_go_on(inspection, w.now));
+    for (int i = 1; i < 300; i++)
+        act(&w, FORMAT(&w, "%d", i), "cancel", "{}");
+    world_turn(&w, 2);
+    assert_true(inspection_go_on(inspection, w.now));
+    NAMES(&w, "run_never_fits 300");
+    finish(&w);
+}
+
+static void a_member_gets_only_her_own(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    inspection = inspection_new(w.core);
+    must_be_quiet = false;
+    as(&w, "bob", "POST", "/v2/apps", "{'id':'/bobs','cmd':'HUSH','cpus':64}", 201, "");
+    as(&w, "zoe", "POST", "/v2/apps", "{'id':'/admins','cmd':'HUSH','cpus':64}", 201, "");
+    as(&w, "ann", "POST", "/v1/runs", "{'run':{'cmd':'x','cpus':64}}", 201, "");
+    play(&w, 35);
+    const struct marathon_request ann = {.rights = MARATHON_MEMBER, .user = "ann"};
+    assert_string_equal(sum_up(&w, list_for(&w, &ann)), "run_never_fits 1");
+    NAMES(&w, "app_down_no_room /bobs, app_down_no_room /admins, run_never_fits 1");
+    set_roster(&w, "viewer");
+    play(&w, 12);
+    assert_string_equal(sum_up(&w, list_for(&w, &ann)), "run_barred 1");
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
+}
+
+static void stakes_tell_what_runs_there_and_elsewhere(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    put_app(&w, "web", "'cmd':'serve','instances':2,'constraints':[['hostname','UNIQUE']]");
+    put_app(&w, "one", "'cmd':'serve','constraints':[['hostname','IS','a0']]");
+    submit(&w,
+           ",'placement':{'constraints':[{'attribute':'hostname','operator':'IS','value':'a0'}]}",
+           "");
+    play(&w, 2);
+    expect_at(&w, "/v1/stakes?agent=a0",
+              "{'agents':[{'id':'a0','jobs':1}],'apps':[{'id':'/web','instances':1,"
+              "'readyElsewhere':1,'readyOn':['a1'],'hasVolumes':false},{'id':'/one',"
+              "'readyElsewhere':0}]}");
+    expect_at(&w, "/v1/stakes?agent=a1&agent=a0",
+              "{'apps':[{'id':'/web','instances':2,'readyElsewhere':0},{'id':'/one'}]}");
+    expect_at(&w, "/v1/stakes?agent=none", "{'agents':[{'jobs':0}],'apps':[]}");
+    expect_answer(&w, "GET", "/v1/stakes", "", 400, "agent=ID");
+    expect_answer(&w, "GET", "/v1/stakes/a0", "", 404, "");
+    finish(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_crash_loop_is_named_without_a_gap),
+        cmocka_unit_test(a_crash_loop_ends_when_its_tasks_last),
+        cmocka_unit_test(an_app_on_every_agent_that_crashes_is_named),
+        cmocka_unit_test(an_app_without_room_is_named_until_an_agent_joins),
+        cmocka_unit_test(an_unhealthy_app_is_named),
+        cmocka_unit_test(an_app_whose_agent_is_away_is_named),
+        cmocka_unit_test(a_slow_start_is_named_only_after_ten_minutes),
+        cmocka_unit_test(a_stuck_deployment_is_named_until_it_is_taken_back),
+        cmocka_unit_test(an_instance_that_does_not_end_is_named),
+        cmocka_unit_test(a_job_that_keeps_failing_is_named_until_it_succeeds),
+        cmocka_unit_test(a_job_that_is_stopped_or_has_no_schedule_is_no_trouble),
+        cmocka_unit_test(a_missed_start_is_named_until_the_job_runs),
+        cmocka_unit_test(a_job_without_room_is_named_until_it_runs),
+        cmocka_unit_test(a_run_that_keeps_its_job_from_starting_is_named),
+        cmocka_unit_test(runs_that_can_never_start_are_named),
+        cmocka_unit_test(a_resting_agent_is_named_until_it_is_woken),
+        cmocka_unit_test(ordinary_work_raises_nothing),
+        cmocka_unit_test(a_inspection_goes_in_slices_while_work_changes),
+        cmocka_unit_test(a_member_gets_only_her_own),
+        cmocka_unit_test(stakes_tell_what_runs_there_and_elsewhere),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
