@@ -17,6 +17,7 @@ SPARK := $(VENV)/.spark
 HADOOP := tests/system/hadoop/lib/.ready
 OFFICIAL := $(VENV)/.official
 SLURM := .venv-slurm
+OPENAPI := .venv-openapi/.ready
 KUBERNETES := build-kubernetes/.ready
 NOMAD := build-nomad/.ready
 JNI := /usr/lib/jvm/default-java/include/jni.h
@@ -74,7 +75,7 @@ test: PARTS ?= quick
 test-all: PARTS ?= all
 test test-all: prepared
 	@$(MAKE) -s all
-	@$(if $(filter all rest system system-rest system-asan,$(PARTS)),$(MAKE) -s $(CLIENTS) $(NODE) $(JARS) $(SPARK) $(OFFICIAL) $(SLURM)/.ready $(KUBERNETES))
+	@$(if $(filter all rest system system-rest system-asan,$(PARTS)),$(MAKE) -s $(CLIENTS) $(NODE) $(JARS) $(SPARK) $(OFFICIAL) $(SLURM)/.ready $(OPENAPI) $(KUBERNETES))
 	@$(if $(filter all rest web,$(PARTS)),$(MAKE) -s $(WEB))
 	@$(if $(filter all rest lint linters,$(PARTS)),$(MAKE) -s $(LINTERS))
 	@/usr/bin/python3 tests/run $(PARTS)
@@ -85,14 +86,14 @@ test-package: $(VENV)/.ready
 	MESETA_PARTS="$(PARTS)" /usr/bin/python3 tests/run package
 
 # The long versions of system tests: hundreds of crashes, full disks, partitions. MESETA_SOAK_SECONDS (3600) says how long.
-soak: all $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(KUBERNETES)
+soak: all $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(OPENAPI) $(KUBERNETES)
 	/usr/bin/python3 tests/run soak
 
 lint: all $(LINTERS)
 	/usr/bin/python3 tests/run lint
 
 # Unit and system tests on programs built with the address and undefined-behaviour sanitizers.
-asan: $(CLIENTS) $(NODE) $(JARS) $(SLURM)/.ready
+asan: $(CLIENTS) $(NODE) $(JARS) $(SLURM)/.ready $(OPENAPI)
 	/usr/bin/python3 tests/run asan system-asan
 
 # SECONDS of libFuzzer for each target.
@@ -148,6 +149,12 @@ $(CLIENTS): $(VENV)/.ready tests/clients.txt tests/dcos.txt
 $(SLURM)/.ready: tests/slurm-clients.txt
 	/usr/bin/python3 -m venv $(SLURM)
 	$(call fetch,the clients of Slurm from PyPI,tests/system/fetch-pinned $(SLURM) $<)
+	touch $@
+
+# So have the tools for the OpenAPI description.
+$(OPENAPI): tests/openapi-tools.txt
+	/usr/bin/python3 -m venv $(@D)
+	$(call fetch,schemathesis and a generator of clients from PyPI,tests/system/fetch-pinned $(@D) $<)
 	touch $@
 
 # What our commands are compared with. Debian's Slurm is only unpacked.

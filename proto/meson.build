@@ -18,6 +18,19 @@ proto_lib = static_library('proto', proto_sources, duration_sources, dependencie
 # The rules of definitions. They call functions of src/core/marathon, so they are compiled there.
 marathon_shapes = custom_target('marathon-shapes', input: ['shapes.py', 'marathon.proto'],
   output: ['marathon.shape.c', 'marathon.shape.h'], command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
+# So are the messages that only describe its API.
+marathon_api_sources = []
+foreach name : ['marathon_requests', 'marathon_answers']
+  marathon_api_sources += custom_target(name + '-proto', input: name + '.proto', depend_files: ['shape.proto', 'marathon.proto'],
+    output: [name + '.pb-c.c', name + '.pb-c.h'],
+    command: [protoc_c, '-I' + meson.current_source_dir(), '-I/usr/include', '--c_out=' + meson.current_build_dir(), name + '.proto'])
+  marathon_api_sources += custom_target(name + '-shapes', input: ['shapes.py', name + '.proto'],
+    output: [name + '.shape.c', name + '.shape.h'], command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
+endforeach
+marathon_api_headers = []
+foreach t : marathon_api_sources
+  marathon_api_headers += t[1]
+endforeach
 proto_headers = [marathon_shapes[1]]
 foreach t : proto_sources
   proto_headers += t[1]

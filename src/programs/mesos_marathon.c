@@ -4,6 +4,7 @@
 // tasks keep running, and the next start finds them.
 
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -13,6 +14,7 @@
 #include "base/text.h"
 #include "daemon_main.h"
 #include "flag_check.h"
+#include "marathond/description.h"
 #include "marathond/server.h"
 
 static void on_signal(void *ctx, int number)
@@ -101,6 +103,8 @@ static int parse(struct marathon_flags *flags, int argc, char *argv[], struct er
 {
     int count;
     char **words = marathon_flags_join(argc, argv, &count);
+    if (is_given(words, "--describe=", "MARATHON_DESCRIBE")) // the required flag is not used then
+        (void)setenv("MARATHON_MASTER", "localhost:5050", 0);
     int r = marathon_flags_parse(flags, argc, argv, environ, err);
     bool is_in_zookeeper =
         is_given(words, "--zk=", "MARATHON_ZK") && !is_given(words, "--peers=", "MARATHON_PEERS");
@@ -113,6 +117,20 @@ static int parse(struct marathon_flags *flags, int argc, char *argv[], struct er
         mem_free(words[i]);
     mem_free(words);
     return r;
+}
+
+static int describe(const char *name)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct error err;
+    if (description_write(name, &text, &err) < 0) {
+        fprintf(stderr, "%s\n", err.text);
+        return EXIT_FAILURE;
+    }
+    if (puts(text.data) != EOF && fflush(stdout) == 0)
+        return EXIT_SUCCESS;
+    perror("Cannot write the document");
+    return EXIT_FAILURE;
 }
 
 int main(int argc, char *argv[])
@@ -129,5 +147,10 @@ int main(int argc, char *argv[])
     program.table_count = marathon_flags_tables(&program.tables);
     daemon_keep_command(argc, argv);
     int r = parse(&flags, argc, argv, &err);
+    if (r == 0 && flags.describe != NULL) {
+        r = describe(flags.describe);
+        flags_free(program.tables, program.table_count, &flags);
+        return r;
+    }
     return daemon_main(&program, r, &err, &flags.daemon, argc, argv);
 }

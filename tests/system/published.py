@@ -6,7 +6,8 @@
 
 DEFINITIONS is a JSON list of [name, kind, definition], perhaps packed with xz. The kinds are app, job and chronos. Entries without an id
 are fragments, and are skipped. MESETA_BUILD chooses the build. Nothing is launched or downloaded, because the cluster has no agent.
-The exit status is 1 if a definition changes, or is refused though the earlier result has it as taken.
+The exit status is 1 if a definition changes, or is refused though the earlier result has it as taken. It is also 1 if the JSON schema
+refuses one that is taken without a warning. `make .venv-openapi/.ready` fetches the validator.
 """
 
 import argparse
@@ -16,6 +17,7 @@ import sys
 import urllib.parse
 
 import harness
+import openapi_tools
 from marathon_service import Marathon
 
 # What the definitions assume of DC/OS.
@@ -51,11 +53,12 @@ def try_job(marathon, definition):
     answer = marathon.ask("POST", "/v1/scheduled-jobs", definition)
     if answer.status != 201:
         return answer.text, [], True
+    warning = answer.headers.get("Warning")
     path = path_of("/v1/scheduled-jobs", definition["id"])
     shown = marathon.get(path)
     is_same = marathon.ask("PUT", path, shown).status == 200 and marathon.get(path)["run"] == shown["run"]
     marathon.ask("DELETE", path + "?stopCurrentJobRuns=true")
-    return None, [], is_same
+    return None, [warning] if warning else [], is_same
 
 
 def try_chronos(marathon, definition):
@@ -65,18 +68,24 @@ def try_chronos(marathon, definition):
     answer = marathon.ask("POST", target, definition)
     if answer.status != 204:
         return answer.text, [], True
+    warning = answer.headers.get("Warning")
     path = path_of("/v1/scheduler/job", definition["name"])
     shown = marathon.get(path)
     is_same = marathon.ask("POST", target, shown).status == 204 and marathon.get(path) == shown
     marathon.ask("DELETE", path)
-    return None, [], is_same
+    return None, [warning] if warning else [], is_same
+
+
+def name_schema(kind, definition):
+    if kind != "app":
+        return kind
+    return "pod" if "containers" in definition else "group" if {"apps", "groups"} & set(definition) else "app"
 
 
 def try_one(marathon, kind, definition):
     if kind != "app":
         return (try_job if kind == "job" else try_chronos)(marathon, definition)
-    root = "pods" if "containers" in definition else "groups" if {"apps", "groups"} & set(definition) else "apps"
-    return try_service(marathon, "/v2/" + root, definition)
+    return try_service(marathon, "/v2/%ss" % name_schema(kind, definition), definition)
 
 
 def main():
@@ -88,10 +97,12 @@ def main():
     with (lzma.open if words.definitions.endswith(".xz") else open)(words.definitions, "rb") as file:
         entries = [entry for entry in json.load(file) if isinstance(entry[2], dict) and ("name" if entry[1] == "chronos" else "id") in entry[2]]
     taken, faults = [], 0
+    complaints = openapi_tools.validate([(name_schema(kind, definition), definition) for _, kind, definition in entries])
+    quiet = 0
     cluster = harness.Cluster()
     try:
         marathon = Marathon(cluster, cluster.start_master(), **FLAGS).start()
-        for name, kind, definition in entries:
+        for (name, kind, definition), complaint in zip(entries, complaints, strict=True):
             refusal, warnings, is_same = try_one(marathon, kind, definition)
             for warning in warnings:
                 print("warning  %s: %s" % (name, warning))
@@ -99,6 +110,10 @@ def main():
                 print("refused  %s: %s" % (name, refusal))
             else:
                 taken.append(name)
+            quiet += not refusal and not warnings
+            if complaint and not refusal and not warnings:
+                print("schema   %s: %s" % (name, complaint))
+                faults += 1
             if not is_same:
                 print("changes  " + name)
                 faults += 1
@@ -112,7 +127,7 @@ def main():
             for name in sorted(set(json.load(file)) - set(taken)):
                 print("was taken  " + name)
                 faults += 1
-    print("%d of %d are taken; %d faults" % (len(taken), len(entries), faults))
+    print("%d of %d are taken, %d without a warning; %d faults" % (len(taken), len(entries), quiet, faults))
     return 1 if faults else 0
 
 

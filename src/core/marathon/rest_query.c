@@ -51,7 +51,7 @@ static const char *find_verb(const struct rest_call *c)
                            : "";
 }
 
-static const char *find_names(const struct rest_call *c)
+const char *rest_find_parameters(const struct rest_call *c)
 {
     for (const struct rule *rule = rules; rule < rules + ARRAY_COUNT(rules); rule++) {
         if (!text_starts_with(c->request->path, rule->path))
@@ -190,7 +190,8 @@ static const char *check_parameter(struct rest_call *c, const char *names, const
 static bool check_query(struct rest_call *c)
 {
     enum { PARAMETERS_MAX = 100 }; // each is compared with those before it
-    const char *names = find_names(c), *query = c->request->query != NULL ? c->request->query : "";
+    const char *names = rest_find_parameters(c);
+    const char *query = c->request->query != NULL ? c->request->query : "";
     char *rest = arena_strndup(c->arena, query, strcspn(query, "#"));
     size_t count = 0;
     for (char *one; (one = strsep(&rest, "&")) != NULL;) {

@@ -8,3 +8,6 @@
 
 // Returns false after it has answered 400, for what may narrow a change but would be ignored.
 bool rest_check_request(struct rest_call *c);
+// Returns the parameters that the handler of this change obeys, between spaces. Those that any
+// change may have, such as `force`, are not among them.
+const char *rest_find_parameters(const struct rest_call *c);

@@ -3,6 +3,8 @@
 // Marathon's REST API without HTTP: a request goes in, an answer comes out. This file finds the
 // handler for a path. The handlers are in the rooms' rest_*.c files.
 
+#include "marathon/routes.h"
+
 #include "base/check.h"
 #include "marathon/apps/apps.h"
 #include "marathon/instances/blame.h"
@@ -106,6 +108,26 @@ static bool split(struct rest_call *c, const struct route *route)
     return rest_read_id(c, path);
 }
 
+static bool is_below(const char *path, const struct route *route)
+{
+    size_t size = strlen(route->path);
+    return strncmp(path, route->path, size) == 0 && strchr("/:", path[size]) != NULL;
+}
+
+const char *routes_find_parameters(struct arena *arena, const char *method, const char *path)
+{
+    const struct marathon_request request = {.method = method, .path = path};
+    struct marathon_answer answer = {0};
+    struct rest_call c = {.request = &request, .answer = &answer, .arena = arena};
+    for (size_t i = 0; i < ARRAY_COUNT(routes); i++) {
+        if (!is_below(path, &routes[i]))
+            continue;
+        CHECK(routes[i].verbs == NULL || split(&c, &routes[i]));
+        return rest_find_parameters(&c);
+    }
+    return "";
+}
+
 void marathon_request(struct marathon *m, const struct marathon_request *request,
                       struct marathon_answer *answer, struct instant now)
 {
@@ -115,9 +137,7 @@ void marathon_request(struct marathon *m, const struct marathon_request *request
     m->now = now;
     *answer = (struct marathon_answer){0};
     for (size_t i = 0; i < ARRAY_COUNT(routes); i++) {
-        size_t size = strlen(routes[i].path);
-        if (strncmp(request->path, routes[i].path, size) != 0 ||
-            strchr("/:", request->path[size]) == NULL)
+        if (!is_below(request->path, &routes[i]))
             continue;
         if (!check_access(&c, &routes[i]))
             return;

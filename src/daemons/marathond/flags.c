@@ -170,6 +170,9 @@ static const struct flag rows[] = {
         "Not in Marathon. How many bytes of answers may wait for clients that do not read them. "
         "Then "
         "others are told to ask again, and after ten seconds those are cut off."),
+    ROW(describe, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+        "Not in Marathon. Prints a document and ends: openapi describes the API; app, pod, group, "
+        "job, run and chronos are JSON schemas for editors."),
     ROW(zk_timeout, FLAG_INT, "10000", 0, "Milliseconds that ZooKeeper has for an answer."),
     ROW(access_control_allow_origin, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Pages of other sites that may read here in a browser: *, or https://a.example.com, "
@@ -586,7 +589,7 @@ int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const arg
         mem_free(joined[i]);
     mem_free(joined);
     hide_secrets(argc, argv);
-    if (r != 0)
+    if (r != 0 || flags->describe != NULL)
         return r;
     locking_put_off(&flags->daemon.membership);
     const bool *missing = given + tables[TABLE_OWN].count + tables[TABLE_LOG].count;

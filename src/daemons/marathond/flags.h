@@ -72,6 +72,7 @@ struct marathon_flags {
     int64_t zk_session_timeout;
     int64_t zk_timeout;
     uint64_t max_answers_size;
+    char *describe; // the document to print, in place of serving; NULL: none
     char *http_submitters;
     bool members_queue_only;
     char *run_order;

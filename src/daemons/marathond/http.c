@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "dashboard/assets.h"
+#include "marathond/description.h"
 #include "marathond/internal.h"
 #include "marathond/troubles.h"
 #include "net/transport.h"
@@ -644,6 +645,10 @@ const struct api_route marathon_routes[] = {
     {"/ui", ACTION_ANY_PRINCIPAL, "GET,HEAD", old_front, "Leads to the page."},
     {"/config", ACTION_ANY_PRINCIPAL, "GET,HEAD", config, "The value of each flag."},
     {"/help", ACTION_ANY_PRINCIPAL, "GET,HEAD", help, "This list."},
+    {"/v1/openapi.json", ACTION_ANY_PRINCIPAL, "GET,HEAD", description_serve_api,
+     "Not in Marathon. The OpenAPI description of this service."},
+    {"/v1/schemas", ACTION_ANY_PRINCIPAL, "GET,HEAD", description_serve_schema,
+     "Not in Marathon. JSON schemas of definitions, for editors: /v1/schemas/app.json."},
     {"/ping", ACTION_ANY_PRINCIPAL, NULL, ping, "pong."},
     {"/metrics", ACTION_ANY_PRINCIPAL, "GET,HEAD", metrics, "Metrics as JSON."},
     {"/metrics/prometheus", ACTION_ANY_PRINCIPAL, "GET,HEAD", prometheus, "The same as text."},

@@ -16,6 +16,8 @@ static const struct rule {
     {"/ui", RANK_VIEWER, RANK_ADMIN},
     {"/page", RANK_VIEWER, RANK_ADMIN},
     {"/help", RANK_VIEWER, RANK_ADMIN},
+    {"/v1/openapi.json", RANK_VIEWER, RANK_ADMIN},
+    {"/v1/schemas", RANK_VIEWER, RANK_ADMIN},
     {"/ping", RANK_VIEWER, RANK_VIEWER},
     {"/metrics", RANK_VIEWER, RANK_ADMIN},
     {"/metrics/prometheus", RANK_VIEWER, RANK_ADMIN},

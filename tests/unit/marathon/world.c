@@ -9,6 +9,7 @@
 
 #include "auth/roster.h"
 #include "base/text.h"
+#include "described.h"
 #include "marathon/definition/id.h"
 #include "wire/wire.h"
 
@@ -314,6 +315,9 @@ int world_ask(struct world *w, const char *method, const char *path, const char 
     if (w->answer.body.size > 0 && !w->answer.is_text)
         assert_int_equal(
             json_tree_read(w->arena, w->answer.body.data, w->answer.body.size, &w->json, NULL), 0);
+    const char *fault = described_find_fault(&request, &w->answer, w->json);
+    if (fault != NULL)
+        fail_msg("%s", fault);
     return w->answer.status;
 }
 

@@ -7,20 +7,20 @@
 #include "marathon/apps/group.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/reservation.h"
+#include "proto/marathon_requests.shape.h"
 
 // ---- what a request would take away ----
 
 void guard_note_unknown(struct wish *wish, const char *id, const struct json_tree *given)
 {
-    static const char *const known[] = {"id",      "apps",         "pods",       "groups",
-                                        "version", "dependencies", "enforceRole"};
     for (const struct json_tree *one = given->first; one != NULL && one->key != NULL;
          one = one->next) {
-        bool is_known = one->type == JSON_TREE_NULL;
-        for (size_t i = 0; i < ARRAY_COUNT(known); i++)
-            is_known = is_known || strcmp(one->key, known[i]) == 0;
-        // A group within another one cannot be scaled.
-        if (is_known || (strcmp(one->key, "scaleBy") == 0 && strcmp(id, wish->call->id) == 0))
+        bool is_known = false;
+        for (const struct shape_field *field = shape_group.fields; field->key != NULL; field++)
+            is_known = is_known || strcmp(one->key, field->key) == 0;
+        if (strcmp(one->key, "scaleBy") == 0) // a group within another one cannot be scaled
+            is_known = strcmp(id, wish->call->id) == 0;
+        if (is_known || one->type == JSON_TREE_NULL)
             continue;
         rest_warn(wish->call, "%.300s: an unknown field is ignored: %.100s", id, one->key);
         wish->unknown = one->key;

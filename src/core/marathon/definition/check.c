@@ -31,13 +31,18 @@ void task_check_verify(struct problems *p, const Marathon__App *app, const struc
 
 // ---- an app's `healthChecks` ----
 
+void app_health_put_protocols(struct buf *words)
+{
+    buf_puts(words, "HTTP|HTTPS|TCP");
+    CHECK_KIND_FOREACH (kind)
+        for (const char *const *word = kind->marathon_protocols; *word != NULL; word++)
+            buf_printf(words, "|%s", *word);
+}
+
 void app_health_check_protocol(struct problems *p, void *slot, const struct place *at)
 {
     AUTO_BUF struct buf words = BUF_INIT;
-    buf_puts(&words, "HTTP|HTTPS|TCP");
-    CHECK_KIND_FOREACH (kind)
-        for (const char *const *word = kind->marathon_protocols; *word != NULL; word++)
-            buf_printf(&words, "|%s", *word);
+    app_health_put_protocols(&words);
     shape_match_word(p, words.data, slot, at);
 }
 

@@ -14,6 +14,7 @@
 void task_check_verify(struct problems *p, const Marathon__App *app, const struct place *at);
 
 // ---- an app's `healthChecks` ----
+void app_health_put_protocols(struct buf *words); // joined by "|"
 // Returns NULL for HTTP, HTTPS and TCP: the service runs those checks itself (health.c).
 const struct check_kind *app_health_kind(const Marathon__HealthCheck *check);
 bool app_health_is_command(const Marathon__HealthCheck *check);

@@ -54,6 +54,11 @@ static const char labels[] =
     "slurm.cpus-per-task slurm.constraint slurm.dependency "
     "slurm.nodelist slurm.exclude slurm.no-requeue MESOS_PACKAGE MESOS_PACKAGE_GROUP MESOS_MEMBER";
 
+bool outline_keeps(const char *key)
+{
+    return words_have(fields, key);
+}
+
 static void put_labels(const struct json_tree *all, struct json_writer *w)
 {
     json_object_open(w);
@@ -70,7 +75,7 @@ static void put_member(const struct json_tree *object, const struct json_tree *o
 {
     // An element's reason is one word of the service. That of an event may quote a task.
     bool is_reason = strcmp(one->key, "reason") == 0 && json_tree_has(object, "attempt");
-    if (words_have(fields, one->key)) {
+    if (outline_keeps(one->key)) {
         json_key(w, one->key);
         put_outline(one, w);
     } else if (is_reason || words_have(whole_fields, one->key)) {

@@ -9,3 +9,6 @@
 
 // Replaces the JSON value from `start` to the end of `text` by its outline.
 void outline_cut(struct buf *text, size_t start);
+// Whether outlines keep such a member. Other lists and objects become empty, and the rest is left
+// out.
+bool outline_keeps(const char *key);

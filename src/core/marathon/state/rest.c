@@ -224,6 +224,8 @@ struct json_tree *rest_body(struct rest_call *c)
             : has_nul(c->request->body, c->request->size)
                 ? error_set(&err, -EBADMSG, "A text has a NUL character in it")
                 : json_tree_read(c->arena, c->request->body, c->request->size, &json, &err);
+    if (r == 0 && json->type == JSON_TREE_OBJECT)
+        json_tree_remove(json, "$schema"); // it is for editors
     if (r == 0)
         return check_body(c, json) ? json : NULL;
     struct json_writer w;
