@@ -38,6 +38,7 @@ static Meseta__Link__AgentDescription *describe(struct swarm_agent *a, struct ar
     };
     Meseta__Link__AgentDescription *d =
         WIRE_NEW(arena, Meseta__Link__AgentDescription, meseta__link__agent_description);
+    d->has_reports_troubles = d->reports_troubles = true; // and it has none
     d->info = WIRE_NEW(arena, Mesos__V1__AgentInfo, mesos__v1__agent_info);
     d->info->hostname = arena_printf(arena, "swarm-%u", a->number);
     d->info->has_port = true;

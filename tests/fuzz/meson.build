@@ -49,6 +49,7 @@ fuzz_targets = {
   'slurm': [slurm_dep],
   'task_texts': [container_dep],
   'text_parsers': [base_dep],
+  'troubles': [model_dep],
   'wire_decode': [wire_dep],
   'wire_json_decode': [wire_dep],
 }

@@ -41,7 +41,7 @@ def calls(who, names):
 # A key (name, kind of rules) is for one of a name's several rows in rights_*.py.
 BOTH = {
     **rows(ALL, OPEN_EVERYWHERE),
-    **rows(PEOPLE, "/state /metrics /metrics/snapshot"),
+    **rows(PEOPLE, "/state /metrics /metrics/snapshot /troubles"),
     **calls(PEOPLE, "GET_STATE GET_FRAMEWORKS GET_EXECUTORS GET_TASKS GET_OPERATIONS"),
     **rows(ADMIN, "/flags /logging/toggle /files/debug /files/browse /files/read /files/download"),
     **calls(ADMIN, "GET_FLAGS SET_LOGGING_LEVEL LIST_FILES READ_FILE READ_LOG"),
@@ -55,6 +55,8 @@ MASTER = {
     **rows(KEYS, "/meseta/roster /meseta/whoami"),
     "/meseta/logout": KEYS,  # it removes only the laptop whose key the client shows
     "/meseta/link": {"agent"},
+    **rows(set(), "/troubles/own /troubles/report"),  # for a master's key at a standby, and for a service's stream
+    "/troubles/backup": ADMIN,
     **rows(set(), "RegisterSlaveMessage ReregisterSlaveMessage", "/mesos.internal."),  # agents of Apache Mesos have no key
     **rows(set(), "/members/link /meseta/pass"),  # for a master's key, and for an agent's that may vouch
     **rows(PEOPLE, "/frameworks /slaves /state-summary /tasks /usage /roles /allocator /members /move /maintenance/status"),

@@ -83,6 +83,7 @@ def make_agent_rows():
             ("GET_FRAMEWORKS", {"view_frameworks": "%s-fw"}), ("GET_EXECUTORS", {"view_executors": "%s-exec"}),
             ("GET_TASKS", {"view_tasks": "%s-other"})):
         yield Look(a, "/api/v1 " + kind, call(a, kind), marks)
+    yield Free(a, "/troubles", get(a, "/troubles"))
     yield Free(a, "/api/v1 GET_OPERATIONS", call(a, "GET_OPERATIONS"))
     for path in "/containers", "/monitor/statistics":
         yield Endpoint(a, path, ["get_endpoints"], get(a, path))

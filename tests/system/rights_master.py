@@ -198,6 +198,37 @@ class MemberLink(Open):
         return "the login of `--group_credential`"
 
 
+class StandbysOwn(Row):
+    """This master leads. test_troubles.py asks standbys."""
+
+    def check_strangers(self, world):
+        assert self.ask(world, NOBODY, None).status == 403
+
+    def check(self, world):
+        assert self.ask(world, OPS, None).status == 403
+
+    def say(self):
+        return "the login of `--group_credential`; [without a group](troubles.md#what-the-list-cannot-see), everybody"
+
+
+def report(world, login, whose):
+    scheduler = world.frameworks[whose or "shown"]
+    return world.master.post("/troubles/report?framework_id=" + scheduler.framework_id, {"troubles": []}, login=login,
+                             headers={"Mesos-Stream-Id": scheduler.stream_id})
+
+
+class Report(Row):
+    """These frameworks are no services. test_troubles.py has one."""
+
+    def check(self, world):
+        for login, why in (OPS, "another principal"), (FRAMEWORK, "Only a mesos-marathon"):
+            answer = self.ask(world, login, "shown")
+            assert answer.status == 403 and why in answer.text, (login, answer.text)
+
+    def say(self):
+        return "the framework of `mesos-marathon` itself"
+
+
 def make_master_guards():
     m, all_or_nothing = "master", {"half": None}
     nothing_there = {"refused": (404, None)}
@@ -213,6 +244,11 @@ def make_master_guards():
     yield Guard(m, "/members/backup", ["view_roles"], get(m, "/members/backup"), **all_or_nothing)
     for path in "/members/add", "/members/remove", "/members/replace", "/members/recover":  # 404: this master is in no group
         yield Guard(m, path, ["start_maintenances"], lambda w, login, _, path=path: w.master.post(path, "", login=login), ok=(404,))
+    yield Free(m, "/troubles", get(m, "/troubles"))  # test_troubles.py has what it hides
+    yield StandbysOwn(m, "/troubles/own", get(m, "/troubles/own"))
+    yield Report(m, "/troubles/report", report)
+    yield Guard(m, "/troubles/backup", ["view_roles"], lambda w, login, _: w.master.post("/troubles/backup", "kind=registry", login=login),
+                **all_or_nothing)
     yield Free(m, "/members", get(m, "/members"), refuses=True)
     yield MemberLink(m, "/members/link", get(m, "/members/link"))
     yield Guard(m, "/registrar(1)/registry", ["view_roles"], get(m, "/registrar(1)/registry"), **all_or_nothing)

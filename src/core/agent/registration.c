@@ -131,6 +131,7 @@ static Meseta__Link__AgentDescription *describe(struct agent *agent, struct aren
     d->version = arena_strdup(arena, SPOKEN_VERSION);
     d->pid = agent->pid;
     d->has_gives_receipts = d->gives_receipts = true;
+    d->has_reports_troubles = d->reports_troubles = true;
     d->obstacle = (char *)(uintptr_t)find_obstacle(agent);
     d->n_capabilities = ARRAY_COUNT(capability_types);
     d->capabilities = arena_calloc(arena, d->n_capabilities, sizeof(d->capabilities[0]));

@@ -212,6 +212,12 @@ static void note_heard(struct agent *a)
     a->silence_ns = 0;
 }
 
+static void tell_time(const struct agent *a, Meseta__Link__ToAgent *message)
+{
+    message->has_wall_ns = a->reports_troubles;
+    message->wall_ns = a->master->now.wall;
+}
+
 static void on_ping_due(struct timer *timer, struct instant now)
 {
     struct agent *a = CONTAINER_OF(timer, struct agent, ping);
@@ -226,7 +232,9 @@ static void on_ping_due(struct timer *timer, struct instant now)
         master_removal_schedule(m, a->id, "health check timed out");
     else if (a->channel == NULL && time_to_return_ns(a) <= 0)
         master_removal_schedule(m, a->id, "agent did not reregister in time after disconnecting");
-    master_agent_send(a, master_make_to_agent(m->scratch, TO_AGENT(PING)));
+    Meseta__Link__ToAgent *ping = master_make_to_agent(m->scratch, TO_AGENT(PING));
+    tell_time(a, ping);
+    master_agent_send(a, ping);
     a->ping_open = true;
     arm_ping(a);
 }
@@ -261,6 +269,7 @@ void master_agent_describe(struct agent *a, const Meseta__Link__AgentDescription
     a->gives_receipts = description->gives_receipts;
     if (description->has_rebooted)
         a->rebooted_at = m->now.wall;
+    a->reports_troubles = description->reports_troubles;
     a->pid = arena_strdup(arena, description->pid);
     a->capability_count = shared->n_capabilities;
     a->capabilities = shared->capabilities;
@@ -319,6 +328,7 @@ void master_agent_connect(struct agent *a, struct master_channel *channel, const
         a->channel = NULL;
         master_admission_forget_channel(old);
         m->ops->close_agent(m->ctx, old);
+        master_troubles_lose_link(a);
     }
     a->channel = channel;
     a->channel_number = channel->number;
@@ -400,6 +410,7 @@ static void disconnect(struct agent *a)
         arm_ping(a);
     master_agent_deactivate(a);
     master_orders_lose_agent(a);
+    master_troubles_lose_link(a);
     lose_volatile_tasks(a);
 }
 
@@ -416,7 +427,9 @@ void master_send_registered(struct agent *a, bool again)
     registered->agent_id = master_make_agent_id(m->scratch, a->id);
     registered->master_info = m->info;
     registered->ping_timeout_total_ns = silence_max_ns(m);
+    registered->has_takes_troubles = registered->takes_troubles = a->reports_troubles;
     message->registered = registered;
+    tell_time(a, message);
     master_agent_send(a, message);
     // The agent has just been heard from, so the first ping can wait a full interval.
     note_heard(a);
@@ -481,6 +494,7 @@ void master_agent_remove(struct agent *a, enum agent_removal how, const char *me
     master_count(m, COUNT_SLAVE_REMOVALS);
     master_before_agent(a);
     a->leaving = true;
+    master_troubles_forget_agent(a);
     master_orders_lose_agent(a);
     master_agent_deactivate(a);
     if (how == AGENT_UNREACHABLE)
@@ -678,6 +692,8 @@ void master_agent_message(struct master *m, struct master_channel *channel,
         obstacle(a, message->obstacle);
     } else if (message->type == TO_MASTER(RECEIPT) && message->receipt != NULL) {
         master_orders_take_receipt(a, message->receipt->framework_id->value);
+    } else if (message->type == TO_MASTER(TROUBLES) && message->has_troubles) {
+        master_troubles_take_agents(a, &message->troubles);
     } else if (message->type == TO_MASTER(UNREGISTER)) {
         master_count(m, COUNT_MESSAGES_UNREGISTER_SLAVE);
         master_count(m, COUNT_SLAVE_REMOVALS_UNREGISTERED);

@@ -392,6 +392,7 @@ static void connect_framework(struct framework *f, struct master_subscriber *sub
     struct master *m = f->master;
     master_before_framework(f);
     f->subscriber = subscriber;
+    master_troubles_forget_framework(f);
     subscriber->framework = f;
     memset(f->stream_id, 0, sizeof(f->stream_id));
     strncpy(f->stream_id, stream_id, sizeof(f->stream_id) - 1);
@@ -527,6 +528,7 @@ static void disconnect(struct master *m, struct master_subscriber *subscriber, i
     master_before_framework(f);
     subscriber->framework = NULL;
     f->subscriber = NULL;
+    master_troubles_forget_framework(f);
     f->stream_id[0] = '\0';
     timer_cancel(&m->timers, &f->heartbeat);
     master_framework_deactivate(f);

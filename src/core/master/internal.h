@@ -404,6 +404,8 @@ int master_schedule_load(struct master *m, const Mesos__V1__Maintenance__Schedul
 int master_packed_schedule_load(struct master *m, const Meseta__Registry__PackedSchedule *packed,
                                 struct error *err);
 int master_machine_load(struct master *m, const Mesos__V1__MachineInfo *info, struct error *err);
+// The machine in the schedule, or NULL. Either text may be NULL.
+const struct machine *master_find_machine(struct master *m, const char *hostname, const char *pid);
 bool master_machine_is_down(struct master *m, const Meseta__Link__AgentDescription *description);
 // If the agent's tasks prove that its machine has been brought up since the registry was written,
 // begins to make the machine DRAINING, and returns true.
@@ -598,6 +600,13 @@ void master_normalise_executor(struct framework *f, Mesos__V1__ExecutorInfo *inf
 // ---- reconcile.c ----
 void master_call_reconcile(struct framework *f, const Mesos__V1__Scheduler__Call__Reconcile *call);
 struct reconciliation *master_reconciliation_free(struct reconciliation *r); // returns NULL
+
+// ---- troubles.c ----
+void master_troubles_take_agents(struct agent *a, const ProtobufCBinaryData *report);
+void master_troubles_lose_link(struct agent *a);
+// These drop what it has reported.
+void master_troubles_forget_agent(struct agent *a);
+void master_troubles_forget_framework(struct framework *f);
 
 // ---- agent_owners.c; outside a secure cluster `machine` is NULL, and these do nothing ----
 bool master_owner_is_other(const struct master *m, const char *id, const char *machine);

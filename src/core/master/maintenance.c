@@ -82,12 +82,17 @@ bool master_machine_is_down(struct master *m, const Meseta__Link__AgentDescripti
     return machine != NULL && machine->is_down;
 }
 
+const struct machine *master_find_machine(struct master *m, const char *hostname, const char *pid)
+{
+    if (hostname == NULL)
+        return NULL;
+    return find_machine(m->maintenance, m->scratch, hostname,
+                        pid != NULL ? ip_of(m->scratch, pid) : NULL);
+}
+
 bool master_unreachable_is_down(struct master *m, const struct unreachable_agent *u)
 {
-    if (u->hostname == NULL)
-        return false;
-    const struct machine *machine = find_machine(m->maintenance, m->scratch, u->hostname,
-                                                 u->pid != NULL ? ip_of(m->scratch, u->pid) : NULL);
+    const struct machine *machine = master_find_machine(m, u->hostname, u->pid);
     return machine != NULL && machine->is_down;
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "master/internal.h"
+#include "model/trouble.h"
 
 void master_options_init(struct master_options *options)
 {
@@ -202,6 +203,7 @@ struct master *master_new(const struct master_options *options, const struct mas
     list_init(&m->removal_queue);
     m->removal_turn.run = master_removal_turn;
     master_orders_init(m);
+    m->troubles = troubles_new();
     copy_options(m, options);
     master_limits_init(m, options->rate_limits);
     m->options.rate_limits = NULL; // owned by the caller
@@ -314,6 +316,8 @@ struct master *master_free(struct master *m)
     map_free(&m->inverse_offers);
     master_map_free_all(&m->task_losses);
     master_limits_free(m);
+    troubles_free(m->troubles);
+    master_map_free_all(&m->backups);
     allocator_free(m->allocator);
     arena_free(m->scratch);
     arena_free(m->arena);

@@ -137,6 +137,11 @@ struct agent_use {
     struct map executors; // id -> struct executor
 };
 
+// The latest losses of an agent's link that followed each other closely. Monotonic.
+struct flaps {
+    int64_t first, last, count;
+};
+
 struct agent {
     uint32_t magic;
     struct master *master;
@@ -176,11 +181,13 @@ struct agent {
     bool marking;            // it is being marked unreachable in the registry
     int64_t disconnected;    // when the link broke; on the listening clock
     bool gives_receipts;     // for teardowns
+    bool reports_troubles;   // of its machine
     bool is_mesos;           // its latest channel is that of an agent of Apache Mesos
     bool leaving;            // master_agent_remove() is running
     int64_t registered;      // wall clock, ns
     int64_t reregistered;    // 0: never
     int64_t returned;        // `reregistered` on the monotonic clock
+    struct flaps flaps;
 };
 
 struct framework {
@@ -205,6 +212,8 @@ struct framework {
     uint32_t seen;         // see master_snapshot_take()
     const char *privilege; // in a secure cluster: what it has had that no member may; or NULL
     struct reconciliation *reconciliation; // unanswered RECONCILE calls; or NULL
+    bool has_reported;                     // its troubles, during this subscription
+    int64_t reported;                      // when it last did; on the listening clock
     struct timer heartbeat;
     struct timer failover;
     struct resources *used;        // scalars only; see master_framework_used()
@@ -462,6 +471,8 @@ struct master {
     struct map limiters;             // principal -> struct limiter
     struct limiter *default_limiter; // for other principals; NULL: no limit
     struct map principals;           // name -> struct principal
+    struct troubles *troubles;       // see troubles.h
+    struct map backups;              // their schedules (troubles.c)
 };
 
 // ---- for the endpoints ----

@@ -117,6 +117,7 @@ int master_framework_remove(struct framework *f, void *waiter, int status)
     status = master_order_teardown(f, waiter, status);
     timer_cancel(&m->timers, &f->heartbeat);
     timer_cancel(&m->timers, &f->failover);
+    master_troubles_forget_framework(f);
     f->unregistered = m->now.wall;
     master_framework_close_stream(f);
     f->stream_id[0] = '\0';

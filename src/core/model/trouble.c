@@ -54,10 +54,20 @@ void trouble_put_text(struct buf *out, const char *pattern, const struct trouble
     put_filled(out, pattern, trouble, buf_puts);
 }
 
+static void put_word(struct buf *out, const char *text)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,:/@";
+    if (text[0] != '\0' && text[strspn(text, plain)] == '\0')
+        buf_puts(out, text);
+    else
+        text_put_word(out, text);
+}
+
 void trouble_put_command(struct buf *out, const struct trouble *trouble)
 {
     buf_puts(out, "");
-    put_filled(out, trouble_row(trouble->kind)->command, trouble, text_put_word);
+    put_filled(out, trouble_row(trouble->kind)->command, trouble, put_word);
 }
 
 // Appends `text` with hidden characters escaped, cut to TROUBLE_TEXT_SIZE_MAX bytes.
@@ -83,6 +93,8 @@ static void log_start(struct trouble_entry *e)
 {
     const struct trouble_row *row = trouble_row(e->facts.kind);
     __auto_type kind = &e->set->kinds[e->facts.kind];
+    if (row->severity == TROUBLE_IS_UNKNOWN)
+        return;
     if (kind->logged >= TROUBLES_LOGGED_MAX) {
         if (!kind->is_flooded)
             log_warning("Trouble %s: there are more than %d, and the log does not name the others",
@@ -101,8 +113,7 @@ static void log_start(struct trouble_entry *e)
         trouble_put_command(&line, &e->facts);
         buf_putc(&line, ')');
     }
-    LOG_AT(row->severity == TROUBLE_IS_UNKNOWN ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING,
-           "Trouble %s (%s): %s", row->name, trouble_severity_name(row->severity), line.data);
+    log_warning("Trouble %s (%s): %s", row->name, trouble_severity_name(row->severity), line.data);
 }
 
 static void show(struct trouble_entry *e)
@@ -299,16 +310,6 @@ void troubles_replace_source(struct troubles *set, const char *name, const struc
 void troubles_drop_source(struct troubles *set, const char *name)
 {
     troubles_replace_source(set, name, NULL, 0, (struct instant){0});
-}
-
-void troubles_each_of(const struct troubles *set, const char *name,
-                      void (*each)(void *ctx, const struct trouble *trouble), void *ctx)
-{
-    struct trouble_group *group = map_get(&set->sources, name);
-    if (group == NULL)
-        return;
-    LIST_FOREACH (&group->entries, struct trouble_entry, by_source, e)
-        each(ctx, &e->facts);
 }
 
 // ---- the set ----

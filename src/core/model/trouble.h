@@ -5,8 +5,9 @@
 //
 //   troubles_raise ──> waiting ──(wait_ns)──> shown ──> troubles_clear, or the end of a survey
 //
-// Only shown troubles are logged, counted and listed. A set can also hold the troubles that other
-// daemons have reported. It takes only their facts, and makes the texts from its own table.
+// Only shown troubles are counted and listed, and logged unless they are of the severity "unknown".
+// A set can also hold the troubles that other daemons have reported. It takes only their facts, and
+// makes the texts from its own table.
 
 #pragma once
 
@@ -115,6 +116,9 @@ void troubles_put_json(const struct troubles *set, const struct trouble_view *vi
 // Appends the whole set, in at most TROUBLES_REPORT_SIZE_MAX bytes. It is cut by kind and user, so
 // that the troubles of one user do not hide those of another.
 void troubles_put_report(const struct troubles *set, struct buf *out);
+// The same for those that the view shows.
+void troubles_put_some(const struct troubles *set, const struct trouble_view *view,
+                       struct buf *out);
 
 struct trouble_source {
     const char *name; // of the reporter, unique in the set
@@ -129,6 +133,3 @@ struct trouble_source {
 int troubles_take_report(struct troubles *set, const struct trouble_source *source,
                          const char *report, size_t size, struct instant now, struct error *err);
 void troubles_drop_source(struct troubles *set, const char *name); // harmless if it has none
-// Calls `each` for the troubles of one source.
-void troubles_each_of(const struct troubles *set, const char *name,
-                      void (*each)(void *ctx, const struct trouble *trouble), void *ctx);

@@ -179,7 +179,7 @@ static void put_report_item(struct json_writer *w, const struct item *item)
     put_fields(w, item->entry);
     JSON_KEY_STRING(w, "key", strchr(item->entry->id, ':') + 1);
     if (item->more > 0)
-        JSON_KEY_U64(w, "more", item->more);
+        JSON_KEY_U64(w, "more", item->more < MORE_MAX ? item->more : MORE_MAX);
     json_object_close(w);
 }
 
@@ -198,11 +198,18 @@ static size_t count_fitting(const struct item *items, size_t count)
 
 void troubles_put_report(const struct troubles *set, struct buf *out)
 {
+    troubles_put_some(set, &(struct trouble_view){0}, out);
+}
+
+void troubles_put_some(const struct troubles *set, const struct trouble_view *view, struct buf *out)
+{
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct map shares = MAP_INIT;
     AUTO_BUF struct buf picked = BUF_INIT;
     for (size_t kind = 0; kind < TROUBLE_KIND_COUNT; kind++) {
         LIST_FOREACH (&set->kinds[kind].shown, struct trouble_entry, by_kind, e) {
+            if (view->is_visible != NULL && !view->is_visible(view->ctx, &e->facts))
+                continue;
             struct share *share = find_share(&shares, arena, &e->facts);
             share->count += 1 + e->facts.more;
             if (share->picked < TROUBLES_LISTED_MAX)

@@ -12,19 +12,219 @@
 
 // clang-format off
 
+// What any daemon finds on its machine, and the kinds of later releases.
+#define TROUBLE_KINDS_OF_MACHINES(K)                                                               \
+    K(OTHER_CRITICAL, "other_critical", CRITICAL, "other",                                         \
+      "{1}",                                                                                       \
+      "{2}",                                                                                       \
+      "")                                                                                          \
+    K(OTHER_WARNING, "other_warning", WARNING, "other",                                            \
+      "{1}",                                                                                       \
+      "{2}",                                                                                       \
+      "")                                                                                          \
+    K(OTHER_UNKNOWN, "other_unknown", UNKNOWN, "other",                                            \
+      "{1}",                                                                                       \
+      "{2}",                                                                                       \
+      "")                                                                                          \
+    K(DISK_NEARLY_FULL, "disk_nearly_full", WARNING, "machine",                                    \
+      "The disk of {1} on {0} is {3}% full.",                                                      \
+      "Free space or files in {2} on that machine, or enlarge that disk.",                         \
+      "df -h {2}")                                                                                 \
+    K(DISK_FULL, "disk_full", CRITICAL, "machine",                                                 \
+      "The disk of {1} on {0} is full. Its writes will fail once its reserve is used up.",         \
+      "Free space or files in {2} on that machine, or enlarge that disk.",                         \
+      "df -h {2}")                                                                                 \
+    K(DISK_HANGS, "disk_hangs", CRITICAL, "machine",                                               \
+      "The disk of {1} on {0} does not answer.",                                                   \
+      "Mend the disk or the mount of {2} on that machine.",                                        \
+      "")                                                                                          \
+    K(CERTIFICATE_ENDS_SOON, "certificate_ends_soon", WARNING, "machine",                          \
+      "The certificate of {1} on {0} ends at {3}.",                                                \
+      "Put a new certificate into {2} on that machine, and reload the daemon with SIGHUP.",        \
+      "sudo systemctl reload {4}")                                                                 \
+    K(CERTIFICATE_ENDED, "certificate_ended", CRITICAL, "machine",                                 \
+      "The certificate of {1} on {0} has ended at {3}. Clients that check it refuse it.",          \
+      "Put a new certificate into {2} on that machine, and reload the daemon with SIGHUP.",        \
+      "sudo systemctl reload {4}")                                                                 \
+    K(CERTIFICATE_NOT_RENEWED, "certificate_not_renewed", WARNING, "machine",                      \
+      "The certificate of {1} on {0} ends at {2}, and its renewal is overdue.",                    \
+      "Start mesos-door on that machine; if it runs, its status says what stops the renewal.",     \
+      "sudo systemctl start mesos-door; systemctl status mesos-door")                              \
+    K(CERTIFICATE_LAPSED, "certificate_lapsed", CRITICAL, "machine",                               \
+      "The certificate of {1} on {0} has ended at {2}, and was not renewed.",                      \
+      "Start mesos-door on that machine; if it runs, its status says what stops the renewal.",     \
+      "sudo systemctl start mesos-door; systemctl status mesos-door")                              \
+    K(DOOR_DOWN, "door_down", WARNING, "machine",                                                  \
+      "mesos-door does not run on {0}. Nobody can log in there, and its certificates are not "     \
+      "renewed.",                                                                                  \
+      "Start mesos-door on that machine.",                                                         \
+      "sudo systemctl start mesos-door")                                                           \
+    K(CLOCKS_APART, "clocks_apart", WARNING, "machine",                                            \
+      "The clock of {0} differs from that of the leading master by {1} seconds.",                  \
+      "Turn time synchronization on, on the machine whose clock is wrong.",                        \
+      "sudo timedatectl set-ntp true")                                                             \
+    K(ZOOKEEPER_AWAY, "zookeeper_away", CRITICAL, "machine",                                       \
+      "{1} on {0} cannot use ZooKeeper: {2}.",                                                     \
+      "Start a majority of ZooKeeper's servers, or mend the network or the flag --zk.",            \
+      "")
+
+#define TROUBLE_KINDS_OF_MASTERS(K)                                                                \
+    K(NO_LEADER, "no_leader", CRITICAL, "master",                                                  \
+      "Master {0} knows no leader, so no task starts: {1}.",                                       \
+      "Start the masters that are down, or mend the network between them.",                        \
+      "mesos group status")                                                                        \
+    K(MASTER_STANDS_BY, "master_stands_by", UNKNOWN, "master",                                     \
+      "Master {0} does not lead, and speaks only for itself.",                                     \
+      "Ask the leading master for the whole list.",                                                \
+      "mesos status")                                                                              \
+    K(MASTER_STARTS, "master_starts", UNKNOWN, "master",                                           \
+      "Master {0} has just begun to lead, and does not know the whole cluster yet.",               \
+      "Ask again in some seconds.",                                                                \
+      "mesos status")                                                                              \
+    K(MASTER_DOWN, "master_down", WARNING, "master",                                               \
+      "Master {0} does not answer.",                                                               \
+      "Start that machine and its mesos-master. If it is lost for good, use `mesos group "         \
+      "replace`, or `mesos machine remove` in a secure cluster.",                                  \
+      "sudo systemctl start mesos-master")                                                         \
+    K(MASTER_LEFT_ELECTION, "master_left_election", WARNING, "master",                             \
+      "Master {0} has left the election in ZooKeeper, and {1} remain.",                            \
+      "Start that machine and its mesos-master. If it is retired, reload the other masters "       \
+      "with SIGHUP.",                                                                              \
+      "sudo systemctl start mesos-master")                                                         \
+    K(MASTER_BEHIND, "master_behind", WARNING, "master",                                           \
+      "Master {0} has not caught up with the leader, so it could not take over.",                  \
+      "Give that master a faster disk or network, or restart it if it has hung.",                  \
+      "mesos group status")                                                                        \
+    K(MASTER_UNFIT, "master_unfit", WARNING, "master",                                             \
+      "Master {0} is of no use to its group: {1}.",                                                \
+      "Mend that on its machine, or replace the master with `mesos group replace`.",               \
+      "mesos group status")                                                                        \
+    K(NO_QUORUM_MARGIN, "no_quorum_margin", WARNING, "master",                                     \
+      "Only {1} of {2} masters can vote. One more failure leaves the cluster without a leader.",   \
+      "Bring the other masters back, and stop none of these meanwhile.",                           \
+      "mesos group status")                                                                        \
+    K(MASTERS_CONFLICT, "masters_conflict", CRITICAL, "master",                                    \
+      "Master {0} sees a state that competes with its own: {1}.",                                  \
+      "Decide which state shall count, and start the other masters afresh.",                       \
+      "mesos group status")                                                                        \
+    K(MASTER_VERSION_DIFFERS, "master_version_differs", WARNING, "master",                         \
+      "Master {0} runs release {1}, and the leader runs {2}.",                                     \
+      "Finish the upgrade: install the same release on all masters, and restart them one by "      \
+      "one.",                                                                                      \
+      "")                                                                                          \
+    K(MASTER_SETTINGS_DIFFER, "master_settings_differ", WARNING, "master",                         \
+      "Master {0} has other settings than the leader, so an election would change them: {1}.",     \
+      "Give all masters the same values, and restart those that you have changed.",                \
+      "mesos flags")                                                                               \
+    K(MASTER_UNREPORTED, "master_unreported", UNKNOWN, "master",                                   \
+      "Master {0} does not tell the leader of its disk, certificate and settings: {1}.",           \
+      "Let the masters reach /troubles/own of each other, also in --firewall_rules.",              \
+      "")                                                                                          \
+    K(MASTER_OVERLOADED, "master_overloaded", WARNING, "master",                                   \
+      "Master {0} cannot keep up with its input, and holds offers back.",                          \
+      "Give it more processor time, or slow down the client that its log of slow turns names.",    \
+      "")                                                                                          \
+    K(AUTHORITY_ENDS_SOON, "authority_ends_soon", WARNING, "cluster",                              \
+      "The cluster's authority ends at {1}, and all certificates with it.",                        \
+      "Replace it with a new one of your site (--certificate and --key), or let the cluster "      \
+      "make its own.",                                                                             \
+      "mesos cluster authority replace --own")                                                     \
+    K(AUTHORITY_EXPOSED, "authority_exposed", CRITICAL, "cluster",                                 \
+      "A master that was removed knows the key of the cluster's authority.",                       \
+      "Replace it with a new one of your site (--certificate and --key), or let the cluster "      \
+      "make its own.",                                                                             \
+      "mesos cluster authority replace --own")                                                     \
+    K(BACKUP_FAILED, "backup_failed", WARNING, "backup",                                           \
+      "The last backup of the {1} to {2} on {0} has failed: {3}",                                  \
+      "Mend that, and save a backup; one that is saved to a file also ends this for a schedule "   \
+      "that was given up.",                                                                        \
+      "")                                                                                          \
+    K(BACKUP_OVERDUE, "backup_overdue", WARNING, "backup",                                         \
+      "The schedule on {0} has saved no backup of the {1} to {2} for over two of its "             \
+      "intervals.",                                                                                \
+      "Start `mesos group backup --every` there again; if it was given up, save one backup to "    \
+      "a file.",                                                                                   \
+      "")
+
+#define TROUBLE_KINDS_OF_AGENTS(K)                                                                 \
+    K(NO_AGENTS, "no_agents", CRITICAL, "cluster",                                                 \
+      "No agent takes tasks.",                                                                     \
+      "Start an agent, or reactivate one.",                                                        \
+      "mesos agent list")                                                                          \
+    K(AGENTS_UNREPORTED, "agents_unreported", UNKNOWN, "cluster",                                  \
+      "Agents of an earlier release or of Apache Mesos tell nothing of their disks, "              \
+      "certificates and clocks: {1} in all, such as {0}.",                                         \
+      "Upgrade those agents.",                                                                     \
+      "")                                                                                          \
+    K(AGENT_DISCONNECTED, "agent_disconnected", WARNING, "agent",                                  \
+      "Agent {0} does not answer, and gets no new tasks.",                                         \
+      "Start that machine and its agent, or mend the network; `systemctl status mesos-slave` "     \
+      "there says why the agent stays away.",                                                      \
+      "sudo systemctl start mesos-slave")                                                          \
+    K(AGENT_UNREACHABLE, "agent_unreachable", WARNING, "agent",                                    \
+      "Agent {0} is unreachable, and its tasks count as lost.",                                    \
+      "Start that machine and its agent. Only if it will never return, mark it gone.",             \
+      "mesos agent gone {1}")                                                                      \
+    K(AGENT_FLAPS, "agent_flaps", WARNING, "agent",                                                \
+      "Agent {0} loses its connection again and again.",                                           \
+      "Mend its network, or what makes it restart; its log says which. This ends when it stays "   \
+      "connected.",                                                                                \
+      "journalctl -u mesos-slave -n 50")                                                           \
+    K(AGENT_DISK_FULL, "agent_disk_full", CRITICAL, "agent",                                       \
+      "The disk of agent {0} is full, so it takes no tasks.",                                      \
+      "Free space or files in {1} on that machine, or enlarge that disk.",                         \
+      "df -h {1}")                                                                                 \
+    K(AGENT_CANNOT_START_TASKS, "agent_cannot_start_tasks", CRITICAL, "agent",                     \
+      "Agent {0} takes no tasks. {1}",                                                             \
+      "Mend that on its machine; the agent tries again by itself within 15 seconds.",              \
+      "journalctl -u mesos-slave -n 50")                                                           \
+    K(AGENT_NOT_REGISTERED, "agent_not_registered", CRITICAL, "agent",                             \
+      "Agent {0} finds no leading master.",                                                        \
+      "Start the masters, or mend the network or the agent's flag --master.",                      \
+      "mesos status")                                                                              \
+    K(AGENT_REFUSED, "agent_refused", CRITICAL, "agent",                                           \
+      "The master refuses agent {0}: {1}",                                                         \
+      "Change the settings that this names, and restart the agent.",                               \
+      "journalctl -u mesos-slave -n 50")                                                           \
+    K(MAINTENANCE_OVERDUE, "maintenance_overdue", WARNING, "agent",                                \
+      "The maintenance of {0} was to end at {1}, and the machine is still down.",                  \
+      "Bring the machine up, or schedule a longer window.",                                        \
+      "mesos maintenance stop {2}")                                                                \
+    K(MAINTENANCE_MISSED, "maintenance_missed", WARNING, "agent",                                  \
+      "The maintenance window of {0} has ended at {1}, and the machine is still in the "           \
+      "schedule. Frameworks may avoid it.",                                                        \
+      "Take the machine out of the schedule, or schedule a new window.",                           \
+      "mesos maintenance schedule --remove {2}")
+
+#define TROUBLE_KINDS_OF_FRAMEWORKS(K)                                                             \
+    K(FRAMEWORK_DISCONNECTED, "framework_disconnected", WARNING, "framework",                      \
+      "Framework {0} is not connected, so nobody looks after its tasks.",                          \
+      "Start its scheduler. Only if it will never return, tear it down, which ends its tasks.",    \
+      "mesos framework teardown {1}")                                                              \
+    K(SERVICE_DISCONNECTED, "service_disconnected", CRITICAL, "service",                           \
+      "The service {0} is not connected. No app is repaired, and no job starts.",                  \
+      "Start mesos-marathon. Only if this service is retired, end it and its tasks with `mesos "   \
+      "framework teardown {1}`.",                                                                  \
+      "sudo systemctl start mesos-marathon")                                                       \
+    K(SERVICE_MISSING, "service_missing", CRITICAL, "service",                                     \
+      "No mesos-marathon has connected to the leading master. No app is repaired, and no job "     \
+      "starts.",                                                                                   \
+      "Start mesos-marathon on the master machines.",                                              \
+      "sudo systemctl start mesos-marathon")                                                       \
+    K(SERVICE_SILENT, "service_silent", CRITICAL, "service",                                       \
+      "The service {0} is connected, but has stopped reporting. It may hang.",                     \
+      "Restart the leading mesos-marathon, or mend the network to it.",                            \
+      "sudo systemctl restart mesos-marathon")                                                     \
+    K(SERVICE_UNREPORTED, "service_unreported", UNKNOWN, "service",                                \
+      "The service {0} has not told the master of its apps and jobs.",                             \
+      "Ask again in some seconds. If this stays, upgrade mesos-marathon, and allow "               \
+      "/troubles/report in --firewall_rules.",                                                     \
+      "")
+
 // What masters and agents find.
 #define TROUBLE_KINDS_OF_CLUSTER(K)                                                                \
-    K(OTHER_CRITICAL, "other_critical", CRITICAL, "other", "{1}", "{2}", "")                       \
-    K(OTHER_WARNING, "other_warning", WARNING, "other", "{1}", "{2}", "")                          \
-    K(OTHER_UNKNOWN, "other_unknown", UNKNOWN, "other", "{1}", "{2}", "")                          \
-    K(AGENT_UNREACHABLE, "agent_unreachable", WARNING, "agent",                                    \
-      "Agent {0} is unreachable.",                                                                 \
-      "Start its machine and mesos-agent. If it will never return, mark it gone.",                 \
-      "mesos agent gone {1}")                                                                      \
-    K(AGENT_DISK_FULL, "agent_disk_full", CRITICAL, "agent",                                       \
-      "The disk of agent {0} is full, so it starts no tasks: {1}",                                 \
-      "Free space in {2} on that machine.",                                                        \
-      "")
+    TROUBLE_KINDS_OF_MACHINES(K) TROUBLE_KINDS_OF_MASTERS(K) TROUBLE_KINDS_OF_AGENTS(K)            \
+    TROUBLE_KINDS_OF_FRAMEWORKS(K)
 
 // What the service finds.
 #define TROUBLE_KINDS_OF_SERVICE(K)                                                                \

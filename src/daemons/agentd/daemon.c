@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "agentd/locking.h"
+#include "agentd/troubles.h"
 #include "agentd/v1/v1.h"
 #include "api/daemon_flags.h"
 #include "base/check.h"
@@ -290,6 +291,7 @@ static void on_link_open(void *ctx, const char *local_ip, const char *master, ui
 static void on_link_message(void *ctx, const Meseta__Link__ToAgent *message)
 {
     struct agent_daemon *d = daemon_cast(ctx);
+    agent_troubles_hear(d, message);
     if (message->ping != NULL && message->ping->wants_usage)
         agent_measured_report(d);
     else
@@ -598,6 +600,7 @@ static int add_routes(struct agent_daemon *d, struct error *err)
     agent_containers_add_routes(d);
     agent_images_add_routes(d);
     agent_v1_add_routes(d);
+    agent_troubles_new(d);
     api_router_add_name(d->router, d->agent->info->hostname);
     int r = api_router_allow_origins(d->router, d->flags->daemon.allowed_origins, err);
     return r < 0 ? r : api_router_set_firewall(d->router, d->flags->daemon.firewall_rules, err);
@@ -697,6 +700,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     agent_held_drop(d);
     agent_volumes_drop(d);
     agent_readiness_free(d);
+    agent_troubles_free(d);
     agent_measured_free(d);
     agent_leftovers_free(d);
     agent_address_forget(d);

@@ -88,6 +88,7 @@ struct agent_daemon {
     struct map v1_inputs;    // container id -> its one ATTACH_CONTAINER_INPUT request
     struct agent_oversubscription *oversubscription;
     struct agent_readiness *readiness;
+    struct agent_troubles *troubles;
     struct agent_images *images;
     struct agent_measured *usage;      // NULL until the master asks
     struct agent_leftovers *leftovers; // while they are handed to the core

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "agentd/daemon.h"
+#include "agentd/troubles.h"
 #include "api/prometheus.h"
 #include "base/check.h"
 #include "base/mem.h"
@@ -114,6 +115,7 @@ void agent_metrics_put(void *ctx, struct api_metric_sink *sink)
     put_counts(sink, agent);
     put_resources(sink, agent);
     put_containerizer(sink, d);
+    agent_troubles_put_metrics(d, sink);
 }
 
 // ---- containers ----

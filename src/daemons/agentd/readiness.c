@@ -8,6 +8,8 @@
 #include <string.h>
 
 #include "agentd/daemon.h"
+#include "agentd/troubles.h"
+#include "api/checkup.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -19,12 +21,6 @@
 #define SWEEP_INTERVAL_NS (3 * NS_PER_S) // between tries to remove old sandboxes
 #define PROBE_INTERVAL_NS NS_PER_S       // least pause between two probes
 #define PROBE_INTERVAL_MAX_NS (15 * NS_PER_S)
-// The disk counts as full below 64 MiB or 16,384 inodes free; a small one below 1/50 of its size,
-// or 16 inodes. It stays so until twice as much is free.
-#define FREE_BYTES_MIN (64 << 20)
-#define FREE_PART_MIN 50
-#define FREE_FILES_MIN 16384
-#define FREE_FILES_SMALL_MIN 16
 
 struct agent_readiness {
     struct agent_daemon *daemon;
@@ -44,29 +40,20 @@ static void tell(struct agent_readiness *r)
 {
     struct agent_daemon *d = r->daemon;
     agent_set_obstacle(d->agent, r->lack != NULL ? r->lack : r->failure);
+    agent_troubles_look_soon(d);
     agent_daemon_touch(d);
 }
 
 // ---- the disk ----
 
-// Blocks reserved for root do not count as free, since other users cannot write to them.
 static const char *find_lack(const struct statvfs *fs, bool was_full)
 {
-    uint64_t size = (uint64_t)fs->f_blocks * fs->f_frsize;
-    uint64_t wanted = size / FREE_PART_MIN < FREE_BYTES_MIN ? size / FREE_PART_MIN : FREE_BYTES_MIN;
-    uint64_t files = fs->f_files / FREE_PART_MIN;
-    files = files > FREE_FILES_MIN ? FREE_FILES_MIN : files;
-    files = files < FREE_FILES_SMALL_MIN ? FREE_FILES_SMALL_MIN : files;
-    if (was_full) {
-        wanted *= 2;
-        files *= 2;
-    }
-    if ((uint64_t)fs->f_bavail * fs->f_frsize < wanted)
-        return "The disk of the agent's work directory is full";
-    // File systems without a fixed number of inodes report 0.
-    return fs->f_files > 0 && fs->f_favail < files
-               ? "The disk of the agent's work directory can hold no more files"
-               : NULL;
+    static const char *const texts[] = {
+        [DISK_LACKS_SPACE] = OBSTACLE_OF_DISK "is full",
+        [DISK_LACKS_FILES] = OBSTACLE_OF_DISK "can hold no more files",
+    };
+    const struct disk_room room = checkup_room_of(fs);
+    return texts[disk_find_lack(&room, was_full)];
 }
 
 bool agent_readiness_lacks_room(const struct statvfs *fs)
@@ -112,7 +99,7 @@ static void probe_failed(struct agent_readiness *r, const char *text)
 {
     struct agent_daemon *d = r->daemon;
     mem_free(r->failure);
-    r->failure = mem_printf("No container can be started: %s", text);
+    r->failure = mem_printf(OBSTACLE_OF_CONTAINERS "%s", text);
     r->next_probe = env_now(d->env).mono + r->probe_delay;
     r->probe_delay =
         r->probe_delay * 2 < PROBE_INTERVAL_MAX_NS ? r->probe_delay * 2 : PROBE_INTERVAL_MAX_NS;

@@ -280,6 +280,18 @@ const struct prometheus_row prometheus_rows[] = {
           "Groups for volumes that users share."),
     GAUGE("volume_gid_manager/volume_gids_free", "mesos_volume_gids_free", "Those that are free."),
 
+    // ---- troubles ----
+    GAUGE("troubles/{severity}", "mesos_troubles",
+          "Troubles that this daemon lists. The leading master has those of the whole cluster."),
+    GAUGE("troubles/{severity}/{part}/{kind}", "mesos_troubles_of_kind",
+          "The same by kind. A kind without troubles is left out."),
+    GAUGE("disk/size_bytes", "mesos_work_dir_size_bytes", "The size of the disk of --work_dir."),
+    GAUGE("disk/free_bytes", "mesos_work_dir_free_bytes", "What users can still write there."),
+    GAUGE("disk/files", "mesos_work_dir_files", "How many files that disk can hold."),
+    GAUGE("disk/free_files", "mesos_work_dir_free_files", "How many more it can hold."),
+    GAUGE("tls/certificate_end_secs", "mesos_certificate_end_timestamp_seconds",
+          "When the daemon's certificate ends, in seconds since 1970."),
+
     // ---- the daemon's loop ----
     {"loop/longest_turn_ms", "mesos_loop_longest_turn_seconds", PROMETHEUS_GAUGE, 1e-3, NULL,
      "The longest time in the last minute in which the daemon answered nobody."},

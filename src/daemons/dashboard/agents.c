@@ -9,10 +9,12 @@
 #include "api/v0_json.h"
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "dashboard/internal.h"
 #include "masterd/views/answers.h"
 #include "masterd/views/sight.h"
 #include "model/task_state.h"
+#include "model/trouble_machine.h"
 
 enum column { HOST, ID, STATE, TASKS, CPUS, MEM, DISK, GPUS, REGISTERED, CPUS_NOW, MEM_NOW, TOTAL };
 
@@ -75,7 +77,10 @@ const char *dashboard_agent_state(const struct agent *a)
         return state;
     if (a->active)
         return "active";
-    return a->channel == NULL ? "disconnected" : "inactive";
+    if (a->channel == NULL)
+        return "disconnected";
+    bool is_full = a->obstacle != NULL && text_starts_with(a->obstacle, OBSTACLE_OF_DISK);
+    return is_full ? "disk_full" : "blocked";
 }
 
 static const char *state_of(const struct any_agent *a)
@@ -163,6 +168,8 @@ static void put_agent_members(struct json_writer *w, const struct any_agent *a,
     json_key_double(w, "registered", master_v0_seconds(a->here->registered));
     json_key_double(w, "reregistered", master_v0_seconds(a->here->reregistered));
     json_key_string(w, "version", a->here->version);
+    if (a->here->obstacle != NULL && a->here->channel != NULL)
+        json_key_string(w, "obstacle", a->here->obstacle);
     if (a->here->is_mesos)
         json_key_string(w, "kind", "mesos");
 }

@@ -102,6 +102,22 @@ static void put_resources(struct json_writer *w, const struct master *m, size_t 
     json_object_close(w);
 }
 
+// The parts of "inactive" that no operator has asked for.
+static void put_unplanned(struct json_writer *w, const struct master *m, size_t active)
+{
+    static const char *const states[] = {"disconnected", "disk_full", "blocked"};
+    size_t counts[ARRAY_COUNT(states)] = {0}, position = 0;
+    const struct map_entry *entry;
+    while (active < m->agents.count && (entry = map_next(&m->agents, &position)) != NULL) {
+        const struct agent *a = entry->value;
+        for (size_t i = 0; !a->active && i < ARRAY_COUNT(states); i++)
+            if (strcmp(dashboard_agent_state(a), states[i]) == 0)
+                counts[i]++;
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(states); i++)
+        json_key_u64(w, states[i], counts[i]);
+}
+
 static void put_agents(struct json_writer *w, const struct master *m, size_t active)
 {
     size_t draining = 0;
@@ -112,6 +128,7 @@ static void put_agents(struct json_writer *w, const struct master *m, size_t act
     json_key_u64(w, "total", m->agents.count);
     json_key_u64(w, "active", active);
     json_key_u64(w, "inactive", m->agents.count - active);
+    put_unplanned(w, m, active);
     json_key_u64(w, "draining", draining);
     json_key_u64(w, "unreachable", m->unreachable.count);
     json_key_u64(w, "awaited", m->recovered.count);

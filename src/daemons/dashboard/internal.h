@@ -91,7 +91,8 @@ void dashboard_framework(void *ctx, struct http_request *r);
 void dashboard_roles(void *ctx, struct http_request *r);
 
 // ---- agents.c ----
-// "active", "draining", "drained", "deactivated", "disconnected" or "inactive".
+// "active", "draining", "drained", "deactivated", "disconnected", "disk_full", or "blocked" by
+// another obstacle.
 const char *dashboard_agent_state(const struct agent *a);
 // The used fraction of one of the agent's resources; negative if it has none of it.
 double dashboard_agent_share(const struct agent *a, const char *name);

@@ -55,6 +55,7 @@ struct master_server {
     size_t answers_size_max;
     struct api_members *members;
     struct master_access *access;
+    struct master_troubles *troubles;
     size_t event_stream_size_max;
     int64_t event_stream_timeout_ns;
     uint64_t slow_streams_closed;        // for exceeding that size

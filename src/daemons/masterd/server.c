@@ -17,6 +17,7 @@
 #include "masterd/internal.h"
 #include "masterd/move/move.h"
 #include "masterd/move/old_agents.h"
+#include "masterd/troubles/troubles.h"
 #include "masterd/usage/ended.h"
 #include "masterd/v1.h"
 #include "masterd/views/answers.h"
@@ -235,6 +236,7 @@ static void begin_serving(struct master_server *server)
     log_info("The cluster's id is %s", server->claim.id);
     server->recovered = true;
     master_access_begin(server);
+    master_troubles_look_soon(server);
     master_leader_update(server);
     master_server_touch(server);
 }
@@ -325,6 +327,7 @@ static void on_leader_changed(void *ctx, const Mesos__V1__MasterInfo *leader, bo
         log_info("No master leads");
     }
     master_standby_update(server->move->standby);
+    master_troubles_look_soon(server);
     master_leader_update(server);
 }
 
@@ -653,6 +656,7 @@ int master_server_new(const struct master_server_options *options,
         options->advertise_port != 0 ? options->advertise_port : http_server_port(server->http);
     server->core = master_new(&master, &ops, server, env_now(server->env));
     master_notify_tasks(server->core, false);
+    master_troubles_new(server, options);
     server->load_took_ms = -1;
     static const struct election_callbacks callbacks = {.on_leader = on_leader_changed,
                                                         .on_failed = on_election_failed};
@@ -675,6 +679,7 @@ struct master_server *master_server_free(struct master_server *server)
         return NULL;
     CHECK(server->magic == MASTER_SERVER_MAGIC);
     replica_stop(server->replica);
+    master_troubles_free(server);
     api_members_free(server->members);
     master_access_free(server);
     env_timer_cancel(server->env, &server->timer);

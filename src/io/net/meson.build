@@ -43,7 +43,7 @@ net_lib = static_library('meseta-net', files(
     'response.c',
     'server.c',
     'socket_owner.c',
-    'tls.c', 'tls_identity.c', 'tls_keystore.c', 'tls_session.c', 'tls_settings.c', 'tls_shared_key.c', 'tls_trust.c',
+    'tls.c', 'tls_dates.c', 'tls_identity.c', 'tls_keystore.c', 'tls_session.c', 'tls_settings.c', 'tls_shared_key.c', 'tls_trust.c',
     'transport.c',
     'transport_connect.c',
     'transport_tls.c',

@@ -187,6 +187,11 @@ void replica_put_obstacle(const struct replica *replica, struct buf *out)
     replica->place->lead->put_obstacle(replica, out);
 }
 
+bool replica_put_zookeeper_lack(const struct replica *replica, struct buf *out)
+{
+    return replica->place->lead->put_zookeeper_lack(replica, out);
+}
+
 void replica_walk_peers(const struct replica *replica,
                         void (*visit)(void *ctx, const char *address), void *ctx)
 {

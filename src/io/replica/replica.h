@@ -114,6 +114,8 @@ const char *replica_own_host(const struct replica *replica);
 struct own_address replica_find_address(const struct replica *replica, const char *name);
 // Appends why no leader is known.
 void replica_put_obstacle(const struct replica *replica, struct buf *out);
+// Returns whether it needs ZooKeeper, and cannot use it now. If so, appends why.
+bool replica_put_zookeeper_lack(const struct replica *replica, struct buf *out);
 // Visits "host:port" of each master that may lead, including this one. Alone, it visits none.
 void replica_walk_peers(const struct replica *replica,
                         void (*visit)(void *ctx, const char *address), void *ctx);

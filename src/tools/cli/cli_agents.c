@@ -14,6 +14,7 @@
 #include "cli/cli_parts.h"
 #include "model/attributes.h"
 #include "model/task_state.h"
+#include "model/trouble_machine.h"
 #include "wire/json_tree.h"
 
 typedef Mesos__V1__Master__Response__GetAgents__Agent agent_message;
@@ -23,13 +24,51 @@ static const char *id_of(const agent_message *agent)
     return agent->agent_info->id != NULL ? agent->agent_info->id->value : "";
 }
 
-static const char *state_of(const agent_message *agent)
+static bool is_idle_unplanned(const agent_message *agent)
+{
+    return !agent->active && !agent->deactivated;
+}
+
+// Collects why connected agents take no tasks, by their ids. The operator API does not tell that.
+static void find_obstacles(struct cli *cli, agent_message *const *agents, size_t count,
+                           struct map *obstacles)
+{
+    struct cli_answer answer;
+    struct json_tree *all;
+    struct error ignored;
+    size_t first = 0;
+    while (first < count && !is_idle_unplanned(agents[first]))
+        first++;
+    if (first == count || cli_master_get(cli, "/slaves?brief=true", &answer, &ignored) != 0 ||
+        json_tree_read(cli->arena, answer.body, answer.size, &all, &ignored) < 0)
+        return;
+    JSON_TREE_FOREACH (json_tree_get(all, "slaves"), one)
+        if (json_tree_has(one, "obstacle") && !json_tree_is_true(one, "disconnected"))
+            map_put(obstacles, json_tree_text(one, "id"),
+                    arena_strdup(cli->arena, json_tree_text(one, "obstacle")));
+}
+
+static const char *find_obstacle(struct cli *cli, agent_message *agent)
+{
+    struct map obstacles = MAP_INIT;
+    find_obstacles(cli, &agent, 1, &obstacles);
+    const char *obstacle = map_get(&obstacles, id_of(agent));
+    map_free(&obstacles);
+    return obstacle;
+}
+
+// `obstacle` may be NULL.
+static const char *state_of(const agent_message *agent, const char *obstacle)
 {
     if (agent->drain_info != NULL)
         return agent->drain_info->state == MESOS__V1__DRAIN_STATE__DRAINED ? "drained" : "draining";
     if (agent->has_deactivated && agent->deactivated)
         return "deactivated";
-    return agent->active ? "active" : "disconnected";
+    if (agent->active)
+        return "active";
+    if (obstacle == NULL)
+        return "disconnected";
+    return text_starts_with(obstacle, OBSTACLE_OF_DISK) ? "disk_full" : "blocked";
 }
 
 static const char *used_of(struct cli *cli, const agent_message *agent, const char *name,
@@ -64,11 +103,11 @@ static const char *version_of(struct cli *cli, const agent_message *agent, const
 // ---- list ----
 
 static void add_agent(struct cli *cli, struct cli_table *table, const agent_message *agent,
-                      const size_t *task_count, const struct map *old)
+                      const size_t *task_count, const struct map *old, const char *obstacle)
 {
     cli_table_add(table, id_of(agent));
     cli_table_add(table, agent->agent_info->hostname);
-    cli_table_add(table, state_of(agent));
+    cli_table_add(table, state_of(agent, obstacle));
     cli_table_add(table, used_of(cli, agent, "cpus", cli_text_amount));
     cli_table_add(table, used_of(cli, agent, "mem", cli_text_megabytes));
     cli_table_add(table, used_of(cli, agent, "disk", cli_text_megabytes));
@@ -100,19 +139,23 @@ static int run_agent_list(struct cli *cli, struct error *err)
         return r;
     struct cli_list list;
     cli_list_open(&list, cli, columns, ARRAY_COUNT(columns));
-    struct map counts = MAP_INIT, old = MAP_INIT;
+    struct map counts = MAP_INIT, old = MAP_INIT, obstacles = MAP_INIT;
     find_old_agents(cli, &old);
+    if (cli->output != CLI_JSON && !cli->ids_only)
+        find_obstacles(cli, agents, count, &obstacles);
     r = cli_count_tasks(cli, true, &counts, err);
     for (size_t i = 0; r == 0 && i < count; i++) {
         const char *id = id_of(agents[i]);
         if (cli_list_put(&list, id, &agents[i]->base))
-            add_agent(cli, list.table, agents[i], map_get(&counts, id), &old);
+            add_agent(cli, list.table, agents[i], map_get(&counts, id), &old,
+                      map_get(&obstacles, id));
     }
     // Scripts count the ids or the JSON to see whether all agents are back.
     if (r == 0 && cli->output != CLI_JSON && !cli->ids_only)
         for (size_t i = count; i < count + awaited; i++)
             add_awaited(list.table, agents[i], ARRAY_COUNT(columns));
     map_free(&old);
+    map_free(&obstacles);
     map_free(&counts);
     if (r == 0)
         cli_list_close(&list, "There are no agents.");
@@ -138,7 +181,7 @@ static void put_drain(struct cli *cli, const agent_message *agent)
               cli_text_time(cli->arena, cli_seconds(agent->estimated_drain_start_time)));
 }
 
-static void put_agent(struct cli *cli, const agent_message *agent)
+static void put_agent(struct cli *cli, agent_message *agent)
 {
     struct arena *arena = cli->arena;
     const Mesos__V1__AgentInfo *info = agent->agent_info;
@@ -146,7 +189,10 @@ static void put_agent(struct cli *cli, const agent_message *agent)
     cli_field(cli, "Id", id_of(agent));
     cli_field(cli, "Host", info->hostname);
     cli_field(cli, "Address", at != NULL ? at + 1 : NULL);
-    cli_field(cli, "State", state_of(agent));
+    const char *obstacle = find_obstacle(cli, agent);
+    cli_field(cli, "State", state_of(agent, obstacle));
+    if (obstacle != NULL)
+        cli_fieldf(cli, "Takes no tasks", "%s. `mesos status` says what helps.", obstacle);
     put_drain(cli, agent);
     struct map old = MAP_INIT;
     find_old_agents(cli, &old);
@@ -274,7 +320,9 @@ static int confirm_gone(struct cli *cli, const char *id, struct error *err)
     struct error ignored;
     bool is_listed = cli_agent_of(cli, id, &agent, &ignored) == 0;
     // The master does not tell whether a drained or deactivated agent is connected.
-    const char *state = is_listed ? state_of(agent) : "not connected";
+    const char *state = is_listed ? state_of(agent, NULL) : "not connected";
+    if (is_listed && find_obstacle(cli, agent) != NULL)
+        state = "connected";
     return cli_confirm(
         cli, err, "Mark agent %s as gone for good at the master %s? It is %s, and %s will end.", id,
         cli_leader_text(cli), strcmp(state, "active") == 0 ? "connected" : state,

@@ -6,7 +6,9 @@
 
 #include <errno.h>
 #include <glob.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -23,6 +25,8 @@
 #include "store/backend.h"
 
 #define TIME_PATTERN "[0-9]???????T[0-9]?????.[0-9]??Z"
+
+enum { TELL_TIMEOUT_MS = 5000 };
 
 struct plan {
     const char *path;
@@ -200,6 +204,52 @@ static int save(struct cli *cli, const struct plan *plan, struct error *err)
     return plan->keep > 0 ? remove_old(cli, plan, &backup, path, err) : 0;
 }
 
+static void put_field(struct buf *form, const char *name, const char *value)
+{
+    buf_printf(form, "&%s=", name);
+    text_percent_encode(form, value);
+}
+
+// Nobody reads the output of a schedule, so the master lists its failures as troubles. A backup by
+// hand makes it forget the schedules. Whether the master takes the news changes nothing here.
+static void tell_master(struct cli *cli, const struct plan *plan, const char *failure)
+{
+    bool is_schedule = plan->every_ns > 0 || plan->keep > 0;
+    if (!is_schedule && failure != NULL)
+        return;
+    // With --service, the default may be no master of that service's cluster.
+    if (cli_flag_value(cli, "service") != NULL && strcmp(cli->master_source, "the default") == 0)
+        return;
+    AUTO_BUF struct buf form = BUF_INIT;
+    buf_printf(&form, "kind=%s", cli_group_is_service(cli) ? "service" : "registry");
+    if (is_schedule) {
+        char host[256] = "", folder[PATH_MAX];
+        (void)gethostname(host, sizeof(host) - 1);
+        put_field(&form, "host", host);
+        put_field(&form, "folder", realpath(plan->path, folder) != NULL ? folder : plan->path);
+    }
+    if (plan->every_ns > 0)
+        buf_printf(&form, "&every=%lldsecs", (long long)(plan->every_ns / NS_PER_S));
+    if (failure != NULL)
+        put_field(&form, "failure", failure);
+    struct cli_request request = {.target = "/troubles/backup",
+                                  .content_type = "application/x-www-form-urlencoded",
+                                  .body = form.data,
+                                  .body_size = form.size,
+                                  .timeout_ms = TELL_TIMEOUT_MS};
+    struct cli_answer answer;
+    struct error ignored;
+    (void)cli_master_ask(cli, &request, &answer, &ignored);
+}
+
+static int save_and_tell(struct cli *cli, const struct plan *plan, struct error *err)
+{
+    int r = save(cli, plan, err);
+    if (r != CLI_ERROR_UNREACHABLE || cli_group_is_service(cli))
+        tell_master(cli, plan, r != 0 ? err->text : NULL);
+    return r;
+}
+
 static int read_plan(struct cli *cli, struct plan *plan, struct error *err)
 {
     const char *keep = cli_flag_value(cli, "keep"), *every = cli_flag_value(cli, "every");
@@ -213,11 +263,14 @@ static int read_plan(struct cli *cli, struct plan *plan, struct error *err)
         return r;
     if (every != NULL && plan->every_ns < NS_PER_S)
         return error_set(err, CLI_ERROR_USAGE, "--every must be at least 1secs");
-    if ((keep != NULL || every != NULL) && !plan->is_folder)
-        return error_set(
-            err, CLI_ERROR_USAGE,
-            "--every and --keep need a folder, and %s is none. Make it: install -d -m 700 %s",
-            plan->path, plan->path);
+    if ((keep != NULL || every != NULL) && !plan->is_folder) {
+        error_set(err, CLI_ERROR_USAGE,
+                  "--every and --keep need a folder, and %s is none. Make it: install -d -m 700 %s",
+                  plan->path, plan->path);
+        if (!isatty(STDERR_FILENO)) // under cron, the folder has gone
+            tell_master(cli, plan, err->text);
+        return CLI_ERROR_USAGE;
+    }
     if (text_ends_with(plan->path, "/") && !plan->is_folder)
         return error_set(err, CLI_ERROR_USAGE,
                          "There is no folder %s. Make it: install -d -m 700 %s", plan->path,
@@ -236,7 +289,7 @@ static int save_in_child(struct cli *cli, const struct plan *plan, struct error 
     int status = 0;
     pid_t child = fork();
     if (child == 0) {
-        int r = save(cli, plan, err);
+        int r = save_and_tell(cli, plan, err);
         cli_flush();
         if (r != 0)
             fprintf(stderr, "mesos: %s\n", err->text);
@@ -254,7 +307,7 @@ int cli_group_backup(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     if (plan.every_ns == 0)
-        return save(cli, &plan, err);
+        return save_and_tell(cli, &plan, err);
     // A mistake shows in the first round. A later failure may pass, and the schedule goes on.
     r = save_in_child(cli, &plan, err);
     for (bool goes_on = r == 0; goes_on; goes_on = r >= 0) {

@@ -8,13 +8,14 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <time.h>
 
 #include <cmocka.h>
 
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "model/trouble.h"
+#include "model/trouble_machine.h"
 #include "wire/json_tree.h"
 
 static struct troubles *set, *masters;
@@ -136,7 +137,7 @@ static void many_of_a_kind_are_counted_behind_the_worst(void **state)
     assert_int_equal(json_tree_integer(list, "omitted"), 3000 - TROUBLES_LISTED_MAX);
     assert_int_equal(json_tree_integer(json_tree_get(list, "counts"), "agent_unreachable"), 3000);
     assert_int_equal(json_tree_get(list, "unknown")->count, 1);
-    assert_int_equal(starts, TROUBLES_LOGGED_MAX + 3);
+    assert_int_equal(starts, TROUBLES_LOGGED_MAX + 2);
 }
 
 static void texts_stay_text(void **state)
@@ -206,6 +207,77 @@ static void each_kind_has_its_own_name_and_a_remedy(void **state)
     }
 }
 
+// The name of the worst trouble after one survey of these facts, or "".
+static const char *judge(struct machine_facts facts, int64_t s)
+{
+    facts.subject = "n1";
+    troubles_begin_survey(set);
+    trouble_judge_machine(set, &facts, at(s));
+    troubles_end_survey(set);
+    return first_of(set) != NULL ? json_tree_text(first_of(set), "kind") : "";
+}
+
+static const char *judge_disk(uint64_t size_mib, uint64_t free_mib, uint64_t free_files)
+{
+    const struct disk_room room = {size_mib << 20, (size_mib - free_mib) << 20, free_mib << 20,
+                                   1000000, free_files};
+    return judge((struct machine_facts){.program = "p", .work_dir = "/w", .disk = &room}, 1);
+}
+
+static void a_disk_is_judged_by_space_and_files(void **state)
+{
+    (void)state;
+    assert_string_equal(judge_disk(10000, 550, 500000), "");
+    assert_string_equal(judge_disk(10000, 450, 500000), "disk_nearly_full");
+    assert_string_equal(judge_disk(10000, 550, 500000), "disk_nearly_full");
+    assert_string_equal(judge_disk(10000, 60, 500000), "disk_full");
+    assert_string_equal(judge_disk(10000, 100, 500000), "disk_full");
+    assert_string_equal(judge_disk(10000, 700, 500000), "");
+    assert_string_equal(judge_disk(10000000, 100000, 500000), "");
+    assert_string_equal(judge_disk(10000, 5000, 40000), "disk_nearly_full");
+    assert_string_equal(judge_disk(10000, 5000, 100), "disk_full");
+    assert_string_equal(judge((struct machine_facts){.disk_hangs = true}, 1), "disk_hangs");
+}
+
+static void a_certificate_is_judged_by_who_renews_it(void **state)
+{
+    (void)state;
+    const int64_t day = 86400;
+    struct machine_facts own = {.program = "p", .certificate_file = "c.pem", .issued = 1000};
+    own.expires = 1000 + 90 * day;
+    assert_string_equal(judge(own, 75 * day), "");
+    assert_string_equal(judge(own, 77 * day), "certificate_ends_soon");
+    assert_string_equal(judge(own, 90 * day), "certificate_ended");
+    own.expires = 1000 + 4 * day;
+    assert_string_equal(judge(own, 1), "certificate_ends_soon");
+    own.was_renewed = true;
+    assert_string_equal(judge(own, 1), "");
+    assert_string_equal(judge(own, 3 * day + 1), "certificate_ends_soon");
+    const struct machine_facts members = {.program = "p", .issued = 1000, .expires = 1060};
+    assert_string_equal(judge(members, 25), "");
+    assert_string_equal(judge(members, 31), "certificate_not_renewed");
+    assert_string_equal(judge(members, 60), "certificate_lapsed");
+}
+
+static void clocks_may_be_a_little_apart(void **state)
+{
+    (void)state;
+    trouble_judge_clock(set, "n1", -29 * NS_PER_S, 0, at(1));
+    assert_null(first_of(set));
+    trouble_judge_clock(set, "n1", -298 * NS_PER_S, 0, at(1));
+    assert_non_null(strstr(json_tree_text(first_of(set), "text"), "by 300 seconds"));
+}
+
+static void times_read_as_the_c_library_has_them(void **state)
+{
+    (void)state;
+    for (time_t t = 0; t < INT64_C(5000000000); t += 86400 - 61) {
+        char ours[TROUBLE_TIME_SIZE], theirs[TROUBLE_TIME_SIZE];
+        strftime(theirs, sizeof(theirs), "%Y-%m-%d %H:%M UTC", gmtime_r(&t, &(struct tm){0}));
+        assert_string_equal(trouble_time_text(t, ours), theirs);
+    }
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -217,6 +289,10 @@ int main(void)
         CASE(a_report_keeps_the_counts_and_each_user),
         CASE(a_report_brings_no_command_of_its_own),
         CASE(each_kind_has_its_own_name_and_a_remedy),
+        CASE(a_disk_is_judged_by_space_and_files),
+        CASE(a_certificate_is_judged_by_who_renews_it),
+        CASE(clocks_may_be_a_little_apart),
+        CASE(times_read_as_the_c_library_has_them),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -16,6 +16,8 @@ void master_access_free(struct master_server *server);
 int master_access_recover(struct master_server *server, const struct master_item *items,
                           size_t count, struct error *err);
 void master_access_begin(struct master_server *server); // when the leader begins to serve
+// For the leader's survey: raises the troubles of the authority.
+void master_access_judge(const struct master_server *server, struct instant now);
 
 // In a secure cluster, responds with 403 and returns false unless the client is an admin.
 bool master_require_admin(struct http_request *r);

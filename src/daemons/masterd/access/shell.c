@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/text_file.h"
+#include "model/trouble_machine.h"
 #include "net/http_origin.h"
 #include "wire/json_tree.h"
 
@@ -36,6 +37,22 @@ bool access_require_leader(struct master_access *s, struct http_request *r)
     if (access_cluster(s->core) == NULL)
         http_respond_text(r, 503, "%s", s->is_in_place ? no_authority_yet : no_authority);
     return access_cluster(s->core) != NULL;
+}
+
+void master_access_judge(const struct master_server *server, struct instant now)
+{
+    const struct master_access *s = server->access;
+    if (access_cluster(s->core) == NULL)
+        return;
+    const Meseta__Access__Authority *signer = access_signer(s->core);
+    char end[TROUBLE_TIME_SIZE];
+    const struct trouble trouble = {
+        .kind = signer->is_exposed ? TROUBLE_AUTHORITY_EXPOSED : TROUBLE_AUTHORITY_ENDS_SOON,
+        .subject = "cluster",
+        .values = {trouble_time_text(signer->expires, end)},
+    };
+    if (signer->is_exposed || signer->expires - now.wall / NS_PER_S <= WARNING_S)
+        troubles_raise(server->core->troubles, &trouble, now);
 }
 
 bool master_require_admin(struct http_request *r)

@@ -12,6 +12,7 @@
 #include "api/prometheus.h"
 #include "api/rope.h"
 #include "base/mem.h"
+#include "masterd/troubles/troubles.h"
 #include "masterd/usage/ended.h"
 #include "masterd/v1.h"
 #include "masterd/views/answers.h"
@@ -62,6 +63,7 @@ static void put_own(struct master_server *server, struct api_metric_sink *sink)
     replica_walk_metrics(server->replica, put_of_group, sink);
     api_put_system_metrics(server->env, sink);
     master_drivers_put_metrics(server, sink);
+    master_troubles_put_metrics(server, sink);
     put_timings(server, sink);
     put_queues(server, sink);
 }

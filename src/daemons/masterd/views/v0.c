@@ -282,6 +282,8 @@ void master_v0_put_brief_agent(struct json_writer *w, struct v0_texts *texts, co
         JSON_KEY_BOOL(w, "deactivated", true);
     else if (a->obstacle != NULL)
         JSON_KEY_STRING(w, "obstacle", a->obstacle);
+    if (a->channel == NULL) // its obstacle may be outdated
+        JSON_KEY_BOOL(w, "disconnected", true);
     // Whoever waits for a closed agent to be empty must not be misled, as by a drain's state.
     if (has_tasks && (master_agent_is_deactivated(a) || a->obstacle != NULL))
         JSON_KEY_BOOL(w, "has_tasks", true);

@@ -273,6 +273,11 @@ static bool is_master(const char *key)
     return roster_find_master(membership_roster(), key) != NULL;
 }
 
+const char *member_links_authorization(const struct member_links *links)
+{
+    return links->authorization;
+}
+
 const char *member_links_find_lack(const struct member_links *links, const struct http_request *r)
 {
     const struct tls_peer *peer = tls_session_peer(http_origin_tls(r));

@@ -42,6 +42,8 @@ bool member_links_has(const struct member_links *links, const char *name);
 // Why the request is no member's: it lacks the group's password, or a master's key. NULL: it is
 // one.
 const char *member_links_find_lack(const struct member_links *links, const struct http_request *r);
+// The value of the header Authorization for other members. NULL: the group has no password.
+const char *member_links_authorization(const struct member_links *links);
 // In a secure cluster: ends the links of machines that the roster lists no longer.
 void member_links_cut_removed(struct member_links *links);
 // Responds to a trusted request for MEMBER_LINK_PATH.

@@ -61,6 +61,11 @@ static void put_obstacle(const struct replica *replica, struct buf *out)
     member_put_obstacle(replica->member, out);
 }
 
+static bool put_zookeeper_lack(const struct replica *replica, struct buf *out)
+{
+    return replica->own != NULL && announcer_put_lack(replica->own, out);
+}
+
 static void walk_peers(const struct replica *replica, void (*visit)(void *ctx, const char *address),
                        void *ctx)
 {
@@ -91,6 +96,7 @@ static const struct lead lead_by_members = {
     .stop = stop,
     .loss = loss,
     .put_obstacle = put_obstacle,
+    .put_zookeeper_lack = put_zookeeper_lack,
     .walk_peers = walk_peers,
     .must_wait = must_wait,
     .leave = leave,

@@ -28,6 +28,7 @@ struct lead {
     void (*stop)(struct replica *replica); // also without a start, and more than once
     const char *(*loss)(const struct replica *replica);
     void (*put_obstacle)(const struct replica *replica, struct buf *out);
+    bool (*put_zookeeper_lack)(const struct replica *replica, struct buf *out);
     void (*walk_peers)(const struct replica *replica, void (*visit)(void *ctx, const char *address),
                        void *ctx);
     // NULL: a leader never waits, leaves at once, and does not start itself again.

@@ -57,6 +57,11 @@ static void put_obstacle(const struct replica *replica, struct buf *out)
     election_put_obstacle(replica->election, out);
 }
 
+static bool put_zookeeper_lack(const struct replica *replica, struct buf *out)
+{
+    return replica->election != NULL && election_put_lack(replica->election, out);
+}
+
 static void walk_peers(const struct replica *replica, void (*visit)(void *ctx, const char *address),
                        void *ctx)
 {
@@ -68,6 +73,7 @@ const struct lead lead_by_election = {
     .stop = stop,
     .loss = loss,
     .put_obstacle = put_obstacle,
+    .put_zookeeper_lack = put_zookeeper_lack,
     .walk_peers = walk_peers,
 };
 

@@ -20,6 +20,7 @@ struct announcer {
     void *ctx;
     char *former_id;           // of the last leader before this process; may be NULL
     struct election *election; // NULL until this process leads
+    struct error failure;      // for good
 };
 
 struct search {
@@ -58,6 +59,7 @@ static void on_lowest(void *ctx, const Mesos__V1__MasterInfo *lowest, bool is_se
 static void on_failed(void *ctx, const struct error *why)
 {
     struct announcer *a = ctx;
+    a->failure = *why;
     log_error("Cannot announce the leader: %s", why->text);
     a->on_announced(a->ctx, NULL, why);
 }
@@ -80,6 +82,23 @@ void announcer_note_leader(struct announcer *a, const Mesos__V1__MasterInfo *lea
     struct error err;
     if (election_new(a->env, &options, &callbacks, a, &a->election, &err) < 0)
         on_failed(a, &err);
+}
+
+bool announcer_put_lack(const struct announcer *a, struct buf *out)
+{
+    AUTO_BUF struct buf znode = BUF_INIT;
+    if (a->failure.code != 0) {
+        buf_puts(out, a->failure.text);
+        return true;
+    }
+    if (a->election == NULL)
+        return false;
+    if (election_put_lack(a->election, out))
+        return true;
+    if (election_put_znode(a->election, &znode))
+        return false;
+    buf_puts(out, "it names another leader, which is no member of this group");
+    return true;
 }
 
 int announcer_new(struct env *env, const struct replica *replica,

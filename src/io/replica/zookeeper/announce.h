@@ -21,5 +21,7 @@ int announcer_new(struct env *env, const struct replica *replica,
 // Takes each leader that the group reports.
 void announcer_note_leader(struct announcer *announcer, const Mesos__V1__MasterInfo *leader,
                            bool is_self);
+// Returns whether this process leads, and ZooKeeper does not say so. If so, appends why.
+bool announcer_put_lack(const struct announcer *announcer, struct buf *out);
 // Removes our znode. NULL is fine; returns NULL.
 struct announcer *announcer_free(struct announcer *announcer);

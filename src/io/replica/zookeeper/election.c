@@ -128,6 +128,14 @@ void election_put_obstacle(const struct election *e, struct buf *out)
         buf_printf(out, "no master below '%s' in ZooKeeper", e->url.path);
 }
 
+bool election_put_lack(const struct election *e, struct buf *out)
+{
+    if (e->zk == NULL || zk_is_connected(e->zk))
+        return false;
+    zk_put_obstacle(e->zk, out);
+    return true;
+}
+
 static void complain_later(struct election *e, int64_t delay_ns)
 {
     if (e->candidate != NULL)

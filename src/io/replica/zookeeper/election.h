@@ -79,6 +79,8 @@ bool election_put_znode(const struct election *election, struct buf *out);
 // Appends why no leader is known: "no connection to ZooKeeper at ...". Watchers also log this, at
 // growing intervals.
 void election_put_obstacle(const struct election *election, struct buf *out);
+// Returns whether it uses ZooKeeper and has no connection. If so, appends why.
+bool election_put_lack(const struct election *election, struct buf *out);
 
 // For programs without a loop: waits for the leader's address. After `wait_ns` it returns
 // -ETIMEDOUT, with the reason.

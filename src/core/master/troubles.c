@@ -1,0 +1,412 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A survey walks the records, a few in each step, and raises what is wrong with each. So no other
+// file has to know when a trouble begins or ends. An absence that an operator has planned is none.
+
+#include "master/troubles.h"
+
+#include <string.h>
+
+#include "master/internal.h"
+#include "model/trouble_machine.h"
+
+// A restart or a failover is over within these times.
+#define AGENT_WAIT_NS (10 * NS_PER_S)
+#define SERVICE_WAIT_NS (10 * NS_PER_S)
+#define FRAMEWORK_WAIT_NS (30 * NS_PER_S)
+#define SILENCE_MAX_NS (35 * NS_PER_S) // a service repeats its report every ten seconds
+
+// An agent flaps from the fifth loss of its link on, until it has stayed for three times as long as
+// it did on average.
+enum { FLAPS_MIN = 5 };
+#define CALM_MIN_NS (20 * NS_PER_S)
+#define CALM_MAX_NS (600 * NS_PER_S)
+
+#define BACKUP_SLACK_NS (30 * NS_PER_S)
+enum { AGENT_REPORT_MAX = 16, SCHEDULES_MAX = 32 };
+
+static const char *number_text(struct master *m, size_t number)
+{
+    return arena_printf(m->scratch, "%zu", number);
+}
+
+// ---- agents ----
+
+static int64_t calm_ns(const struct flaps *flaps)
+{
+    if (flaps->count < FLAPS_MIN)
+        return CALM_MAX_NS;
+    int64_t calm = 3 * ((flaps->last - flaps->first) / (flaps->count - 1));
+    if (calm < CALM_MIN_NS)
+        return CALM_MIN_NS;
+    return calm < CALM_MAX_NS ? calm : CALM_MAX_NS;
+}
+
+static const char *agent_source(const struct agent *a)
+{
+    return arena_printf(a->master->scratch, "agent/%s", a->id);
+}
+
+void master_troubles_forget_agent(struct agent *a)
+{
+    troubles_drop_source(a->master->troubles, agent_source(a));
+}
+
+void master_troubles_lose_link(struct agent *a)
+{
+    struct flaps *flaps = &a->flaps;
+    int64_t now = a->master->now.mono;
+    if (flaps->count == 0 || now - flaps->last >= calm_ns(flaps))
+        *flaps = (struct flaps){.first = now};
+    flaps->last = now;
+    flaps->count++;
+    master_troubles_forget_agent(a);
+}
+
+// An agent speaks only of itself.
+static bool admit_from_agent(void *ctx, struct trouble *trouble)
+{
+    const struct agent *a = ctx;
+    trouble->subject = a->info->hostname;
+    trouble->user = NULL;
+    trouble->more = 0;
+    if (trouble->kind == TROUBLE_CERTIFICATE_ENDS_SOON ||
+        trouble->kind == TROUBLE_CERTIFICATE_ENDED)
+        trouble->values[3] = "mesos-slave"; // an admin runs the command that has it
+    return trouble_is_of_machine(trouble->kind) || trouble->kind == TROUBLE_AGENT_DISK_FULL ||
+           trouble->kind == TROUBLE_AGENT_CANNOT_START_TASKS;
+}
+
+void master_troubles_take_agents(struct agent *a, const ProtobufCBinaryData *report)
+{
+    struct master *m = a->master;
+    const struct trouble_source source = {agent_source(a), AGENT_REPORT_MAX, admit_from_agent, a};
+    struct error err;
+    if (troubles_take_report(m->troubles, &source, (const char *)report->data, report->len, m->now,
+                             &err) < 0)
+        log_warning("Ignoring the troubles of agent %s: %s", a->id, err.text);
+}
+
+// 0: the window has no end.
+static int64_t window_end_ns(const struct machine *machine)
+{
+    const Mesos__V1__Unavailability *window = machine->unavailability;
+    if (window->duration == NULL)
+        return 0;
+    return time_add(window->start->nanoseconds, window->duration->nanoseconds);
+}
+
+// A window that has ended has a trouble of its own.
+static bool is_absence_planned(struct master *m, const char *id, const char *hostname,
+                               const char *pid)
+{
+    const struct deactivation *d = map_get(&m->deactivations, id);
+    if (d != NULL && d->now.is_deactivated)
+        return true;
+    const struct machine *machine = master_find_machine(m, hostname, pid);
+    if (machine == NULL)
+        return false;
+    return machine->is_down || machine->unavailability->start->nanoseconds <= m->now.wall;
+}
+
+static void raise_absence(struct master *m, struct trouble trouble, const char *hostname,
+                          const char *pid)
+{
+    trouble.subject = hostname != NULL ? hostname : trouble.key;
+    trouble.values[0] = trouble.key;
+    if (!is_absence_planned(m, trouble.key, hostname, pid))
+        troubles_raise(m->troubles, &trouble, m->now);
+}
+
+static void judge_agent(struct master *m, struct master_survey *survey, void *record)
+{
+    const struct agent *a = record;
+    const char *host = a->info->hostname;
+    if (a->flaps.count >= FLAPS_MIN && m->now.mono - a->flaps.last < calm_ns(&a->flaps))
+        raise_absence(m, (struct trouble){TROUBLE_AGENT_FLAPS, .key = a->id}, host, a->pid);
+    if (a->channel == NULL || a->silence_ns > 0) {
+        const struct trouble trouble = {TROUBLE_AGENT_DISCONNECTED, .key = a->id,
+                                        .wait_ns = AGENT_WAIT_NS};
+        raise_absence(m, trouble, host, a->pid);
+        return;
+    }
+    if (a->active)
+        survey->active++;
+    if (a->reports_troubles)
+        return;
+    if (survey->unreported++ == 0)
+        text_format(survey->example, sizeof(survey->example), "%s", host);
+    trouble_judge_obstacle(m->troubles, host, a->id, a->obstacle, TROUBLE_ANY_WORK_DIR, m->now);
+}
+
+static void judge_awaited(struct master *m, struct master_survey *survey, void *record)
+{
+    (void)survey;
+    const struct recovered_agent *r = record;
+    const struct trouble trouble = {TROUBLE_AGENT_DISCONNECTED, .key = r->id,
+                                    .wait_ns = AGENT_WAIT_NS};
+    if (!master_recovered_is_replaced(r))
+        raise_absence(m, trouble, r->info->hostname, NULL);
+}
+
+static void judge_unreachable(struct master *m, struct master_survey *survey, void *record)
+{
+    (void)survey;
+    const struct unreachable_agent *u = record;
+    raise_absence(
+        m, (struct trouble){TROUBLE_AGENT_UNREACHABLE, .key = u->id, .since_ns = u->since_ns},
+        u->hostname, u->pid);
+}
+
+static void judge_machine(struct master *m, struct master_survey *survey, void *record)
+{
+    (void)survey;
+    const struct machine *machine = record;
+    int64_t end = window_end_ns(machine);
+    if (end == 0 || end > m->now.wall)
+        return;
+    const char *host = machine->id->hostname != NULL ? machine->id->hostname : "";
+    const char *ip = machine->id->ip != NULL ? machine->id->ip : "";
+    const char *whole = arena_printf(m->scratch, "%s/%s", host, ip);
+    char time[TROUBLE_TIME_SIZE];
+    const struct trouble trouble = {
+        .kind = machine->is_down ? TROUBLE_MAINTENANCE_OVERDUE : TROUBLE_MAINTENANCE_MISSED,
+        .subject = host[0] != '\0' ? host : ip,
+        .key = whole,
+        .values = {trouble_time_text(end / NS_PER_S, time), whole},
+        .since_ns = end,
+    };
+    troubles_raise(m->troubles, &trouble, m->now);
+}
+
+// ---- frameworks ----
+
+// A member can give her framework any label. Its id then ends in her account.
+static bool is_clusters_service(const struct framework *f)
+{
+    const struct acls *acls = f->master->options.acls;
+    if (!framework_is_service(f->info))
+        return false;
+    if (!acls_has_roster(acls))
+        return true;
+    enum rank rank = acls_find_standing(acls, f->info->principal).rank;
+    return (rank == RANK_ADMIN || rank == RANK_UNLISTED) && strchr(f->id, '.') == NULL;
+}
+
+static const char *framework_source(const struct framework *f)
+{
+    return arena_printf(f->master->scratch, "service/%s", f->id);
+}
+
+static void raise_for_service(const struct framework *f, enum trouble_kind kind, int64_t wait_ns)
+{
+    const struct trouble trouble = {kind, f->info->name, f->id, .values = {f->id},
+                                    .wait_ns = wait_ns};
+    troubles_raise(f->master->troubles, &trouble, f->master->now);
+}
+
+void master_troubles_forget_framework(struct framework *f)
+{
+    if (f->has_reported)
+        troubles_drop_source(f->master->troubles, framework_source(f));
+    f->has_reported = false;
+    // The list must not look complete until the next survey.
+    if (is_clusters_service(f))
+        raise_for_service(f, TROUBLE_SERVICE_UNREPORTED, 0);
+}
+
+// A service speaks of itself, and of the users for whom it may run tasks.
+static bool admit_from_service(void *ctx, struct trouble *trouble)
+{
+    const struct framework *f = ctx;
+    if (trouble->kind == TROUBLE_CERTIFICATE_ENDS_SOON ||
+        trouble->kind == TROUBLE_CERTIFICATE_ENDED)
+        trouble->values[3] = "mesos-marathon";
+    if (!trouble_is_of_service(trouble->kind) && !trouble_is_of_machine(trouble->kind))
+        return false;
+    return trouble->user == NULL || acls_allow(f->master->options.acls, f->info->principal,
+                                               ACTION_RUN_TASK, trouble->user, NULL);
+}
+
+int master_take_report(struct master *m, const char *framework_id, const char *stream_id,
+                       const char *report, size_t size, struct instant now, struct error *err)
+{
+    master_enter(m, now);
+    struct framework *f = master_framework(m, framework_id);
+    if (f == NULL || f->subscriber == NULL || !text_is_equal(stream_id, f->stream_id))
+        return REFUSE(400, err,
+                      "A report needs the 'framework_id' and the 'Mesos-Stream-Id' of a "
+                      "subscription");
+    if (!is_clusters_service(f))
+        return REFUSE(403, err, "Only a mesos-marathon of an admin may report troubles");
+    const struct trouble_source source = {framework_source(f), TROUBLES_REPORTED_MAX,
+                                          admit_from_service, f};
+    if (troubles_take_report(m->troubles, &source, report, size, now, err) < 0)
+        return 400;
+    f->has_reported = true;
+    f->reported = time_listened(now);
+    troubles_clear(m->troubles, TROUBLE_SERVICE_UNREPORTED, f->id);
+    return 202;
+}
+
+static void judge_service(struct master *m, struct framework *f)
+{
+    if (f->subscriber == NULL) {
+        raise_for_service(f, TROUBLE_SERVICE_DISCONNECTED, SERVICE_WAIT_NS);
+        if (troubles_is_shown(m->troubles, TROUBLE_SERVICE_DISCONNECTED, f->id))
+            return;
+    }
+    if (!f->has_reported) {
+        raise_for_service(f, TROUBLE_SERVICE_UNREPORTED, 0);
+    } else if (time_listened(m->now) - f->reported > SILENCE_MAX_NS) {
+        troubles_drop_source(m->troubles, framework_source(f));
+        raise_for_service(f, TROUBLE_SERVICE_SILENT, 0);
+    }
+}
+
+static void judge_framework(struct master *m, struct master_survey *survey, void *record)
+{
+    struct framework *f = record;
+    if (is_clusters_service(f)) {
+        survey->services++;
+        judge_service(m, f);
+        return;
+    }
+    master_troubles_forget_framework(f); // it may have been a service
+    if (f->subscriber != NULL)
+        return;
+    const struct trouble trouble = {.kind = TROUBLE_FRAMEWORK_DISCONNECTED,
+                                    .subject = f->info->name,
+                                    .key = f->id,
+                                    .user = f->info->user,
+                                    .values = {f->id},
+                                    .wait_ns = FRAMEWORK_WAIT_NS};
+    troubles_raise(m->troubles, &trouble, m->now);
+}
+
+// ---- backups ----
+
+struct backup_schedule {
+    bool is_of_service;
+    int64_t every_ns; // 0: not known
+    int64_t heard;    // monotonic
+    char host[TROUBLE_TEXT_SIZE_MAX], folder[TROUBLE_TEXT_SIZE_MAX];
+    char failure[TROUBLE_TEXT_SIZE_MAX]; // "": the last round has saved
+};
+
+static const char *schedule_key(struct master *m, const struct backup_schedule *s)
+{
+    return arena_printf(m->scratch, "%s %s:%s", s->is_of_service ? "service" : "registry", s->host,
+                        s->folder);
+}
+
+void master_note_backup(struct master *m, const struct master_backup *backup, struct instant now)
+{
+    master_enter(m, now);
+    if (backup->folder == NULL) {
+        MAP_FOREACH (&m->backups, entry)
+            if (((struct backup_schedule *)entry->value)->is_of_service == backup->is_of_service)
+                mem_free(map_remove(&m->backups, entry->key));
+        return;
+    }
+    struct backup_schedule *s = mem_zalloc(sizeof(*s));
+    s->is_of_service = backup->is_of_service;
+    s->every_ns = backup->every_ns;
+    s->heard = now.mono;
+    text_format(s->host, sizeof(s->host), "%s", backup->host);
+    text_format(s->folder, sizeof(s->folder), "%s", backup->folder);
+    if (backup->failure != NULL)
+        text_format(s->failure, sizeof(s->failure), "%s", backup->failure);
+    const char *key = schedule_key(m, s);
+    mem_free(map_remove(&m->backups, key));
+    if (m->backups.count >= SCHEDULES_MAX)
+        mem_free(map_remove(&m->backups, map_next(&m->backups, &(size_t){0})->key));
+    map_put(&m->backups, key, s);
+}
+
+static void judge_backup(struct master *m, struct master_survey *survey, void *record)
+{
+    (void)survey;
+    const struct backup_schedule *s = record;
+    struct trouble trouble = {.kind = TROUBLE_BACKUP_FAILED,
+                              .subject = s->host,
+                              .key = schedule_key(m, s),
+                              .values = {s->is_of_service ? "service" : "registry", s->folder}};
+    int64_t patience = time_add(time_add(s->every_ns, s->every_ns), BACKUP_SLACK_NS);
+    if (s->failure[0] != '\0') {
+        trouble.values[2] = s->failure;
+        troubles_raise(m->troubles, &trouble, m->now);
+    } else if (s->every_ns > 0 && m->now.mono - s->heard > patience) {
+        trouble.kind = TROUBLE_BACKUP_OVERDUE;
+        troubles_raise(m->troubles, &trouble, m->now);
+    }
+}
+
+// ---- the whole ----
+
+static bool roster_has_service(const struct master *m)
+{
+    const struct roster *roster = acls_roster(m->options.acls);
+    const Meseta__Roster__Roster *message = roster != NULL ? roster_message(roster) : NULL;
+    for (size_t i = 0; message != NULL && i < message->n_masters; i++)
+        if (message->masters[i]->service != NULL)
+            return true;
+    return false;
+}
+
+static void judge_sums(struct master *m, const struct master_survey *survey)
+{
+    const char *self = arena_printf(m->scratch, "%s:%u", m->info->hostname, m->info->port);
+    bool lacks_service = survey->services == 0 && roster_has_service(m);
+    bool awaits = m->recovered.count > 0 || lacks_service;
+    struct trouble trouble = {.subject = "cluster", .wait_ns = AGENT_WAIT_NS};
+    if (survey->active == 0) {
+        trouble.kind = TROUBLE_NO_AGENTS;
+        troubles_raise(m->troubles, &trouble, m->now);
+    }
+    if (lacks_service) {
+        trouble.kind = TROUBLE_SERVICE_MISSING;
+        troubles_raise(m->troubles, &trouble, m->now);
+    }
+    // Their troubles are shown before this one ends.
+    if (awaits && m->now.mono - m->recovered_at < AGENT_WAIT_NS + 3 * NS_PER_S)
+        troubles_raise(m->troubles, &(struct trouble){TROUBLE_MASTER_STARTS, self, .key = "self"},
+                       m->now);
+    if (survey->unreported > 0) {
+        trouble = (struct trouble){TROUBLE_AGENTS_UNREPORTED, survey->example, .key = "cluster",
+                                   .values = {number_text(m, survey->unreported)}};
+        troubles_raise(m->troubles, &trouble, m->now);
+    }
+}
+
+bool master_survey_step(struct master *m, struct master_survey *survey, struct instant now)
+{
+    master_enter(m, now);
+    const struct {
+        const struct map *map;
+        void (*judge)(struct master *m, struct master_survey *survey, void *record);
+    } stages[] = {
+        {&m->recovered, judge_awaited},       {&m->agents, judge_agent},
+        {&m->unreachable, judge_unreachable}, {&m->maintenance->machines, judge_machine},
+        {&m->frameworks, judge_framework},    {&m->backups, judge_backup},
+    };
+    for (size_t count = 0; survey->stage < ARRAY_COUNT(stages); count++) {
+        if (count == MASTER_SURVEY_STEP)
+            return false;
+        const struct map *map = stages[survey->stage].map;
+        if (map != survey->map || map->moves != survey->moves) { // the position is void
+            survey->map = map;
+            survey->moves = map->moves;
+            survey->position = 0;
+            if (map == &m->agents)
+                survey->active = survey->unreported = 0;
+        }
+        const struct map_entry *entry = map_next(map, &survey->position);
+        if (entry != NULL)
+            stages[survey->stage].judge(m, survey, entry->value);
+        else
+            survey->stage++;
+    }
+    judge_sums(m, survey);
+    return true;
+}

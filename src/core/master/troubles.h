@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The troubles of agents, frameworks and maintenance, in `master.troubles` (model/trouble.h). The
+// shell begins and ends each survey, and adds those of the masters. The core decides nothing by
+// them.
+
+#pragma once
+
+#include "master/master.h"
+#include "model/trouble.h"
+
+// Where a survey of the records stands. It begins zeroed.
+struct master_survey {
+    unsigned stage;
+    size_t position, moves; // in the stage's map
+    const void *map;        // that one
+    size_t active, unreported, services;
+    char example[TROUBLE_TEXT_SIZE_MAX]; // an agent that does not report
+};
+
+// Judges up to MASTER_SURVEY_STEP records of a leader. Returns true when it has seen them all.
+enum { MASTER_SURVEY_STEP = 256 };
+bool master_survey_step(struct master *m, struct master_survey *survey, struct instant now);
+
+// Takes a report of the service that holds this subscription. Returns the HTTP status, with a text
+// in `err` unless it is 202.
+int master_take_report(struct master *m, const char *framework_id, const char *stream_id,
+                       const char *report, size_t size, struct instant now, struct error *err);
+
+// What a schedule of `mesos group backup` says after each round.
+struct master_backup {
+    bool is_of_service;
+    const char *host, *folder; // NULL: it was saved by hand, and all schedules of its kind count
+                               // as new
+    const char *failure;       // NULL: it was saved
+    int64_t every_ns;          // 0: not known
+};
+void master_note_backup(struct master *m, const struct master_backup *backup, struct instant now);

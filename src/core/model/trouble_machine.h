@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The rules by which any daemon judges its own machine: its disk, its certificate and its clock.
+// daemons/api/checkup.h gathers the facts.
+
+#pragma once
+
+#include "model/trouble.h"
+
+// An agent's obstacles begin with one of these, in all releases, unless it is drained or ends.
+#define OBSTACLE_OF_DISK "The disk of the agent's work directory "
+#define OBSTACLE_OF_CONTAINERS "No container can be started: "
+
+// Stands for a path that is not known, or not told.
+#define TROUBLE_ANY_WORK_DIR "WORK_DIR"
+
+// Blocks that are reserved for root count neither as used nor as free, as in `df`.
+struct disk_room {
+    uint64_t size, used, free;  // bytes
+    uint64_t files, free_files; // 0: the file system has no fixed number
+};
+
+enum disk_lack { DISK_HAS_ROOM, DISK_LACKS_SPACE, DISK_LACKS_FILES };
+// A disk that `was_full` stays so until twice as much is free.
+enum disk_lack disk_find_lack(const struct disk_room *room, bool was_full);
+
+struct machine_facts {
+    const char *subject; // the daemon, as people name it: "n1", "m1:5050"
+    const char *program; // "mesos-agent"
+    const char *unit;    // of systemd: "mesos-slave"
+
+    const char *work_dir;
+    const struct disk_room *disk; // NULL: not known
+    bool disk_hangs;
+    bool names_full_disk; // an agent: its obstacle says that the disk is full
+
+    const char *certificate_file; // NULL: mesos-door renews it
+    int64_t issued, expires;      // seconds since 1970; `expires` is 0 without a certificate
+    bool was_renewed;             // this process has seen it replaced by one that ends later
+    bool lacks_door;
+};
+
+void trouble_judge_machine(struct troubles *set, const struct machine_facts *facts,
+                           struct instant now);
+// `apart_ns` is the clock of `subject` minus that of the leading master. The measurement must have
+// been repeated within `wait_ns`, since a late message looks like a clock that is off.
+void trouble_judge_clock(struct troubles *set, const char *subject, int64_t apart_ns,
+                         int64_t wait_ns, struct instant now);
+// Raises the trouble that an agent's obstacle is, if it is one. `obstacle` may be NULL.
+void trouble_judge_obstacle(struct troubles *set, const char *host, const char *key,
+                            const char *obstacle, const char *work_dir, struct instant now);
+// Whether any daemon may report this kind of its own machine.
+bool trouble_is_of_machine(enum trouble_kind kind);
+// Whether only the service finds this kind.
+bool trouble_is_of_service(enum trouble_kind kind);
+
+enum { TROUBLE_TIME_SIZE = 40 };
+// Writes "2026-12-30 08:00 UTC", and returns it.
+const char *trouble_time_text(int64_t seconds, char ret_text[TROUBLE_TIME_SIZE]);

@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Runs the surveys, and serves /troubles and the routes below it.
+
+#include <string.h>
+
+#include "api/understood.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "masterd/access/secure.h"
+#include "masterd/troubles/shell.h"
+#include "net/membership.h"
+#include "replica/member/member.h"
+
+#define PAUSE_NS NS_PER_S
+#define OVERLOAD_WAIT_NS (60 * NS_PER_S)
+
+enum { PAUSE_PER_WORK = 50 };
+
+// ---- surveys ----
+
+static void judge_leader(struct master_troubles *t, struct instant now)
+{
+    struct master_server *server = t->server;
+    if (env_is_behind(server->env)) {
+        const struct trouble trouble = {TROUBLE_MASTER_OVERLOADED, t->name,
+                                        .wait_ns = OVERLOAD_WAIT_NS};
+        troubles_raise(t->set, &trouble, now);
+    }
+    master_access_judge(server, now);
+    troubles_peers_judge(t, now);
+}
+
+static void go_on(struct env_hook *hook, struct instant now)
+{
+    struct master_troubles *t = CONTAINER_OF(hook, struct master_troubles, step);
+    struct master_server *server = t->server;
+    if (server->failed)
+        return;
+    int64_t began = (int64_t)uv_hrtime();
+    bool is_done = !server->recovered;
+    for (bool goes_on = !is_done; goes_on; goes_on = !is_done && !env_piece_is_over())
+        is_done = master_survey_step(server->core, &t->survey, now);
+    if (is_done) {
+        checkup_raise(t->checkup, t->set, t->name, false);
+        troubles_masters_judge(t, now);
+        if (server->recovered)
+            judge_leader(t, now);
+        troubles_end_survey(t->set);
+    }
+    t->spent_ns += (int64_t)uv_hrtime() - began;
+    if (!is_done) {
+        env_in_background(server->env, hook);
+        return;
+    }
+    // The time of a stopped process is no work.
+    int64_t pause = t->spent_ns < PAUSE_NS / 5 ? PAUSE_PER_WORK * t->spent_ns : 10 * PAUSE_NS;
+    env_timer_set(server->env, &t->timer, pause > PAUSE_NS ? pause : PAUSE_NS);
+}
+
+static void on_survey_due(struct timer *timer, struct instant now)
+{
+    struct master_troubles *t = CONTAINER_OF(timer, struct master_troubles, timer);
+    t->survey = (struct master_survey){0};
+    t->spent_ns = 0;
+    troubles_begin_survey(t->set);
+    go_on(&t->step, now);
+}
+
+void master_troubles_look_soon(struct master_server *server)
+{
+    struct master_troubles *t = server->troubles;
+    if (timer_is_set(&t->timer))
+        env_timer_set(server->env, &t->timer, 0);
+}
+
+// ---- routes ----
+
+static void list_troubles(void *ctx, struct http_request *r)
+{
+    checkup_respond(r, ((struct master_troubles *)ctx)->set);
+}
+
+static void take_report(void *ctx, struct http_request *r)
+{
+    struct master_server *server = ((struct master_troubles *)ctx)->server;
+    if (!master_require_recovery(server, r))
+        return;
+    size_t size;
+    const char *body = http_body(r, &size), *id = http_query(r, "framework_id");
+    const struct framework *f = id != NULL ? map_get(&server->core->frameworks, id) : NULL;
+    const char *name = api_principal(r)->name;
+    enum rank rank = acls_find_standing(api_router_acls(server->router), name).rank;
+    if (f != NULL && name != NULL && rank != RANK_ADMIN &&
+        !text_is_equal(name, f->info->principal)) {
+        http_respond_text(r, 403, "The framework belongs to another principal");
+        return;
+    }
+    struct error err;
+    int status = master_take_report(server->core, id != NULL ? id : "",
+                                    http_get_header(r, "Mesos-Stream-Id"), body, size,
+                                    env_now(server->env), &err);
+    if (status == 202)
+        http_respond_status(r, status);
+    else
+        http_respond_text(r, status, "%s", err.text);
+}
+
+static const char *read_backup(struct http_request *r, struct master_backup *ret_backup)
+{
+    const char *kind = http_form(r, "kind"), *every = http_form(r, "every");
+    struct master_backup backup = {.is_of_service = text_is_equal(kind, "service"),
+                                   .host = http_form(r, "host"),
+                                   .folder = http_form(r, "folder"),
+                                   .failure = http_form(r, "failure")};
+    if (!backup.is_of_service && !text_is_equal(kind, "registry"))
+        return "Parameter 'kind' must be 'registry' or 'service'";
+    if ((backup.host == NULL) != (backup.folder == NULL))
+        return "Give both 'host' and 'folder', or neither";
+    if (backup.folder == NULL && (backup.failure != NULL || every != NULL))
+        return "'failure' and 'every' need 'host' and 'folder'";
+    if (text_is_equal(backup.failure, ""))
+        return "Parameter 'failure' must say what has failed";
+    if (every != NULL &&
+        (text_parse_duration(every, &backup.every_ns, NULL) < 0 || backup.every_ns <= 0))
+        return "Parameter 'every' must be a duration, such as 1hrs";
+    *ret_backup = backup;
+    return NULL;
+}
+
+// It needs the rights of a backup itself.
+static void take_backup(void *ctx, struct http_request *r)
+{
+    struct master_server *server = ((struct master_troubles *)ctx)->server;
+    if (!master_require_recovery(server, r) || !master_require_admin(r) ||
+        !api_require_understood_form(r, "kind host folder failure every"))
+        return;
+    struct master_backup backup;
+    const char *fault = read_backup(r, &backup);
+    if (fault != NULL) {
+        http_respond_text(r, 400, "%s", fault);
+        return;
+    }
+    master_note_backup(server->core, &backup, env_now(server->env));
+    http_respond_status(r, 202);
+}
+
+static const struct api_route routes[] = {
+    {"/troubles", ACTION_LOOK, "GET,HEAD", list_troubles,
+     "What is wrong, and what helps. Only the leader has the whole list."},
+    {"/troubles/own", ACTION_ANYBODY, "GET", troubles_peers_answer,
+     "Where the leader asks a standby for the troubles of its machine."},
+    {"/troubles/report", ACTION_AS_FRAMEWORK, "POST", take_report,
+     "Where mesos-marathon reports its troubles."},
+    {"/troubles/backup", ACTION_VIEW_ROLE, "POST", take_backup,
+     "Where `mesos group backup` says how a round of its schedule went."},
+    {0},
+};
+
+// ---- life ----
+
+// Masters that share neither keys nor a password cannot prove to each other who they are.
+static bool is_public(const struct master_server *server)
+{
+    struct member *member = replica_member(server->replica);
+    if (membership_roster() != NULL || !replica_is_shared(server->replica))
+        return false;
+    if (member != NULL && member_links_authorization(member_links_of(member)) != NULL)
+        return false;
+    return api_router_is_closed(server->router, API_REALM_READONLY) ||
+           !acls_allow(api_router_acls(server->router), NULL, ACTION_VIEW_FLAGS, NULL, NULL);
+}
+
+void master_troubles_new(struct master_server *server, const struct master_server_options *options)
+{
+    struct master_troubles *t = mem_zalloc(sizeof(*t));
+    const struct member *member = replica_member(server->replica);
+    const Mesos__V1__MasterInfo *info = master_info(server->core);
+    t->server = server;
+    t->set = server->core->troubles;
+    t->name = member != NULL ? mem_strdup(member_own_name(member)->text)
+                             : mem_printf("%s:%u", info->hostname, info->port);
+    t->is_public = is_public(server);
+    t->checkup = checkup_new(&(struct checkup_options){.env = server->env,
+                                                       .program = "mesos-master",
+                                                       .unit = "mesos-master",
+                                                       .work_dir = options->move.work_dir,
+                                                       .hides_paths = t->is_public});
+    t->timer.run = on_survey_due;
+    t->step.run = go_on;
+    list_init(&t->step.link);
+    troubles_masters_open(t);
+    server->troubles = t;
+    api_router_add(server->router, routes, t);
+    env_timer_set(server->env, &t->timer, 0);
+}
+
+void master_troubles_free(struct master_server *server)
+{
+    struct master_troubles *t = TAKE_PTR(server->troubles);
+    if (t == NULL)
+        return;
+    env_timer_cancel(server->env, &t->timer);
+    env_hook_cancel(&t->step);
+    troubles_masters_close(t);
+    troubles_peers_free(t);
+    checkup_free(t->checkup);
+    mem_free(t->name);
+    mem_free(t);
+}
+
+void master_troubles_put_metrics(const struct master_server *server, struct api_metric_sink *sink)
+{
+    checkup_put_metrics(server->troubles->checkup, server->troubles->set, sink);
+}

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reports of troubles. What a set has taken is JSON again, and can be reported on.
+
+#include <stdint.h>
+
+#include "base/check.h"
+#include "model/trouble.h"
+#include "wire/json_tree.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const struct trouble_source source = {.name = "f", .count_max = TROUBLES_REPORTED_MAX};
+    const struct instant now = {.mono = NS_PER_S, .wall = 1700000000 * NS_PER_S};
+    struct troubles *set = troubles_new();
+    if (troubles_take_report(set, &source, (const char *)data, size, now, NULL) == 0) {
+        AUTO_ARENA struct arena *arena = arena_new(0, 0);
+        AUTO_BUF struct buf list = BUF_INIT, report = BUF_INIT;
+        struct json_tree *json;
+        troubles_put_json(set, NULL, &list);
+        CHECK(json_tree_read(arena, list.data, list.size, &json, NULL) == 0);
+        troubles_put_report(set, &report);
+        CHECK(troubles_take_report(set, &source, report.data, report.size, now, NULL) == 0);
+    }
+    troubles_drop_source(set, source.name);
+    for (size_t kind = 0; kind < TROUBLE_KIND_COUNT; kind++)
+        CHECK(troubles_count(set, kind) == 0);
+    troubles_free(set);
+    return 0;
+}

@@ -1,0 +1,372 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The troubles that the master finds in its records, and the reports that it takes.
+
+#include <string.h>
+
+#include "auth/acls.h"
+#include "master/internal.h"
+#include "master/troubles.h"
+#include "wire/json_tree.h"
+#include "world.h"
+
+#define ROSTER                                                                                     \
+    "{\"version\":1,\"authorities\":[\"PEM\"],\"masters\":[{\"name\":\"m1\",\"key\":\"aa\","       \
+    "\"address\":\"m1:5050\",\"service\":\"m1:8080\"}],"                                           \
+    "\"accounts\":[{\"name\":\"ann\",\"role\":\"member\"},{\"name\":\"ada\",\"role\":\"admin\"}]}"
+#define NONE "{\"troubles\":[]}"
+#define FULL "{\"kind\":\"disk_full\",\"subject\":\"x\",\"values\":[\"p\",\"/w\"]}"
+#define FORGED "{\"kind\":\"agent_unreachable\",\"subject\":\"x\",\"values\":[\"M-S0\"]}"
+
+struct scene {
+    struct world w;
+    struct roster *roster;
+    struct acls *acls;
+    struct stream s;
+    struct end e[2];
+};
+
+// `id` is NULL for a new agent.
+static void connect_agent(struct scene *c, size_t i, const char *id, bool reports)
+{
+    c->e[i] = (struct end){0};
+    end_send(&c->w, &c->e[i],
+             "{\"type\":\"%s\",\"%s\":{\"agent\":{\"info\":{\"hostname\":\"n%zu\",%s"
+             "\"resources\":%s},\"version\":\"1.11.0\",\"pid\":\"slave(1)@10.0.0.%zu:5051\","
+             "\"reports_troubles\":%s}}}",
+             id != NULL ? "REREGISTER" : "REGISTER", id != NULL ? "reregister" : "register", i,
+             id != NULL ? arena_printf(c->w.arena, "\"id\":{\"value\":\"%s\"},", id) : "",
+             amount(&c->w, "cpus:1;mem:64"), i + 1, reports ? "true" : "false");
+}
+
+static struct scene *begin_with(const char *roster, const char *rules)
+{
+    struct scene *c = mem_zalloc(sizeof(*c));
+    assert_int_equal(acls_parse(rules, strlen(rules), &c->acls, NULL), 0);
+    if (roster != NULL) {
+        assert_int_equal(roster_parse(roster, strlen(roster), &c->roster, NULL), 0);
+        acls_set_roster(c->acls, c->roster);
+    }
+    struct master_options options;
+    master_options_init(&options);
+    options.acls = c->acls;
+    world_begin(&c->w, &options);
+    return c;
+}
+
+static int begin(void **state)
+{
+    struct scene *c = *state =
+        begin_with(NULL, "{\"run_tasks\":[{\"principals\":{\"type\":\"NONE\"},"
+                         "\"users\":{\"values\":[\"bob\"]}}]}");
+    connect_agent(c, 0, NULL, true);
+    connect_agent(c, 1, NULL, true);
+    return 0;
+}
+
+static int begin_secure(void **state)
+{
+    *state = begin_with(ROSTER, "{}");
+    return 0;
+}
+
+static int end(void **state)
+{
+    struct scene *c = *state;
+    world_end(&c->w);
+    acls_free(c->acls);
+    roster_free(c->roster);
+    mem_free(c);
+    return 0;
+}
+
+// Returns the number of steps.
+static size_t survey(struct scene *c)
+{
+    struct master_survey survey = {0};
+    size_t steps = 1;
+    troubles_begin_survey(c->w.master->troubles);
+    while (!master_survey_step(c->w.master, &survey, c->w.now))
+        steps++;
+    troubles_end_survey(c->w.master->troubles);
+    return steps;
+}
+
+// "KIND:SUBJECT " for each trouble as it is listed now.
+static const char *listed(struct scene *c)
+{
+    AUTO_BUF struct buf json = BUF_INIT;
+    struct json_tree *list;
+    troubles_put_json(c->w.master->troubles, NULL, &json);
+    assert_int_equal(json_tree_read(c->w.arena, json.data, json.size, &list, NULL), 0);
+    const char *all = "", *keys[] = {"troubles", "unknown"};
+    for (size_t i = 0; i < ARRAY_COUNT(keys); i++)
+        JSON_TREE_FOREACH (json_tree_get(list, keys[i]), one)
+            all = arena_printf(c->w.arena, "%s%s:%s ", all, json_tree_text(one, "kind"),
+                               json_tree_text(one, "subject"));
+    return all;
+}
+
+// The same after so many seconds of surveys.
+static const char *after(struct scene *c, int seconds)
+{
+    survey(c);
+    for (int i = 0; i < seconds; i++) {
+        world_pass(&c->w, 1);
+        survey(c);
+    }
+    return listed(c);
+}
+
+static void report_as_agent(struct scene *c, const char *report)
+{
+    Meseta__Link__ToMaster message = MESETA__LINK__TO_MASTER__INIT;
+    message.type = MESETA__LINK__TO_MASTER__TYPE__TROUBLES;
+    message.has_troubles = true;
+    message.troubles =
+        (ProtobufCBinaryData){strlen(report), (uint8_t *)arena_strdup(c->w.arena, report)};
+    master_agent_message(c->w.master, &c->e[0].base, &message, c->w.now);
+}
+
+static void subscribe(struct scene *c, const char *principal, const char *label)
+{
+    stream_subscribe(&c->w, &c->s,
+                     arena_printf(c->w.arena,
+                                  "{\"framework_info\":{\"user\":\"%s\",\"principal\":\"%s\","
+                                  "\"name\":\"f\",\"failover_timeout\":1000,"
+                                  "\"labels\":{\"labels\":[{\"key\":\"%s\"}]}}}",
+                                  principal, principal, label));
+}
+
+static int report_as_service(struct scene *c, const char *stream_id, const char *report)
+{
+    return master_take_report(c->w.master, c->s.framework_id, stream_id, report, strlen(report),
+                              c->w.now, &c->w.err);
+}
+
+static void *decode(struct scene *c, const ProtobufCMessageDescriptor *type, const char *json)
+{
+    ProtobufCMessage *message;
+    assert_int_equal(wire_json_decode(type, c->w.arena, json, strlen(json), &message, NULL), 0);
+    return message;
+}
+
+// ---- agents ----
+
+static void an_agent_that_stays_away_is_named_until_it_is_gone(void **state)
+{
+    struct scene *c = *state;
+    assert_string_equal(after(c, 100), "");
+    end_break(&c->w, &c->e[0]);
+    assert_string_equal(after(c, 8), "");
+    assert_string_equal(after(c, 3), "agent_disconnected:n0 ");
+    assert_string_equal(after(c, 100), "agent_unreachable:n0 ");
+    master_mark_agent_gone(c->w.master, "M-S0", &c->w, c->w.now, &c->w.err);
+    assert_string_equal(after(c, 1), "");
+}
+
+static void a_silent_agent_is_named_before_it_is_unreachable(void **state)
+{
+    struct scene *c = *state;
+    c->e[0].mute = c->e[1].mute = true;
+    assert_string_equal(after(c, 45),
+                        "no_agents:cluster agent_disconnected:n0 agent_disconnected:n1 ");
+}
+
+static void a_deactivated_agent_may_be_off(void **state)
+{
+    struct scene *c = *state;
+    master_deactivate_agent(c->w.master, "M-S0", &c->w, c->w.now, &c->w.err);
+    world_settle(&c->w);
+    end_break(&c->w, &c->e[0]);
+    assert_string_equal(after(c, 20), "");
+    assert_string_equal(after(c, 100), "");
+}
+
+static void a_new_leader_vouches_for_nothing_until_it_can_name_who_is_missing(void **state)
+{
+    struct scene *c = *state;
+    world_fail_over(&c->w);
+    c->e[0].closed = true;
+    connect_agent(c, 1, "M-S1", true);
+    assert_string_equal(after(c, 9), "master_starts:localhost:5050 ");
+    assert_string_equal(after(c, 5), "agent_disconnected:n0 ");
+}
+
+static void an_agent_flaps_until_it_stays(void **state)
+{
+    struct scene *c = *state;
+    for (int i = 0; i < 5; i++) {
+        assert_string_equal(after(c, 20), "");
+        end_break(&c->w, &c->e[0]);
+        connect_agent(c, 0, "M-S0", true);
+    }
+    assert_string_equal(after(c, 55), "agent_flaps:n0 ");
+    assert_string_equal(after(c, 10), "");
+    end_break(&c->w, &c->e[0]);
+    connect_agent(c, 0, "M-S0", true);
+    assert_string_equal(after(c, 1), "");
+}
+
+static void an_agent_reports_only_of_itself(void **state)
+{
+    struct scene *c = *state;
+    report_as_agent(c, "{\"troubles\":[" FULL "," FORGED "]}");
+    assert_string_equal(after(c, 2), "disk_full:n0 ");
+    report_as_agent(c, "{");
+    assert_string_equal(after(c, 2), "disk_full:n0 ");
+    end_break(&c->w, &c->e[0]);
+    connect_agent(c, 0, "M-S0", true);
+    assert_string_equal(after(c, 2), "");
+}
+
+static void an_earlier_agent_is_judged_by_its_obstacle(void **state)
+{
+    struct scene *c = *state;
+    end_break(&c->w, &c->e[0]);
+    connect_agent(c, 0, "M-S0", false);
+    assert_false(
+        end_next(&c->e[0], MESETA__LINK__TO_AGENT__TYPE__REREGISTERED)->registered->takes_troubles);
+    end_send(&c->w, &c->e[0],
+             "{\"type\":\"OBSTACLE\",\"obstacle\":{\"text\":"
+             "\"The disk of the agent's work directory is full\"}}");
+    assert_string_equal(after(c, 1), "agent_disk_full:n0 agents_unreported:n0 ");
+    end_send(&c->w, &c->e[0],
+             "{\"type\":\"OBSTACLE\",\"obstacle\":{\"text\":\"The agent is draining\"}}");
+    assert_string_equal(after(c, 1), "agents_unreported:n0 ");
+}
+
+static void maintenance_is_a_trouble_only_after_its_window(void **state)
+{
+    struct scene *c = *state;
+    const char *schedule = "{\"windows\":[{\"machine_ids\":[{\"hostname\":\"n0\"}],"
+                           "\"unavailability\":{\"start\":{\"nanoseconds\":1700000000000000000},"
+                           "\"duration\":{\"nanoseconds\":30000000000}}}]}";
+    Mesos__V1__MachineID *id =
+        decode(c, &mesos__v1__machine_id__descriptor, "{\"hostname\":\"n0\"}");
+    master_update_schedule(c->w.master,
+                           decode(c, &mesos__v1__maintenance__schedule__descriptor, schedule),
+                           &c->w, c->w.now, &c->w.err);
+    world_settle(&c->w);
+    end_break(&c->w, &c->e[0]);
+    assert_string_equal(after(c, 29), "");
+    assert_string_equal(after(c, 2), "maintenance_missed:n0 ");
+    master_start_maintenance(c->w.master, &id, 1, &c->w, c->w.now, &c->w.err);
+    assert_string_equal(after(c, 1), "maintenance_overdue:n0 ");
+    master_stop_maintenance(c->w.master, &id, 1, &c->w, c->w.now, &c->w.err);
+    assert_string_equal(after(c, 1), "");
+}
+
+// ---- frameworks ----
+
+static void a_framework_is_named_after_a_while(void **state)
+{
+    struct scene *c = *state;
+    subscribe(c, "ann", "plain");
+    assert_int_equal(report_as_service(c, c->s.id, NONE), 403);
+    stream_break(&c->w, &c->s);
+    assert_string_equal(after(c, 25), "");
+    assert_string_equal(after(c, 10), "framework_disconnected:f ");
+    master_teardown(c->w.master, c->s.framework_id, &c->w, c->w.now, &c->w.err);
+    assert_string_equal(after(c, 1), "");
+}
+
+static void the_list_never_vouches_for_a_service_that_does_not_report(void **state)
+{
+    struct scene *c = *state;
+    subscribe(c, "ada", "marathon_state");
+    assert_string_equal(listed(c), "service_unreported:f ");
+    assert_int_equal(report_as_service(c, "other", NONE), 400);
+    assert_int_equal(report_as_service(c, NULL, NONE), 400);
+    assert_int_equal(report_as_service(c, c->s.id, "{\"troubles\":[" FULL "," FORGED "]}"), 202);
+    assert_string_equal(after(c, 30), "disk_full:x ");
+    assert_string_equal(after(c, 10), "service_silent:f ");
+    assert_int_equal(report_as_service(c, c->s.id, "{\"troubles\":[" FULL "]}"), 202);
+    assert_string_equal(after(c, 1), "disk_full:x ");
+    stream_break(&c->w, &c->s);
+    assert_string_equal(listed(c), "service_unreported:f ");
+    assert_string_equal(after(c, 11), "service_disconnected:f ");
+}
+
+static void a_service_speaks_only_for_its_users(void **state)
+{
+    struct scene *c = *state;
+    subscribe(c, "ada", "marathon_state");
+    assert_int_equal(
+        report_as_service(c, c->s.id,
+                          "{\"troubles\":[{\"kind\":\"new\",\"subject\":\"a\",\"user\":"
+                          "\"ann\"},{\"kind\":\"new\",\"subject\":\"b\",\"user\":\"bob\"}]}"),
+        202);
+    assert_string_equal(listed(c), "other_warning:a ");
+}
+
+static void a_member_cannot_pose_as_the_service(void **state)
+{
+    struct scene *c = *state;
+    subscribe(c, "ann", "marathon_state");
+    assert_int_equal(report_as_service(c, c->s.id, NONE), 403);
+    assert_non_null(strstr(after(c, 15), "service_missing"));
+    stream_break(&c->w, &c->s);
+    subscribe(c, "ada", "marathon_state");
+    assert_int_equal(report_as_service(c, c->s.id, NONE), 202);
+    assert_null(strstr(after(c, 1), "service_"));
+}
+
+// ---- backups, and size ----
+
+static void a_schedule_of_backups_is_watched(void **state)
+{
+    struct scene *c = *state;
+    struct master_backup round = {.host = "h", .folder = "/b", .every_ns = 10 * NS_PER_S};
+    const struct master_backup other = {.host = "h", .folder = "/other"};
+    round.failure = "No space";
+    master_note_backup(c->w.master, &round, c->w.now);
+    master_note_backup(c->w.master, &other, c->w.now);
+    assert_string_equal(after(c, 1), "backup_failed:h ");
+    round.failure = NULL;
+    master_note_backup(c->w.master, &round, c->w.now);
+    assert_string_equal(after(c, 45), "");
+    master_note_backup(c->w.master, &(struct master_backup){.is_of_service = true}, c->w.now);
+    assert_string_equal(after(c, 10), "backup_overdue:h ");
+    master_note_backup(c->w.master, &(struct master_backup){0}, c->w.now);
+    assert_string_equal(after(c, 1), "");
+    for (int i = 0; i < 100; i++) {
+        round.folder = arena_printf(c->w.arena, "/%d", i);
+        master_note_backup(c->w.master, &round, c->w.now);
+    }
+    assert_int_equal(c->w.master->backups.count, 32);
+}
+
+static void a_large_cluster_is_surveyed_in_steps(void **state)
+{
+    struct scene *c = *state;
+    enum { COUNT = 10000 };
+    for (int i = 0; i < COUNT; i++) {
+        Meseta__Registry__Unreachable entry = MESETA__REGISTRY__UNREACHABLE__INIT;
+        master_unreachable_add(c->w.master, arena_printf(c->w.arena, "X-S%d", i), &entry);
+    }
+    assert_true(survey(c) >= COUNT / MASTER_SURVEY_STEP);
+    assert_int_equal(troubles_count(c->w.master->troubles, TROUBLE_AGENT_UNREACHABLE), COUNT);
+}
+
+int main(void)
+{
+#define CASE(name) cmocka_unit_test_setup_teardown(name, begin, end)
+    const struct CMUnitTest tests[] = {
+        CASE(an_agent_that_stays_away_is_named_until_it_is_gone),
+        CASE(a_silent_agent_is_named_before_it_is_unreachable),
+        CASE(a_deactivated_agent_may_be_off),
+        CASE(a_new_leader_vouches_for_nothing_until_it_can_name_who_is_missing),
+        CASE(an_agent_flaps_until_it_stays),
+        CASE(an_agent_reports_only_of_itself),
+        CASE(an_earlier_agent_is_judged_by_its_obstacle),
+        CASE(maintenance_is_a_trouble_only_after_its_window),
+        CASE(a_framework_is_named_after_a_while),
+        CASE(the_list_never_vouches_for_a_service_that_does_not_report),
+        CASE(a_service_speaks_only_for_its_users),
+        cmocka_unit_test_setup_teardown(a_member_cannot_pose_as_the_service, begin_secure, end),
+        CASE(a_schedule_of_backups_is_watched),
+        CASE(a_large_cluster_is_surveyed_in_steps),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
