@@ -8,7 +8,9 @@
 #include "described.h"
 #include "marathon/definition/doc.h"
 #include "marathon/openapi.h"
+#include "marathon/schema.h"
 #include "model/trouble.h"
+#include "proto/marathon_requests.shape.h"
 #include "world.h"
 
 static const char *find_fault(const char *method, const char *path, int status, const char *json)
@@ -130,6 +132,112 @@ static void test_each_operation_takes_its_example(void **state)
     }
 }
 
+// ---- a value of the wrong type, at each place of each body ----
+
+struct trial {
+    struct world *w;
+    const struct operation *row;
+    const char *target;
+    size_t count, faults;
+};
+
+// `kind` is the first letter of the JSON that belongs there, or 0 if several may.
+static void try_values(struct trial *t, const char *before, const char *after, char kind)
+{
+    static const char *const values[] = {"[null,null]", "[[1]]", "{\"x\":[1]}",
+                                         "\"x\"",       "1",     "true"};
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++) {
+        AUTO_FREE char *body = mem_printf("%s%s%s", before, values[i], after);
+        int status = world_ask(t->w, t->row->method, t->target, body);
+        t->count++;
+        if (status >= 400 || t->w->answer.warning != NULL || kind == 0 || values[i][0] == kind)
+            continue;
+        print_error("%s takes %s without a word\n", t->row->name, body);
+        t->faults++;
+    }
+}
+
+static char find_kind(const struct schema_field *field)
+{
+    if (field->rule->shape != NULL)
+        return field->rule->shape->fields[0].bare ? 0 : '{';
+    if (field->type->type == PROTOBUF_C_TYPE_STRING)
+        return '"';
+    return field->type->type == PROTOBUF_C_TYPE_BOOL ? 't' : '1';
+}
+
+static void try_message(struct trial *t, const struct shape *shape, const char *before,
+                        const char *after, unsigned depth);
+
+static void try_field(struct trial *t, const struct schema_field *field, const char *before,
+                      const char *after, unsigned depth)
+{
+    struct arena *arena = t->w->arena;
+    // Chronos takes a number for a text, and so does a signal.
+    bool is_loose = t->row->body == &shape_chronos_job || strcmp(field->rule->key, "signal") == 0;
+    // The path has the id, and this operation keeps the schedule.
+    if (depth == 0 && strcmp(field->rule->key, "id") == 0 && strchr(t->row->path, '{') != NULL)
+        return;
+    if (strcmp(t->row->name, "putJob") == 0 && strcmp(field->rule->key, "schedules") == 0)
+        return;
+    if (field->rule->is_map) {
+        try_values(t, before, after, '{');
+        return;
+    }
+    if (field->type->label == PROTOBUF_C_LABEL_REPEATED) {
+        try_values(t, before, after, '[');
+        before = arena_printf(arena, "%s[", before);
+        after = arena_printf(arena, "]%s", after);
+    }
+    try_values(t, before, after, is_loose ? 0 : find_kind(field));
+    if (field->rule->shape != NULL && depth < 4)
+        try_message(t, field->rule->shape, before, after, depth + 1);
+}
+
+// At the top, the example's members follow the one that is tried. The first with a key counts.
+static void try_message(struct trial *t, const struct shape *shape, const char *before,
+                        const char *after, unsigned depth)
+{
+    struct arena *arena = t->w->arena;
+    const char *example = t->row->example;
+    const char *rest =
+        depth == 0 && strlen(example) > 2 ? arena_printf(arena, ",%s", example + 1) : "}";
+    for (const struct schema_field *one = schema_list_fields(arena, shape); one->rule != NULL;
+         one++)
+        if (one->rule->bare)
+            try_field(t, one, before, after, depth);
+        else
+            try_field(t, one, arena_printf(arena, "%s{\"%s\":", before, one->rule->key),
+                      arena_printf(arena, "%s%s", rest, after), depth);
+}
+
+static void test_a_wrong_type_is_told(void **state)
+{
+    (void)state;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct json_tree *paths = json_tree_get(read_description(arena), "paths");
+    struct world w;
+    struct trial t = {.w = &w};
+    for (t.row = marathon_operations; t.row->name != NULL; t.row++) {
+        if (t.row->body == NULL)
+            continue;
+        world_open(&w, 1);
+        add_work(&w);
+        const struct json_tree *call = json_tree_get(
+            json_tree_get(paths, t.row->path), text_lower(arena_strdup(arena, t.row->method)));
+        t.target = make_target(arena, t.row->path, call);
+        try_values(&t, "", "", t.row->example[0]);
+        try_message(&t, t.row->body, "", "", 0);
+        if (t.row->body == &shape_app)
+            try_message(&t, &shape_old_app, "", "", 0);
+        world_close(&w);
+    }
+    assert_true(t.count > 10000);
+    assert_int_equal(t.faults, 0);
+}
+
+// ---- other parts ----
+
 static const char *list_parameters(struct arena *arena, const char *path, const char *method)
 {
     const struct json_tree *paths = json_tree_get(read_description(arena), "paths");
@@ -175,6 +283,7 @@ int main(void)
         cmocka_unit_test(test_what_is_not_described_is_noticed),
         cmocka_unit_test(test_troubles_are_described),
         cmocka_unit_test(test_each_operation_takes_its_example),
+        cmocka_unit_test(test_a_wrong_type_is_told),
         cmocka_unit_test(test_parameters_follow_the_rules),
         cmocka_unit_test(test_a_definition_may_name_its_schema),
     };

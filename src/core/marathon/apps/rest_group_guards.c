@@ -11,17 +11,43 @@
 
 // ---- what a request would take away ----
 
+// Earlier releases took such a group, so it is no refusal.
+static void warn_of_type(struct rest_call *c, const char *id, const struct json_tree *member,
+                         const ProtobufCFieldDescriptor *field)
+{
+    const char *wanted = NULL;
+    if (field->label == PROTOBUF_C_LABEL_REPEATED)
+        wanted = member->type != JSON_TREE_ARRAY ? "a list" : NULL;
+    else if (field->type == PROTOBUF_C_TYPE_BOOL)
+        wanted = member->type != JSON_TREE_BOOL ? "true or false" : NULL;
+    else if (field->type == PROTOBUF_C_TYPE_STRING)
+        wanted = member->type != JSON_TREE_TEXT ? "a text" : NULL;
+    if (wanted != NULL)
+        rest_warn(c, "%.300s: '%s' should be %s, and may not have its effect", id, member->key,
+                  wanted);
+}
+
+static const ProtobufCFieldDescriptor *find_field(const char *key)
+{
+    for (size_t i = 0; i < shape_group.type->n_fields; i++)
+        if (strcmp(key, shape_group.fields[i].key) == 0)
+            return &shape_group.type->fields[i];
+    return NULL;
+}
+
 void guard_note_unknown(struct wish *wish, const char *id, const struct json_tree *given)
 {
     for (const struct json_tree *one = given->first; one != NULL && one->key != NULL;
          one = one->next) {
-        bool is_known = false;
-        for (const struct shape_field *field = shape_group.fields; field->key != NULL; field++)
-            is_known = is_known || strcmp(one->key, field->key) == 0;
-        if (strcmp(one->key, "scaleBy") == 0) // a group within another one cannot be scaled
-            is_known = strcmp(id, wish->call->id) == 0;
-        if (is_known || one->type == JSON_TREE_NULL)
+        if (one->type == JSON_TREE_NULL)
             continue;
+        const ProtobufCFieldDescriptor *field = find_field(one->key);
+        // A group within another one cannot be scaled.
+        bool is_misplaced = strcmp(one->key, "scaleBy") == 0 && strcmp(id, wish->call->id) != 0;
+        if (field != NULL && !is_misplaced) {
+            warn_of_type(wish->call, id, one, field);
+            continue;
+        }
         rest_warn(wish->call, "%.300s: an unknown field is ignored: %.100s", id, one->key);
         wish->unknown = one->key;
     }
