@@ -190,6 +190,10 @@ COMMANDS = [
                                     "sacctmgr list account", "sshare", "seff {done}")],
     ("mesos package describe tiny --catalogue={folder}", ANYBODY),  # it asks nobody
     ("mesos agent rests", PEOPLE),
+    ("mesos app versions /c{n}", PEOPLE),
+    ("mesos app logs /steps{n}", OWNER),
+    ("mesos app exec /steps{n} true", OWNER),
+    ("mesos app deploy {folder}/app{n}.json --dry-run", OWNER),
     ("mesos app deploy {folder}/app{n}.json --force", OWNER),
     ("mesos app rollback /c{n} --force", OWNER),
     ("mesos app scale /c{n} 1 --force", OWNER),

@@ -279,6 +279,17 @@ static double last_change(const Mesos__V1__Task *task)
     return task->n_statuses > 0 ? task->statuses[task->n_statuses - 1]->timestamp : 0;
 }
 
+// The tasks of the app shop/web have Marathon's name web.shop, and ids that begin with shop_web.
+static bool is_of_app(const char *app, const char *task_id)
+{
+    if (strchr(app, '/') == NULL)
+        return false;
+    for (app += app[0] == '/'; *app != '\0'; app++, task_id++)
+        if (*task_id != (*app == '/' ? '_' : *app))
+            return false;
+    return text_starts_with(task_id, ".instance-");
+}
+
 static void consider(void *ctx, enum cli_task_list list, const Mesos__V1__Task *task)
 {
     struct task_search *search = ctx;
@@ -287,6 +298,8 @@ static void consider(void *ctx, enum cli_task_list list, const Mesos__V1__Task *
     if (search->framework_id != NULL && strcmp(search->framework_id, framework_id) != 0)
         return;
     int rank = cli_match_rank(search->match.wanted, task->task_id->value, task->name);
+    if (rank < RANK_NAME && is_of_app(search->match.wanted, task->task_id->value))
+        rank = RANK_NAME;
     rank += rank > 0 && list != CLI_TASKS_COMPLETED;
     if (rank == 0 || rank < search->match.rank)
         return;
@@ -323,6 +336,9 @@ int cli_find_task(struct cli *cli, Mesos__V1__Task **ret_task, struct error *err
     } else if (r == 0) {
         r = cli_match_end(&search.match, err);
     }
+    const char *first = search.match.ids[0];
+    if (r == CLI_ERROR_AMBIGUOUS && first != NULL && strstr(first, ".instance-") != NULL)
+        cli_wrap(err, r, "Choose a task, or use `mesos app logs` or `app exec` with the app's id");
     map_free(&search.seen);
     const Mesos__V1__Task *found = search.match.value;
     if (r == 0 && found != NULL)

@@ -346,7 +346,8 @@ static int complain(struct cli *cli, int code, const struct error *err)
 {
     fflush(stdout);
     fprintf(stderr, "mesos: %s\n", cli_clean(cli->arena, err->text));
-    if (cli->command != NULL && cli->command->run == cli_task_exec)
+    if (cli->command != NULL &&
+        (cli->command->run == cli_task_exec || cli->command->run == cli_app_exec))
         return CLI_NOT_RUN;
     return (int)cli_exit_status(code);
 }

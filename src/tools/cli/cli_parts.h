@@ -27,6 +27,15 @@ int cli_find_container(struct cli *cli, const Mesos__V1__Task **ret_task,
 // `mesos task logs` for that task. NULL stands for the one that the first word names.
 int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, struct error *err);
 
+struct cli_exec {
+    char **words; // the program and its arguments; NULL-terminated
+    bool is_interactive, is_terminal;
+};
+// `mesos task exec` in that container. Returns the program's exit status, or an error.
+int cli_task_exec_in(struct cli *cli, const struct address *agent,
+                     const Mesos__V1__ContainerID *parent, const struct cli_exec *exec,
+                     struct error *err);
+
 // ---- before tasks are ended (cli_stakes.c) ----
 
 int cli_check_cluster(struct cli *cli, struct error *err); // by the flag IN_CLUSTER
@@ -52,10 +61,6 @@ const char *cli_app_state(const struct json_tree *app);            // "running"
 // 404 becomes CLI_ERROR_NOT_FOUND.
 int cli_app_ask(struct cli *cli, const char *method, const char *target, const char *body,
                 struct json_tree **ret_json, struct error *err);
-// Reads the JSON file that the first word names, or standard input for "-". The caller frees the
-// text with mem_free.
-int cli_app_read_file(struct cli *cli, size_t size_max, char **ret_text,
-                      struct json_tree **ret_json, struct error *err);
 // Joins "/v2/apps", "shop/web" and "?force=true" to "/v2/apps/shop/web?force=true".
 const char *cli_app_path(struct cli *cli, const char *root, const char *id, const char *rest);
 const char *cli_json_text(struct cli *cli, const struct json_tree *json); // in the arena
@@ -64,8 +69,14 @@ void cli_app_put_json(struct cli *cli, const struct json_tree *json);
 struct cli_table *cli_app_task_table(struct cli *cli);
 int cli_app_put_waiting(struct cli *cli, const char *id, struct error *err); // from /v2/queue
 
-// ---- files of definitions (cli_app_deploy.c) ----
+// ---- files of definitions (cli_app_file.c, cli_app_deploy.c) ----
 
+// These read the JSON or YAML file that the first word names, or standard input for "-". The text
+// is JSON, and the caller frees it with mem_free. The service's refusals then name its lines.
+int cli_app_read_file(struct cli *cli, size_t size_max, char **ret_text,
+                      struct json_tree **ret_json, struct error *err);
+int cli_job_read_file(struct cli *cli, size_t size_max, char **ret_text,
+                      struct json_tree **ret_json, struct error *err);
 int cli_app_deploy(struct cli *cli, struct error *err);
 bool cli_app_has_volumes(const struct json_tree *definition); // persistent ones, of an app or a pod
 
@@ -77,11 +88,7 @@ int cli_pod_find(struct cli *cli, const char *id, struct json_tree **ret_pod,
 const char *cli_pod_state(const struct json_tree *status);
 void cli_pod_add_row(struct cli *cli, struct cli_table *table, const struct json_tree *status);
 int cli_pod_info(struct cli *cli, const char *id, struct error *err);
-int cli_pod_put(struct cli *cli, const struct json_tree *pod, const char *done, struct error *err);
 void cli_pod_set_instances(struct cli *cli, struct json_tree *pod, uint64_t instances);
-// Waits until no deployment affects the pod.
-int cli_pod_wait(struct cli *cli, const char *id, struct error *err);
-int cli_pod_delete(struct cli *cli, const struct json_tree *pod, struct error *err);
 
 // ---- warnings (cli_app_warnings.c) ----
 
@@ -98,13 +105,12 @@ double cli_agent_total(const Mesos__V1__Master__Response__GetAgents__Agent *agen
 // ---- deployments (cli_app_wait.c) ----
 
 int cli_app_wait(struct cli *cli, const char *deployment, struct error *err); // until it ends
+// Waits until no deployment affects the pod.
+int cli_pod_wait(struct cli *cli, const char *id, struct error *err);
 // Polls `look` a few times a second until it sets `ret_is_over`, and returns that call's result.
 // Gives up after half a minute of errors.
 typedef int cli_app_look_fn(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err);
 int cli_app_look_on(struct cli *cli, cli_app_look_fn *look, void *ctx, struct error *err);
-// Sends a change, waits for it with --wait, and then prints `done`.
-int cli_app_change(struct cli *cli, const char *method, const char *target, const char *body,
-                   const char *done, struct error *err);
 int cli_app_rollback(struct cli *cli, struct error *err);
 // Fails if the app or group that the request changed is gone, or was changed after `version`. If an
 // app's whole definition changed nothing, waits for the deployment that is already rolling it out.

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_commands.h"
+#include "cli/cli_log.h"
 #include "cli/cli_parts.h"
 #include "model/task_state.h"
 #include "wire/json_tree.h"
@@ -39,74 +40,25 @@ static int open_sandbox(struct cli *cli, struct cli_sandbox *ret_sandbox, struct
 
 // ---- logs ----
 
-struct log {
-    struct cli_sandbox sandbox;
-    const char *file;
-    uint64_t at, size;
-    struct buf piece;
-};
-
-// A log may be larger than memory, so each piece gets its own arena.
-static int read_piece(struct log *log, struct error *err)
-{
-    struct cli *cli = log->sandbox.cli;
-    struct arena *arena = TAKE_PTR(cli->arena);
-    cli->arena = arena_new(0, 0);
-    buf_clear(&log->piece);
-    int r =
-        cli_sandbox_read(&log->sandbox, log->file, log->at, &log->piece, &log->at, &log->size, err);
-    arena_free(cli->arena);
-    cli->arena = arena;
-    return r;
-}
-
-// Sets log->at to the start of the last `lines` lines, reading backwards piece by piece.
-static int seek_lines(struct log *log, uint64_t lines, struct error *err)
-{
-    enum { BACK = 32 * 1024 };
-    log->at = UINT64_MAX / 4; // a read past the end returns only the size
-    int r = read_piece(log, err);
-    uint64_t end = log->size;
-    uint64_t begin = end;
-    uint64_t seen = 0;
-    while (r == 0 && lines > 0 && begin > 0) {
-        uint64_t from = begin > BACK ? begin - BACK : 0;
-        log->at = from;
-        r = read_piece(log, err);
-        size_t size = begin - from < log->piece.size ? (size_t)(begin - from) : log->piece.size;
-        while (r == 0 && size > 0) {
-            size--;
-            // A newline at the very end of the file starts no line.
-            if (log->piece.data[size] == '\n' && from + size + 1 < end && ++seen >= lines) {
-                log->at = from + size + 1;
-                return 0;
-            }
-        }
-        begin = from;
-    }
-    log->at = lines > 0 ? 0 : end;
-    return r;
-}
-
 // Prints up to the file's current size, and no further: the file may grow without end.
-static int print_all(struct log *log, bool *ret_has_news, struct error *err)
+static int print_all(struct cli_log *log, bool *ret_has_news, struct error *err)
 {
+    AUTO_BUF struct buf piece = BUF_INIT;
     uint64_t end = UINT64_MAX;
     *ret_has_news = false;
     while (log->at < end) {
         uint64_t before = log->at;
-        int r = read_piece(log, err);
+        buf_clear(&piece);
+        int r = cli_log_read(log, &piece, err);
         if (r != 0)
             return r;
-        cli_write(log->piece.data, log->piece.size);
-        if (log->size < before) {
-            log->at = 0; // the file was truncated or rotated
-            end = log->size;
-        } else if (log->at == before) {
+        cli_write(piece.data, piece.size);
+        if (log->size < before)
+            end = log->size; // the file was truncated or rotated
+        else if (log->at == before)
             break;
-        } else if (end == UINT64_MAX) {
+        else if (end == UINT64_MAX)
             end = log->size;
-        }
         *ret_has_news = true;
     }
     cli_flush();
@@ -141,7 +93,7 @@ static bool has_ended(struct cli *cli, const Mesos__V1__Task *task)
     return true;
 }
 
-static int follow(struct cli *cli, struct log *log, struct error *err)
+static int follow(struct cli *cli, struct cli_log *log, struct error *err)
 {
     bool was_last = false, was_there = false;
     unsigned quiet = 0, failures = 0;
@@ -156,7 +108,7 @@ static int follow(struct cli *cli, struct log *log, struct error *err)
         quiet = has_news ? 0 : quiet + 1;
         bool is_over = r == 0 && was_last && !has_news;
         if (r == 0 && !is_over && quiet % LOOK_EVERY == 1)
-            was_last = has_ended(cli, log->sandbox.task);
+            was_last = has_ended(cli, log->sandbox->task);
         arena_free(cli->arena);
         cli->arena = arena;
         bool is_rotating = r == CLI_ERROR_NOT_FOUND; // moved away, and not made anew yet
@@ -181,19 +133,23 @@ int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, struct error 
         return error_set(err, CLI_ERROR_USAGE, "--file and --stderr exclude each other");
     if (lines_text != NULL && text_parse_u64(lines_text, &lines, NULL) < 0)
         return error_set(err, CLI_ERROR_USAGE, "--lines: '%s' is no number of lines", lines_text);
-    struct log log = {.file = file != NULL                  ? file
-                              : cli_has_flag(cli, "stderr") ? "stderr"
-                                                            : "stdout"};
+    struct cli_sandbox sandbox;
+    struct cli_log log = {
+        .sandbox = &sandbox, .file = "stdout", .hides_notes = cli_has_flag(cli, "stderr")};
+    if (file != NULL || log.hides_notes)
+        log.file = file != NULL ? file : "stderr";
     int r = check_path(log.file, err);
     if (r == 0)
-        r = task != NULL ? cli_sandbox_open(cli, task, &log.sandbox, err)
-                         : open_sandbox(cli, &log.sandbox, err);
+        r = task != NULL ? cli_sandbox_open(cli, task, &sandbox, err)
+                         : open_sandbox(cli, &sandbox, err);
     if (r == 0 && lines_text != NULL)
-        r = seek_lines(&log, lines, err);
+        r = cli_log_seek_lines(&log, lines, err);
     bool has_news;
     if (r == 0)
         r = cli_has_flag(cli, "follow") ? follow(cli, &log, err) : print_all(&log, &has_news, err);
-    buf_free(&log.piece);
+    AUTO_BUF struct buf rest = BUF_INIT;
+    cli_log_end(&log, &rest);
+    cli_write(rest.data, rest.size);
     return r;
 }
 

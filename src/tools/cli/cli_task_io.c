@@ -62,13 +62,10 @@ static int collect(struct cli *cli, const struct address *agent, Mesos__V1__Cont
     return 0;
 }
 
-int cli_task_exec(struct cli *cli, struct error *err)
+int cli_task_exec_in(struct cli *cli, const struct address *agent,
+                     const Mesos__V1__ContainerID *parent, const struct cli_exec *exec,
+                     struct error *err)
 {
-    struct address agent;
-    const Mesos__V1__ContainerID *parent;
-    int r = cli_find_container(cli, NULL, &parent, &agent, err);
-    if (r != 0)
-        return r;
     struct uuid uuid;
     char name[UUID_TEXT_SIZE];
     env_random(uuid.bytes, sizeof(uuid.bytes));
@@ -76,43 +73,55 @@ int cli_task_exec(struct cli *cli, struct error *err)
     Mesos__V1__ContainerID *id = make_inner(cli->arena, name, parent);
     Mesos__V1__Agent__Call__LaunchNestedContainerSession body =
         MESOS__V1__AGENT__CALL__LAUNCH_NESTED_CONTAINER_SESSION__INIT;
-    bool is_terminal = cli_has_flag(cli, "tty");
-    bool is_interactive = cli_has_flag(cli, "interactive");
     body.container_id = id;
     body.command = WIRE_NEW(cli->arena, Mesos__V1__CommandInfo, mesos__v1__command_info);
     body.command->has_shell = true;
     body.command->shell = false;
-    body.command->value = cli->words[1];
-    body.command->arguments = cli->words + 1;
-    body.command->n_arguments = cli->word_count - 1;
-    body.container = is_terminal ? make_terminal(cli->arena) : NULL;
+    body.command->value = exec->words[0];
+    body.command->arguments = exec->words;
+    while (exec->words[body.command->n_arguments] != NULL)
+        body.command->n_arguments++;
+    body.container = exec->is_terminal ? make_terminal(cli->arena) : NULL;
     struct cli_io_options options = {
-        .agent = &agent,
+        .agent = agent,
         .call =
             AGENT_CALL(LAUNCH_NESTED_CONTAINER_SESSION, .launch_nested_container_session = &body),
         .container_id = id,
-        .takes_input = is_interactive,
-        .ends_input = !is_interactive && !is_terminal,
-        .is_terminal = is_terminal,
+        .takes_input = exec->is_interactive,
+        .ends_input = !exec->is_interactive && !exec->is_terminal,
+        .is_terminal = exec->is_terminal,
     };
     enum cli_io_end end;
     int signal = 0;
     int status = 0;
-    r = cli_io_run(cli, &options, &end, &signal, err);
+    int r = cli_io_run(cli, &options, &end, &signal, err);
     if (r == CLI_ERROR_UNREACHABLE)
         return r;
     // The command ends when its connection closes, at the latest. Its container can be removed only
     // after that, so wait in every case.
     bool has_ended = r == 0 && end != CLI_IO_SIGNALLED;
-    int waited = collect(cli, &agent, id, &status, has_ended ? err : NULL);
+    int waited = collect(cli, agent, id, &status, has_ended ? err : NULL);
     Mesos__V1__Agent__Call__RemoveContainer remove = MESOS__V1__AGENT__CALL__REMOVE_CONTAINER__INIT;
     remove.container_id = id;
     if (waited != CLI_ERROR_UNREACHABLE) // if this fails, the remains go with the task
-        cli_agent_call(cli, &agent, AGENT_CALL(REMOVE_CONTAINER, .remove_container = &remove), NULL,
+        cli_agent_call(cli, agent, AGENT_CALL(REMOVE_CONTAINER, .remove_container = &remove), NULL,
                        NULL);
     if (!has_ended)
         return r < 0 ? r : SIGNAL_BASE + signal;
     return waited < 0 ? waited : status;
+}
+
+int cli_task_exec(struct cli *cli, struct error *err)
+{
+    struct address agent;
+    const Mesos__V1__ContainerID *parent;
+    const struct cli_exec exec = {
+        .words = cli->words + 1,
+        .is_interactive = cli_has_flag(cli, "interactive"),
+        .is_terminal = cli_has_flag(cli, "tty"),
+    };
+    int r = cli_find_container(cli, NULL, &parent, &agent, err);
+    return r != 0 ? r : cli_task_exec_in(cli, &agent, parent, &exec, err);
 }
 
 // ---- attach ----

@@ -259,6 +259,18 @@ static void put_labels(struct cli *cli, const Mesos__V1__Task *task)
     cli_field(cli, "Labels", out.data);
 }
 
+// The service's task "shop_web.instance-..." belongs to /shop/web. Returns NULL for other tasks.
+static const char *find_app_id(struct cli *cli, const char *task_id)
+{
+    const char *end = strstr(task_id, ".instance-");
+    char *id = arena_printf(cli->arena, "/%.*s", end != NULL ? (int)(end - task_id) : 0, task_id);
+    for (char *at = id; (at = strchr(at, '_')) != NULL;)
+        *at = '/';
+    // Those of jobs and runs have a capital letter, which no app's id has.
+    return end != NULL && id[strspn(id, "abcdefghijklmnopqrstuvwxyz0123456789-./")] == '\0' ? id
+                                                                                            : NULL;
+}
+
 static int run_task_info(struct cli *cli, struct error *err)
 {
     Mesos__V1__Task *task;
@@ -274,6 +286,7 @@ static int run_task_info(struct cli *cli, struct error *err)
     bool has_agent = cli_agent_of(cli, task->agent_id->value, &agent, NULL) == 0;
     cli_field(cli, "Id", task->task_id->value);
     cli_field(cli, "Name", task->name);
+    cli_field(cli, "App", find_app_id(cli, task->task_id->value));
     cli_field(cli, "State", cli_text_state(cli->arena, task->state));
     if (status != NULL && status->has_healthy)
         cli_field(cli, "Healthy", status->healthy ? "yes" : "no");
@@ -342,7 +355,7 @@ const struct cli_command cli_task_commands[] = {
      .run = run_task_list},
     {.name = "task info",
      .summary = "Show one task: its states, where it runs, what it uses.",
-     .help = "TASK is an id, a prefix of an id, or a name.",
+     .help = "TASK is an id, a prefix of an id, a name, or the id of its app, such as shop/web.",
      .words = {ONE("TASK", CLI_TASK)},
      .flags = {OF_FRAMEWORK},
      .examples = {{"task info web.5", "by a prefix of its id"},
@@ -353,7 +366,8 @@ const struct cli_command cli_task_commands[] = {
      .summary = "Print a task's output.",
      .help = "The command prints the task's standard output, or another file from its sandbox. "
              "With --follow, it prints new output until the task ends. If it cannot reach the "
-             "agent, it reads the file through the master.",
+             "agent, it reads the file through the master. --stderr leaves out the executor's "
+             "routine lines, and --file=stderr has them.",
      .words = {ONE("TASK", CLI_TASK)},
      .flags = {{'f', "follow", NULL, "Keep printing as the file grows.", NULL, 0},
                {'n', "lines", "NUMBER", "Start with the last NUMBER lines.", NULL, 0},

@@ -7,7 +7,14 @@ config_dep = declare_dependency(link_with: config_lib, include_directories: inc,
 # So is what reads the catalogue.
 package_lib = static_library('meseta-package', files('packages/package.c'), include_directories: inc, dependencies: [wire_dep])
 package_dep = declare_dependency(link_with: package_lib, include_directories: inc, dependencies: [wire_dep])
-command_deps = [backup_dep, access_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
+# So are what reads definitions, and what finds the executors' notes. marathon_dep has the shapes of the fields.
+document_deps = [dependency('yaml-0.1'), marathon_dep]
+document_lib = static_library('meseta-document', files('document/document.c', 'document/document_types.c', 'document/document_yaml.c'),
+  include_directories: inc, dependencies: document_deps)
+document_dep = declare_dependency(link_with: document_lib, include_directories: inc, dependencies: document_deps)
+notes_lib = static_library('meseta-notes', files('cli_notes.c'), include_directories: inc, dependencies: [base_dep])
+notes_dep = declare_dependency(link_with: notes_lib, include_directories: inc, dependencies: [base_dep])
+command_deps = [document_dep, notes_dep, backup_dep, access_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
 command_lib = static_library('meseta-command', files(
   'cli_agents.c', 'cli_auth.c', 'cli_cluster.c', 'cli_commands.c', 'cli_completion.c', 'cli_config_command.c', 'cli_events.c',
   'cli_find.c', 'cli_frameworks.c', 'cli_group.c', 'cli_help.c', 'cli_http.c', 'cli_images.c', 'cli_installed.c', 'cli_io.c',
@@ -28,6 +35,9 @@ command_lib = static_library('meseta-command', files(
   'status/cli_status.c', 'status/may_stop.c', 'status/roll_call.c',
   'packages/cli_package_changes.c', 'packages/cli_package_needs.c', 'packages/cli_package_remove.c',
   'packages/cli_package_update.c', 'packages/cli_packages.c',
+  'cli_log.c', 'service/cli_app_change.c', 'service/cli_app_diff.c', 'service/cli_app_exec.c', 'service/cli_app_failure.c',
+  'service/cli_app_file.c', 'service/cli_app_logs.c', 'service/cli_app_places.c', 'service/cli_app_preview.c',
+  'service/cli_app_tasks.c', 'service/cli_app_versions.c',
   'service/cli_app_deploy.c', 'service/cli_app_rollback.c', 'service/cli_app_wait.c', 'service/cli_app_warnings.c',
   'service/cli_apps.c', 'service/cli_jobs.c', 'service/cli_pods.c', 'service/cli_queue.c', 'service/cli_rests.c',
   'service/cli_run_submit.c', 'service/cli_runs.c'), include_directories: inc, dependencies: command_deps)

@@ -103,6 +103,8 @@ static void test_others_work_stays(void **state)
     const char *const rows[][3] = {
         {"PUT", "/v2/apps/bobs/web?force=true", "{'user':'ann'}"},
         {"PUT", "/v2/apps/bobs/web?plan=true", "{'cmd':'x'}"},
+        {"PUT", "/v2/apps/bobs/web?plan=true&embed=plan.changes", "{'cmd':'x'}"},
+        {"PUT", "/v2/groups?plan=true&embed=plan.changes", "{'groups':[]}"},
         {"PUT", "/v2/apps/bobs/web?partialUpdate=false&force=true", "{'cmd':'x'}"},
         {"PUT", "/v2/apps/bobs/web?force=true", version},
         {"PATCH", "/v2/apps/bobs/web?force=true", "{'instances':0}"},

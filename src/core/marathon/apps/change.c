@@ -66,6 +66,42 @@ static void add_steps(struct deployment *d, const struct change_set *set)
     }
 }
 
+static void put_definition(const char *key, const Marathon__App *definition, struct json_writer *w)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    json_key(w, key);
+    if (definition == NULL) {
+        json_null(w);
+        return;
+    }
+    const char *text = arena_printf(arena, "{%s}", definition_show_members(arena, definition));
+    json_raw(w, text, strlen(text));
+}
+
+// Whoever may change an app may also read it, so nothing is cut to an outline.
+static void put_changes(const struct marathon *m, const struct change_set *set,
+                        struct json_writer *w)
+{
+    DOC_OPEN_ARRAY(w, "changes");
+    for (size_t i = 0; i < set->count; i++) {
+        const struct change *change = &set->changes[i];
+        if (change->type == PLAN_NONE)
+            continue;
+        const struct app *app = deployed_find(m, change->id);
+        json_object_open(w);
+        JSON_KEY_STRING(w, "id", change->id);
+        JSON_KEY_STRING(w, "action", plan_name(change->type));
+        JSON_KEY_BOOL(w, "locked",
+                      app != NULL &&
+                          (deployed(app)->change != NULL || deployed(app)->scaling != NULL));
+        put_definition("before", app != NULL && !app->is_removed ? app->current.definition : NULL,
+                       w);
+        put_definition("after", change->definition, w);
+        json_object_close(w);
+    }
+    json_array_close(w);
+}
+
 // Responds with the steps that the change would take.
 static void answer_dry(struct marathon *m, const struct change_set *set,
                        struct marathon_answer *answer)
@@ -76,6 +112,8 @@ static void answer_dry(struct marathon *m, const struct change_set *set,
     answer_open(answer, 200, &w);
     JSON_KEY(&w, "steps");
     show_steps(d, &w);
+    if (set->shows_changes)
+        put_changes(m, set, &w);
     json_object_close(&w);
     deployment_free(d);
 }

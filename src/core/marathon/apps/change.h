@@ -31,6 +31,7 @@ struct change_set {
     const struct map *groups; // groups to create: id -> dependencies, a JSON list; or NULL
     bool is_forced;
     bool is_dry;               // only report the steps
+    bool shows_changes;        // that report also has the definitions, before and after
     bool keeps_tasks;          // restart nothing; 422 if that is impossible
     struct deployment *undone; // the deployment that it rolls back; NULL: none
     bool replaces_groups;      // an app replaces an empty group; set by plan.c

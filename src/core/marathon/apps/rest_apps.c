@@ -201,6 +201,7 @@ static void restart_or_delete(struct rest_call *c, bool is_restart)
         .count = 1,
         .is_forced = rest_is_set(c, "force", !is_restart),
         .is_dry = rest_is_preview(c),
+        .shows_changes = rest_embeds_changes(c),
     };
     if (change_make(c->marathon, &set, c->answer) && !is_restart) {
         struct event e;

@@ -67,6 +67,15 @@ unsigned rest_embedded(const struct rest_call *c)
     return what;
 }
 
+bool rest_embeds_changes(const struct rest_call *c)
+{
+    size_t at = 0;
+    for (const char *one; (one = rest_query_next(c, "embed", &at)) != NULL;)
+        if (strcmp(one, "plan.changes") == 0)
+            return true;
+    return false;
+}
+
 // ---- changes ----
 
 // Makes a change that restores the app's definition of version `time`, with today's number.
@@ -226,6 +235,7 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
         .is_forced = rest_is_set(c, "force", false),
         .keeps_tasks = !rest_is_set(c, "restart", true),
         .is_dry = rest_is_preview(c),
+        .shows_changes = rest_embeds_changes(c),
     };
     if (!change_make(c->marathon, &set, c->answer))
         return false;

@@ -12,7 +12,8 @@
 struct app *rest_find_app(struct rest_call *c, const char *id);
 // Answers with the version of an app or pod that the path names, or with 404.
 void rest_show_version(struct rest_call *c, const struct app *app);
-unsigned rest_embedded(const struct rest_call *c); // the SHOW_... flags that ?embed= asks for
+unsigned rest_embedded(const struct rest_call *c);   // the SHOW_... flags that ?embed= asks for
+bool rest_embeds_changes(const struct rest_call *c); // ?embed=plan.changes
 // The input of rest_read_app and rest_read_pod. These turn it into a change, or set an error
 // response and return false.
 struct rest_update {

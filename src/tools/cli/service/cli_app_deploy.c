@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli_parts.h"
+#include "cli/service/cli_app.h"
 
 enum { DEFINITION_SIZE_MAX = 16 * 1024 * 1024 };
 
@@ -50,15 +50,10 @@ static int note_loss(struct cli *cli, const struct json_tree *action, struct los
     return 0;
 }
 
-// Asks for a preview by dryRun, which Marathon obeys too.
-static int find_losses(struct cli *cli, const char *text, const char *more, struct losses *losses,
+static int find_losses(struct cli *cli, const struct json_tree *plan, struct losses *losses,
                        struct error *err)
 {
-    struct json_tree *plan;
-    int r = cli_app_ask(cli, "PUT", arena_printf(cli->arena, "/v2/groups?dryRun=true%s", more),
-                        text, &plan, err);
-    if (r != 0)
-        return r;
+    int r = 0;
     JSON_TREE_FOREACH (json_tree_get(plan, "steps"), step)
         JSON_TREE_FOREACH (json_tree_get(step, "actions"), action)
             if (r == 0 && text_starts_with(json_tree_text(action, "action"), "Stop"))
@@ -81,11 +76,10 @@ static void warn_of_kept(struct cli *cli, const struct json_tree *file)
                     lists[i]);
 }
 
-static int deploy_group(struct cli *cli, const struct json_tree *file, const char *text,
-                        const char *more, struct error *err)
+static int confirm_losses(struct cli *cli, const struct json_tree *plan, struct error *err)
 {
     struct losses losses = {BUF_INIT, BUF_INIT};
-    int r = find_losses(cli, text, more, &losses, err);
+    int r = find_losses(cli, plan, &losses, err);
     if (r == 0 && losses.with_volumes.size > 0)
         r = cli_confirm(cli, err, "The file lacks %s. Delete that, and destroy its volumes?",
                         losses.with_volumes.data);
@@ -97,51 +91,114 @@ static int deploy_group(struct cli *cli, const struct json_tree *file, const cha
                 cli_clean(cli->arena, losses.all.data));
     buf_free(&losses.all);
     buf_free(&losses.with_volumes);
-    if (r != 0)
-        return r;
-    warn_of_kept(cli, file);
-    const char *target =
-        more[0] != '\0' ? arena_printf(cli->arena, "/v2/groups?%s", more + 1) : "/v2/groups";
-    return cli_app_change(cli, "PUT", target, text, "The group is as the file says", err);
+    return r;
+}
+
+// ---- what a file creates ----
+
+static void add_id(struct cli *cli, struct json_tree *ids, const char *id)
+{
+    json_tree_add(ids, json_tree_new(cli->arena, JSON_TREE_TEXT, id));
+}
+
+static void add_started(struct cli *cli, const struct json_tree *plan, struct json_tree *ids)
+{
+    JSON_TREE_FOREACH (json_tree_get(plan, "steps"), step)
+        JSON_TREE_FOREACH (json_tree_get(step, "actions"), action)
+            if (text_starts_with(json_tree_text(action, "action"), "Start"))
+                add_id(cli, ids,
+                       json_tree_text(action, json_tree_has(action, "pod") ? "pod" : "app"));
+}
+
+static void add_if_new(struct cli *cli, const char *root, const struct json_tree *definition,
+                       struct json_tree *ids)
+{
+    const char *id = json_tree_text(definition, "id");
+    struct error ignored; // the change itself reports it
+    if (cli_app_ask(cli, "GET", cli_app_path(cli, root, id, ""), NULL, NULL, &ignored) ==
+        CLI_ERROR_NOT_FOUND)
+        add_id(cli, ids, id);
 }
 
 // ---- the command ----
 
+static bool is_group(const struct json_tree *file)
+{
+    return json_tree_get(file, "apps")->type == JSON_TREE_ARRAY ||
+           json_tree_get(file, "pods")->type == JSON_TREE_ARRAY ||
+           json_tree_get(file, "groups")->type == JSON_TREE_ARRAY;
+}
+
+// Returns the parameters of the flags, each behind an ampersand.
+static const char *find_query(struct cli *cli)
+{
+    return arena_printf(cli->arena, "%s%s", cli_has_flag(cli, "force") ? "&force=true" : "",
+                        cli_has_flag(cli, "no-restart") ? "&restart=false" : "");
+}
+
+static int make_change(struct cli *cli, const struct json_tree *file, const char *text,
+                       struct cli_change *ret_change, struct error *err)
+{
+    const char *id = json_tree_text(file, "id"), *more = find_query(cli);
+    const char *whole = arena_printf(cli->arena, "?partialUpdate=false%s", more);
+    struct cli_change change = {.method = "PUT", .body = text, .id = id};
+    if (file->type == JSON_TREE_ARRAY) {
+        change.id = NULL;
+        change.target = cli_app_path(cli, "/v2/apps", "", whole);
+        change.done = "The apps are as the file says";
+    } else if (id[0] == '\0') {
+        return error_set(err, CLI_ERROR_USAGE, "%s: it has no id", cli->words[0]);
+    } else if (is_group(file)) {
+        change.target =
+            more[0] != '\0' ? arena_printf(cli->arena, "/v2/groups?%s", more + 1) : "/v2/groups";
+        change.done = "The group is as the file says";
+    } else if (json_tree_get(file, "containers")->type != JSON_TREE_ARRAY) {
+        change.target = cli_app_path(cli, "/v2/apps", id, whole);
+        change.done = "The app is as the file says";
+    } else if (cli_has_flag(cli, "no-restart")) {
+        return error_set(err, CLI_ERROR_USAGE, "--no-restart is not for pods");
+    } else {
+        change = cli_pod_change(cli, file, "The pod is as the file says");
+    }
+    *ret_change = change;
+    return 0;
+}
+
+// Asks for a preview by dryRun, which Marathon obeys too.
+static int prepare_group(struct cli *cli, const char *text, struct json_tree *created,
+                         struct error *err)
+{
+    struct json_tree *plan;
+    const char *target = arena_printf(cli->arena, "/v2/groups?dryRun=true%s", find_query(cli));
+    int r = cli_app_ask(cli, "PUT", target, text, &plan, err);
+    if (r != 0)
+        return r;
+    add_started(cli, plan, created);
+    return confirm_losses(cli, plan, err);
+}
+
 int cli_app_deploy(struct cli *cli, struct error *err)
 {
     AUTO_FREE char *text = NULL;
-    struct json_tree *json;
-    int r = cli_app_read_file(cli, DEFINITION_SIZE_MAX, &text, &json, err);
+    struct json_tree *file, *created = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    struct cli_change change = {0};
+    bool is_dry = cli_has_flag(cli, "dry-run"), waits = cli_has_flag(cli, "wait");
+    int r = cli_app_read_file(cli, DEFINITION_SIZE_MAX, &text, &file, err);
+    if (r == 0)
+        r = make_change(cli, file, text, &change, err);
+    if (r == 0 && is_group(file) && !is_dry)
+        r = prepare_group(cli, text, created, err);
     if (r != 0)
         return r;
-    // The API wraps what it shows: {"app": {...}} and {"apps": [...]}.
-    struct json_tree *inner = json_tree_find(json, json_tree_has(json, "app") ? "app" : "apps");
-    if (inner != NULL && json->count == 1U + json_tree_has(json, "warnings")) {
-        json = inner;
-        mem_free(text);
-        text = mem_strdup(cli_json_text(cli, json));
-    }
-    const char *id = json_tree_text(json, "id");
-    bool is_group = json_tree_get(json, "apps")->type == JSON_TREE_ARRAY ||
-                    json_tree_get(json, "pods")->type == JSON_TREE_ARRAY ||
-                    json_tree_get(json, "groups")->type == JSON_TREE_ARRAY;
-    const char *more =
-        arena_printf(cli->arena, "%s%s", cli_has_flag(cli, "force") ? "&force=true" : "",
-                     cli_has_flag(cli, "no-restart") ? "&restart=false" : "");
-    if (json->type == JSON_TREE_ARRAY)
-        return cli_app_change(cli, "PUT",
-                              arena_printf(cli->arena, "/v2/apps?partialUpdate=false%s", more),
-                              text, "The apps are as the file says", err);
-    if (id[0] == '\0')
-        return error_set(err, CLI_ERROR_USAGE, "%s: it has no id", cli->words[0]);
-    if (is_group)
-        return deploy_group(cli, json, text, more, err);
-    if (json_tree_get(json, "containers")->type == JSON_TREE_ARRAY &&
-        cli_has_flag(cli, "no-restart"))
-        return error_set(err, CLI_ERROR_USAGE, "--no-restart is not for pods");
-    if (json_tree_get(json, "containers")->type == JSON_TREE_ARRAY)
-        return cli_pod_put(cli, json, "The pod is as the file says", err);
-    const char *target =
-        cli_app_path(cli, "/v2/apps", id, arena_printf(cli->arena, "?partialUpdate=false%s", more));
-    return cli_app_change(cli, "PUT", target, text, "The app is as the file says", err);
+    if (is_group(file))
+        warn_of_kept(cli, file);
+    if (is_dry)
+        return cli_app_preview(cli, &change, err);
+    if (waits && file->type == JSON_TREE_ARRAY)
+        JSON_TREE_FOREACH (file, app)
+            add_if_new(cli, "/v2/apps", app, created);
+    else if (waits && !is_group(file))
+        add_if_new(cli, change.is_pod ? "/v2/pods" : "/v2/apps", file, created);
+    change.created = created;
+    return cli_app_change(cli, &change, err);
 }

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_commands.h"
-#include "cli/cli_parts.h"
+#include "cli/service/cli_app.h"
 
 struct subject {
     bool is_pod;
@@ -115,7 +115,10 @@ int cli_app_rollback(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     if (is_same(cli, s.present, found)) {
-        cli_say(cli, "Nothing to roll back: that version has the current definition");
+        if (cli->output == CLI_JSON)
+            cli_app_put_result(cli, id, "nothing", NULL);
+        else
+            cli_say(cli, "Nothing to roll back: that version has the current definition");
         return 0;
     }
     const char *done = runs_the_same(cli, s.present, found)
@@ -124,11 +127,18 @@ int cli_app_rollback(struct cli *cli, struct error *err)
     if (s.is_pod) {
         int64_t count = json_tree_integer(json_tree_get(pod, "scaling"), "instances");
         cli_pod_set_instances(cli, found, (uint64_t)count);
-        return cli_pod_put(cli, found, done, err);
+        const struct cli_change change = cli_pod_change(cli, found, done);
+        return cli_app_change(cli, &change, err);
     }
     struct json_tree *body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
     json_tree_set(body, "version", json_tree_copy(cli->arena, json_tree_get(found, "version")));
-    const char *target =
-        cli_app_path(cli, "/v2/apps", id, cli_has_flag(cli, "force") ? "?force=true" : "");
-    return cli_app_change(cli, "PUT", target, cli_json_text(cli, body), done, err);
+    const struct cli_change change = {
+        .method = "PUT",
+        .target =
+            cli_app_path(cli, "/v2/apps", id, cli_has_flag(cli, "force") ? "?force=true" : ""),
+        .body = cli_json_text(cli, body),
+        .id = id,
+        .done = done,
+    };
+    return cli_app_change(cli, &change, err);
 }

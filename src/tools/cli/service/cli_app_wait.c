@@ -11,9 +11,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_commands.h"
-#include "cli/cli_parts.h"
+#include "cli/cli_progress.h"
+#include "cli/service/cli_app.h"
 
-enum { LOOK_EVERY = 10, FAILURES_MAX = 100 }; // rounds
+enum { LOOK_EVERY = 3, UNHEALTHY_AFTER = 30, FAILURES_MAX = 100 }; // rounds
 
 int cli_app_look_on(struct cli *cli, cli_app_look_fn *look, void *ctx, struct error *err)
 {
@@ -60,148 +61,223 @@ static void put_reasons(const struct json_tree *item, struct buf *out)
     }
 }
 
-// Adds the last failure if it was of the current version, since it may keep recurring.
-static void put_failure(const struct json_tree *app, struct buf *out)
+// Adds the last failure if it was of the current definition, since it may keep recurring.
+static void put_failure(const struct app_view *view, struct buf *out)
 {
-    const struct json_tree *failure = json_tree_get(app, "lastTaskFailure");
-    if (out->size > 0 && failure->type == JSON_TREE_OBJECT &&
-        strcmp(json_tree_text(failure, "version"), json_tree_text(app, "version")) == 0)
-        buf_printf(out, " (the last one failed: %s)", json_tree_text(failure, "message"));
+    const char *message = view->failures[0].message;
+    if (view->failure_count > 0 && view->failures[0].is_current)
+        buf_printf(out, " (the last one failed: %.*s)", (int)strcspn(message, "\n"), message);
 }
 
+// What a deployment's current step waits for.
+struct why {
+    struct buf text;
+    double ready, instances; // of all its apps
+    bool is_held;            // by a pause, a lack of room or a failure; then a bar would mislead
+    bool tells_failures, tells_unhealthy;
+};
+
 // Reports surplus instances, which may take their grace period to end.
-static void put_ending(const struct json_tree *app, const char *id, struct buf *out)
+static void put_ending(const struct json_tree *app, double count, struct buf *out)
 {
-    double count = json_tree_number(app, "tasksRunning") - json_tree_number(app, "instances");
-    if (count <= 0)
-        return;
-    buf_printf(out, "%s: %.0f instances are to end", id, count);
+    buf_printf(out, "%.0f instances are to end", count);
     if (json_tree_has(app, "taskKillGracePeriodSeconds"))
         buf_printf(out, ", and have %.0f s to finish what they do",
                    json_tree_number(app, "taskKillGracePeriodSeconds"));
 }
 
+static const struct json_tree *find_waiting(const struct json_tree *queue,
+                                            const struct app_view *view)
+{
+    JSON_TREE_FOREACH (json_tree_get(queue, "queue"), item)
+        if (strcmp(json_tree_text(json_tree_get(item, view->is_pod ? "pod" : "app"), "id"),
+                   view->id) == 0)
+            return item;
+    return NULL;
+}
+
+// While new instances are not all there, the surplus is that of an update.
+static bool is_ending(const struct app_view *view, double running)
+{
+    return running > view->instances && view->ready >= view->instances;
+}
+
 // Describes why an app's change is not done: instances wait for an offer, are starting, are
 // unhealthy, or are ending.
-static int put_state(struct cli *cli, const char *id, struct buf *out, struct error *err)
+static void put_state(const struct app_view *view, const struct json_tree *queue, struct why *why)
 {
-    struct json_tree *queue, *json;
-    int r = cli_app_ask(cli, "GET", "/v2/queue", NULL, &queue, err);
-    if (r == 0)
-        r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/apps", id, ""), NULL, &json, err);
-    if (r == CLI_ERROR_NOT_FOUND)
-        return 0; // it is being removed
-    if (r != 0)
-        return r;
-    const struct json_tree *app = json_tree_get(json, "app"), *waiting = NULL;
+    const struct json_tree *app = view->shown, *waiting = find_waiting(queue, view);
+    struct buf *out = &why->text;
     double staged = json_tree_number(app, "tasksStaged");
     double running = json_tree_number(app, "tasksRunning");
     double healthy = json_tree_number(app, "tasksHealthy");
-    JSON_TREE_FOREACH (json_tree_get(queue, "queue"), item)
-        if (strcmp(json_tree_text(json_tree_get(item, "app"), "id"), id) == 0)
-            waiting = item;
+    buf_printf(out, "%s: ", view->id);
     if (waiting != NULL && json_tree_number(json_tree_get(waiting, "delay"), "timeLeftSeconds") > 0)
-        buf_printf(out, "%s: %.0f instances wait before they start again", id,
+        buf_printf(out, "%.0f instances wait before they start again",
                    json_tree_number(waiting, "count"));
-    else if (waiting != NULL) {
-        buf_printf(out, "%s: ", id);
+    else if (waiting != NULL)
         put_reasons(waiting, out);
-    } else if (staged > 0)
-        buf_printf(out, "%s: %.0f instances start", id, staged);
+    else if (staged > 0)
+        buf_printf(out, "%.0f instances start", staged);
     else if (json_tree_get(app, "healthChecks")->count > 0 && healthy < running)
-        buf_printf(out, "%s: %.0f of %.0f instances are healthy", id, healthy, running);
+        buf_printf(out, "%.0f of %.0f instances are healthy", healthy, running);
+    else if (is_ending(view, running))
+        put_ending(app, running - view->instances, out);
     else
-        put_ending(app, id, out);
-    put_failure(app, out);
-    JSON_TREE_FOREACH (json_tree_get(json, "warnings"), one)
+        buf_printf(out, "%.0f of %.0f new instances run", view->ready, view->instances);
+    size_t plain = out->size;
+    put_failure(view, out);
+    JSON_TREE_FOREACH (view->warnings, one)
         if (one->text != NULL && strstr(one->text, "health check") != NULL)
-            buf_printf(out, "%s%s", out->size > 0 ? "; " : "", one->text);
+            buf_printf(out, "; %s", one->text);
+    why->is_held = why->is_held || waiting != NULL || out->size > plain;
+    why->ready += view->ready < view->instances ? view->ready : view->instances;
+    why->instances += view->instances;
+}
+
+static int add_action(struct cli *cli, const struct json_tree *action,
+                      const struct json_tree *queue, struct why *why, struct error *err)
+{
+    const struct json_tree *pause = json_tree_get(action, "pause");
+    const char *id = json_tree_text(action, json_tree_has(action, "pod") ? "pod" : "app");
+    struct app_view view;
+    if (id[0] == '\0')
+        return 0;
+    buf_puts(&why->text, why->text.size > 0 ? "; " : "");
+    if (pause->type == JSON_TREE_OBJECT) {
+        put_pause(id, pause, &why->text);
+        why->is_held = true;
+        return 0;
+    }
+    int r = cli_app_view(cli, id, &view, err);
+    if (r == CLI_ERROR_NOT_FOUND)
+        buf_printf(&why->text, "%s: its instances are ending", id);
+    if (r != 0)
+        return r == CLI_ERROR_NOT_FOUND ? 0 : r;
+    put_state(&view, queue, why);
+    if (why->tells_failures && view.failure_count > 0 && view.failures[0].is_current)
+        cli_app_tell_failure(cli, &view, &view.failures[0]);
+    if (why->tells_unhealthy)
+        cli_app_tell_unhealthy(cli, &view);
     return 0;
 }
 
-static int find_why(struct cli *cli, const struct json_tree *deployment, const char **ret_why,
+static int find_why(struct cli *cli, const struct json_tree *deployment, struct why *why,
                     struct error *err)
 {
-    AUTO_BUF struct buf text = BUF_INIT;
-    JSON_TREE_FOREACH (json_tree_get(deployment, "currentActions"), action) {
-        const struct json_tree *pause = json_tree_get(action, "pause");
-        const char *id = json_tree_text(action, "app");
-        AUTO_BUF struct buf one = BUF_INIT;
-        int r = 0;
-        if (pause->type == JSON_TREE_OBJECT)
-            put_pause(id, pause, &one);
-        else if (id[0] != '\0')
-            r = put_state(cli, id, &one, err);
-        if (r != 0)
-            return r;
-        if (one.size > 0)
-            buf_printf(&text, "%s%s", text.size > 0 ? "; " : "", one.data);
-    }
-    *ret_why = arena_strdup(cli->arena, text.size > 0 ? text.data : "");
-    return 0;
+    struct json_tree *queue;
+    int r = cli_app_ask(cli, "GET", "/v2/queue", NULL, &queue, err);
+    JSON_TREE_FOREACH (json_tree_get(deployment, "currentActions"), action)
+        if (r == 0)
+            r = add_action(cli, action, queue, why, err);
+    return r;
 }
 
-static int find_deployment(struct cli *cli, const char *id, const struct json_tree **ret_one,
-                           struct error *err)
+struct waiting {
+    const char *deployment; // NULL: any that affects `pod`
+    const char *pod;
+    unsigned round;
+    struct why why; // as last found
+};
+
+static bool is_awaited(const struct waiting *w, const struct json_tree *deployment)
+{
+    if (w->deployment != NULL)
+        return strcmp(json_tree_text(deployment, "id"), w->deployment) == 0;
+    JSON_TREE_FOREACH (json_tree_get(deployment, "affectedPods"), one)
+        if (text_is_equal(one->text, w->pod))
+            return true;
+    return false;
+}
+
+static int find_deployment(struct cli *cli, const struct waiting *w,
+                           const struct json_tree **ret_one, struct error *err)
 {
     struct json_tree *json;
     int r = cli_app_ask(cli, "GET", "/v2/deployments", NULL, &json, err);
     *ret_one = NULL;
     if (r == 0)
         JSON_TREE_FOREACH (json, one)
-            if (strcmp(json_tree_text(one, "id"), id) == 0)
+            if (is_awaited(w, one))
                 *ret_one = one;
     return r;
 }
 
-struct waiting {
-    const char *deployment;
-    unsigned round;
-    char *told; // the reason that was printed last, or NULL
-};
+static void show_progress(const struct cli *cli, const struct why *why)
+{
+    if (why->text.size == 0)
+        return;
+    if (why->is_held || why->ready == why->instances)
+        cli_progress(cli, "%s", why->text.data);
+    else
+        cli_progress_bar(cli, (uint64_t)why->ready, (uint64_t)why->instances, "%s", why->text.data);
+}
 
 static int look_at_deployment(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err)
 {
     struct waiting *w = ctx;
     const struct json_tree *one;
-    const char *why = "";
-    int r = find_deployment(cli, w->deployment, &one, err);
+    int r = find_deployment(cli, w, &one, err);
     *ret_is_over = r == 0 && one == NULL;
-    if (r != 0 || one == NULL || ++w->round % LOOK_EVERY != 0 || cli->ids_only)
+    if (r == CLI_ERROR_UNREACHABLE)
+        cli_progress(cli, "Waiting for the service, which does not answer");
+    if (r != 0 || one == NULL || cli->ids_only)
         return r;
-    r = find_why(cli, one, &why, err);
-    if (r != 0)
-        return r;
-    if (why[0] != '\0' && !text_is_equal(why, w->told))
-        fprintf(stderr, "%s\n", cli_clean(cli->arena, why));
-    mem_free(w->told);
-    w->told = mem_strdup(why);
-    return 0;
+    if (++w->round % LOOK_EVERY == 0) {
+        buf_free(&w->why.text);
+        w->why =
+            (struct why){.tells_failures = true, .tells_unhealthy = w->round >= UNHEALTHY_AFTER};
+        r = find_why(cli, one, &w->why, err);
+    }
+    if (r == 0)
+        show_progress(cli, &w->why);
+    return r;
+}
+
+static int wait_for(struct cli *cli, struct waiting *waiting, struct error *err)
+{
+    int r = cli_app_look_on(cli, look_at_deployment, waiting, err);
+    buf_free(&waiting->why.text);
+    cli_progress_hide();
+    return r;
 }
 
 int cli_app_wait(struct cli *cli, const char *deployment, struct error *err)
 {
-    struct waiting waiting = {.deployment = deployment};
-    int r = cli_app_look_on(cli, look_at_deployment, &waiting, err);
-    mem_free(waiting.told);
-    return r;
+    return wait_for(cli, &(struct waiting){.deployment = deployment}, err);
+}
+
+int cli_pod_wait(struct cli *cli, const char *id, struct error *err)
+{
+    return wait_for(cli, &(struct waiting){.pod = id}, err);
 }
 
 int cli_app_put_change(struct cli *cli, const struct json_tree *app, struct error *err)
 {
     const struct json_tree *first = json_tree_get(app, "deployments")->first, *one;
-    const char *why = "";
     if (first == NULL)
         return 0;
-    int r = find_deployment(cli, json_tree_text(first, "id"), &one, err);
+    struct waiting w = {.deployment = json_tree_text(first, "id")};
+    int r = find_deployment(cli, &w, &one, err);
     if (r == 0 && one != NULL)
-        r = find_why(cli, one, &why, err);
-    if (r == 0 && why[0] != '\0')
-        cli_field(cli, "Change", cli_clean(cli->arena, why));
+        r = find_why(cli, one, &w.why, err);
+    if (r == 0)
+        cli_field(cli, "Change", w.why.text.data);
+    buf_free(&w.why.text);
     return r;
 }
 
 // ---- the outcome ----
+
+// A short time-out may have undone the change before the wait has seen a failure.
+static void tell_failure_of(struct cli *cli, const struct json_tree *answer, const char *version)
+{
+    if (!json_tree_has(answer, "app"))
+        return;
+    struct app_view view = cli_app_view_of(cli, answer);
+    if (view.failure_count > 0 && strcmp(view.failures[0].version, version) == 0)
+        cli_app_tell_failure(cli, &view, &view.failures[0]);
+}
 
 // Fails if the app or group is gone, or has a newer version than ours. An app that was only scaled
 // since still has our definition. With `follows`, waits for an earlier deployment of the app.
@@ -226,6 +302,7 @@ static int look_at(struct cli *cli, const char *path, const char *version, bool 
         }
         if (order <= 0 || strcmp(configured, version) == 0)
             return 0;
+        tell_failure_of(cli, json, version);
         cli_app_warn(cli, json); // the service says why it has rolled the change back
     }
     return error_set(err, CLI_ERROR_FAILED,
@@ -274,7 +351,15 @@ int cli_app_continue(struct cli *cli, struct error *err)
     buf_printf(&target, "/v2/deployments/%s/continue?app=", deployment);
     text_percent_encode(&target, id);
     r = cli_app_ask(cli, "POST", target.data, NULL, NULL, err);
-    if (r == 0)
+    if (r == 0 && cli->output != CLI_JSON)
         cli_say(cli, "The change goes on (deployment %s)", deployment);
-    return r == 0 && cli_has_flag(cli, "wait") ? cli_app_wait(cli, deployment, err) : r;
+    if (r == 0 && cli_has_flag(cli, "wait"))
+        r = cli_app_wait(cli, deployment, err);
+    if (r == 0 && cli->output == CLI_JSON) {
+        struct json_tree *result = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
+        json_tree_set(result, "deploymentId",
+                      json_tree_new(cli->arena, JSON_TREE_TEXT, deployment));
+        cli_app_put_result(cli, id, "continue", result);
+    }
+    return r;
 }

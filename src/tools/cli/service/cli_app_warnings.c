@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "cli/cli_parts.h"
+#include "cli/service/cli_app.h"
 
 typedef Mesos__V1__Master__Response__GetAgents__Agent agent_message;
 
@@ -15,7 +15,7 @@ void cli_app_warn(struct cli *cli, const struct json_tree *answer)
 {
     JSON_TREE_FOREACH (json_tree_get(answer, "warnings"), one)
         if (one->text != NULL)
-            fprintf(stderr, "Warning: %s\n", cli_clean(cli->arena, one->text));
+            cli_app_print_warning(cli, one->text);
 }
 
 // ---- sizes ----

@@ -14,6 +14,7 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
+#include "cli/service/cli_app.h"
 #include "cli/service/cli_features.h"
 #include "net/membership_client.h"
 #include "net/tls.h"
@@ -78,26 +79,9 @@ static int find_service(struct cli *cli, struct address *ret_service, struct err
                      "it is by --service. If it runs, its log says why it has not subscribed");
 }
 
-// Marathon's API has codes for wrong types.
-static const char *explain(const char *error)
-{
-    static const char *const texts[][2] = {
-        {"error.path.missing", "is missing"},
-        {"error.expected.jsstring", "must be a text in quotes"},
-        {"error.expected.jsnumber", "must be a number without quotes"},
-        {"error.expected.int", "must be a whole number"},
-        {"error.expected.jsboolean", "must be true or false, without quotes"},
-        {"error.expected.jsarray", "must be a list in [ ]"},
-        {"error.expected.jsobject", "must be an object in { }"},
-    };
-    for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
-        if (text_is_equal(error, texts[i][0]))
-            return texts[i][1];
-    return error != NULL ? error : "";
-}
-
 // Turns an error response, {"message", "details": [{"path", "errors"}]}, into a sentence.
-static void put_trouble(struct cli *cli, const struct cli_answer *answer, struct buf *out)
+static void put_trouble(struct cli *cli, const struct cli_answer *answer, bool has_body,
+                        struct buf *out)
 {
     struct json_tree *json;
     if (json_tree_read(cli->arena, answer->body, answer->size, &json, NULL) < 0 ||
@@ -115,13 +99,13 @@ static void put_trouble(struct cli *cli, const struct cli_answer *answer, struct
                 buf_puts(out, ", and --force makes this one anyway");
         return;
     }
-    buf_puts(out, json_tree_text(json, "message"));
     const struct json_tree *details = json_tree_get(json, "details");
+    bool is_of_file = has_body && cli_app_has_file() && details->count > 0;
+    // "Invalid JSON" stands for a wrong type, also in a YAML file.
+    buf_puts(out, is_of_file ? "the definition is not valid" : json_tree_text(json, "message"));
     if (details->type == JSON_TREE_TEXT)
         buf_printf(out, ": %s", details->text);
-    JSON_TREE_FOREACH (details, one)
-        JSON_TREE_FOREACH (json_tree_get(one, "errors"), error)
-            buf_printf(out, "; %s: %s", json_tree_text(one, "path"), explain(error->text));
+    cli_app_put_details(details, is_of_file, out);
 }
 
 static struct address service; // cached until a request to it fails
@@ -283,12 +267,10 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
     // A refusal has its warnings only in the header, as `299 - "text"`. So may a job.
     const char *quote = answer.warning != NULL ? strchr(answer.warning, '"') : NULL;
     if (quote != NULL && (answer.status >= 300 || text_starts_with(target, "/v1/")))
-        fprintf(
-            stderr, "Warning: %s\n",
-            cli_clean(cli->arena, arena_strndup(cli->arena, quote + 1, strcspn(quote + 1, "\""))));
+        cli_app_print_warning(cli, arena_strndup(cli->arena, quote + 1, strcspn(quote + 1, "\"")));
     if (answer.status >= 300) {
         AUTO_BUF struct buf text = BUF_INIT;
-        put_trouble(cli, &answer, &text);
+        put_trouble(cli, &answer, body != NULL, &text);
         if (answer.status == 401 && request.principal != NULL)
             buf_printf(&text, ". It does not take the login of '%s'", request.principal);
         if (answer.status == 401 && request.principal != NULL && membership_is_used())
@@ -452,7 +434,7 @@ static int run_app_info(struct cli *cli, struct error *err)
     if (r == 0)
         r = cli_app_ask(cli, "GET", path_of(cli, cli->words[0], ""), NULL, &json, err);
     if (r != 0)
-        return r;
+        return cli_app_suggest(cli, r, err);
     const struct json_tree *app = json_tree_get(json, "app");
     if (cli->output == CLI_JSON) {
         cli_app_put_json(cli, app);
@@ -490,6 +472,8 @@ static int run_app_info(struct cli *cli, struct error *err)
     }
     cli_print("\n");
     cli_table_print(table);
+    struct app_view view = cli_app_view_of(cli, json);
+    cli_app_put_last_lines(cli, &view);
     return 0;
 }
 
@@ -500,50 +484,13 @@ static const char *query_of(const struct cli *cli)
     return cli_has_flag(cli, "force") ? "?force=true" : "";
 }
 
-int cli_app_change(struct cli *cli, const char *method, const char *target, const char *body,
-                   const char *done, struct error *err)
-{
-    struct json_tree *json;
-    int r = cli_app_ask(cli, method, target, body, &json, err);
-    if (r != 0)
-        return r;
-    const char *deployment = json_tree_text(json, "deploymentId");
-    struct json_tree *sent;
-    cli_app_warn(cli, json);
-    if (body != NULL && json_tree_read(cli->arena, body, strlen(body), &sent, NULL) == 0)
-        cli_app_warn_of_size(cli, sent);
-    if (cli_has_flag(cli, "wait"))
-        r = cli_app_wait(cli, deployment, err);
-    if (r == 0 && cli_has_flag(cli, "wait") && strcmp(method, "DELETE") != 0)
-        r = cli_app_check(cli, target, body, json_tree_text(json, "version"), err);
-    if (r == 0)
-        cli_say(cli, "%s (deployment %s)", done, deployment);
-    return r;
-}
-
-int cli_app_read_file(struct cli *cli, size_t size_max, char **ret_text,
-                      struct json_tree **ret_json, struct error *err)
-{
-    const char *file = strcmp(cli->words[0], "-") == 0 ? "/dev/stdin" : cli->words[0];
-    AUTO_FREE char *text = NULL;
-    int r = text_file_read_whole(file, size_max, &text, err); // errors name lines
-    if (r < 0)
-        return cli_wrap(err, CLI_ERROR_USAGE, "Cannot read %s", cli->words[0]);
-    if (text[strspn(text, " \t\n")] == '\0')
-        return error_set(err, CLI_ERROR_USAGE, "%s: it is empty", cli->words[0]);
-    if (json_tree_read(cli->arena, text, strlen(text), ret_json, err) < 0)
-        return cli_wrap(err, CLI_ERROR_USAGE, "%s", cli->words[0]);
-    *ret_text = TAKE_PTR(text);
-    return 0;
-}
-
 // The path of an id such as "db/tasks" leads to something else than an app.
 static int find_app(struct cli *cli, struct json_tree **ret_app, struct error *err)
 {
     struct json_tree *shown;
     int r = cli_app_ask(cli, "GET", path_of(cli, cli->words[0], ""), NULL, &shown, err);
     if (r != 0)
-        return r;
+        return cli_app_suggest(cli, r, err);
     struct json_tree *app = json_tree_find(shown, "app");
     if (app == NULL)
         return error_set(err, CLI_ERROR_NOT_FOUND, "There is no app '%s'", cli->words[0]);
@@ -562,7 +509,8 @@ static int run_app_scale(struct cli *cli, struct error *err)
         return r;
     if (pod != NULL) {
         cli_pod_set_instances(cli, pod, instances);
-        return cli_pod_put(cli, pod, "Scaled", err);
+        const struct cli_change change = cli_pod_change(cli, pod, "Scaled");
+        return cli_app_change(cli, &change, err);
     }
     struct json_tree *app = NULL; // the PUT would try to create one that does not exist
     r = find_app(cli, &app, err);
@@ -573,10 +521,14 @@ static int run_app_scale(struct cli *cli, struct error *err)
         json_tree_remove(app, "instances"); // it may be 0 so far
         cli_app_warn_of_size(cli, app);
     }
-    const char *body =
-        arena_printf(cli->arena, "{\"instances\":%llu}", (unsigned long long)instances);
-    return cli_app_change(cli, "PUT", path_of(cli, cli->words[0], query_of(cli)), body, "Scaled",
-                          err);
+    const struct cli_change change = {
+        .method = "PUT",
+        .target = path_of(cli, cli->words[0], query_of(cli)),
+        .body = arena_printf(cli->arena, "{\"instances\":%llu}", (unsigned long long)instances),
+        .id = cli->words[0],
+        .done = "Scaled",
+    };
+    return cli_app_change(cli, &change, err);
 }
 
 static int run_app_restart(struct cli *cli, struct error *err)
@@ -590,7 +542,13 @@ static int run_app_restart(struct cli *cli, struct error *err)
                          "Marathon's API cannot restart a pod: a change of it replaces its "
                          "instances, of a label for example");
     const char *rest = arena_printf(cli->arena, "/restart%s", query_of(cli));
-    return cli_app_change(cli, "POST", path_of(cli, cli->words[0], rest), NULL, "Restarted", err);
+    const struct cli_change change = {
+        .method = "POST",
+        .target = path_of(cli, cli->words[0], rest),
+        .id = cli->words[0],
+        .done = "Restarted",
+    };
+    return cli_app_change(cli, &change, err);
 }
 
 static int run_app_delete(struct cli *cli, struct error *err)
@@ -606,15 +564,31 @@ static int run_app_delete(struct cli *cli, struct error *err)
                         cli->words[0]);
     else
         r = cli_confirm(cli, err, "Delete %s and end all its instances?", cli->words[0]);
-    if (r != 0 || pod != NULL)
-        return r != 0 ? r : cli_pod_delete(cli, pod, err);
-    return cli_app_change(cli, "DELETE", path_of(cli, cli->words[0], ""), NULL, "Deleted", err);
+    const char *id = pod != NULL ? json_tree_text(pod, "id") : cli->words[0];
+    const struct cli_change change = {
+        .method = "DELETE",
+        .target =
+            pod != NULL ? cli_app_path(cli, "/v2/pods", id, "?force=true") : path_of(cli, id, ""),
+        .id = id,
+        .is_pod = pod != NULL,
+        .done = "Deleted",
+    };
+    return r != 0 ? r : cli_app_change(cli, &change, err);
 }
 
 // ---- the commands ----
 
 #define UNTIL_DONE {'w', "wait", NULL, "Wait until the deployment has finished.", NULL, 0}
 #define APP_CHANGE_FLAGS {AT_SERVICE, FORCE, UNTIL_DONE}
+#define OF_INSTANCE                                                                                \
+    {                                                                                              \
+        0,                                                                                         \
+        "instance",                                                                                \
+        "INSTANCE",                                                                                \
+        "Only this instance: its short name such as 3f2a91c0, its task's id, or its host.",        \
+        NULL,                                                                                      \
+        0}
+#define OF_CONTAINER {'c', "container", "NAME", "Only this container of a pod.", NULL, 0}
 
 const struct cli_command cli_app_commands[] = {
     {.name = "app list",
@@ -627,29 +601,86 @@ const struct cli_command cli_app_commands[] = {
      .run = run_app_list},
     {.name = "app info",
      .summary = "Show one app, its instances, and why any of them are waiting.",
-     .help = "The output includes the last failure, if there was one.",
+     .help = "The output includes the last failure, with the last lines that the program wrote. "
+             "An instance that is not healthy has its last lines there too.",
      .words = {ONE("APP", CLI_TEXT)},
      .flags = {AT_SERVICE},
      .examples = {{"app info shop/web", "show its current state"}},
      .has_output = true,
      .run = run_app_info},
+    {.name = "app logs",
+     .summary = "Print the output of all instances of an app.",
+     .help = "Each line begins with the short name of its instance. Standard output and standard "
+             "error both count, and the executor's routine lines are left out. If no instance "
+             "runs, the command shows the one that failed last. With --follow, it takes up new "
+             "instances, until you interrupt it or the app is deleted. With -o json, each line is "
+             "an object.",
+     .words = {ONE("APP", CLI_TEXT)},
+     .flags = {AT_SERVICE,
+               {'f', "follow", NULL, "Keep printing new lines.", NULL, 0},
+               {'n', "lines", "NUMBER",
+                "Start with the last NUMBER lines of each file. Default: all, or 10 with --follow.",
+                NULL, 0},
+               {0, "stdout", NULL, "Print only standard output.", NULL, 0},
+               {'e', "stderr", NULL, "Print only standard error.", NULL, 0},
+               {0, "failed", NULL, "Print the output of the instance that failed last.", NULL, 0},
+               OF_INSTANCE,
+               OF_CONTAINER},
+     .examples = {{"app logs -f shop/web", "follow all instances, also through a deployment"},
+                  {"app logs --failed shop/web", "all that the last failed instance wrote"}},
+     .has_output = true,
+     .prints_data = true,
+     .run = cli_app_logs},
+    {.name = "app exec",
+     .summary = "Run a command or a shell in an instance of an app.",
+     .help = "Without COMMAND, you get the shell sh. The command takes an instance with the newest "
+             "definition, and a healthy one if it can. Put flags before APP. The rest is as in "
+             "`mesos task exec`, also the exit status.",
+     .words = {ONE("APP", CLI_TEXT), MANY("COMMAND", CLI_TEXT, true)},
+     .flags = {AT_SERVICE,
+               {'i', "interactive", NULL, "Forward standard input to the command.", NULL, 0},
+               {'t', "tty", NULL, "Give the command a terminal.", NULL, 0},
+               OF_INSTANCE,
+               OF_CONTAINER},
+     .examples = {{"app exec shop/web", "a shell"},
+                  {"app exec --instance=3f2a91c0 shop/web env", "one command, in one instance"}},
+     .passes_rest = true,
+     .run = cli_app_exec},
+    {.name = "app versions",
+     .summary = "List an app's definitions, and what each one changed.",
+     .help = "The newest comes first. `mesos app rollback` takes any of them. With VERSION, the "
+             "command shows what has changed since then. With VERSION and -o json, it prints that "
+             "definition.",
+     .words = {ONE("APP", CLI_TEXT), OPTIONAL("VERSION", CLI_TEXT)},
+     .flags = {AT_SERVICE},
+     .examples = {{"app versions shop/web", "its history"},
+                  {"app versions shop/web 2026-12-01T08:00:00.000Z", "the changes since then"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = cli_app_versions},
     {.name = "app deploy",
      .summary = "Create or update apps from a file.",
      .help =
-         "FILE contains JSON: an app, a pod, a list of apps, or a group with its apps. Give a "
+         "FILE contains JSON or YAML: an app, a pod, a list of apps, or a group with its apps. "
+         "Give a "
          "dash to read standard input. Omitted fields get their defaults. A group replaces the "
          "one that exists: apps that the file lacks are deleted. If they have persistent volumes, "
-         "the command asks first.",
+         "the command asks first. With --wait, it prints the last lines of instances that fail, "
+         "and "
+         "it fails if a new app keeps failing.",
      .words = {ONE("FILE", CLI_FILE)},
      .flags = {AT_SERVICE,
                FORCE,
+               {0, "dry-run", NULL, "Show what would change, and change nothing.", NULL, 0},
                {0, "no-restart", NULL, "Refuse the change if it would restart running instances.",
                 NULL, 0},
                UNTIL_DONE,
                YES},
-     .examples = {{"app deploy web.json --wait", "wait until all instances are running"},
+     .examples = {{"app deploy web.yaml --dry-run", "check the file, and see the difference"},
+                  {"app deploy web.yaml --wait", "wait until all instances are running"},
                   {"app deploy web.json --no-restart",
                    "change labels, for example, without a restart"}},
+     .has_output = true,
      .run = cli_app_deploy},
     {.name = "app continue",
      .summary = "Continue a deployment that has paused after a step.",
@@ -658,6 +689,7 @@ const struct cli_command cli_app_commands[] = {
      .words = {ONE("APP", CLI_TEXT)},
      .flags = {AT_SERVICE, UNTIL_DONE},
      .examples = {{"app continue shop/web", "upgrade the next batch of instances"}},
+     .has_output = true,
      .run = cli_app_continue},
     {.name = "app scale",
      .summary = "Change an app's number of instances.",
@@ -665,6 +697,7 @@ const struct cli_command cli_app_commands[] = {
      .words = {ONE("APP", CLI_TEXT), ONE("INSTANCES", CLI_TEXT)},
      .flags = APP_CHANGE_FLAGS,
      .examples = {{"app scale shop/web 5", "five instances"}},
+     .has_output = true,
      .run = run_app_scale},
     {.name = "app restart",
      .summary = "Replace all instances of an app with new ones.",
@@ -672,14 +705,16 @@ const struct cli_command cli_app_commands[] = {
      .words = {ONE("APP", CLI_TEXT)},
      .flags = APP_CHANGE_FLAGS,
      .examples = {{"app restart shop/web", "replace every instance"}},
+     .has_output = true,
      .run = run_app_restart},
     {.name = "app rollback",
      .summary = "Return an app to an earlier definition.",
-     .help = "VERSION is the timestamp of a definition. Default: the last definition that differs "
-             "from the current one. The number of instances stays as it is.",
+     .help = "VERSION is one that `mesos app versions` lists. Default: the last definition that "
+             "differs from the current one. The number of instances stays as it is.",
      .words = {ONE("APP", CLI_TEXT), OPTIONAL("VERSION", CLI_TEXT)},
      .flags = APP_CHANGE_FLAGS,
      .examples = {{"app rollback shop/web --wait", "return to the previous definition, and wait"}},
+     .has_output = true,
      .run = cli_app_rollback},
     {.name = "app delete",
      .summary = "Stop an app and delete its definition.",
@@ -688,6 +723,7 @@ const struct cli_command cli_app_commands[] = {
      .flags = {AT_SERVICE, UNTIL_DONE, YES},
      .examples = {{"app delete shop/web", "ask for confirmation first"},
                   {"app delete shop/web -y", "skip the confirmation"}},
+     .has_output = true,
      .run = run_app_delete},
     {0},
 };

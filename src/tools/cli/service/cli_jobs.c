@@ -195,7 +195,7 @@ static int run_job_add(struct cli *cli, struct error *err)
 {
     AUTO_FREE char *text = NULL;
     struct json_tree *json, *jobs;
-    int r = cli_app_read_file(cli, DEFINITION_SIZE_MAX, &text, &json, err);
+    int r = cli_job_read_file(cli, DEFINITION_SIZE_MAX, &text, &json, err);
     if (r != 0)
         return r;
     const char *id = json_tree_text(json, "id");
@@ -495,8 +495,8 @@ const struct cli_command cli_job_commands[] = {
      .run = run_job_info},
     {.name = "job add",
      .summary = "Create or update a job from a file.",
-     .help = "FILE contains a job as JSON, in the format of Metronome or Chronos. Give a dash to "
-             "read standard input. Omitted fields get their defaults.",
+     .help = "FILE contains a job as JSON or YAML, in the format of Metronome or Chronos. Give a "
+             "dash to read standard input. Omitted fields get their defaults.",
      .words = {ONE("FILE", CLI_FILE)},
      .flags = {AT_SERVICE},
      .examples = {{"job add report.json", "the job then runs on its schedule"}},

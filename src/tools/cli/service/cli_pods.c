@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli_parts.h"
+#include "cli/service/cli_app.h"
 
 // ---- looking ----
 
@@ -126,50 +126,12 @@ int cli_pod_info(struct cli *cli, const char *id, struct error *err)
         add_containers(cli, table, one);
     cli_print("\n");
     cli_table_print(table);
+    struct app_view view = cli_app_view_of(cli, status);
+    cli_app_put_last_lines(cli, &view);
     return 0;
 }
 
 // ---- changing ----
-
-// `ctx`: the pod's id.
-static int look_at_changes(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err)
-{
-    struct json_tree *json;
-    int r = cli_app_ask(cli, "GET", "/v2/deployments", NULL, &json, err);
-    if (r != 0)
-        return r;
-    *ret_is_over = true;
-    JSON_TREE_FOREACH (json, deployment)
-        JSON_TREE_FOREACH (json_tree_get(deployment, "affectedPods"), one)
-            *ret_is_over = *ret_is_over && !text_is_equal(one->text, ctx);
-    return 0;
-}
-
-int cli_pod_wait(struct cli *cli, const char *id, struct error *err)
-{
-    return cli_app_look_on(cli, look_at_changes, (void *)(uintptr_t)id, err);
-}
-
-static int wait_done(struct cli *cli, const char *id, struct error *err)
-{
-    return cli_has_flag(cli, "wait") ? cli_pod_wait(cli, id, err) : 0;
-}
-
-int cli_pod_put(struct cli *cli, const struct json_tree *pod, const char *done, struct error *err)
-{
-    struct json_tree *kept;
-    const char *query = cli_has_flag(cli, "force") ? "?force=true" : "";
-    int r = cli_app_ask(cli, "PUT", cli_app_path(cli, "/v2/pods", json_tree_text(pod, "id"), query),
-                        cli_json_text(cli, pod), &kept, err);
-    if (r != 0)
-        return r;
-    cli_app_warn(cli, kept);
-    cli_app_warn_of_size(cli, kept);
-    r = wait_done(cli, json_tree_text(kept, "id"), err);
-    if (r == 0)
-        cli_say(cli, "%s", done);
-    return r;
-}
 
 void cli_pod_set_instances(struct cli *cli, struct json_tree *pod, uint64_t instances)
 {
@@ -178,16 +140,4 @@ void cli_pod_set_instances(struct cli *cli, struct json_tree *pod, uint64_t inst
     json_tree_set(scaling, "instances",
                   json_tree_new_integer(cli->arena, (int64_t)(instances & INT64_MAX)));
     json_tree_set(pod, "scaling", scaling);
-}
-
-int cli_pod_delete(struct cli *cli, const struct json_tree *pod, struct error *err)
-{
-    const char *id = json_tree_text(pod, "id");
-    int r = cli_app_ask(cli, "DELETE", cli_app_path(cli, "/v2/pods", id, "?force=true"), NULL, NULL,
-                        err);
-    if (r == 0)
-        r = wait_done(cli, id, err);
-    if (r == 0)
-        cli_say(cli, "Deleted");
-    return r;
 }

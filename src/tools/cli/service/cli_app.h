@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the files of `mesos app` share. cli_parts.h has what other commands use too.
+
+#pragma once
+
+#include "cli/cli_parts.h"
+
+// ---- the file that is sent (cli_app_file.c) ----
+
+// Turns the `details` of a refusal into "; line 4, /cpus: must be ...".
+void cli_app_put_details(const struct json_tree *details, bool was_sent, struct buf *out);
+bool cli_app_has_file(void); // cli_app_read_file or cli_job_read_file has read one
+// Prints a warning of the service. An unknown field of the file gets its line.
+void cli_app_print_warning(struct cli *cli, const char *text);
+
+// ---- changes (cli_app_change.c) ----
+
+struct cli_change {
+    const char *method, *target;
+    const char *body;                // may be NULL
+    const char *id;                  // of the app, pod or group; NULL for a list of apps
+    bool is_pod;                     // the answer then names no deployment
+    const char *done;                // the sentence for people
+    const struct json_tree *created; // the ids of new apps and pods, for --wait; may be NULL
+};
+// Sends a change, waits for it with --wait, and then reports it.
+int cli_app_change(struct cli *cli, const struct cli_change *change, struct error *err);
+struct cli_change cli_pod_change(struct cli *cli, const struct json_tree *pod, const char *done);
+// Prints the result of -o json. `verb` is what was done. `answer` is the service's, or NULL.
+void cli_app_put_result(struct cli *cli, const char *id, const char *verb,
+                        const struct json_tree *answer);
+// Shows what the change would do, and changes nothing (cli_app_preview.c).
+int cli_app_preview(struct cli *cli, const struct cli_change *change, struct error *err);
+
+// ---- differences of definitions (cli_app_diff.c) ----
+
+// Returns a list of {"path", "before", "after"}. A field that one side lacks is null there.
+// Versions don't count.
+struct json_tree *cli_diff_find(struct arena *arena, const struct json_tree *before,
+                                const struct json_tree *after);
+// Appends a line "- path: value" and a line "+ path: value" for each difference.
+void cli_diff_put(const struct json_tree *differences, bool has_colours, struct buf *out);
+
+// ---- an app or a pod with its tasks (cli_app_tasks.c) ----
+
+struct app_task {
+    const char *id;
+    const char *name;      // for people: "3f2a91c0", "3f2a91c0.2" after a restart, "3f2a91c0/web"
+    const char *container; // in a pod; else NULL
+    const char *agent_id;  // "" if the service does not say
+    const char *host;      // likewise
+    const char *state;     // "TASK_RUNNING"
+    bool is_current;       // it has the newest definition
+    bool is_ready;         // it runs, and passes its health checks
+    const char *message, *ended, *version; // of a failure; each may be ""
+};
+
+struct app_view {
+    const char *id;
+    bool is_pod;
+    const struct json_tree *shown;      // the app, or the pod's status
+    const struct json_tree *definition; // within that
+    const struct json_tree *warnings;
+    double instances;                  // wanted
+    double ready;                      // instances that are current and ready
+    struct app_task *tasks, *failures; // the newest failure is the first
+    size_t task_count, failure_count;
+};
+
+// Asks the service. Everything is in the arena.
+int cli_app_view(struct cli *cli, const char *id, struct app_view *ret_view, struct error *err);
+// Reads an answer that has `app`, or the status of a pod.
+struct app_view cli_app_view_of(struct cli *cli, const struct json_tree *answer);
+// If the first word was not found, adds the app that may be meant to the error. Returns `code`.
+int cli_app_suggest(struct cli *cli, int code, struct error *err);
+// cli_app_view for the first word, with that suggestion.
+int cli_app_view_named(struct cli *cli, struct app_view *ret_view, struct error *err);
+// Whether the flags --instance and --container let the task through.
+bool cli_app_selects(const struct cli *cli, const struct app_task *task);
+// The error for flags that let none through.
+int cli_app_refuse_selection(const struct cli *cli, const struct app_view *view, struct error *err);
+
+// ---- where tasks are (cli_app_places.c) ----
+
+// Remembers the agents, so that the master is not asked for each task. Start with {0}.
+struct app_places {
+    struct arena *arena;
+    const char *framework_id;
+    struct map addresses; // agent id -> struct address, or NULL if it has none
+    struct map agents;    // agent id -> struct app_agent
+    double asked_at;      // when the master last listed them
+};
+
+struct app_agent {
+    struct cli_sandbox sandbox; // shared by the agent's tasks: set its `path` before each use
+    double failed_at;           // for the caller; 0 at first
+};
+
+struct app_place {
+    struct app_agent *agent;
+    char *path;                        // of the sandbox, in the caller's arena
+    Mesos__V1__ContainerID *container; // only with `needs_container`, likewise
+};
+
+int cli_app_find_place(struct cli *cli, struct app_places *places, const struct app_task *task,
+                       bool needs_container, struct app_place *ret_place, struct error *err);
+void cli_app_places_free(struct app_places *places);
+
+// ---- failures (cli_app_failure.c) ----
+
+// For `mesos app info`: prints the last lines of the task that failed last, and of an unhealthy
+// one.
+void cli_app_put_last_lines(struct cli *cli, const struct app_view *view);
+// For a wait: prints a failure with its last lines to standard error, unless one like it was told.
+void cli_app_tell_failure(struct cli *cli, const struct app_view *view,
+                          const struct app_task *failure);
+// The same for a current task that runs, and is not healthy.
+void cli_app_tell_unhealthy(struct cli *cli, const struct app_view *view);
+// Fails unless the new apps and pods with these ids keep running for a moment.
+int cli_app_watch_new(struct cli *cli, const struct json_tree *ids, struct error *err);
+
+// ---- commands ----
+
+int cli_app_logs(struct cli *cli, struct error *err);
+int cli_app_versions(struct cli *cli, struct error *err);

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos app exec`: `mesos task exec` in one instance of an app or a pod.
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cli_commands.h"
+#include "cli/service/cli_app.h"
+
+// The newest definition goes first, and then health.
+static int rank(const struct app_task *task)
+{
+    return 2 * task->is_current + task->is_ready;
+}
+
+static const struct app_task *choose(const struct cli *cli, const struct app_view *view)
+{
+    const struct app_task *best = NULL;
+    size_t count = 0;
+    for (const struct app_task *task = view->tasks; task < view->tasks + view->task_count; task++) {
+        if (strcmp(task->state, "TASK_RUNNING") != 0 || !cli_app_selects(cli, task))
+            continue;
+        count++;
+        if (best == NULL || rank(task) > rank(best))
+            best = task;
+    }
+    if (best != NULL && count > 1 && isatty(STDERR_FILENO))
+        fprintf(stderr, "mesos: in %s on %s, one of %zu; %s chooses another\n",
+                cli_clean(cli->arena, best->name), cli_clean(cli->arena, best->host), count,
+                view->is_pod ? "--instance or --container" : "--instance");
+    return best;
+}
+
+static int read_command(const struct cli *cli, struct cli_exec *ret_exec, struct error *err)
+{
+    static char shell[] = "sh";
+    static char *default_words[] = {shell, NULL};
+    struct cli_exec exec = {
+        .words = cli->words + 1,
+        .is_interactive = cli_has_flag(cli, "interactive"),
+        .is_terminal = cli_has_flag(cli, "tty"),
+    };
+    if (exec.words[0] != NULL && strcmp(exec.words[0], "--") == 0)
+        exec.words++;
+    else if (exec.words[0] != NULL && exec.words[0][0] == '-')
+        return error_set(err, CLI_ERROR_USAGE, "Put flags such as '%s' before the app's name",
+                         exec.words[0]);
+    if (exec.words[0] == NULL) {
+        exec.words = default_words;
+        exec.is_interactive = true;
+        exec.is_terminal = exec.is_terminal || isatty(STDIN_FILENO);
+    }
+    *ret_exec = exec;
+    return 0;
+}
+
+int cli_app_exec(struct cli *cli, struct error *err)
+{
+    struct cli_exec exec = {0};
+    struct app_view view;
+    struct app_places places = {0};
+    struct app_place place;
+    int r = read_command(cli, &exec, err);
+    if (r == 0)
+        r = cli_app_view_named(cli, &view, err);
+    if (r != 0)
+        return r;
+    const struct app_task *task = choose(cli, &view);
+    if (task == NULL)
+        return cli_app_refuse_selection(cli, &view, err);
+    r = cli_app_find_place(cli, &places, task, true, &place, err);
+    if (r == 0 && !place.agent->sandbox.has_address)
+        r = error_set(err, CLI_ERROR_UNREACHABLE, "The master knows no address of %s", task->host);
+    if (r == 0)
+        r = cli_task_exec_in(cli, &place.agent->sandbox.agent, place.container, &exec, err);
+    cli_app_places_free(&places);
+    return r;
+}

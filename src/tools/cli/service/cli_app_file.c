@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The file of `mesos app deploy` and `mesos job add`. The service names a mistake by its path, and
+// this file adds the line.
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/text_file.h"
+#include "cli/document/document.h"
+#include "cli/service/cli_app.h"
+
+static struct document file; // a command reads at most one; its `root` is NULL until then
+
+static int read_file(struct cli *cli, enum document_kind kind, size_t size_max, char **ret_text,
+                     struct json_tree **ret_json, struct error *err)
+{
+    const char *name = cli->words[0];
+    AUTO_FREE char *text = NULL;
+    int r =
+        text_file_read_whole(strcmp(name, "-") == 0 ? "/dev/stdin" : name, size_max, &text, err);
+    if (r < 0)
+        return cli_wrap(err, CLI_ERROR_USAGE, "Cannot read %s", name);
+    if (document_read(cli->arena, name, text, kind, &file, err) < 0)
+        return cli_wrap(err, CLI_ERROR_USAGE, "%s", name);
+    *ret_text = mem_strdup(file.json);
+    *ret_json = file.root;
+    return 0;
+}
+
+int cli_app_read_file(struct cli *cli, size_t size_max, char **ret_text,
+                      struct json_tree **ret_json, struct error *err)
+{
+    return read_file(cli, DOCUMENT_APPS, size_max, ret_text, ret_json, err);
+}
+
+int cli_job_read_file(struct cli *cli, size_t size_max, char **ret_text,
+                      struct json_tree **ret_json, struct error *err)
+{
+    return read_file(cli, DOCUMENT_JOB, size_max, ret_text, ret_json, err);
+}
+
+bool cli_app_has_file(void)
+{
+    return file.root != NULL;
+}
+
+// ---- refusals ----
+
+// Marathon's API has codes for wrong types.
+static const char *explain(const char *error)
+{
+    static const struct {
+        const char *code, *in_json, *in_yaml;
+    } texts[] = {
+        {"error.path.missing", "is missing", "is missing"},
+        {"error.expected.jsstring", "must be a text in quotes",
+         "must be a text; quote one that has ': ', or begins with [ or {"},
+        {"error.expected.jsnumber", "must be a number without quotes",
+         "must be a number without quotes, a unit or a leading zero"},
+        {"error.expected.int", "must be a whole number", "must be a whole number"},
+        {"error.expected.jsboolean", "must be true or false, without quotes",
+         "must be true or false, without quotes"},
+        {"error.expected.jsarray", "must be a list in [ ]",
+         "must be a list, with '- ' before each item"},
+        {"error.expected.jsobject", "must be an object in { }",
+         "must have fields, as in 'name: value'"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
+        if (text_is_equal(error, texts[i].code))
+            return file.is_yaml ? texts[i].in_yaml : texts[i].in_json;
+    return error != NULL ? error : "";
+}
+
+void cli_app_put_details(const struct json_tree *details, bool was_sent, struct buf *out)
+{
+    JSON_TREE_FOREACH (details, one) {
+        const char *path = json_tree_text(one, "path");
+        unsigned line = was_sent && file.root != NULL ? document_find_line(&file, path) : 0;
+        JSON_TREE_FOREACH (json_tree_get(one, "errors"), error) {
+            buf_puts(out, "; ");
+            if (line > 0)
+                buf_printf(out, "line %u, ", line);
+            buf_printf(out, "%s: %s", path, explain(error->text));
+        }
+    }
+}
+
+// ---- warnings ----
+
+// Reads "/shop/web: an unknown field is ignored: /instanses (did you mean 'instances'?)".
+static unsigned find_unknown_field(struct arena *arena, const char *warning)
+{
+    static const char mark[] = ": an unknown field is ignored: ";
+    const char *at = file.root != NULL ? strstr(warning, mark) : NULL;
+    if (at == NULL)
+        return 0;
+    const char *id = arena_strndup(arena, warning, (size_t)(at - warning));
+    char *path = arena_strdup(arena, at + strlen(mark)), *guess = strstr(path, " (did you mean ");
+    if (guess != NULL)
+        *guess = '\0';
+    return document_find_field(&file, id[0] == '/' ? id : NULL, path);
+}
+
+void cli_app_print_warning(struct cli *cli, const char *text)
+{
+    AUTO_BUF struct buf out = BUF_INIT;
+    // The header of a refusal has all warnings in one text.
+    for (const char *at = text; at != NULL;) {
+        const char *end = strstr(at, "; ");
+        const char *one = end != NULL ? arena_strndup(cli->arena, at, (size_t)(end - at)) : at;
+        unsigned line = find_unknown_field(cli->arena, one);
+        if (line > 0)
+            buf_printf(&out, "line %u, ", line);
+        buf_printf(&out, "%s%s", one, end != NULL ? "; " : "");
+        at = end != NULL ? end + 2 : NULL;
+    }
+    fprintf(stderr, "Warning: %s\n", cli_clean(cli->arena, out.data));
+}

@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One view of an app or a pod, with its tasks and its failures. The API shows the two in different
+// forms.
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/service/cli_app.h"
+
+#define INSTANCE_MARK ".instance-"
+
+enum { SHORT_ID_SIZE = 8 };
+
+// A task's id is "shop_web.instance-UUID.CONTAINER.LAUNCH". The page shortens it in the same way.
+// Marathon's older ids are "shop_web.UUID".
+static struct app_task name_task(struct arena *arena, const char *id, bool is_pod)
+{
+    struct app_task task = {.id = id,
+                            .name = id,
+                            .agent_id = "",
+                            .host = "",
+                            .message = "",
+                            .ended = "",
+                            .version = ""};
+    const char *uuid = NULL;
+    for (const char *at = id; (at = strstr(at, INSTANCE_MARK)) != NULL; at++)
+        uuid = at + strlen(INSTANCE_MARK);
+    if (uuid == NULL) {
+        const char *dot = strrchr(id, '.');
+        task.name = arena_strndup(arena, dot != NULL ? dot + 1 : id,
+                                  strnlen(dot != NULL ? dot + 1 : id, SHORT_ID_SIZE));
+        task.container = is_pod ? "" : NULL;
+        return task;
+    }
+    const char *container = uuid + strcspn(uuid, ".");
+    container += *container == '.';
+    const char *launch = container + strcspn(container, ".");
+    if (is_pod)
+        task.container = arena_strndup(arena, container, (size_t)(launch - container));
+    task.name = arena_printf(arena, "%.*s%s%s%s", SHORT_ID_SIZE, uuid,
+                             strcmp(launch, ".1") == 0 ? "" : launch, is_pod ? "/" : "",
+                             is_pod ? task.container : "");
+    return task;
+}
+
+// ---- apps ----
+
+static bool is_healthy(const struct json_tree *app, const struct json_tree *task)
+{
+    size_t passed = 0;
+    JSON_TREE_FOREACH (json_tree_get(task, "healthCheckResults"), result)
+        passed += json_tree_is_true(result, "alive");
+    return passed >= json_tree_get(app, "healthChecks")->count;
+}
+
+// A task and a failure have the same fields, but for the id.
+static struct app_task read_app_task(struct arena *arena, const struct json_tree *app,
+                                     const struct json_tree *json, const char *id_key)
+{
+    const char *configured =
+        json_tree_text(json_tree_get(app, "versionInfo"), "lastConfigChangeAt");
+    struct app_task task = name_task(arena, json_tree_text(json, id_key), false);
+    task.agent_id = json_tree_text(json, "slaveId");
+    task.host = json_tree_text(json, "host");
+    task.state = json_tree_text(json, "state");
+    task.message = json_tree_text(json, "message");
+    task.ended = json_tree_text(json, "timestamp");
+    task.version = json_tree_text(json, "version");
+    task.is_current = strcmp(task.version, configured) >= 0;
+    task.is_ready = strcmp(task.state, "TASK_RUNNING") == 0 && is_healthy(app, json);
+    return task;
+}
+
+static void read_app(struct arena *arena, const struct json_tree *app, struct app_view *view)
+{
+    const struct json_tree *tasks = json_tree_get(app, "tasks");
+    const struct json_tree *last = json_tree_get(app, "lastTaskFailure");
+    const struct json_tree *earlier = json_tree_get(app, "earlierTaskFailures");
+    view->shown = view->definition = app;
+    view->instances = json_tree_number(app, "instances");
+    view->tasks = arena_calloc(arena, tasks->count + 1, sizeof(*view->tasks));
+    view->failures = arena_calloc(arena, earlier->count + 1, sizeof(*view->failures));
+    JSON_TREE_FOREACH (tasks, one) {
+        struct app_task task = read_app_task(arena, app, one, "id");
+        view->ready += task.is_current && task.is_ready;
+        view->tasks[view->task_count++] = task;
+    }
+    if (last->type == JSON_TREE_OBJECT)
+        view->failures[view->failure_count++] = read_app_task(arena, app, last, "taskId");
+    JSON_TREE_FOREACH (earlier, one)
+        view->failures[view->failure_count++] = read_app_task(arena, app, one, "taskId");
+}
+
+// ---- pods ----
+
+static bool is_container_healthy(const struct json_tree *container)
+{
+    JSON_TREE_FOREACH (json_tree_get(container, "conditions"), one)
+        if (strcmp(json_tree_text(one, "value"), "true") != 0)
+            return false;
+    return true;
+}
+
+static void read_pod_instance(struct arena *arena, const struct json_tree *instance,
+                              struct app_view *view)
+{
+    bool is_current = text_ends_with(json_tree_text(instance, "specReference"),
+                                     json_tree_text(view->definition, "version"));
+    view->ready += is_current && strcmp(json_tree_text(instance, "status"), "STABLE") == 0;
+    JSON_TREE_FOREACH (json_tree_get(instance, "containers"), one) {
+        struct app_task task = name_task(arena, json_tree_text(one, "containerId"), true);
+        task.agent_id = json_tree_text(instance, "agentId");
+        task.host = json_tree_text(instance, "agentHostname");
+        task.state = json_tree_text(one, "status");
+        task.is_current = is_current;
+        task.is_ready = strcmp(task.state, "TASK_RUNNING") == 0 && is_container_healthy(one);
+        view->tasks[view->task_count++] = task;
+    }
+}
+
+// The instance's message is that of the container which has ended it.
+static void read_pod_end(struct arena *arena, const struct json_tree *end, struct app_view *view)
+{
+    const char *message = json_tree_text(end, "message");
+    const struct json_tree *culprit = NULL;
+    JSON_TREE_FOREACH (json_tree_get(end, "containers"), one) {
+        bool is_quoted =
+            strcmp(json_tree_text(json_tree_get(one, "termination"), "message"), message) == 0;
+        if (culprit == NULL || is_quoted)
+            culprit = one;
+        if (is_quoted && strcmp(json_tree_text(one, "lastKnownState"), "TASK_KILLED") != 0)
+            break;
+    }
+    if (culprit == NULL)
+        return;
+    struct app_task task = name_task(arena, json_tree_text(culprit, "containerId"), true);
+    task.state = json_tree_text(culprit, "lastKnownState");
+    task.message = message;
+    task.ended = json_tree_text(end, "terminatedAt");
+    task.is_current =
+        strcmp(json_tree_text(end, "startedAt"), json_tree_text(view->definition, "version")) >= 0;
+    view->failures[view->failure_count++] = task;
+}
+
+static void read_pod(struct arena *arena, const struct json_tree *status, struct app_view *view)
+{
+    const struct json_tree *instances = json_tree_get(status, "instances");
+    const struct json_tree *ends = json_tree_get(status, "terminationHistory");
+    size_t count = 0;
+    JSON_TREE_FOREACH (instances, one)
+        count += json_tree_get(one, "containers")->count;
+    view->is_pod = true;
+    view->shown = status;
+    view->definition = json_tree_get(status, "spec");
+    view->instances = json_tree_number(json_tree_get(view->definition, "scaling"), "instances");
+    view->tasks = arena_calloc(arena, count + 1, sizeof(*view->tasks));
+    view->failures = arena_calloc(arena, ends->count + 1, sizeof(*view->failures));
+    JSON_TREE_FOREACH (instances, one)
+        read_pod_instance(arena, one, view);
+    JSON_TREE_FOREACH (ends, one)
+        read_pod_end(arena, one, view);
+}
+
+// ---- asking ----
+
+struct app_view cli_app_view_of(struct cli *cli, const struct json_tree *answer)
+{
+    struct app_view view = {.warnings = json_tree_get(answer, "warnings")};
+    if (json_tree_has(answer, "app"))
+        read_app(cli->arena, json_tree_get(answer, "app"), &view);
+    else
+        read_pod(cli->arena, answer, &view);
+    view.id = json_tree_text(view.shown, "id");
+    return view;
+}
+
+int cli_app_view(struct cli *cli, const char *id, struct app_view *ret_view, struct error *err)
+{
+    struct json_tree *json;
+    const struct address *service;
+    int r = cli_app_service(cli, &service, err);
+    if (r != 0)
+        return r;
+    r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/apps", id, "?embed=app.earlierTaskFailures"),
+                    NULL, &json, err);
+    if (r == CLI_ERROR_NOT_FOUND)
+        r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/pods", id, "::status"), NULL, &json,
+                        err);
+    // The path of an id such as "db/tasks" leads to something else than an app.
+    if (r == CLI_ERROR_NOT_FOUND ||
+        (r == 0 && !json_tree_has(json, "app") && !json_tree_has(json, "spec")))
+        return error_set(err, CLI_ERROR_NOT_FOUND, "There is no app or pod '%s'", id);
+    if (r == 0)
+        *ret_view = cli_app_view_of(cli, json);
+    return r;
+}
+
+// People type "web" for /shop/web, or "web.shop", which is the name of its tasks.
+int cli_app_suggest(struct cli *cli, int code, struct error *err)
+{
+    const char *wanted = cli->words[0], *slash = strrchr(wanted, '/');
+    const char *name = slash != NULL ? slash + 1 : wanted;
+    AUTO_BUF struct buf target = BUF_INIT;
+    struct json_tree *json;
+    struct error ignored;
+    if (code != CLI_ERROR_NOT_FOUND || (cli->status != 404 && cli->status != 200))
+        return code;
+    buf_puts(&target, "/v2/apps?id=");
+    text_percent_encode(&target, arena_strndup(cli->arena, name, strcspn(name, ".")));
+    if (cli_app_ask(cli, "GET", target.data, NULL, &json, &ignored) != 0)
+        return code;
+    const struct json_tree *apps = json_tree_get(json, "apps");
+    const char *text = arena_strdup(cli->arena, err->text);
+    if (apps->count == 1)
+        return error_set(err, code, "%s; is '%s' meant?", text, json_tree_text(apps->first, "id"));
+    return error_set(err, code, "%s; `mesos app list` shows the names", text);
+}
+
+int cli_app_view_named(struct cli *cli, struct app_view *ret_view, struct error *err)
+{
+    int r = cli_app_view(cli, cli->words[0], ret_view, err);
+    return r == 0 ? 0 : cli_app_suggest(cli, r, err);
+}
+
+// ---- choosing ----
+
+bool cli_app_selects(const struct cli *cli, const struct app_task *task)
+{
+    const char *instance = cli_flag_value(cli, "instance");
+    const char *container = cli_flag_value(cli, "container");
+    if (container != NULL && !text_is_equal(container, task->container))
+        return false;
+    if (instance == NULL || text_starts_with(task->name, instance))
+        return true;
+    if (strcmp(instance, task->host) == 0)
+        return true;
+    return strstr(instance, INSTANCE_MARK) != NULL && text_starts_with(task->id, instance);
+}
+
+int cli_app_refuse_selection(const struct cli *cli, const struct app_view *view, struct error *err)
+{
+    enum { NAMED_MAX = 10 };
+    AUTO_BUF struct buf names = BUF_INIT;
+    if (!view->is_pod && cli_has_flag(cli, "container"))
+        return error_set(err, CLI_ERROR_USAGE, "--container is for pods, and %s is an app",
+                         view->id);
+    if (view->task_count == 0)
+        return error_set(err, CLI_ERROR_NOT_FOUND,
+                         "%s has no instance that runs. `mesos app info %s` says why", view->id,
+                         view->id);
+    for (size_t i = 0; i < view->task_count && i < NAMED_MAX; i++)
+        buf_printf(&names, "%s%s (%s)", i > 0 ? ", " : "", view->tasks[i].name,
+                   cli_text_state_name(cli->arena, view->tasks[i].state));
+    return error_set(err, CLI_ERROR_NOT_FOUND, "%s has no such instance that runs. It has %s%s",
+                     view->id, names.data, view->task_count > NAMED_MAX ? " and more" : "");
+}

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos app versions`: the definitions that the service keeps of an app or a pod, and what each
+// one changed.
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/service/cli_app.h"
+
+enum { PATHS_NAMED = 4 }; // in a row of the table
+
+struct history {
+    struct cli *cli;
+    struct app_view view;
+    const char *path; // of the list of versions
+};
+
+static int list_versions(const struct history *h, const char *query,
+                         const struct json_tree **ret_list, struct error *err)
+{
+    struct json_tree *json;
+    int r = cli_app_ask(h->cli, "GET", arena_printf(h->cli->arena, "%s%s", h->path, query), NULL,
+                        &json, err);
+    if (r == 0)
+        *ret_list = h->view.is_pod ? json : json_tree_get(json, "versions");
+    return r;
+}
+
+static int read_version(const struct history *h, const char *version,
+                        struct json_tree **ret_definition, struct error *err)
+{
+    AUTO_BUF struct buf path = BUF_INIT;
+    buf_printf(&path, "%s/", h->path);
+    text_percent_encode(&path, version);
+    return cli_app_ask(h->cli, "GET", path.data, NULL, ret_definition, err);
+}
+
+static bool is_listed(const struct json_tree *list, const char *version)
+{
+    JSON_TREE_FOREACH (list, one)
+        if (text_is_equal(one->text, version))
+            return true;
+    return false;
+}
+
+// Returns {"version", "current", "givenUp", "definition", "differences"} for each, the newest
+// first. The oldest has no differences.
+static int read_all(const struct history *h, struct json_tree **ret_rows, struct error *err)
+{
+    struct arena *arena = h->cli->arena;
+    const struct json_tree *all = NULL, *finished = NULL;
+    struct json_tree *rows = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    int r = list_versions(h, "", &all, err);
+    if (r == 0)
+        r = list_versions(h, "?skipUnfinished=true", &finished, err);
+    if (r != 0)
+        return r;
+    JSON_TREE_FOREACH (all, one) {
+        struct json_tree *definition, *newer = rows->last;
+        r = one->text != NULL ? read_version(h, one->text, &definition, err) : CLI_ERROR_NOT_FOUND;
+        if (r == CLI_ERROR_NOT_FOUND)
+            continue; // a new one has just pushed it out
+        if (r != 0)
+            return r;
+        struct json_tree *row = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
+        json_tree_set(row, "version", json_tree_new(arena, JSON_TREE_TEXT, one->text));
+        json_tree_set(row, "current", json_tree_new_bool(arena, newer == NULL));
+        json_tree_set(row, "givenUp", json_tree_new_bool(arena, !is_listed(finished, one->text)));
+        json_tree_set(row, "definition", definition);
+        if (newer != NULL)
+            json_tree_set(newer, "differences",
+                          cli_diff_find(arena, definition, json_tree_get(newer, "definition")));
+        json_tree_add(rows, row);
+    }
+    *ret_rows = rows;
+    return 0;
+}
+
+// A member gets only the outline of another's work. Every whole definition has `killSelection`.
+static bool is_outline(const struct json_tree *definition)
+{
+    return !json_tree_has(definition, "killSelection") &&
+           !json_tree_has(json_tree_get(definition, "scheduling"), "killSelection");
+}
+
+static const char *sum_up(struct cli *cli, const struct json_tree *row)
+{
+    const struct json_tree *differences = json_tree_get(row, "differences");
+    AUTO_BUF struct buf text = BUF_INIT;
+    size_t count = 0;
+    if (differences->type == JSON_TREE_NULL)
+        return "(the oldest that is kept)";
+    if (differences->count == 0)
+        return is_outline(json_tree_get(row, "definition")) ? "(not shown to you)" : "(a restart)";
+    JSON_TREE_FOREACH (differences, one) {
+        const char *path = json_tree_text(one, "path");
+        if (++count > PATHS_NAMED)
+            break;
+        buf_printf(&text, "%s%s", count > 1 ? ", " : "", path + 1);
+        if (json_tree_get(one, "before")->type == JSON_TREE_NUMBER &&
+            json_tree_get(one, "after")->type == JSON_TREE_NUMBER)
+            buf_printf(&text, " %.12g to %.12g", json_tree_number(one, "before"),
+                       json_tree_number(one, "after"));
+    }
+    if (differences->count > PATHS_NAMED)
+        buf_printf(&text, " and %zu more", differences->count - PATHS_NAMED);
+    return arena_strdup(cli->arena, text.data);
+}
+
+static void print_table(struct cli *cli, const struct json_tree *rows)
+{
+    static const struct cli_column columns[] = {
+        {"VERSION", CLI_COLUMN_TEXT}, {"STATE", CLI_COLUMN_STATE}, {"CHANGED", CLI_COLUMN_TEXT}};
+    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    JSON_TREE_FOREACH (rows, row) {
+        cli_table_add(table, json_tree_text(row, "version"));
+        if (json_tree_is_true(row, "current"))
+            cli_table_add(table, "current");
+        else
+            cli_table_add(table, json_tree_is_true(row, "givenUp") ? "given up" : "earlier");
+        cli_table_add(table, sum_up(cli, row));
+    }
+    cli_table_print(table);
+}
+
+// Shows the changes from `version` to the current definition.
+static int show_one(const struct history *h, const char *version, struct error *err)
+{
+    struct cli *cli = h->cli;
+    struct json_tree *then, *now;
+    AUTO_BUF struct buf text = BUF_INIT;
+    int r = read_version(h, version, &then, err);
+    if (r == CLI_ERROR_NOT_FOUND)
+        return error_set(err, r, "%s has no version '%s'. `mesos app versions %s` lists them",
+                         h->view.id, version, h->view.id);
+    if (r == 0)
+        r = read_version(h, json_tree_text(h->view.definition, "version"), &now, err);
+    if (r != 0)
+        return r;
+    if (cli->output == CLI_JSON) {
+        cli_app_put_json(cli, then);
+        return 0;
+    }
+    if (cli->ids_only) {
+        cli_print("%s\n", cli_clean(cli->arena, json_tree_text(then, "version")));
+        return 0;
+    }
+    cli_diff_put(cli_diff_find(cli->arena, then, now), cli->has_colours, &text);
+    if (is_outline(now))
+        cli_say(cli, "You see only the outline of another user's work.");
+    cli_say(cli, text.size > 0 ? "What has changed since %s:" : "Nothing has changed since %s.",
+            version);
+    cli_write(text.data, text.size);
+    return 0;
+}
+
+int cli_app_versions(struct cli *cli, struct error *err)
+{
+    struct history h = {.cli = cli};
+    struct json_tree *rows = NULL;
+    int r = cli_app_view_named(cli, &h.view, err);
+    if (r != 0)
+        return r;
+    h.path = h.view.is_pod ? cli_app_path(cli, "/v2/pods", h.view.id, "::versions")
+                           : cli_app_path(cli, "/v2/apps", h.view.id, "/versions");
+    if (cli->word_count > 1)
+        return show_one(&h, cli->words[1], err);
+    r = read_all(&h, &rows, err);
+    if (r != 0)
+        return r;
+    if (cli->output == CLI_JSON)
+        cli_app_put_json(cli, rows);
+    else if (cli->ids_only)
+        JSON_TREE_FOREACH (rows, row)
+            cli_print("%s\n", cli_clean(cli->arena, json_tree_text(row, "version")));
+    else
+        print_table(cli, rows);
+    return 0;
+}

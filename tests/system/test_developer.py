@@ -1,0 +1,206 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A developer's day with `mesos app`: YAML, previews, logs, shells, versions, and programs that fail."""
+
+import json
+import re
+import urllib.parse
+
+import pytest
+
+from cli import FAILED, NOT_FOUND, NOT_RUN, USAGE, Cli
+from harness import find_task_ports, request, wait_for
+from marathon_service import FakeService, Marathon
+
+WEB = """\
+id: shop/web
+cmd: |
+  echo "out $VERSION $DEBUG $MODE"
+  echo oops >&2
+  exec sleep 1000
+cpus: 0.1
+mem: 16
+instances: 2
+env: {VERSION: 1.10, DEBUG: no, MODE: 0755}
+upgradeStrategy: {minReadySeconds: 0}
+"""
+
+POD = """\
+id: news
+containers:
+- {name: web, resources: &small {cpus: 0.1, mem: 16}, exec: {command: {shell: "echo serving; exec sleep 1000"}}}
+- {name: writer, resources: *small, exec: {command: {shell: "echo writing >&2; exec sleep 1000"}}}
+"""
+
+
+class Day:
+    def __init__(self, cluster, master):
+        self.cluster = cluster
+        self.marathon = Marathon(cluster, master, min_ready_time="1secs").start()
+        self.cli = Cli(cluster, master)
+        wait_for(lambda: self.cli.run("app list").returncode == 0, what="the service's framework")
+
+    def run(self, words, text):
+        done = self.cli.run(words, text.encode())
+        return done.returncode, done.stdout.decode(), done.stderr.decode()
+
+    def deploy(self, text, flags="--wait"):
+        status, out, errors = self.run("app deploy - " + flags, text)
+        assert status == 0, errors
+        return out
+
+    def start(self, words, name):
+        """Runs the command in the background. Returns it, and a function that reads all that it has printed."""
+        path = self.cluster.path(name)
+        with open(path, "wb") as file:
+            process = self.cluster.popen(self.cli.command(words), env=self.cli.environment, stdout=file, stderr=file)
+
+        def read():
+            with open(path, encoding="utf-8") as file:
+                return file.read()
+        return process, read
+
+    def write(self, name, text):
+        with open(self.cluster.path(name), "w", encoding="utf-8") as file:
+            file.write(text)
+        return self.cluster.path(name)
+
+
+@pytest.fixture
+def day(cluster, master):
+    return Day(cluster, master)
+
+
+def test_mistakes_in_yaml_have_lines(day):
+    status, _, errors = day.run("app deploy -", WEB.replace("mem: 16", "mem: 16MB").replace("instances", "instanses"))
+    assert status == FAILED and "line 7, /mem: must be a number" in errors and "JSON" not in errors
+    assert "Warning: line 8, /shop/web: an unknown field is ignored: /instanses" in errors
+    group = "id: shop\napps:\n- {id: a, cmd: true}\n- id: b\n  cmd: true\n  cpus: 0\n"
+    assert "line 6, /apps(1)/cpus: must be at least" in day.run("app deploy - --dry-run", group)[2]
+    assert "line 3, /containers(0)/resources/cpus" in day.run("app deploy -", POD.replace("0.1", "x"))[2]
+    assert "line 2, /cpus" in day.run("app deploy -", '{"id": "a", "cmd": "true",\n"cpus": "1"}')[2]
+    assert "line 4, /run/retrys: is no field" in day.run("job add -", "id: j\nrun:\n  cmd: true\n  retrys: 1\n")[2]
+    assert day.run("app deploy -", "id: a\n cmd: b")[::2] == (USAGE, "mesos: -: line 2, column 5: mapping values are not allowed in this "
+                                                               "context. Check the indentation, and put a text with ': ' in quotes\n")
+    day.cli(["job", "add", day.write("job.yml", "id: j\nrun: {cmd: true, mem: 16, env: {A: no}}")])
+    assert day.marathon.get("/v1/jobs/j")["run"]["env"] == {"A": "no"}
+    assert day.marathon.get("/v2/apps")["apps"] == []
+
+
+def test_previews_and_versions(day):
+    idle = WEB.replace("instances: 2", "instances: 0")
+    assert '/shop/web would be created, with 0 instances\n' in day.deploy(idle, "--dry-run")
+    assert day.marathon.get("/v2/apps")["apps"] == []
+    done = json.loads(day.deploy(idle, "--wait -o json"))
+    assert (done["id"], done["done"], done["waited"]) == ("/shop/web", "deploy", True) and done["deploymentId"]
+    assert day.deploy(idle, "--dry-run") == "No app or pod would change.\n"
+    assert day.deploy(WEB.replace("1.10", "1.20").replace("oops", "ouch"), "--dry-run").splitlines() == [
+        "/shop/web would replace its 0 instances with 2 new",
+        "  - /cmd, line 2: echo oops >&2", "  + /cmd, line 2: echo ouch >&2",
+        '  - /env/VERSION: "1.10"', '  + /env/VERSION: "1.20"',
+        "  - /instances: 0", "  + /instances: 2",
+        "This was a dry run: nothing was changed."]
+    assert "would change without a restart" in day.deploy(idle + "labels: {a: b}", "--dry-run --no-restart")
+    assert "/shop/web would be deleted" in day.deploy("id: shop\napps: []", "--dry-run")
+    assert "/news would be created, with 1 instance\n" in day.deploy(POD, "--dry-run")
+    change, = json.loads(day.deploy(WEB, "--dry-run -o json"))["changes"]
+    assert change["differences"] == [{"path": "/instances", "before": 0, "after": 2}]
+    assert day.cli("app versions shop/web -q") == done["version"] + "\n" and day.marathon.get("/v2/pods") == []
+
+    day.deploy(idle.replace("mem: 16", "mem: 20").replace("1.10", "1.20"))
+    assert day.cli.json("app restart shop/web --wait")["done"] == "restart"
+    assert [(row["STATE"], row["CHANGED"]) for row in day.cli.rows("app versions shop/web")] == [
+        ("current", "(a restart)"), ("earlier", "env/VERSION, mem 16 to 20"), ("earlier", "(the oldest that is kept)")]
+    assert "  - /mem: 16\n  + /mem: 20\n" in day.cli("app versions shop/web " + done["version"])
+    assert day.cli.json("app rollback shop/web --wait " + done["version"])["done"] == "rollback"
+    assert day.cli.json("app rollback shop/web " + done["version"])["done"] == "nothing"
+    assert day.cli.json("app versions shop/web")[0]["definition"]["mem"] == 16
+    day.cli.fails("app versions shop/web 7", NOT_FOUND, "`mesos app versions /shop/web` lists them")
+    day.cli.fails("app versions web.shop", NOT_FOUND, "is '/shop/web' meant?")
+    day.cli.fails("app logs shop/web", NOT_FOUND, "has no instance that runs")
+    day.deploy(WEB, "")  # there is no agent
+    assert "needs --force" in day.deploy(idle, "--dry-run")
+    assert day.cli.json("app scale shop/web 0 --force")["waited"] is False
+    assert day.cli.json("app delete shop/web --yes")["done"] == "delete"
+
+
+def test_a_preview_is_never_sent_to_a_service_that_would_deploy_it(cluster, master):
+    steps = {"steps": [{"actions": [{"action": "RestartApplication", "app": "/shop/web"}]}]}
+    for build, status, text in (("62f0c48", FAILED, b"nothing was sent"), ("meseta-0.1.0", 0, b"/shop/web: RestartApplication")):
+        with FakeService({"GET /v2/info": [{"buildref": build}], "PUT /v2/apps/shop/web": [steps]}) as service:
+            done = Cli(cluster, master).run(["app", "deploy", "-", "--dry-run", service.flag], WEB.encode())
+        assert done.returncode == status and text in done.stdout + done.stderr
+        assert ("PUT /v2/apps/shop/web" in service.asked) == (status == 0)
+
+
+def test_logs_and_shells(day, agent):
+    cli = day.cli
+    day.deploy(WEB)
+    tasks = [task["id"] for task in day.marathon.tasks("shop/web")]
+    names = [re.search("instance-(.{8})", task)[1] for task in tasks]
+    lines = sorted("%s | %s" % (name, line) for name in names for line in ("out 1.10 no 0755", "oops"))
+    wait_for(lambda: sorted(cli("app logs shop/web").splitlines()) == lines, what="all lines")
+    assert cli("app logs shop/web -e -n 1 --instance=" + names[1]) == names[1] + " | oops\n"
+    assert cli.json("app logs shop/web --stdout --instance=" + tasks[0]) == {
+        "instance": names[0], "taskId": tasks[0], "host": "127.0.0.1", "file": "stdout", "line": "out 1.10 no 0755"}
+    cli.fails("app logs shop/web --instance=x", NOT_FOUND, names[0] + " (running)")
+
+    # Mesos' clients find the executor's lines where they have always been.
+    assert cli("task logs -e -n 1 " + tasks[0]) == cli("task logs -e " + tasks[0]) == "oops\n"
+    path = "/frameworks/%s/executors/%s/runs/latest/stderr" % (day.marathon.get("/v2/info")["frameworkId"], tasks[0])
+    whole = request("GET", agent.address, "/files/download?" + urllib.parse.urlencode({"path": path})).text
+    assert "Forked command at" in whole and "oops\n" in whole and cli("task logs --file=stderr " + tasks[0]) == whole
+
+    assert cli("app exec --instance=%s shop/web -- printenv MESOS_TASK_ID" % names[1]) == tasks[1] + "\n"
+    assert day.run("app exec shop/web", "echo $MODE; exit 7") == (7, "0755\n", "")
+    shell = cli.terminal("app exec shop/web").wait("one of 2").keys("tty; exit 3\n").wait("/dev/pts/")
+    assert shell.wait_end() == 3
+    cli.fails("app exec web true", NOT_RUN, "is '/shop/web' meant?")
+    cli.fails("app exec shop/web -it sh", NOT_RUN, "before the app's name")
+
+    follower, read = day.start("app logs -f shop/web", "followed")
+    wait_for(lambda: sorted(read().splitlines()) == lines, what="the present lines")
+    day.marathon.kill()
+    wait_for(lambda: "still trying" in read(), what="the loss of the service")
+    day.marathon.start()
+    wait_for(lambda: cli.run("app list").returncode == 0, what="the service's return")
+    last = WEB.replace("1.10", "2.0").replace("exec sleep 1000", "trap 'printf bye; exit' TERM; sleep 1000 & wait")
+    day.deploy(last.replace("instances: 2", "instances: 1"))
+    wait_for(lambda: "| out 2.0" in read() and all(name + ": ended" in read() for name in names), what="the new instance")
+    assert re.search(r"App: +/shop/web\n", cli("task info shop/web"))
+    cli("app delete shop/web --yes --wait")
+    assert follower.wait(30) == 0 and "| bye\n" in read() and "/shop/web was deleted" in read()
+    assert read().count("| out") == 3 and ".c:" not in read()
+
+
+def test_pods(day, agent):
+    day.deploy(POD)
+    assert sorted(re.sub(r"\w{8}/(\w+) *", r"\1", line) for line in day.cli("app logs news").splitlines()) == [
+        "web| serving", "writer| writing"]
+    assert day.cli("app exec -c writer news printenv MARATHON_CONTAINER_ID") == "writer\n"
+    day.cli.fails("app logs -f -c nobody news", NOT_FOUND, "/writer (running)")
+    bad = POD.replace("echo writing >&2; exec sleep 1000", "echo no pen >&2; exit 4")
+    assert "/containers(1)/exec/command/shell" in day.deploy(bad, "--dry-run")
+    waiting, read = day.start("app deploy --wait " + day.write("bad.yaml", bad), "waited")
+    wait_for(lambda: "  | no pen\n" in read(), 20, "the last lines")
+    assert "/writer failed: Command exited with status 4" in read() and "  | no pen\n" in day.cli("app info news")
+    assert day.cli.json("app rollback news --force")["done"] == "rollback"
+    assert waiting.wait(30) == FAILED and "another one took its place" in read()
+    assert len(day.cli.rows("app versions news")) == 3
+
+
+def test_a_failing_program_has_the_last_word(day, cluster, master):
+    cluster.start_agent(master, resources="cpus:2;mem:1024;ports:[%s]" % find_task_ports())
+    crash = "cpus: 0.1\nmem: 16\ncmd: echo starting; printf '\\033[2Jno config' >&2; exit 3\n"
+    new, read_new = day.start("app deploy --wait " + day.write("new.yaml", "id: new\n" + crash), "new")
+    sick = "id: sick\ncpus: 0.1\nmem: 16\ncmd: echo wrong port; exec sleep 1000\n" \
+           "healthChecks: [{protocol: MESOS_TCP, delaySeconds: 0, intervalSeconds: 5}]"
+    _, read_sick = day.start("app deploy --wait " + day.write("sick.yaml", sick), "sick")
+    day.deploy(WEB)
+    status, out, errors = day.run("app deploy - --wait -o json", "id: shop/web\nupgradeStrategy: {timeoutSeconds: 4}\n" + crash)
+    words = "  Its last output:\n  | starting\n  Its last errors:\n  | ?[2Jno config\n"
+    assert (status, out) == (FAILED, "") and errors.count(words) == 1 and "was rolled back" in errors
+    assert words in day.cli("app info shop/web")
+    assert day.cli("app logs --failed --stdout shop/web").endswith(" | starting\n")
+    assert [row["STATE"] for row in day.cli.rows("app versions shop/web")] == ["current", "given up", "earlier"]
+    assert new.wait(60) == FAILED and read_new().count(words) == 1 and "keeps failing" in read_new()
+    wait_for(lambda: "  | wrong port\n  Its health check: " in read_sick(), 30, "the lines of the unhealthy one")
