@@ -3,6 +3,7 @@
 
 import json
 import re
+import signal
 import urllib.parse
 
 import pytest
@@ -78,6 +79,8 @@ def test_mistakes_in_yaml_have_lines(day):
     assert "line 6, /apps(1)/cpus: must be at least" in day.run("app deploy - --dry-run", group)[2]
     assert "line 3, /containers(0)/resources/cpus" in day.run("app deploy -", POD.replace("0.1", "x"))[2]
     assert "line 2, /cpus" in day.run("app deploy -", '{"id": "a", "cmd": "true",\n"cpus": "1"}')[2]
+    assert "-, line 2: the id is not valid" in day.run("app deploy -", "cmd: x\nid: My_App")[2]
+    assert "`mesos job add`" in day.run("app deploy -", "id: j\nrun: {cmd: x}")[2]
     assert "line 4, /run/retrys: is no field" in day.run("job add -", "id: j\nrun:\n  cmd: true\n  retrys: 1\n")[2]
     assert day.run("app deploy -", "id: a\n cmd: b")[::2] == (USAGE, "mesos: -: line 2, column 5: mapping values are not allowed in this "
                                                                "context. Check the indentation, and put a text with ': ' in quotes\n")
@@ -170,6 +173,22 @@ def test_logs_and_shells(day, agent):
     cli("app delete shop/web --yes --wait")
     assert follower.wait(30) == 0 and "| bye\n" in read() and "/shop/web was deleted" in read()
     assert read().count("| out") == 3 and ".c:" not in read()
+
+
+def test_an_agent_that_hangs_does_not_stop_the_lines_of_the_others(day, cluster, master):
+    agents = [cluster.start_agent(master, attributes="n:%d" % n) for n in range(2)]
+    go = cluster.path("go")
+    day.deploy(WEB.replace("echo oops >&2", "until [ -e %s ]; do sleep 0.2; done; echo later" % go) + "constraints: [[n, UNIQUE]]")
+    _, read = day.start("app logs -f shop/web", "followed")
+    wait_for(lambda: read().count("| out") == 2, what="the first lines")
+    agents[0].process.send_signal(signal.SIGSTOP)
+    try:
+        wait_for(lambda: "still trying" in read(), 30, "the loss of the agent")
+        day.write("go", "")
+        wait_for(lambda: read().count("| later") == 1, what="the other agent's line")
+    finally:
+        agents[0].process.send_signal(signal.SIGCONT)
+    wait_for(lambda: read().count("| later") == 2, 60, "the line that was held up")
 
 
 def test_pods(day, agent):

@@ -261,6 +261,10 @@ int cli_agent_address(const Mesos__V1__Master__Response__GetAgents__Agent *agent
 // One request to an agent, with the configured login. Any status but 200 and 202 is an error.
 int cli_agent_ask(struct cli *cli, struct cli_request *request, struct cli_answer *ret_answer,
                   struct error *err);
+// `timeout_ms` is for the whole request.
+int cli_agent_call_within(struct cli *cli, const struct address *address,
+                          const Mesos__V1__Agent__Call *call, int64_t timeout_ms,
+                          Mesos__V1__Agent__Response **ret_response, struct error *err);
 int cli_agent_call(struct cli *cli, const struct address *address,
                    const Mesos__V1__Agent__Call *call, Mesos__V1__Agent__Response **ret_response,
                    struct error *err);
@@ -418,6 +422,7 @@ struct cli_sandbox {
     bool has_address;
     bool is_by_master;   // the agent is unreachable, so go through the master
     struct error direct; // why the agent is unreachable
+    int64_t timeout_ms;  // for each request; 0: none
     char *path;          // the sandbox's virtual path in the agent's /files API
 };
 int cli_sandbox_open(struct cli *cli, const Mesos__V1__Task *task, struct cli_sandbox *ret_sandbox,

@@ -212,6 +212,13 @@ int cli_agent_call(struct cli *cli, const struct address *address,
                    const Mesos__V1__Agent__Call *call, Mesos__V1__Agent__Response **ret_response,
                    struct error *err)
 {
+    return cli_agent_call_within(cli, address, call, 0, ret_response, err);
+}
+
+int cli_agent_call_within(struct cli *cli, const struct address *address,
+                          const Mesos__V1__Agent__Call *call, int64_t timeout_ms,
+                          Mesos__V1__Agent__Response **ret_response, struct error *err)
+{
     AUTO_BUF struct buf body = BUF_INIT;
     wire_encode(&call->base, &body);
     struct cli_request request = {
@@ -221,6 +228,7 @@ int cli_agent_call(struct cli *cli, const struct address *address,
         .accept = CONTENT_PROTOBUF_NAME,
         .body = body.data,
         .body_size = body.size,
+        .timeout_ms = timeout_ms,
     };
     struct cli_answer answer;
     int r = cli_agent_ask(cli, &request, &answer, err);

@@ -71,6 +71,7 @@ int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const cha
         .principal = cli->config.agent_principal,
         .secret = cli->config.agent_secret,
         .connect_ms = cli->config.agent_timeout_s * 1000,
+        .timeout_ms = sandbox->timeout_ms,
         .on_data = on_data,
         .ctx = ctx,
     };
@@ -110,8 +111,9 @@ static int read_direct(struct cli_sandbox *sandbox, const char *file, uint64_t o
     body.offset = offset;
     body.has_length = true;
     body.length = PIECE_SIZE;
-    int r = cli_agent_call(sandbox->cli, &sandbox->agent, AGENT_CALL(READ_FILE, .read_file = &body),
-                           &response, err);
+    int r = cli_agent_call_within(sandbox->cli, &sandbox->agent,
+                                  AGENT_CALL(READ_FILE, .read_file = &body), sandbox->timeout_ms,
+                                  &response, err);
     if (r != 0)
         return r;
     if (response->read_file == NULL)

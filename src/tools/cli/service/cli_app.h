@@ -13,6 +13,8 @@ void cli_app_put_details(const struct json_tree *details, bool was_sent, struct 
 bool cli_app_has_file(void); // cli_app_read_file or cli_job_read_file has read one
 // Prints a warning of the service. An unknown field of the file gets its line.
 void cli_app_print_warning(struct cli *cli, const char *text);
+// Returns the line of the file's own id, or 0.
+unsigned cli_app_line_of_id(void);
 
 // ---- changes (cli_app_change.c) ----
 
@@ -59,11 +61,13 @@ struct app_task {
 struct app_view {
     const char *id;
     bool is_pod;
+    bool is_outline;                    // it is another member's, so the service hides most of it
     const struct json_tree *shown;      // the app, or the pod's status
     const struct json_tree *definition; // within that
     const struct json_tree *warnings;
     double instances;                  // wanted
     double ready;                      // instances that are current and ready
+    size_t outdated;                   // tasks that are not current
     struct app_task *tasks, *failures; // the newest failure is the first
     size_t task_count, failure_count;
 };
@@ -83,8 +87,9 @@ int cli_app_refuse_selection(const struct cli *cli, const struct app_view *view,
 
 // ---- where tasks are (cli_app_places.c) ----
 
-// Remembers the agents, so that the master is not asked for each task. Start with {0}.
+// Remembers the agents, so that the master is not asked for each task. Start with zeroes.
 struct app_places {
+    int64_t timeout_ms; // of each read from a sandbox; 0: none
     struct arena *arena;
     const char *framework_id;
     struct map addresses; // agent id -> struct address, or NULL if it has none
@@ -94,7 +99,7 @@ struct app_places {
 
 struct app_agent {
     struct cli_sandbox sandbox; // shared by the agent's tasks: set its `path` before each use
-    double failed_at;           // for the caller; 0 at first
+    double rests_until;         // for the caller; 0 at first
 };
 
 struct app_place {
@@ -112,6 +117,9 @@ void cli_app_places_free(struct app_places *places);
 // For `mesos app info`: prints the last lines of the task that failed last, and of an unhealthy
 // one.
 void cli_app_put_last_lines(struct cli *cli, const struct app_view *view);
+// Returns the first line of a failure's message, without the ids of containers, which differ each
+// time.
+const char *cli_app_gist(struct arena *arena, const char *message);
 // For a wait: prints a failure with its last lines to standard error, unless one like it was told.
 void cli_app_tell_failure(struct cli *cli, const struct app_view *view,
                           const struct app_task *failure);

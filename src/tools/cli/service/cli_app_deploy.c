@@ -177,6 +177,22 @@ static int prepare_group(struct cli *cli, const char *text, struct json_tree *cr
     return confirm_losses(cli, plan, err);
 }
 
+// Adds what the service cannot know of a refused file. Returns `code`.
+static int explain_refusal(struct cli *cli, const struct json_tree *file, int code,
+                           struct error *err)
+{
+    // The id is part of the request's path, so a bad one gets 404.
+    if (code == CLI_ERROR_NOT_FOUND && cli->status == 404 &&
+        strstr(err->text, "There is nothing at") != NULL)
+        return cli_wrap(err, code, "%s, line %u: the id is not valid", cli->words[0],
+                        cli_app_line_of_id());
+    if (code == CLI_ERROR_FAILED && cli->status == 422 &&
+        json_tree_get(file, "run")->type == JSON_TREE_OBJECT)
+        return cli_wrap(err, code, "%s looks like a job, which `mesos job add` takes",
+                        cli->words[0]);
+    return code;
+}
+
 int cli_app_deploy(struct cli *cli, struct error *err)
 {
     AUTO_FREE char *text = NULL;
@@ -193,12 +209,12 @@ int cli_app_deploy(struct cli *cli, struct error *err)
     if (is_group(file))
         warn_of_kept(cli, file);
     if (is_dry)
-        return cli_app_preview(cli, &change, err);
+        return explain_refusal(cli, file, cli_app_preview(cli, &change, err), err);
     if (waits && file->type == JSON_TREE_ARRAY)
         JSON_TREE_FOREACH (file, app)
             add_if_new(cli, "/v2/apps", app, created);
     else if (waits && !is_group(file))
         add_if_new(cli, change.is_pod ? "/v2/pods" : "/v2/apps", file, created);
     change.created = created;
-    return cli_app_change(cli, &change, err);
+    return explain_refusal(cli, file, cli_app_change(cli, &change, err), err);
 }

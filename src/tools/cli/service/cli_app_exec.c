@@ -67,6 +67,9 @@ int cli_app_exec(struct cli *cli, struct error *err)
         r = cli_app_view_named(cli, &view, err);
     if (r != 0)
         return r;
+    if (view.is_outline)
+        return error_set(err, CLI_ERROR_DENIED,
+                         "%s is another user's, so you may not run commands in it", view.id);
     const struct app_task *task = choose(cli, &view);
     if (task == NULL)
         return cli_app_refuse_selection(cli, &view, err);

@@ -16,6 +16,7 @@
 #define READY_S 3.0     // the service's default of minReadySeconds
 #define PATIENCE_S 10.0 // for a new app that has failed, and may yet come up
 
+enum { TIMEOUT_MS = 3000 };                 // of a read
 enum { LINES_SHOWN = 10, REPORTS_MAX = 3 }; // the second is for each app
 
 // ---- last lines ----
@@ -25,7 +26,7 @@ static int put_files(struct cli *cli, const struct app_task *task, struct buf *o
 {
     static const char *const files[][2] = {{"stdout", "output"}, {"stderr", "errors"}};
     AUTO_BUF struct buf lines = BUF_INIT, check = BUF_INIT;
-    struct app_places places = {0};
+    struct app_places places = {.timeout_ms = TIMEOUT_MS};
     struct app_place place;
     size_t before = out->size;
     int r = cli_app_find_place(cli, &places, task, false, &place, err);
@@ -86,6 +87,8 @@ void cli_app_put_last_lines(struct cli *cli, const struct app_view *view)
 {
     AUTO_BUF struct buf out = BUF_INIT;
     const struct app_task *unhealthy = find_unhealthy(view), *failure = &view->failures[0];
+    if (view->is_outline)
+        return;
     cli_flush();
     if (view->failure_count > 0 && has_output(failure)) {
         const char *what = arena_printf(cli->arena, "failed at %s%s", failure->ended,
@@ -103,6 +106,16 @@ void cli_app_put_last_lines(struct cli *cli, const struct app_view *view)
 }
 
 // ---- during a wait ----
+
+const char *cli_app_gist(struct arena *arena, const char *message)
+{
+    static const char mark[] = " for container '";
+    char *line = arena_strndup(arena, message, strcspn(message, "\n"));
+    for (char *at, *end;
+         (at = strstr(line, mark)) != NULL && (end = strchr(at + strlen(mark), '\'')) != NULL;)
+        memmove(at, end + 1, strlen(end));
+    return line;
+}
 
 // Returns whether that is worth a report. A program that keeps failing must not flood the screen.
 static bool is_news(struct cli *cli, const char *id, const char *what)
@@ -126,10 +139,7 @@ static void tell(struct cli *cli, const struct app_view *view, const struct app_
     put_heading(cli, view, task, what, &out);
     if (has_lines)
         put_lines(cli, task, &out);
-    bool has_old = false;
-    for (size_t i = 0; i < view->task_count; i++)
-        has_old = has_old || !view->tasks[i].is_current;
-    if (has_old && task->is_current && strcmp(cli->command->name, "app deploy") == 0)
+    if (view->outdated > 0 && task->is_current && strcmp(cli->command->name, "app deploy") == 0)
         buf_printf(&out,
                    "  The deployment keeps trying, also after Ctrl-C. Deploy a corrected file with "
                    "--force, or go back: mesos app rollback %s --force\n",
@@ -140,8 +150,8 @@ static void tell(struct cli *cli, const struct app_view *view, const struct app_
 void cli_app_tell_failure(struct cli *cli, const struct app_view *view,
                           const struct app_task *failure)
 {
-    const char *what = arena_printf(cli->arena, "failed: %.*s",
-                                    (int)strcspn(failure->message, "\n"), failure->message);
+    const char *what =
+        arena_printf(cli->arena, "failed: %s", cli_app_gist(cli->arena, failure->message));
     tell(cli, view, failure, what, has_output(failure));
 }
 

@@ -47,6 +47,11 @@ bool cli_app_has_file(void)
     return file.root != NULL;
 }
 
+unsigned cli_app_line_of_id(void)
+{
+    return file.root != NULL ? document_find_line(&file, "/id") : 0;
+}
+
 // ---- refusals ----
 
 // Marathon's API has codes for wrong types.

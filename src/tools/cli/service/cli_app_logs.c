@@ -3,6 +3,7 @@
 // `mesos app logs`: the output of all instances of an app or a pod, line by line. With --follow it
 // asks the service for new tasks in each round, and reads each task that has ended to its end.
 
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -16,14 +17,15 @@
 #include "cli/service/cli_app.h"
 
 #define ALL_LINES UINT64_MAX
-#define ASK_EVERY_S 1.0   // the service, for the list of tasks
-#define AGENT_REST_S 10.0 // an agent that did not answer is left alone, so the others go on
-#define GIVE_UP_S 60.0    // on the rest of a task that has ended
+#define ASK_EVERY_S 1.0 // the service, for the list of tasks
+#define GIVE_UP_S 60.0  // on the rest of a task that has ended
 
 enum {
     POLL_MS = 500,
-    FOLLOW_LINES = 10,         // the default of --lines with --follow
-    PIECES_IN_TURN = 16,       // so that one busy file does not starve the others
+    TIMEOUT_MS = 2000,   // of a read with --follow, where one agent must not hold up the others
+    REST_FACTOR = 5,     // an agent that has failed is left alone for that many times what it cost
+    FOLLOW_LINES = 10,   // the default of --lines with --follow
+    PIECES_IN_TURN = 16, // so that one busy file does not starve the others
     LINE_SIZE_MAX = 64 * 1024, // a longer line is printed in parts
 };
 
@@ -194,7 +196,8 @@ static int read_source(struct reader *r, struct source *s, struct error *err)
     struct app_agent *agent = s->place.agent;
     if (agent == NULL)
         return code;
-    if (cli_now() - agent->failed_at < AGENT_REST_S)
+    double began = cli_now();
+    if (began < agent->rests_until)
         return error_set(err, CLI_ERROR_UNREACHABLE, "Its agent does not answer");
     size_t missing = 0;
     for (size_t i = 0; code == 0 && i < s->stream_count; i++) {
@@ -203,7 +206,7 @@ static int read_source(struct reader *r, struct source *s, struct error *err)
             code = 0; // the other file may be there
     }
     if (code == CLI_ERROR_UNREACHABLE)
-        agent->failed_at = cli_now();
+        agent->rests_until = r->follows ? cli_now() + REST_FACTOR * (cli_now() - began) : INFINITY;
     return code;
 }
 
@@ -411,6 +414,7 @@ int cli_app_logs(struct cli *cli, struct error *err)
     if (code != 0)
         return code;
     r.id = view.id;
+    r.places.timeout_ms = r.follows ? TIMEOUT_MS : 0;
     code = add_first(&r, &view, lines, err);
     if (code == 0)
         code = r.follows ? follow(&r, err) : read_once(&r, err);

@@ -68,6 +68,7 @@ static int find_agent(struct cli *cli, struct app_places *places, const char *id
         .task = WIRE_COPY(places->arena, Mesos__V1__Task, cli_run_make_task(cli, "", "", id)),
         .has_address = address != NULL,
         .is_by_master = address == NULL,
+        .timeout_ms = places->timeout_ms,
     };
     if (address != NULL)
         agent->sandbox.agent = *address;

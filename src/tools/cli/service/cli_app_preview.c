@@ -44,7 +44,11 @@ static const char *find_effect(struct cli *cli, const struct json_tree *change)
                             cli_app_has_volumes(before) ? " and the data in its volumes" : "");
     if (before->type == JSON_TREE_NULL)
         return arena_printf(cli->arena, "would be created, with %s", name_instances(cli, to));
-    if (text_starts_with(json_tree_text(change, "action"), "Restart"))
+    bool restarts = text_starts_with(json_tree_text(change, "action"), "Restart");
+    // Amid a change, some instances may have this definition already.
+    if (restarts && json_tree_is_true(change, "locked"))
+        return "would replace the instances that run another definition";
+    if (restarts)
         return arena_printf(cli->arena, "would replace its %s with %.0f new",
                             name_instances(cli, from), to);
     if (from != to)

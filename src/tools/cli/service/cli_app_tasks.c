@@ -173,6 +173,12 @@ struct app_view cli_app_view_of(struct cli *cli, const struct json_tree *answer)
     else
         read_pod(cli->arena, answer, &view);
     view.id = json_tree_text(view.shown, "id");
+    for (size_t i = 0; i < view.task_count; i++)
+        view.outdated += !view.tasks[i].is_current;
+    // Every whole definition has `killSelection`. That of an old Marathon has `uris`.
+    const struct json_tree *fields =
+        view.is_pod ? json_tree_get(view.definition, "scheduling") : view.definition;
+    view.is_outline = !json_tree_has(fields, "killSelection") && !json_tree_has(fields, "uris");
     return view;
 }
 

@@ -78,14 +78,7 @@ static int read_all(const struct history *h, struct json_tree **ret_rows, struct
     return 0;
 }
 
-// A member gets only the outline of another's work. Every whole definition has `killSelection`.
-static bool is_outline(const struct json_tree *definition)
-{
-    return !json_tree_has(definition, "killSelection") &&
-           !json_tree_has(json_tree_get(definition, "scheduling"), "killSelection");
-}
-
-static const char *sum_up(struct cli *cli, const struct json_tree *row)
+static const char *sum_up(const struct history *h, const struct json_tree *row)
 {
     const struct json_tree *differences = json_tree_get(row, "differences");
     AUTO_BUF struct buf text = BUF_INIT;
@@ -93,7 +86,7 @@ static const char *sum_up(struct cli *cli, const struct json_tree *row)
     if (differences->type == JSON_TREE_NULL)
         return "(the oldest that is kept)";
     if (differences->count == 0)
-        return is_outline(json_tree_get(row, "definition")) ? "(not shown to you)" : "(a restart)";
+        return h->view.is_outline ? "(not shown to you)" : "(a restart)";
     JSON_TREE_FOREACH (differences, one) {
         const char *path = json_tree_text(one, "path");
         if (++count > PATHS_NAMED)
@@ -106,21 +99,21 @@ static const char *sum_up(struct cli *cli, const struct json_tree *row)
     }
     if (differences->count > PATHS_NAMED)
         buf_printf(&text, " and %zu more", differences->count - PATHS_NAMED);
-    return arena_strdup(cli->arena, text.data);
+    return arena_strdup(h->cli->arena, text.data);
 }
 
-static void print_table(struct cli *cli, const struct json_tree *rows)
+static void print_table(const struct history *h, const struct json_tree *rows)
 {
     static const struct cli_column columns[] = {
         {"VERSION", CLI_COLUMN_TEXT}, {"STATE", CLI_COLUMN_STATE}, {"CHANGED", CLI_COLUMN_TEXT}};
-    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    struct cli_table *table = cli_table_new(h->cli, columns, ARRAY_COUNT(columns));
     JSON_TREE_FOREACH (rows, row) {
         cli_table_add(table, json_tree_text(row, "version"));
         if (json_tree_is_true(row, "current"))
             cli_table_add(table, "current");
         else
             cli_table_add(table, json_tree_is_true(row, "givenUp") ? "given up" : "earlier");
-        cli_table_add(table, sum_up(cli, row));
+        cli_table_add(table, sum_up(h, row));
     }
     cli_table_print(table);
 }
@@ -148,7 +141,7 @@ static int show_one(const struct history *h, const char *version, struct error *
         return 0;
     }
     cli_diff_put(cli_diff_find(cli->arena, then, now), cli->has_colours, &text);
-    if (is_outline(now))
+    if (h->view.is_outline)
         cli_say(cli, "You see only the outline of another user's work.");
     cli_say(cli, text.size > 0 ? "What has changed since %s:" : "Nothing has changed since %s.",
             version);
@@ -176,6 +169,6 @@ int cli_app_versions(struct cli *cli, struct error *err)
         JSON_TREE_FOREACH (rows, row)
             cli_print("%s\n", cli_clean(cli->arena, json_tree_text(row, "version")));
     else
-        print_table(cli, rows);
+        print_table(&h, rows);
     return 0;
 }

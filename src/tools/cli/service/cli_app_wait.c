@@ -37,6 +37,13 @@ int cli_app_look_on(struct cli *cli, cli_app_look_fn *look, void *ctx, struct er
 
 // ---- what a deployment waits for ----
 
+// Appends "1 instance waits" or "2 instances wait".
+static void put_count(double count, const char *one, const char *many, struct buf *out)
+{
+    buf_printf(out, count == 1 ? "%.0f instance %s" : "%.0f instances %s", count,
+               count == 1 ? one : many);
+}
+
 static void put_pause(const char *id, const struct json_tree *pause, struct buf *out)
 {
     buf_printf(out, "%s: %.0f of %.0f instances have the new definition; ", id,
@@ -51,7 +58,7 @@ static void put_reasons(const struct json_tree *item, struct buf *out)
 {
     const struct json_tree *summary = json_tree_get(item, "processedOffersSummary");
     const char *between = ": ";
-    buf_printf(out, "%.0f instances find no place", json_tree_number(item, "count"));
+    put_count(json_tree_number(item, "count"), "finds no place", "find no place", out);
     JSON_TREE_FOREACH (json_tree_get(summary, "rejectSummaryLastOffers"), why) {
         if (json_tree_number(why, "declined") == 0)
             continue;
@@ -64,9 +71,10 @@ static void put_reasons(const struct json_tree *item, struct buf *out)
 // Adds the last failure if it was of the current definition, since it may keep recurring.
 static void put_failure(const struct app_view *view, struct buf *out)
 {
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const char *message = view->failures[0].message;
     if (view->failure_count > 0 && view->failures[0].is_current)
-        buf_printf(out, " (the last one failed: %.*s)", (int)strcspn(message, "\n"), message);
+        buf_printf(out, " (the last one failed: %s)", cli_app_gist(arena, message));
 }
 
 // What a deployment's current step waits for.
@@ -80,9 +88,9 @@ struct why {
 // Reports surplus instances, which may take their grace period to end.
 static void put_ending(const struct json_tree *app, double count, struct buf *out)
 {
-    buf_printf(out, "%.0f instances are to end", count);
+    put_count(count, "is to end", "are to end", out);
     if (json_tree_has(app, "taskKillGracePeriodSeconds"))
-        buf_printf(out, ", and have %.0f s to finish what they do",
+        buf_printf(out, ", with %.0f s to finish",
                    json_tree_number(app, "taskKillGracePeriodSeconds"));
 }
 
@@ -110,21 +118,20 @@ static void put_state(const struct app_view *view, const struct json_tree *queue
     struct buf *out = &why->text;
     double staged = json_tree_number(app, "tasksStaged");
     double running = json_tree_number(app, "tasksRunning");
-    double healthy = json_tree_number(app, "tasksHealthy");
+    bool is_checked = json_tree_get(app, "healthChecks")->count > 0;
     buf_printf(out, "%s: ", view->id);
     if (waiting != NULL && json_tree_number(json_tree_get(waiting, "delay"), "timeLeftSeconds") > 0)
-        buf_printf(out, "%.0f instances wait before they start again",
-                   json_tree_number(waiting, "count"));
+        put_count(json_tree_number(waiting, "count"), "waits before it starts again",
+                  "wait before they start again", out);
     else if (waiting != NULL)
         put_reasons(waiting, out);
     else if (staged > 0)
-        buf_printf(out, "%.0f instances start", staged);
-    else if (json_tree_get(app, "healthChecks")->count > 0 && healthy < running)
-        buf_printf(out, "%.0f of %.0f instances are healthy", healthy, running);
+        put_count(staged, "starts", "start", out);
     else if (is_ending(view, running))
         put_ending(app, running - view->instances, out);
     else
-        buf_printf(out, "%.0f of %.0f new instances run", view->ready, view->instances);
+        buf_printf(out, "%.0f of %.0f %sinstances %s", view->ready, view->instances,
+                   view->outdated > 0 ? "new " : "", is_checked ? "are healthy" : "run");
     size_t plain = out->size;
     put_failure(view, out);
     JSON_TREE_FOREACH (view->warnings, one)
@@ -223,7 +230,7 @@ static int look_at_deployment(struct cli *cli, void *ctx, bool *ret_is_over, str
         cli_progress(cli, "Waiting for the service, which does not answer");
     if (r != 0 || one == NULL || cli->ids_only)
         return r;
-    if (++w->round % LOOK_EVERY == 0) {
+    if (w->round++ % LOOK_EVERY == 0) {
         buf_free(&w->why.text);
         w->why =
             (struct why){.tells_failures = true, .tells_unhealthy = w->round >= UNHEALTHY_AFTER};

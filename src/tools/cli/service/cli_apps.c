@@ -443,10 +443,13 @@ static int run_app_info(struct cli *cli, struct error *err)
     const char *id = json_tree_text(app, "id");
     const char *cmd = json_tree_text(app, "cmd");
     const struct json_tree *failure = json_tree_get(app, "lastTaskFailure");
+    const struct app_view view = cli_app_view_of(cli, json);
     cli_field(cli, "App", id);
     cli_field(cli, "State", cli_app_state(app));
     cli_fieldf(cli, "Instances", "%.0f of %.0f", json_tree_number(app, "tasksRunning"),
                json_tree_number(app, "instances"));
+    if (view.outdated > 0)
+        cli_fieldf(cli, "Outdated", "%zu with an earlier definition", view.outdated);
     cli_field(cli, "Command", cmd[0] != '\0' ? first_line(cli, cmd) : NULL);
     cli_field(cli, "Version", json_tree_text(app, "version"));
     if (failure->type == JSON_TREE_OBJECT)
@@ -472,7 +475,6 @@ static int run_app_info(struct cli *cli, struct error *err)
     }
     cli_print("\n");
     cli_table_print(table);
-    struct app_view view = cli_app_view_of(cli, json);
     cli_app_put_last_lines(cli, &view);
     return 0;
 }
