@@ -181,6 +181,10 @@ static void test_previews_change_nothing(void **state)
         {"POST", "/v2/apps?plan=true", "{'id':'/new','cmd':'x'}", 200},
         {"DELETE", "/v2/groups/g?plan=true", NULL, 200},
         {"DELETE", "/v2/pods/p?plan=true", NULL, 200},
+        {"DELETE", "/v2/pods/p?plan=true&embed=plan.changes", NULL, 200},
+        {"DELETE", "/v2/groups/g?plan=true&embed=plan.changes", NULL, 200},
+        {"POST", "/v2/apps?plan=true&embed=plan.changes", "{'id':'/new','cmd':'x'}", 200},
+        {"POST", "/v2/apps/g/a/restart?plan=true&embed=plan.changes", NULL, 200},
         {"GET", "/v2/apps?anything=1", NULL, 200},
     };
     assert_int_equal(try_rows(rows, ARRAY_COUNT(rows), false), 0);
