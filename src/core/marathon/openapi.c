@@ -114,8 +114,9 @@ static char *find_names(struct arena *arena, const struct operation *operation)
         if (*at == '{')
             at = strchr(at, '}');
     }
-    return arena_printf(arena, "%s %s", operation->obeys != NULL ? operation->obeys : "",
-                        routes_find_parameters(arena, operation->method, path.data));
+    const char *own = routes_find_parameters(arena, operation->method, path.data);
+    return arena_printf(arena, "%s %s %s", operation->obeys != NULL ? operation->obeys : "", own,
+                        words_have(own, "plan") ? "embed" : "");
 }
 
 static void put_parameters_of_change(struct description *d, const struct operation *operation)

@@ -7,13 +7,14 @@
 #include "proto/marathon_answers.shape.h"
 #include "proto/marathon_requests.shape.h"
 
-#define ANSWER(shape) .answers = {{200, &shape_##shape}}
-#define CREATED(shape) .answers = {{201, &shape_##shape}}
-#define CREATED_OR(shape, other) .answers = {{201, &shape_##shape}, {200, &shape_##other}}
-#define STATUS(status) .answers = {{status}}
-#define PLAIN_TEXT .answers = {{200, NULL, "text/plain"}}
-#define QUERY(shape) .query = &shape_##shape
-#define BODY(shape, json) .body = &shape_##shape, .example = (json)
+#define ANSWER(message) .answers = {{200, .shape = &shape_##message}}
+#define CREATED(message) .answers = {{201, .shape = &shape_##message}}
+#define CREATED_OR(message, other)                                                                 \
+    .answers = {{201, .shape = &shape_##message}, {200, .shape = &shape_##other}}
+#define STATUS(number) .answers = {{.status = (number)}}
+#define PLAIN_TEXT .answers = {{200, .type = "text/plain"}}
+#define QUERY(message) .query = &shape_##message
+#define BODY(message, json) .body = &shape_##message, .example = (json)
 #define DEPLOYS .errors = "409 422", .obeys = "force"
 #define UPDATES .errors = "409 422", .obeys = "force partialUpdate"
 #define ACTION(answer, json)                                                                       \
@@ -68,7 +69,7 @@ const struct operation marathon_operations[] = {
     {.name = "tasks"},
     {"listTasks", "GET", "/v2/tasks",
      "Lists the tasks of all apps. As text, it has a line for each service port.",
-     .answers = {{200, &shape_task_list, "text/plain"}}, QUERY(tasks_query)},
+     .answers = {{200, .shape = &shape_task_list, .type = "text/plain"}}, QUERY(tasks_query)},
     {"killTasks", "POST", "/v2/tasks/delete", "Kills tasks by their ids.", ANSWER(killed_tasks),
      BODY(task_ids, "{\"ids\":[\"shop_web.instance-1._app.1\"]}"), DEPLOYS},
     {"listAppTasks", "GET", "/v2/apps/{appId}/tasks", "Lists the tasks of an app.",
@@ -91,7 +92,7 @@ const struct operation marathon_operations[] = {
      ANSWER(pod_change), BODY(pod, POD), DEPLOYS},
     {"deletePod", "DELETE", "/v2/pods/{podId}",
      "Deletes a pod, with the data in its persistent volumes.",
-     .answers = {{202}, {200, &shape_change}}, DEPLOYS},
+     .answers = {{.status = 202}, {200, .shape = &shape_change}}, DEPLOYS},
     {"getPodStatus", "GET", "/v2/pods/{podId}::status", "Shows a pod with its instances.",
      ANSWER(pod_status)},
     {"listPodVersions", "GET", "/v2/pods/{podId}::versions", "Lists the versions of a pod.",
@@ -146,7 +147,7 @@ const struct operation marathon_operations[] = {
      ANSWER(deployments)},
     {"rollBackDeployment", "DELETE", "/v2/deployments/{deploymentId}",
      "Rolls a deployment back. With `force`, it only stops it.",
-     .answers = {{200, &shape_change}, {202}}, DEPLOYS},
+     .answers = {{200, .shape = &shape_change}, {.status = 202}}, DEPLOYS},
     {"continueDeployment", "POST", "/v2/deployments/{deploymentId}/continue",
      "Ends the pause of a deployment in steps.", ANSWER(change), .errors = "409 422"},
     {"getLaunchQueue", "GET", "/v2/queue",

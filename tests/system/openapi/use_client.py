@@ -32,7 +32,8 @@ client = Client(sys.argv[1], raise_on_unexpected_status=True, httpx_args={"auth"
 
 app = models.App(id="/shop/web", cmd="exec sleep 1000", cpus=0.1, mem=16, port_definitions=[],
                  env=models.AppEnv.from_dict({"COLOUR": "red"}), constraints=[["hostname", "LIKE", ".*"]])
-assert create_app.sync(client=client, body=app, dry_run=True).steps
+preview = create_app.sync(client=client, body=app, dry_run=True, embed=models.CreateAppEmbed.PLAN_CHANGES)
+assert (preview.changes[0].before, preview.changes[0].after["cpus"]) == (None, 0.1)
 assert create_app.sync(client=client, body=app).id == "/shop/web"
 wait_for(lambda: is_running(1))
 assert "already exists" in create_app.sync(client=client, body=app).message

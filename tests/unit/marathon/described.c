@@ -21,7 +21,8 @@ static void load(void)
     AUTO_BUF struct buf text = BUF_INIT;
     // The shell serves it, but a core writes it.
     static const struct operation more[] = {
-        {"listTroubles", "GET", "/v1/troubles", "", .answers = {{200, &shape_troubles}}}, {0}};
+        {"listTroubles", "GET", "/v1/troubles", "", .answers = {{200, .shape = &shape_troubles}}},
+        {0}};
     openapi_write(&(struct openapi_parts){.version = "0", .more = more}, &text);
     kept = arena_new(0, 0);
     description = doc_parse(kept, arena_strdup(kept, text.data));
