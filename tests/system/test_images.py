@@ -150,6 +150,14 @@ def test_prune_keeps_what_is_named(registry, store):
     assert not os.listdir(store.path + "/layers") and not os.listdir(store.path + "/configs")
 
 
+def test_a_pull_by_the_command_prints_json(registry, store):
+    registry.push("told", "latest", [BASE])
+    command = [os.path.join(harness.BIN, "mesos"), "image", "pull", "-o", "json", "--store=" + store.path]
+    pulled, missing = [subprocess.run([*command, registry.address + name], capture_output=True, check=False) for name in ("/told", "/none")]
+    assert json.loads(pulled.stdout) == {"image": registry.address + "/told", "done": "pulled"}
+    assert (missing.returncode, missing.stdout) == (1, b"")
+
+
 def test_archives_in_a_folder(registry, store, tmp_path):
     skip_on_overlayfs(tmp_path)
     registry.push("team/saved", "1", [BASE, TOP], Cmd=["x"])

@@ -118,13 +118,13 @@ def test_commands(cluster, marathon, master):
     assert cli("job logs prod.report").endswith("hello\n")
     assert cli("job list -q") == "prod.report\n"
     row = cli("job list").splitlines()[1]
-    assert row.split()[:3] == ["prod.report", "0", "finished"] and row.endswith("30 4 * * * UTC")
+    assert row.split()[:3] == ["prod.report", "0", "completed"] and row.endswith("30 4 * * * UTC")
     job["run"]["env"]["CODE"] = "3"
     with open(cluster.path("job.json"), "w", encoding="utf-8") as file:
         json.dump(job, file)
     assert "as the file says" in cli("job add " + cluster.path("job.json"))
     cli("job run prod.report --wait", FAILED)
-    assert "1 finished, 1 failed" in cli("job info prod.report")
+    assert "1 completed, 1 failed" in cli("job info prod.report")
     assert "status 3" in cli("job runs prod.report")
     assert "0 runs" in cli("job stop prod.report")
     cli("job remove prod.report -y")

@@ -145,7 +145,7 @@ def test_a_command_that_was_broken_off(cluster, master, marathon, catalogue):
     where = ["--catalogue=" + catalogue]
     marathon.change("PUT", "/v2/apps/place", {"cmd": "exec sleep 1000", "cpus": 2, "mem": 32}, 201)
     first = mesos.terminal(["package", "install", "shop", "--set=store=false", *where])
-    first.wait("find no place").signal(signal.SIGINT).wait_end()
+    first.wait("no place").signal(signal.SIGINT).wait_end()
     again = mesos.terminal(["package", "install", "shop", "--set=store=false", *where]).wait("/shop is being changed already")
     marathon.change("DELETE", "/v2/apps/place")
     assert again.wait("Go to 127.0.0.1:").wait_end() == cli.DONE

@@ -138,11 +138,11 @@ def test_commands(cluster, monkeypatch):
     assert [(row["RUN"], row["NAME"], row["STATE"]) for row in mesos.rows("job list")] == [("1", "prog", "pending"), ("4", "echo", "pending")]
     mesos("job release 1")
     assert "1_1: failed, exit code 1" in mesos.fails("job wait 1", FAILED, "Run 1: 2 completed, 1 failed")
-    mesos.fails("job wait 4 1_0", FAILED, "4_1: cancelled, DependencyNeverSatisfied")
+    mesos.fails("job wait 4 1_0", FAILED, "4_1: cancelled, its condition cannot come true")
     assert (folder / "100%.2").read_text() == "2\n"
     assert mesos("job logs 1") == "input 0\n-- red\ninput 2\n-- red\n"
     assert "in.1" in mesos("job logs -e 1 1")
-    mesos.fails("job logs 4", FAILED, "writes that to the file")
+    mesos.fails("job logs 4 -n 1", FAILED, "writes that to the file")
     assert mesos("job runs 1 --state=failed -q") == "1_1\n"
     assert "'in.$MESOS_JOB_INDEX'" in mesos("job info 1")
     (folder / "in.1").write_text("late\n")

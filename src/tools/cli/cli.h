@@ -103,6 +103,7 @@ struct cli_command {
     bool prints_data; // scripts read its plain output, so `core.output` does not apply
     bool passes_rest; // words after the first go unparsed to another program
     bool needs_no_master;
+    const char *done; // NULL, or the verb of a command that tells a story (cli_story.h)
     // Returns an exit status, or a negative error code.
     int (*run)(struct cli *cli, struct error *err);
 };
@@ -140,6 +141,7 @@ struct cli {
     const char **many_flags;          // the flag's name for each of them
     size_t many_count;
     enum cli_output output;
+    bool is_output_given; // by -o, and not by the configuration
     bool ids_only;
     bool has_colours;
     unsigned width;     // of the terminal; 0: unlimited

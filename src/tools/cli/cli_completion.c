@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_commands.h"
+#include "cli/cli_parts.h"
 
 // The values to offer: the choices themselves, or a kind like "=agent" that the shell asks for.
 // "=file" stands for the names of local files.
@@ -237,7 +238,15 @@ int cli_completion(struct cli *cli, struct error *err)
 {
     AUTO_BUF struct buf out = BUF_INIT;
     int r = cli_put_completion(cli->words[0], &out, err);
-    if (r == 0)
+    if (r != 0)
+        return r;
+    if (cli->output != CLI_JSON) {
         cli_write(out.data, out.size);
-    return r;
+        return 0;
+    }
+    struct json_tree *json = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
+    json_tree_set(json, "shell", json_tree_new(cli->arena, JSON_TREE_TEXT, cli->words[0]));
+    json_tree_set(json, "script", json_tree_new(cli->arena, JSON_TREE_TEXT, out.data));
+    cli_app_put_json(cli, json);
+    return 0;
 }

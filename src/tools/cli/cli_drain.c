@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "cli/cli_parts.h"
+#include "cli/cli_progress.h"
 
 #define WAY_OUT "--now ends all tasks at once"
 #define BLOCKED_NS (300 * NS_PER_S) // without --timeout, an app may be blocked for this long
@@ -65,7 +66,6 @@ struct waiting {
     int64_t deadline;      // monotonic, as the next two; 0: there is no --timeout
     int64_t blocked_since; // 0: no app is blocked
     int64_t ending_since;  // when all that was left to wait for was first ending; 0: not yet
-    char *told;            // what was printed last, or NULL
     char *framework_id;    // of the service
 };
 
@@ -118,14 +118,6 @@ static int ask(struct cli *cli, struct waiting *w, struct findings *f, struct er
     return 0;
 }
 
-static void tell(const struct cli *cli, struct waiting *w, const char *text)
-{
-    if (!cli->ids_only && !text_is_equal(text, w->told))
-        fprintf(stderr, "%s\n", text);
-    mem_free(w->told);
-    w->told = mem_strdup(text);
-}
-
 static int64_t read_clock(void)
 {
     struct timespec now;
@@ -171,8 +163,8 @@ static int decide(struct cli *cli, struct waiting *w, const struct findings *f, 
         return refuse(&f->bound, err);
     if (has_all_moved(w, f, now)) {
         if (f->unreplaced.size > 0)
-            tell(cli, w,
-                 arena_printf(cli->arena, "Ending without a replacement: %s", f->unreplaced.data));
+            cli_progress_tell(cli, arena_printf(cli->arena, "Ending without a replacement: %s",
+                                                f->unreplaced.data));
         return 0;
     }
     *ret_is_over = is_out_of_time(w, f, now);
@@ -183,11 +175,11 @@ static int decide(struct cli *cli, struct waiting *w, const struct findings *f, 
                          "Not drained, since --timeout has passed; give a longer one. %s",
                          f->waits.data);
     if (f->blocked.size > 0)
-        tell(cli, w,
-             arena_printf(cli->arena, "Waiting for %s. To go on anyway, use --allow-downtime",
-                          f->blocked.data));
+        cli_progress_tell(cli, arena_printf(cli->arena,
+                                            "Waiting for %s. To go on anyway, use --allow-downtime",
+                                            f->blocked.data));
     else
-        tell(cli, w, arena_printf(cli->arena, "Waiting for %s", f->waits.data));
+        cli_progress_tell(cli, arena_printf(cli->arena, "Waiting for %s", f->waits.data));
     return 0;
 }
 
@@ -262,7 +254,7 @@ int cli_drain_move(struct cli *cli, struct cli_drain *drain, struct error *err)
     if (timeout != NULL)
         w.deadline = time_add(read_clock(), timeout_ns);
     r = move(cli, drain, &w, err);
-    mem_free(w.told);
+    cli_progress_end();
     mem_free(w.framework_id);
     return r;
 }

@@ -133,6 +133,54 @@ void cli_put_overview(const char *group, unsigned width, struct buf *out)
                 0, columns, out);
 }
 
+static void put_json_command(const struct cli_command *command, struct json_writer *w)
+{
+    const struct cli_flag *flag;
+    json_object_open(w);
+    JSON_KEY_STRING(w, "name", command->name);
+    JSON_KEY_STRING(w, "summary", command->summary);
+    JSON_KEY_STRING(w, "help", command->help);
+    JSON_KEY(w, "words");
+    json_array_open(w);
+    for (size_t i = 0; i < CLI_WORDS_MAX && command->words[i].name != NULL; i++) {
+        json_object_open(w);
+        JSON_KEY_STRING(w, "name", command->words[i].name);
+        JSON_KEY_BOOL(w, "optional", command->words[i].is_optional);
+        JSON_KEY_BOOL(w, "many", command->words[i].is_many);
+        json_object_close(w);
+    }
+    json_array_close(w);
+    JSON_KEY(w, "flags");
+    json_array_open(w);
+    for (size_t i = 0; (flag = cli_flag_at(command, i)) != NULL; i++) {
+        json_object_open(w);
+        JSON_KEY_STRING(w, "name", flag->name);
+        if (flag->value != NULL)
+            JSON_KEY_STRING(w, "value", flag->value);
+        JSON_KEY_STRING(w, "help", flag->help);
+        json_object_close(w);
+    }
+    json_array_close(w);
+    json_object_close(w);
+}
+
+// Writes a list of the one command, or else of those in the group, or else of all.
+static void put_json(const struct cli_command *command, const char *group, struct buf *out)
+{
+    const struct cli_command *one;
+    struct json_writer w;
+    json_begin(&w, out);
+    json_array_open(&w);
+    for (size_t i = 0; (one = cli_command_at(i)) != NULL; i++) {
+        bool is_in_group = group == NULL ||
+                           (text_starts_with(one->name, group) && one->name[strlen(group)] == ' ');
+        if (command != NULL ? one == command : is_in_group)
+            put_json_command(one, &w);
+    }
+    json_array_close(&w);
+    buf_putc(out, '\n');
+}
+
 int cli_help(struct cli *cli, struct error *err)
 {
     AUTO_BUF struct buf out = BUF_INIT;
@@ -142,7 +190,10 @@ int cli_help(struct cli *cli, struct error *err)
     const char *word = is_group ? second : first;
     const struct cli_command *command =
         word != NULL ? cli_command_find(cli_group_find(is_group ? first : NULL), word) : NULL;
-    if (command != NULL && cli->words[is_group ? 2 : 1] == NULL) {
+    bool is_command = command != NULL && cli->words[is_group ? 2 : 1] == NULL;
+    if (cli->output == CLI_JSON && (is_command || word == NULL)) {
+        put_json(command, first, &out);
+    } else if (is_command) {
         cli_put_help(command, cli->width, &out);
     } else if (word == NULL) {
         cli_put_overview(first, cli->width, &out);

@@ -205,7 +205,6 @@ int cli_curl_error(CURLcode code, const char *text, const struct address *addres
 // ---- one request ----
 
 struct taking {
-    const struct cli *cli; // NULL: it is one of many
     const struct cli_request *request;
     CURL *curl;
     struct buf body;
@@ -302,7 +301,13 @@ static int on_progress(void *ctx, curl_off_t size, curl_off_t taken, curl_off_t 
     if (taking->has_begun || seconds < taking->noted + 1)
         return 0;
     taking->noted = seconds;
-    cli_progress_note_request(taking->cli, taking->request->address, seconds, (uint64_t)taken);
+    const struct address *peer = taking->request->address;
+    if (taken > 0)
+        cli_progress_note_request(seconds, "Reading from %s:%u: %.1fMB", peer->host, peer->port,
+                                  (double)taken / (1024 * 1024));
+    else
+        cli_progress_note_request(seconds, "Waiting for an answer of %s:%u", peer->host,
+                                  peer->port);
     return 0;
 }
 
@@ -310,7 +315,7 @@ static int ask_once(struct cli *cli, const struct cli_request *request,
                     struct cli_answer *ret_answer, struct error *err)
 {
     CURL *curl = cli->http->curl;
-    struct taking taking = {.cli = cli, .request = request, .curl = curl, .began = cli_now()};
+    struct taking taking = {.request = request, .curl = curl, .began = cli_now()};
     char text[CURL_ERROR_SIZE] = "";
     struct curl_slist *headers = prepare(&taking);
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, text);
@@ -426,8 +431,8 @@ void cli_http_ask_many(const struct cli_request *requests, size_t count, cli_ans
     struct slot slots[AT_ONCE_MAX] = {0};
     CURLM *multi = curl_multi_init();
     CHECK(multi != NULL);
-    size_t next = 0;
-    for (;;) {
+    size_t next = 0, ended = 0;
+    for (double began = cli_now(), noted = 0;;) {
         bool is_busy = false;
         for (struct slot *slot = slots; slot < slots + AT_ONCE_MAX; slot++) {
             if (slot->taking.request == NULL && next < count) {
@@ -446,8 +451,14 @@ void cli_http_ask_many(const struct cli_request *requests, size_t count, cli_ans
             curl_easy_getinfo(done->easy_handle, CURLINFO_PRIVATE, &slot);
             if (!end_slot(multi, (struct slot *)(void *)slot, done->data.result, on_answer, ctx))
                 count = next;
+            ended += ((struct slot *)(void *)slot)->taking.request == NULL;
+        }
+        if (cli_now() - began >= noted + 1) {
+            noted = cli_now() - began;
+            cli_progress_note_request(noted, "%zu of %zu requests have ended", ended, count);
         }
     }
+    cli_progress_end_request();
     for (size_t i = 0; i < AT_ONCE_MAX; i++)
         curl_easy_cleanup(slots[i].taking.curl);
     curl_multi_cleanup(multi);

@@ -4,35 +4,57 @@
 // mesos-image on a local store.
 
 #include <errno.h>
+#include <spawn.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_commands.h"
+#include "cli/cli_progress.h"
 #include "container/image_use.h"
 #include "env/machine.h"
 #include "wire/json_tree.h"
 
+#define PRUNED "Removed the images that no container has"
+
 // ---- a store on this machine ----
 
-// Executes mesos-image. Returns only if that fails.
+// Returns its exit status. It has told of a failure itself.
+static int await_helper(const char *path, char *const *arguments, struct error *err)
+{
+    pid_t child;
+    int status;
+    int code = posix_spawn(&child, path, NULL, NULL, arguments, environ);
+    if (code != 0)
+        return error_set(err, CLI_ERROR_FAILED, "Failed to start mesos-image: %s", strerror(code));
+    if (waitpid(child, &status, 0) < 0 || !WIFEXITED(status))
+        return error_set(err, CLI_ERROR_FAILED, "mesos-image was interrupted");
+    return WEXITSTATUS(status);
+}
+
+// Becomes mesos-image, unless there is JSON to print after it.
 static int run_helper(struct cli *cli, const char *command, struct error *err)
 {
     const char *store = cli_flag_value(cli, "store");
     const char **arguments = arena_calloc(cli->arena, cli->word_count + 5, sizeof(*arguments));
+    bool is_list = strcmp(command, "list") == 0;
     size_t count = 0;
     arguments[count++] = "mesos-image";
     arguments[count++] = command;
     arguments[count++] = arena_printf(cli->arena, "--docker_store_dir=%s",
                                       store != NULL ? store : IMAGE_STORE_DEFAULT);
-    if (cli->output == CLI_JSON)
+    if (cli->output == CLI_JSON && is_list)
         arguments[count++] = "--show";
     for (size_t i = 0; i < cli->word_count; i++)
         arguments[count++] = cli->words[i];
     AUTO_FREE char *folder = machine_find_folder("libexec/mesos", "mesos-image");
-    execv(arena_printf(cli->arena, "%s/mesos-image", folder), (char *const *)(uintptr_t)arguments);
+    const char *path = arena_printf(cli->arena, "%s/mesos-image", folder);
+    if (cli->output == CLI_JSON && !is_list)
+        return await_helper(path, (char *const *)(uintptr_t)arguments, err);
+    execv(path, (char *const *)(uintptr_t)arguments);
     return error_set(err, CLI_ERROR_FAILED, "Failed to start mesos-image: %s", strerror(errno));
 }
 
@@ -88,12 +110,13 @@ static int run_image_list(struct cli *cli, struct error *err)
     return 0;
 }
 
-static bool is_pulled(const struct json_tree *json, const char *name)
+// Returns how far its pull is, or NULL if there is none.
+static const char *find_progress(const struct json_tree *json, const char *name)
 {
     JSON_TREE_FOREACH (json_tree_get(json, "pulls"), one)
         if (strcmp(json_tree_text(one, "name"), name) == 0)
-            return true;
-    return false;
+            return json_tree_text(one, "progress");
+    return NULL;
 }
 
 // A pull may outlast the connection's idle timeout. Then the request is repeated: it joins the
@@ -107,22 +130,31 @@ static int pull_one(struct cli *cli, const struct address *agent, const char *na
     buf_puts(&target, "/images/pull?name=");
     text_percent_encode(&target, name);
     bool is_last = false;
+    cli_progress(cli, "Pulling %s", name);
     int r = ask(cli, agent, "POST", target.data, &answer, err);
     while (r == CLI_ERROR_UNREACHABLE && !is_last &&
            get_images(cli, agent, &answer, &json, NULL) == 0) {
-        is_last = !is_pulled(json, name);
+        const char *progress = find_progress(json, name);
+        is_last = progress == NULL;
+        if (!is_last)
+            cli_progress(cli, "Pulling %s: %s", name, progress);
         r = ask(cli, agent, "POST", target.data, &answer, err);
     }
+    cli_progress_end();
     if (r == 0)
-        cli_say(cli, "Pulled %s", name);
+        cli_done(cli, "image", name, "pulled", "Pulled %s", name);
     return r;
 }
 
 static int run_image_pull(struct cli *cli, struct error *err)
 {
     struct address agent;
-    if (!cli_has_flag(cli, "agent"))
-        return run_helper(cli, "pull", err);
+    if (!cli_has_flag(cli, "agent")) {
+        int r = run_helper(cli, "pull", err);
+        for (size_t i = 0; r == 0 && i < cli->word_count; i++)
+            cli_done(cli, "image", cli->words[i], "pulled", "Pulled %s", cli->words[i]);
+        return r;
+    }
     int r = cli_find_agent_address(cli, cli_flag_value(cli, "agent"), &agent, err);
     for (size_t i = 0; r == 0 && i < cli->word_count; i++)
         r = pull_one(cli, &agent, cli->words[i], err);
@@ -132,8 +164,13 @@ static int run_image_pull(struct cli *cli, struct error *err)
 static int run_image_prune(struct cli *cli, struct error *err)
 {
     struct address agent;
-    if (!cli_has_flag(cli, "agent"))
-        return run_helper(cli, "prune", err);
+    if (!cli_has_flag(cli, "agent")) {
+        const char *store = cli_flag_value(cli, "store");
+        int r = run_helper(cli, "prune", err);
+        if (r == 0)
+            cli_done(cli, "store", store != NULL ? store : IMAGE_STORE_DEFAULT, "pruned", PRUNED);
+        return r;
+    }
     int r = cli_find_agent_address(cli, cli_flag_value(cli, "agent"), &agent, err);
     if (r != 0)
         return r;
@@ -149,7 +186,7 @@ static int run_image_prune(struct cli *cli, struct error *err)
     }
     r = cli_agent_call(cli, &agent, AGENT_CALL(PRUNE_IMAGES, .prune_images = &body), NULL, err);
     if (r == 0)
-        cli_say(cli, "Removed the images that no container has");
+        cli_done(cli, "agent", cli_flag_value(cli, "agent"), "pruned", PRUNED);
     return r;
 }
 
@@ -185,6 +222,7 @@ const struct cli_command cli_image_commands[] = {
      .examples = {{"image pull --agent=S3 nginx:1.27",
                    "let the first task start without a download"}},
      .needs_no_master = true,
+     .has_output = true,
      .run = run_image_pull},
     {.name = "image prune",
      .summary = "Remove the images that no container uses.",
@@ -194,6 +232,7 @@ const struct cli_command cli_image_commands[] = {
      .examples = {{"image prune --agent=S3 debian:12",
                    "remove all unused images except debian:12"}},
      .needs_no_master = true,
+     .has_output = true,
      .run = run_image_prune},
     {0},
 };

@@ -25,7 +25,9 @@
 #include "base/timer.h"
 #include "cli/cli.h"
 #include "cli/cli_curl.h"
+#include "cli/cli_lines.h"
 #include "cli/cli_membership.h"
+#include "cli/cli_progress.h"
 #include "wire/content.h"
 #include "wire/recordio.h"
 
@@ -73,6 +75,8 @@ struct io {
     int64_t end_again_at_ms; // when to send ctrl-d again; 0 while standard input is open
     int64_t end_pause_ms;
     int64_t broken_at_ms; // when the input's connection broke, or 0
+    bool is_json;
+    struct cli_lines lines[2]; // with is_json: of standard output, and of standard error
     bool is_raw;
     struct termios before;
     sigset_t signals_before;
@@ -133,6 +137,15 @@ static void write_output(struct io *io)
     }
 }
 
+static void queue_output(struct io *io, int fd, const void *data, size_t size)
+{
+    struct piece header = {fd, size};
+    if (size == 0)
+        return;
+    buf_append(&io->to_write, &header, sizeof(header));
+    buf_append(&io->to_write, data, size);
+}
+
 static int on_record(void *ctx, const void *record, size_t size)
 {
     struct io *io = ctx;
@@ -146,9 +159,13 @@ static int on_record(void *ctx, const void *record, size_t size)
     const Mesos__V1__Agent__ProcessIO *piece = (const Mesos__V1__Agent__ProcessIO *)message;
     if (piece->data != NULL && piece->data->data.len > 0) {
         bool is_error = piece->data->type == MESOS__V1__AGENT__PROCESS_IO__DATA__TYPE__STDERR;
-        struct piece header = {is_error ? STDERR_FILENO : STDOUT_FILENO, piece->data->data.len};
-        buf_append(&io->to_write, &header, sizeof(header));
-        buf_append(&io->to_write, piece->data->data.data, header.size);
+        const ProtobufCBinaryData *data = &piece->data->data;
+        AUTO_BUF struct buf json = BUF_INIT;
+        if (io->is_json)
+            cli_lines_put(&io->lines[is_error], (const char *)data->data, data->len, &json);
+        else
+            queue_output(io, is_error ? STDERR_FILENO : STDOUT_FILENO, data->data, data->len);
+        queue_output(io, STDOUT_FILENO, json.data, json.size);
     }
     return 0;
 }
@@ -427,6 +444,11 @@ static void begin_input(struct io *io)
 static void finish_output(struct io *io, CURLcode code)
 {
     io->output_has_ended = true;
+    for (size_t i = 0; i < ARRAY_COUNT(io->lines); i++) {
+        AUTO_BUF struct buf json = BUF_INIT;
+        cli_lines_end(&io->lines[i], &json);
+        queue_output(io, STDOUT_FILENO, json.data, json.size);
+    }
     int status = cli_curl_status(io->output);
     if (io->err.code != 0)
         return;
@@ -608,6 +630,10 @@ int cli_io_run(struct cli *cli, const struct cli_io_options *options, enum cli_i
                int *ret_signal, struct error *err)
 {
     struct io io = {.cli = cli, .options = options, .input_fd = -1, .end = CLI_IO_ENDED};
+    io.is_json = cli->output == CLI_JSON;
+    io.lines[0].file = "stdout";
+    io.lines[1].file = "stderr";
+    cli_progress_end();
     cli_flush();
     io.multi = curl_multi_init();
     CHECK(io.multi != NULL);
@@ -622,6 +648,8 @@ int cli_io_run(struct cli *cli, const struct cli_io_options *options, enum cli_i
     free_request(&io, io.output, io.output_headers);
     curl_multi_cleanup(io.multi);
     recordio_reader_free(&io.records);
+    buf_free(&io.lines[0].held);
+    buf_free(&io.lines[1].held);
     buf_free(&io.call);
     buf_free(&io.refusal);
     buf_free(&io.to_write);

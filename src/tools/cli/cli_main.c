@@ -21,6 +21,7 @@
 #include "cli/cli_installed.h"
 #include "cli/cli_membership.h"
 #include "cli/cli_progress.h"
+#include "cli/cli_story.h"
 #include "cli/packages/package.h"
 
 #define MASTER_DEFAULT "localhost:5050"
@@ -292,6 +293,7 @@ int cli_parse(struct cli *cli, int argc, char **argv, bool *ret_help, struct err
         cli->words[0] = (char *)(uintptr_t)p.group->name;
     if (r != 0 || *ret_help)
         return r;
+    cli->is_output_given = p.output != NULL;
     if (p.output != NULL)
         cli->output = strcmp(p.output, "json") == 0 ? CLI_JSON : CLI_TABLE;
     else if (cli->config.is_json && cli->command->has_output && !cli->command->prints_data)
@@ -380,7 +382,8 @@ static int run(struct cli *cli, int argc, char **argv)
     if (config_code < 0 && cli->command->run == cli_config_run)
         fprintf(stderr, "mesos: %s\n", cli_clean(cli->arena, config_err.text));
     cli_apply_config(cli);
-    r = cli->command->run(cli, &err);
+    cli_progress_begin(cli);
+    r = cli_story_run(cli, &err);
     cli_progress_end();
     cli_flush();
     return r < 0 ? complain(cli, r, &err) : r;

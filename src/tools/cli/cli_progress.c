@@ -109,6 +109,7 @@ void cli_meter_free(struct cli_meter *meter)
 static struct {
     struct cli_meter meter;
     double began;     // monotonic; 0: nothing is awaited
+    bool is_quiet;    // the command has -q
     bool is_current;  // nothing else was printed since the last call
     bool is_request;  // the text is that of cli_progress_note_request
     FILE *own_stderr; // while the line is drawn, `stderr` is `eraser`, and this is the real one
@@ -192,10 +193,8 @@ static void show(void)
         guard_line();
 }
 
-static void set(const struct cli *cli, uint64_t done, uint64_t total, const char *text)
+static void set(uint64_t done, uint64_t total, const char *text)
 {
-    if (cli->ids_only)
-        return;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     if (progress.began == 0)
         progress.began = read_clock();
@@ -215,7 +214,8 @@ void cli_progress(const struct cli *cli, const char *format, ...)
     va_start(args, format);
     buf_vprintf(&text, format, args);
     va_end(args);
-    set(cli, 0, 0, text.data);
+    if (!cli->ids_only)
+        set(0, 0, text.data);
 }
 
 void cli_progress_bar(const struct cli *cli, uint64_t done, uint64_t total, const char *format, ...)
@@ -225,28 +225,49 @@ void cli_progress_bar(const struct cli *cli, uint64_t done, uint64_t total, cons
     va_start(args, format);
     buf_vprintf(&text, format, args);
     va_end(args);
-    set(cli, done, total, text.data);
+    if (!cli->ids_only)
+        set(done, total, text.data);
 }
 
-void cli_progress_note_request(const struct cli *cli, const struct address *peer, double seconds,
-                               uint64_t bytes)
+void cli_progress_tell(const struct cli *cli, const char *text)
 {
-    if (seconds < 1)
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct cli_meter *meter = &progress.meter;
+    const char *clean = cli_clean(arena, text);
+    if (cli->ids_only)
+        return;
+    if (meter->told.size == 0 || strcmp(meter->told.data, clean) != 0) {
+        fprintf(stderr, "%s\n", clean);
+        buf_clear(&meter->told);
+        buf_puts(&meter->told, clean);
+        meter->told_at = progress.began != 0 ? read_clock() - progress.began : 0;
+    }
+    set(0, 0, text);
+}
+
+void cli_progress_begin(const struct cli *cli)
+{
+    progress.is_quiet = cli->ids_only;
+}
+
+void cli_progress_note_request(double seconds, const char *format, ...)
+{
+    if (seconds < 1 || progress.is_quiet)
         return;
     if (progress.is_current && !progress.is_request) {
-        show(); // the command has said what it waits for
+        show();
         return;
     }
     if (seconds < (find_width() > 0 ? REQUEST_LIVE_S : REQUEST_S))
         return;
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char *text =
-        bytes > 0 ? arena_printf(arena, "Reading from %s:%u: %s", peer->host, peer->port,
-                                 cli_text_bytes(arena, bytes))
-                  : arena_printf(arena, "Waiting for an answer of %s:%u", peer->host, peer->port);
+    AUTO_BUF struct buf text = BUF_INIT;
+    va_list args;
+    va_start(args, format);
+    buf_vprintf(&text, format, args);
+    va_end(args);
     if (progress.began == 0)
         progress.began = read_clock() - seconds;
-    set(cli, 0, 0, text);
+    set(0, 0, text.data);
     progress.is_request = true;
 }
 

@@ -14,6 +14,8 @@
 // The text is cleaned. If it is wider than the terminal, it is also printed whole.
 void cli_progress(const struct cli *cli, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+// The same for a text that users must not miss. Each new one is printed at once, and stays.
+void cli_progress_tell(const struct cli *cli, const char *text);
 // The same with a bar, for `done` of `total` things.
 void cli_progress_bar(const struct cli *cli, uint64_t done, uint64_t total, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
@@ -22,9 +24,12 @@ void cli_progress_end(void);
 
 // For cli_output.c: erases the line until the next call of cli_progress.
 void cli_progress_hide(void);
-// For cli_http.c: a request has been under way for that long, and has brought that many bytes.
-void cli_progress_note_request(const struct cli *cli, const struct address *peer, double seconds,
-                               uint64_t bytes);
+// For cli_main.c, before the command runs.
+void cli_progress_begin(const struct cli *cli);
+// For requests that have been under way for `seconds`. A slow one shows the text, unless the
+// command has said what it waits for.
+void cli_progress_note_request(double seconds, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 void cli_progress_end_request(void);
 
 // ---- the rules, without a clock or a file ----

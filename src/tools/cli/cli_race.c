@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "cli/cli.h"
 #include "cli/cli_curl.h"
+#include "cli/cli_progress.h"
 #include "net/tls.h"
 
 #define AGAIN_NS (100 * NS_PER_MS) // between two requests to one master
@@ -151,8 +152,12 @@ int cli_race(const struct master_list *masters, int64_t wait_ns, struct address 
     CHECK(race->multi != NULL);
     int64_t deadline = (int64_t)uv_hrtime() + wait_ns;
     int leader = -1;
-    while (leader < 0 && !have_all_failed(race) && (int64_t)uv_hrtime() < deadline)
+    while (leader < 0 && !have_all_failed(race) && (int64_t)uv_hrtime() < deadline) {
+        int64_t waited_ns = (int64_t)uv_hrtime() - (deadline - wait_ns);
+        cli_progress_note_request((double)waited_ns / NS_PER_S, "Waiting for a leader");
         leader = step(race);
+    }
+    cli_progress_end_request();
     *ret_leader = (struct address){0};
     for (size_t i = 0; i < race->masters.count && race->runners[i].curl != NULL; i++) {
         struct runner *runner = &race->runners[i];

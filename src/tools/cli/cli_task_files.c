@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_commands.h"
+#include "cli/cli_lines.h"
 #include "cli/cli_log.h"
 #include "cli/cli_parts.h"
 #include "model/task_state.h"
@@ -41,7 +42,8 @@ static int open_sandbox(struct cli *cli, struct cli_sandbox *ret_sandbox, struct
 // ---- logs ----
 
 // Prints up to the file's current size, and no further: the file may grow without end.
-static int print_all(struct cli_log *log, bool *ret_has_news, struct error *err)
+static int print_all(struct cli_log *log, struct cli_lines *out, bool *ret_has_news,
+                     struct error *err)
 {
     AUTO_BUF struct buf piece = BUF_INIT;
     uint64_t end = UINT64_MAX;
@@ -52,7 +54,7 @@ static int print_all(struct cli_log *log, bool *ret_has_news, struct error *err)
         int r = cli_log_read(log, &piece, err);
         if (r != 0)
             return r;
-        cli_write(piece.data, piece.size);
+        cli_lines_print(log->sandbox->cli, out, piece.data, piece.size);
         if (log->size < before)
             end = log->size; // the file was truncated or rotated
         else if (log->at == before)
@@ -93,7 +95,7 @@ static bool has_ended(struct cli *cli, const Mesos__V1__Task *task)
     return true;
 }
 
-static int follow(struct cli *cli, struct cli_log *log, struct error *err)
+static int follow(struct cli *cli, struct cli_log *log, struct cli_lines *out, struct error *err)
 {
     bool was_last = false, was_there = false;
     unsigned quiet = 0, failures = 0;
@@ -102,7 +104,7 @@ static int follow(struct cli *cli, struct cli_log *log, struct error *err)
         struct arena *arena = TAKE_PTR(cli->arena);
         cli->arena = arena_new(0, 0);
         bool has_news;
-        int r = print_all(log, &has_news, err);
+        int r = print_all(log, out, &has_news, err);
         was_there = was_there || r == 0;
         failures = r == 0 ? 0 : failures + 1;
         quiet = has_news ? 0 : quiet + 1;
@@ -144,12 +146,16 @@ int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, struct error 
                          : open_sandbox(cli, &sandbox, err);
     if (r == 0 && lines_text != NULL)
         r = cli_log_seek_lines(&log, lines, err);
+    struct cli_lines out = {.task_id = r == 0 ? sandbox.task->task_id->value : NULL,
+                            .file = log.file};
     bool has_news;
     if (r == 0)
-        r = cli_has_flag(cli, "follow") ? follow(cli, &log, err) : print_all(&log, &has_news, err);
+        r = cli_has_flag(cli, "follow") ? follow(cli, &log, &out, err)
+                                        : print_all(&log, &out, &has_news, err);
     AUTO_BUF struct buf rest = BUF_INIT;
     cli_log_end(&log, &rest);
-    cli_write(rest.data, rest.size);
+    cli_lines_print(cli, &out, rest.data, rest.size);
+    cli_lines_print_end(&out);
     return r;
 }
 

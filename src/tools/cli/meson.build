@@ -19,7 +19,7 @@ command_lib = static_library('meseta-command', files(
   'cli_agents.c', 'cli_auth.c', 'cli_cluster.c', 'cli_commands.c', 'cli_completion.c', 'cli_config_command.c', 'cli_events.c',
   'cli_find.c', 'cli_frameworks.c', 'cli_group.c', 'cli_help.c', 'cli_http.c', 'cli_images.c', 'cli_installed.c', 'cli_io.c',
   'cli_main.c', 'cli_maintenance.c', 'cli_master.c', 'cli_membership.c', 'cli_output.c', 'cli_race.c', 'cli_roles.c', 'cli_sandbox.c',
-  'cli_progress.c', 'cli_stakes.c', 'cli_backup.c', 'cli_drain.c', 'cli_restore.c',
+  'cli_lines.c', 'cli_progress.c', 'cli_story.c', 'cli_stakes.c', 'cli_backup.c', 'cli_drain.c', 'cli_restore.c',
   'cli_task_files.c', 'cli_task_io.c', 'cli_tasks.c', 'cli_text.c', 'cli_usage.c', 'cli_walk.c',
   'access/cli_access.c', 'access/cli_accounts.c', 'access/cli_authority.c', 'access/cli_machines.c', 'access/cli_spread.c',
   'access/cli_tokens.c',
@@ -40,5 +40,6 @@ command_lib = static_library('meseta-command', files(
   'service/cli_app_tasks.c', 'service/cli_app_versions.c',
   'service/cli_app_deploy.c', 'service/cli_app_rollback.c', 'service/cli_app_wait.c', 'service/cli_app_warnings.c',
   'service/cli_apps.c', 'service/cli_jobs.c', 'service/cli_pods.c', 'service/cli_queue.c', 'service/cli_rests.c',
+  'service/cli_run_endings.c', 'service/cli_run_logs.c', 'service/cli_run_report.c', 'service/cli_run_wait.c', 'service/cli_run_words.c',
   'service/cli_run_submit.c', 'service/cli_runs.c'), include_directories: inc, dependencies: command_deps)
 command_dep = declare_dependency(link_with: command_lib, include_directories: inc, dependencies: command_deps)

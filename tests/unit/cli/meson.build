@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach name : ['app', 'config', 'document', 'founding', 'installed', 'parse', 'output', 'page', 'progress']
+foreach name : ['app', 'config', 'document', 'founding', 'installed', 'parse', 'output', 'page', 'progress', 'runs']
   test('cli-' + name, executable('test_cli_' + name, 'test_' + name + '.c', dependencies: [command_dep, cmocka_dep]),
     args: meson.project_source_root() / 'docs' / 'cli.md', suite: 'unit')
 endforeach

@@ -144,7 +144,7 @@ static void bad_lines_are_named(void **state)
     fails("agent list -o json -o table", "--output is given twice");
     fails("agent drain --grace= S1", "--grace: its value is empty");
     fails("task logs -n 1 --lines=2 t", "--lines is given twice");
-    fails("task logs -o json t", "`mesos task logs` has no flag '-o'");
+    fails("task logs -q t", "`mesos task logs` has no flag '-q'");
     fails("task list --state=bad", "--state: 'bad' is none of: staging starting running killing "
                                    "finished failed killed error lost dropped unreachable gone "
                                    "gone_by_operator unknown");

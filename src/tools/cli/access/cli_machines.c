@@ -10,6 +10,7 @@
 #include "cli/access/cli_access.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
+#include "cli/cli_progress.h"
 #include "proto/access.pb-c.h"
 
 enum { TRIES_MAX = 40, PAUSE_US = 250 * 1000 };
@@ -79,6 +80,7 @@ static int ask_removal(struct cli *cli, const char *target, struct json_tree **r
         if (tries > 2 && cli->status != 503)
             return r; // the search for a leader has waited already
         cli->has_leader = false;
+        cli_progress(cli, "Waiting for another master to lead");
         usleep(PAUSE_US);
     }
 }

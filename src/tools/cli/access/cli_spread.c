@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/access/cli_access.h"
+#include "cli/cli_progress.h"
 #include "cli/join/cli_in_place.h"
 #include "replica/member/roster_group.h"
 
@@ -48,6 +49,7 @@ static void await_daemon(struct cli *cli, const struct json_tree *master, const 
         return;
     while (lags(cli, &daemon, version)) {
         if (cli_now() < deadline) {
+            cli_progress(cli, "Waiting for %s to hear of the change", json_tree_text(master, key));
             usleep(PAUSE_US);
             continue;
         }

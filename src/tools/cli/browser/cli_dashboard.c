@@ -23,16 +23,28 @@
 struct dashboard {
     struct relay_map map;
     struct browser_ports *ports;
+    bool is_json;
     struct error *err;
 };
 
 // ---- what it prints ----
 
+static void print_url(bool is_json, const char *url)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    json_begin(&w, &text);
+    json_object_open(&w);
+    json_key_string(&w, "url", url);
+    json_object_close(&w);
+    cli_print("%s\n", is_json ? text.data : url);
+    cli_flush();
+}
+
 static void print_link(const struct dashboard *d)
 {
     AUTO_FREE char *link = browser_ports_make_link(d->ports);
-    cli_print("%s\n", link);
-    cli_flush();
+    print_url(d->is_json, link);
 }
 
 // SSH_CONNECTION is "CLIENT PORT SERVER PORT". Behind a gateway, the server is known by another
@@ -119,6 +131,7 @@ static int run(struct cli *cli, struct dashboard *d, uint16_t port, const char *
 static int serve(struct cli *cli, uint16_t port, struct error *err)
 {
     struct dashboard d = {.map = {.name = "`mesos dashboard`", .is_for_browsers = true},
+                          .is_json = cli->output == CLI_JSON,
                           .err = err};
     struct json_tree *who;
     struct cli_answer roster;
@@ -155,8 +168,10 @@ static int print_address(struct cli *cli, struct error *err)
     if (cli_has_flag(cli, "port"))
         return error_set(err, CLI_ERROR_USAGE,
                          "--port is for a secure cluster. This master serves its pages itself");
-    cli_print("%s://%s/\n", cli->leader.is_tls || (tls != NULL && tls->enabled) ? "https" : "http",
-              address_text(&cli->leader, name));
+    bool is_tls = cli->leader.is_tls || (tls != NULL && tls->enabled);
+    print_url(cli->output == CLI_JSON,
+              arena_printf(cli->arena, "%s://%s/", is_tls ? "https" : "http",
+                           address_text(&cli->leader, name)));
     return 0;
 }
 

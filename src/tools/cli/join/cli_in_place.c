@@ -16,6 +16,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/access/cli_access.h"
+#include "cli/cli_progress.h"
+#include "cli/cli_story.h"
 #include "net/tls_context.h"
 #include "proto/access.pb-c.h"
 #include "replica/follow/master_list.h"
@@ -100,6 +102,7 @@ int in_place_ask_locksmith(struct cli *cli, const char *folder, struct cli_reque
         r = cli_http_ask(cli, request, ret_answer, err);
         if ((r == 0 && ret_answer->status != 503) || cli_now() - began > START_S)
             break;
+        cli_progress(cli, "Waiting for the locksmith to start");
     }
     request->address = NULL;
     tls_trust_release(locksmith.trust);
@@ -322,8 +325,12 @@ static int tell_token(struct cli *cli, enum member_kind kind, const char *purpos
     if (r != 0)
         return cli_wrap(err, r,
                         "Make the tokens with `mesos cluster token`, since this has failed");
-    cli_print("\n%s\n  sudo %s cluster join --in-place %s\n", purpose, cli_access_name_program(cli),
-              cli_clean(cli->arena, json_tree_text(made, "token")));
+    cli_story_note(kind == MEMBER_KIND_MASTER ? "masterToken" : "agentToken",
+                   json_tree_text(made, "token"));
+    if (cli->output != CLI_JSON) // standard error often goes to a log
+        cli_print("\n%s\n  sudo %s cluster join --in-place %s\n", purpose,
+                  cli_access_name_program(cli),
+                  cli_clean(cli->arena, json_tree_text(made, "token")));
     return 0;
 }
 
@@ -333,7 +340,7 @@ int in_place_tell_next_steps(struct cli *cli, struct error *err)
     int r = tell_token(cli, MEMBER_KIND_MASTER, "On each other master, one after another:", err);
     if (r == 0)
         r = tell_token(cli, MEMBER_KIND_AGENT, "On each machine that only runs tasks:", err);
-    if (r == 0)
+    if (r == 0 && cli->output != CLI_JSON)
         cli_print("\nKeep these tokens secret. Where other users can log in, give `-` in a token's "
                   "place,\nand paste it then. They last a day, and the first admits two masters.\n"
                   "`mesos cluster token` makes more.\n\n"

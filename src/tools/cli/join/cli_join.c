@@ -21,6 +21,7 @@
 #include "base/text_file.h"
 #include "cli/access/cli_access.h"
 #include "cli/cli_parts.h"
+#include "cli/cli_story.h"
 #include "cli/join/cli_in_place.h"
 #include "cli/join/cli_join_rows.h"
 #include "cli/join/founding.h"
@@ -207,6 +208,13 @@ static void tell_margin(const struct cli *cli, size_t voters)
         cli_say(cli, "The cluster has 2 masters, and stops if one fails. Add a third.");
 }
 
+static void note_machine(const struct member_machine *m)
+{
+    cli_story_note("name", m->name);
+    cli_story_note("address", m->address);
+    cli_story_note("kind", member_kind_name(m->kind));
+}
+
 // `what` goes on from the machine's name.
 static int start_and_tell(struct cli *cli, const struct member_machine *m, const char *what,
                           struct error *err)
@@ -230,6 +238,8 @@ static int start_and_tell(struct cli *cli, const struct member_machine *m, const
 static int finish(struct cli *cli, const struct plan *plan, const char *what, struct error *err)
 {
     const struct member_machine *m = &plan->request.machine;
+    note_machine(m);
+    cli_story_note("membership", plan->folder);
     if (!m->address_is_given && host_is_loopback(m->address))
         fputs("mesos: This machine has no network address, so no other machine can reach it\n",
               stderr);
@@ -255,6 +265,7 @@ int cli_cluster_start(struct cli *cli, struct error *err)
         return err->code = CLI_ERROR_FAILED;
     if (membership_has_removal(MEMBERSHIP_OF_PACKAGE))
         return error_set(err, CLI_ERROR_FAILED, MEMBERSHIP_REMOVED_TEXT);
+    note_machine(&machine);
     if (locking_is_in_place(MEMBERSHIP_OF_PACKAGE) && !cli_has_flag(cli, "alone"))
         return in_place_start(cli, MEMBERSHIP_OF_PACKAGE, &machine, err);
     r = cli_has_flag(cli, "alone") ? join_go_on_alone(cli, &machine, err)
@@ -353,8 +364,11 @@ static int tell_token(struct cli *cli, enum member_kind kind, const char *purpos
     if (r != 0)
         return cli_wrap(err, r,
                         "Make the tokens with `mesos cluster token`, since this has failed");
-    cli_print("\n%s\n  sudo %s cluster join %s\n", purpose, cli_access_name_program(cli),
-              cli_clean(cli->arena, json_tree_text(made, "token")));
+    cli_story_note(kind == MEMBER_KIND_MASTER ? "masterToken" : "agentToken",
+                   json_tree_text(made, "token"));
+    if (cli->output != CLI_JSON) // standard error often goes to a log
+        cli_print("\n%s\n  sudo %s cluster join %s\n", purpose, cli_access_name_program(cli),
+                  cli_clean(cli->arena, json_tree_text(made, "token")));
     return 0;
 }
 
@@ -365,7 +379,7 @@ static int tell_next_steps(struct cli *cli, struct error *err)
                        "To add a master, run this there. Three survive the loss of one:", err);
     if (r == 0)
         r = tell_token(cli, MEMBER_KIND_AGENT, "To add a machine that only runs tasks:", err);
-    if (r == 0)
+    if (r == 0 && cli->output != CLI_JSON)
         cli_print("\nKeep these tokens secret. Where other users can log in, run `sudo %s cluster "
                   "join -`,\nand paste the token then. They last a day, and the first admits two "
                   "masters.\n`mesos cluster token` makes more.\n\n"

@@ -14,6 +14,7 @@
 #include "base/fd.h"
 #include "base/text.h"
 #include "cli/access/cli_access.h"
+#include "cli/cli_progress.h"
 #include "cli/join/cli_join.h"
 #include "replica/backup.h"
 
@@ -163,13 +164,15 @@ static bool is_alone_in_folder(void)
 }
 
 // The service takes its first list from the folder.
-static int await_roster(struct error *err)
+static int await_roster(const struct cli *cli, struct error *err)
 {
-    for (double began = cli_now(); !is_alone_in_folder(); usleep(PAUSE_US))
+    for (double began = cli_now(); !is_alone_in_folder(); usleep(PAUSE_US)) {
+        cli_progress(cli, "Waiting for the door to write the new roster");
         if (cli_now() - began > ROSTER_S)
             return error_set(err, CLI_ERROR_FAILED,
                              "The door has not written the new roster. See `systemctl status "
                              "mesos-door`, and then run `mesos cluster start`");
+    }
     return 0;
 }
 
@@ -195,5 +198,5 @@ int join_go_on_alone(struct cli *cli, const struct member_machine *m, struct err
     if (r != 0)
         return cli_wrap(err, r, "Not all masters are removed, so run this command again");
     r = join_services_run(cli, "start-door", m, err);
-    return r != 0 ? r : await_roster(err);
+    return r != 0 ? r : await_roster(cli, err);
 }

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/cli_progress.h"
 #include "cli/join/cli_in_place.h"
 #include "replica/follow/master_list.h"
 
@@ -214,6 +215,7 @@ static int ask_all(struct cli *cli, const struct join_token *token, struct askin
         *err = best;
         if (hope == TRY_ANOTHER || cli_now() - began > (hope == TRY_SOON ? RENEWAL_S : ELECTION_S))
             return err->code;
+        cli_progress(cli, "Still trying: %s", err->text);
         usleep(PAUSE_US);
     }
 }

@@ -43,6 +43,9 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
      .examples = {{"cluster init", "begin a cluster"}, \
                   {"cluster init --address=10.0.0.1", "on a machine with several networks"}}, \
      .needs_no_master = true, \
+     .has_output = true, \
+     .prints_data = true, \
+     .done = "founded", \
      .run = cli_cluster_init}
 
 #define CLI_CLUSTER_JOIN \
@@ -60,6 +63,8 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
                CLI_MEMBER_FLAGS}, \
      .examples = {{"cluster join --token-file=token", "join with the token in that file"}}, \
      .needs_no_master = true, \
+     .has_output = true, \
+     .done = "joined", \
      .run = cli_cluster_join}
 
 #define CLI_CLUSTER_START \
@@ -73,6 +78,8 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
                YES}, \
      .examples = {{"cluster start", "start what does not run, and wait until it takes part"}}, \
      .needs_no_master = true, \
+     .has_output = true, \
+     .done = "started", \
      .run = cli_cluster_start}
 
 #define CLI_CLUSTER_LOCK \
@@ -90,6 +97,8 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
      .examples = {{"cluster lock --check", "see which machines have yet to join"}, \
                   {"cluster lock", "lock the cluster"}}, \
      .needs_no_master = true, \
+     .has_output = true, \
+     .done = "locked", \
      .run = cli_cluster_lock}
 
 #define CLI_CLUSTER_LEAVE \
@@ -103,5 +112,7 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
                {0, "membership", "DIR", "The folder that was made with --no-start.", NULL, CLI_FILE}}, \
      .examples = {{"cluster leave", "leave, and be free for `init` or `join`"}}, \
      .needs_no_master = true, \
+     .has_output = true, \
+     .done = "left", \
      .run = cli_cluster_leave}
 // clang-format on

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <spawn.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -16,6 +17,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_membership.h"
+#include "cli/cli_progress.h"
 #include "cli/cli_race.h"
 #include "cli/join/cli_join.h"
 #include "env/machine.h"
@@ -25,6 +27,23 @@
 enum { VOTE_S = 90, ANSWER_MS = 5000, PAUSE_US = 200 * 1000 };
 
 // ---- the script ----
+
+// The script writes to the same terminal, so its progress is lines that stay.
+static pid_t await_script(const struct cli *cli, pid_t child, const char *step, int *ret_status)
+{
+    enum { POLL_US = 10 * 1000, TELL_S = 10 };
+    double began = cli_now(), gap = TELL_S;
+    pid_t ended;
+    while ((ended = waitpid(child, ret_status, WNOHANG)) == 0) {
+        usleep(POLL_US);
+        if (cli_now() - began < gap)
+            continue;
+        fprintf(stderr, "Still setting up this machine's daemons (%s, after %s)\n", step,
+                cli_text_age(cli->arena, gap));
+        gap *= 2;
+    }
+    return ended;
+}
 
 static int run_step(struct cli *cli, const char *step, const struct member_machine *machine,
                     const posix_spawn_file_actions_t *actions, struct error *err)
@@ -44,12 +63,13 @@ static int run_step(struct cli *cli, const char *step, const struct member_machi
                          "archive or `make install`. Or give `init` and `join` --no-start");
     pid_t child;
     int status;
+    cli_progress_end();
     cli_flush();
     int code = posix_spawn(&child, words[0], actions, NULL, (char *const *)words, environ);
     if (code != 0)
         return error_set(err, CLI_ERROR_FAILED, "Cannot run %s, which needs /bin/bash: %s",
                          words[0], strerror(code));
-    if (waitpid(child, &status, 0) < 0 || !WIFEXITED(status))
+    if (await_script(cli, child, step, &status) < 0 || !WIFEXITED(status))
         return error_set(err, CLI_ERROR_FAILED, "%s was interrupted", words[0]);
     return WEXITSTATUS(status) == 0 ? 0 : CLI_FAILED;
 }
@@ -153,8 +173,10 @@ int join_await_vote(struct cli *cli, const char *program, const char *host, uint
                              "and their mesos-door must run. If that address is wrong, run `mesos "
                              "cluster leave`, which ends this machine's tasks, and join again",
                              program, why.text, host, port);
+        cli_progress(cli, "Waiting for %s to get its vote", program);
         usleep(PAUSE_US);
     }
+    cli_progress_end();
     return 0;
 }
 

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/access/cli_access.h"
+#include "cli/cli_story.h"
 #include "cli/join/cli_in_place.h"
 #include "cli/join/cli_join_rows.h"
 
@@ -140,6 +141,7 @@ int join_set_folder_aside(struct cli *cli, const char *folder, struct error *err
         return error_set(err, CLI_ERROR_FAILED, "Cannot move %s to %s: %s. Empty it yourself",
                          folder, aside, strerror(errno));
     (void)chmod(aside, 0700);
+    cli_story_note("formerKeys", aside);
     cli_say(cli, "The former keys are in %s.", aside);
     return 0;
 }

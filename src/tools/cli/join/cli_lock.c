@@ -12,6 +12,8 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "cli/cli_progress.h"
+#include "cli/cli_story.h"
 #include "cli/join/cli_in_place.h"
 #include "cli/join/cli_join_rows.h"
 
@@ -84,6 +86,8 @@ static int require_no_obstacle(struct lock *l, bool is_closing, struct buf *note
 {
     AUTO_BUF struct buf obstacles = BUF_INIT;
     int r = lock_check(l->cli, l->folder, is_closing, &obstacles, notes, &l->logins, err);
+    if (r == 0)
+        cli_story_note_lines("obstacles", &obstacles);
     if (r != 0 || obstacles.size == 0)
         return r;
     print_lines(l->cli, "In the way of the lock:", &obstacles);
@@ -123,8 +127,10 @@ static int turn_key(struct lock *l, struct error *err)
                 "their ids,\nby TLS or through a door. One without a principal must run as an "
                 "admin then.\nName its user, or its next tasks may run as root (docs/locking.md):",
                 &notes);
+    cli_story_note_lines("frameworks", &notes);
     lock_logins_tell(cli, &l->logins);
     if (cli_has_flag(cli, "check")) {
+        cli_story_note("done", "checked");
         cli_say(cli, "The cluster is still open, and ready for `mesos cluster lock`.");
         return 1;
     }
@@ -157,6 +163,7 @@ static int hand_over(struct lock *l, struct error *err)
         r = ask_leader(l, &records, &json, err);
         if (r != CLI_ERROR_UNREACHABLE || cli_now() - began > l->wait_s)
             break;
+        cli_progress(l->cli, "Waiting for a locked master to lead");
     }
     if (r == CLI_ERROR_UNREACHABLE)
         return 0; // the report names the masters
@@ -269,12 +276,15 @@ static int tell_report(struct lock *l, bool has_asked_agents, struct error *err)
         r = look_around(l, &report, err);
         if (r != 0 || !report.may_improve || cli_now() - began >= l->wait_s)
             break;
+        cli_progress(cli, "Waiting for the daemons to come back locked");
     }
     bool has_logins = r == 0 && lock_logins_tell(cli, &l->logins);
     if (r == 0) {
         print_lines(cli,
                     "These frameworks have not come back. Their tasks go on:", &report.frameworks);
         print_lines(cli, "Not locked yet:", &report.open);
+        cli_story_note_lines("frameworks", &report.frameworks);
+        cli_story_note_lines("open", &report.open);
     }
     if (r == 0 && report.open.size > 0)
         r = error_set(err, CLI_ERROR_FAILED,
@@ -347,8 +357,10 @@ int cli_cluster_lock(struct cli *cli, struct error *err)
         return error_set(err, CLI_ERROR_FAILED,
                          "This machine has not joined in place. Locking a running cluster begins "
                          "with `mesos cluster init --in-place`");
-    if (cli_has_flag(cli, "undo"))
+    if (cli_has_flag(cli, "undo")) {
+        cli_story_note("done", "undone");
         return lock_undo(cli, l.folder, err);
+    }
     int r = read_wait(cli, &l.wait_s, err);
     if (r == 0)
         r = run(&l, err);

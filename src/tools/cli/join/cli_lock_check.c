@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/cli_progress.h"
 #include "cli/join/cli_in_place.h"
 #include "model/framework.h"
 
@@ -225,6 +226,7 @@ int lock_check(struct cli *cli, const char *folder, bool is_closing, struct buf 
         .cli = cli, .roster = roster_message(roster), .obstacles = obstacles, .logins = logins};
     double began = cli_now();
     do {
+        cli_progress(cli, "Checking that each daemon is ready for the lock");
         usleep(PAUSE_US);
         buf_clear(obstacles);
         buf_clear(notes);
@@ -233,6 +235,7 @@ int lock_check(struct cli *cli, const char *folder, bool is_closing, struct buf 
         c.has_laggard = false;
         r = check_cluster(&c, notes, err);
     } while (r == 0 && c.has_laggard && cli_now() - began < DOORS_S);
+    cli_progress_end();
     roster_free(roster);
     return r;
 }

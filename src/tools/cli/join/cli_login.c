@@ -16,6 +16,7 @@
 #include "cli/access/cli_access.h"
 #include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
+#include "cli/cli_story.h"
 #include "cli/join/cli_join.h"
 #include "cli/join/cli_login.h"
 #include "net/laptop.h"
@@ -201,6 +202,9 @@ int cli_login(struct cli *cli, struct error *err)
         r = fill_folder(cli, &login, err);
     if (r < 0)
         return r;
+    cli_story_note("user", login.pass.name);
+    cli_story_note("laptop", arena_strndup(cli->arena, login.pass.key, ACCESS_ID_SIZE));
+    cli_story_note("membership", login.folder);
     cli_say(cli, "You are logged in as %s. This laptop has the id %.*s, and its key is in %s",
             login.pass.name, ACCESS_ID_SIZE, login.pass.key, login.folder);
     if (getenv("MESOS_MASTER") != NULL || cli->config.master != NULL)
@@ -243,6 +247,7 @@ int cli_logout(struct cli *cli, struct error *err)
     fd_close_at(&lock);
     if (r < 0)
         return err->code = CLI_ERROR_FAILED;
+    cli_story_note("key", is_unlisted ? "revoked" : "deleted");
     cli_say(cli, "You are logged out, and this laptop's key is deleted");
     if (!is_unlisted)
         fprintf(stderr,

@@ -22,6 +22,8 @@ int cli_logout(struct cli *cli, struct error *err);
                 NULL, 0}}, \
      .examples = {{"login -", "paste the token, where other users cannot see it"}}, \
      .needs_no_master = true, \
+     .has_output = true, \
+     .done = "logged in", \
      .run = cli_login}
 
 #define CLI_LOGOUT \
@@ -32,5 +34,7 @@ int cli_logout(struct cli *cli, struct error *err);
              "for frameworks on this laptop.", \
      .examples = {{"logout", "a new login needs a new token"}}, \
      .needs_no_master = true, \
+     .has_output = true, \
+     .done = "logged out", \
      .run = cli_logout}
 // clang-format on

@@ -16,6 +16,7 @@
 #include "base/timer.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
+#include "cli/cli_progress.h"
 
 #define RECORD_SIZE_MAX ((size_t)1 << 30)
 #define TIMEOUT_DEFAULT "10mins"
@@ -441,25 +442,20 @@ static bool has_proceeded(const struct move *m, struct start *start)
 }
 
 // Says on standard error what is awaited, whenever that changes.
-static void tell_progress(const struct move *m, const struct error *failure, struct buf *said)
+static void tell_progress(const struct move *m, const struct error *failure)
 {
     const char *text = failure != NULL ? failure->text : m->advice;
     size_t position = 0;
     const struct map_entry *first = map_next(&m->findings[MOVE_WAITS], &position);
     if (failure == NULL && first != NULL)
         text = arena_printf(m->cli->arena, "%s: %s", join(m->cli->arena, first->value), first->key);
-    if (said->size > 0 && strcmp(said->data, text) == 0)
-        return;
-    buf_clear(said);
-    buf_puts(said, text);
-    fprintf(stderr, "Waiting: %s\n", cli_clean(m->cli->arena, text));
+    cli_progress_tell(m->cli, arena_printf(m->cli->arena, "Waiting: %s", text));
 }
 
 // Looks until the recorded step is done and the cluster has settled. Returns 1 at the deadline.
 static int wait_for_step(struct move *m, const char *path, double deadline, struct error *err)
 {
     struct start start = {0};
-    AUTO_BUF struct buf said = BUF_INIT;
     for (;;) {
         double began = cli_now();
         int r = look(m, path, err);
@@ -470,7 +466,7 @@ static int wait_for_step(struct move *m, const char *path, double deadline, stru
         if (is_over || cli_now() >= deadline)
             return is_over ? 0 : r != 0 ? r : 1;
         m->accepts &= r != 0;
-        tell_progress(m, r != 0 ? err : NULL, &said);
+        tell_progress(m, r != 0 ? err : NULL);
         // A large cluster's master is busy with us for at most half of the time.
         double pause = PAUSE_S + (r == 0 ? cli_now() - began : 0);
         nanosleep(&(struct timespec){(time_t)pause, (long)(pause * 1e9) % NS_PER_S}, NULL);

@@ -450,7 +450,7 @@ static int wait_again(struct cli *cli, const struct package *package, const char
         *ret_runs = *ret_runs || (strcmp(json_tree_text(one, "id"), id) == 0 &&
                                   strcmp(json_tree_text(one, "state"), "running") == 0);
     if (*ret_runs)
-        cli_say(cli, "%s runs as %s", package->name, id);
+        cli_done(cli, "id", id, "installed", "%s runs as %s", package->name, id);
     return 0;
 }
 

@@ -10,6 +10,8 @@
 #include "base/text.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
+#include "cli/cli_progress.h"
+#include "cli/cli_story.h"
 #include "cli/packages/cli_packages.h"
 
 // ---- apps ----
@@ -36,6 +38,7 @@ static int take_down(struct cli *cli, const struct json_tree *installed, const c
         return r == CLI_ERROR_NOT_FOUND ? 0 : r; // it is gone already
     if (cli_app_has_volumes(pod != NULL ? pod : json_tree_get(json, "app")) != wants_data)
         return 0;
+    cli_progress(cli, "Ending %s", id);
     const char *method = wants_data ? "PUT" : "DELETE";
     if (pod != NULL) {
         cli_pod_set_instances(cli, pod, 0);
@@ -179,6 +182,10 @@ int cli_package_uninstall(struct cli *cli, struct error *err)
         r = remove_group(cli, installed, err);
     if (r == 0)
         r = end_all_frameworks(cli, installed, json, err);
+    if (r == 0) {
+        cli_story_note("id", id);
+        cli_story_note("done", has_left ? "stopped" : "removed");
+    }
     if (r == 0 && has_left)
         cli_say(cli,
                 "`mesos package install` takes its data up again; `mesos package uninstall %s "

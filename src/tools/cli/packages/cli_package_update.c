@@ -421,8 +421,8 @@ int cli_package_scale(struct cli *cli, struct error *err)
         r = set_number(cli, installed, json_tree_text(scale, "option"), json_tree_get(json, "app"),
                        number, err);
     if (r == 0)
-        cli_say(cli,
-                cli_has_flag(cli, "no-wait") ? "%s will have %s instances" : "%s has %s instances",
-                id, cli->words[1]);
+        cli_done(cli, "id", id, cli_has_flag(cli, "no-wait") ? "scaling" : "scaled",
+                 cli_has_flag(cli, "no-wait") ? "%s will have %s instances" : "%s has %s instances",
+                 id, cli->words[1]);
     return r;
 }

@@ -410,6 +410,7 @@ const struct cli_command cli_package_commands[] = {
      .flags = {AT_SERVICE, CATALOGUE, FORCE, NO_WAIT},
      .examples = {{"package scale hadoop 5", "five nodes"},
                   {"package scale /test/kubernetes 1 --no-wait", "one of several installations"}},
+     .has_output = true,
      .run = cli_package_scale},
     {.name = "package uninstall",
      .summary = "Stop a package and remove its apps.",
@@ -424,6 +425,8 @@ const struct cli_command cli_package_commands[] = {
      .examples = {{"package uninstall spark", "ask for confirmation first"},
                   {"package uninstall zookeeper --with-data --yes",
                    "delete the data too, without confirmation"}},
+     .has_output = true,
+     .done = "removed",
      .run = cli_package_uninstall},
     {0},
 };

@@ -4,16 +4,19 @@
 // submitted runs are in cli_runs.c and cli_run_submit.c.
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_commands.h"
+#include "cli/cli_log.h"
 #include "cli/cli_parts.h"
+#include "cli/cli_progress.h"
 #include "cli/service/cli_runs.h"
 #include "wire/json_tree.h"
 
-enum { DEFINITION_SIZE_MAX = 1024 * 1024 };
+enum { DEFINITION_SIZE_MAX = 1024 * 1024, LINES_SHOWN = 8 };
 
 static const char *const ended_lists[] = {"successfulFinishedRuns", "failedFinishedRuns"};
 
@@ -50,6 +53,39 @@ static const char *time_of(struct cli *cli, const struct json_tree *json, const 
     if (letter != NULL)
         *letter = ' ';
     return time;
+}
+
+// Of a run that has not ended.
+static const char *state_of(const struct json_tree *run)
+{
+    return strcmp(json_tree_text(run, "status"), "ACTIVE") == 0 ? "running" : "pending";
+}
+
+// Appends the last lines of a run's last task. They are an extra, so a failure is only told.
+static void put_last_lines(struct cli *cli, const struct json_tree *run, struct buf *out)
+{
+    const struct json_tree *last = json_tree_get(run, "tasks")->last;
+    struct cli_sandbox sandbox;
+    struct json_tree *info;
+    struct error err;
+    size_t before = out->size;
+    if (last == NULL || !json_tree_has(run, "agentId"))
+        return;
+    const char *id = last->type == JSON_TREE_TEXT ? last->text : json_tree_text(last, "id");
+    int r = cli_app_ask(cli, "GET", "/v2/info", NULL, &info, &err);
+    if (r == 0)
+        r = cli_sandbox_open(cli,
+                             cli_run_make_task(cli, json_tree_text(info, "frameworkId"), id,
+                                               json_tree_text(run, "agentId")),
+                             &sandbox, &err);
+    if (r == 0)
+        r = cli_log_put_tail(&sandbox, "stderr", LINES_SHOWN, "    ", out, NULL, &err);
+    if (r == 0 && out->size == before)
+        r = cli_log_put_tail(&sandbox, "stdout", LINES_SHOWN, "    ", out, NULL, &err);
+    if (r != 0)
+        buf_printf(out, "    (its output cannot be read: %s)\n", cli_clean(cli->arena, err.text));
+    else if (out->size == before)
+        buf_puts(out, "    (the program wrote nothing)\n");
 }
 
 static const char *schedule_of(struct cli *cli, const struct json_tree *job)
@@ -93,7 +129,7 @@ static int run_job_list(struct cli *cli, struct error *err)
         cli_table_addf(table, "%zu", json_tree_get(job, "activeRuns")->count);
         const char *good = json_tree_text(json_tree_get(job, "historySummary"), "lastSuccessAt");
         const char *bad = json_tree_text(json_tree_get(job, "historySummary"), "lastFailureAt");
-        cli_table_add(table, strcmp(good, bad) < 0 ? "failed" : good[0] != '\0' ? "finished" : "");
+        cli_table_add(table, strcmp(good, bad) < 0 ? "failed" : good[0] != '\0' ? "completed" : "");
         cli_table_add(table, schedule != NULL ? time_of(cli, schedule, "nextRunAt") : "");
         cli_table_add(table, schedule_of(cli, job));
     }
@@ -116,7 +152,7 @@ static void put_runs(struct cli *cli, const struct json_tree *job)
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
     JSON_TREE_FOREACH (json_tree_get(job, "activeRuns"), run) {
         cli_table_add(table, json_tree_text(run, "id"));
-        cli_table_add(table, text_lower(arena_strdup(cli->arena, json_tree_text(run, "status"))));
+        cli_table_add(table, state_of(run));
         cli_table_add(table, time_of(cli, run, "createdAt"));
         cli_table_add(table, "");
         cli_table_add(table, "");
@@ -125,13 +161,30 @@ static void put_runs(struct cli *cli, const struct json_tree *job)
     for (size_t i = 0; i < ARRAY_COUNT(ended_lists); i++) {
         JSON_TREE_FOREACH (json_tree_get(history, ended_lists[i]), ended) {
             cli_table_add(table, json_tree_text(ended, "id"));
-            cli_table_add(table, i == 0 ? "finished" : "failed");
+            cli_table_add(table, i == 0 ? "completed" : "failed");
             cli_table_add(table, time_of(cli, ended, "createdAt"));
             cli_table_add(table, time_of(cli, ended, "finishedAt"));
             cli_table_add(table, cli_clean(cli->arena, json_tree_text(ended, "message")));
         }
     }
     cli_table_print_or(table, "It has not run yet");
+}
+
+// Shows the last lines of the run that has ended last, if that has failed.
+static void put_failure(struct cli *cli, const struct json_tree *history)
+{
+    const char *at = json_tree_text(history, "lastFailureAt");
+    AUTO_BUF struct buf lines = BUF_INIT;
+    if (strcmp(at, json_tree_text(history, "lastSuccessAt")) <= 0)
+        return;
+    JSON_TREE_FOREACH (json_tree_get(history, "failedFinishedRuns"), run) {
+        if (strcmp(json_tree_text(run, "finishedAt"), at) != 0)
+            continue;
+        put_last_lines(cli, run, &lines);
+        if (lines.size > 0)
+            cli_print("\n%s ends with:\n%s", cli_run_text(cli, run, "id"), lines.data);
+        return;
+    }
 }
 
 static int run_job_info(struct cli *cli, struct error *err)
@@ -152,10 +205,12 @@ static int run_job_info(struct cli *cli, struct error *err)
     cli_field(cli, "Command", cmd[0] != '\0' ? cli_clean(cli->arena, cmd) : NULL);
     cli_field(cli, "Schedule", when[0] != '\0' ? when : NULL);
     cli_field(cli, "Next run", schedule != NULL ? time_of(cli, schedule, "nextRunAt") : NULL);
-    cli_fieldf(cli, "Runs", "%.0f finished, %.0f failed", json_tree_number(history, "successCount"),
+    cli_fieldf(cli, "Runs", "%.0f completed, %.0f failed",
+               json_tree_number(history, "successCount"),
                json_tree_number(history, "failureCount"));
     cli_print("\n");
     put_runs(cli, job);
+    put_failure(cli, history);
     return 0;
 }
 
@@ -205,7 +260,8 @@ static int run_job_add(struct cli *cli, struct error *err)
                                                                        : "/v1/scheduler/iso8601";
         r = cli_app_ask(cli, "POST", target, text, NULL, err);
         if (r == 0)
-            cli_say(cli, "The job is as the file says");
+            cli_done(cli, "job", json_tree_text(json, "name"), "stored",
+                     "The job is as the file says");
         return r;
     }
     if (id[0] == '\0')
@@ -224,24 +280,40 @@ static int run_job_add(struct cli *cli, struct error *err)
     }
     r = cli_app_ask(cli, is_there ? "PUT" : "POST", target.data, text, NULL, err);
     if (r == 0)
-        cli_say(cli, "The job is %s", is_there ? "as the file says" : "added");
+        cli_done(cli, "job", id, is_there ? "changed" : "added", "The job is %s",
+                 is_there ? "as the file says" : "added");
     return r;
 }
 
-// `ctx` is the run's URL path.
+struct awaited {
+    const char *target;
+    char *last; // the run as it was seen last, as JSON
+};
+
 static int look_at_run(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err)
 {
+    struct awaited *a = ctx;
     struct json_tree *run;
-    int r = cli_app_ask(cli, "GET", ctx, NULL, &run, err);
+    int r = cli_app_ask(cli, "GET", a->target, NULL, &run, err);
     *ret_is_over = r == CLI_ERROR_NOT_FOUND;
     if (r != 0)
         return r;
+    mem_free(a->last);
+    a->last = mem_strdup(cli_json_text(cli, run));
     const char *status = json_tree_text(run, "status");
     bool has_failed = strcmp(status, "FAILED") == 0;
     *ret_is_over = has_failed || strcmp(status, "SUCCESS") == 0;
-    return has_failed ? error_set(err, CLI_ERROR_FAILED, "The run failed: %s",
-                                  cli_clean(cli->arena, json_tree_text(run, "message")))
-                      : 0;
+    if (!*ret_is_over)
+        cli_progress(cli, "%s", state_of(run));
+    if (!has_failed)
+        return 0;
+    AUTO_BUF struct buf lines = BUF_INIT;
+    if (!cli->ids_only)
+        put_last_lines(cli, run, &lines);
+    if (lines.size > 0)
+        fprintf(stderr, "%s ends with:\n%s", cli_run_text(cli, run, "id"), lines.data);
+    return error_set(err, CLI_ERROR_FAILED, "The run failed: %s",
+                     cli_run_text(cli, run, "message"));
 }
 
 static int run_job_run(struct cli *cli, struct error *err)
@@ -250,20 +322,27 @@ static int run_job_run(struct cli *cli, struct error *err)
     int r = cli_app_ask(cli, "POST", path_of(cli, "/runs"), NULL, &run, err);
     if (r != 0)
         return r;
-    const char *id = json_tree_text(run, "id");
-    cli_print("%s\n", id);
+    const char *id = cli_run_text(cli, run, "id");
+    struct awaited a = {.target = path_of(cli, arena_printf(cli->arena, "/runs/%s", id)),
+                        .last = mem_strdup(cli_json_text(cli, run))};
+    if (cli->output != CLI_JSON)
+        cli_print("%s\n", id);
     cli_flush();
-    if (!cli_has_flag(cli, "wait"))
-        return 0;
-    const char *target = path_of(cli, arena_printf(cli->arena, "/runs/%s", id));
-    return cli_app_look_on(cli, look_at_run, (void *)(uintptr_t)target, err);
+    if (cli_has_flag(cli, "wait"))
+        r = cli_app_look_on(cli, look_at_run, &a, err);
+    if (cli->output == CLI_JSON)
+        cli_print("%s\n", a.last);
+    mem_free(a.last);
+    return r;
 }
 
 static int run_job_stop(struct cli *cli, struct error *err)
 {
     struct json_tree *runs;
-    size_t count = 0;
+    struct json_tree *stopped = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     int r = cli_app_ask(cli, "GET", path_of(cli, "/runs"), NULL, &runs, err);
+    if (r == CLI_ERROR_NOT_FOUND && cli_is_run_id(cli->words[0]))
+        return cli_wrap(err, r, "For a submitted run, use `mesos job cancel %s`", cli->words[0]);
     if (r != 0)
         return r;
     JSON_TREE_FOREACH (runs, run) {
@@ -274,11 +353,15 @@ static int run_job_stop(struct cli *cli, struct error *err)
         r = cli_app_ask(cli, "POST", target, NULL, NULL, err);
         if (r != 0 && r != CLI_ERROR_NOT_FOUND) // it may have ended by itself
             return r;
-        count++;
+        json_tree_add(stopped, json_tree_new(cli->arena, JSON_TREE_TEXT, id));
     }
+    size_t count = stopped->count;
     if (count == 0 && cli->word_count > 1)
         return error_set(err, CLI_ERROR_NOT_FOUND, "No run '%s' of it goes on", cli->words[1]);
-    cli_say(cli, count == 1 ? "%zu run is ending" : "%zu runs are ending", count);
+    if (cli->output == CLI_JSON)
+        cli_app_put_json(cli, stopped);
+    else
+        cli_say(cli, count == 1 ? "%zu run is ending" : "%zu runs are ending", count);
     return 0;
 }
 
@@ -288,7 +371,7 @@ static int run_job_remove(struct cli *cli, struct error *err)
     if (r == 0)
         r = cli_app_ask(cli, "DELETE", path_of(cli, "?stopCurrentJobRuns=true"), NULL, NULL, err);
     if (r == 0)
-        cli_say(cli, "Removed");
+        cli_done(cli, "job", cli->words[0], "removed", "Removed");
     return r;
 }
 
@@ -326,6 +409,8 @@ static int run_job_logs(struct cli *cli, struct error *err)
     int r = get_job(cli, &job, err);
     if (r != 0)
         return is_submitted(cli, r) ? cli_run_logs(cli, err) : r;
+    if (cli_has_flag(cli, "state"))
+        return error_set(err, CLI_ERROR_USAGE, "--state is for submitted runs");
     const char *agent = "", *task = find_task(cli, job, &agent);
     if (task == NULL)
         return error_set(err, CLI_ERROR_NOT_FOUND, "It has no such run that was started");
@@ -406,14 +491,21 @@ const struct cli_command cli_job_commands[] = {
                   {"job submit -n 10 --copy=data.csv -- ./fit.sh data.csv {index}",
                    "without a shared file system"}},
      .passes_rest = true,
+     .has_output = true,
+     .has_ids = true,
+     .prints_data = true,
      .run = cli_run_submit},
     {.name = "job wait",
      .summary = "Wait for submitted runs to end.",
-     .help = "RUN is a run's number, or an element such as 17_3. The command fails unless all "
-             "elements completed.",
+     .help =
+         "RUN is a run's number, or an element such as 17_3. The command shows the progress, and "
+         "then the failures by their cause, and the peak memory. It fails unless all elements "
+         "completed.",
      .words = {MANY("RUN", CLI_TEXT, false)},
      .flags = {AT_SERVICE},
      .examples = {{"job wait 17 18", "wait for two runs"}},
+     .has_output = true,
+     .has_ids = true,
      .run = cli_run_wait},
     {.name = "job cancel",
      .summary = "Cancel submitted runs, or some of their elements.",
@@ -421,6 +513,8 @@ const struct cli_command cli_job_commands[] = {
      .words = {MANY("RUN", CLI_TEXT, false)},
      .flags = {AT_SERVICE, INDICES},
      .examples = {{"job cancel 17 20_3", "a whole run, and one element of another"}},
+     .has_output = true,
+     .has_ids = true,
      .run = cli_run_act},
     {.name = "job hold",
      .summary = "Keep the pending elements of submitted runs from starting.",
@@ -428,6 +522,8 @@ const struct cli_command cli_job_commands[] = {
      .words = {MANY("RUN", CLI_TEXT, false)},
      .flags = {AT_SERVICE, INDICES},
      .examples = {{"job hold 17", "pause an array"}},
+     .has_output = true,
+     .has_ids = true,
      .run = cli_run_act},
     {.name = "job release",
      .summary = "Let held elements start.",
@@ -435,13 +531,21 @@ const struct cli_command cli_job_commands[] = {
      .words = {MANY("RUN", CLI_TEXT, false)},
      .flags = {AT_SERVICE, INDICES},
      .examples = {{"job release 17 -i 0-9", "try the first ten"}},
+     .has_output = true,
+     .has_ids = true,
      .run = cli_run_act},
     {.name = "job requeue",
      .summary = "Run elements of submitted runs once more.",
      .help = "Running elements are killed first. The run keeps its number.",
      .words = {MANY("RUN", CLI_TEXT, false)},
-     .flags = {AT_SERVICE, INDICES, {0, "failed", NULL, "Only elements that failed.", NULL, 0}},
-     .examples = {{"job requeue 17 --failed", "repeat what went wrong"}},
+     .flags = {AT_SERVICE,
+               INDICES,
+               {0, "failed", NULL, "Only elements that failed, also at a limit or with their node.",
+                NULL, 0},
+               {'w', "wait", NULL, "Then wait, as `job wait` does.", NULL, 0}},
+     .examples = {{"job requeue 17 --failed --wait", "repeat what went wrong"}},
+     .has_output = true,
+     .has_ids = true,
      .run = cli_run_act},
     {.name = "job update",
      .summary = "Change submitted runs.",
@@ -466,6 +570,8 @@ const struct cli_command cli_job_commands[] = {
      .examples = {{"job update 17 --time=48hrs", "give a running job more time"},
                   {"job update 17 --max-running=200 --begin=now",
                    "let more of an array start, at once"}},
+     .has_output = true,
+     .has_ids = true,
      .run = cli_run_update},
     {.name = "job signal",
      .summary = "Send a signal to the tasks of submitted runs.",
@@ -475,6 +581,8 @@ const struct cli_command cli_job_commands[] = {
                INDICES,
                {0, "all", NULL, "Send it to all processes of each task.", NULL, 0}},
      .examples = {{"job signal USR1 17_3", "ask one element to save its state"}},
+     .has_output = true,
+     .has_ids = true,
      .run = cli_run_act},
     {.name = "job list",
      .summary = "List the jobs.",
@@ -486,11 +594,13 @@ const struct cli_command cli_job_commands[] = {
      .has_ids = true,
      .run = run_job_list},
     {.name = "job info",
-     .summary = "Show one job, its schedule and how its runs ended.",
-     .help = "Times are in UTC. JOB may also be the number of a submitted run.",
+     .summary = "Show a job or a submitted run, and how it has fared.",
+     .help = "Times are in UTC. JOB may also be the number of a submitted run. The command then "
+             "shows why it waits, its failures by their cause, and what it has used.",
      .words = {ONE("JOB", CLI_TEXT)},
      .flags = {AT_SERVICE},
-     .examples = {{"job info prod.report", "show its current state"}},
+     .examples = {{"job info prod.report", "show its current state"},
+                  {"job info 17", "sum up a submitted run"}},
      .has_output = true,
      .run = run_job_info},
     {.name = "job add",
@@ -500,6 +610,8 @@ const struct cli_command cli_job_commands[] = {
      .words = {ONE("FILE", CLI_FILE)},
      .flags = {AT_SERVICE},
      .examples = {{"job add report.json", "the job then runs on its schedule"}},
+     .has_output = true,
+     .has_ids = true,
      .run = run_job_add},
     {.name = "job run",
      .summary = "Start a run of a job now.",
@@ -508,21 +620,25 @@ const struct cli_command cli_job_commands[] = {
      .words = {ONE("JOB", CLI_TEXT)},
      .flags = {AT_SERVICE, {'w', "wait", NULL, "Wait until the run has ended.", NULL, 0}},
      .examples = {{"job run prod.report --wait", "run the job once, and wait"}},
+     .has_output = true,
+     .has_ids = true,
+     .prints_data = true,
      .run = run_job_run},
     {.name = "job runs",
      .summary = "List the runs of a job, active runs first.",
-     .help = "The list shows why each finished run ended. The history keeps the last fifty "
+     .help = "The list shows how each run has ended. The history keeps the last fifty "
              "successful runs and the last fifty other runs. Without JOB, the command lists the "
              "submitted runs. With the number of one, it lists its elements.",
      .words = {OPTIONAL("JOB", CLI_TEXT)},
      .flags =
          {AT_SERVICE,
           {0, "state", "LIST",
-           "Only submitted runs or elements in these states, such as failed,timeout or active.",
+           "Only submitted runs or elements in these states: pending, running, completed, failed, "
+           "cancelled or active. Kinds of failed are timeout, out_of_memory and node_fail.",
            NULL, 0},
           {0, "user", "USER", "Only submitted runs of this user.", NULL, 0},
           {0, "name", "NAME", "Only submitted runs with this name.", NULL, 0}},
-     .examples = {{"job runs prod.report", "active and finished runs"},
+     .examples = {{"job runs prod.report", "active and ended runs"},
                   {"job runs --user=ann", "what ann has submitted"},
                   {"job runs 17 --state=failed", "the failed elements of an array"}},
      .has_output = true,
@@ -539,10 +655,15 @@ const struct cli_command cli_job_commands[] = {
                {'n', "lines", "NUMBER", "Start with the last NUMBER lines.", NULL, 0},
                {'e', "stderr", NULL, "Print standard error instead of standard output.", NULL, 0},
                {0, "file", "PATH", "Print this file from the sandbox.", NULL, 0},
+               {0, "state", "LIST", "Only elements in these states, each under a heading.", NULL,
+                0},
                OF_FRAMEWORK},
      .examples = {{"job logs prod.report", "standard output of the newest run"},
                   {"job logs -e prod.report", "standard error instead"},
+                  {"job logs -e 17 --state=failed", "the errors of all that failed"},
                   {"job logs -f 17_3", "follow one element of an array"}},
+     .has_output = true,
+     .prints_data = true,
      .run = run_job_logs},
     {.name = "job stop",
      .summary = "Stop runs of a job.",
@@ -550,6 +671,8 @@ const struct cli_command cli_job_commands[] = {
      .words = {ONE("JOB", CLI_TEXT), OPTIONAL("RUN", CLI_TEXT)},
      .flags = {AT_SERVICE},
      .examples = {{"job stop prod.report", "stop all active runs"}},
+     .has_output = true,
+     .has_ids = true,
      .run = run_job_stop},
     {.name = "job remove",
      .summary = "Stop a job's runs and delete the job.",
@@ -558,6 +681,8 @@ const struct cli_command cli_job_commands[] = {
      .flags = {AT_SERVICE, YES},
      .examples = {{"job remove prod.report", "ask for confirmation first"},
                   {"job remove prod.report -y", "skip the confirmation"}},
+     .has_output = true,
+     .has_ids = true,
      .run = run_job_remove},
     {0},
 };

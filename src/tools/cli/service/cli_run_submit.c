@@ -377,6 +377,27 @@ static void set_plain_flags(const struct order *o)
     json_tree_set(add_member(o, ucr, "image", JSON_TREE_OBJECT), "id", text_of(o, image));
 }
 
+// With -o json and --wait, the one answer is the run as it has ended.
+static int tell_submission(struct cli *cli, const struct json_tree *run, struct error *err)
+{
+    struct json_tree *ends = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    const char *id = cli_run_text(cli, run, "number");
+    bool waits = cli_has_flag(cli, "wait");
+    if (!cli_is_run_id(id))
+        return error_set(err, CLI_ERROR_FAILED, "The service's answer has no number");
+    if (cli->output != CLI_JSON)
+        cli_print("%s\n", id);
+    else if (waits)
+        cli_say(cli, "Submitted run %s", id);
+    cli_flush();
+    if (json_tree_has(run, "warning"))
+        fprintf(stderr, "Warning: %s\n", cli_run_text(cli, run, "warning"));
+    int r = waits ? cli_run_wait_for(cli, &id, 1, json_tree_has(run, "warning"), ends, err) : 0;
+    if (cli->output == CLI_JSON)
+        cli_app_put_json(cli, ends->count > 0 ? ends->first : run);
+    return r;
+}
+
 int cli_run_submit(struct cli *cli, struct error *err)
 {
     struct json_tree *answer;
@@ -402,16 +423,7 @@ int cli_run_submit(struct cli *cli, struct error *err)
         return r;
     set_plain_flags(&o);
     r = cli_app_ask(cli, "POST", "/v1/runs", cli_json_text(cli, o.body), &answer, err);
-    if (r != 0)
-        return r;
-    const char *id = json_tree_get(answer, "number")->text;
-    if (id == NULL)
-        return error_set(err, CLI_ERROR_FAILED, "The service's answer has no number");
-    cli_print("%s\n", cli_clean(cli->arena, id));
-    cli_flush();
-    if (json_tree_has(answer, "warning"))
-        fprintf(stderr, "Warning: %s\n", cli_clean(cli->arena, json_tree_text(answer, "warning")));
-    return cli_has_flag(cli, "wait") ? cli_run_wait_for(cli, id, err) : 0;
+    return r != 0 ? r : tell_submission(cli, answer, err);
 }
 
 // ---- changing ----
@@ -475,15 +487,16 @@ static int make_update(struct order *o, struct error *err)
 int cli_run_update(struct cli *cli, struct error *err)
 {
     struct order o = {.cli = cli, .body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL)};
+    struct json_tree *changes = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     int r = cli_run_check_ids(cli, 0, err);
     if (r == 0)
         r = make_update(&o, err);
-    for (size_t i = 0; r == 0 && i < cli->word_count; i++) {
-        const char *target = arena_printf(cli->arena, "/v1/runs/%s/actions/update", cli->words[i]);
-        struct json_tree *answer;
-        r = cli_app_ask(cli, "POST", target, cli_json_text(cli, o.body), &answer, err);
-        if (r == 0)
-            cli_say(cli, "Changed run %s", cli->words[i]);
-    }
+    if (r == 0)
+        r = cli_run_change_all(cli, 0, cli_json_text(cli, o.body), changes, err);
+    if (cli->output != CLI_JSON)
+        JSON_TREE_FOREACH (changes, change)
+            cli_say(cli, "Changed run %s", json_tree_text(change, "run"));
+    else if (changes->count > 0)
+        cli_app_put_json(cli, changes);
     return r;
 }

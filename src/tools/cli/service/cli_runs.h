@@ -5,6 +5,10 @@
 #pragma once
 
 #include "cli/cli.h"
+#include "wire/json_tree.h"
+
+// What "failed" stands for, in each list, filter and action.
+#define CLI_FAILED_STATES "FAILED,TIMEOUT,OUT_OF_MEMORY,NODE_FAIL"
 
 // ---- cli_run_submit.c ----
 int cli_run_submit(struct cli *cli, struct error *err);
@@ -13,8 +17,15 @@ int cli_run_update(struct cli *cli, struct error *err);
 // ---- cli_runs.c ----
 bool cli_is_run_id(const char *word);                                          // "17" or "17_3"
 int cli_run_check_ids(const struct cli *cli, size_t first, struct error *err); // from that word on
-int cli_run_wait_for(struct cli *cli, const char *id, struct error *err);
-int cli_run_wait(struct cli *cli, struct error *err);
+int cli_run_get(struct cli *cli, const char *id, const char *query, struct json_tree **ret_run,
+                struct error *err);
+// Gets the run that `id` names, with all its elements that --state selects.
+int cli_run_get_elements(struct cli *cli, const char *id, struct json_tree **ret_run,
+                         struct error *err);
+// Sends the command's action to each run that the words name, from `first` on. Adds {"run",
+// "changed"} to the list `changes` for each that has taken it.
+int cli_run_change_all(struct cli *cli, size_t first, const char *body, struct json_tree *changes,
+                       struct error *err);
 int cli_run_act(struct cli *cli, struct error *err); // the command's name is the action
 int cli_run_list(struct cli *cli, struct error *err);
 // Prints a table of the runs that have not ended, if there are any. Returns whether it did.
@@ -22,8 +33,62 @@ bool cli_run_put_active(struct cli *cli, bool is_below);
 // These take the run that the first word names.
 int cli_run_info(struct cli *cli, struct error *err);
 int cli_run_elements(struct cli *cli, struct error *err);
-int cli_run_logs(struct cli *cli, struct error *err);
+
+// ---- cli_run_words.c: the results are clean, and "" if there is nothing to say ----
+const char *cli_run_text(struct cli *cli, const struct json_tree *json, const char *key);
+const char *cli_run_id(struct cli *cli, const struct json_tree *run,
+                       const struct json_tree *element);
+const char *cli_run_state(struct cli *cli, const struct json_tree *json); // of a run or an element
+int64_t cli_run_count_failed(const struct json_tree *run);
+int64_t cli_run_count_active(const struct json_tree *run);
+const char *cli_run_counts(struct cli *cli,
+                           const struct json_tree *run); // "990 completed, 10 failed"
+const char *cli_run_duration(struct cli *cli, const struct json_tree *json); // so far, if it runs
+// Why the element waits, or has not completed.
+const char *cli_run_why(struct cli *cli, const struct json_tree *run,
+                        const struct json_tree *element);
+const char *cli_run_join(struct cli *cli, const struct json_tree *list, bool are_words);
+// Whether `id` names one element of this array.
+bool cli_run_is_part(const struct json_tree *run, const char *id);
+
+// ---- cli_run_wait.c ----
+// Waits for these runs, and tells how each has ended. Each is added to the list `ends` then. Fails
+// unless all elements have completed. With `has_warned`, the user knows what keeps them waiting.
+int cli_run_wait_for(struct cli *cli, const char *const *ids, size_t count, bool has_warned,
+                     struct json_tree *ends, struct error *err);
+int cli_run_wait(struct cli *cli, struct error *err);
+
+// ---- cli_run_report.c ----
+// Gets the run with its `summary`, also from a service of an earlier release. `query` is more.
+int cli_run_get_summary(struct cli *cli, const char *id, const char *query,
+                        struct json_tree **ret_run, struct error *err);
+// Appends each cause with what its programs wrote last, and the commands that lead on.
+void cli_run_put_causes(struct cli *cli, const struct json_tree *run, const char *id,
+                        struct buf *out);
+// What the ended elements have used, beside what was asked. NULL if that is not known.
+const char *cli_run_tell_memory(struct cli *cli, const struct json_tree *run);
+const char *cli_run_tell_cpus(struct cli *cli, const struct json_tree *run);
+const char *cli_run_tell_longest(struct cli *cli, const struct json_tree *run);
+
+// ---- cli_run_endings.c ----
+// Reads the last lines of some examples, and adds them to each cause of the summary. They become
+// its `endings`, with a `count` for those that read alike. It never fails: `unread` then says why.
+void cli_run_read_endings(struct cli *cli, struct json_tree *run);
+// Appends a text that is equal for lists of lines that tell of the same error.
+void cli_run_put_error_key(const struct json_tree *lines, struct buf *out);
+
+// ---- cli_run_logs.c ----
+int cli_run_logs(struct cli *cli, struct error *err); // of the run that the first word names
 // Returns enough of a task to open its sandbox. The master keeps only the newest ended tasks, and a
 // new master keeps none.
 Mesos__V1__Task *cli_run_make_task(struct cli *cli, const char *framework, const char *id,
                                    const char *agent);
+// Returns the path of the file that gets the element's stream, or NULL if it is the sandbox's
+// usual one. A relative path lies in the sandbox.
+const char *cli_run_output_path(struct cli *cli, const struct json_tree *run,
+                                const struct json_tree *element, bool is_stderr);
+bool cli_run_shares_output(const struct json_tree *run,
+                           bool is_stderr); // its elements have one file
+// Opens that file, if this machine has it. Returns a descriptor, or a negative code.
+int cli_run_open_output(const struct json_tree *run, const struct json_tree *element,
+                        const char *path, struct error *err);

@@ -1,0 +1,249 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One exit code may hide several errors. So this reads the last lines of some failed elements, and
+// groups those that tell of the same error. web/assets/services/run_causes.js has the same rules.
+
+#include <ctype.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/cli_log.h"
+#include "cli/cli_notes.h"
+#include "cli/cli_parts.h"
+#include "cli/cli_progress.h"
+#include "cli/service/cli_runs.h"
+
+enum {
+    READS_MAX = 64,  // for all causes together
+    PATIENCE_S = 10, // after that, only one example of each cause is read
+    LINES_MAX = 8,
+    LINE_SIZE_MAX = 500,
+    TAIL_SIZE = 8192, // of a file on this machine
+};
+
+// ---- which lines tell the same ----
+
+static bool tells_of_error(const char *line)
+{
+    static const char *const words[] = {"error", "exception", "fatal", "fail", "panic"};
+    for (size_t i = 0; i < ARRAY_COUNT(words); i++)
+        if (strcasestr(line, words[i]) != NULL)
+            return true;
+    return false;
+}
+
+// Quotations and words with digits name the element's own input, so they are left out.
+void cli_run_put_error_key(const struct json_tree *lines, struct buf *out)
+{
+    const char *line = lines->last != NULL ? lines->last->text : "";
+    JSON_TREE_FOREACH (lines, one)
+        if (tells_of_error(one->text))
+            line = one->text;
+    buf_putc(out, '=');
+    for (const char *at = line; *at != '\0';) {
+        bool opens = strchr("'\"", *at) != NULL && (at == line || !isalnum((unsigned char)at[-1]));
+        const char *close = opens ? strchr(at + 1, *at) : NULL;
+        if (close != NULL) {
+            at = close + 1;
+            continue;
+        }
+        size_t size = strcspn(at + 1, " \t/:'\"") + 1;
+        if (strcspn(at, "0123456789") >= size)
+            buf_append(out, at, size);
+        at += size;
+    }
+}
+
+// ---- reading ----
+
+struct place {
+    struct cli_sandbox sandbox;
+    struct error failure; // its code is 0 while the agent answers
+};
+
+struct reading {
+    struct cli *cli;
+    const struct json_tree *run;
+    const char *framework;
+    struct map places; // an agent's id -> struct place
+    double deadline;
+};
+
+// Appends the last lines of a file on this machine.
+static int read_here(const struct reading *r, const struct json_tree *element, const char *path,
+                     struct buf *out, struct error *err)
+{
+    AUTO_CLOSE int fd = cli_run_open_output(r->run, element, path, err);
+    char tail[TAIL_SIZE];
+    if (fd < 0)
+        return fd;
+    off_t end = lseek(fd, 0, SEEK_END), begin = end > TAIL_SIZE ? end - TAIL_SIZE : 0;
+    ssize_t size = pread(fd, tail, sizeof(tail), begin);
+    for (ssize_t at = 0, next; at < size; at = next + 1) {
+        const char *stop = memchr(tail + at, '\n', (size_t)(size - at));
+        next = stop != NULL ? stop - tail : size;
+        if (at == 0 && begin > 0 && next + 1 < size)
+            continue; // the first line is not whole
+        cli_notes_put_harmless(tail + at, (size_t)MIN(next - at, LINE_SIZE_MAX), false, out);
+        buf_putc(out, '\n');
+    }
+    return 0;
+}
+
+// The master is asked once for each agent, and an agent that is away costs its time once.
+static int read_sandbox(struct reading *r, const struct json_tree *element, const char *file,
+                        struct buf *out, struct error *err)
+{
+    struct cli *cli = r->cli;
+    const char *agent = json_tree_text(element, "agentId");
+    const char *task = json_tree_text(element, "taskId");
+    struct place *place = map_get(&r->places, agent);
+    if (place == NULL) {
+        place = arena_zalloc(cli->arena, sizeof(*place));
+        map_put(&r->places, agent, place);
+        cli_sandbox_open(cli, cli_run_make_task(cli, r->framework, task, agent), &place->sandbox,
+                         &place->failure);
+    }
+    if (place->failure.code != 0) {
+        *err = place->failure;
+        return err->code;
+    }
+    place->sandbox.path =
+        arena_printf(cli->arena, "/frameworks/%s/executors/%s/runs/latest", r->framework, task);
+    int code = cli_log_put_tail(&place->sandbox, file, LINES_MAX, "", out, NULL, err);
+    if (code == CLI_ERROR_NOT_FOUND)
+        return error_set(err, code, "it is gone, or was never written");
+    if (code != 0)
+        place->failure = *err;
+    return code;
+}
+
+static int read_stream(struct reading *r, const struct json_tree *element, bool is_stderr,
+                       struct buf *out, struct error *err)
+{
+    const char *path = cli_run_output_path(r->cli, r->run, element, is_stderr);
+    if (path == NULL)
+        return read_sandbox(r, element, is_stderr ? "stderr" : "stdout", out, err);
+    if (path[0] != '/')
+        return read_sandbox(r, element, path, out, err);
+    if (cli_run_shares_output(r->run, is_stderr))
+        return error_set(err, CLI_ERROR_FAILED, "all elements write to %s", path);
+    return read_here(r, element, path, out, err);
+}
+
+// Returns the last lines of its errors, or else of its output. NULL if they cannot be read.
+static struct json_tree *read_lines(struct reading *r, const struct json_tree *element,
+                                    struct error *err)
+{
+    struct arena *arena = r->cli->arena;
+    AUTO_BUF struct buf text = BUF_INIT;
+    if (read_stream(r, element, true, &text, err) != 0)
+        return NULL;
+    if (text.size == 0 && read_stream(r, element, false, &text, err) != 0)
+        return NULL;
+    const char *last[LINES_MAX];
+    size_t count = 0;
+    for (char *rest = arena_strdup(arena, text.data), *line; (line = strsep(&rest, "\n")) != NULL;)
+        if (line[0] != '\0')
+            last[count++ % LINES_MAX] = line;
+    struct json_tree *lines = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    for (size_t i = count > LINES_MAX ? count - LINES_MAX : 0; i < count; i++)
+        json_tree_add(lines, json_tree_new(arena, JSON_TREE_TEXT, last[i % LINES_MAX]));
+    return lines;
+}
+
+// ---- grouping ----
+
+static void add_ending(struct cli *cli, struct map *endings, const struct json_tree *element,
+                       struct json_tree *lines)
+{
+    AUTO_BUF struct buf key = BUF_INIT;
+    const char *indices = cli_run_text(cli, element, "index");
+    cli_run_put_error_key(lines, &key);
+    struct json_tree *ending = map_get(endings, key.data);
+    if (ending == NULL) {
+        ending = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
+        json_tree_set(ending, "index", json_tree_copy(cli->arena, json_tree_get(element, "index")));
+        json_tree_set(ending, "lines", lines);
+        map_put(endings, key.data, ending);
+    } else {
+        indices = arena_printf(cli->arena, "%s,%s", json_tree_text(ending, "indices"), indices);
+    }
+    json_tree_set(ending, "count",
+                  json_tree_new_integer(cli->arena, json_tree_integer(ending, "count") + 1));
+    json_tree_set(ending, "indices", json_tree_new(cli->arena, JSON_TREE_TEXT, indices));
+}
+
+static bool goes_before(const struct json_tree *a, const struct json_tree *b)
+{
+    if (json_tree_integer(a, "count") != json_tree_integer(b, "count"))
+        return json_tree_integer(a, "count") > json_tree_integer(b, "count");
+    return json_tree_integer(a, "index") < json_tree_integer(b, "index");
+}
+
+// Empties the map into a list, the most frequent first.
+static struct json_tree *sort_endings(struct cli *cli, struct map *endings)
+{
+    struct json_tree *list = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    while (endings->count > 0) {
+        const struct map_entry *first = NULL;
+        MAP_FOREACH (endings, entry)
+            if (first == NULL || goes_before(entry->value, first->value))
+                first = entry;
+        json_tree_add(list, map_remove(endings, arena_strdup(cli->arena, first->key)));
+    }
+    map_free(endings);
+    return list;
+}
+
+// Reads `wanted` of the examples, evenly spread.
+static void read_cause(struct reading *r, struct json_tree *cause, size_t wanted)
+{
+    struct cli *cli = r->cli;
+    const struct json_tree *examples = json_tree_get(cause, "examples");
+    struct map endings = MAP_INIT;
+    size_t at = 0, tried = 0, read = 0;
+    JSON_TREE_FOREACH (examples, element) {
+        struct error err;
+        if (at++ * wanted < tried * examples->count || !json_tree_has(element, "started"))
+            continue;
+        if (tried == wanted || (tried > 0 && cli_now() > r->deadline))
+            break;
+        tried++;
+        cli_progress(cli, "Reading the last lines of %s", cli_run_id(cli, r->run, element));
+        struct json_tree *lines = read_lines(r, element, &err);
+        if (lines != NULL)
+            add_ending(cli, &endings, element, lines);
+        else
+            json_tree_set(
+                cause, "unread",
+                json_tree_new(cli->arena, JSON_TREE_TEXT, cli_clean(cli->arena, err.text)));
+        read += lines != NULL;
+    }
+    json_tree_set(cause, "read", json_tree_new_integer(cli->arena, (int64_t)read));
+    json_tree_set(cause, "endings", sort_endings(cli, &endings));
+}
+
+void cli_run_read_endings(struct cli *cli, struct json_tree *run)
+{
+    const struct json_tree *causes = json_tree_get(json_tree_get(run, "summary"), "causes");
+    struct reading r = {.cli = cli, .run = run, .deadline = cli_now() + PATIENCE_S};
+    struct json_tree *info;
+    if (cli_run_count_failed(run) == 0 ||
+        cli_app_ask(cli, "GET", "/v2/info", NULL, &info, NULL) != 0)
+        return;
+    r.framework = json_tree_text(info, "frameworkId");
+    JSON_TREE_FOREACH (causes, cause) {
+        const char *state = json_tree_text(cause, "state");
+        if (strcmp(state, "FAILED") == 0)
+            read_cause(&r, cause, MAX(READS_MAX / causes->count, 1));
+        else if (strcmp(state, "TIMEOUT") == 0 || strcmp(state, "OUT_OF_MEMORY") == 0)
+            read_cause(&r, cause, 1); // one shows how far they had come
+    }
+    cli_progress_end();
+    map_free(&r.places);
+}

@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos job logs` for submitted runs. Their output is in sandboxes, or in files that they name.
+// Such a file is read on this machine, which needs a shared file system.
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/cli_lines.h"
+#include "cli/cli_parts.h"
+#include "cli/cli_progress.h"
+#include "cli/service/cli_runs.h"
+
+enum {
+    TROUBLES_SHOWN = 10,
+    PADDING_MAX = 20,     // as at the service
+    CLOCKS_APART_S = 300, // those of the file system and the service
+};
+
+// ---- files that a run names ----
+
+static const char *pattern_of(const struct json_tree *run, bool is_stderr)
+{
+    const char *key = is_stderr && json_tree_has(run, "stderr") ? "stderr" : "stdout";
+    return json_tree_get(run, key)->text;
+}
+
+bool cli_run_shares_output(const struct json_tree *run, bool is_stderr)
+{
+    const char *at = pattern_of(run, is_stderr);
+    while (at != NULL && (at = strchr(at, '%')) != NULL) {
+        at += 1 + strspn(at + 1, "0123456789");
+        if (*at == 'a' || *at == 'j')
+            return false;
+        at += *at != '\0';
+    }
+    return json_tree_integer(run, "count") > 1;
+}
+
+// Appends what a letter of a pattern stands for, in the task of rank 0.
+static void put_letter(const struct json_tree *run, const struct json_tree *element, char letter,
+                       int width, struct buf *out)
+{
+    const struct json_tree *host = json_tree_get(element, "hosts")->first;
+    if (letter == 'x' || letter == 'u')
+        buf_puts(out, json_tree_text(run, letter == 'x' ? "name" : "user"));
+    else if (letter == 'N')
+        buf_puts(out, host != NULL && host->text != NULL ? host->text : "");
+    else if (letter == 'A')
+        buf_printf(out, "%0*lld", width, (long long)json_tree_integer(run, "number"));
+    else if (letter == 'j' || letter == 'a')
+        buf_printf(out, "%0*lld", width,
+                   (long long)json_tree_integer(element, letter == 'j' ? "number" : "index"));
+    else if (letter == 't')
+        buf_printf(out, "%0*d", width, 0);
+    else
+        buf_putc(out, letter);
+}
+
+const char *cli_run_output_path(struct cli *cli, const struct json_tree *run,
+                                const struct json_tree *element, bool is_stderr)
+{
+    const char *pattern = pattern_of(run, is_stderr), *folder = json_tree_text(run, "workDir");
+    AUTO_BUF struct buf path = BUF_INIT;
+    if (pattern == NULL)
+        return NULL;
+    for (const char *at = pattern; *at != '\0'; at++) {
+        int width = 0;
+        if (*at != '%') {
+            buf_putc(&path, *at);
+            continue;
+        }
+        for (at++; *at >= '0' && *at <= '9'; at++)
+            width = width < PADDING_MAX ? width * 10 + (*at - '0') : width;
+        if (*at == '\0')
+            break;
+        put_letter(run, element, *at, width < PADDING_MAX ? width : PADDING_MAX, &path);
+    }
+    if (path.size == 0 || path.data[0] == '/' || folder[0] == '\0')
+        return arena_strdup(cli->arena, path.data);
+    return arena_printf(cli->arena, "%s/%s", folder, path.data);
+}
+
+// A run may name any path. So a file counts only if the run's user owns it, and it is not older
+// than the element.
+int cli_run_open_output(const struct json_tree *run, const struct json_tree *element,
+                        const char *path, struct error *err)
+{
+    const struct passwd *user = getpwnam(json_tree_text(run, "user"));
+    struct stat file;
+    if (stat(path, &file) < 0)
+        return error_set(err, CLI_ERROR_FAILED, "it is in the file %s, which this machine lacks",
+                         path);
+    AUTO_CLOSE int fd = S_ISREG(file.st_mode) ? open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
+    if (fd < 0 || fstat(fd, &file) < 0 || !S_ISREG(file.st_mode))
+        return error_set(err, CLI_ERROR_FAILED, "it is in %s, which is no file that you can read",
+                         path);
+    if (user == NULL || user->pw_uid != file.st_uid)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "it is in the file %s, and that of this machine is not the run's user's",
+                         path);
+    if ((double)file.st_mtime + CLOCKS_APART_S < json_tree_number(element, "started") / 1000)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "it is in the file %s, and that of this machine is older than the run",
+                         path);
+    return TAKE_FD(fd);
+}
+
+static int print_file(struct cli *cli, const struct json_tree *run, const struct json_tree *element,
+                      const char *path, struct error *err)
+{
+    AUTO_CLOSE int fd = cli_run_open_output(run, element, path, err);
+    struct cli_lines lines = {.task_id = json_tree_text(element, "taskId"), .file = path};
+    char piece[16 * 1024];
+    ssize_t size;
+    if (fd < 0)
+        return cli_wrap(err, fd, "The output cannot be read");
+    while ((size = read(fd, piece, sizeof(piece))) > 0)
+        cli_lines_print(cli, &lines, piece, (size_t)size);
+    int r = size < 0 ? error_set(err, CLI_ERROR_FAILED, "Cannot read %s: %s", path, strerror(errno))
+                     : 0;
+    cli_lines_print_end(&lines);
+    return r;
+}
+
+// ---- sandboxes ----
+
+Mesos__V1__Task *cli_run_make_task(struct cli *cli, const char *framework, const char *id,
+                                   const char *agent)
+{
+    struct arena *arena = cli->arena;
+    Mesos__V1__Task *task = WIRE_NEW(arena, Mesos__V1__Task, mesos__v1__task);
+    task->task_id = WIRE_NEW(arena, Mesos__V1__TaskID, mesos__v1__task_id);
+    task->task_id->value = arena_strdup(arena, id);
+    task->agent_id = WIRE_NEW(arena, Mesos__V1__AgentID, mesos__v1__agent_id);
+    task->agent_id->value = arena_strdup(arena, agent);
+    task->framework_id = WIRE_NEW(arena, Mesos__V1__FrameworkID, mesos__v1__framework_id);
+    task->framework_id->value = arena_strdup(arena, framework);
+    return task;
+}
+
+static Mesos__V1__Task *make_task(struct cli *cli, const char *framework,
+                                  const struct json_tree *element)
+{
+    return cli_run_make_task(cli, framework, json_tree_text(element, "taskId"),
+                             json_tree_text(element, "agentId"));
+}
+
+struct followed {
+    const char *id, *framework;
+};
+
+// Waits until the element has a sandbox with its output, or has ended.
+static int look_for_sandbox(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err)
+{
+    const struct followed *f = ctx;
+    AUTO_BUF struct buf piece = BUF_INIT;
+    struct cli_sandbox sandbox;
+    struct json_tree *run;
+    uint64_t next, size;
+    int r = cli_run_get(cli, f->id, "embed=elements&limit=1", &run, err);
+    const struct json_tree *element = r == 0 ? json_tree_get(run, "elements")->first : NULL;
+    *ret_is_over = element != NULL && json_tree_has(element, "ended");
+    if (element != NULL && strcmp(json_tree_text(element, "state"), "PENDING") == 0)
+        cli_progress(cli, "pending: %s", cli_run_why(cli, run, element));
+    if (element == NULL || *ret_is_over || !json_tree_has(element, "hosts"))
+        return r;
+    r = cli_sandbox_open(cli, make_task(cli, f->framework, element), &sandbox, err);
+    if (r == 0)
+        r = cli_sandbox_read(&sandbox, "stdout", 0, &piece, &next, &size, err);
+    *ret_is_over = r == 0;
+    return r == CLI_ERROR_NOT_FOUND ? 0 : r;
+}
+
+// ---- the command ----
+
+// Returns NULL unless the output that is asked for goes to a file that the run names.
+static const char *find_path(struct cli *cli, const struct json_tree *run,
+                             const struct json_tree *element)
+{
+    if (cli_has_flag(cli, "file"))
+        return NULL;
+    return cli_run_output_path(cli, run, element, cli_has_flag(cli, "stderr"));
+}
+
+static int check_output(struct cli *cli, const struct json_tree *run, struct error *err)
+{
+    const struct json_tree *elements = json_tree_get(run, "elements");
+    if (elements->count == 0)
+        return error_set(err, CLI_ERROR_NOT_FOUND, "No element is in that state. It has %s",
+                         cli_run_counts(cli, run));
+    const char *path = find_path(cli, run, elements->first);
+    if (path != NULL && path[0] != '/')
+        return error_set(err, CLI_ERROR_FAILED,
+                         "The run writes that to a file in its sandbox. Give --file=%s", path);
+    if (path != NULL && (cli_has_flag(cli, "follow") || cli_has_flag(cli, "lines")))
+        return error_set(err, CLI_ERROR_FAILED,
+                         "The run writes that to the file %s. Use `tail` on it", path);
+    if (cli_has_flag(cli, "follow") && elements->count > 1)
+        return error_set(err, CLI_ERROR_USAGE, "--follow takes one element, such as %s",
+                         cli_run_id(cli, run, elements->first));
+    return 0;
+}
+
+// With --state, each element gets a heading. Without it, scripts read the outputs as one.
+static int print_element(struct cli *cli, const struct json_tree *run,
+                         const struct json_tree *element, const char *framework, struct error *err)
+{
+    const char *path = find_path(cli, run, element), *why = cli_run_why(cli, run, element);
+    if (cli_has_flag(cli, "state") && cli->output != CLI_JSON)
+        cli_print("==> %s: %s%s%s <==\n", cli_run_id(cli, run, element),
+                  cli_run_state(cli, element), why[0] != '\0' ? ", " : "", why);
+    if (path != NULL)
+        return print_file(cli, run, element, path, err);
+    return cli_task_logs_of(cli, make_task(cli, framework, element), err);
+}
+
+// One element's missing file does not hide the output of the others.
+static int print_logs(struct cli *cli, const struct json_tree *run, const char *framework,
+                      struct error *err)
+{
+    const struct json_tree *elements = json_tree_get(run, "elements");
+    bool is_one_file = find_path(cli, run, elements->first) != NULL &&
+                       cli_run_shares_output(run, cli_has_flag(cli, "stderr"));
+    bool shows_progress = elements->count > 1 && !isatty(STDOUT_FILENO);
+    size_t printed = 0, failures = 0;
+    JSON_TREE_FOREACH (elements, element) {
+        if (!json_tree_has(element, "taskId") || (is_one_file && printed > 0))
+            continue;
+        struct arena *arena = TAKE_PTR(cli->arena);
+        cli->arena = arena_new(0, 0);
+        if (shows_progress)
+            cli_progress_bar(cli, printed, elements->count, "Reading the output of %s",
+                             cli_run_id(cli, run, element));
+        int r = print_element(cli, run, element, framework, err);
+        bool is_final = r == CLI_ERROR_USAGE || r == CLI_ERROR_DENIED || elements->count == 1;
+        bool is_early = r == CLI_ERROR_NOT_FOUND && !json_tree_has(element, "ended");
+        if (r != 0 && !is_final && !is_early && ++failures <= TROUBLES_SHOWN)
+            fprintf(stderr, "%s: %s\n", cli_run_id(cli, run, element),
+                    cli_clean(cli->arena, err->text));
+        arena_free(cli->arena);
+        cli->arena = arena;
+        if (r != 0 && is_final)
+            return r;
+        printed++;
+    }
+    if (failures > 0)
+        return error_set(err, CLI_ERROR_FAILED, "The output of %zu elements is missing", failures);
+    if (printed > 0)
+        return 0;
+    const char *why = cli_run_why(cli, run, elements->first);
+    return error_set(err, CLI_ERROR_NOT_FOUND, "It has not been started: %s%s%s",
+                     cli_run_state(cli, elements->first), why[0] != '\0' ? ", " : "", why);
+}
+
+int cli_run_logs(struct cli *cli, struct error *err)
+{
+    struct json_tree *run, *info;
+    struct followed f = {.id = cli->word_count > 1
+                                   ? arena_printf(cli->arena, "%s_%s", cli->words[0], cli->words[1])
+                                   : cli->words[0]};
+    if (!cli_is_run_id(f.id))
+        return error_set(err, CLI_ERROR_USAGE, "'%s' is no index", cli->words[1]);
+    if (cli_has_flag(cli, "follow") && cli_has_flag(cli, "state"))
+        return error_set(err, CLI_ERROR_USAGE, "--follow takes one element, and no --state");
+    int r = cli_run_get_elements(cli, f.id, &run, err);
+    if (r == 0)
+        r = check_output(cli, run, err);
+    if (r == 0)
+        r = cli_app_ask(cli, "GET", "/v2/info", NULL, &info, err);
+    if (r != 0)
+        return r;
+    f.framework = json_tree_text(info, "frameworkId");
+    if (cli_has_flag(cli, "follow") && (r = cli_app_look_on(cli, look_for_sandbox, &f, err)) == 0)
+        r = cli_run_get_elements(cli, f.id, &run, err);
+    cli_progress_end();
+    return r != 0 ? r : print_logs(cli, run, f.framework, err);
+}

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The words for runs and their elements. web/assets/services/run_words.js has the same.
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/words.h"
+#include "cli/service/cli_runs.h"
+
+static const char *const reasons[][2] = {
+    {"Resources", "waits for resources"},
+    {"Priority", "waits for earlier runs"},
+    {"NeverFits", "fits on no agents"},
+    {"UserLimit", "its user is at a limit"},
+    {"Maintenance", "waits for the end of maintenance"},
+    {"Reservation", "waits because of a reservation"},
+    {"Held", "is held"},
+    {"Dependency", "waits for another run"},
+    {"DependencyNeverSatisfied", "its condition cannot come true"},
+    {"BeginTime", "waits for its time"},
+    {"MaxRunning", "waits for its turn"},
+    {"RetryDelay", "waits for its retry"},
+    {"InvalidAccount", "its user was removed"},
+};
+
+const char *cli_run_text(struct cli *cli, const struct json_tree *json, const char *key)
+{
+    const char *text = json_tree_get(json, key)->text;
+    return text != NULL ? cli_clean(cli->arena, text) : "";
+}
+
+const char *cli_run_id(struct cli *cli, const struct json_tree *run,
+                       const struct json_tree *element)
+{
+    return json_tree_has(run, "array")
+               ? arena_printf(cli->arena, "%s_%s", cli_run_text(cli, run, "number"),
+                              cli_run_text(cli, element, "index"))
+               : cli_run_text(cli, run, "number");
+}
+
+bool cli_run_is_part(const struct json_tree *run, const char *id)
+{
+    return json_tree_integer(run, "count") > 1 &&
+           !text_is_equal(json_tree_get(run, "number")->text, id + strspn(id, "0"));
+}
+
+// ---- states ----
+
+static bool is_failure(const char *state)
+{
+    return words_have("FAILED TIMEOUT OUT_OF_MEMORY NODE_FAIL", state);
+}
+
+int64_t cli_run_count_failed(const struct json_tree *run)
+{
+    const struct json_tree *counts = json_tree_get(run, "counts");
+    int64_t sum = 0;
+    JSON_TREE_FOREACH (counts, one)
+        if (one->key != NULL && is_failure(one->key))
+            sum += json_tree_integer(counts, one->key);
+    return sum;
+}
+
+int64_t cli_run_count_active(const struct json_tree *run)
+{
+    const struct json_tree *counts = json_tree_get(run, "counts");
+    return json_tree_integer(counts, "PENDING") + json_tree_integer(counts, "RUNNING") +
+           json_tree_integer(counts, "COMPLETING");
+}
+
+const char *cli_run_state(struct cli *cli, const struct json_tree *json)
+{
+    if (is_failure(json_tree_text(json, "state")))
+        return "failed";
+    if (cli_run_count_active(json) == 0 && cli_run_count_failed(json) > 0)
+        return "failed"; // the API puts a cancel before a timeout
+    return text_lower(arena_strdup(cli->arena, cli_run_text(cli, json, "state")));
+}
+
+const char *cli_run_counts(struct cli *cli, const struct json_tree *run)
+{
+    static const char *const states[] = {"COMPLETED", "FAILED",     "CANCELLED",
+                                         "RUNNING",   "COMPLETING", "PENDING"};
+    AUTO_BUF struct buf text = BUF_INIT;
+    for (size_t i = 0; i < ARRAY_COUNT(states); i++) {
+        int64_t count = is_failure(states[i])
+                            ? cli_run_count_failed(run)
+                            : json_tree_integer(json_tree_get(run, "counts"), states[i]);
+        if (count > 0)
+            buf_printf(&text, "%s%lld %s", text.size > 0 ? ", " : "", (long long)count, states[i]);
+    }
+    return text.size > 0 ? text_lower(arena_strdup(cli->arena, text.data)) : "";
+}
+
+const char *cli_run_duration(struct cli *cli, const struct json_tree *json)
+{
+    double end = json_tree_has(json, "ended") ? json_tree_number(json, "ended") / 1000 : cli_now();
+    return json_tree_has(json, "started")
+               ? cli_text_age(cli->arena, end - json_tree_number(json, "started") / 1000)
+               : "";
+}
+
+// ---- why ----
+
+static const char *tell_reason(struct cli *cli, const struct json_tree *element)
+{
+    const char *text = cli_run_text(cli, element, "reason");
+    for (size_t i = 0; i < ARRAY_COUNT(reasons); i++)
+        if (strcmp(reasons[i][0], json_tree_text(element, "reason")) == 0)
+            text = reasons[i][1];
+    if (!json_tree_has(element, "message"))
+        return text;
+    return arena_printf(cli->arena, "%s, after: %s", text, cli_run_text(cli, element, "message"));
+}
+
+const char *cli_run_why(struct cli *cli, const struct json_tree *run,
+                        const struct json_tree *element)
+{
+    const char *state = json_tree_text(element, "state");
+    const char *message = cli_run_text(cli, element, "message");
+    if (json_tree_has(element, "reason"))
+        return tell_reason(cli, element);
+    if (strcmp(state, "TIMEOUT") == 0 && json_tree_has(run, "timeLimit"))
+        return arena_printf(cli->arena, "timeout (limit %s)",
+                            cli_text_age(cli->arena, json_tree_number(run, "timeLimit")));
+    if (strcmp(state, "TIMEOUT") == 0)
+        return "timeout";
+    if (strcmp(state, "OUT_OF_MEMORY") == 0)
+        return arena_printf(cli->arena, "out of memory (asked for %s)",
+                            cli_text_megabytes(cli->arena, json_tree_number(run, "mem")));
+    if (strcmp(state, "NODE_FAIL") == 0)
+        return arena_printf(cli->arena, "node lost%s%s", message[0] != '\0' ? ": " : "", message);
+    if (message[0] != '\0')
+        return message;
+    if (json_tree_has(element, "cancelledBy"))
+        return arena_printf(cli->arena, "by %s", cli_run_text(cli, element, "cancelledBy"));
+    if (json_tree_integer(element, "signal") != 0)
+        return arena_printf(cli->arena, "signal %s (%s)", cli_run_text(cli, element, "signal"),
+                            strsignal((int)json_tree_integer(element, "signal")));
+    if (json_tree_integer(element, "exitCode") != 0)
+        return arena_printf(cli->arena, "exit code %s", cli_run_text(cli, element, "exitCode"));
+    return "";
+}
+
+const char *cli_run_join(struct cli *cli, const struct json_tree *list, bool are_words)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    JSON_TREE_FOREACH (list, one) {
+        buf_puts(&text, one == list->first ? "" : are_words ? " " : ",");
+        (are_words ? text_put_word : buf_puts)(&text, one->text != NULL ? one->text : "");
+    }
+    return text.size > 0 ? cli_clean(cli->arena, arena_strdup(cli->arena, text.data)) : "";
+}

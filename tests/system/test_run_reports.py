@@ -1,0 +1,126 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the commands tell of a run: its progress, why it waits, why it has failed, and what it has used.
+tests/unit/marathon/test_run_views.c has the rules of the service, and tests/unit/cli/test_runs.c those of the words."""
+
+import json
+import os
+import pathlib
+import re
+import signal
+
+import pytest
+
+from cli import FAILED, NOT_FOUND, Cli
+from harness import wait_for
+from marathon_service import Marathon
+
+PROGRAM = """#!/bin/sh
+echo "reading in.$1" >&2
+case $1 in
+    0 | 7) exit 0 ;;
+    2 | 4) echo "ValueError: '$(echo $1 | tr 24 xy)' is no number" >&2; echo "Execution halted" >&2; exit 1 ;;
+    6) echo "half way"; test -e mended || exec sleep 100 ;;
+    *) test -e mended || { echo "FileNotFoundError: data/in.$1" >&2; exit 1; } ;;
+esac
+"""
+
+
+@pytest.fixture
+def mesos(cluster, master, monkeypatch):
+    cluster.start_agent(master, resources="cpus:4;mem:1024;disk:1024", isolation="cgroups/cpu,cgroups/mem" if os.geteuid() == 0 else None)
+    service = Marathon(cluster, master).start()
+    folder = pathlib.Path(cluster.path("work"))
+    folder.mkdir()
+    (folder / "prog").write_text(PROGRAM)
+    (folder / "prog").chmod(0o755)
+    monkeypatch.chdir(folder)
+    wait_for(lambda: service.get("/v2/info")["frameworkId"], what="the subscription")
+    return Cli(cluster, master)
+
+
+def test_one_command_names_each_error(mesos):
+    done = mesos.run("job submit --wait -n 8 --cpus=0.1 --mem=64 --time=3secs -- ./prog {index}")
+    said = done.stderr.decode()
+    assert (done.returncode, done.stdout) == (FAILED, b"1\n") and "\r" not in said
+    report = """1_1 and 4 more: failed, exit code 1 (indices 1-5)
+  3 end like 1_1 (indices 1,3,5):
+    reading in.1
+    FileNotFoundError: data/in.1
+  2 end like 1_2 (indices 2,4):
+    reading in.2
+    ValueError: 'x' is no number
+    Execution halted
+1_6: failed, timeout (limit 3s)
+    reading in.6
+  Submit it again with a larger --time, and --array=6
+For the whole output: mesos job logs 1 --stderr --state=failed
+To run what failed again: mesos job requeue 1 --failed --wait
+"""
+    assert report in said and said.endswith("mesos: Run 1: 2 completed, 6 failed\n")
+    assert re.search(r"^Peak memory: [\d.]+[KM]B of 64MB asked, in 1_\d; [\d.]+[KM]B on average$", said, re.M)
+    info = mesos("job info 1")
+    assert report in info and "Peak memory:" in info and re.search(r"Longest: +\ds, in 1_6", info)
+    end, = json.loads(mesos("job wait 1 -o json", FAILED))
+    assert [(one["count"], one["lines"][1]) for one in end["summary"]["causes"][0]["endings"]] == [
+        (3, "FileNotFoundError: data/in.1"), (2, "ValueError: 'x' is no number")]
+    assert mesos.run("job wait 1 -q").stderr == b"mesos: Run 1: 2 completed, 6 failed\n"
+    assert mesos.run("job wait 1_7").stderr.endswith(b"Element 1_7: completed\n")
+
+    # "failed" is the same in each list, filter and action, and the executor's lines stay out.
+    failed = mesos.rows("job runs 1 --state=failed")
+    assert [(row["ELEMENT"], row["STATE"]) for row in failed] == [("1_%d" % i, "failed") for i in range(1, 7)]
+    assert mesos("job runs 1 --state=timeout -q") == "1_6\n"
+    logs = mesos("job logs 1 --stderr --state=failed")
+    assert logs.startswith("==> 1_1: failed, exit code 1 <==\nreading in.1\nFileNotFoundError: data/in.1\n==> 1_2")
+    assert logs.count("==>") == 6
+    mesos.fails("job logs 1 --state=cancelled", NOT_FOUND, "It has 2 completed, 6 failed")
+    pathlib.Path("mended").touch()
+    again = mesos.run("job requeue 1 --failed --wait")
+    assert again.stdout == b"Done for 6 elements\n" and again.stderr.endswith(b"Run 1: 6 completed, 2 failed\n")
+
+
+def test_output_in_files_of_a_shared_file_system(mesos):
+    said = mesos.run("job submit --wait --array=1,3 --cpus=0.1 --stdout=out.{index} -- ./prog {index}").stderr.decode()
+    assert "(indices 1,3)\n    reading in.1\n    FileNotFoundError: data/in.1\n" in said
+    assert mesos("job logs -e 1_3") == "reading in.3\nFileNotFoundError: data/in.3\n"
+    mesos.fails("job logs -f 1_3", FAILED, "/out.3. Use `tail`")
+    os.utime("out.1", (0, 0))
+    mesos.fails("job logs 1_1", FAILED, "is older than the run")
+    os.remove("out.3")
+    os.mkfifo("out.3")
+    assert "its output cannot be read: it is in %s/out.3, which is no file" % os.getcwd() in mesos("job info 1")
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="a limit on memory needs root")
+def test_a_kill_for_memory_names_what_was_asked(mesos):
+    said = mesos.run(["job", "submit", "--wait", "--mem=64", "--", "sh", "-c", "head -c 300M /dev/zero | tail"]).stderr.decode()
+    assert "1: failed, out of memory (asked for 64MB)\n" in said and "Submit it again with a larger --mem\n" in said
+    assert "Requested" not in said + mesos("job info 1") + mesos("job runs 1 -o json")
+
+
+def test_progress_and_why_a_run_waits(cluster, mesos):
+    mesos("job submit -n 2 --cpus=4 -- sh -c".split() + ["test $MESOS_JOB_INDEX = 0 || exec sleep 100"])
+    mesos("job submit --cpus=4 -- true")
+    mesos("job submit --cpus=64 -- true")
+    piped = mesos.popen(cluster, "job wait 1")
+    terminal = mesos.terminal("job wait 1", columns=80)
+    terminal.wait("[##########..........] 50%").wait("1 completed, 1 running")
+    wait_for(lambda: [row["WHY"] for row in mesos.rows("job runs")] == ["-", "waits for resources", "fits on no agents"])
+    assert "it needs 64 CPUs on a node, and no agent for it has more than 4" in mesos("job info 4")
+    assert re.search(r"Memory so far: [\d.]+[KM]B of 128MB asked", mesos("job info 1"))
+    never = mesos.terminal("job wait 4").wait("pending: fits on no agents")
+    assert never.text.count("Warning: The run cannot start: it needs 64 CPUs") == 1
+    never.signal(signal.SIGINT).wait_end()
+    while not re.fullmatch(rb"1 completed, 1 running \(50% after \d+s\)\n", piped.stderr.readline()):
+        assert piped.poll() is None
+    mesos("job cancel 1")
+    assert terminal.wait_end() == piped.wait() == FAILED
+    assert terminal.text.split("\r\x1b[K")[-1].startswith("1_1: cancelled")  # the bar was erased first
+
+
+def test_a_failed_run_of_a_job_shows_its_last_lines(mesos):
+    pathlib.Path("job.json").write_text(json.dumps({"id": "night", "run": {"cmd": "echo no light >&2; exit 3", "cpus": 0.1, "mem": 32}}))
+    mesos("job add job.json")
+    assert b" ends with:\n    no light\nmesos: The run failed" in mesos.run("job run night --wait").stderr
+    assert mesos("job info night").endswith(" ends with:\n    no light\n")
+    mesos.fails("job stop 17", NOT_FOUND, "mesos job cancel 17")
