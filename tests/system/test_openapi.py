@@ -130,6 +130,7 @@ def test_schemas_take_what_the_service_shows(marathon):
     shown = [("app", marathon.get("/v2/apps/g/a?embed=app.taskStats&embed=app.readiness")["app"]), ("pod", marathon.get("/v2/pods/g/p")),
              ("group", marathon.get("/v2/groups")), ("job", marathon.get("/v1/jobs/j?embed=history")),
              ("chronos", marathon.get("/v1/scheduler/job/c"))]
+    shown.append(("app", {**shown[0][1], "x-anchors": {"a": 1}}))
     assert openapi_tools.validate(shown) == [None] * len(shown)
 
 

@@ -493,7 +493,7 @@ static void put_other_members(const struct shape *shape, struct json_writer *w)
     AUTO_BUF struct buf ignored = BUF_INIT;
     for (size_t i = 0; i < ARRAY_COUNT(documents); i++)
         if (documents[i].shape == shape)
-            buf_puts(&ignored, "|\\$schema");
+            buf_puts(&ignored, "|\\$schema|x-.*"); // `mesos` drops the second kind from YAML
     for (const char *const *name = shape->reserved; *name != NULL; name++)
         buf_printf(&ignored, "|%s", *name);
     if (ignored.size > 0) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Writes JSON schemas from shapes, in two dialects. The one for editors takes every spelling that
-// the service takes without a warning, and nothing that it warns of. The one for OpenAPI has only
+// the service takes without a warning, and marks unknown fields. The one for OpenAPI has only
 // the plain spellings, because clients are generated from it. Neither has the rules that span
 // several fields.
 
