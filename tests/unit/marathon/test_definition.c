@@ -100,6 +100,27 @@ static void test_definitions(void **state)
         check(arena, row);
 }
 
+static void test_a_bad_id_gets_a_good_one(void **state)
+{
+    (void)state;
+    static const char *const rows[][2] = {
+        {"/shop/My_App", "such as 'my-app'"},
+        {"-web  2.", "such as 'web-2'"},
+        {"__", "such as 'my-app'"},
+        {"relat\xc3\xb3rio", "such as 'my-app'"},
+        {"Aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa_bbbbbbbbbbbbbbbbbbbb",
+         "aaa'"},
+    };
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        const char *id;
+        struct error err;
+        assert_true(id_resolve(arena, "/", rows[i][0], &id, &err) < 0);
+        assert_non_null(strstr(err.text, rows[i][1]));
+        assert_null(strpbrk(err.text, "[^$"));
+    }
+}
+
 static void test_ids(void **state)
 {
     (void)state;
@@ -185,6 +206,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_definitions),
         cmocka_unit_test(test_ids),
+        cmocka_unit_test(test_a_bad_id_gets_a_good_one),
         cmocka_unit_test(test_constraints),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

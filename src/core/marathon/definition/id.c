@@ -23,6 +23,33 @@ static bool is_segment(const char *s, size_t size)
     return before != '.' && before != '-';
 }
 
+enum { SUGGESTION_SIZE_MAX = 60 };
+
+// Names the rule, and a valid name that is near to `s`.
+static int refuse_segment(const char *s, size_t size, struct error *err)
+{
+    char near[SUGGESTION_SIZE_MAX + 1];
+    size_t used = 0;
+    bool has_gap = false, is_ascii = true;
+    for (size_t i = 0; i < size && used + 2 <= SUGGESTION_SIZE_MAX; i++) {
+        int c = s[i] >= 'A' && s[i] <= 'Z' ? s[i] - 'A' + 'a' : (unsigned char)s[i];
+        is_ascii = is_ascii && c < 128;
+        if ((c < 'a' || c > 'z') && (c < '0' || c > '9')) {
+            has_gap = used > 0;
+            continue;
+        }
+        if (has_gap)
+            near[used++] = '-';
+        has_gap = false;
+        near[used++] = (char)c;
+    }
+    near[used] = '\0';
+    return error_set(err, -EINVAL,
+                     "must be made of the small letters a to z, digits, hyphens and dots, with a "
+                     "letter or digit at each end and around each dot, such as '%s'",
+                     used > 0 && is_ascii ? near : "my-app");
+}
+
 int id_resolve(struct arena *arena, const char *base, const char *text, const char **ret_id,
                struct error *err)
 {
@@ -38,14 +65,8 @@ int id_resolve(struct arena *arena, const char *base, const char *text, const ch
                 path.size = (size_t)(slash - path.data);
             }
         } else if (size > 0 && !(size == 1 && at[0] == '.')) {
-            if (!is_segment(at, size)) {
-                return error_set(
-                    err, -EINVAL,
-                    "must fully match regular expression '^(([a-z0-9]|[a-z0-9][a-z0-9\\"
-                    "-]*[a-z0-9])\\.)*([a-z0-9]|[a-z0-9][a-z0-9\\-]*[a-z0-9])|(\\.|\\.\\"
-                    ".)$' in each part between slashes: small letters, digits, "
-                    "hyphens and dots");
-            }
+            if (!is_segment(at, size))
+                return refuse_segment(at, size, err);
             buf_putc(&path, '/');
             buf_append(&path, at, size);
         }
