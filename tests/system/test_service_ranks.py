@@ -79,7 +79,8 @@ def open_stream(secure, who, method, path, body=None, headers=None):
 def make_routes(task, output):
     """The changes are harmless: they are previews, or wrong in a way that is found after the rank."""
     reads = ["/", "/assets/app.js", "/ui", "/help", "/ping", "/metrics", "/metrics/prometheus", "/mesos_dns/v1/hosts/x", "/members",
-             "/leader", "/page/status", "/page/master", "/page/usage", "/page/largest?resource=cpus", "/v2/info", "/v2/leader",
+             "/leader", "/page/status", "/page/master", "/page/usage", "/page/cluster", "/page/troubles",
+             "/page/largest?resource=cpus", "/v2/info", "/v2/leader",
              "/v2/plugins", "/v2/events", "/v2/apps/bobs/web", "/v2/pods", "/v2/pods::status", "/v2/groups", "/v2/tasks", "/v2/queue",
              "/v1/queue/nodes", "/v1/queue/shares", "/v1/queue/reservations", "/v1/troubles", "/v1/stakes?agent=x",
              "/v2/rests", "/v2/deployments", "/v2/drains/x", "/v1/jobs", "/v1/runs?embed=definition", "/v0/scheduled-jobs",

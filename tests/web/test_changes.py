@@ -30,7 +30,7 @@ def press_button(page, text, where="main"):
 def test_the_masters_log(cluster, pages):
     master = cluster.start_master(log_dir=cluster.path("logs"))
     page = pages(master)
-    page.click("#log-link")
+    page.click(".tabs a[href='#/log']")
     page.wait_text("Elected", "document.querySelector('.reader')")
     assert page.text("h1") == "The master’s log"
     looks.check_barriers(page)

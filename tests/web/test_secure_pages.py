@@ -5,6 +5,7 @@ import functools
 import http.server
 import threading
 
+import looks
 from dashboard_command import Dashboard
 from group import CALM
 from harness import wait_for
@@ -17,6 +18,10 @@ GONE = ["Failed to load resource", "ERR_"]
 def wait_live(page, principal):
     page.wait_text("Live", "document.querySelector('#live')", 60)
     page.wait_text(principal, "document.querySelector('#reader')", 30)
+
+
+def find_other_port(page):
+    return page.run("import('/assets/live.js').then((live) => new URL(live.otherSite.get(), location).host)")
 
 
 def visit_other_port(page, dashboard):
@@ -64,12 +69,17 @@ def test_a_member_uses_both_sites(cluster, secure, pages):
     page.open(dashboard.link)
     wait_live(page, "ann")
     assert page.run("location.href") == "http://%s/" % dashboard.address
-    page.masters.append(page.run("document.querySelector('#other-site').host"))
+    page.masters.append(find_other_port(page))
     assert set(visit_other_port(page, dashboard)) == {None}
     assert len(secure.request("ann", "GET", "/v2/apps/mine/versions", to=secure.service).json()["versions"]) == 1
 
     page.open("http://%s/" % dashboard.address)
-    page.click("#other-site")
+    page.click("#to-members")
+    page.wait("document.querySelectorAll('#group .member').length == 3")
+    page.click(".tabs a[href='#/members/people']")
+    page.wait_text("Only admins see this list")
+    page.click("#to-apps")
+    page.wait("location.host == '%s'" % page.masters[1])
     page.wait_text("mine", "document.querySelector('main')", 30)
     wait_live(page, "ann")
     page.run("location.hash = '#/instances/%s'" % task["id"])
@@ -89,7 +99,7 @@ def test_a_member_uses_both_sites(cluster, secure, pages):
     fill(page, ".terminal input", "echo $(id -un)-is-in")
     page.run("document.querySelector('.terminal form').requestSubmit()")
     page.wait_text("ann-is-in", "document.querySelector('.terminal .reader')")
-    page.click("#other-site")
+    page.click("#to-cluster")
     page.wait("location.host == '%s'" % dashboard.address)
     wait_live(page, "ann")
     secure.leader.kill()
@@ -135,8 +145,31 @@ def test_the_pages_keep_bobs_secrets(cluster, secure, pages):
         page.expected += GONE
         page.open(dashboard.link)
         wait_live(page, who)
-        page.masters.append(page.run("document.querySelector('#other-site').host"))
+        page.masters.append(find_other_port(page))
         for site, view, *texts in views:
             page.open("http://%s/#%s" % (page.masters[site], view))
             page.wait_text(texts[people.index(who)], "document.querySelector('main')", 30)
             assert who == "bob" or "HUSH" not in page.run("document.documentElement.outerHTML"), view
+
+
+def test_an_admin_sees_the_members_and_no_member_poses_as_the_service(cluster, secure, pages):
+    secure.start(people=("ann",))
+    with secure.acting_as("ann"):
+        cluster.scheduler(secure.leader, user="ann", name="mine", webui_url="http://%s/" % secure.agent.address,
+                          labels={"labels": [{"key": "marathon_state", "value": "mine"}]})
+    dashboard = Dashboard(cluster, functools.partial(secure.popen, "admin"))
+    page = pages(dashboard, "/")
+    page.expected += GONE
+    page.open(dashboard.link)
+    page.wait("document.querySelector('#frameworks-card .big')?.innerText == '1'", "ann's framework", 60)
+    assert secure.leader.get("/dashboard/overview").json()["services"] == []
+    page.click("#to-jobs")
+    page.wait_text("systemctl enable --now mesos-marathon", "document.querySelector('#no-service')")
+    page.run("location.hash = '#/members/people'")
+    page.wait("document.querySelectorAll('#people tr[data-row]').length > 0")
+    assert ["ann", "Member", "Person", "ann", "–"] in page.rows("#people")
+    page.run("location.hash = '#/members/machines'")
+    page.wait("document.querySelectorAll('#machines tr[data-row]').length == %d" % len(secure.machines))
+    assert {(row[4][-3:], row[5]) for row in page.rows("#machines")} <= {("ago", "Valid"), ("now", "Valid")}
+    looks.check_barriers(page)
+    looks.keep(page, "members-machines")

@@ -227,7 +227,7 @@ def test_a_job(marathon, pages):
     looks.check_barriers(page)
     page.run("document.querySelector('#jobs a.row-link').click()")
     page.wait("document.querySelectorAll('#runs tr[data-row]').length == 1")
-    assert page.rows("#runs")[0][1] == "Finished"
+    assert page.rows("#runs")[0][1] == "Completed"
     looks.check_barriers(page)
     looks.keep(page, "services-job")
     page.click("#runs button.link")

@@ -1,16 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The services' page in other languages: each text that it may show stands in the table, and no text is outside of it."""
+"""The site in Portuguese: each text that it may show stands in a table, and no text is outside of them."""
 
+import glob
 import os
 import re
-
-import pytest
 
 from harness import ROOT
 
 ASSETS = os.path.join(ROOT, "web", "assets")
 WORDS = os.path.join(ASSETS, "words")
-ALIKE = {"Meseta", "nginx:1.27", "Ctrl+C"}  # in every language
+ALIKE = {"Meseta", "nginx:1.27", "Ctrl+C", "(Apache Mesos)", "/slave/log"}  # in every language
+FOR_MACHINES = {"Enter", "Escape", "Esc", "End", "Home End", "Arrow", "Infinity", "Português", "English", "Home", "↓ ↑ or j k",
+                "mesos task exec -it $ sh", "No words in $ for “$”"}
 # A call of t or tn up to the end of its texts: "t('…'" or "tn(count, '…', '…'".
 TEXT = r"'((?:[^'\\]|\\.)*)'"
 ONE = re.compile(r"(?<![\w.$])t\(\s*" + TEXT)
@@ -24,8 +25,8 @@ def read(path):
 
 
 def find_sources():
-    """What the page loads: from its entry, all imports."""
-    found, waiting = {}, [os.path.join(ASSETS, "services", "app.js")]
+    """What the site loads: from both entries, all imports."""
+    found, waiting = {}, [os.path.join(ASSETS, "app.js"), os.path.join(ASSETS, "services", "app.js")]
     while waiting:
         path = waiting.pop()
         if path in found or "/vendor/" in path:
@@ -43,19 +44,52 @@ def find_texts(source):
     return {text.replace("\\'", "'") for text in texts}
 
 
-def read_table(path):
-    return {key.replace("\\'", "'"): value for key, value in re.findall(r"^  " + TEXT + r":\s*" + TEXT + ",$", read(path), re.M)}
+def read_table(name):
+    pairs = re.findall(r"^  " + TEXT + r":\s*" + TEXT + ",$", read(os.path.join(WORDS, name)), re.M)
+    return {key.replace("\\'", "'"): value for key, value in pairs}
 
 
-@pytest.mark.parametrize("name", sorted(os.listdir(WORDS)))
-def test_every_text_has_its_words(name):
-    table = read_table(os.path.join(WORDS, name))
+def places(text):
+    return sorted(re.findall(r"\{\d\}", text))
+
+
+def test_every_text_has_its_words():
+    table = read_table("pt_cluster.js") | read_table("pt.js")
     texts = set().union(*map(find_texts, find_sources().values()))
-    assert len(texts) > 100
+    assert len(texts) > 700
     assert sorted(texts - set(table)) == [], "texts without words"
     assert sorted(set(table) - texts) == [], "words that nobody uses"
     for text, words in table.items():
-        assert sorted(re.findall(r"\{\d\}", text)) == sorted(re.findall(r"\{\d\}", words)), text
+        assert places(text) == places(words), text
+
+
+def read_c(path):
+    """With the pieces of each string joined."""
+    with open(path, encoding="utf-8") as file:
+        return re.sub(r'(?<!\\)"\s+"', "", file.read().replace("\\\n", "\n"))
+
+
+def test_every_kind_of_trouble_has_its_words():
+    text = r'\s*"((?:[^"\\]|\\.)*)"'
+    source = read_c(os.path.join(ROOT, "src", "core", "model", "trouble_kinds.h"))
+    rows = re.findall(r"\bK\(\w+," + text + r",\s*\w+," + ",".join([text] * 3), source)
+    assert len(rows) == len(re.findall(r"^ +K\(", source, re.M))
+    kinds = {name: [places(one) for one in texts] for name, _, *texts in rows}
+    words = re.findall(r"^  (\w+): \[\s*" + TEXT + r",\s*" + TEXT + r"\],$", read(os.path.join(WORDS, "pt_troubles.js")), re.M)
+    table = {name: [places(one) for one in texts] for name, *texts in words}
+    assert sorted(set(kinds) - set(table)) == [], "kinds without words in web/assets/words/pt_troubles.js"
+    assert table == kinds
+
+
+def test_the_servers_still_say_each_translated_message():
+    """A message that was reworded in C would silently be English again."""
+    source = "".join(read_c(path) for path in glob.glob(os.path.join(ROOT, "src", "**", "*.[ch]"), recursive=True))
+    source += ": connection refused"  # libuv's
+    table = read_table("pt_messages.js")
+    assert len(table) > 80
+    assert [text for text in table if not all(piece.strip(" .;") in source for piece in re.split(r"\{\d\}", text))] == []
+    for text, words in table.items():
+        assert re.findall(r"\{(\d)\}", text) == [str(i) for i in range(text.count("{"))] and places(text) == places(words), text
 
 
 def templates(source):
@@ -101,12 +135,23 @@ def test_no_text_is_outside_of_the_table():
     """Nothing that people read stands in the markup itself: neither between tags nor in the attributes that are read out."""
     found = []
     for path, source in find_sources().items():
-        if os.path.basename(path) in ("browse.js", "file.js"):  # what only the dashboard shows is English
-            continue
         for markup in templates(source):
-            pieces = re.findall(r"(?:aria-label|title|placeholder|alt|label)=\"([^\"$]*)\"", markup)
-            pieces += re.split(r"<[^<>]*>", re.sub(r"=>", "", markup))
+            pieces = re.findall(r"(?:aria-label|title|placeholder|alt|label|text|submit|note|empty|emptyNote)=\"([^\"$]*)\"", markup)
+            pieces += re.split(r"<[^<>]*>", re.sub(r"=>|<code>.*?</code>", "", markup))
             for piece in pieces:
-                if re.search(r"[A-Za-z]{3}", piece) and piece.strip() not in ALIKE:
+                if re.search(r"[A-Za-z]{3}", piece) and piece.strip("$ ") not in ALIKE:
                     found.append((os.path.relpath(path, ASSETS), piece.strip()[:80]))
+    assert found == []
+
+
+def test_no_string_is_outside_of_the_table():
+    """Nor does it stand in a plain string: one with a capital at its start, or with three words in a row."""
+    found = []
+    for path, source in find_sources().items():
+        source = re.sub(r"(?s)/\*.*?\*/|(?<=[;,{]) // [^\n]*|part: '\w+'|<code>.*?</code>|class=(\"[^\"]*\"|\$\{`[^`]*`\})", "", source)
+        source = TWO.sub("", ONE.sub("", source))
+        for text in re.findall(r"(?<![\w\\])'([^'\n]*)'", source) + re.findall(r"(?<=[(\[:?=,] )`([^`\n]*)`|(?<=[({])`([^`\n]*)`", source):
+            text = re.sub(r"\$\{[^}]*\}", "$", "".join(text))
+            if re.search(r"^[A-Z][a-z]+( |$)|[a-z]+ [a-z]+ [a-z]+", text) and text not in ALIKE | FOR_MACHINES:
+                found.append((os.path.relpath(path, ASSETS), text[:80]))
     assert found == []

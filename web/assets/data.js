@@ -6,7 +6,7 @@
 // master needed for it (`took_us` in its answer), so that an open page takes a bounded part of the master's time.
 import { useCallback, useEffect, useRef, useState } from './lib.js';
 import { link, overview, versionsOf } from './live.js';
-import { t } from './words.js';
+import { said, t } from './words.js';
 
 const GAP_MIN_MS = 1000;
 const GAP_PER_TOOK = 250; // at most 1/250 of the master's time
@@ -17,10 +17,11 @@ const POLL_PER_TOOK = 1000;
 const POLL_MAX_MS = 12000;
 const QUICK_RUNS = 3; // the first requests follow each other sooner, since they start the measuring
 
-/** An answer that is none: `status` 0 when nobody answered. `message` can be shown. */
+/** An answer that is none: `status` 0 when nobody answered. `message` can be shown; `text` is as the server has it. */
 export class ApiError extends Error {
   constructor(status, text) {
-    super(text);
+    super(said(text));
+    this.text = text;
     this.status = status;
   }
 }

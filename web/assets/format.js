@@ -13,8 +13,6 @@ export function number(value, digits = 0) {
   return cache.get(digits).format(value);
 }
 
-export const plural = (count, one, many = `${one}s`) => `${number(count)} ${count === 1 ? one : many}`;
-
 export function percent(part, all) {
   if (!all) return '0 %';
   const share = (100 * part) / all;
@@ -90,7 +88,7 @@ export const hours = (seconds) => clock.format(new Date(seconds * 1000));
 const STATES = {
   TASK_STAGING: t('Staging'), TASK_STARTING: t('Starting'), TASK_RUNNING: t('Running'), TASK_KILLING: t('Killing'), TASK_FINISHED: t('Finished'),
   TASK_FAILED: t('Failed'), TASK_KILLED: t('Killed'), TASK_ERROR: t('Error'), TASK_LOST: t('Lost'), TASK_DROPPED: t('Dropped'),
-  TASK_GONE: t('Gone'), TASK_UNREACHABLE: t('Unreachable'), TASK_UNKNOWN: t('Unknown'),
+  TASK_GONE: t('Gone'), TASK_GONE_BY_OPERATOR: t('Gone by operator'), TASK_UNREACHABLE: t('Unreachable'), TASK_UNKNOWN: t('Unknown'),
 };
 
 /** TASK_KILLED_BY_X -> "Killed by x". */

@@ -3,7 +3,7 @@
 // The keyboard: `/` to search, `?` for help, `g` and a letter to go to a page, `j`, `k` and the arrows into the page's
 // tables and from one to the next. Nothing is taken from a field in which somebody types, nor from the browser's own keys.
 import { createStore } from './lib.js';
-import { go, routes } from './router.js';
+import { go, routes, shortest } from './router.js';
 
 export const helpIsOpen = createStore(false);
 
@@ -59,7 +59,7 @@ addEventListener('keydown', (event) => {
   if (page) {
     event.preventDefault();
     waits = 0;
-    go(page.path);
+    go(shortest(page.path));
     return;
   }
   waits = event.key === 'g' ? now + 1500 : 0;

@@ -4,7 +4,8 @@
 // When it breaks, the page looks for the leader: here, and at the other masters that it has heard of; when another
 // master leads, it goes there, to the same place.
 import { createStore } from './lib.js';
-import { t } from './words.js';
+import { carry } from './away.js';
+import { said, t } from './words.js';
 
 const SILENCE_MS = 40000; // the master says something every 15 s
 const WAIT_MIN_MS = 500;
@@ -13,13 +14,13 @@ const WAIT_MAX_MS = 10000;
 /** The newest overview, or null. */
 export const overview = createStore(null);
 /** How it is with the stream: {kind: 'connecting' | 'live' | 'lost' | 'moving' | 'out', text, hint}. */
-export const link = createStore({ kind: 'connecting', text: 'Connecting' });
+export const link = createStore({ kind: 'connecting', text: t('Connecting') });
 /** What is wrong although the stream works: {short, text}, or null. */
 export const warning = createStore(null);
 /** Who reads: {principal, forbidden, exits}; null until that is known. `forbidden` lists actions, or '*' for all changes. */
 export const reader = createStore(null);
 
-/** Where `mesos dashboard` serves the other site: the services' for the master's, and the reverse. null: it does not serve this page. */
+/** The other port of `mesos dashboard`: the service's for the master's, and the reverse. null: it does not serve this page. */
 export const otherSite = createStore(null);
 
 /** Reads from an answer whether `mesos dashboard` has passed it on. */
@@ -35,11 +36,11 @@ let masters = []; // "host:port" of those that were heard of
 
 function hear(data) {
   clearTimeout(watchdog);
-  watchdog = setTimeout(() => lose('the master fell silent'), SILENCE_MS);
+  watchdog = setTimeout(() => lose(t('Reconnecting: the master fell silent')), SILENCE_MS);
   wait = WAIT_MIN_MS;
   overview.set(data);
   if (overview.get().masters) masters = overview.get().masters;
-  if (link.get().kind !== 'live') link.set({ kind: 'live', text: 'Live' });
+  if (link.get().kind !== 'live') link.set({ kind: 'live', text: t('Live') });
 }
 
 const EXITS = ['readonly', 'readwrite'].map((realm) => `/dashboard/sign-out?realm=${realm}`);
@@ -67,13 +68,13 @@ function open() {
   source?.abort();
   const mine = new AbortController();
   source = mine;
-  const end = () => source === mine && lose('the connection to the master broke');
+  const end = () => source === mine && lose(t('Reconnecting: the connection to the master broke'));
   listen(mine.signal).then(end, end);
 }
 
 async function ask(origin) {
   const answer = await fetch(`${origin}/dashboard/leader`, { signal: AbortSignal.timeout(3000), cache: 'no-store' });
-  if (!answer.ok) throw new Error(`it answered ${answer.status}`);
+  if (!answer.ok) throw new Error(t('The server answered with status {0}.', answer.status));
   return answer.json();
 }
 
@@ -91,19 +92,19 @@ export async function findRelay() {
 async function findLeader() {
   if (otherSite.get()) return findRelay();
   const others = masters.map((name) => `${location.protocol}//${name}`).filter((origin) => origin !== location.origin);
-  let text = `No master is reached at ${location.host}`;
+  let text = t('No master is reached at {0}', location.host);
   for (const origin of ['', ...others]) {
     try {
       const answer = await ask(origin);
       if (answer.leads && answer.ready && origin === '') return { here: true };
       if (answer.leads && !answer.ready) {
-        text = 'A new leader was elected and reads its registry';
+        text = t('A new leader was elected and reads its registry');
       } else if (answer.leads) {
         return { there: origin };
       } else if (answer.leader) {
         return { there: `${location.protocol}//${answer.leader.hostname}:${answer.leader.port}` };
       } else {
-        text = 'No master leads at the moment';
+        text = t('No master leads at the moment');
       }
     } catch {
       // that one is away; the next may know
@@ -124,26 +125,26 @@ async function retry() {
       // Not before it answers itself: it may be just becoming the leader, or be the one that died.
       const answer = await ask(found.there);
       if (answer.leads && answer.ready) {
-        link.set({ kind: 'moving', text: `The leader is now ${found.there.replace(/^.*\/\//, '')}: going there` });
-        setTimeout(() => location.replace(`${found.there}/${location.hash}`), 1200);
+        link.set({ kind: 'moving', text: t('The leader is now {0}: going there', found.there.replace(/^.*\/\//, '')) });
+        setTimeout(() => location.replace(`${found.there}/${carry(location.hash)}`), 1200);
         return;
       }
     } catch {
       // again later
     }
-    found.text = `Waiting for the new leader at ${found.there.replace(/^.*\/\//, '')}`;
+    found.text = t('Waiting for the new leader at {0}', found.there.replace(/^.*\/\//, ''));
   }
   if (link.get().kind === 'lost') link.set({ kind: 'lost', text: found.text });
   wait = Math.min(WAIT_MAX_MS, wait * 1.6);
   setTimeout(retry, wait * (0.8 + 0.4 * Math.random()));
 }
 
-function lose(why) {
+function lose(text) {
   if (!source) return;
   source.abort();
   source = null;
   clearTimeout(watchdog);
-  link.set({ kind: 'lost', text: `Reconnecting: ${why}` });
+  link.set({ kind: 'lost', text });
   setTimeout(retry, wait);
 }
 
@@ -156,8 +157,8 @@ function forget(address) {
   return new Promise((resolve, reject) => {
     const call = new XMLHttpRequest();
     call.open('GET', address, true, 'signed-out', 'signed-out');
-    call.onload = () => (call.status === 200 ? resolve() : reject(new Error(`the server answered with status ${call.status}`)));
-    call.onerror = () => reject(new Error('the server was not reached'));
+    call.onload = () => (call.status === 200 ? resolve() : reject(new Error(t('The server answered with status {0}.', call.status))));
+    call.onerror = () => reject(new Error(t('The server was not reached.')));
     call.send();
   });
 }
@@ -173,7 +174,7 @@ function leave(text, hint = '') {
 
 /** `refusal` is the text of a 401. That of a secure cluster says how to get in. */
 export function askToSignIn(refusal) {
-  leave(t('Sign in to see this page'), refusal.startsWith('401') ? '' : refusal);
+  leave(t('Sign in to see this page'), refusal.startsWith('401') ? '' : said(refusal));
 }
 
 export async function signOut() {

@@ -86,6 +86,9 @@ export function href(path, query = {}) {
   return `#${path}${text ? `?${text}` : ''}`;
 }
 
+/** The first page of a port has two paths: `/`, and one that leads to it from any port. */
+export const shortest = (path) => (routes[0].tab === path ? '/' : path);
+
 /** One part of a path. */
 export const seg = encodeURIComponent;
 

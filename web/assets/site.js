@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A site of pages: the frame, and in it the page that the address names. The dashboard is one (app.js), the services'
-// page another (services/app.js).
+// The site: the frame, and in it the page that the address names. A master starts it by app.js, and a service by
+// services/app.js. Each knows the addresses of the other's pages, and leads the browser there.
 import { html, render, useEffect, useState, useStore } from './lib.js';
 import { href, openRoutes, place } from './router.js';
 import { overview } from './live.js';
@@ -28,7 +28,7 @@ function Page({ route, params, query }) {
     if (route.css) addStyle(route.css);
     setError(null);
     route.page().then((module) => {
-      loaded.set(route.path, module.default);
+      loaded.set(route.path, module[route.part ?? 'default']);
       draw((n) => n + 1);
     }, (reason) => setError(reason));
   }, [route.path]);
@@ -47,7 +47,7 @@ function Site({ site }) {
   }, [path]);
   useEffect(() => {
     const subject = route ? Object.values(params).at(-1) ?? '' : '';
-    const parts = [route ? `${route.title}${subject ? ` ${subject}` : ''}` : t('Not found'), cluster, site.title];
+    const parts = [route ? `${route.title}${subject ? ` ${subject}` : ''}` : t('Not found'), cluster, 'Meseta'];
     document.title = (path === '/' ? parts.slice(1) : parts).filter(Boolean).join(' · ');
   }, [path, cluster]);
   return html`<${Layout} site=${site}>
@@ -57,10 +57,14 @@ function Site({ site }) {
 }
 
 /**
- * Draws a site: {routes, title, other, search: {path, text, label}, Notes}. What is typed into the frame's search is looked for on
- * the page `path`; the component Notes stands beside the state of the link. `other` names the other site in the navigation.
+ * Draws the site: {routes, others, away, search: {path, text, label}, Notes, Aside}. `others` are the routes of the other port,
+ * and `away` is the {page, part} that stands for each. What is typed into the frame's search is looked for on the page `path`.
+ * The component Notes stands beside the state of the link, and Aside beside the search.
  */
 export function openSite(site) {
-  openRoutes(site.routes);
+  const isOwn = (name, value) => site.routes.some((route) => route[name] === value);
+  const others = site.others.filter(({ path }) => !isOwn('path', path))
+    .map(({ path, title, key }) => ({ path, title, key: isOwn('key', key) ? undefined : key, ...site.away }));
+  openRoutes([...site.routes, ...others]);
   render(html`<${Site} site=${site} />`, document.getElementById('app'));
 }

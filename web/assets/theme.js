@@ -22,8 +22,7 @@
     set(value) {
       choice = value;
       try {
-        if (value === 'auto') localStorage.removeItem(KEY);
-        else localStorage.setItem(KEY, value);
+        localStorage.setItem(KEY, value);
       } catch {
         // as above
       }

@@ -1,28 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Words in the reader's language. The code has them in English; each other language is one table from these to its own
-// (words/pt.js). A page says in its <html data-languages="pt"> which tables it has. Of those the reader gets what he
-// chose, or else the first that his browser asks for.
+// Words in the reader's language. The code has them in English; each other language has tables from these to its own in
+// words/. The reader gets the language that he chose, or else the first that his browser asks for.
+import { recall } from './away.js';
+
 const KEY = 'meseta.language';
 const LOCALES = { en: 'en-GB', pt: 'pt-BR' };
 const NAMES = { en: 'English', pt: 'Português' };
 
-function read() {
-  try {
-    return localStorage.getItem(KEY);
-  } catch {
-    return null; // storage is forbidden
-  }
-}
-
 /** The page's languages, as [code, its own name]. */
-export const languages = ['en', ...(document.documentElement.dataset.languages ?? '').split(' ').filter(Boolean)]
-  .map((code) => [code, NAMES[code]]);
+export const languages = Object.entries(NAMES);
 const has = (code) => languages.some(([one]) => one === code);
-export const language = has(read()) ? read()
+export const language = has(recall(KEY)) ? recall(KEY)
   : navigator.languages.map((tag) => tag.slice(0, 2).toLowerCase()).find(has) ?? 'en';
 export const LOCALE = LOCALES[language];
-const table = language === 'en' ? null : (await import(`./words/${language}.js`)).default;
+const [common, cluster, messages, troubles] = await Promise.all(['', '_cluster', '_messages', '_troubles']
+  .map(async (name) => (language === 'en' ? {} : (await import(`./words/${language}${name}.js`)).default)));
+const table = language === 'en' ? null : { ...cluster, ...common };
 document.documentElement.lang = LOCALE;
 
 export function chooseLanguage(code) {
@@ -34,8 +28,9 @@ export function chooseLanguage(code) {
   location.reload();
 }
 
+/** What follows a `|` tells two meanings of an English word apart, and is not shown. */
 function find(text) {
-  if (!table) return text;
+  if (!table) return text.split('|')[0];
   if (table[text] === undefined) console.error(`No words in ${language} for “${text}”`);
   return table[text] ?? text;
 }
@@ -50,3 +45,27 @@ export function t(text, ...values) {
 
 /** The one or the other for a number, which is {0}: tn(2, '{0} app', '{0} apps'). `shown` is the number as text. */
 export const tn = (count, one, many, shown = new Intl.NumberFormat(LOCALE).format(count)) => t(count === 1 ? one : many, shown);
+
+const MESSAGE_SIZE_MAX = 600;
+const MESSAGE_DEPTH_MAX = 5; // of messages within messages
+const fill = (text, value) => text.replace(/\{(\d)\}/g, (_, i) => value(Number(i)));
+const patterns = Object.entries(messages).filter(([text]) => text.includes('{')).map(([text, words]) => [
+  new RegExp(`^${text.replace(/[.*+?^$()|[\]\\]/g, '\\$&').replace(/\{\d\}/g, '(.*?)')}$`, 's'), words]);
+const whole = (text) => (Object.hasOwn(messages, text) ? messages[text] : undefined);
+
+/** What a server said, in the reader's language if it is a common message. So are the common messages within it. */
+export function said(text, depth = 0) {
+  if (whole(text)) return whole(text);
+  if (text.length > MESSAGE_SIZE_MAX || depth > MESSAGE_DEPTH_MAX) return text;
+  for (const [pattern, words] of patterns) {
+    const values = pattern.exec(text)?.slice(1);
+    if (values) return fill(words, (i) => said(values[i], depth + 1));
+  }
+  return text;
+}
+
+/** [text, remedy] of a trouble. A kind that only a later release knows stays English. */
+export function troubleWords({ kind, subject, values, text, remedy }) {
+  if (!Object.hasOwn(troubles, kind)) return [text, remedy];
+  return troubles[kind].map((words) => fill(words, (i) => (i === 0 ? subject : said(values[i - 1] ?? ''))));
+}

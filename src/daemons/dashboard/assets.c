@@ -136,7 +136,11 @@ static void front(void *ctx, struct http_request *r)
         http_respond_text(r, 404, "Not Found");
         return;
     }
-    if (master_require_leader(ctx, r))
+    // Without a leader the page shows this master's troubles. Programs still get their 503.
+    const struct master_server *server = ctx;
+    const char *accept = http_get_header(r, "Accept");
+    bool is_browser = accept != NULL && strstr(accept, "text/html") != NULL;
+    if ((is_browser && server->leader == NULL) || master_require_leader(ctx, r))
         respond(ctx, r, "/index.html");
 }
 

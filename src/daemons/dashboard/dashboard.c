@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "masterd/views/sight.h"
+#include "net/membership.h"
 
 #define TICK_NS (NS_PER_S / 2)
 #define TICK_MAX_NS (10 * NS_PER_S)
@@ -314,6 +315,7 @@ static void put_overview(struct buf *out, const struct master_dashboard *d,
     put_resources(&w, m, active);
     put_agents(&w, m, active);
     put_frameworks(&w, m, who);
+    dashboard_put_services(&w, m, who);
     put_tasks(&w, m, who);
     put_versions(&w, d, active);
     json_object_close(&w);
@@ -479,6 +481,9 @@ static void send_reader(struct listener *l)
     json_object_open(&w);
     if (l->who->name != NULL)
         json_key_string(&w, "principal", l->who->name);
+    enum rank rank = roster_find_standing(membership_roster(), l->who->name).rank;
+    json_key_bool(&w, "is_secure", membership_roster() != NULL);
+    json_key_bool(&w, "is_admin", rank == RANK_ADMIN);
     json_key_bool(&w, "changes_ask", asks);
     json_key_bool(&w, "frameworks_ask", api_router_is_closed(router, API_REALM_SCHEDULER));
     json_key(&w, "forbidden");

@@ -8,6 +8,7 @@
 #include "dashboard/internal.h"
 #include "masterd/views/sight.h"
 #include "model/framework.h"
+#include "net/membership.h"
 #include "wire/wire.h"
 
 enum column {
@@ -284,4 +285,46 @@ void dashboard_framework(void *ctx, struct http_request *r)
     json_key_i64(&w, "took_us", (dashboard_cpu_ns() - began) / 1000);
     json_object_close(&w);
     api_respond_json(r, &out);
+}
+
+// ---- services ----
+
+enum { SERVICES_MAX = 32, SERVICE_TEXT_SIZE_MAX = 500 };
+
+// The navigation leads to a service's address unasked. So no member's framework counts as one.
+static bool is_service(const struct framework *f)
+{
+    const Mesos__V1__FrameworkInfo *info = f->info;
+    if (info->webui_url == NULL)
+        return false;
+    // Services of earlier releases have no label.
+    if (!framework_is_service(info) && strcmp(info->name, "marathon") != 0)
+        return false;
+    if (strlen(info->webui_url) > SERVICE_TEXT_SIZE_MAX)
+        return false;
+    if (strlen(info->name) > SERVICE_TEXT_SIZE_MAX)
+        return false;
+    enum rank rank = roster_find_standing(membership_roster(), info->principal).rank;
+    return rank == RANK_ADMIN || rank == RANK_UNLISTED;
+}
+
+void dashboard_put_services(struct json_writer *w, const struct master *m,
+                            const struct principal *who)
+{
+    size_t count = 0;
+    json_key(w, "services");
+    json_array_open(w);
+    MAP_FOREACH (&m->frameworks, entry) {
+        const struct framework *f = entry->value;
+        if (count == SERVICES_MAX || !is_service(f) || !master_sees(who, RECORD_FRAMEWORK, f))
+            continue;
+        count++;
+        json_object_open(w);
+        json_key_string(w, "id", f->id);
+        json_key_string(w, "name", f->info->name);
+        json_key_string(w, "state", state_of(f));
+        json_key_string(w, "url", f->info->webui_url);
+        json_object_close(w);
+    }
+    json_array_close(w);
 }

@@ -97,6 +97,11 @@ const char *dashboard_agent_state(const struct agent *a);
 // The used fraction of one of the agent's resources; negative if it has none of it.
 double dashboard_agent_share(const struct agent *a, const char *name);
 
+// ---- frameworks.c ----
+// Writes the key "services": the frameworks that have the pages of apps, jobs and the queue.
+void dashboard_put_services(struct json_writer *w, const struct master *m,
+                            const struct principal *who);
+
 // ---- dashboard.c ----
 struct dashboard_measured *dashboard_measured(const struct master_server *server);
 // A text that changes whenever an agent registers or goes; in the arena.

@@ -628,7 +628,8 @@ const struct api_route marathon_routes[] = {
      "what "
      "it shows, and what is POSTed to /shell/SHELL_ID is typed into it."},
     {"/page", ACTION_ANY_PRINCIPAL, "GET", page_serve,
-     "Not in Marathon. For the page: /page/status, /page/master, /page/usage, /page/largest."},
+     "Not in Marathon. For the page: /page/status, /page/master, /page/usage, /page/largest, "
+     "/page/cluster, /page/troubles."},
     {"/page/sign-out", ACTION_ANYBODY, "GET", page_sign_out,
      "Not in Marathon. Lets a browser forget its login."},
     {"/dns-query", ACTION_ANYBODY, "POST", name_server_serve,

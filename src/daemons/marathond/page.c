@@ -7,6 +7,30 @@
 
 #include "base/text.h"
 #include "marathond/internal.h"
+#include "net/tls.h"
+
+// With a password of its own, the service could show its readers more than the master shows them.
+static bool may_show_cluster(const struct marathon_server *server, struct http_request *r)
+{
+    return sandbox_login(server, http_arena(r)) == NULL;
+}
+
+// Where the navigation finds the master's pages.
+static void put_masters(struct json_writer *w, const struct marathon_server *server)
+{
+    const struct tls_settings *tls = tls_client_settings();
+    struct address leader = {0};
+    char name[ADDRESS_TEXT_SIZE];
+    AUTO_BUF struct buf all = BUF_INIT;
+    buf_puts(&all, "");
+    if (server->scheduler != NULL)
+        scheduler_put_masters(server->scheduler, &all);
+    if (server->scheduler != NULL && scheduler_master(server->scheduler, &leader))
+        json_key_string(w, "master", address_text(&leader, name));
+    json_key_string(w, "masters", all.data);
+    json_key_bool(w, "mastersUseTls", leader.is_tls || (tls != NULL && tls->enabled));
+    json_key_string(w, "hostname", server->hostname);
+}
 
 static void respond_status(struct marathon_server *server, struct http_request *r)
 {
@@ -25,6 +49,8 @@ static void respond_status(struct marathon_server *server, struct http_request *
         json_key_string(&w, "member", asker.user);
     json_key_bool(&w, "hasMaster",
                   server->scheduler != NULL && scheduler_master(server->scheduler, &master));
+    json_key_bool(&w, "showsCluster", may_show_cluster(server, r));
+    put_masters(&w, server);
     json_object_close(&w);
     api_respond_json(r, &body);
 }
@@ -45,6 +71,10 @@ static bool make_target(const struct marathon_server *server, struct http_reques
     const char *path = http_path(r);
     if (text_ends_with(path, "/page/master"))
         buf_puts(target, "/health");
+    if (text_ends_with(path, "/page/troubles") && may_show_cluster(server, r))
+        buf_puts(target, "/troubles");
+    if (text_ends_with(path, "/page/cluster") && may_show_cluster(server, r))
+        buf_puts(target, "/dashboard/overview");
     if (text_ends_with(path, "/page/usage")) {
         buf_puts(target, "/dashboard/usage?measure=true&framework=");
         text_percent_encode(target, marathon_framework_id(server->core));

@@ -9,6 +9,7 @@ import { Code, Empty, Facts, Failure, PageHead, Section, Skeleton, TaskState, Ti
 import { measuredColumns } from '../parts/measured.js';
 import { useUsage } from '../parts/usage.js';
 import { amount, number, shortId } from '../format.js';
+import { t } from '../words.js';
 
 /** The agent's own view of a framework: its executors of now and before. */
 export function useAgentFramework(agentId, frameworkId) {
@@ -43,26 +44,26 @@ const lastTask = (e) => e.completed_tasks.at(-1);
 const endOf = (e) => lastTask(e)?.statuses?.at(-1)?.timestamp ?? 0;
 
 const endColumns = [
-  { key: 'state', title: 'Last task', sort: (e) => lastTask(e)?.state ?? '', width: '8rem', phone: '6.4rem', cell: (e) => lastTask(e) && html`<${TaskState} state=${lastTask(e).state} />` },
-  { key: 'ended', title: 'Ended', sort: endOf, descends: true, width: '8rem', phone: '6.4rem', cell: (e) => html`<${Time} at=${endOf(e)} />` },
+  { key: 'state', title: t('Last task'), sort: (e) => lastTask(e)?.state ?? '', width: '8rem', phone: '6.4rem', cell: (e) => lastTask(e) && html`<${TaskState} state=${lastTask(e).state} />` },
+  { key: 'ended', title: t('Ended'), sort: endOf, descends: true, width: '8rem', phone: '6.4rem', cell: (e) => html`<${Time} at=${endOf(e)} />` },
 ];
 
 export default function AgentFramework({ params }) {
   const { data, framework: f, error, isLoading, reload } = useAgentFramework(params.agent, params.framework);
-  const trail = [['Agents', href('/agents')], [data?.hostname ?? shortId(params.agent), href(`/agents/${seg(params.agent)}`)]];
+  const trail = [[t('Agents'), href('/agents')], [data?.hostname ?? shortId(params.agent), href(`/agents/${seg(params.agent)}`)]];
   const usage = useUsage(params.agent, { framework: params.framework, isOn: f?.executors.length > 0 });
   const liveColumns = [
-    { key: 'tasks', title: 'Tasks', sort: (e) => e.tasks.length + e.queued_tasks.length, align: 'end', width: '6rem', phone: '4rem', cell: (e) => number(e.tasks.length + e.queued_tasks.length) },
+    { key: 'tasks', title: t('Tasks'), sort: (e) => e.tasks.length + e.queued_tasks.length, align: 'end', width: '6rem', phone: '4rem', cell: (e) => number(e.tasks.length + e.queued_tasks.length) },
     ...measuredColumns(),
-    { key: 'cpus', title: 'CPUs asked', sort: (e) => e.resources?.cpus ?? 0, align: 'end', width: '5.4rem', hide: 'phone', cell: (e) => amount('cpus', e.resources?.cpus) },
-    { key: 'mem', title: 'Memory asked', sort: (e) => e.resources?.mem ?? 0, align: 'end', width: '6.2rem', hide: 'phone', cell: (e) => amount('mem', e.resources?.mem) },
+    { key: 'cpus', title: t('CPUs asked'), sort: (e) => e.resources?.cpus ?? 0, align: 'end', width: '5.4rem', hide: 'phone', cell: (e) => amount('cpus', e.resources?.cpus) },
+    { key: 'mem', title: t('Memory asked'), sort: (e) => e.resources?.mem ?? 0, align: 'end', width: '6.2rem', hide: 'phone', cell: (e) => amount('mem', e.resources?.mem) },
   ];
   const columns = (own) => [
-    { key: 'id', title: 'Executor', sort: true, width: '30%', cell: (e) => e.id },
-    { key: 'name', title: 'Name', sort: true, width: '22%', hide: 'phone', cell: (e) => e.name || '–' },
+    { key: 'id', title: t('Executor'), sort: true, width: '30%', cell: (e) => e.id },
+    { key: 'name', title: t('Name'), sort: true, width: '22%', hide: 'phone', cell: (e) => e.name || '–' },
     ...own,
-    { key: 'completed', title: 'Tasks ended', sort: (e) => e.completed_tasks.length, align: 'end', width: '6rem', hide: 'phone', cell: (e) => number(e.completed_tasks.length) },
-    { key: 'sandbox', title: 'Sandbox', width: '7rem', hide: 'phone', cell: (e) => html`<a href=${href(`${executorPath(params.agent, params.framework, e.id)}/browse`)} aria-label=${`Sandbox of ${e.id}`}>Sandbox</a>` },
+    { key: 'completed', title: t('Tasks ended'), sort: (e) => e.completed_tasks.length, align: 'end', width: '6rem', hide: 'phone', cell: (e) => number(e.completed_tasks.length) },
+    { key: 'sandbox', title: t('Sandbox'), width: '7rem', hide: 'phone', cell: (e) => html`<a href=${href(`${executorPath(params.agent, params.framework, e.id)}/browse`)} aria-label=${t('Sandbox of {0}', e.id)}>${t('Sandbox')}</a>` },
   ];
   const table = (id, title, rows, empty) => html`<${Section} id=${id} title=${title} count=${rows.length}>
     <${DataTable} label=${title} prefix=${id} rows=${rows} search=${rows.length > 10} empty=${empty}
@@ -70,12 +71,12 @@ export default function AgentFramework({ params }) {
       rowHref=${(e) => href(executorPath(params.agent, params.framework, e.id))} /><//>`;
   return html`
     <${PageHead} title=${f?.name || params.framework} trail=${trail}>
-      <p class="under"><a href=${href(`/frameworks/${seg(params.framework)}`)}>The framework in the whole cluster</a> <${Code}>${params.framework}<//></p>
+      <p class="under"><a href=${href(`/frameworks/${seg(params.framework)}`)}>${t('The framework in the whole cluster')}</a> <${Code}>${params.framework}<//></p>
     <//>
     ${error && html`<${Failure} error=${error} retry=${reload} />`}
     ${isLoading && html`<${Skeleton} lines=${6} />`}
-    ${data && !f && html`<${Empty} title="Nothing of this framework is here">The agent keeps what ended for a while only.<//>`}
-    ${f && html`<${Facts} of=${[['User', f.user], ['Role', f.role ?? f.roles?.join(', ')], ['Checkpoints', f.checkpoint ? 'yes' : 'no']]} />
-      ${table('executors', 'Executors', f.executors.map((e) => ({ ...e, measured: usage.of(params.framework, e.id) })), 'None runs here now')}
-      ${table('completed', 'Completed executors', f.completed_executors, 'None has ended here yet')}`}`;
+    ${data && !f && html`<${Empty} title=${t('Nothing of this framework is here')}>${t('The agent keeps what ended for a while only.')}<//>`}
+    ${f && html`<${Facts} of=${[[t('User'), f.user], [t('Role'), f.role ?? f.roles?.join(', ')], [t('Checkpoints'), f.checkpoint ? t('yes') : t('no')]]} />
+      ${table('executors', t('Executors'), f.executors.map((e) => ({ ...e, measured: usage.of(params.framework, e.id) })), t('None runs here now'))}
+      ${table('completed', t('Completed executors'), f.completed_executors, t('None has ended here yet'))}`}`;
 }

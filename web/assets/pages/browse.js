@@ -104,7 +104,7 @@ function TaskDirectory({ params }) {
   if (!data && !error) return null;
   const known = data ? [...(data.tasks ?? []), ...(data.unreachable_tasks ?? []), ...(data.completed_tasks ?? [])].at(-1) : null;
   const id = known?.statuses?.map((status) => status.container_status?.container_id).filter((one) => one?.parent).at(-1);
-  return html`<${Directory} agent=${agent} path=${id ? `${base}/containers/${id.value}` : base} title=${`Sandbox of ${task}`} />`;
+  return html`<${Directory} agent=${agent} path=${id ? `${base}/containers/${id.value}` : base} title=${t('Sandbox of {0}', task)} />`;
 }
 
 export default function Browse({ params, query, head }) {
@@ -116,7 +116,7 @@ export default function Browse({ params, query, head }) {
     const path = event.target.elements.path.value.trim();
     if (path) go(`/agents/${seg(params.agent)}/browse`, { path });
   };
-  return html`<${PageHead} title="Files of an agent" trail=${[['Agents', href('/agents')]]} />
-    <form class="card path-form" onSubmit=${open}><label class="field">Path on the agent <input name="path" placeholder="/slave/log" /></label>
-      <button type="submit">Open</button></form>`;
+  return html`<${PageHead} title=${t('Files of an agent')} trail=${[[t('Agents'), href('/agents')]]} />
+    <form class="card path-form" onSubmit=${open}><label class="field">${t('Path on the agent')} <input name="path" placeholder="/slave/log" /></label>
+      <button type="submit">${t('Open')}</button></form>`;
 }

@@ -16,7 +16,10 @@ const LOOK_MS = 1000; // between looks at the file's end while it grows
 const LOOK_MAX_MS = 5000; // and while it does not
 const EDGE = 600; // pixels: so near to an edge more is loaded
 const WRAP = 'meseta.wrap';
-const LOGS = { '/master/log': 'master', '/slave/log': 'agent' }; // whose they are
+const LOGS = {
+  '/master/log': { title: t('The master’s log'), none: t('This master writes no log file') },
+  '/slave/log': { title: t('The agent’s log'), none: t('This agent writes no log file') },
+};
 const LOOK = 0, MORE = 1, JUMP = 2; // what a wish that comes while the reader is busy is worth
 
 /** Follows and pages through one file. The view is told of each change by `draw`. */
@@ -314,12 +317,12 @@ function Block({ block, text }) {
 
 function FilePage({ agent, path, at, trail }) {
   const reader = useReader(agent, path, at);
-  const title = LOGS[path] ? `The ${LOGS[path]}’s log` : path.replace(/^.*\//, '') || path;
+  const title = LOGS[path]?.title ?? (path.replace(/^.*\//, '') || path);
   let content;
   if (!reader || reader.isLoading) content = html`<${Skeleton} lines=${10} />`;
   else if (reader.error?.status === 404 && LOGS[path]) {
-    content = html`<${Empty} title=${`This ${LOGS[path]} writes no log file`}>Its log goes to its standard error only. With
-      <code> --log_dir</code> it writes files too; with <code>--external_log_file</code> it shows what somebody else writes.<//>`;
+    content = html`<${Empty} title=${LOGS[path].none}>${t('Its log goes to its standard error only. With {0} it writes files too; with {1} it shows what somebody else writes.',
+      html`<code>--log_dir</code>`, html`<code>--external_log_file</code>`)}<//>`;
   } else if (reader.error && reader.window.end === 0) content = html`<${Failure} error=${reader.error} retry=${() => reader.open(at)} />`;
   else if (reader.isBinary) {
     content = html`<${Empty} title=${t('This file is not text')}><a href=${downloadHref(agent, path)} download>${t('Download it')}</a> (${bytes(reader.size)}).<//>`;
@@ -336,5 +339,5 @@ export default function File({ params, query, head }) {
   if (!query.path) return html`<${Empty} title=${t('No file is named')}>${t('The address of this page must say path=…')}<//>`;
   const at = /^\d+$/.test(query.at ?? '') ? Number(query.at) : null;
   if (params.agent) return html`<${AgentFile} key=${query.path} agent=${params.agent} path=${query.path} at=${at} head=${head} />`;
-  return html`<${FilePage} key=${query.path} agent=${null} path=${query.path} at=${at} trail=${[[t('Home'), href('/')]]} />`;
+  return html`<${FilePage} key=${query.path} agent=${null} path=${query.path} at=${at} trail=${[[t('Cluster'), href('/')]]} />`;
 }

@@ -8,7 +8,8 @@ import { DataTable } from '../parts/table.js';
 import { taskColumns, taskHref, taskParams } from '../parts/tasks.js';
 import { Code, Facts, Failure, FrameworkState, PageHead, Pill, Section, Skeleton, TaskState, Time, webLink } from '../parts/bits.js';
 import { Teardown } from '../parts/actions.js';
-import { RESOURCES, amount, amountOf, date, duration, number, percent, plural } from '../format.js';
+import { RESOURCES, amount, amountOf, date, duration, number, percent } from '../format.js';
+import { said, t, tn } from '../words.js';
 
 // ---- fair share ----
 
@@ -16,18 +17,18 @@ function Share({ standing }) {
   const { share, role_share: roleShare, weight, role } = standing;
   const width = (value) => ({ width: `${Math.min(100, 100 * value)}%` });
   return html`<div class="share">
-    <h3><a href=${href('/roles')}>${role}</a> ${standing.suppressed && html`<${Pill} kind="quiet">Offers suppressed<//>`}</h3>
+    <h3><a href=${href('/roles')}>${role}</a> ${standing.suppressed && html`<${Pill} kind="quiet">${t('Offers suppressed')}<//>`}</h3>
     <dl>
-      <div><dt>This framework</dt><dd><span class="meter" role="img" aria-label=${percent(share, 1)}><i class="used" style=${width(share)}></i></span><b>${percent(share, 1)}</b></dd></div>
-      <div><dt>The role ${weight !== 1 ? `(weight ${number(weight, 2)})` : ''}</dt><dd><span class="meter" role="img" aria-label=${percent(roleShare, 1)}><i class="role" style=${width(roleShare)}></i></span><b>${percent(roleShare, 1)}</b></dd></div>
+      <div><dt>${t('This framework')}</dt><dd><span class="meter" role="img" aria-label=${percent(share, 1)}><i class="used" style=${width(share)}></i></span><b>${percent(share, 1)}</b></dd></div>
+      <div><dt>${weight === 1 ? t('The role') : t('The role (weight {0})', number(weight, 2))}</dt><dd><span class="meter" role="img" aria-label=${percent(roleShare, 1)}><i class="role" style=${width(roleShare)}></i></span><b>${percent(roleShare, 1)}</b></dd></div>
     </dl>
-    ${standing.filters > 0 && html`<p class="muted">${plural(standing.filters, 'agent')} declined for now</p>`}
+    ${standing.filters > 0 && html`<p class="muted">${tn(standing.filters, '{0} agent declined for now', '{0} agents declined for now')}</p>`}
   </div>`;
 }
 
 function Shares({ framework }) {
   if (framework.standings.length === 0) return null;
-  return html`<${Section} id="shares" title="Fair share" note="Of what it holds most of; who has the smallest share in a role is offered first.">
+  return html`<${Section} id="shares" title=${t('Fair share')} note=${t('Of what it holds most of; who has the smallest share in a role is offered first.')}>
     <div class="cards">${framework.standings.map((standing) => html`<div class="card" key=${standing.role}><${Share} standing=${standing} /></div>`)}</div>
   <//>`;
 }
@@ -40,12 +41,12 @@ const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
 function WhyRole({ role }) {
   return html`<div class="card why">
-    <h3>In the role ${role.role}</h3>
-    <p>${sentence(role.text)}.</p>
-    ${role.not_offered.length === 0 ? html`<p class="muted">There are no agents to offer.</p>` : html`<ul>
+    <h3>${t('In the role {0}', role.role)}</h3>
+    <p>${sentence(said(role.text))}.</p>
+    ${role.not_offered.length === 0 ? html`<p class="muted">${t('There are no agents to offer.')}</p>` : html`<ul>
       ${[...role.not_offered].sort((a, b) => b.agents - a.agents).map((group) => html`<li key=${group.reason + group.detail}>
-        <b>${plural(group.agents, 'agent')}</b> ${group.reason === 'NEXT_ROUND' ? '' : 'not offered: '}${group.text}.
-        ${free(group.free) && html`<span class="muted"> Free there: ${free(group.free)}.</span>`}
+        <b>${tn(group.agents, '{0} agent', '{0} agents')}</b> ${group.reason === 'NEXT_ROUND' ? '' : `${t('not offered:')} `}${said(group.text)}.
+        ${free(group.free) && html`<span class="muted"> ${t('Free there: {0}.', free(group.free))}</span>`}
         <span class="agents"> ${group.agent_ids.slice(0, 5).map((id) => html`<a key=${id} href=${href(`/agents/${seg(id)}`)}>${id.split('-').at(-1)}</a> `)}${group.agents > 5 ? '…' : ''}</span>
       </li>`)}
     </ul>`}
@@ -53,9 +54,9 @@ function WhyRole({ role }) {
 }
 
 const LatestOffers = ({ offers }) => html`<details class="card">
-  <summary>The latest of ${plural(offers.made, 'offer')}</summary>
+  <summary>${tn(offers.made, 'The latest of {0} offer', 'The latest of {0} offers')}</summary>
   <ul class="plain">${offers.latest.map((offer, i) => html`<li key=${i}><time>${date(offer.time)}</time>
-    <a href=${href(`/agents/${seg(offer.agent_id)}`)}>${offer.hostname ?? offer.agent_id}</a> <span class="muted">${offer.resources}, to ${offer.role}</span></li>`)}</ul>
+    <a href=${href(`/agents/${seg(offer.agent_id)}`)}>${offer.hostname ?? offer.agent_id}</a> <span class="muted">${t('{0}, to {1}', offer.resources, offer.role)}</span></li>`)}</ul>
 </details>`;
 
 /** It looks at every agent, so it is asked once, and again when somebody wants it. */
@@ -71,9 +72,9 @@ function Why({ id }) {
     }
   };
   const { isOpen, data, error, at } = state;
-  const button = html`<button type="button" id="ask-why" onClick=${ask}>${data ? 'Ask again' : 'Ask the allocator'}</button>`;
-  return html`<${Section} id="why" title="Why is it not offered more?" actions=${button}
-      note=${data ? html`As of <${Time} at=${at} />` : 'The allocator gives its reason for each agent.'}>
+  const button = html`<button type="button" id="ask-why" onClick=${ask}>${data ? t('Ask again') : t('Ask the allocator')}</button>`;
+  return html`<${Section} id="why" title=${t('Why is it not offered more?')} actions=${button}
+      note=${data ? t('As of {0}', html`<${Time} at=${at} />`) : t('The allocator gives its reason for each agent.')}>
     ${error && html`<${Failure} error=${error} retry=${ask} />`}
     ${isOpen && !data && !error && html`<${Skeleton} />`}
     ${data && html`<div class="why-roles">${data.roles.map((role) => html`<${WhyRole} key=${role.role} role=${role} />`)}
@@ -84,9 +85,9 @@ function Why({ id }) {
 // ---- tasks ----
 
 const TABLES = [
-  ['active', 'Active tasks', 'It has no active task', ''],
-  ['unreachable', 'Unreachable tasks', 'None', ''],
-  ['completed', 'Completed tasks', 'None of its tasks has ended yet', ''],
+  ['active', t('Active tasks'), t('It has no active task'), ''],
+  ['unreachable', t('Unreachable tasks'), t('None'), ''],
+  ['completed', t('Completed tasks'), t('None of its tasks has ended yet'), ''],
 ];
 
 function Tasks({ id, place, title, empty }) {
@@ -106,7 +107,7 @@ const Ends = ({ states }) => {
 
 export default function Framework({ params }) {
   const { data: f, error, isLoading, reload } = useLive('/dashboard/framework', { id: params.framework }, { topics: ['frameworks', 'tasks', 'offers'] });
-  const trail = [['Frameworks', href('/frameworks')]];
+  const trail = [[t('Frameworks'), href('/frameworks')]];
   if (error && !f) {
     return html`<${PageHead} title=${params.framework} trail=${trail} />
       <${Failure} error=${error} retry=${reload} />`;
@@ -116,29 +117,29 @@ export default function Framework({ params }) {
   const held = Object.keys(RESOURCES).filter((name) => name !== 'gpus' || f.used.gpus || f.offered.gpus);
   return html`
     <${PageHead} title=${f.name || f.id} trail=${trail}>
-      <p class="under"><${FrameworkState} state=${f.state} /> <${Code}>${f.id}<//>${web && html` <a href=${web} rel="noreferrer">Its own page</a>`}</p>
+      <p class="under"><${FrameworkState} state=${f.state} /> <${Code}>${f.id}<//>${web && html` <a href=${web} rel="noreferrer">${t('Its own page')}</a>`}</p>
     <//>
     ${f.state !== 'completed' && html`<div class="agent-actions"><${Teardown} framework=${f} done=${reload} /></div>`}
     <${Facts} of=${[
-      ['Roles', f.roles.join(', ')],
-      ['User', f.user],
-      ['Principal', f.principal],
-      ['Host', f.hostname],
-      ['Registered', html`<${Time} at=${f.registered} />`],
-      ['Reregistered', f.reregistered && f.reregistered !== f.registered ? html`<${Time} at=${f.reregistered} />` : null],
-      ['Ended', f.ended ? html`<${Time} at=${f.ended} />` : null],
-      ['Failover timeout', duration(f.failover_timeout)],
-      ['Checkpoints', f.checkpoint ? 'yes' : 'no'],
-      ['Agents', f.agents ? number(f.agents) : null],
-      ['Executors', f.executors ? number(f.executors) : null],
-      ['Capabilities', f.capabilities.length ? f.capabilities.map((name) => name.toLowerCase().replaceAll('_', ' ')).join(', ') : null],
-      ['Tasks that ended', Object.keys(f.ended_states).length ? html`<${Ends} states=${f.ended_states} />` : null],
+      [t('Roles'), f.roles.join(', ')],
+      [t('User'), f.user],
+      [t('Principal'), f.principal],
+      [t('Host'), f.hostname],
+      [t('Registered'), html`<${Time} at=${f.registered} />`],
+      [t('Reregistered'), f.reregistered && f.reregistered !== f.registered ? html`<${Time} at=${f.reregistered} />` : null],
+      [t('Ended'), f.ended ? html`<${Time} at=${f.ended} />` : null],
+      [t('Failover timeout'), duration(f.failover_timeout)],
+      [t('Checkpoints'), f.checkpoint ? t('yes') : t('no')],
+      [t('Agents'), f.agents ? number(f.agents) : null],
+      [t('Executors'), f.executors ? number(f.executors) : null],
+      [t('Capabilities'), f.capabilities.length ? f.capabilities.map((name) => name.toLowerCase().replaceAll('_', ' ')).join(', ') : null],
+      [t('Tasks that ended'), Object.keys(f.ended_states).length ? html`<${Ends} states=${f.ended_states} />` : null],
     ]} />
     ${f.state !== 'completed' && html`<div class="cards tight">${held.map((name) => html`<div class="card" key=${name}>
-      <h2 class="quiet">${RESOURCES[name].title}</h2><p class="big">${amount(name, f.used[name])} <span class="muted">allocated</span></p>
-      <p class="muted">${amount(name, f.offered[name])} offered</p></div>`)}
-      <div class="card"><h2 class="quiet">Offers</h2><p class="big">${number(f.offers.outstanding)} <span class="muted">open</span></p>
-        <p class="muted">${number(f.offers.accepted)} accepted, ${number(f.offers.declined)} declined${f.offers.rescinded ? `, ${number(f.offers.rescinded)} rescinded` : ''}</p></div></div>`}
+      <h2 class="quiet">${RESOURCES[name].title}</h2><p class="big">${amount(name, f.used[name])} <span class="muted">${t('allocated')}</span></p>
+      <p class="muted">${t('{0} offered', amount(name, f.offered[name]))}</p></div>`)}
+      <div class="card"><h2 class="quiet">${t('Offers')}</h2><p class="big">${number(f.offers.outstanding)} <span class="muted">${t('open|offers')}</span></p>
+        <p class="muted">${t('{0} accepted, {1} declined', number(f.offers.accepted), number(f.offers.declined))}${f.offers.rescinded ? `, ${t('{0} rescinded', number(f.offers.rescinded))}` : ''}</p></div></div>`}
     <${Shares} framework=${f} />
     ${f.state !== 'completed' && html`<${Why} id=${f.id} />`}
     ${TABLES.filter(([place]) => place === 'completed' || (place === 'active' ? f.state !== 'completed' : f.unreachable_tasks > 0))

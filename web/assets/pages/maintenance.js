@@ -6,7 +6,8 @@ import { href } from '../router.js';
 import { useLive } from '../data.js';
 import { DataTable } from '../parts/table.js';
 import { Empty, Failure, PageHead, Pill, Section, Skeleton } from '../parts/bits.js';
-import { date, duration, plural } from '../format.js';
+import { date, duration } from '../format.js';
+import { t, tn } from '../words.js';
 
 const keyOf = (machine) => `${(machine.hostname ?? '').toLowerCase()}|${machine.ip ?? ''}`;
 const nameOf = (machine) => [...new Set([machine.hostname, machine.ip])].filter(Boolean).join(', ');
@@ -17,10 +18,10 @@ function windowText({ start, duration: lasts }, now = Date.now() / 1000) {
   const from = secondsOf(start);
   const length = secondsOf(lasts);
   const until = length === null ? null : from + length;
-  const text = `${date(from)}, ${length === null ? 'open end' : `for ${duration(length)}`}`;
-  if (now < from) return [text, `begins in ${duration(from - now)}`];
-  if (until !== null && now > until) return [text, `was to end ${duration(now - until)} ago`];
-  return [text, until === null ? `began ${duration(now - from)} ago` : `ends in ${duration(until - now)}`];
+  const text = `${date(from)}, ${length === null ? t('open end') : t('for {0}', duration(length))}`;
+  if (now < from) return [text, t('begins in {0}', duration(from - now))];
+  if (until !== null && now > until) return [text, t('was to end {0} ago', duration(now - until))];
+  return [text, until === null ? t('began {0} ago', duration(now - from)) : t('ends in {0}', duration(until - now))];
 }
 
 /** What frameworks said: {accepted, declined, silent}. */
@@ -31,41 +32,43 @@ function answers(statuses = []) {
 
 function Answers({ of }) {
   const { accepted, declined, silent } = of;
-  if (accepted + declined + silent === 0) return html`<span class="muted">nobody is asked</span>`;
-  return html`<span class="ends">${[[accepted, 'agreed', 'good'], [declined, 'declined', 'bad'], [silent, 'no answer', 'quiet']]
+  if (accepted + declined + silent === 0) return html`<span class="muted">${t('nobody is asked')}</span>`;
+  return html`<span class="ends">${[[accepted, t('agreed'), 'good'], [declined, t('declined'), 'bad'], [silent, t('no answer'), 'quiet']]
     .filter(([count]) => count > 0).map(([count, text, kind]) => html`<${Pill} key=${text} kind=${kind}>${count} ${text}<//>`)}</span>`;
 }
 
+const STATES = { up: ['good', t('Up')], draining: ['warn', t('Draining')], down: ['quiet', t('Down')] };
+
 const columns = [
   {
-    key: 'name', title: 'Machine', sort: true, width: '34%',
+    key: 'name', title: t('Machine'), sort: true, width: '34%',
     cell: (m) => html`<a href=${href('/agents', { search: m.machine.hostname || m.machine.ip })}>${m.name}</a>`, hint: (m) => m.name,
   },
-  { key: 'state', title: 'State', sort: true, width: '9rem', cell: (m) => html`<${Pill} kind=${{ Up: 'good', Draining: 'warn', Down: 'quiet' }[m.state]}>${m.state}<//>` },
-  { key: 'answers', title: 'Frameworks', width: '26%', hide: 'phone', cell: (m) => (m.state === 'Draining' ? html`<${Answers} of=${m.answers} />` : '') },
+  { key: 'state', title: t('State'), sort: true, width: '9rem', cell: (m) => html`<${Pill} kind=${STATES[m.state][0]}>${STATES[m.state][1]}<//>` },
+  { key: 'answers', title: t('Frameworks'), width: '26%', hide: 'phone', cell: (m) => (m.state === 'draining' ? html`<${Answers} of=${m.answers} />` : '') },
 ];
 
 function MaintenanceWindow({ of, index, states }) {
-  const machines = of.machine_ids.map((machine) => ({ machine, name: nameOf(machine), ...(states.get(keyOf(machine)) ?? { state: 'Up', answers: answers() }) }));
+  const machines = of.machine_ids.map((machine) => ({ machine, name: nameOf(machine), ...(states.get(keyOf(machine)) ?? { state: 'up', answers: answers() }) }));
   const [text, relative] = windowText(of.unavailability);
-  return html`<${Section} id=${`window-${index}`} title=${text} count=${plural(machines.length, 'machine')} note=${relative}>
-    <${DataTable} label=${`Machines of window ${index + 1}`} prefix=${`w${index}`} rows=${machines} columns=${columns} sort="name" search=${machines.length > 12} /><//>`;
+  return html`<${Section} id=${`window-${index}`} title=${text} count=${tn(machines.length, '{0} machine', '{0} machines')} note=${relative}>
+    <${DataTable} label=${t('Machines of window {0}', index + 1)} prefix=${`w${index}`} rows=${machines} columns=${columns} sort="name" search=${machines.length > 12} /><//>`;
 }
 
 export default function Maintenance() {
   const schedule = useLive('/maintenance/schedule', {}, { topics: ['maintenance'] });
   const status = useLive('/maintenance/status', {}, { topics: ['maintenance'] });
   const error = schedule.error ?? status.error;
-  const head = html`<${PageHead} title="Maintenance"><p class="muted">Agents on machines in the schedule are offered with their window; frameworks are asked to
-    leave by inverse offers. Down machines have no agent.</p><//>`;
+  const head = html`<${PageHead} title=${t('Maintenance')}><p class="muted">
+    ${t('Agents on machines in the schedule are offered with their window; frameworks are asked to leave by inverse offers. Down machines have no agent.')}</p><//>`;
   if (error) return html`${head}<${Failure} error=${error} retry=${() => { schedule.reload(); status.reload(); }} />`;
   if (!schedule.data || !status.data) return html`${head}<${Skeleton} lines=${6} />`;
   const states = new Map();
-  for (const one of status.data.draining_machines ?? []) states.set(keyOf(one.id), { state: 'Draining', answers: answers(one.statuses) });
-  for (const one of status.data.down_machines ?? []) states.set(keyOf(one), { state: 'Down', answers: answers() });
+  for (const one of status.data.draining_machines ?? []) states.set(keyOf(one.id), { state: 'draining', answers: answers(one.statuses) });
+  for (const one of status.data.down_machines ?? []) states.set(keyOf(one), { state: 'down', answers: answers() });
   const windows = schedule.data.windows ?? [];
   return html`${head}
-    ${windows.length === 0 && html`<div class="card"><${Empty} title="No maintenance is scheduled">
-      An operator schedules it with <code>mesos maintenance schedule</code> or <code>POST /maintenance/schedule</code>.<//></div>`}
+    ${windows.length === 0 && html`<div class="card"><${Empty} title=${t('No maintenance is scheduled')}>
+      ${t('An operator schedules it with {0} or {1}.', html`<code>mesos maintenance schedule</code>`, html`<code>POST /maintenance/schedule</code>`)}<//></div>`}
     ${windows.map((one, i) => html`<${MaintenanceWindow} key=${i} of=${one} index=${i} states=${states} />`)}`;
 }

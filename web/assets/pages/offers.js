@@ -6,6 +6,7 @@ import { href, seg } from '../router.js';
 import { DataTable } from '../parts/table.js';
 import { PageHead } from '../parts/bits.js';
 import { amount, number, shortId } from '../format.js';
+import { t } from '../words.js';
 
 const scalar = (name, title, phone, hide) => ({
   key: name, title, sort: true, descends: true, align: 'end', width: '7rem', phone, hide, cell: (o) => amount(name, o.resources[name]),
@@ -13,24 +14,24 @@ const scalar = (name, title, phone, hide) => ({
 
 const columns = [
   {
-    key: 'framework', title: 'Framework', sort: true, width: '20%', hint: (o) => o.framework_id,
+    key: 'framework', title: t('Framework'), sort: true, width: '20%', hint: (o) => o.framework_id,
     cell: (o) => html`<a href=${href(`/frameworks/${seg(o.framework_id)}`)}>${o.framework || shortId(o.framework_id)}</a>`,
   },
-  { key: 'role', title: 'Role', sort: true, width: '14%', hide: 'phone', cell: (o) => o.role },
+  { key: 'role', title: t('Role'), sort: true, width: '14%', hide: 'phone', cell: (o) => o.role },
   {
-    key: 'agent', title: 'Agent', sort: true, width: '20%', hint: (o) => o.agent_id,
+    key: 'agent', title: t('Agent'), sort: true, width: '20%', hint: (o) => o.agent_id,
     cell: (o) => html`<a href=${href(`/agents/${seg(o.agent_id)}`)}>${o.host}</a>`,
   },
-  scalar('cpus', 'CPUs', '4rem'), scalar('mem', 'Memory', '5.2rem'), scalar('disk', 'Disk', '', 'phone'), scalar('gpus', 'GPUs', '', 'narrow'),
-  { key: 'id', title: 'Offer', sort: true, width: '12rem', hide: 'narrow', hint: (o) => o.id, cell: (o) => html`<code>${o.id.replace(/^.*-(O\d+)$/, '…$1')}</code>` },
+  scalar('cpus', t('CPUs'), '4rem'), scalar('mem', t('Memory'), '5.2rem'), scalar('disk', t('Disk'), '', 'phone'), scalar('gpus', t('GPUs'), '', 'narrow'),
+  { key: 'id', title: t('Offer'), sort: true, width: '12rem', hide: 'narrow', hint: (o) => o.id, cell: (o) => html`<code>${o.id.replace(/^.*-(O\d+)$/, '…$1')}</code>` },
 ];
 
 export default function Offers() {
   const [count, setCount] = useState(null);
   return html`
-    <${PageHead} title="Offers">
-      <p class="muted">${count === null ? '' : count === 0 ? 'No offer is open.' : `${number(count)} open: offered, and neither taken nor declined yet.`}</p><//>
-    <${DataTable} label="Offers" source="/dashboard/offers" topics=${['offers']} columns=${columns} sort="framework" tall
+    <${PageHead} title=${t('Offers')}>
+      <p class="muted">${count === null ? '' : count === 0 ? t('No offer is open.') : t('{0} open: offered, and neither taken nor declined yet.', number(count))}</p><//>
+    <${DataTable} label=${t('Offers')} source="/dashboard/offers" topics=${['offers']} columns=${columns} sort="framework" tall
       onAnswer=${(data) => !data.isLoading && setCount(data.total)}
-      empty="No offer is open" emptyNote="Frameworks take or decline offers at once as a rule. Why a framework is offered nothing is told on its page." />`;
+      empty=${t('No offer is open')} emptyNote=${t('Frameworks take or decline offers at once as a rule. Why a framework is offered nothing is told on its page.')} />`;
 }

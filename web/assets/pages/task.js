@@ -5,13 +5,14 @@ import { html } from '../lib.js';
 import { href, seg } from '../router.js';
 import { useLive } from '../data.js';
 import { sandboxHref } from '../parts/tasks.js';
-import { Code, Empty, Facts, Failure, PageHead, Section, Skeleton, TaskState, Time, kindOfState } from '../parts/bits.js';
+import { Code, Empty, Facts, Failure, PageHead, Section, Skeleton, TaskState, kindOfState } from '../parts/bits.js';
 import { KillTask } from '../parts/actions.js';
 import { UseNow, useUsage } from '../parts/usage.js';
 import { RESOURCES, amount, date, duration, number, shortId, stateName } from '../format.js';
+import { said, t, tn } from '../words.js';
 
 /** What the sources of a status are. */
-const SOURCES = { SOURCE_MASTER: 'the master', SOURCE_AGENT: 'the agent', SOURCE_EXECUTOR: 'the executor' };
+const SOURCES = { SOURCE_MASTER: t('Said by the master'), SOURCE_AGENT: t('Said by the agent'), SOURCE_EXECUTOR: t('Said by the executor') };
 const ENDED = new Set(['TASK_FINISHED', 'TASK_FAILED', 'TASK_KILLED', 'TASK_ERROR', 'TASK_LOST', 'TASK_DROPPED', 'TASK_GONE', 'TASK_GONE_BY_OPERATOR']);
 
 /** REASON_CONTAINER_LIMITATION_MEMORY -> "container limitation memory". */
@@ -32,8 +33,8 @@ function sum(resources = []) {
 
 function checkText(status) {
   const code = status?.command?.exit_code ?? status?.http?.status_code;
-  if (code !== undefined) return status.command ? `exit status ${code}` : `HTTP status ${code}`;
-  return status?.tcp?.succeeded === undefined ? null : status.tcp.succeeded ? 'connected' : 'not connected';
+  if (code !== undefined) return status.command ? t('exit status {0}', code) : t('HTTP status {0}', code);
+  return status?.tcp?.succeeded === undefined ? null : status.tcp.succeeded ? t('connected') : t('not connected');
 }
 
 /** Neighbouring statuses that say the same but for their time are one. */
@@ -56,13 +57,13 @@ function Step({ step, next, isLast }) {
   const kind = status.healthy === false ? 'bad' : kindOfState(status.state);
   return html`<li class=${kind}>
     <p class="step-head"><b>${stateName(status.state)}</b>
-      ${status.healthy !== undefined && html`<span class="muted">${status.healthy ? 'healthy' : 'not healthy'}</span>`}
-      ${check && html`<span class="muted">check: ${check}</span>`}
+      ${status.healthy !== undefined && html`<span class="muted">${status.healthy ? t('healthy') : t('not healthy')}</span>`}
+      ${check && html`<span class="muted">${t('check: {0}', check)}</span>`}
       <time class="muted" datetime=${new Date(at * 1000).toISOString()}>${date(at)}</time>
-      ${until !== null && html`<span class="muted">for ${duration(Math.max(0, until - at))}</span>`}
-      ${again > 0 && html`<span class="muted">told ${number(again + 1)} times</span>`}</p>
-    ${status.message && html`<p class="step-message">${status.message}</p>`}
-    <p class="muted small">${status.source && `Said by ${SOURCES[status.source] ?? status.source}`}${status.reason && html`${status.source ? ': ' : ''}<span title=${status.reason}>${reasonText(status.reason)}</span>`}</p>
+      ${until !== null && html`<span class="muted">${t('for {0}', duration(Math.max(0, until - at)))}</span>`}
+      ${again > 0 && html`<span class="muted">${t('told {0} times', number(again + 1))}</span>`}</p>
+    ${status.message && html`<p class="step-message">${said(status.message)}</p>`}
+    <p class="muted small">${status.source && (SOURCES[status.source] ?? status.source)}${status.reason && html`${status.source ? ': ' : ''}<span title=${status.reason}>${reasonText(status.reason)}</span>`}</p>
   </li>`;
 }
 
@@ -77,7 +78,7 @@ function Bar({ shown }) {
     const end = shown[i + 1] ? seconds(shown[i + 1].status.timestamp) : to;
     return { state: step.status.state, kind: step.status.healthy === false ? 'bad' : kindOfState(step.status.state), share: (end - start) / (to - from), lasts: end - start };
   });
-  return html`<div class="life" role="img" aria-label=${`${duration(to - from)} in all`}>
+  return html`<div class="life" role="img" aria-label=${t('{0} in all', duration(to - from))}>
     ${parts.map((part, i) => html`<i key=${i} class=${part.kind} style=${{ flexGrow: Math.max(part.share, 0.004) }}
       title=${`${stateName(part.state)}: ${duration(part.lasts)}`}></i>`)}
   </div>`;
@@ -85,7 +86,7 @@ function Bar({ shown }) {
 
 function Timeline({ statuses }) {
   const shown = steps(statuses);
-  if (shown.length === 0) return html`<${Empty} title="No status yet">The task was sent to its agent, which has not told anything of it.<//>`;
+  if (shown.length === 0) return html`<${Empty} title=${t('No status yet')}>${t('The task was sent to its agent, which has not told anything of it.')}<//>`;
   return html`<${Bar} shown=${shown} />
     <ol class="timeline">${shown.map((step, i) => html`<${Step} key=${i} step=${step} next=${shown[i + 1]} isLast=${i === shown.length - 1} />`)}</ol>`;
 }
@@ -109,10 +110,10 @@ function Resources({ task }) {
   const value = (name, of) => (typeof of === 'string' ? of : amount(name, of));
   const limit = (name) => {
     const { value: most } = limits[name] ?? {};
-    return most === undefined ? '' : most === 'Infinity' || most === Infinity ? 'no limit' : `at most ${amount(name, most)}`;
+    return most === undefined ? '' : most === 'Infinity' || most === Infinity ? t('no limit') : t('at most {0}', amount(name, most));
   };
   const rows = Object.entries(asked);
-  if (rows.length === 0) return html`<p class="muted">It asked for nothing.</p>`;
+  if (rows.length === 0) return html`<p class="muted">${t('It asked for nothing.')}</p>`;
   return html`<${Facts} of=${rows.map(([name, of]) => [RESOURCES[name]?.title ?? name, html`${value(name, of)} <span class="muted">${limit(name)}</span>`])} />`;
 }
 
@@ -125,18 +126,18 @@ function Command({ link }) {
   const command = data?.command ?? data?.executor_command;
   // The first argument is the name that the program is given.
   const text = command && (command.shell ? command.value : [command.value, ...command.arguments.slice(1)].map(quoted).join(' '));
-  return html`<${Section} id="command" title=${data?.executor_command ? 'Command of its executor' : 'Command'}><div class="card">
-    ${data?.image && html`<p id="image">In the image ${data.image}</p>`}
-    ${text ? html`<pre class="command" tabindex="0">${text}</pre>` : html`<p class="muted">${error ? `Not known. ${error.message}` : data ? 'It has none of its own.' : 'Asking its agent'}</p>`}</div><//>`;
+  return html`<${Section} id="command" title=${data?.executor_command ? t('Command of its executor') : t('Command')}><div class="card">
+    ${data?.image && html`<p id="image">${t('In the image {0}', data.image)}</p>`}
+    ${text ? html`<pre class="command" tabindex="0">${text}</pre>` : html`<p class="muted">${error ? t('Not known. {0}', error.message) : data ? t('It has none of its own.') : t('Asking its agent')}</p>`}</div><//>`;
 }
 
 function Now({ link }) {
   const { of, error } = useUsage(link.agent_id, { framework: link.framework_id, executor: link.executor_id });
   const use = of(link.framework_id, link.executor_id);
-  return html`<div class="card" id="use-now"><h2>Used now</h2>
-    ${error ? html`<p class="muted">Not known. ${error.message}</p>` : html`<div class="cards tight">${['cpus', 'mem'].map((name) => html`<div key=${name}>
+  return html`<div class="card" id="use-now"><h2>${t('Used now')}</h2>
+    ${error ? html`<p class="muted">${t('Not known. {0}', error.message)}</p>` : html`<div class="cards tight">${['cpus', 'mem'].map((name) => html`<div key=${name}>
       <span class="muted">${RESOURCES[name].title}</span> <${UseNow} of=${use} name=${name} /></div>`)}</div>`}
-    <p class="muted small">${link.executor_id === link.id ? 'With what its executor uses.' : 'By its executor, with all tasks of it.'}</p></div>`;
+    <p class="muted small">${link.executor_id === link.id ? t('With what its executor uses.') : t('By its executor, with all tasks of it.')}</p></div>`;
 }
 
 function One({ task, framework, place, trail }) {
@@ -151,26 +152,26 @@ function One({ task, framework, place, trail }) {
   return html`
     <${PageHead} title=${task.name || task.task_id.value} trail=${trail}>
       <p class="under"><${TaskState} state=${task.state} />
-        ${place === 'unreachable' && html`<span class="muted">its agent is not reached</span>`}
-        <a class="button" href=${sandboxHref(link)}>Sandbox</a>
-        <a href=${href(`/agents/${seg(agent)}/frameworks/${seg(framework)}/executors/${seg(executor)}`)}>Executor</a>
-        <a href=${href(`/agents/${seg(agent)}`)}>Agent</a>
+        ${place === 'unreachable' && html`<span class="muted">${t('its agent is not reached')}</span>`}
+        <a class="button" href=${sandboxHref(link)}>${t('Sandbox')}</a>
+        <a href=${href(`/agents/${seg(agent)}/frameworks/${seg(framework)}/executors/${seg(executor)}`)}>${t('Executor')}</a>
+        <a href=${href(`/agents/${seg(agent)}`)}>${t('Agent')}</a>
         ${isLive && container && html`<${KillTask} task=${task} container=${container} isShared=${!container.parent && executor !== link.id} />`}</p>
     <//>
     <${Facts} of=${[
-      ['Task', html`<${Code}>${task.task_id.value}<//>`], ['Framework', html`<${Code}>${framework}<//>`], ['Agent', html`<${Code}>${agent}<//>`],
-      ['Executor', executor === task.task_id.value ? null : html`<${Code}>${executor}<//>`],
-      ['Container', container && html`<${Code}>${container.value}<//>`], ['User', user], ['Addresses', addresses(newest)],
+      [t('Task'), html`<${Code}>${task.task_id.value}<//>`], [t('Framework'), html`<${Code}>${framework}<//>`], [t('Agent'), html`<${Code}>${agent}<//>`],
+      [t('Executor'), executor === task.task_id.value ? null : html`<${Code}>${executor}<//>`],
+      [t('Container'), container && html`<${Code}>${container.value}<//>`], [t('User'), user], [t('Addresses'), addresses(newest)],
     ]} />
     <${Command} link=${link} />
-    <${Section} id="timeline" title="Timeline"><div class="card"><${Timeline} statuses=${statuses} /></div><//>
+    <${Section} id="timeline" title=${t('Timeline')}><div class="card"><${Timeline} statuses=${statuses} /></div><//>
     <div class="cards">
       ${isLive && html`<${Now} link=${link} />`}
-      <div class="card"><h2>Resources</h2><${Resources} task=${task} /></div>
-      ${(task.discovery || task.labels || task.health_check) && html`<div class="card"><h2>More</h2><${Facts} of=${[
-        ['Labels', labels(task.labels)],
-        ['Visibility', task.discovery?.visibility?.toLowerCase()], ['Discovery name', task.discovery?.name], ['Ports', ports(task.discovery)],
-        ['Health check', task.health_check && `${(task.health_check.type ?? 'command').toLowerCase()}, every ${duration(task.health_check.interval_seconds ?? 10)}`],
+      <div class="card"><h2>${t('Resources')}</h2><${Resources} task=${task} /></div>
+      ${(task.discovery || task.labels || task.health_check) && html`<div class="card"><h2>${t('More')}</h2><${Facts} of=${[
+        [t('Labels'), labels(task.labels)],
+        [t('Visibility'), task.discovery?.visibility?.toLowerCase()], [t('Discovery name'), task.discovery?.name], [t('Ports'), ports(task.discovery)],
+        [t('Health check'), task.health_check && t('{0}, every {1}', (task.health_check.type ?? 'command').toLowerCase(), duration(task.health_check.interval_seconds ?? 10))],
       ]} /></div>`}
     </div>`;
 }
@@ -182,9 +183,9 @@ function useFrameworkName(id) {
 
 export default function Task({ params }) {
   const { data, error, isLoading, reload } = useLive('/dashboard/task', { framework: params.framework, id: params.task }, { topics: ['tasks'], keep: true });
-  const trail = [['Frameworks', href('/frameworks')], [useFrameworkName(params.framework), href(`/frameworks/${seg(params.framework)}`)]];
+  const trail = [[t('Frameworks'), href('/frameworks')], [useFrameworkName(params.framework), href(`/frameworks/${seg(params.framework)}`)]];
   if (error && error.status === 404) {
-    return html`<${PageHead} title=${params.task} trail=${trail} /><${Empty} title="This task is not here">${error.message}<//>`;
+    return html`<${PageHead} title=${params.task} trail=${trail} /><${Empty} title=${t('This task is not here')}>${error.message}<//>`;
   }
   if (error && !data) return html`<${PageHead} title=${params.task} trail=${trail} /><${Failure} error=${error} retry=${reload} />`;
   if (isLoading && !data) return html`<${PageHead} title=${params.task} trail=${trail} /><${Skeleton} lines=${8} />`;
@@ -194,7 +195,7 @@ export default function Task({ params }) {
   ];
   const [task, place] = all.at(-1);
   return html`<${One} task=${task} framework=${params.framework} place=${place} trail=${trail} />
-    ${all.length > 1 && html`<p class="muted">${number(all.length - 1)} earlier ${all.length === 2 ? 'task' : 'tasks'} of this framework had the same id;
-      the newest of them: ${all.at(-2)[0].statuses?.length ? `${stateName(all.at(-2)[0].state)}, ${date(seconds(all.at(-2)[0].statuses.at(-1).timestamp))}` : stateName(all.at(-2)[0].state)}.</p>`}
+    ${all.length > 1 && html`<p class="muted">${tn(all.length - 1, '{0} earlier task of this framework had the same id;', '{0} earlier tasks of this framework had the same id;')}${' '}
+      ${t('the newest of them:')} ${all.at(-2)[0].statuses?.length ? `${stateName(all.at(-2)[0].state)}, ${date(seconds(all.at(-2)[0].statuses.at(-1).timestamp))}` : stateName(all.at(-2)[0].state)}.</p>`}
     ${error && html`<${Failure} error=${error} retry=${reload} />`}`;
 }

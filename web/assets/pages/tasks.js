@@ -8,11 +8,12 @@ import { DataTable } from '../parts/table.js';
 import { taskColumns, taskHref, taskParams } from '../parts/tasks.js';
 import { PageHead } from '../parts/bits.js';
 import { number, stateName } from '../format.js';
+import { t } from '../words.js';
 
-const PLACES = [['all', 'All'], ['active', 'Active'], ['unreachable', 'Unreachable'], ['completed', 'Completed']];
+const PLACES = [['all', t('All')], ['active', t('Active|tasks')], ['unreachable', t('Unreachable|plural')], ['completed', t('Completed|tasks')]];
 
 function Places({ place }) {
-  return html`<div class="switch" role="group" aria-label="Which tasks">
+  return html`<div class="switch" role="group" aria-label=${t('Which tasks')}>
     ${PLACES.map(([key, text]) => html`<button type="button" key=${key} aria-pressed=${place === key}
       onClick=${() => setQuery({ place: key === 'all' ? '' : key, state: '' })}>${text}</button>`)}
   </div>`;
@@ -25,7 +26,7 @@ function States({ counts, chosen }) {
     setQuery({ state: next.join(',') });
   };
   const states = [...new Set([...Object.keys(counts), ...chosen])].sort((a, b) => (counts[b] ?? 0) - (counts[a] ?? 0));
-  return html`<div class="states" role="group" aria-label="States">
+  return html`<div class="states" role="group" aria-label=${t('States')}>
     ${states.map((state) => html`<button type="button" key=${state} aria-pressed=${chosen.includes(state)} class="chip"
       title=${state} onClick=${() => change(state)}>${stateName(state)} <b>${number(counts[state] ?? 0)}</b></button>`)}
   </div>`;
@@ -36,11 +37,11 @@ export default function Tasks({ query }) {
   const place = PLACES.some(([key]) => key === query.place) ? query.place : 'all';
   const chosen = (query.state ?? '').split(',').filter((state) => /^TASK_[A-Z_]+$/.test(state));
   return html`
-    <${PageHead} title="Tasks" />
-    <${DataTable} label="Tasks" source="/dashboard/tasks" topics=${['tasks']} tall
+    <${PageHead} title=${t('Tasks')} />
+    <${DataTable} label=${t('Tasks')} source="/dashboard/tasks" topics=${['tasks']} tall
       params=${taskParams(place, { state: chosen.join(','), framework: query.framework, agent: query.agent, role: query.role })}
       columns=${taskColumns(place)} sort="updated" order="desc" rowHref=${taskHref}
       tools=${html`<${Places} place=${place} /><${States} counts=${counts} chosen=${chosen} />`}
       onAnswer=${(data) => data.answer && setCounts(data.answer.states)}
-      empty="There is no task" emptyNote="Tasks appear here as soon as a framework launches one. Those that ended before this master was elected are on their agent’s page." />`;
+      empty=${t('There is no task')} emptyNote=${t('Tasks appear here as soon as a framework launches one. Those that ended before this master was elected are on their agent’s page.')} />`;
 }

@@ -6,26 +6,29 @@ import { href } from '../router.js';
 import { useLive } from '../data.js';
 import { DataTable } from '../parts/table.js';
 import { Empty, Failure, PageHead, Section, Skeleton } from '../parts/bits.js';
-import { megabytes, number, percent, plural } from '../format.js';
+import { megabytes, number, percent } from '../format.js';
+import { LOCALE, t, tn } from '../words.js';
 
-const GROUPS = { role: 'Role', user: 'User', framework: 'Framework', node: 'Node', state: 'State' };
+const GROUPS = { role: t('Role'), user: t('User'), framework: t('Framework'), node: t('Node'), state: t('State') };
 const EVERY_MS = 60000;
 const DAY_MS = 86400000;
-const monthName = new Intl.DateTimeFormat('en', { month: 'long', year: 'numeric', timeZone: 'UTC' });
+const monthName = new Intl.DateTimeFormat(LOCALE, { month: 'long', year: 'numeric', timeZone: 'UTC' });
 
 const figure = (key, title, hide, cell = (row) => number(row[key], 2)) => ({
   key, title, sort: (row) => row[key], descends: true, align: 'end', width: '8rem', phone: '5.5rem', hide, cell,
 });
 const figures = [
-  figure('tasks', 'Ended'), figure('failed', 'Failed', 'phone'), figure('running', 'Running', 'narrow'), figure('cpu_hours', 'CPU hours'),
-  figure('used_cpu_hours', 'Used', 'phone', (row) => (row.measured_cpu_hours > 0 ? percent(row.used_cpu_hours, row.measured_cpu_hours) : '–')),
-  figure('gpu_hours', 'GPU hours', 'narrow'), figure('mem_gb_hours', 'GB hours', 'narrow'),
-  figure('peak_mem_mb', 'Peak memory', 'narrow', (row) => (row.peak_mem_mb > 0 ? megabytes(row.peak_mem_mb) : '–')),
+  figure('tasks', t('Ended|tasks')), figure('failed', t('Failed|tasks'), 'phone'), figure('running', t('Running'), 'narrow'), figure('cpu_hours', t('CPU hours')),
+  figure('used_cpu_hours', t('Used'), 'phone', (row) => (row.measured_cpu_hours > 0 ? percent(row.used_cpu_hours, row.measured_cpu_hours) : '–')),
+  figure('gpu_hours', t('GPU hours'), 'narrow'), figure('mem_gb_hours', t('GB hours'), 'narrow'),
+  figure('peak_mem_mb', t('Peak memory'), 'narrow', (row) => (row.peak_mem_mb > 0 ? megabytes(row.peak_mem_mb) : '–')),
 ];
 
 /** The first moment of the month "2026-12", or of one that lies `offset` months from it. */
 const begin = (month, offset = 0) => new Date(Date.UTC(Number(month.slice(0, 4)), Number(month.slice(5)) - 1 + offset));
 const dayOf = (time) => new Date(time).toISOString().slice(0, 10);
+
+const tasks = (count) => tn(count, '{0} task', '{0} tasks');
 
 function Days({ month, rows }) {
   const byDay = new Map(rows.map((row) => [row.keys[0], row]));
@@ -33,7 +36,7 @@ function Days({ month, rows }) {
   const days = Array.from({ length: (begin(month, 1) - begin(month)) / DAY_MS }, (_, i) => dayOf(+begin(month) + i * DAY_MS));
   return html`<ol class="days">${days.map((day, i) => {
     const row = byDay.get(day) ?? { cpu_hours: 0, tasks: 0 };
-    const text = `${day}: ${number(row.cpu_hours, 2)} CPU hours, ${plural(row.tasks, 'task')} ended`;
+    const text = t('{0}: {1} CPU hours, {2} ended', day, number(row.cpu_hours, 2), tasks(row.tasks));
     return html`<li key=${day} title=${text}><span class="bar" role="img" aria-label=${text}>
       <i style=${{ height: `${most > 0 ? (100 * row.cpu_hours) / most : 0}%` }}></i></span><span aria-hidden="true">${i + 1}</span></li>`;
   })}</ol>`;
@@ -48,21 +51,21 @@ export default function Usage({ query }) {
   const sums = useLive('/usage', { by, ...period }, { every: EVERY_MS });
   const failed = [days, sums].find((one) => one.error);
   const step = (offset) => html`<a href=${href('/usage', { by, month: dayOf(begin(month, offset)).slice(0, 7) })}>${monthName.format(begin(month, offset))}</a>`;
-  const head = html`<${PageHead} title=${`Usage in ${monthName.format(begin(month))}`}>
-    <p class="muted">Running and ended tasks, in days of UTC. Before: ${step(-1)}${month < current && html`. After: ${step(1)}`}.</p><//>`;
+  const head = html`<${PageHead} title=${t('Usage in {0}', monthName.format(begin(month)))}>
+    <p class="muted">${t('Running and ended tasks, in days of UTC.')} ${t('Before: {0}.', step(-1))} ${month < current && t('After: {0}.', step(1))}</p><//>`;
   if (failed) return html`${head}<${Failure} error=${failed.error} retry=${failed.reload} />`;
   if (days.isLoading || sums.isLoading) return html`${head}<${Skeleton} lines=${6} />`;
 
   const rows = (sums.data.rows ?? []).map((row) => ({ running: 0, ...row, id: row.keys[0] }));
   const total = (key) => rows.reduce((sum, row) => sum + row[key], 0);
-  const choices = html`<nav class="groups" aria-label="Group by">${Object.entries(GROUPS).map(([key, title]) => html`
+  const choices = html`<nav class="groups" aria-label=${t('Group by')}>${Object.entries(GROUPS).map(([key, title]) => html`
     <a key=${key} href=${href('/usage', { by: key, month })} aria-current=${key === by ? 'true' : null}>${title}</a>`)}</nav>`;
   return html`${head}
-    ${(sums.data.missing ?? []).map((text) => html`<p key=${text} class="failure" role="alert">The tasks of one master are missing. ${text}</p>`)}
-    ${rows.length === 0 ? html`<${Empty} title="No task ran in this month">A task is counted here from its start.<//>` : html`
-      <${Section} id="days" title="CPU hours by day" note=${`${number(total('cpu_hours'), 2)} in all, asked for by ${plural(total('tasks') + total('running'), 'task')}`}>
+    ${(sums.data.missing ?? []).map((text) => html`<p key=${text} class="failure" role="alert">${t('The tasks of one master are missing.')} ${text}</p>`)}
+    ${rows.length === 0 ? html`<${Empty} title=${t('No task ran in this month')}>${t('A task is counted here from its start.')}<//>` : html`
+      <${Section} id="days" title=${t('CPU hours by day')} note=${t('{0} in all, asked for by {1}', number(total('cpu_hours'), 2), tasks(total('tasks') + total('running')))}>
         <${Days} month=${month} rows=${days.data.rows ?? []} /><//>
-      <${Section} id="sums" title=${`By ${by}`} actions=${choices} flat>
-        <${DataTable} key=${by} label="Usage" rows=${rows} sort="cpu_hours" order="desc" search=${false}
+      <${Section} id="sums" title=${t('By {0}', GROUPS[by].toLowerCase())} actions=${choices} flat>
+        <${DataTable} key=${by} label=${t('Usage')} rows=${rows} sort="cpu_hours" order="desc" search=${false}
           columns=${[{ key: 'id', title: GROUPS[by], sort: (row) => row.id, cell: (row) => row.id || '–' }, ...figures]} /><//>`}`;
 }

@@ -15,7 +15,7 @@ export function operatorCall(type, body, path = '/api/v1') {
     body: JSON.stringify({ type, [type.toLowerCase()]: body }),
   }).catch((error) => {
     if (error.status === 401) throw new ApiError(401, t('This needs a login.'));
-    if (error.message !== '403 Forbidden.') throw error;
+    if (error.text !== '403 Forbidden.') throw error;
     throw new ApiError(403, t('The access rules (--acls) do not allow you to do this.'));
   });
 }

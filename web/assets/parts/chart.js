@@ -3,6 +3,7 @@
 // Amounts over time, stacked below what there is in all. Drawn as SVG: sharp, and in the theme's colours by its classes.
 import { html, useMemo, useRef, useState } from '../lib.js';
 import { hours } from '../format.js';
+import { t } from '../words.js';
 
 const WIDTH = 1000;
 const HEIGHT = 100;
@@ -48,15 +49,15 @@ export function Chart({ label, series, total, show, newest, interval, slots = 36
   const ticks = [0, 1, 2, 3, 4].map((i) => newest - ((4 - i) / 4) * (slots - 1) * interval);
   return html`<figure class="chart">
     <div class="chart-box" ref=${box} onPointerMove=${point} onPointerLeave=${() => setAt(null)}>
-      <svg viewBox=${`0 0 ${WIDTH} ${HEIGHT}`} preserveAspectRatio="none" role="img" aria-label=${`${label}, ${count < 2 ? 'just begun' : 'the last hour'}: now ${words}`}>
+      <svg viewBox=${`0 0 ${WIDTH} ${HEIGHT}`} preserveAspectRatio="none" role="img" aria-label=${count < 2 ? t('{0}, just begun: now {1}', label, words) : t('{0}, over time: now {1}', label, words)}>
         ${[0.25, 0.5, 0.75].map((part) => html`<line key=${part} class="grid" x1="0" x2=${WIDTH} y1=${HEIGHT * part} y2=${HEIGHT * part} />`)}
         ${paths.map((path, i) => html`<path key=${series[i].name} class=${`area ${series[i].kind}`} d=${path} />`)}
       </svg>
       ${at !== null && html`<i class="cursor" style=${{ left: `${line}%` }}></i>`}
       ${at !== null && html`<p class=${`readout ${line > 50 ? 'left' : ''}`} style=${line > 50 ? { right: `${100 - line}%` } : { left: `${line}%` }}>
         <b>${hours(when)}</b>${series.map((one) => html`<span key=${one.name}><i class=${one.kind}></i>${one.name} <b>${show(one.values[shown] ?? 0)}</b></span>`)}
-        <span>of <b>${show(total[shown] ?? 0)}</b></span></p>`}
-      ${count < 2 && html`<p class="chart-none muted">The hour begins now</p>`}
+        <span>${t('of {0}', html`<b>${show(total[shown] ?? 0)}</b>`)}</span></p>`}
+      ${count < 2 && html`<p class="chart-none muted">${t('The chart begins now')}</p>`}
     </div>
     <div class="axis" aria-hidden="true">${ticks.map((tick, i) => html`<span key=${i}>${hours(tick)}</span>`)}</div>
   </figure>`;

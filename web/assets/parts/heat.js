@@ -7,9 +7,10 @@ import { Refresher, getJson } from '../data.js';
 import { go, seg } from '../router.js';
 import { number, RESOURCES } from '../format.js';
 import { Empty, Failure, Skeleton } from './bits.js';
+import { t } from '../words.js';
 
 const STEPS = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz+';
-const STATES = { a: 'in service', d: 'draining', o: 'out of service', x: 'not connected' };
+const STATES = { d: t('draining'), o: t('out of service'), x: t('not connected') };
 /** 0 to 1; -1: it has none. */
 const share = (text, i) => (text[i] === '-' ? -1 : STEPS.indexOf(text[i]) / 62);
 
@@ -124,8 +125,8 @@ function summary(data, resource) {
     if (part === 0) empty += 1;
     if (part < 0) none += 1;
   }
-  const words = [`${number(full)} at 90 % or more`, `${number(empty)} with nothing allocated`];
-  if (none) words.push(`${number(none)} without any`);
+  const words = [t('{0} at 90 % or more', number(full)), t('{0} with nothing allocated', number(empty))];
+  if (none) words.push(t('{0} without any', number(none)));
   return words.join(', ');
 }
 
@@ -152,7 +153,7 @@ export function HeatMap({ resource }) {
   }, []);
   if (!data && error) return html`<${Failure} error=${error} retry=${reload} />`;
   if (!data) return html`<${Skeleton} lines=${4} />`;
-  if (data.count === 0) return html`<div class="card"><${Empty} title="No agent has registered yet">Start one: <code>mesos-agent --master=${location.host} --work_dir=/var/lib/mesos</code><//></div>`;
+  if (data.count === 0) return html`<div class="card"><${Empty} title=${t('No agent has registered yet')}>${t('Start one: {0}', html`<code>mesos-agent --master=${location.host} --work_dir=/var/lib/mesos</code>`)}<//></div>`;
   const find = (event) => {
     const box = canvas.current.getBoundingClientRect();
     const { size, columns } = grid(data.count, canvas.current.clientWidth);
@@ -171,11 +172,11 @@ export function HeatMap({ resource }) {
     setAt(Math.max(0, Math.min(data.count - 1, next)));
   };
   return html`<div class="card heat">
-    <canvas ref=${canvas} id="heat" tabindex="0" role="img" aria-label=${`${number(data.count)} agents by the use of ${RESOURCES[resource].title}: ${summary(data, resource)}. Arrow keys move, Enter opens.`}
+    <canvas ref=${canvas} id="heat" tabindex="0" role="img" aria-label=${t('{0} agents by the use of {1}: {2}. Arrow keys move, Enter opens.', number(data.count), RESOURCES[resource].title, summary(data, resource))}
       onPointerMove=${(event) => setAt(find(event))} onPointerLeave=${() => setAt(null)} onClick=${(event) => open(find(event))} onKeyDown=${press} onBlur=${() => setAt(null)}></canvas>
     <div class="heat-foot">
       <p id="heat-word" aria-live="polite">${at !== null && at < data.count ? tell(data, at) : summary(data, resource)}</p>
-      <p class="heat-legend muted" aria-hidden="true">empty <i class="ramp"></i> full <i class="off"></i> not in service</p>
+      <p class="heat-legend muted" aria-hidden="true">${t('empty')} <i class="ramp"></i> ${t('full')} <i class="off"></i> ${t('out of service')}</p>
     </div>
   </div>`;
 }

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The frame around every page: navigation, search, how it is with the link, language, theme, help.
+// The frame around every page: navigation, search, the sum of the troubles, how it is with the link, language, theme, help.
 import { html, useEffect, useRef, useState, useStore } from '../lib.js';
-import { go, href, place, routes } from '../router.js';
-import { link, otherSite, overview, reader, signOut, warning } from '../live.js';
+import { go, href, place, routes, shortest } from '../router.js';
+import { SECTIONS, findTab } from '../sections.js';
+import { link, overview, reader, signOut, warning } from '../live.js';
 import { helpIsOpen } from '../keys.js';
 import { chooseLanguage, language, languages, t } from '../words.js';
+import { TroubleBadge } from './troubles.js';
 
 const KEYS = [
   ['Esc', t('Leave the search')],
@@ -42,7 +44,7 @@ function HelpDialog({ search }) {
     if (isOpen && !dialog.current.open) dialog.current.showModal();
     if (!isOpen && dialog.current.open) dialog.current.close();
   }, [isOpen]);
-  const pages = routes.filter((route) => route.key).map((route) => [`g ${route.key}`, route.nav ?? route.title]);
+  const pages = routes.filter((route) => route.key).map((route) => [`g ${route.key}`, route.title]);
   return html`<dialog ref=${dialog} id="help" aria-labelledby="help-title" onClose=${() => helpIsOpen.set(false)}
       onClick=${(event) => event.target === dialog.current && dialog.current.close()}>
     <div class="dialog-body">
@@ -88,9 +90,10 @@ function Status() {
 function Notice() {
   const { kind, text } = useStore(link);
   const wrong = useStore(warning);
+  const hasData = useStore(overview, Boolean);
   if (kind === 'live' && wrong) return html`<div class="notice" role="alert" id="notice">${wrong.text}</div>`;
   if (kind === 'live' || kind === 'connecting' || kind === 'out') return null;
-  return html`<div class="notice" role="alert" id="notice">${text}${kind === 'lost' && `. ${t('What you see is from before.')}`}</div>`;
+  return html`<div class="notice" role="alert" id="notice">${text}${kind === 'lost' && hasData && `. ${t('What you see is from before.')}`}</div>`;
 }
 
 function Search({ path, text, label }) {
@@ -109,11 +112,10 @@ function Search({ path, text, label }) {
 }
 
 export function Layout({ site, children }) {
-  const { path } = useStore(place);
+  const { path, route } = useStore(place);
   const cluster = useStore(overview, (state) => state?.cluster);
   const isOut = useStore(link, (state) => state.kind === 'out');
-  const other = useStore(otherSite);
-  const isAt = (route) => path === route.path || [route.path, ...route.under ?? []].some((part) => part !== '/' && `${path}/`.startsWith(`${part}/`));
+  const at = findTab(route?.tab ?? path);
   const main = useRef(null);
   const skip = (event) => {
     event.preventDefault();
@@ -121,15 +123,15 @@ export function Layout({ site, children }) {
   };
   return html`
     <a class="skip" href="#content" onClick=${skip}>${t('Skip to the content')}</a>
-    <header class="top">
-      <a class="brand" href=${href('/')}><img src="/assets/icon.svg" alt="" width="26" height="26" /><span>Meseta</span>
+    <header class="frame"><div class="top">
+      <a class="brand" href=${href(shortest('/cluster'))}><img src="/assets/icon.svg" alt="" width="26" height="26" /><span>Meseta</span>
         ${cluster && html`<span class="cluster" id="cluster">${cluster}</span>`}</a>
-      <nav aria-label=${t('Pages')} class="pages">
-        ${routes.filter((route) => route.nav).map((route) => html`<a key=${route.path} href=${href(route.path)}
-          aria-current=${isAt(route) ? 'page' : undefined}>${route.nav}</a>`)}
-        ${other && html`<a href=${other} id="other-site">${site.other}</a>`}
+      <nav aria-label=${t('Sections')} class="pages sections">
+        ${SECTIONS.map((section) => html`<a key=${section.id} id=${`to-${section.id}`} href=${href(shortest(section.tabs[0].path))}
+          aria-current=${section === at?.section ? 'true' : undefined}>${section.title}</a>`)}
       </nav>
-      <${Search} ...${site.search} />
+      <span class="gap"></span>
+      ${!isOut && html`<${TroubleBadge} />`}
       ${site.Notes && html`<${site.Notes} />`}
       <${Status} />
       <${Reader} />
@@ -137,7 +139,13 @@ export function Layout({ site, children }) {
       <${ThemeButton} />
       <button type="button" class="ghost icon" id="help-button" title=${`${t('Keyboard help')} (?)`} aria-label=${t('Keyboard help')}
         onClick=${() => helpIsOpen.set(true)}><span aria-hidden="true">?</span></button>
-    </header>
+    </div><div class="second">
+      <nav aria-label=${t('Pages')} class="pages tabs">
+        ${at?.section.tabs.map((tab) => html`<a key=${tab.path} href=${href(shortest(tab.path))} aria-current=${tab === at.tab ? 'page' : undefined}>${tab.title}</a>`)}
+      </nav>
+      ${site.Aside && html`<${site.Aside} />`}
+      <${Search} ...${site.search} />
+    </div></header>
     <${Notice} />
     <main id="content" tabindex="-1" ref=${main}>${isOut ? html`<${SignedOut} />` : children}</main>
     <${HelpDialog} search=${site.search} />`;

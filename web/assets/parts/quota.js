@@ -4,6 +4,7 @@
 import { html, useState } from '../lib.js';
 import { RESOURCES } from '../format.js';
 import { AskButton, operatorCall } from './ask.js';
+import { t } from '../words.js';
 
 const UNITS = { mem: ' (MB)', disk: ' (MB)' };
 
@@ -35,16 +36,16 @@ export function EditRole({ role, text, done }) {
     done();
   };
   const field = (list, title, name) => html`<td><input type="number" min="0" step="any" inputmode="decimal" value=${form[list][name] ?? ''}
-    aria-label=${`${title}: ${RESOURCES[name]?.title ?? name}`} placeholder="none"
+    aria-label=${`${title}: ${RESOURCES[name]?.title ?? name}`} placeholder=${t('none')}
     onInput=${(event) => set({ [list]: { ...form[list], [name]: event.target.value } })} /></td>`;
-  return html`<${AskButton} text=${text} label=${role ? `Edit the quota of ${role.name}` : undefined} onOpen=${open} needs=${['UPDATE_QUOTA', 'UPDATE_WEIGHT']}
-      title=${role ? `Quota of ${role.name}` : 'Quota of a role'} submit="Save" send=${send}>
-    ${!role && html`<label class="field">Role <input required value=${form.name} spellcheck=${false} autocomplete="off" onInput=${(event) => set({ name: event.target.value })} /></label>`}
-    <table class="quota"><thead><tr><th scope="col">Resource</th><th scope="col">Guaranteed</th><th scope="col">At most</th></tr></thead>
+  return html`<${AskButton} text=${text} label=${role ? t('Edit the quota of {0}', role.name) : undefined} onOpen=${open} needs=${['UPDATE_QUOTA', 'UPDATE_WEIGHT']}
+      title=${role ? t('Quota of {0}', role.name) : t('Quota of a role')} submit=${t('Save')} send=${send}>
+    ${!role && html`<label class="field">${t('Role')} <input required value=${form.name} spellcheck=${false} autocomplete="off" onInput=${(event) => set({ name: event.target.value })} /></label>`}
+    <table class="quota"><thead><tr><th scope="col">${t('Resource')}</th><th scope="col">${t('Guaranteed')}</th><th scope="col">${t('At most')}</th></tr></thead>
       <tbody>${names.map((name) => html`<tr key=${name}><th scope="row">${RESOURCES[name]?.title ?? name}${UNITS[name] ?? ''}</th>
-        ${field('guarantees', 'Guaranteed', name)}${field('limits', 'At most', name)}</tr>`)}</tbody></table>
-    <label class="field">Weight: its part where roles compete
+        ${field('guarantees', t('Guaranteed'), name)}${field('limits', t('At most'), name)}</tr>`)}</tbody></table>
+    <label class="field">${t('Weight: its part where roles compete')}
       <input type="number" required min="0" step="any" inputmode="decimal" value=${form.weight} onInput=${(event) => set({ weight: event.target.value })} /></label>
-    <label class="check"><input type="checkbox" checked=${form.force} onChange=${(event) => set({ force: event.target.checked })} /> Also if the cluster has less than is guaranteed</label>
+    <label class="check"><input type="checkbox" checked=${form.force} onChange=${(event) => set({ force: event.target.checked })} /> ${t('Also if the cluster has less than is guaranteed')}</label>
   <//>`;
 }

@@ -6,6 +6,7 @@ import { href, seg } from '../router.js';
 import { amount, shortId } from '../format.js';
 import { TaskState, Time } from './bits.js';
 import { measuredColumns } from './measured.js';
+import { t } from '../words.js';
 
 /** The sandbox of a task: the path that Mesos' page gave it. */
 export const sandboxHref = (task) => href(
@@ -24,32 +25,32 @@ export const taskParams = (place, more) => ({ place, measure: place === 'active'
 
 /** Columns for DataTable on /dashboard/tasks; `without` names those that the page has no use for. */
 export function taskColumns(place, without = []) {
-  const state = (t) => html`<${TaskState} state=${t.state} />`;
+  const state = (task) => html`<${TaskState} state=${task.state} />`;
   const isMeasured = taskParams(place).measure;
   return [
-    { key: 'id', title: 'Task', sort: true, width: '15%', hint: (t) => t.id, cell: (t) => html`<${Two} wide=${t.id} first=${t.name || t.id} second=${t.name === t.id ? '' : t.id} />` },
-    { key: 'name', title: 'Name', sort: true, width: '11%', hide: 'phone', cell: (t) => t.name },
+    { key: 'id', title: t('Task'), sort: true, width: '15%', hint: (task) => task.id, cell: (task) => html`<${Two} wide=${task.id} first=${task.name || task.id} second=${task.name === task.id ? '' : task.id} />` },
+    { key: 'name', title: t('Name'), sort: true, width: '11%', hide: 'phone', cell: (task) => task.name },
     {
-      key: 'state', title: 'State', sort: true, width: '7.2rem', phone: '6.2rem', hint: (t) => t.state,
-      cell: (t) => html`<${Two} wide=${state(t)} first=${state(t)} second=${html`<${Time} at=${place === 'active' ? t.started : t.updated} />`} />`,
+      key: 'state', title: t('State'), sort: true, width: '7.2rem', phone: '6.2rem', hint: (task) => task.state,
+      cell: (task) => html`<${Two} wide=${state(task)} first=${state(task)} second=${html`<${Time} at=${place === 'active' ? task.started : task.updated} />`} />`,
     },
     {
-      key: 'framework', title: 'Framework', sort: true, width: '11%', hide: 'narrow', hint: (t) => t.framework_id,
-      cell: (t) => html`<a href=${href(`/frameworks/${seg(t.framework_id)}`)}>${t.framework}</a>`,
+      key: 'framework', title: t('Framework'), sort: true, width: '11%', hide: 'narrow', hint: (task) => task.framework_id,
+      cell: (task) => html`<a href=${href(`/frameworks/${seg(task.framework_id)}`)}>${task.framework}</a>`,
     },
-    { key: 'role', title: 'Role', sort: true, width: '6%', hide: 'narrow', cell: (t) => t.role },
+    { key: 'role', title: t('Role'), sort: true, width: '6%', hide: 'narrow', cell: (task) => task.role },
     {
-      key: 'agent', title: 'Agent', sort: true, width: '11%', hide: 'phone', hint: (t) => `${t.host} ${t.agent_id}`,
-      cell: (t) => html`<a href=${href(`/agents/${seg(t.agent_id)}`)}>${t.host || shortId(t.agent_id)}</a>`,
+      key: 'agent', title: t('Agent'), sort: true, width: '11%', hide: 'phone', hint: (task) => `${task.host} ${task.agent_id}`,
+      cell: (task) => html`<a href=${href(`/agents/${seg(task.agent_id)}`)}>${task.host || shortId(task.agent_id)}</a>`,
     },
     ...measuredColumns(),
-    { key: 'cpus', title: 'CPUs asked', sort: true, descends: true, align: 'end', width: '5.4rem', hide: 'narrow', cell: (t) => amount('cpus', t.resources.cpus) },
-    { key: 'mem', title: 'Memory asked', sort: true, descends: true, align: 'end', width: '6.2rem', hide: 'narrow', cell: (t) => amount('mem', t.resources.mem) },
-    { key: 'started', title: 'Started', sort: true, descends: true, width: '7.2rem', hide: 'phone', cell: (t) => html`<${Time} at=${t.started} />` },
-    { key: 'updated', title: 'Updated', sort: true, descends: true, width: '7.2rem', hide: place === 'all' ? 'phone' : 'narrow', cell: (t) => html`<${Time} at=${t.updated} />` },
+    { key: 'cpus', title: t('CPUs asked'), sort: true, descends: true, align: 'end', width: '5.4rem', hide: 'narrow', cell: (task) => amount('cpus', task.resources.cpus) },
+    { key: 'mem', title: t('Memory asked'), sort: true, descends: true, align: 'end', width: '6.2rem', hide: 'narrow', cell: (task) => amount('mem', task.resources.mem) },
+    { key: 'started', title: t('Started'), sort: true, descends: true, width: '7.2rem', hide: 'phone', cell: (task) => html`<${Time} at=${task.started} />` },
+    { key: 'updated', title: t('Updated'), sort: true, descends: true, width: '7.2rem', hide: place === 'all' ? 'phone' : 'narrow', cell: (task) => html`<${Time} at=${task.updated} />` },
     {
-      key: 'sandbox', title: 'Sandbox', width: '6.2rem', phone: '5.6rem', hide: isMeasured ? 'phone' : undefined,
-      cell: (t) => html`<a href=${sandboxHref(t)} aria-label=${`Sandbox of ${t.id}`}>Sandbox</a>`,
+      key: 'sandbox', title: t('Sandbox'), width: '6.2rem', phone: '5.6rem', hide: isMeasured ? 'phone' : undefined,
+      cell: (task) => html`<a href=${sandboxHref(task)} aria-label=${t('Sandbox of {0}', task.id)}>${t('Sandbox')}</a>`,
     },
   ].filter((column) => !without.includes(column.key) && !NEEDLESS[place].includes(column.key));
 }

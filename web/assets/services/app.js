@@ -1,13 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Starts the page of mesos-marathon: its events, and the pages.
+// Starts the site at a service: its events, the troubles, and the pages.
+import { html, useStore } from '../lib.js';
+import { overview } from '../live.js';
+import { href } from '../router.js';
+import { routes as others } from '../routes.js';
 import { openSite } from '../site.js';
 import { t } from '../words.js';
-import { start } from './data.js';
+import { watchTroubles } from '../parts/troubles.js';
+import { askTroubles, info, start } from './data.js';
 import { routes } from './routes.js';
 
+/** Which service this is, unless it is known to be the only one. */
+function Aside() {
+  const name = useStore(info)?.marathon_config.framework_name;
+  const isAlone = useStore(overview, (state) => state?.services?.length <= 1);
+  return name && !isAlone && html`<a id="which-service" href=${href('/services')} title=${t('All services of the cluster')}>${t('Service: {0}', name)}</a>`;
+}
+
 start();
+watchTroubles(askTroubles);
 openSite({
-  routes, title: t('Services'), other: t('Cluster'),
+  routes, others, away: { page: () => import('./to_master.js') }, Aside,
   search: { path: '/', text: t('Search apps'), label: t('Search all apps'), help: t('Search on this page, or all apps') },
 });

@@ -3,14 +3,16 @@
 // What the services' page knows. /v2/events tells what changed; only that is asked for anew. The versions that pages
 // depend on (useLive, ../data.js) are an app's id, "apps", "deployments" and "queue".
 import { createStore } from '../lib.js';
+import { carry } from '../away.js';
 import { ApiError, getJson, request } from '../data.js';
 import { askToSignIn, findRelay, link, noteRelay, otherSite, overview, reader, warning } from '../live.js';
-import { t } from '../words.js';
+import { said, t } from '../words.js';
 
 const GAP_MS = 400; // between events and the question that they cause
 const ONE_BY_ONE_MAX = 8; // apps that are asked for singly; of more all are
 const QUEUE_MS = 5000;
 const STATUS_MS = 4000; // between two looks at the master
+const CLUSTER_MS = 60000;
 const MASTER_PATIENCE_MS = 5000;
 const PART_OF_TIME = 20; // at most 1/20 of the time goes into lists
 
@@ -25,6 +27,8 @@ export const store = createStore({ apps: null, deployments: [], queue: [], error
 export const info = createStore(null);
 /** Whether the service is subscribed at a master. */
 export const hasMaster = createStore(false);
+/** /page/status: where the masters are, and more. */
+export const status = createStore(null);
 
 // ---- changes ----
 
@@ -33,7 +37,7 @@ class Refusal extends ApiError {
   constructor(status, json, text) {
     const details = Array.isArray(json?.details) ? json.details : [];
     const rest = typeof json?.details === 'string' ? `\n${json.details}` : '';
-    super(status, json?.message ? `${json.message}${rest}` : text.trim() || t('The server answered with status {0}.', status));
+    super(status, json?.message ? `${said(json.message)}${rest}` : text.trim() || t('The server answered with status {0}.', status));
     this.details = details;
     this.isLocked = status === 409 && json?.deployments?.length > 0;
     if (this.isLocked) this.message = t('Another change of it is under way. Wait for that one, or tick the box.');
@@ -162,9 +166,7 @@ function hear({ data }) {
 
 async function readInfo() {
   try {
-    const found = await (await request('/v2/info')).json();
-    info.set(found);
-    overview.set({ ...overview.get(), versions, cluster: found.marathon_config.framework_name });
+    info.set(await getJson('/v2/info'));
   } catch {
     // the list tells what is wrong
   }
@@ -173,6 +175,26 @@ async function readInfo() {
 // ---- the reader and the master ----
 
 let statusTimer = 0;
+let clusterReadAt = -Infinity;
+
+/** The cluster's name, and its services. */
+async function readCluster() {
+  if (performance.now() - clusterReadAt < CLUSTER_MS) return;
+  clusterReadAt = performance.now();
+  try {
+    const { cluster, services } = await getJson('/page/cluster');
+    overview.set({ ...overview.get(), cluster, services });
+  } catch {
+    // the frame does without
+  }
+}
+
+/** The whole list if the master gives it, and else the service's own. */
+export async function askTroubles(signal) {
+  const known = status.get() ?? await getJson('/page/status', {}, { signal });
+  const whole = known.showsCluster && known.hasMaster && !warning.get() && await getJson('/page/troubles', {}, { signal }).catch(() => null);
+  return whole || { ...await getJson('/v1/troubles', {}, { signal }), isPartial: true };
+}
 
 /** The service notices a frozen master only after missed heartbeats, so the page asks the master itself. */
 async function findTrouble(isConnected) {
@@ -191,8 +213,11 @@ async function readStatus() {
     if (['live', 'connecting'].includes(link.get().kind) && (!document.hidden || !reader.get())) {
       const answer = await request('/page/status');
       noteRelay(answer);
-      const { principal, mayChange, member, hasMaster: isConnected } = await answer.json();
+      const known = await answer.json();
+      const { principal, mayChange, member, hasMaster: isConnected } = known;
       if (link.get().kind === 'out') return;
+      status.set(known);
+      if (isConnected && known.showsCluster) readCluster();
       reader.set({ principal, member, forbidden: mayChange ? [] : ['*'], exits: ['/page/sign-out'] });
       hasMaster.set(isConnected);
       if (isConnected && !info.get()?.frameworkId) readInfo();
@@ -200,7 +225,7 @@ async function readStatus() {
       warning.set(trouble && { short: t('No master'), text: `${trouble} ${t('Nothing starts or stops until it is back, and the instances may have changed.')}` });
     }
   } catch (error) {
-    if (error.status === 401) askToSignIn(error.message);
+    if (error.status === 401) askToSignIn(error.text);
   }
   clearTimeout(statusTimer);
   statusTimer = setTimeout(readStatus, STATUS_MS);
@@ -216,7 +241,7 @@ async function goToLeader() {
     if (answer.type !== 'opaqueredirect') return answer.status === 401;
     const { leader } = await getJson('/v2/leader');
     link.set({ kind: 'moving', text: t('Another service leads now: going to {0}', leader) });
-    setTimeout(() => location.replace(`${location.protocol}//${leader}/${location.hash}`), 1200);
+    setTimeout(() => location.replace(`${location.protocol}//${leader}/${carry(location.hash)}`), 1200);
     return true;
   } catch {
     return false;

@@ -5,7 +5,7 @@ import { html, useEffect, useState, useStore } from '../lib.js';
 import { useLive } from '../data.js';
 import { read, sizeOf } from '../files.js';
 import { date } from '../format.js';
-import { t } from '../words.js';
+import { said, t } from '../words.js';
 import { Section, TaskState, Time } from '../parts/bits.js';
 import { EXECUTOR_NOTE, lines } from '../parts/text.js';
 import { hasMaster, info } from './data.js';
@@ -52,10 +52,10 @@ export function Failures({ failures }) {
   return html`<${Section} id="failure" title=${t('Last failure')}><div class="card stack">
     <p class="under"><${TaskState} state=${last.state} /> <${Time} at=${seconds(last.timestamp)} /> <span class="muted">${date(seconds(last.timestamp))}</span>
       ${last.host && html`<span>${t('on {0}', last.host)}</span>`} <${SandboxLinks} agent=${last.slaveId} task=${last.taskId} /></p>
-    ${last.message && html`<p class="failure-message">${last.message}</p>`}
+    ${last.message && html`<p class="failure-message">${said(last.message)}</p>`}
     ${hasRun && html`<${LastLines} agent=${last.slaveId} task=${last.taskId} />`}
     ${earlier.length > 0 && html`<div id="earlier"><h3>${t('Earlier failures')}</h3><ul class="plain earlier">${earlier.map((one) => html`<li class="under" key=${one.taskId + one.timestamp}>
       <time datetime=${one.timestamp}>${date(seconds(one.timestamp))}</time> <${TaskState} state=${one.state} />
-      <span class="failure-message">${one.message}</span> <span class="muted">${one.host}</span> <${SandboxLinks} agent=${one.slaveId} task=${one.taskId} /></li>`)}</ul></div>`}
+      <span class="failure-message">${said(one.message ?? '')}</span> <span class="muted">${one.host}</span> <${SandboxLinks} agent=${one.slaveId} task=${one.taskId} /></li>`)}</ul></div>`}
   </div><//>`;
 }

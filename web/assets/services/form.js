@@ -3,7 +3,7 @@
 // The fields of an app's definition. Each says where its value stands; what the service says is wrong there is shown at
 // it. Whatever has no field here is edited as JSON, and stays as it is.
 import { html, useRef, useState } from '../lib.js';
-import { t } from '../words.js';
+import { said, t } from '../words.js';
 
 // ---- values in a tree ----
 
@@ -27,7 +27,7 @@ const WRONG = {
   'error.path.missing': t('is missing'), 'error.expected.jsstring': t('must be a text'), 'error.expected.jsnumber': t('must be a number'),
   'error.expected.jsboolean': t('must be true or false'), 'error.expected.jsarray': t('must be a list'), 'error.expected.jsobject': t('must be an object'),
 };
-export const wrong = (errors) => errors.map((error) => WRONG[error] ?? error).join('; ');
+export const wrong = (errors) => errors.map((error) => WRONG[error] ?? said(error)).join('; ');
 
 /** What is wrong at that place; `isWhole`: or below it. */
 function problemAt(form, path, isWhole) {

@@ -5,7 +5,7 @@ import { html } from '../lib.js';
 import { useLive } from '../data.js';
 import { go, href, seg } from '../router.js';
 import { duration, number } from '../format.js';
-import { t } from '../words.js';
+import { said, t } from '../words.js';
 import { AskButton } from '../parts/ask.js';
 import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
@@ -17,7 +17,7 @@ import { Moment, RunNow, Schedule, jobPath, usedByRun } from './jobs.js';
 import { useSums } from './use.js';
 
 const STATES = {
-  STARTING: ['warn', t('Starting')], ACTIVE: ['busy', t('Running')], SUCCESS: ['good', t('Finished')], FAILED: ['bad', t('Failed')], INITIAL: ['warn', t('Starting')],
+  STARTING: ['warn', t('Starting')], ACTIVE: ['busy', t('Running')], SUCCESS: ['good', t('Completed')], FAILED: ['bad', t('Failed')], INITIAL: ['warn', t('Starting')],
 };
 
 const Stop = ({ job, run, done }) => html`<${AskButton} text=${t('Stop')} label=${t('Stop run {0}', run.id)} title=${t('Stop this run?')} submit=${t('Stop it')}
@@ -29,7 +29,7 @@ const columns = (job, user, reload) => [
   { key: 'createdAt', title: t('Started'), width: '9rem', hide: 'phone', descends: true, sort: (run) => seconds(run.createdAt), cell: (run) => html`<${Time} at=${seconds(run.createdAt)} />` },
   { key: 'took', title: t('Took'), width: '7rem', hide: 'phone', cell: (run) => (run.finishedAt ? duration(seconds(run.finishedAt) - seconds(run.createdAt)) : '') },
   ...measuredColumns(undefined, []),
-  { key: 'message', title: t('Why'), width: '22%', hide: 'phone', cell: (run) => run.message ?? '' },
+  { key: 'message', title: t('Why'), width: '22%', hide: 'phone', cell: (run) => said(run.message ?? '') },
   { key: 'files', title: t('Files'), width: '6rem', cell: (run) => { // those of its last try
     const last = run.tasks?.at(-1);
     return last ? html`<${FindOutput} task=${last.id ?? last} />` : '';
@@ -60,7 +60,7 @@ export default function OneJob({ params }) {
           <p>${t('Its runs are stopped, and its definition goes.')}</p><//><//></div><//>
     <${Facts} of=${[
       [t('Schedule'), schedule && html`<${Schedule} of=${schedule} />`], [t('Next run'), nextRunAt && html`<${Moment} at=${seconds(nextRunAt)} />`],
-      [t('Succeeded'), number(data.history.successCount)], [t('Failed'), number(data.history.failureCount)],
+      [t('Completed'), number(data.history.successCount)], [t('Failed'), number(data.history.failureCount)],
     ]} />
     <${Section} id="runs" title=${t('Runs')} count=${runs.length}><${DataTable} label=${t('Runs')} rows=${runs} columns=${columns(id, data.run.user, reload)} sort="createdAt" order="desc"
       search=${runs.length > 10} empty=${t('It has not run yet')} /><//>

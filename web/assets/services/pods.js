@@ -5,7 +5,7 @@ import { html, useMemo, useStore } from '../lib.js';
 import { useLive } from '../data.js';
 import { go, href, seg } from '../router.js';
 import { amount, number } from '../format.js';
-import { t } from '../words.js';
+import { said, t } from '../words.js';
 import { AskButton } from '../parts/ask.js';
 import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
@@ -50,7 +50,7 @@ function AllPods() {
 function Container({ of, agent, host }) {
   return html`<li class="under"><b>${of.name}</b> <${TaskState} state=${of.status} /> <${SandboxLinks} agent=${agent} task=${of.containerId} />
     ${of.endpoints.filter((one) => one.allocatedHostPort).map((one) => html` <a key=${one.name} rel="noreferrer" target="_blank" href=${`http://${host}:${one.allocatedHostPort}/`}>${host}:${one.allocatedHostPort}</a>`)}
-    ${of.message && html`<p class="failure-message">${of.message}</p>`}</li>`;
+    ${of.message && html`<p class="failure-message">${said(of.message)}</p>`}</li>`;
 }
 
 function Instance({ of, path, reload, use }) {

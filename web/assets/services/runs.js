@@ -20,7 +20,7 @@ const STATES = {
   FAILED: ['bad', t('Failed')], CANCELLED: ['quiet', t('Cancelled')], TIMEOUT: ['bad', t('Out of time')],
   OUT_OF_MEMORY: ['bad', t('Out of memory')], NODE_FAIL: ['bad', t('Agent lost')],
 };
-const REASONS = {
+export const REASONS = {
   Resources: t('Waits for resources'), Held: t('Is held'), Dependency: t('Waits for another run'), MaxRunning: t('Waits for its turn'),
   DependencyNeverSatisfied: t('Its condition cannot come true'), RetryDelay: t('Waits for its retry'),
   InvalidAccount: t('Its user was removed'), BeginTime: t('Waits for its time'), Priority: t('Waits for earlier runs'),

@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Makes the manual's pictures from a real cluster, in about four minutes: `.venv/bin/python -m pytest tests/web/pictures.py`.
+
+No test run collects this file, since it writes to docs/images.
+"""
+
+import json
+import os
+import time
+
+import looks
+from group import Masters
+from harness import ROOT, wait_for
+from marathon_service import Marathon
+
+SECONDS = float(os.environ.get("MESETA_PICTURE_SECONDS", "190"))  # of history in the charts
+WEB = {"id": "/shop/web", "cmd": "exec python3 -m http.server $PORT0", "cpus": 0.5, "mem": 64, "instances": 4, "env": {"GREETING": "Hello"},
+       "healthChecks": [{"protocol": "HTTP", "path": "/", "intervalSeconds": 5}]}
+# name, user, array, CPUs, memory in GB, seconds
+RUNS = [("fit", "root", "1-6", 2, 12, 3000), ("render", "daemon", "1-8", 4, 8, 100), ("solve", "nobody", "1-40", 4, 24, 3000),
+        ("align", "daemon", "1-200", 2, 4, 3000), ("huge", "nobody", None, 512, 1, 10)]
+
+
+def submit(marathon, name, user, array, cpus, gigabytes, seconds):
+    run = {"name": name, "run": {"cmd": "exec sleep %d" % seconds, "cpus": cpus, "mem": 1024 * gigabytes, "disk": 20000, "user": user,
+                                  "maxCompletionTime": 3600}}
+    answer = marathon.ask("POST", "/v1/runs", {**run, "array": array} if array else run)
+    assert answer.status == 201, answer.text
+
+
+def take(page, view, ready, name, height):
+    page.resize(1360, height)
+    page.run("location.hash = %s" % (json.dumps(view) if view else "location.hash"))
+    page.wait(ready, timeout=120)
+    looks.settle(page)
+    page.picture(os.path.join(ROOT, "docs", "images", name + ".png"))
+
+
+def test_make_the_pictures(cluster, pages):
+    masters = Masters(cluster, [{"cluster": "lab"}] * 3)
+    leader = masters.wait_whole()
+    for number in range(1, 5):
+        cluster.start_agent(leader, master_flag=masters.list, hostname="n%d.localhost" % number, switch_user="false",
+                            resources="cpus:16;mem:98304;disk:500000;ports:[%d-%d]" % (31000 + 200 * number, 31199 + 200 * number))
+    marathon = Marathon(cluster, leader, master_flag=masters.list).start()
+    marathon.change("POST", "/v2/apps", WEB, status=201)
+    marathon.change("PUT", "/v2/apps/shop/web", {"mem": 96, "env": {"GREETING": "Welcome"}})
+    for run in RUNS[:-1]:
+        submit(marathon, *run)
+        time.sleep(SECONDS / len(RUNS))
+    submit(marathon, *RUNS[-1])
+    masters.others(leader)[0].kill()
+    time.sleep(SECONDS / len(RUNS))
+    wait_for(lambda: len(masters.ask("GET", "/troubles").json()["troubles"]) == 3, 120, "the troubles")
+
+    page = pages(leader)
+    page.masters.append(marathon.address)
+    take(page, "#/", "document.querySelectorAll('#troubles li').length == 3 && document.querySelector('.measured a')?.innerText",
+         "dashboard", 940)
+    take(page, "#/queue", "document.querySelectorAll('#pending tr[data-row]').length > 1 && !!document.querySelector('#trouble-badge')",
+         "queue", 400)
+    page.run("location.hash = '#/apps/shop/web'")
+    page.wait("document.querySelectorAll('#configuration select option').length > 1")
+    page.run("const list = document.querySelector('#configuration select'); list.selectedIndex = 1;"
+             " for (const name of ['input', 'change']) list.dispatchEvent(new Event(name, {bubbles: true}))")
+    take(page, None, "document.body.innerText.includes('Hello') && !!document.querySelector('[data-used]')", "services", 800)

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What is wrong, as `mesos status` lists it: the list on the home page, and its sum in the frame. Nothing is shown as well
+// unless an answer has just said so.
+import { createStore, html, useState, useStore } from '../lib.js';
+import { link } from '../live.js';
+import { poll } from '../poll.js';
+import { href, seg } from '../router.js';
+import { t, tn, troubleWords } from '../words.js';
+import { Code, Time } from './bits.js';
+
+/**
+ * @typedef {{kind: string, severity: string, part: string, subject: string, id: string, since: number, text: string, remedy: string,
+ *   command: string, values: string[]}} Trouble
+ * @typedef {{troubles: Trouble[], unknown: Trouble[], omitted: number, isPartial?: boolean}} List `isPartial`: only a service's own
+ */
+
+const FOLDED = 6; // so many are shown at first
+
+const troubles = createStore({ data: null, error: null });
+
+/** @param {(signal: AbortSignal) => Promise<List>} ask */
+export const watchTroubles = (ask) => poll(ask, troubles.set);
+
+/** @type {Record<string, [string, string]>} */
+const SEVERITIES = { critical: ['bad', t('Critical')], warning: ['warn', t('Warning')], unknown: ['quiet', t('Not known')] };
+
+/** @type {Record<string, (subject: string, query: object) => string>} */
+const PLACES = {
+  master: () => href('/members'),
+  service: () => href('/services'),
+  agent: (subject) => href('/agents', { search: subject }),
+  framework: (subject) => href('/frameworks', { search: subject }),
+  app: (subject, query) => href(`/apps/${seg(subject)}`, query),
+  job: (subject, query) => href(`/jobs/${seg(subject)}`, query),
+  run: (subject, query) => href(`/runs/${seg(subject)}`, query),
+};
+
+/** @param {List} list */
+function sumUp(list) {
+  const count = list.troubles.length + list.omitted;
+  if (count > 0) return { kind: SEVERITIES[list.troubles[0]?.severity]?.[0] ?? 'warn', text: tn(count, '{0} trouble', '{0} troubles') };
+  if (list.unknown.length > 0) return { kind: 'warn', text: t('Not all is known') };
+  return list.isPartial ? { kind: 'quiet', text: t('Status') } : { kind: 'good', text: t('All is well') };
+}
+
+/** The list and its sum; null until the first answer. */
+function useTroubles() {
+  const { data, error } = useStore(troubles);
+  const isLive = useStore(link, (state) => state.kind === 'live');
+  if (!data && !error) return null;
+  const sum = data && sumUp(data);
+  const isVouched = sum && (isLive || sum.kind !== 'good');
+  return { list: /** @type {List | null} */ (data), error, ...(isVouched ? sum : { kind: 'warn', text: t('Status not known') }) };
+}
+
+export function TroubleBadge() {
+  const state = useTroubles();
+  return state && html`<a id="trouble-badge" class=${`badge pill ${state.kind}`} href=${href('/cluster')}>${state.text}</a>`;
+}
+
+/** @type {(text: string) => unknown[]} what stands between backticks becomes code */
+const withCode = (text) => text.split(/`([^`]+)`/).map((piece, i) => (i % 2 ? html`<code>${piece}</code>` : piece));
+
+/** @param {{trouble: Trouble}} props */
+function Item({ trouble }) {
+  const [kind, name] = SEVERITIES[trouble.severity] ?? SEVERITIES.warning;
+  const [text, remedy] = troubleWords(trouble);
+  const to = PLACES[trouble.part]?.(trouble.subject, { service: /@service\/([^@]+)$/.exec(trouble.id)?.[1] });
+  return html`<li class=${kind} data-kind=${trouble.kind}>
+    <p class="trouble-when"><span class=${`pill ${kind}`}>${name}</span> <span class="muted"><${Time} at=${trouble.since / 1000} /></span></p>
+    <div><p class="trouble-text">${to ? html`<a href=${to}>${text}</a>` : text}</p>
+      <p class="muted">${withCode(remedy)}</p></div>
+    ${trouble.command && html`<p class="trouble-command"><${Code}>${trouble.command}<//></p>`}
+  </li>`;
+}
+
+/** @param {{isQuiet?: boolean}} props `isQuiet`: it draws nothing if it has nothing to list */
+export function Troubles({ isQuiet }) {
+  const state = useTroubles();
+  const [isOpen, setOpen] = useState(false);
+  const all = state?.list ? [...state.list.troubles, ...state.list.unknown] : [];
+  if (isQuiet && all.length === 0) return null;
+  if (!state) return html`<div class="card troubles"><p class="trouble-sum muted" role="status">${t('Loading')}</p></div>`;
+  const isFolded = !isOpen && all.length > FOLDED + 1;
+  const omitted = state.list?.omitted ?? 0;
+  return html`<section id="troubles" class=${`card troubles ${state.kind}`} aria-labelledby="troubles-title">
+    <header class="trouble-sum"><h2 id="troubles-title" class=${`pill ${state.kind}`} aria-live="polite">${state.text}</h2>
+      <p class="muted">${state.error?.message ?? (state.kind === 'good' && t('No master, service, agent, app or job has a trouble.'))}</p>
+      <p class="muted small">${t('The same in a terminal:')} <code>mesos status</code></p></header>
+    ${all.length > 0 && html`<ul class="plain">${all.slice(0, isFolded ? FOLDED : undefined).map((one) => html`<${Item} key=${one.id} trouble=${one} />`)}</ul>`}
+    ${isFolded && html`<p class="trouble-more"><button type="button" class="link" onClick=${() => setOpen(true)}>${t('Show {0} more', all.length - FOLDED)}</button></p>`}
+    ${!isFolded && omitted > 0 && html`<p class="trouble-more muted">${tn(omitted, '{0} more of these kinds is not listed.', '{0} more of these kinds are not listed.')}</p>`}
+  </section>`;
+}

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The navigation, which is the same at every port. It names only paths: the lists of routes say who serves each.
+import { t } from './words.js';
+
+/** @typedef {{path: string, title: string, under?: string[]}} Tab `under`: other paths that belong to it */
+/** @typedef {{id: string, title: string, tabs: Tab[]}} Section */
+
+/** @type {Section[]} */
+export const SECTIONS = [
+  { id: 'cluster', title: t('Cluster'), tabs: [
+    { path: '/cluster', title: t('Overview') },
+    { path: '/agents', title: t('Agents') },
+    { path: '/frameworks', title: t('Frameworks') },
+    { path: '/tasks', title: t('Tasks') },
+    { path: '/roles', title: t('Roles') },
+    { path: '/offers', title: t('Offers') },
+    { path: '/maintenance', title: t('Maintenance') },
+    { path: '/log', title: t('Log'), under: ['/file'] },
+  ] },
+  { id: 'apps', title: t('Apps'), tabs: [
+    { path: '/apps', title: t('Apps'), under: ['/group', '/instances', '/new', '/edit'] },
+    { path: '/pods', title: t('Pods') },
+    { path: '/deployments', title: t('Deployments') },
+  ] },
+  { id: 'jobs', title: t('Jobs'), tabs: [
+    { path: '/jobs', title: t('Jobs') },
+    { path: '/runs', title: t('Runs') },
+  ] },
+  { id: 'queue', title: t('Queue'), tabs: [
+    { path: '/queue', title: t('Pending runs') },
+    { path: '/queue/shares', title: t('Shares') },
+    { path: '/queue/nodes', title: t('Nodes') },
+    { path: '/queue/reservations', title: t('Reservations') },
+  ] },
+  { id: 'usage', title: t('Usage'), tabs: [
+    { path: '/usage', title: t('By month') },
+  ] },
+  { id: 'members', title: t('Members'), tabs: [
+    { path: '/members', title: t('Masters') },
+    { path: '/members/services', title: t('Services'), under: ['/services'] },
+    { path: '/members/machines', title: t('Machines') },
+    { path: '/members/people', title: t('People') },
+  ] },
+];
+
+/**
+ * The tab that a path belongs to: the one with the longest match.
+ * @param {string} path
+ */
+export function findTab(path) {
+  const matches = SECTIONS.flatMap((section) => section.tabs.flatMap((tab) => [tab.path, ...tab.under ?? []]
+    .filter((start) => `${path}/`.startsWith(`${start}/`)).map((start) => ({ section, tab, size: start.length }))));
+  return matches.sort((a, b) => b.size - a.size).at(0);
+}
