@@ -166,7 +166,7 @@ def test_logs_and_shells(day, agent):
     wait_for(lambda: "still trying" in read(), what="the loss of the service")
     day.marathon.start()
     wait_for(lambda: cli.run("app list").returncode == 0, what="the service's return")
-    last = WEB.replace("1.10", "2.0").replace("exec sleep 1000", "trap 'printf bye; exit' TERM; sleep 1000 & wait")
+    last = WEB.replace("1.10", "2.0").replace("exec sleep 1000", "trap 'sleep 2; printf bye; exit' TERM; sleep 1000 & wait")
     day.deploy(last.replace("instances: 2", "instances: 1"))
     wait_for(lambda: "| out 2.0" in read() and all(name + ": ended" in read() for name in names), what="the new instance")
     assert re.search(r"App: +/shop/web\n", cli("task info shop/web"))

@@ -199,7 +199,8 @@ static bool judge(struct cli *cli, struct newcomer *n, const struct app_view *vi
         n->is_settled = true;
         return false;
     }
-    bool is_new = view->failure_count > 0 && strcmp(failure->state, "TASK_FAILED") == 0 &&
+    bool is_new = view->failure_count > 0 && failure->is_current &&
+                  strcmp(failure->state, "TASK_FAILED") == 0 &&
                   !text_is_equal(failure->id, n->failure);
     if (is_new) {
         cli_app_tell_failure(cli, view, failure);

@@ -349,18 +349,34 @@ static int follow_source(struct reader *r, struct map_entry *entry, struct error
     return 0;
 }
 
+// The service shows a deleted app no more, but its tasks write on during their grace period.
+static bool is_ending(const struct reader *r)
+{
+    static const char *const lists[] = {"affectedApps", "affectedPods"};
+    struct json_tree *deployments;
+    struct error ignored; // the next round tells
+    if (cli_app_ask(r->cli, "GET", "/v2/deployments", NULL, &deployments, &ignored) != 0)
+        return true;
+    JSON_TREE_FOREACH (deployments, deployment)
+        for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
+            JSON_TREE_FOREACH (json_tree_get(deployment, lists[i]), id)
+                if (text_is_equal(id->text, r->id))
+                    return true;
+    return false;
+}
+
 // Sets `ret_is_gone` if the app was deleted. The known tasks are followed while the service is
 // away.
 static int ask_service(struct reader *r, bool *ret_is_gone, struct error *err)
 {
     struct app_view view;
     int code = cli_app_view(r->cli, r->id, &view, err);
-    *ret_is_gone = code == CLI_ERROR_NOT_FOUND;
+    *ret_is_gone = code == CLI_ERROR_NOT_FOUND && !is_ending(r);
     if (code == CLI_ERROR_DENIED)
         return code;
     if (code == 0)
         update_sources(r, &view);
-    bool is_away = code != 0 && !*ret_is_gone;
+    bool is_away = code != 0 && code != CLI_ERROR_NOT_FOUND;
     if (is_away && !r->is_service_away)
         fprintf(stderr, "mesos: %s; still trying\n", cli_clean(r->cli->arena, err->text));
     r->is_service_away = is_away;

@@ -4,6 +4,7 @@
 // it was not undone. `mesos app continue` resumes a paused one.
 
 #include <errno.h>
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -15,6 +16,7 @@
 #include "cli/service/cli_app.h"
 
 enum { LOOK_EVERY = 3, UNHEALTHY_AFTER = 30, FAILURES_MAX = 100 }; // rounds
+enum { ROUNDS_PER_BUSY_S = 15 }; // large apps are looked at less often, to spare the service
 
 int cli_app_look_on(struct cli *cli, cli_app_look_fn *look, void *ctx, struct error *err)
 {
@@ -85,6 +87,12 @@ struct why {
     bool tells_failures, tells_unhealthy;
 };
 
+static struct buf *next_part(struct why *why)
+{
+    buf_puts(&why->text, why->text.size > 0 ? "; " : "");
+    return &why->text;
+}
+
 // Reports surplus instances, which may take their grace period to end.
 static void put_ending(const struct json_tree *app, double count, struct buf *out)
 {
@@ -115,7 +123,7 @@ static bool is_ending(const struct app_view *view, double running)
 static void put_state(const struct app_view *view, const struct json_tree *queue, struct why *why)
 {
     const struct json_tree *app = view->shown, *waiting = find_waiting(queue, view);
-    struct buf *out = &why->text;
+    struct buf *out = next_part(why);
     double staged = json_tree_number(app, "tasksStaged");
     double running = json_tree_number(app, "tasksRunning");
     bool is_checked = json_tree_get(app, "healthChecks")->count > 0;
@@ -138,8 +146,6 @@ static void put_state(const struct app_view *view, const struct json_tree *queue
         if (one->text != NULL && strstr(one->text, "health check") != NULL)
             buf_printf(out, "; %s", one->text);
     why->is_held = why->is_held || waiting != NULL || out->size > plain;
-    why->ready += view->ready < view->instances ? view->ready : view->instances;
-    why->instances += view->instances;
 }
 
 static int add_action(struct cli *cli, const struct json_tree *action,
@@ -150,18 +156,21 @@ static int add_action(struct cli *cli, const struct json_tree *action,
     struct app_view view;
     if (id[0] == '\0')
         return 0;
-    buf_puts(&why->text, why->text.size > 0 ? "; " : "");
     if (pause->type == JSON_TREE_OBJECT) {
-        put_pause(id, pause, &why->text);
+        put_pause(id, pause, next_part(why));
         why->is_held = true;
         return 0;
     }
     int r = cli_app_view(cli, id, &view, err);
     if (r == CLI_ERROR_NOT_FOUND)
-        buf_printf(&why->text, "%s: its instances are ending", id);
+        buf_printf(next_part(why), "%s: its instances are ending", id);
     if (r != 0)
         return r == CLI_ERROR_NOT_FOUND ? 0 : r;
-    put_state(&view, queue, why);
+    why->ready += fmin(view.ready, view.instances);
+    why->instances += view.instances;
+    bool is_through = view.ready == view.instances && view.outdated == 0;
+    if (!is_through || why->text.size == 0) // a large group names only the apps that it waits for
+        put_state(&view, queue, why);
     if (why->tells_failures && view.failure_count > 0 && view.failures[0].is_current)
         cli_app_tell_failure(cli, &view, &view.failures[0]);
     if (why->tells_unhealthy)
@@ -183,7 +192,7 @@ static int find_why(struct cli *cli, const struct json_tree *deployment, struct 
 struct waiting {
     const char *deployment; // NULL: any that affects `pod`
     const char *pod;
-    unsigned round;
+    unsigned round, next_look;
     struct why why; // as last found
 };
 
@@ -230,11 +239,14 @@ static int look_at_deployment(struct cli *cli, void *ctx, bool *ret_is_over, str
         cli_progress(cli, "Waiting for the service, which does not answer");
     if (r != 0 || one == NULL || cli->ids_only)
         return r;
-    if (w->round++ % LOOK_EVERY == 0) {
+    if (++w->round >= w->next_look) {
+        double began = cli_now();
         buf_free(&w->why.text);
         w->why =
             (struct why){.tells_failures = true, .tells_unhealthy = w->round >= UNHEALTHY_AFTER};
         r = find_why(cli, one, &w->why, err);
+        double busy = fmin(fmax(cli_now() - began, 0), 10);
+        w->next_look = w->round + LOOK_EVERY + (unsigned)(busy * ROUNDS_PER_BUSY_S);
     }
     if (r == 0)
         show_progress(cli, &w->why);
