@@ -118,7 +118,8 @@ def test_previews_and_versions(day):
     assert day.cli.json("app rollback shop/web " + done["version"])["done"] == "nothing"
     assert day.cli.json("app versions shop/web")[0]["definition"]["mem"] == 16
     day.cli.fails("app versions shop/web 7", NOT_FOUND, "`mesos app versions /shop/web` lists them")
-    day.cli.fails("app versions web.shop", NOT_FOUND, "is '/shop/web' meant?")
+    for verb in ("versions", "info", "rollback", "restart", "continue"):
+        day.cli.fails("app %s web.shop" % verb, NOT_FOUND, "is '/shop/web' meant?")
     day.cli.fails("app logs shop/web", NOT_FOUND, "has no instance that runs")
     day.deploy(WEB, "")  # there is no agent
     assert "needs --force" in day.deploy(idle, "--dry-run")

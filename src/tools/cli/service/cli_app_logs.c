@@ -55,13 +55,13 @@ struct reader {
     struct map sources; // task id -> struct source; NULL once it is through
     size_t name_width;
     bool has_backlog; // some file had more than its turn took
-    bool is_service_away;
+    bool is_service_away, has_printed;
 };
 
 // ---- lines ----
 
-static void print_line(const struct reader *r, const struct source *s, const char *file,
-                       const char *line, size_t size)
+static void print_line(struct reader *r, const struct source *s, const char *file, const char *line,
+                       size_t size)
 {
     AUTO_BUF struct buf out = BUF_INIT;
     if (r->cli->output == CLI_JSON) {
@@ -87,10 +87,11 @@ static void print_line(const struct reader *r, const struct source *s, const cha
     }
     buf_putc(&out, '\n');
     cli_write(out.data, out.size);
+    r->has_printed = true;
 }
 
 // An unfinished line waits for its end, or lines of several instances would mix.
-static void print_lines(const struct reader *r, const struct source *s, struct stream *stream,
+static void print_lines(struct reader *r, const struct source *s, struct stream *stream,
                         bool is_last)
 {
     struct buf *text = &stream->line;
@@ -142,14 +143,14 @@ static void add_source(struct reader *r, const struct app_task *task, uint64_t l
     map_put(&r->sources, task->id, s);
 }
 
-static void end_stream(const struct reader *r, const struct source *s, struct stream *stream)
+static void end_stream(struct reader *r, const struct source *s, struct stream *stream)
 {
     cli_log_end(&stream->log, &stream->line);
     print_lines(r, s, stream, true);
     buf_free(&stream->line);
 }
 
-static void end_source(const struct reader *r, struct map_entry *entry)
+static void end_source(struct reader *r, struct map_entry *entry)
 {
     struct source *s = TAKE_PTR(entry->value);
     for (size_t i = 0; i < s->stream_count; i++)
@@ -318,6 +319,8 @@ static int read_once(struct reader *r, struct error *err)
             note(r, entry->value, err->text);
         last = code != 0 ? code : last;
     }
+    if (failures == 0 && !r->has_printed && r->is_terminal && isatty(STDERR_FILENO))
+        fprintf(stderr, "mesos: there is no output. A program may hold it back in a buffer\n");
     if (failures == 0)
         return 0;
     return error_set(err, failures == count ? last : CLI_ERROR_FAILED,

@@ -113,7 +113,7 @@ int cli_app_rollback(struct cli *cli, struct error *err)
     };
     r = find_version(cli, &s, &found, err);
     if (r != 0)
-        return r;
+        return s.present == NULL ? cli_app_suggest(cli, r, err) : r;
     if (is_same(cli, s.present, found)) {
         if (cli->output == CLI_JSON)
             cli_app_put_result(cli, id, "nothing", NULL);

@@ -361,7 +361,7 @@ int cli_app_continue(struct cli *cli, struct error *err)
     const char *id = cli->words[0];
     int r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/apps", id, ""), NULL, &json, err);
     if (r != 0)
-        return r;
+        return cli_app_suggest(cli, r, err);
     const struct json_tree *first = json_tree_get(json_tree_get(json, "app"), "deployments")->first;
     if (first == NULL)
         return error_set(err, CLI_ERROR_NOT_FOUND, "%s does not wait: nothing changes it", id);

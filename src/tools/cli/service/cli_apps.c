@@ -550,7 +550,7 @@ static int run_app_restart(struct cli *cli, struct error *err)
         .id = cli->words[0],
         .done = "Restarted",
     };
-    return cli_app_change(cli, &change, err);
+    return cli_app_suggest(cli, cli_app_change(cli, &change, err), err);
 }
 
 static int run_app_delete(struct cli *cli, struct error *err)
