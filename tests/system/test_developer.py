@@ -155,6 +155,7 @@ def test_logs_and_shells(day, agent):
     assert "Forked command at" in whole and "oops\n" in whole and cli("task logs --file=stderr " + tasks[0]) == whole
 
     assert cli("app exec --instance=%s shop/web -- printenv MESOS_TASK_ID" % names[1]) == tasks[1] + "\n"
+    assert json.loads(cli("app exec -o json shop/web echo hi")) == {"file": "stdout", "line": "hi"}
     assert day.run("app exec shop/web", "echo $MODE; exit 7") == (7, "0755\n", "")
     shell = cli.terminal("app exec shop/web").wait("one of 2").keys("tty; exit 3\n").wait("/dev/pts/")
     assert shell.wait_end() == 3
@@ -174,6 +175,14 @@ def test_logs_and_shells(day, agent):
     cli("app delete shop/web --yes --wait")
     assert follower.wait(30) == 0 and "| bye\n" in read() and "/shop/web was deleted" in read()
     assert read().count("| out") == 3 and ".c:" not in read()
+
+
+def test_a_paused_change_continues(day, agent):
+    day.deploy(WEB)
+    day.deploy(WEB.replace("1.10", "2.0").replace("minReadySeconds: 0", "minReadySeconds: 0, steps: [{instances: 1}]"), "")
+    wait_for(lambda: re.search("Outdated: +1 .*mesos app continue", day.cli("app info shop/web"), re.DOTALL), what="the pause")
+    assert day.cli("app exec shop/web printenv VERSION") == "2.0\n"
+    assert day.cli.json("app continue shop/web --wait")["done"] == "continue"
 
 
 def test_an_agent_that_hangs_does_not_stop_the_lines_of_the_others(day, cluster, master):

@@ -61,7 +61,7 @@ struct reader {
 // ---- lines ----
 
 static void print_line(struct reader *r, const struct source *s, const char *file, const char *line,
-                       size_t size)
+                       size_t size, bool continues)
 {
     AUTO_BUF struct buf out = BUF_INIT;
     if (r->cli->output == CLI_JSON) {
@@ -74,6 +74,8 @@ static void print_line(struct reader *r, const struct source *s, const char *fil
         json_key_string(&w, "file", file);
         json_key(&w, "line");
         json_string_n(&w, line, size);
+        if (continues)
+            json_key_bool(&w, "continues", true);
         json_object_close(&w);
     } else {
         if (r->cli->has_colours)
@@ -101,7 +103,7 @@ static void print_lines(struct reader *r, const struct source *s, struct stream 
         size_t size = end != NULL ? (size_t)(end - line) : text->size - at;
         if (end == NULL && !is_last && size < LINE_SIZE_MAX)
             break;
-        print_line(r, s, stream->log.file, line, size);
+        print_line(r, s, stream->log.file, line, size, end == NULL && !is_last);
         at += size + (end != NULL);
     }
     if (at > 0)
