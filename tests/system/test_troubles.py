@@ -3,6 +3,7 @@
 
 import json
 import os
+import pathlib
 import re
 import shlex
 import shutil
@@ -12,11 +13,28 @@ import subprocess
 import pytest
 
 import zookeeper
-from group import Masters
+from group import CALM, Masters
 from harness import BIN, ROOT, wait_for, wait_for_text
 from test_registry_disk import Disk
 
 SERVICE = {"name": "service", "failover_timeout": 600, "labels": {"labels": [{"key": "marathon_state", "value": "x"}]}}
+
+# Linux has no namespace for the wall clock.
+WRONG_CLOCK = """
+#define _GNU_SOURCE
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+int clock_gettime(clockid_t id, struct timespec *now)
+{
+    int r = syscall(SYS_clock_gettime, id, now);
+    if (id == CLOCK_REALTIME && access(WRONG, F_OK) == 0)
+        now->tv_sec -= 300;
+    return r;
+}
+"""
 
 
 def read_list(daemon, **options):
@@ -137,6 +155,25 @@ def test_a_certificate_that_ends_soon_is_named_until_it_is_replaced(cluster):
     assert "\nmesos_certificate_end_timestamp_seconds " in master.get("/metrics").text
 
 
+@pytest.mark.rest
+def test_clocks_apart(cluster):
+    wrong, library = pathlib.Path(cluster.path("wrong")), cluster.path("clock.so")
+    subprocess.run(["cc", "-shared", "-fPIC", '-DWRONG="%s"' % wrong, "-o", library, "-x", "c", "-"], input=WRONG_CLOCK, text=True,
+                   check=True)
+    masters = Masters(cluster, election_timeout=CALM)
+    leader = masters.wait_whole()
+    standby = masters.others(leader)[0]
+    wrong.touch()
+    standby.stop()
+    standby.environment = {"LD_PRELOAD": library}
+    standby.restart()
+    cluster.start_agent(leader, hostname="n1", environment=standby.environment)
+    wait_for(lambda: {(one["subject"], one["values"][0]) for one in read_list(leader) if one["kind"] == "clocks_apart"} ==
+             {("n1", "300"), (standby.address, "300")}, 40, lambda: "both clocks among %s" % read_list(leader))
+    wrong.unlink()
+    wait_quiet(leader)
+
+
 def test_a_failing_schedule_of_backups_is_named(cluster):
     master, folder = cluster.start_master(registry="replicated_log"), cluster.path("backups")
     assert mesos(master, "group", "backup", cluster.path("no", "file.db")).returncode != 0
@@ -163,13 +200,14 @@ def test_the_masters_of_a_group(cluster):
     with open(cluster.path("secret"), "w", encoding="utf-8") as file:
         json.dump({"principal": "group", "secret": "a-long-secret"}, file)
     disk = Disk(cluster, "256m")
-    masters = Masters(cluster, group_credential=cluster.path("secret"))
+    masters = Masters(cluster, election_timeout=CALM, group_credential=cluster.path("secret"))
     leader = masters.wait_whole()
     odd, other = masters.others(leader)
     assert [one["kind"] for one in read_list(odd)] == ["master_stands_by"]
     assert odd.get("/troubles/own").status == 403
     odd.kill()
     assert wait_trouble(leader, "master_down")["subject"] == odd.address
+    assert "master_unfit" not in leader.read_log()
     assert wait_trouble(leader, "no_quorum_margin")["values"] == ["2", "3"]
     odd.prefix = disk.prefix
     odd.flags.update(root_submissions=False, work_dir=disk.path + "/work")
