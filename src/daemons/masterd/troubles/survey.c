@@ -2,7 +2,7 @@
 //
 // Runs the surveys, and serves /troubles and the routes below it.
 
-#include <string.h>
+#include <time.h>
 
 #include "api/understood.h"
 #include "base/mem.h"
@@ -18,6 +18,14 @@
 enum { PAUSE_PER_WORK = 50 };
 
 // ---- surveys ----
+
+// A busy machine must not make a survey look costly.
+static int64_t processor_ns(void)
+{
+    struct timespec used;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return used.tv_sec * NS_PER_S + used.tv_nsec;
+}
 
 static void judge_leader(struct master_troubles *t, struct instant now)
 {
@@ -37,7 +45,7 @@ static void go_on(struct env_hook *hook, struct instant now)
     struct master_server *server = t->server;
     if (server->failed)
         return;
-    int64_t began = (int64_t)uv_hrtime();
+    int64_t began = processor_ns();
     bool is_done = !server->recovered;
     for (bool goes_on = !is_done; goes_on; goes_on = !is_done && !env_piece_is_over())
         is_done = master_survey_step(server->core, &t->survey, now);
@@ -48,13 +56,12 @@ static void go_on(struct env_hook *hook, struct instant now)
             judge_leader(t, now);
         troubles_end_survey(t->set);
     }
-    t->spent_ns += (int64_t)uv_hrtime() - began;
+    t->spent_ns += processor_ns() - began;
     if (!is_done) {
         env_in_background(server->env, hook);
         return;
     }
-    // The time of a stopped process is no work.
-    int64_t pause = t->spent_ns < PAUSE_NS / 5 ? PAUSE_PER_WORK * t->spent_ns : 10 * PAUSE_NS;
+    int64_t pause = PAUSE_PER_WORK * t->spent_ns;
     env_timer_set(server->env, &t->timer, pause > PAUSE_NS ? pause : PAUSE_NS);
 }
 
