@@ -259,10 +259,12 @@ def test_rules_hide_the_troubles_of_work_that_they_hide(cluster):
     service = cluster.scheduler(master, **SERVICE)
     wait_trouble(master, "service_unreported")
     report = {"troubles": [{"kind": "later", "subject": user or "nobody's", "user": user} for user in ("ann", "bob", None)]}
+    report["troubles"] += [{"kind": kind, "subject": "7"} for kind in ("run_never_fits", "no_master_found", "service_displaced")]
     answer = master.post("/troubles/report?framework_id=" + service.framework_id, report, headers={"Mesos-Stream-Id": service.stream_id})
     assert answer.status == 202, answer.text
     found = master.get("/troubles").json()
-    assert [one["subject"] for one in found["troubles"] if one["part"] == "other"] == ["ann"]
+    assert {(one["kind"], one["subject"]) for one in found["troubles"] if one["part"] not in ("machine", "cluster")} == {
+        ("other_warning", "ann"), ("service_displaced", "7")}
     assert found["counts"]["other_warning"] == 1 and found["unknown"] == []
 
 

@@ -168,7 +168,8 @@ bool trouble_is_of_machine(enum trouble_kind kind)
 
 bool trouble_is_of_service(enum trouble_kind kind)
 {
-    return kind >= 0 TROUBLE_KINDS_OF_CLUSTER(ONE_MORE);
+    const size_t first = 0 TROUBLE_KINDS_OF_CLUSTER(ONE_MORE);
+    return kind >= first && kind < first TROUBLE_KINDS_OF_SERVICE(ONE_MORE);
 }
 
 // A core may not call gmtime, which reads files. Years here begin in March, so that a leap day is

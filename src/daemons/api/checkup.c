@@ -208,12 +208,12 @@ static bool is_visible(void *ctx, const struct trouble *trouble)
                principal_sees(who, ACTION_VIEW_TASK, trouble->user);
     if (trouble->kind == TROUBLE_MAINTENANCE_OVERDUE || trouble->kind == TROUBLE_MAINTENANCE_MISSED)
         return principal_sees(who, ACTION_GET_MAINTENANCE_SCHEDULE, NULL);
+    if (strcmp(part, "service") == 0 || trouble->kind == TROUBLE_AGENT_RESTS)
+        return acls_allow_all(who->acls, who->name, ACTION_VIEW_FRAMEWORK);
     // Work without an owner may run as anybody. A kind of a later release may be about work.
-    if (strcmp(part, "app") == 0 || strcmp(part, "job") == 0 || strcmp(part, "other") == 0)
+    if (trouble_is_of_service(trouble->kind) || strcmp(part, "other") == 0)
         return acls_allow_all(who->acls, who->name, ACTION_VIEW_FRAMEWORK) &&
                acls_allow_all(who->acls, who->name, ACTION_VIEW_TASK);
-    if (strcmp(part, "service") == 0 || trouble_is_of_service(trouble->kind))
-        return acls_allow_all(who->acls, who->name, ACTION_VIEW_FRAMEWORK);
     if (strcmp(part, "backup") == 0) // it names the files that hold the cluster's secrets
         return principal_sees(who, ACTION_VIEW_FLAGS, NULL);
     return true;
