@@ -17,6 +17,7 @@ from group import CALM, Masters
 from harness import BIN, ROOT, wait_for, wait_for_text
 from test_registry_disk import Disk
 
+DOMAIN = {"fault_domain": {"region": {"name": "r"}, "zone": {"name": "z"}}}
 SERVICE = {"name": "service", "failover_timeout": 600, "labels": {"labels": [{"key": "marathon_state", "value": "x"}]}}
 
 # Linux has no namespace for the wall clock.
@@ -125,6 +126,16 @@ def test_an_agent_that_starts_no_container_is_named(cluster, master):
     assert "blocked" in mesos(master, "agent", "list").stdout
     os.symlink(BIN + "/mesos-containerizer", launcher + "/mesos-containerizer")
     wait_quiet(master)
+
+
+def test_an_agent_says_why_the_master_refuses_it(cluster):
+    master = cluster.start_master(require_agent_domain=True, domain=json.dumps(DOMAIN))
+    agent = cluster.start_agent(master, wait=False).wait_serving()
+    assert "domain" in wait_trouble(agent, "agent_refused")["text"]
+    agent.stop()
+    agent.flags["domain"] = json.dumps(DOMAIN)
+    cluster.wait_registered(agent.restart())
+    wait_quiet(agent)
 
 
 def test_the_printed_commands_end_an_absence_and_a_maintenance(cluster):
@@ -281,3 +292,7 @@ def test_a_machine_of_a_secure_cluster_without_its_door(secure):
     assert "door_down" in secure.request("ann", "GET", "/troubles").text
     machine.start_door()
     wait_quiet(secure.leader, but=["service_missing"])  # this cluster runs none
+    secure.mesos("admin", "machine", "remove", "a1", "--yes")
+    wait_trouble(secure.leader, "no_agents")
+    assert secure.leader.metrics()["master/slaves_unreachable"] == 1
+    assert "agent_unreachable" not in secure.leader.get("/troubles").text

@@ -151,8 +151,10 @@ static void judge_awaited(struct master *m, struct master_survey *survey, void *
 
 static void judge_unreachable(struct master *m, struct master_survey *survey, void *record)
 {
-    (void)survey;
     const struct unreachable_agent *u = record;
+    const char *machine = master_agent_owner(m, u->id);
+    if (machine != NULL && survey->is_removed != NULL && survey->is_removed(survey->ctx, machine))
+        return;
     raise_absence(
         m, (struct trouble){TROUBLE_AGENT_UNREACHABLE, .key = u->id, .since_ns = u->since_ns},
         u->hostname, u->pid);

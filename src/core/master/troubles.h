@@ -9,8 +9,11 @@
 #include "master/master.h"
 #include "model/trouble.h"
 
-// Where a survey of the records stands. It begins zeroed.
+// Where a survey of the records stands. It begins zeroed, apart from its first two members.
 struct master_survey {
+    // Whether an admin has removed that machine from a secure cluster. May be NULL.
+    bool (*is_removed)(const void *ctx, const char *machine);
+    const void *ctx;
     unsigned stage;
     size_t position, moves; // in the stage's map
     const void *map;        // that one

@@ -16,6 +16,8 @@ void master_access_free(struct master_server *server);
 int master_access_recover(struct master_server *server, const struct master_item *items,
                           size_t count, struct error *err);
 void master_access_begin(struct master_server *server); // when the leader begins to serve
+// For the leader: whether the registry has no machine of that name. `ctx` is the server.
+bool master_access_lacks_machine(const void *ctx, const char *name);
 // For the leader's survey: raises the troubles of the authority.
 void master_access_judge(const struct master_server *server, struct instant now);
 

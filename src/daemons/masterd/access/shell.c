@@ -39,6 +39,12 @@ bool access_require_leader(struct master_access *s, struct http_request *r)
     return access_cluster(s->core) != NULL;
 }
 
+bool master_access_lacks_machine(const void *ctx, const char *name)
+{
+    const struct master_server *server = ctx;
+    return !map_has(access_table(server->access->core, ACCESS_MACHINES), name);
+}
+
 void master_access_judge(const struct master_server *server, struct instant now)
 {
     const struct master_access *s = server->access;
