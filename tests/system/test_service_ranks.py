@@ -115,6 +115,7 @@ def make_routes(task, output):
         ("GET", output, None, OWNER),
         ("POST", "/shell?task=" + task["id"], None, OWNER),
         ("GET", "/package/v2/tasks", None, "task"),
+        ("GET", "/troubles/own", None, ""),  # it is for the leader's key, at a standby
         ("POST", "/dns-query", None, ANYBODY),  # with --dns_port it wants the key of a standby
         ("GET", "/page/sign-out", None, NOBODY),
         ("GET", "/members/link", None, NOBODY),
@@ -153,7 +154,7 @@ def test_routes(secure):
     tried = {max((route for route in routes if re.match(re.escape(route) + r"($|[/?])", path)), key=len) for _, path, _, _ in rows}
     assert tried == set(routes)
     # Those without a rank are refused by the route alone, whatever its verb.
-    open_routes = ("/package", "/dns-query", "/members/link")
+    open_routes = ("/package", "/dns-query", "/members/link", "/troubles/own")
     for who in "agent", "task", "stranger":
         context = secure.context("stranger" if who == "task" else who)
         with contextlib.closing(http.client.HTTPSConnection(secure.service.address, timeout=15 * PATIENCE, context=context)) as connection:

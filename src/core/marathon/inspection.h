@@ -17,7 +17,7 @@ const struct work_figures *inspection_figures(
 
 // The shell raises its own troubles after this call. Without a state, there is no work to look at.
 void inspection_begin(struct inspection *inspection);
-// Does a slice of well under a millisecond. Returns true once the inspection has ended.
+// Does a slice: some thousand looks, or one large app. Returns true once the inspection has ended.
 bool inspection_go_on(struct inspection *inspection, struct instant now);
 // Appends the list for that asker. A member gets the cluster's troubles, and those of her work.
 void inspection_put_json(const struct inspection *inspection, const struct marathon_request *asker,

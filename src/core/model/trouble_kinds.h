@@ -232,6 +232,32 @@
       "No service leads, so no app, job or run starts: {1}.",                                      \
       "Start mesos-marathon on a majority of its machines, and mend the network between them.",    \
       "mesos group status --service={0}")                                                          \
+    K(SERVICE_DOWN, "service_down", WARNING, "service",                                            \
+      "The service {0} does not answer.",                                                          \
+      "Start that machine and its mesos-marathon. If it is lost for good, use `mesos group "       \
+      "replace --marathon`, or `mesos machine remove` in a secure cluster.",                       \
+      "sudo systemctl start mesos-marathon")                                                       \
+    K(SERVICE_LEFT_ELECTION, "service_left_election", WARNING, "service",                          \
+      "The service {0} has left the election in ZooKeeper.",                                       \
+      "Start that machine and its mesos-marathon. If it is retired, reload the other services "    \
+      "with SIGHUP.",                                                                              \
+      "sudo systemctl start mesos-marathon")                                                       \
+    K(SERVICE_UNFIT, "service_unfit", WARNING, "service",                                          \
+      "The service {0} is of no use to its group: {1}.",                                           \
+      "Mend that on its machine, or replace it with `mesos group replace --marathon`.",            \
+      "mesos group status --marathon")                                                             \
+    K(SERVICE_NO_MARGIN, "service_no_margin", WARNING, "service",                                  \
+      "Only {1} of {2} services can vote. After one more failure, no app, job or run starts.",     \
+      "Bring the other services back, and stop none of these meanwhile.",                          \
+      "mesos group status --marathon")                                                             \
+    K(SERVICE_CONFLICT, "service_conflict", CRITICAL, "service",                                   \
+      "The service {0} sees a state that competes with its own: {1}.",                             \
+      "Decide which state shall count, and start the other services afresh.",                      \
+      "mesos group status --service={0}")                                                          \
+    K(SERVICE_STANDBY_UNREPORTED, "service_standby_unreported", UNKNOWN, "service",                \
+      "The service {0} does not tell the leader of its disk and certificate: {1}.",                \
+      "Upgrade it, and let the services reach /troubles/own of each other.",                       \
+      "")                                                                                          \
     K(SERVICE_NO_MASTER, "service_no_master", CRITICAL, "service",                                 \
       "The service {0} is not subscribed at a master, so no app, job or run starts.",              \
       "Start the masters that its --master names, or mend the way to them. Its log has the "       \

@@ -111,8 +111,9 @@ static void hold(struct api_members *m, struct http_request *r)
 static bool never_waits(struct http_request *r)
 {
     const char *path = api_route_of(r)->path;
-    static const char *const paths[] = {"/members", MEMBER_LINK_PATH, LEADER_PATH, "/health",
-                                        "/ping",    "/version",       "/troubles", "/troubles/own"};
+    static const char *const paths[] = {"/members",  MEMBER_LINK_PATH, LEADER_PATH,
+                                        "/health",   "/ping",          "/version",
+                                        "/troubles", "/troubles/own",  "/v1/troubles"};
     for (size_t i = 0; i < ARRAY_COUNT(paths); i++)
         if (strcmp(path, paths[i]) == 0)
             return true;

@@ -18,7 +18,8 @@
 #define LEFT_OUT                                                                                   \
     "These routes are for the service's own page, members and packages, and are not described: "   \
     "/ /assets /ui /page /page/sign-out /agent /shell /dns-query /package /members /members/add "  \
-    "/members/remove /members/replace /members/recover /members/link /members/backup"
+    "/members/remove /members/replace /members/recover /members/link /members/backup "             \
+    "/troubles/own"
 
 static const struct operation operations[] = {
     {.name = "events"},

@@ -634,6 +634,8 @@ const struct api_route marathon_routes[] = {
      "Not in Marathon. Lets a browser forget its login."},
     {"/dns-query", ACTION_ANYBODY, "POST", name_server_serve,
      "Not in Marathon. For standby services, with the key from the election: a DNS query."},
+    {"/troubles/own", ACTION_ANYBODY, "GET", service_troubles_serve_own,
+     "Not in Marathon. For the leading service: the troubles of a standby's machine."},
     {"/package", ACTION_ANYBODY, "GET", packages_serve,
      "Not in Marathon. For a package's tasks, with their token: /package/v2/tasks and "
      "/package/v2/apps/ID/tasks, of their own group. A load balancer's also opens "

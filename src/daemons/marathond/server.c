@@ -418,7 +418,7 @@ static int join_election(struct marathon_server *server, struct error *err)
     address.ip = server->ip;
     address.port = port;
     info.address = &address;
-    const struct election_options options = {.candidate = &info};
+    const struct election_options options = {.candidate = &info, .lists_peers = true};
     return replica_start(server->replica, &options, &callbacks, server, err);
 }
 

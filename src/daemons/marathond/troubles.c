@@ -5,8 +5,12 @@
 
 #include "marathond/troubles.h"
 
+#include "api/checkup.h"
+#include "api/common.h"
+#include "api/prometheus.h"
 #include "base/mem.h"
 #include "marathon/inspection.h"
+#include "marathond/fellows.h"
 
 #define PAUSE_MIN_NS NS_PER_S // between two inspections
 #define PAUSE_MAX_NS (10 * NS_PER_S)
@@ -16,6 +20,8 @@
 struct service_troubles {
     struct marathon_server *server;
     struct inspection *inspection;
+    struct checkup *machine;
+    struct fellows *fellows;
     struct timer pause;
     struct env_hook work;
     int64_t slice_count; // of this inspection
@@ -60,13 +66,18 @@ static void examine_leader(struct service_troubles *t)
 static void examine_process(struct service_troubles *t)
 {
     struct marathon_server *server = t->server;
-    if (server->leads) {
+    AUTO_BUF struct buf why = BUF_INIT;
+    checkup_raise(t->machine, inspection_troubles(t->inspection), t->name, false);
+    fellows_examine(t->fellows);
+    if (server->leads)
         examine_leader(t);
-    } else if (server->leader == NULL) {
-        AUTO_BUF struct buf why = BUF_INIT;
+    if (server->leads && replica_must_wait(server->replica))
+        buf_puts(&why, replica_loss(server->replica));
+    else if (!server->leads && server->leader == NULL)
         replica_put_obstacle(server->replica, &why);
+    if (why.size > 0) {
         raise_own(t, (struct trouble){.kind = TROUBLE_SERVICE_NO_LEADER,
-                                      .values = {why.size > 0 ? why.data : "none is elected"},
+                                      .values = {why.data},
                                       .wait_ns = ELECTION_NS});
     }
 }
@@ -121,6 +132,11 @@ void service_troubles_begin(struct marathon_server *server)
     list_init(&t->work.link);
     snprintf(t->name, sizeof(t->name), "%s:%u", server->hostname,
              (unsigned)marathon_server_port(server));
+    t->fellows = fellows_new(server, inspection_troubles(t->inspection), t->name);
+    t->machine = checkup_new(&(struct checkup_options){.env = server->env,
+                                                       .program = "mesos-marathon",
+                                                       .unit = "mesos-marathon",
+                                                       .work_dir = server->flags->work_dir});
     env_timer_set(server->env, &t->pause, 0);
 }
 
@@ -138,9 +154,29 @@ void service_troubles_free(struct marathon_server *server)
         return;
     env_timer_cancel(server->env, &t->pause);
     env_hook_cancel(&t->work);
+    checkup_free(t->machine);
+    fellows_free(t->fellows);
     inspection_free(t->inspection);
     buf_free(&t->report);
     mem_free(t);
+}
+
+static void put_peer(void *ctx, const char *address)
+{
+    json_string(ctx, address);
+}
+
+// Adds a member to the object that `body` ends with.
+static void add_peers(const struct marathon_server *server, struct buf *body)
+{
+    struct json_writer w;
+    body->size--;
+    buf_puts(body, ",\"peers\":");
+    json_begin(&w, body);
+    json_array_open(&w);
+    replica_walk_peers(server->replica, put_peer, &w);
+    json_array_close(&w);
+    buf_putc(body, '}');
 }
 
 void service_troubles_serve(void *ctx, struct http_request *r)
@@ -151,11 +187,38 @@ void service_troubles_serve(void *ctx, struct http_request *r)
     AUTO_BUF struct buf body = BUF_INIT;
     ranks_describe(server, r, &asker);
     inspection_put_json(server->troubles->inspection, &asker, &body);
+    add_peers(server, &body);
     size_t count = http_put_headers(server, r, headers);
     http_respond_buf(r, 200, "application/json", &body, headers, count);
 }
 
+void service_troubles_serve_own(void *ctx, struct http_request *r)
+{
+    const struct marathon_server *server = ctx;
+    fellows_answer(server->troubles->fellows, r);
+}
+
 // ---- metrics ----
+
+// Those of troubles, the disk and the certificate, under the names that all daemons use.
+static void put_shared(const struct service_troubles *t, struct buf *out)
+{
+    struct api_metric_sink *sink = api_metric_sink_new();
+    struct prometheus_text *text = prometheus_text_new();
+    AUTO_ROPE struct rope rope = {0};
+    size_t count;
+    checkup_put_metrics(t->machine, inspection_troubles(t->inspection), sink);
+    const struct api_metric *list = api_metric_sink_list(sink, &count);
+    for (size_t i = 0; i < count; i++)
+        prometheus_text_add(text, list[i].name, list[i].value);
+    prometheus_text_take(text, &rope);
+    struct http_blob *blob = rope_take(&rope);
+    AUTO_FREE char *lines = http_blob_copy(blob);
+    buf_puts(out, lines);
+    http_blob_release(blob);
+    prometheus_text_free(text);
+    api_metric_sink_free(sink);
+}
 
 static void put_gauge(struct buf *out, const char *name, const char *help, uint64_t value)
 {
@@ -185,6 +248,7 @@ static void put_work(const struct work_figures *f, struct buf *out)
 void service_troubles_put_metrics(const struct marathon_server *server, struct buf *out)
 {
     const struct service_troubles *t = server->troubles;
+    put_shared(t, out);
     put_gauge(out, "leader", "1 if this service leads.", server->leads);
     if (t->knows_work)
         put_work(inspection_figures(t->inspection), out);

@@ -115,7 +115,6 @@ export default {
   'is full': 'está cheio',
   'can hold no more files': 'não comporta mais arquivos',
   'The disk of the agent\'s work directory {0}': 'O disco do diretório de trabalho do agente {0}',
-  'none is elected': 'nenhum foi eleito',
   'this member is reading its log': 'este membro está lendo o seu log',
   'it does not answer': 'ele não responde',
   'its disk is full or does not answer': 'o disco dele está cheio ou não responde',

@@ -74,8 +74,9 @@ struct election {
     bool joins_mesos, may_stand; // see election_set_standing()
     bool leader_is_mesos;
     void (*on_mesos_master)(void *ctx); // NULL unless the candidate is a master
-    struct map peers;                   // see peers.h; empty unless we are a master
-    char *asked_peer;                   // the znode that is being read, or NULL
+    struct map peers;                   // see peers.h; empty without `lists_peers`
+    bool lists_peers;
+    char *asked_peer; // the znode that is being read, or NULL
     enum mesos_state mesos;
     char *mesos_address;       // of a master of Apache Mesos that contends; NULL: none
     int64_t quiet_ns;          // how long MESOS_AWAITED lasts
@@ -504,6 +505,8 @@ static void check_peers(struct election *e)
         asked(e, zoo_aget(zk_handle(e->zk), path, 0, peer_was_read, e));
         return;
     }
+    if (e->on_mesos_master == NULL)
+        return;
     if (!e->joins_mesos)
         note_mesos_master(e, peers_find_master(&e->peers, true));
     if (e->joins_mesos ? !e->may_stand : e->mesos_address != NULL) {
@@ -581,7 +584,7 @@ static void drop_leader(struct election *e)
 
 static void note_list(struct election *e, const struct String_vector *names)
 {
-    if (e->on_mesos_master != NULL)
+    if (e->lists_peers)
         peers_set_names(&e->peers, names);
     const char *lowest = NULL;
     bool has_own = false;
@@ -702,7 +705,7 @@ static void advance(struct election *e)
         depose(e);
     else if (e->list_wanted)
         list(e);
-    else if (e->on_mesos_master != NULL)
+    else if (e->lists_peers)
         check_peers(e);
 }
 
@@ -774,6 +777,7 @@ int election_new(struct env *env, const struct election_options *options,
     e->list_wanted = true;
     e->on_mesos_master = options->on_mesos_master;
     e->joins_mesos = options->joins_mesos;
+    e->lists_peers = options->lists_peers || options->on_mesos_master != NULL;
     e->quiet_ns = QUIET_SESSIONS * options->session_timeout_ns;
     e->quiet.run = on_quiet_over;
     e->retry.run = on_retry_due;

@@ -39,6 +39,7 @@ struct election_options {
     // With it, the master contends beside those of Apache Mesos instead, and the callback is never
     // called. It stands only while election_set_standing() says so.
     bool joins_mesos;
+    bool lists_peers; // for election_walk_peers; masters do that in any case
 };
 
 // Callbacks run from the loop, never inside these functions. Do not call election_free from a

@@ -161,6 +161,18 @@ static const struct json_tree *read_object(const struct question *q,
     return json->type == JSON_TREE_OBJECT ? json : NULL;
 }
 
+// Adds a daemon that the asked one has named.
+static void add_peer(const struct question *q, const char *name)
+{
+    const struct daemon *daemon = q->daemon;
+    struct address peer;
+    if (address_parse(name, daemon->address.port, &peer, NULL) < 0)
+        return;
+    peer.is_tls = daemon->address.is_tls;
+    peer.is_plain = daemon->address.is_plain;
+    add_daemon(q->asking, &peer, daemon->is_service);
+}
+
 static void take_troubles(struct question *q, const struct cli_answer *answer)
 {
     struct daemon *daemon = q->daemon;
@@ -174,18 +186,11 @@ static void take_troubles(struct question *q, const struct cli_answer *answer)
                             daemon->is_service ? CLI_SERVICE_LOGIN : CLI_MASTER_LOGIN,
                             &daemon->refusal) == 0)
         error_set(&daemon->refusal, CLI_ERROR_FAILED, "its answer is no list of troubles");
-}
-
-// Adds a daemon that the asked one has named.
-static void add_peer(const struct question *q, const char *name)
-{
-    const struct daemon *daemon = q->daemon;
-    struct address peer;
-    if (address_parse(name, daemon->address.port, &peer, NULL) < 0)
+    if (daemon->troubles == NULL)
         return;
-    peer.is_tls = daemon->address.is_tls;
-    peer.is_plain = daemon->address.is_plain;
-    add_daemon(q->asking, &peer, daemon->is_service);
+    JSON_TREE_FOREACH (json_tree_get(json, "peers"), peer)
+        if (peer->type == JSON_TREE_TEXT)
+            add_peer(q, peer->text);
 }
 
 static void take_members(struct question *q, const struct cli_answer *answer)
@@ -305,8 +310,7 @@ static void add_daemon(struct asking *a, const struct address *address, bool is_
     else
         ask(a, daemon, LEADER_PATH, take_view);
     ask(a, daemon, "/members", take_members);
-    if (!cli_has_flag(roll->cli, "may-stop"))
-        ask(a, daemon, is_service ? "/v1/troubles" : "/troubles", take_troubles);
+    ask(a, daemon, is_service ? "/v1/troubles" : "/troubles", take_troubles);
 }
 
 static int find_elected(struct roll_call *roll, struct master_list *ret_list, struct error *err)
