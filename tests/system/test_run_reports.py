@@ -2,16 +2,18 @@
 """What the commands tell of a run: its progress, why it waits, why it has failed, and what it has used.
 tests/unit/marathon/test_run_views.c has the rules of the service, and tests/unit/cli/test_runs.c those of the words."""
 
+import http.server
 import json
 import os
 import pathlib
 import re
 import signal
+import threading
 
 import pytest
 
 from cli import FAILED, NOT_FOUND, Cli
-from harness import wait_for
+from harness import get, wait_for
 from marathon_service import Marathon
 
 PROGRAM = """#!/bin/sh
@@ -35,7 +37,9 @@ def mesos(cluster, master, monkeypatch):
     (folder / "prog").chmod(0o755)
     monkeypatch.chdir(folder)
     wait_for(lambda: service.get("/v2/info")["frameworkId"], what="the subscription")
-    return Cli(cluster, master)
+    command = Cli(cluster, master)
+    command.service = service
+    return command
 
 
 def test_one_command_names_each_error(mesos):
@@ -74,6 +78,8 @@ To run what failed again: mesos job requeue 1 --failed --wait
     assert logs.startswith("==> 1_1: failed, exit code 1 <==\nreading in.1\nFileNotFoundError: data/in.1\n==> 1_2")
     assert logs.count("==>") == 6
     mesos.fails("job logs 1 --state=cancelled", NOT_FOUND, "It has 2 completed, 6 failed")
+    mesos.fails("job runs 1 --state=faild", FAILED, "--state takes pending, running")
+    mesos.fails("job info prog", NOT_FOUND, "goes by its number")
     pathlib.Path("mended").touch()
     again = mesos.run("job requeue 1 --failed --wait")
     assert again.stdout == b"Done for 6 elements\n" and again.stderr.endswith(b"Run 1: 6 completed, 2 failed\n")
@@ -95,7 +101,35 @@ def test_output_in_files_of_a_shared_file_system(mesos):
 def test_a_kill_for_memory_names_what_was_asked(mesos):
     said = mesos.run(["job", "submit", "--wait", "--mem=64", "--", "sh", "-c", "head -c 300M /dev/zero | tail"]).stderr.decode()
     assert "1: failed, out of memory (asked for 64MB)\n" in said and "Submit it again with a larger --mem\n" in said
+    assert "of 64MB asked (the agent adds 32MB for its executor)" in said
     assert "Requested" not in said + mesos("job info 1") + mesos("job runs 1 -o json")
+
+
+def test_an_agent_that_hangs_hides_only_the_last_lines(cluster, mesos):
+    mesos("job submit --wait --array=1,3 --cpus=0.1 -- ./prog {index}", FAILED)
+    cluster.agents[0].send_signal(signal.SIGSTOP)
+    said = mesos("job info 1")
+    cluster.agents[0].send_signal(signal.SIGCONT)
+    assert "1_1 and 1 more: failed, exit code 1" in said and "does not answer)" in said
+
+
+def test_a_service_without_summaries(mesos):
+    """Earlier releases ignore what they do not know in `embed`. A proxy takes it out here."""
+    mesos("job submit --wait --array=1,2 --cpus=0.1 -- ./prog {index}", FAILED)
+    service = mesos.service.address
+
+    class Proxy(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            answer = get(service, self.path.replace("summary", "unknown"))
+            self.send_response(answer.status)
+            self.end_headers()
+            self.wfile.write(answer.body)
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Proxy) as proxy:
+        threading.Thread(target=proxy.serve_forever).start()
+        done = mesos.run("job wait 1 --service=127.0.0.1:%d" % proxy.server_port)
+        proxy.shutdown()
+    assert done.returncode == FAILED and b"data/in.1\n1_2: failed, exit code 1\n    reading in.2" in done.stderr
 
 
 def test_progress_and_why_a_run_waits(cluster, mesos):
@@ -104,7 +138,7 @@ def test_progress_and_why_a_run_waits(cluster, mesos):
     mesos("job submit --cpus=64 -- true")
     piped = mesos.popen(cluster, "job wait 1")
     terminal = mesos.terminal("job wait 1", columns=80)
-    terminal.wait("[##########..........] 50%").wait("1 completed, 1 running")
+    terminal.wait("[#####.....] 50%").wait("1 completed, 1 running")
     wait_for(lambda: [row["WHY"] for row in mesos.rows("job runs")] == ["-", "waits for resources", "fits on no agents"])
     assert "it needs 64 CPUs on a node, and no agent for it has more than 4" in mesos("job info 4")
     assert re.search(r"Memory so far: [\d.]+[KM]B of 128MB asked", mesos("job info 1"))

@@ -20,7 +20,7 @@
 #define REQUEST_S 10.0   // a single request counts as a wait from then on
 #define REQUEST_LIVE_S 2 // the same in a terminal
 
-enum { BAR_WIDTH = 20, BAR_FROM_WIDTH = 60, WIDTH_DEFAULT = 80 };
+enum { BAR_FROM_WIDTH = 60, LONG_BAR_FROM_WIDTH = 110, WIDTH_DEFAULT = 80 };
 
 // ---- the rules ----
 
@@ -83,9 +83,10 @@ bool cli_meter_put_line(const struct cli_meter *meter, double seconds, size_t wi
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_BUF struct buf line = BUF_INIT;
     if (meter->total > 0 && width >= BAR_FROM_WIDTH) {
-        unsigned filled = percent_of(meter) * BAR_WIDTH / 100;
+        unsigned size = width >= LONG_BAR_FROM_WIDTH ? 20 : 10;
+        unsigned filled = percent_of(meter) * size / 100;
         buf_putc(&line, '[');
-        for (unsigned i = 0; i < BAR_WIDTH; i++)
+        for (unsigned i = 0; i < size; i++)
             buf_putc(&line, i < filled ? '#' : '.');
         buf_puts(&line, "] ");
     }

@@ -65,7 +65,8 @@ static void the_line_never_wraps(void **state)
     (void)state;
     struct cli_meter meter = {.done = 999, .total = 1000};
     buf_puts(&meter.text, "três 東京");
-    assert_line(&meter, 80, true, "[###################.] 99% 1m15s  três 東京");
+    assert_line(&meter, 120, true, "[###################.] 99% 1m15s  três 東京");
+    assert_line(&meter, 80, true, "[#########.] 99% 1m15s  três 東京");
     assert_line(&meter, 21, true, "99% 1m15s  três 東京");
     assert_line(&meter, 20, false, "99% 1m15s  três 東");
     meter.total = 0;

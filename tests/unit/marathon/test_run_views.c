@@ -77,11 +77,11 @@ static void test_one_host_has_all_failures(void **state)
 {
     struct world w;
     open_world(&w, 2, state);
-    submit(&w, ",'cpus':2", ",'array':'0-3'");
+    submit(&w, ",'cpus':1", ",'array':'0-7'");
     turn(&w, 5);
-    for (unsigned number = 1; number <= 4; number++)
+    for (unsigned number = 1; number <= 8; number++)
         end(&w, number, (int)task_of(&w, number, 0)->agent);
-    expect_at(&w, "/v1/runs/1?embed=summary", "{'summary':{'causes':[{'count':2,'host':'a1'}]}}");
+    expect_at(&w, "/v1/runs/1?embed=summary", "{'summary':{'causes':[{'count':4,'host':'a1'}]}}");
     world_close(&w);
 }
 
@@ -184,7 +184,7 @@ static void test_a_large_array_has_small_answers(void **state)
     assert_int_equal(json_tree_get(summary, "causes")->count, 20);
     expect_json(&w, first, "{'count':43002,'hasMoreIndices':true}");
     assert_int_equal(json_tree_integer(summary, "withOtherCauses"), 45000 - 43002 - 19 * 2);
-    assert_in_range(json_tree_get(first, "examples")->count, 16, 32);
+    assert_in_range(json_tree_get(first, "examples")->count, 33, 64);
     assert_in_range(json_tree_integer(json_tree_get(first, "examples")->last, "index"), 80000,
                     90000);
     assert_int_equal(strspn(cells, "F"), 9000);

@@ -11,7 +11,8 @@ enum {
     SLOT_BITS = 10,
     GROUPS_MAX = 512, // half of the slots
     GROUPS_SHOWN = 20,
-    EXAMPLES_MAX = 32,
+    EXAMPLES_MAX = 64,
+    HOST_FROM_COUNT = 3, // fewer may share a host by chance
     RANGES_MAX = 50,
     CELLS_MAX = 10000,
 };
@@ -139,7 +140,7 @@ static void show_group(const struct run *run, const struct group *group, bool ha
     JSON_KEY_U64(w, "count", group->count);
     show_indices(run, group, w);
     const char *hosts = group->place != NULL ? strchr(group->place->text, ' ') : NULL;
-    if (hosts != NULL && has_many_places && group->count > 1)
+    if (hosts != NULL && has_many_places && group->count >= HOST_FROM_COUNT)
         JSON_KEY_STRING(w, "host", hosts + 1);
     DOC_OPEN_ARRAY(w, "examples");
     for (uint32_t i = 0; i < group->example_count; i++)

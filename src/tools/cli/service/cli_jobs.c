@@ -16,7 +16,7 @@
 #include "cli/service/cli_runs.h"
 #include "wire/json_tree.h"
 
-enum { DEFINITION_SIZE_MAX = 1024 * 1024, LINES_SHOWN = 8 };
+enum { DEFINITION_SIZE_MAX = 1024 * 1024, LINES_SHOWN = 8, ANSWER_MS = 3000 };
 
 static const char *const ended_lists[] = {"successfulFinishedRuns", "failedFinishedRuns"};
 
@@ -31,8 +31,14 @@ static const char *path_of(struct cli *cli, const char *rest)
 
 static int get_job(struct cli *cli, struct json_tree **ret_job, struct error *err)
 {
-    return cli_app_ask(cli, "GET", path_of(cli, "?embed=activeRuns&embed=history"), NULL, ret_job,
-                       err);
+    int r = cli_app_ask(cli, "GET", path_of(cli, "?embed=activeRuns&embed=history"), NULL, ret_job,
+                        err);
+    if (r != CLI_ERROR_NOT_FOUND || cli->status != 404)
+        return r;
+    return error_set(
+        err, r,
+        "There is no job '%s'. A submitted run goes by its number, which `mesos job runs` shows",
+        cli->words[0]);
 }
 
 // A number names a submitted run, unless a job has it as its id.
@@ -78,6 +84,7 @@ static void put_last_lines(struct cli *cli, const struct json_tree *run, struct 
                              cli_run_make_task(cli, json_tree_text(info, "frameworkId"), id,
                                                json_tree_text(run, "agentId")),
                              &sandbox, &err);
+    sandbox.timeout_ms = ANSWER_MS;
     if (r == 0)
         r = cli_log_put_tail(&sandbox, "stderr", LINES_SHOWN, "    ", out, NULL, &err);
     if (r == 0 && out->size == before)
@@ -138,7 +145,9 @@ static int run_job_list(struct cli *cli, struct error *err)
     if (jobs->count > 0)
         cli_table_print(table);
     if (!cli_run_put_active(cli, jobs->count > 0) && jobs->count == 0)
-        cli_table_print_or(table, "There are no jobs");
+        cli_table_print_or(table,
+                           "There are no jobs, and no run is pending or running. `mesos job runs` "
+                           "lists those that have ended");
     return 0;
 }
 

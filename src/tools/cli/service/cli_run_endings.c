@@ -18,8 +18,9 @@
 #include "cli/service/cli_runs.h"
 
 enum {
-    READS_MAX = 64,  // for all causes together
+    READS_MAX = 128, // for all causes together
     PATIENCE_S = 10, // after that, only one example of each cause is read
+    ANSWER_MS = 3000,
     LINES_MAX = 8,
     LINE_SIZE_MAX = 500,
     TAIL_SIZE = 8192, // of a file on this machine
@@ -112,11 +113,15 @@ static int read_sandbox(struct reading *r, const struct json_tree *element, cons
         *err = place->failure;
         return err->code;
     }
+    place->sandbox.timeout_ms = ANSWER_MS;
     place->sandbox.path =
         arena_printf(cli->arena, "/frameworks/%s/executors/%s/runs/latest", r->framework, task);
     int code = cli_log_put_tail(&place->sandbox, file, LINES_MAX, "", out, NULL, err);
     if (code == CLI_ERROR_NOT_FOUND)
         return error_set(err, code, "it is gone, or was never written");
+    if (code == CLI_ERROR_UNREACHABLE)
+        error_set(err, code, "the agent on %s does not answer",
+                  cli_run_join(cli, json_tree_get(element, "hosts"), false));
     if (code != 0)
         place->failure = *err;
     return code;
@@ -228,6 +233,20 @@ static void read_cause(struct reading *r, struct json_tree *cause, size_t wanted
     json_tree_set(cause, "endings", sort_endings(cli, &endings));
 }
 
+// Returns how many examples of each cause may be read. Small causes leave their part to the others.
+static size_t share_reads(const struct json_tree *causes)
+{
+    for (size_t share = READS_MAX; share > 1; share--) {
+        size_t sum = 0;
+        JSON_TREE_FOREACH (causes, cause)
+            if (strcmp(json_tree_text(cause, "state"), "FAILED") == 0)
+                sum += MIN(json_tree_get(cause, "examples")->count, share);
+        if (sum <= READS_MAX)
+            return share;
+    }
+    return 1;
+}
+
 void cli_run_read_endings(struct cli *cli, struct json_tree *run)
 {
     const struct json_tree *causes = json_tree_get(json_tree_get(run, "summary"), "causes");
@@ -240,7 +259,7 @@ void cli_run_read_endings(struct cli *cli, struct json_tree *run)
     JSON_TREE_FOREACH (causes, cause) {
         const char *state = json_tree_text(cause, "state");
         if (strcmp(state, "FAILED") == 0)
-            read_cause(&r, cause, MAX(READS_MAX / causes->count, 1));
+            read_cause(&r, cause, share_reads(causes));
         else if (strcmp(state, "TIMEOUT") == 0 || strcmp(state, "OUT_OF_MEMORY") == 0)
             read_cause(&r, cause, 1); // one shows how far they had come
     }

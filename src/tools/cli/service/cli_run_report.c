@@ -9,6 +9,7 @@
 #include "cli/service/cli_runs.h"
 
 enum {
+    EXECUTOR_MB = 32,     // that an agent adds to a task's limit
     ENDINGS_SHOWN = 5,    // of one cause
     INDICES_WIDTH = 60,   // in a heading
     ARRAY_SIZE_MAX = 200, // of a list of indices in a command to copy
@@ -190,6 +191,11 @@ const char *cli_run_tell_memory(struct cli *cli, const struct json_tree *run)
     const char *text = arena_printf(cli->arena, "%s of %s asked",
                                     cli_text_megabytes(cli->arena, json_tree_number(use, "maxMem")),
                                     cli_text_megabytes(cli->arena, json_tree_number(run, "mem")));
+    double excess = json_tree_number(use, "maxMem") - json_tree_number(run, "mem");
+    if (json_tree_has(json_tree_get(run, "counts"), "OUT_OF_MEMORY") && excess > 0 &&
+        excess <= EXECUTOR_MB + 1)
+        text = arena_printf(cli->arena, "%s (the agent adds %dMB for its executor)", text,
+                            EXECUTOR_MB);
     if (json_tree_integer(use, "measured") == 1)
         return text;
     return arena_printf(cli->arena, "%s, in %s_%s; %s on average", text,

@@ -49,6 +49,10 @@ static int get_pages(struct cli *cli, const char *target, const char *list,
             cli, "GET",
             arena_printf(cli->arena, "%s&limit=10000&from=%lld", target, (long long)from), NULL,
             &page, err);
+        if (r != 0 && cli->status == 400 && strstr(err->text, "no state") != NULL)
+            return cli_wrap(err, r,
+                            "--state takes pending, running, completing, completed, failed, "
+                            "cancelled, active, timeout, out_of_memory and node_fail");
         if (r != 0)
             return r;
         if (json_tree_get(page, list)->type != JSON_TREE_ARRAY)
@@ -260,7 +264,8 @@ static void put_wait(struct cli *cli, const struct json_tree *run)
     const char *obstacle = cli_run_text(cli, json_tree_get(run, "summary"), "obstacle");
     if (cli_run_is_part(run, cli->words[0]))
         return; // its own row tells
-    cli_field(cli, "Pending", obstacle[0] != '\0' ? obstacle : cli_run_why(cli, run, first));
+    cli_field(cli, "Pending", cli_run_why(cli, run, first));
+    cli_field(cli, "Warning", obstacle);
     cli_field(cli, "Place", cli_run_text(cli, first, "place"));
     cli_field(cli, "Next start",
               cli_text_time(cli->arena, json_tree_number(first, "expectedStart") / 1000));
