@@ -14,7 +14,7 @@ import { SandboxLinks, sandboxPath, seconds } from './bits.js';
 const TAIL = 8192; // bytes
 const LINES_MAX = 8;
 
-async function tailOf(agent, path, signal) {
+export async function tailOf(agent, path, signal) {
   const start = Math.max(0, await sizeOf(agent, path, signal) - TAIL);
   const { text } = await read(agent, path, start, TAIL, signal);
   const all = lines({ start: 0, text }).map((line) => line.parts.map((part) => part.text).join('').replace(EXECUTOR_NOTE, '').trimEnd());

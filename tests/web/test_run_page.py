@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The page of one submitted run."""
+
+import os
+
+import looks
+from harness import request
+from marathon_service import Marathon
+from runs import act, elements, submit, wait_ended
+from test_services import fill, press
+
+COMMAND = """case $MESOS_JOB_INDEX in
+1 | 3) test $MESOS_JOB_ATTEMPT = 1 || { echo "<b>NotFoundError</b>: in.$MESOS_JOB_INDEX" >&2; exit 1; } ;;
+2) echo "ValueError: 'x'" >&2; exit 1 ;;
+4) test $MESOS_JOB_ATTEMPT = 1 || exec sleep 100 ;;
+esac"""
+CAUSES = "document.querySelector('#causes')"
+
+
+def wait_rows(page, indices):
+    page.wait("[...document.querySelectorAll('#elements tr[data-row] td:first-child')].map((td) => td.innerText).join() == %r" % indices)
+
+
+def test_failures_and_running_them_again(cluster, master, agent, pages):
+    service = Marathon(cluster, master).start()
+    number = submit(service, COMMAND, {"maxCompletionTime": 2}, array="0-5")
+    wait_ended(service, number)
+    page = pages(service, "/#/runs/1")
+    for text in ("3 elements", "2 end like 1_1", "<b>NotFoundError</b>: in.1", "1_2 ends with", "ValueError", "--time, and --array=4"):
+        page.wait_text(text, CAUSES)
+    assert "executor" not in page.text("#causes") and COMMAND in page.text("#command")
+    assert "of 16 MB asked" in page.text(".facts")
+    looks.check_barriers(page)
+    looks.keep(page, "run-failures")
+    page.click("#causes a[href*=like]")
+    wait_rows(page, "1,2,3")
+    page.click("#progress a[href*=FAILED]")
+    wait_rows(page, "1,2,3,4")
+    assert page.rows("#elements")[3][1::4] == ["Failed", "Timeout (limit 2 s)"]
+    press(page, "Run failed again")
+    page.wait_text("Run 4 failed elements again?")
+    press(page, "Run them again", "dialog[open]")
+    wait_rows(page, "2")
+    assert [one["attempt"] for one in wait_ended(service, number)] == [0, 1, 1, 1, 1, 0]
+    page.resize(360, 780, phone=True)
+    looks.settle(page)
+    looks.check_width(page)
+
+
+def test_the_picture_and_the_search_cover_all_elements(cluster, master, pages):
+    service = Marathon(cluster, master).start()
+    submit(service, "true", array="2-200000:2", hold=True)
+    act(service, 1, "cancel", indices="199982-200000", by="ann")
+    page = pages(service, "/#/runs/1")
+    page.wait_text("Each square stands for 10 elements")
+    assert page.text("#waits") == "Is held"
+    page.wait_text("the cluster has no agents", "document.querySelector('#obstacle')")
+    page.run("document.querySelector('#picture').focus()")
+    page.press("End")
+    page.wait_text("199982-200000: Cancelled", "document.querySelector('#picture-word')")
+    page.press("Enter")
+    wait_rows(page, ",".join(map(str, range(199982, 200001, 2))))
+    looks.check_barriers(page)
+    looks.keep(page, "run-large")
+    fill(page, "#elements input[type=search]", "150000")
+    wait_rows(page, "150000")
+    page.run("location.hash = '#/runs/1_4'")
+    wait_rows(page, "4")
+    press(page, "Release")
+    press(page, "Release", "dialog[open]")
+    page.wait_text("Fits on no agents", "document.querySelector('#elements')")
+    page.run("localStorage.setItem('meseta.language', 'pt'); location.hash = '#/runs'; location.reload()")
+    page.wait_text("Elementos encerrados")  # "concluídos" would not count failures
+    page.wait_text("Pendente", "document.querySelector('#runs')")
+    page.run("localStorage.clear()")
+
+
+def test_a_submitter_cancels_her_own_run(cluster, master, pages):
+    with open(cluster.path("users"), "w", encoding="utf-8") as users:
+        users.write("admin a\nann b\nbob c\n")
+    os.chmod(cluster.path("users"), 0o600)
+    service = Marathon(cluster, master, http_users=cluster.path("users"), http_writers="admin", http_submitters="ann,bob")
+    service.login = "admin:a"
+    service.start()
+    for login in ("ann:b", "bob:c"):
+        assert request("POST", service.address, "/v1/runs", {"run": {"cmd": "true"}}, login=login).status == 201
+    page = pages(service, "/ping")
+    page.expected += ["401", "favicon"]
+    page.masters.append("ann:b@" + service.address)
+    page.open("http://ann:b@%s/page/status" % service.address)
+    page.wait_text("ann")
+    page.open(page.base + "#/runs/2")
+    page.wait_text("Pending", "document.querySelector('#elements')")
+    assert page.run("document.querySelectorAll('.page-head button, #command').length") == 0
+    page.run("location.hash = '#/runs/1'")
+    press(page, "Cancel the run")
+    press(page, "Cancel the run", "dialog[open]")
+    page.wait_text("By ann", "document.querySelector('#elements')")
+    assert [elements(service, number)[0]["state"] for number in (1, 2)] == ["CANCELLED", "PENDING"]

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One submitted run: its command, its progress, what it has used, why elements have failed, and all of them as a picture and a table.
+import { html, useEffect, useRef, useState, useStore } from '../lib.js';
+import { useLive } from '../data.js';
+import { href, seg } from '../router.js';
+import { date, duration, megabytes, number, percent } from '../format.js';
+import { said, t, tn } from '../words.js';
+import { Ask } from '../parts/ask.js';
+import { DataTable } from '../parts/table.js';
+import { Empty, Facts, Failure, Meter, PageHead, Section, Skeleton, Time } from '../parts/bits.js';
+import { call, info } from './data.js';
+import { sandboxHref } from './bits.js';
+import { Causes } from './run_causes.js';
+import { Picture } from './run_picture.js';
+import { FAILED_STATES, REASONS, STATES, State, countEnded, countOf, idOf, runHref, statesOf, took, why } from './run_words.js';
+
+/** @typedef {import('./run_words.js').Run} Run */
+
+const EVERY_MS = 3000; // no event tells of an element's end
+const EXECUTOR_MB = 32; // that an agent adds to a task's limit
+const ELEMENTS_PER_MS = 100; // each look is a pass over all elements, so a larger run is asked less often
+
+// ---- what can be done ----
+
+/** Not an AskButton, which is hidden from a submitter. She may change her own runs, and nothing else. */
+function Action({ text, children, ...rest }) {
+  const [isOpen, setOpen] = useState(false);
+  return html`<button type="button" onClick=${() => setOpen(true)}>${text}…</button>
+    ${isOpen && html`<${Ask} ...${rest} close=${() => setOpen(false)}>${children}<//>`}`;
+}
+
+/** @type {(props: {run: Run, path: string, done: () => void}) => unknown} */
+function Actions({ run, path, done }) {
+  const send = (action, body) => () => call('POST', `${path}/actions/${action}`, body).then(done);
+  const failed = countOf(run, 'FAILED');
+  const hasHitLimit = Boolean(run.counts.TIMEOUT || run.counts.OUT_OF_MEMORY);
+  return html`<div class="agent-actions">
+    ${failed > 0 && html`<${Action} key="failed" text=${t('Run failed again')} title=${tn(failed, 'Run {0} failed element again?', 'Run {0} failed elements again?')}
+      submit=${t('Run them again')} send=${send('requeue', { states: FAILED_STATES })}>
+      <p>${t('They start with the same command and the same limits. The other elements stay as they are.')}</p>
+      ${hasHitLimit && html`<p>${t('Some have hit a limit, and will probably hit it again.')}</p>`}<//>`}
+    ${REASONS[run.firstWaiting?.reason] === REASONS.Held && html`<${Action} key="release" text=${t('Release')} title=${t('Let the held elements start?')}
+      submit=${t('Release')} send=${send('release')} />`}
+    ${run.ended ? html`<${Action} key="all" text=${t('Run all again')} title=${tn(run.count, 'Run {0} element again?', 'Run all {0} elements again?')}
+      submit=${t('Run them again')} send=${send('requeue')}><p>${t('Those that have completed start again too, and may overwrite their results.')}</p><//>`
+    : html`<${Action} key="cancel" text=${t('Cancel the run')} title=${t('Cancel this run?')} submit=${t('Cancel the run')} send=${send('cancel')}>
+      <p>${t('Pending elements end at once, and running ones are killed.')}</p><//>`}
+  </div>`;
+}
+
+// ---- what it is ----
+
+/** @type {(word: string) => string} as a shell takes it */
+const quoted = (word) => (/^[\w@%+=:,./{}-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+
+/** @type {(props: {definition: Record<string, any>}) => unknown} */
+function Command({ definition: { run, script } }) {
+  const line = run.cmd ?? (run.args ?? []).map(quoted).join(' ');
+  return html`<${Section} id="command" title=${t('Command')}><div class="card stack">
+    ${script !== undefined && html`<pre class="command last-lines" tabindex="0">${script}</pre>`}
+    ${line && html`<pre class="command last-lines" tabindex="0">${line}</pre>`}
+  </div><//>`;
+}
+
+/** @type {(run: Run) => [string, unknown][]} what the ended elements have used, beside what was asked */
+function factsOfUse(run) {
+  const use = run.summary?.use ?? {};
+  const where = (index) => run.count > 1 && html` <a href=${runHref(run.number, { search: String(index) })}>${idOf(run, index)}</a>`;
+  return [
+    [t('Peak memory'), use.maxMem && html`${t('{0} of {1} asked', megabytes(use.maxMem), megabytes(run.mem))}${where(use.maxMemIndex)}`],
+    [t('Added for the executor'), run.counts.OUT_OF_MEMORY && use.maxMem > run.mem && use.maxMem <= run.mem + EXECUTOR_MB + 1 ? megabytes(EXECUTOR_MB) : null],
+    [t('Mean memory'), use.measured > 1 ? megabytes(use.meanMem) : null],
+    [t('CPUs used'), use.meanCpus === undefined ? null : t('{0} of {1} asked', number(use.meanCpus, 2), number(run.cpus, 3))],
+    [t('Longest'), run.count > 1 && use.maxSeconds !== undefined ? html`${duration(use.maxSeconds)}${where(use.maxSecondsIndex)}` : null],
+  ];
+}
+
+/** @type {(props: {run: Run}) => unknown} */
+function Waits({ run: { firstWaiting: first, summary, ...run } }) {
+  const start = first?.expectedStart && `. ${t('Expected start: {0}', date(first.expectedStart / 1000))}`;
+  return html`${first && run.state === 'PENDING' && html`<p id="waits">${why(run, first)}${start}</p>`}
+    ${summary?.obstacle && html`<p id="obstacle" class="problem">${said(summary.obstacle)}</p>`}`;
+}
+
+/** @type {(props: {run: Run}) => unknown} */
+function Progress({ run }) {
+  const label = t('{0} of {1} elements have ended', number(countEnded(run)), number(run.count));
+  const counts = Object.keys(STATES).filter((state) => countOf(run, state) > 0).map((state) => [
+    html`<i class=${`cell ${state.toLowerCase()}`}></i>${STATES[state][1]}`, html`<a href=${runHref(run.number, { state })}>${number(countOf(run, state))}</a>`]);
+  return html`<${Section} id="progress" title=${t('Progress')} count=${percent(countEnded(run), run.count)} note=${label}><div class="card stack">
+    <${Meter} used=${countEnded(run)} offered=${countOf(run, 'RUNNING')} total=${run.count} label=${label} />
+    <dl class="facts">${counts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>
+    ${run.picture && html`<${Picture} run=${run} />`}
+  </div><//>`;
+}
+
+// ---- its elements ----
+
+/** @type {(run: Run) => object[]} */
+const columnsOf = (run) => [
+  { key: 'index', title: t('Index'), width: '6rem', sort: true, cell: (element) => element.index },
+  { key: 'state', title: t('State'), width: '9rem', sort: true, cell: (element) => html`<${State} of=${element} />` },
+  { key: 'hosts', title: t('Host'), width: '20%', hide: 'phone', cell: (element) => element.hosts?.join(', ') ?? '' },
+  { key: 'took', title: t('Took'), width: '7rem', hide: 'phone', cell: took },
+  { key: 'maxMem', title: t('Peak memory'), width: '9rem', align: 'end', hide: 'narrow', cell: (element) => (element.maxMem ? megabytes(element.maxMem) : '') },
+  { key: 'why', title: t('Why'), hide: 'phone', cell: (element) => why(run, element) },
+  { key: 'files', title: t('Files'), width: '6rem', cell: (element) => element.taskId
+    && html`<a href=${sandboxHref(element.agentId, element.taskId)} aria-label=${t('Files of {0}', element.index)}>${t('Files')}</a>` },
+];
+
+/** @type {(props: {run: Run, path: string, query: Record<string, string>}) => unknown} */
+function Elements({ run, path, query: { state, like, search } }) {
+  const table = useRef(null);
+  const news = run.ended ?? run; // the table is read again with the run, until that has ended
+  useEffect(() => {
+    if (table.current?.answer) table.current.reload();
+  }, [news]);
+  useEffect(() => { // links far above choose what the table shows
+    if (state || like || search) document.querySelector('#elements').scrollIntoView({ block: 'nearest' });
+  }, [state, like, search]);
+  const title = like ? t('Elements that ended like {0}', idOf(run, like)) : STATES[state]?.[1] ?? t('Elements');
+  return html`<${Section} id="elements" title=${title} actions=${(state || like) && html`<a href=${runHref(run.number)}>${t('Show all')}</a>`}>
+    <${DataTable} label=${`${run.number} ${run.name}`} source=${`${path}/elements`} params=${{ state: state && statesOf(state).join(), like }} topics=${['link']}
+      columns=${columnsOf(run)} sort="index" search=${run.count > 10 || Boolean(search)} empty=${t('Nothing matches')}
+      onAnswer=${(data) => { table.current = data; }} /><//>`;
+}
+
+// ---- the page ----
+
+/** `first` is the first answer. It has the definition, if the reader may change the run. */
+function LiveRun({ first, query, trail }) {
+  const path = `/v1/runs/${first.number}`;
+  const every = Math.max(EVERY_MS, first.count / ELEMENTS_PER_MS);
+  const { data, error, reload } = useLive(path, { embed: 'summary,picture,firstWaiting' }, { topics: ['link'], every });
+  const run = data ?? first;
+  return html`<${PageHead} title=${`${t('Run')} ${run.number} (${run.name})`} trail=${trail}>
+      ${first.definition && html`<${Actions} run=${run} path=${path} done=${reload} />`}<//>
+    ${error && html`<${Failure} error=${error} retry=${reload} />`}
+    <${Facts} of=${[
+      [t('State'), html`<${State} of=${run} />`], [t('User'), run.user], [t('Submitted'), html`<${Time} at=${run.submitted / 1000} />`], [t('Took'), took(run)],
+      [t('Each task'), `${number(run.cpus, 3)} CPU, ${megabytes(run.mem)}`], [t('Time limit'), run.timeLimit ? duration(run.timeLimit) : null],
+      [t('Directory'), run.workDir], [t('Output'), run.stdout], ...factsOfUse(run),
+    ]} />
+    <${Waits} run=${run} />
+    ${first.definition && html`<${Command} definition=${first.definition} />`}
+    ${run.count > 1 && html`<${Progress} run=${run} />`}
+    <${Causes} run=${run} mayRead=${Boolean(first.definition) || run.summary?.use?.measured !== undefined} />
+    <${Elements} run=${run} path=${path} query=${query} />`;
+}
+
+/** @type {(props: {id: string, query: Record<string, string>}) => unknown} */
+export function OneRun({ id, query }) {
+  const { data: first, error, reload } = useLive(`/v1/runs/${seg(id)}`, { embed: 'definition,elements', limit: 1 }, { topics: ['link'] });
+  useStore(info); // links to sandboxes need the framework's id
+  const isElement = first && first.count > 1 && String(first.number) !== id;
+  useEffect(() => {
+    if (isElement) location.replace(runHref(first.number, { search: String(first.elements[0].index) }));
+  }, [isElement]);
+  const trail = [[t('Runs'), href('/runs')]];
+  if (error?.status === 404) return html`<${PageHead} title=${id} trail=${trail} /><${Empty} title=${t('There is no such run')} />`;
+  if (first && !isElement) return html`<${LiveRun} first=${first} query=${query} trail=${trail} />`;
+  return html`<${PageHead} title=${id} trail=${trail} />${error ? html`<${Failure} error=${error} retry=${reload} />` : html`<${Skeleton} lines=${8} />`}`;
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Why elements of a run have not completed. The service groups them by how they ended. One exit code may hide several errors, so
+// the page reads the last lines of some examples, and groups those too. src/tools/cli/service/cli_run_endings.c has the same rules.
+import { html, useEffect, useRef, useState, useStore } from '../lib.js';
+import { number } from '../format.js';
+import { t, tn } from '../words.js';
+import { Section } from '../parts/bits.js';
+import { info } from './data.js';
+import { SandboxLinks, sandboxPath } from './bits.js';
+import { tailOf } from './failures.js';
+import { State, idOf, runHref, why } from './run_words.js';
+
+/** @typedef {import('./run_words.js').Run} Run */
+/** @typedef {import('./run_words.js').Element} Element */
+/** @typedef {{lines?: string[], error?: Error}} Tail */
+
+const READS_MAX = 128; // for all causes together
+const ENDINGS_SHOWN = 5;
+
+/** @type {(lines: string[]) => string} equal for lines that tell of the same error */
+function keyOf(lines) {
+  const line = lines.findLast((one) => /error|exception|fatal|fail|panic/i.test(one)) ?? lines.at(-1) ?? '';
+  return line.replace(/(?<!\w)('[^']*'|"[^"]*")/g, '').replace(/[^\s/:]*\d[^\s/:]*/g, '').replace(/\s+/g, '');
+}
+
+/** @type {(causes: Record<string, any>[]) => number} how many examples of each may be read; small ones leave their part to the others */
+function shareReads(causes) {
+  const sum = (share) => causes.filter((one) => one.state === 'FAILED').reduce((all, one) => all + Math.min(one.examples.length, share), 0);
+  let share = READS_MAX;
+  while (share > 1 && sum(share) > READS_MAX) share -= 1;
+  return share;
+}
+
+/** @type {(run: Run, cause: Record<string, any>) => Element[]} those whose output is read, evenly spread */
+function chooseExamples(run, cause) {
+  const all = cause.examples.filter((one) => one.taskId && one.started);
+  if (cause.state === 'CANCELLED' || cause.state === 'NODE_FAIL' || run.stdout || run.stderr) return [];
+  const count = Math.min(all.length, cause.state === 'FAILED' ? shareReads(run.summary.causes) : 1);
+  return Array.from({ length: count }, (_, i) => all[Math.floor((i * all.length) / count)]);
+}
+
+/** @type {(element: Element, signal: AbortSignal) => Promise<string[]>} */
+async function readLines({ agentId, taskId }, signal) {
+  const errors = await tailOf(agentId, `${sandboxPath(taskId)}/stderr`, signal);
+  return errors.length > 0 ? errors : tailOf(agentId, `${sandboxPath(taskId)}/stdout`, signal);
+}
+
+/** @type {(wanted: Element[]) => Map<string, Tail>} by the task's id. Each is read once, and one after another. */
+function useTails(wanted) {
+  const tails = useRef(new Map()).current;
+  const [, draw] = useState(0);
+  const hasFramework = Boolean(useStore(info)?.frameworkId);
+  useEffect(() => {
+    const controller = new AbortController();
+    const away = new Map(); // agent -> why it does not answer
+    (async () => {
+      for (const one of hasFramework ? wanted.filter(({ taskId }) => !tails.has(taskId)) : []) {
+        const tail = away.get(one.agentId) ?? await readLines(one, controller.signal).then((lines) => ({ lines }), (error) => ({ error }));
+        if (controller.signal.aborted) return;
+        if (tail.error && tail.error.status !== 404) away.set(one.agentId, tail);
+        tails.set(one.taskId, tail);
+        draw((n) => n + 1);
+      }
+    })();
+    return () => controller.abort();
+  }, [hasFramework, wanted.map((one) => one.taskId).join()]);
+  return tails;
+}
+
+/** @type {(examples: Element[], tails: Map<string, Tail>) => Element[][]} the largest group first */
+function groupEndings(examples, tails) {
+  const groups = new Map();
+  for (const one of examples) {
+    const lines = tails.get(one.taskId)?.lines;
+    if (lines) groups.set(keyOf(lines), [...groups.get(keyOf(lines)) ?? [], one]);
+  }
+  return [...groups.values()].sort((a, b) => b.length - a.length);
+}
+
+/** @type {(props: {run: Run, group: Element[], lines: string[], read: number, all: number}) => unknown} */
+function Ending({ run, group, lines, read, all }) {
+  const [first] = group;
+  const id = idOf(run, first.index);
+  let title = t('{0} ends with:', id);
+  if (group.length > 1) title = read < all ? t('{0} of the {1} that were read end like {2}:', group.length, read, id) : t('{0} end like {1}:', group.length, id);
+  return html`<div class="ending"><p class="under"><span class="muted">${title}</span> <${SandboxLinks} agent=${first.agentId} task=${first.taskId} /></p>
+    ${lines.length > 0 ? html`<pre class="command last-lines" tabindex="0">${lines.join('\n')}</pre>` : html`<p class="muted">${t('The program wrote nothing.')}</p>`}</div>`;
+}
+
+/** @type {(props: {run: Run, cause: Record<string, any>}) => unknown} */
+function Advice({ run, cause }) {
+  const flag = { OUT_OF_MEMORY: '--mem', TIMEOUT: '--time' }[cause.state];
+  if (!flag) return null;
+  const hasList = run.array && !cause.hasMoreIndices;
+  return html`<p class="muted">${hasList ? t('Submit it again with a larger {0}, and {1}', flag, `--array=${cause.indices}`) : t('Submit it again with a larger {0}', flag)}</p>`;
+}
+
+/** @type {(props: {run: Run, cause: Record<string, any>, examples: Element[], tails: Map<string, Tail>}) => unknown} */
+function Cause({ run, cause, examples, tails }) {
+  const [first] = cause.examples;
+  const groups = groupEndings(examples, tails);
+  const read = groups.flat().length;
+  const others = groups.slice(ENDINGS_SHOWN).flat().length;
+  const error = read === 0 && examples.map((one) => tails.get(one.taskId)?.error).find(Boolean);
+  return html`<div class="card stack cause">
+    <p class="under"><${State} of=${first} /> <a href=${runHref(run.number, { like: String(first.index) })}>${tn(cause.count, '{0} element', '{0} elements')}</a>
+      <span class="failure-message">${why(run, first)}</span> ${cause.host && html`<b>${t('all on {0}', cause.host)}</b>`}</p>
+    ${groups.slice(0, ENDINGS_SHOWN).map((group) => html`<${Ending} key=${group[0].taskId} run=${run} group=${group} lines=${tails.get(group[0].taskId).lines}
+      read=${read} all=${cause.count} />`)}
+    ${others > 0 && html`<p class="muted">${t('{0} more that were read end in other ways.', others)}</p>`}
+    ${error && html`<p class="muted">${t('Its output cannot be read: {0}', error.message)}</p>`}
+    ${(run.stdout || run.stderr) && cause.state === 'FAILED'
+      && html`<p class="muted">${t('Its output is in a file. This command prints it: {0}', html`<code>${`mesos job logs --stderr ${idOf(run, first.index)}`}</code>`)}</p>`}
+    <${Advice} run=${run} cause=${cause} />
+  </div>`;
+}
+
+/** @type {(props: {run: Run, mayRead: boolean}) => unknown} */
+export function Causes({ run, mayRead }) {
+  const causes = run.summary?.causes ?? [];
+  const chosen = causes.map((cause) => (mayRead ? chooseExamples(run, cause) : []));
+  const tails = useTails(chosen.flat());
+  if (causes.length === 0) return null;
+  return html`<${Section} id="causes" title=${t('What did not complete')}><div class="stack">
+    ${causes.map((cause, i) => html`<${Cause} key=${cause.examples[0].index} run=${run} cause=${cause} examples=${chosen[i]} tails=${tails} />`)}
+    ${run.summary.withOtherCauses > 0 && html`<p class="muted">${t('{0} more have other causes.', number(run.summary.withOtherCauses))}</p>`}
+  </div><//>`;
+}

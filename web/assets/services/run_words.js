@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The words for runs and their elements. They are those of the commands (src/tools/cli/service/cli_run_words.c).
+import { html } from '../lib.js';
+import { href, seg } from '../router.js';
+import { duration, megabytes } from '../format.js';
+import { said, t } from '../words.js';
+import { Pill } from '../parts/bits.js';
+
+/** @typedef {Record<string, any>} Run as /v1/runs shows it */
+/** @typedef {Record<string, any>} Element */
+
+/** What “failed” stands for, in each list, filter and action. */
+export const FAILED_STATES = ['FAILED', 'TIMEOUT', 'OUT_OF_MEMORY', 'NODE_FAIL'];
+
+export const STATES = {
+  COMPLETED: ['good', t('Completed')], FAILED: ['bad', t('Failed')], CANCELLED: ['quiet', t('Cancelled')],
+  RUNNING: ['busy', t('Running')], COMPLETING: ['warn', t('Completing')], PENDING: ['warn', t('Pending')],
+};
+
+export const REASONS = {
+  Resources: t('Waits for resources'), Held: t('Is held'), Dependency: t('Waits for another run'), MaxRunning: t('Waits for its turn'),
+  DependencyNeverSatisfied: t('Its condition cannot come true'), RetryDelay: t('Waits for its retry'),
+  InvalidAccount: t('Its user was removed'), BeginTime: t('Waits for its time'), Priority: t('Waits for earlier runs'),
+  UserLimit: t('Its user is at a limit'), Maintenance: t('Waits for the end of maintenance'), Reservation: t('Waits because of a reservation'),
+  NeverFits: t('Fits on no agents'),
+};
+
+/** @type {(id: string | number, query?: object) => string} */
+export const runHref = (id, query) => href(`/runs/${seg(id)}`, query);
+
+/** @type {(state: string) => string[]} the states of the API that a key of STATES stands for */
+export const statesOf = (state) => (state === 'FAILED' ? FAILED_STATES : [state]);
+
+/** @type {(run: Run, state: string) => number} */
+export const countOf = (run, state) => statesOf(state).reduce((sum, one) => sum + (run.counts[one] ?? 0), 0);
+
+/** @type {(run: Run) => number} */
+export const countEnded = (run) => countOf(run, 'COMPLETED') + countOf(run, 'FAILED') + countOf(run, 'CANCELLED');
+
+/** @type {(one: Run | Element) => string} a key of STATES */
+export function stateOf(one) {
+  if (FAILED_STATES.includes(one.state)) return 'FAILED';
+  return one.counts && one.ended && countOf(one, 'FAILED') > 0 ? 'FAILED' : one.state; // the API puts a cancel before a timeout
+}
+
+/** @type {(props: {of: Run | Element}) => unknown} */
+export const State = ({ of }) => html`<${Pill} kind=${STATES[stateOf(of)][0]}>${STATES[stateOf(of)][1]}<//>`;
+
+/** @type {(one: Run | Element) => string} */
+export const took = (one) => (one.started ? duration(((one.ended ?? Date.now()) - one.started) / 1000) : '');
+
+/** @type {(run: Run, index: number) => string} */
+export const idOf = (run, index) => (run.array ? `${run.number}_${index}` : String(run.number));
+
+/** @type {(run: Run, element: Element) => string} why it waits, or has not completed */
+export function why(run, element) {
+  const message = element.message && said(element.message);
+  if (element.reason) return [REASONS[element.reason] ?? element.reason, message].filter(Boolean).join(': ');
+  if (element.state === 'TIMEOUT') return run.timeLimit ? t('Timeout (limit {0})', duration(run.timeLimit)) : t('Timeout');
+  if (element.state === 'OUT_OF_MEMORY') return t('Out of memory (asked for {0})', megabytes(run.mem));
+  if (element.state === 'NODE_FAIL') return [t('Node lost'), message].filter(Boolean).join(': ');
+  if (message) return message;
+  if (element.cancelledBy) return t('By {0}', element.cancelledBy);
+  if (element.signal) return t('Signal {0}', element.signal);
+  return element.exitCode ? t('Exit code {0}', element.exitCode) : '';
+}
