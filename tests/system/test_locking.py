@@ -414,6 +414,8 @@ def test_the_way_back(cluster, secure):
     cluster.wait_registered(agent, master, 30)
     launch(cluster.scheduler(master), make_task("sleep 600", task_id="frail"))
     operator.wait_obstacle("The executor 'frail'")
+    checked = json.loads(secure.run("admin", "mesos", "cluster", "lock", "--check", "-o", "json").stdout)
+    assert "done" not in checked and any("frail" in line for line in checked["obstacles"])
     cluster.schedulers[-1].teardown()
 
     # A lock is interrupted during its last check.
