@@ -191,6 +191,13 @@ static size_t family_of(size_t row)
     return row;
 }
 
+const char *prometheus_find_help(const char *name)
+{
+    struct captures captures = {.count = 0};
+    size_t row = find_row(name, &captures);
+    return row < prometheus_row_count ? prometheus_rows[family_of(row)].help : NULL;
+}
+
 void prometheus_text_add(struct prometheus_text *t, const char *name, double value)
 {
     struct captures captures = {.count = 0};

@@ -38,6 +38,9 @@ struct prometheus_label {
     const char *value; // any text
 };
 
+// The help text for a name of /metrics/snapshot, or NULL if no row matches.
+const char *prometheus_find_help(const char *name);
+
 // "# HELP" and "# TYPE", before a family's samples.
 void prometheus_put_head(struct buf *out, const char *family, enum prometheus_kind kind,
                          const char *help);

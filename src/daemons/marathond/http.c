@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/prometheus.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -13,6 +14,7 @@
 #include "dashboard/assets.h"
 #include "marathond/description.h"
 #include "marathond/internal.h"
+#include "marathond/metrics.h"
 #include "marathond/troubles.h"
 #include "net/transport.h"
 
@@ -493,95 +495,18 @@ static void logging(void *ctx, struct http_request *r)
 
 // ---- metrics ----
 
-struct number {
-    char name[64];
-    bool is_counter;
-    uint64_t value;
-};
-
-enum { OWN_NUMBER_COUNT = 8 };
-
-struct numbers {
-    struct number list[OWN_NUMBER_COUNT + REPLICA_METRICS_MAX];
-    size_t count;
-};
-
-static void add_of_group(void *ctx, const char *name, bool is_counter, uint64_t value)
-{
-    struct numbers *numbers = ctx;
-    struct number *number = &numbers->list[numbers->count++];
-    *number = (struct number){.is_counter = is_counter, .value = value};
-    text_format(number->name, sizeof(number->name), "marathon.members.%s.%s", name,
-                is_counter ? "counter" : "gauge");
-}
-
-static void find_numbers(const struct marathon_server *server, struct numbers *numbers)
-{
-    struct marathon_counts counts = marathon_count(server->core);
-    int64_t uptime = (env_now(server->env).mono - server->started.mono) / NS_PER_S;
-    const struct number found[OWN_NUMBER_COUNT] = {
-        {"marathon.apps.active.gauge", false, counts.apps},
-        {"marathon.groups.active.gauge", false, counts.groups},
-        {"marathon.deployments.active.gauge", false, counts.deployments},
-        {"marathon.instances.running.gauge", false, counts.running},
-        {"marathon.instances.staged.gauge", false, counts.instances - counts.running},
-        {"marathon.uptime.gauge.seconds", false, (uint64_t)uptime},
-        {"marathon.tasks.launched.counter", true, counts.launched},
-        {"marathon.tasks.ended.counter", true, counts.ended},
-    };
-    memcpy(numbers->list, found, sizeof(found));
-    numbers->count = OWN_NUMBER_COUNT;
-    replica_walk_metrics(server->replica, add_of_group, numbers);
-}
-
-static void put_numbers(const struct numbers *all, bool counters, struct json_writer *w)
-{
-    json_key(w, counters ? "counters" : "gauges");
-    json_object_open(w);
-    for (const struct number *n = all->list; n < all->list + all->count; n++) {
-        if (n->is_counter != counters)
-            continue;
-        json_key(w, n->name);
-        json_object_open(w);
-        json_key_u64(w, counters ? "count" : "value", n->value);
-        json_object_close(w);
-    }
-    json_object_close(w);
-}
-
 static void metrics(void *ctx, struct http_request *r)
 {
-    struct marathon_server *server = ctx;
-    struct numbers all;
     AUTO_BUF struct buf body = BUF_INIT;
-    struct json_writer w;
-    find_numbers(server, &all);
-    doc_begin(&w, &body);
-    JSON_KEY_STRING(&w, "version", "5.0.0");
-    put_numbers(&all, true, &w);
-    put_numbers(&all, false, &w);
-    DOC_KEY_RAW(&w, "histograms", "{}");
-    DOC_KEY_RAW(&w, "meters", "{}");
-    DOC_KEY_RAW(&w, "timers", "{}");
-    json_object_close(&w);
-    respond(server, r, 200, JSON_TYPE, &body);
+    service_metrics_put_json(ctx, &body);
+    respond(ctx, r, 200, JSON_TYPE, &body);
 }
 
 static void prometheus(void *ctx, struct http_request *r)
 {
-    struct marathon_server *server = ctx;
-    struct numbers all;
     AUTO_BUF struct buf body = BUF_INIT;
-    find_numbers(server, &all);
-    for (const struct number *n = all.list; n < all.list + all.count; n++) {
-        char *name = arena_strdup(http_arena(r), n->name);
-        for (char *at = name; *at != '\0'; at++)
-            *at = *at == '.' ? '_' : *at;
-        buf_printf(&body, "# TYPE %s %s\n%s %llu\n", name, n->is_counter ? "counter" : "gauge",
-                   name, (unsigned long long)n->value);
-    }
-    service_troubles_put_metrics(server, &body);
-    respond(server, r, 200, "text/plain; version=0.0.4; charset=utf-8", &body);
+    service_metrics_put_prometheus(ctx, &body);
+    respond(ctx, r, 200, PROMETHEUS_MEDIA_TYPE, &body);
 }
 
 // ---- flags and help ----
