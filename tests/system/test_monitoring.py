@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The files of packaging/monitoring and the metrics' names, tried with Prometheus' own programs. test_mishaps.py has real troubles."""
+
+import itertools
+import pathlib
+import re
+
+import pytest
+
+from group import CALM, Masters, Services
+from harness import ROOT, wait_for
+from monitoring import FILES, Prometheus, needs_prometheus, promtool, read_dashboard
+from test_troubles import make_certificate
+
+pytestmark = needs_prometheus
+
+MANUAL = pathlib.Path(ROOT, "docs", "monitoring.md")
+CASES = pathlib.Path(__file__).with_name("alerts_cases.yml")
+
+# Released names that break a convention. None may be added.
+OLD_NAMES = {
+    "mesos_members_round_trip_milliseconds", "marathon_uptime_gauge_seconds",
+    *("mesos_%s_recent_%s" % pair for pair in itertools.product(
+        ["allocator_allocation_run", "allocator_allocation_run_latency", "registrar_state_store"], ["count", "seconds"])),
+    *("marathon_%s_gauge" % name for name in "apps_active groups_active deployments_active instances_running instances_staged".split()),
+    *("marathon_members_%s_gauge" % name for name in
+      "total voters reachable sound_voters round_trip_ms has_conflict has_leader term applied_index unwritten_bytes".split()),
+    *("marathon_%s_counter" % name for name in
+      "tasks_launched tasks_ended members_leader_changes members_lease_lapses members_messages_dropped".split()),
+}
+
+
+def test_the_rules():
+    for words in ("check", "rules", "--lint-fatal", FILES / "alerts.yml"), ("test", "rules", CASES):
+        done = promtool(*words)
+        assert done.returncode == 0, done.stdout
+    names = re.findall(r"- alert: (\w+)", (FILES / "alerts.yml").read_text())
+    assert names and [name for name in names if name not in CASES.read_text() or "`%s`" % name not in MANUAL.read_text()] == []
+
+
+def test_the_panels_lie_apart_and_show_one_cluster():
+    panels = read_dashboard()["panels"]
+    cells = [(x, y) for at in (panel["gridPos"] for panel in panels)
+             for x in range(at["x"], at["x"] + at["w"]) for y in range(at["y"], at["y"] + at["h"])]
+    assert len(set(cells)) == len(cells) and max(cells)[0] == 23
+    assert len({panel["id"] for panel in panels}) == len({panel["title"] for panel in panels}) == len(panels)
+    for panel in (panel for panel in panels if panel["type"] != "row"):
+        assert panel["datasource"]["uid"] == "${datasource}"
+        for target in panel["targets"]:
+            assert not re.search(r'\b(up|marathon_\w+|mesos_(?!daemon)\w+)\b(?!\{cluster="\$cluster")', target["expr"]), panel["title"]
+
+
+def test_promtool_complains_only_of_old_names(cluster):
+    masters = Masters(cluster, [{}], election_timeout=CALM)
+    master = masters.wait_whole()
+    agent = cluster.start_agent(master, **make_certificate(cluster, 2))
+    service = Services(cluster, master, 1).wait_whole()
+    service.change("POST", "/v2/apps", {"id": "/web", "cmd": "sleep 600", "cpus": 0.1, "mem": 16}, 201)
+    wait_for(lambda: "marathon_instances_wanted 1" in service.ask("GET", "/metrics/prometheus").text and
+             "certificate_ends_soon" in master.get("/metrics").text, what="the metrics of work and troubles")
+    of_service = service.ask("GET", "/metrics/prometheus").text
+    complaints = []
+    for text in master.get("/metrics").text, agent.get("/metrics").text, of_service:
+        done = promtool("check", "metrics", input=text)
+        assert done.returncode in (0, 3), done.stdout
+        complaints += done.stdout.splitlines()
+    assert complaints and [line for line in complaints if line.split()[0] not in OLD_NAMES or "no help" in line] == []
+
+    # The examples drop just the names that have a twin.
+    values = dict(line.split() for line in of_service.splitlines() if not line.startswith("#"))
+    twins = dict(re.findall(r"^\| `(marathon_\w+)` \| `(marathon_\w+)` \|$", MANUAL.read_text(), re.M))
+    assert OLD_NAMES - set(values) == {name for name in OLD_NAMES if name.startswith("mesos_")}
+    assert twins and all(values[old] == values[new] for old, new in twins.items())
+    for example in FILES.glob("prometheus*.yml"):
+        dropped = re.search("regex: (.*)", example.read_text())[1]
+        assert {name for name in values if re.fullmatch(dropped, name)} == set(twins)
+    service.change("DELETE", "/v2/apps/web")
+
+
+@pytest.mark.root
+def test_a_secure_cluster(secure, cluster):
+    secure.start(services=True, people=[])
+    secret = pathlib.Path(cluster.path("secret"))
+    command = re.search(r"\$ sudo (mesos logins add .*) \| sudo install", MANUAL.read_text())[1]
+    secret.write_text(secure.run("admin", "sh", "-c", command).stdout)
+    paths = {"/var/lib/mesos-member": secure["m1"].folder, "/etc/prometheus/meseta-secret": str(secret)}
+    prometheus = Prometheus(cluster, [secure.leader], [secure.agent], [secure.service], "prometheus-secure.yml", paths).wait_scraped()
+    assert len(prometheus.query("mesos_certificate_end_timestamp_seconds > time()")) == 3
+    assert prometheus.query("{__name__=~'marathon_(apps|apps_active_gauge)'}")[0]["metric"]["__name__"] == "marathon_apps"
+
+    command = re.search(r"\$ (mesos agent list .*) >", MANUAL.read_text())[1]
+    assert secure.run("admin", "sh", "-c", command).stdout.count('"%s"' % secure.agent.address) == 1
+
+    # Without a master and a service, nobody reports a trouble.
+    wait_for(lambda: set(prometheus.alerts()) <= {"disk_nearly_full"}, 30, prometheus.alerts)
+    secure.leader.kill()
+    secure.service.kill()
+    wait_for(lambda: {"MesetaNoLeader", "MesetaNoServiceLeader", "MesetaDaemonDown"} <= set(prometheus.alerts()), 30, prometheus.alerts)

@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The home page shows the troubles of tests/system/mishaps.py in the words of `mesos status`, until each is mended."""
+
+import json
+
+import pytest
+
+from mishaps import MISHAPS, NIGHT, Site, Watch
+
+# Unfolds the list, and gives its kinds.
+KINDS = """(document.querySelector('#troubles .trouble-more button')?.click(),
+    document.querySelector('#troubles.good, #troubles li') ?
+    [...document.querySelectorAll('#troubles li')].map((one) => one.dataset.kind).sort() : ['not known'])"""
+
+
+@pytest.mark.root
+@pytest.mark.parametrize("names", [pytest.param(NIGHT, id="night"), pytest.param(list(MISHAPS), id="all", marks=pytest.mark.soak)])
+def test_the_home_page_names_each_trouble(cluster, pages, names):
+    site = Site(cluster)
+    page = pages(site.leader)
+
+    def look(troubles):
+        page.wait("%s.filter((kind) => !%s.includes(kind)).join() == '%s'" % (
+            KINDS, json.dumps(list(site.noise)), ",".join(sorted(troubles))), "the troubles %s" % sorted(troubles), 60)
+        for kind, trouble in troubles.items():
+            shown = page.text("#troubles [data-kind=%s]" % kind)
+            assert trouble["text"] in shown and trouble["remedy"].replace("`", "") in shown and trouble["command"] in shown
+        assert site.noise or (page.text("#trouble-badge") == "All is well") == (not troubles)
+
+    watch = Watch(site, look_at_page=look)
+    watch.check()
+    watch.make(names)
+    watch.mend(names)
