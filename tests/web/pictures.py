@@ -17,8 +17,8 @@ SECONDS = float(os.environ.get("MESETA_PICTURE_SECONDS", "190"))  # of history i
 WEB = {"id": "/shop/web", "cmd": "exec python3 -m http.server $PORT0", "cpus": 0.5, "mem": 64, "instances": 4, "env": {"GREETING": "Hello"},
        "healthChecks": [{"protocol": "HTTP", "path": "/", "intervalSeconds": 5}]}
 # name, user, array, CPUs, memory in GB, seconds
-RUNS = [("fit", "root", "1-6", 2, 12, 3000), ("render", "daemon", "1-8", 4, 8, 100), ("solve", "nobody", "1-40", 4, 24, 3000),
-        ("align", "daemon", "1-200", 2, 4, 3000), ("huge", "nobody", None, 512, 1, 10)]
+RUNS = [("fit", "ann", "1-6", 2, 12, 3000), ("render", "bob", "1-8", 4, 8, 100), ("solve", "cid", "1-40", 4, 24, 3000),
+        ("align", "bob", "1-200", 2, 4, 3000), ("huge", "cid", None, 512, 1, 10)]
 
 
 def submit(marathon, name, user, array, cpus, gigabytes, seconds):
@@ -55,12 +55,12 @@ def test_make_the_pictures(cluster, pages):
 
     page = pages(leader)
     page.masters.append(marathon.address)
-    take(page, "#/", "document.querySelectorAll('#troubles li').length == 3 && document.querySelector('.measured a')?.innerText",
+    take(page, "#/", "document.querySelectorAll('#troubles li').length == 3 && document.querySelectorAll('.measured a').length == 2",
          "dashboard", 940)
     take(page, "#/queue", "document.querySelectorAll('#pending tr[data-row]').length > 1 && !!document.querySelector('#trouble-badge')",
-         "queue", 400)
+         "queue", 360)
     page.run("location.hash = '#/apps/shop/web'")
     page.wait("document.querySelectorAll('#configuration select option').length > 1")
     page.run("const list = document.querySelector('#configuration select'); list.selectedIndex = 1;"
              " for (const name of ['input', 'change']) list.dispatchEvent(new Event(name, {bubbles: true}))")
-    take(page, None, "document.body.innerText.includes('Hello') && !!document.querySelector('[data-used]')", "services", 800)
+    take(page, None, "document.body.innerText.includes('Hello') && !!document.querySelector('[data-used]')", "services", 780)

@@ -89,6 +89,8 @@ def test_a_member_uses_both_sites(cluster, secure, pages):
     # Both leaders die, and the browser's address stays.
     wait_for(lambda: sorted(seat["role"] for seat in secure.service.get("/members")["members"]) == ["leader", "voter", "voter"], 60,
              "three services that vote")
+    page.run("location.hash = '#/members/services'")
+    page.wait("document.querySelectorAll('#group .member.good').length == 3", timeout=30)
     name = secure.request("ann", "GET", "/v2/leader", to=secure.service).json()["leader"]
     next(one.service for one in secure.machines[:3] if name.endswith(":%d" % one.service_port)).kill()
     page.wait("document.querySelector('#live').innerText != 'Live'", "the loss", 30)

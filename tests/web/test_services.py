@@ -274,8 +274,9 @@ def test_a_pod(marathon, pages):
     looks.keep(page, "services-pod")
     page.run("document.querySelectorAll('#instances li')[1].querySelector('.links a').click()")
     page.wait_text("I am two", "document.querySelector('.reader')")
-    page.run("location.hash = '#/pods/pair'")
-    page.expected = ["404.*/pair"]  # a request for the pod may be under way
+    page.expected = ["404.*/pair"]  # it is no app, and a request for the pod may be under way
+    page.run("location.hash = '#/apps/%2Fpair'")  # as a trouble links it
+    page.wait("location.hash == '#/pods/pair'")
     press(page, "Delete")
     press(page, "Delete this pod", "dialog[open]")
     page.wait_text("No pod yet")
@@ -417,4 +418,7 @@ def test_where_passwords_are_asked_for(cluster):
     read = "/agent/%s/files/read?offset=0&length=5&path=%s" % (task["slaveId"], path)
     assert marathon.ask("GET", read).json()["data"] == "I am "
     assert marathon.get("/agent?task=" + task["id"])["tasks"][0]["slave_id"] == task["slaveId"]
+    # Its readers have no login at the master, so they do not get the whole cluster's figures and troubles.
+    assert not marathon.get("/page/status")["showsCluster"]
+    assert [marathon.ask("GET", path).status for path in ("/page/cluster", "/page/troubles")] == [404, 404]
     assert get(marathon.address, read).status == 401 and post(marathon.address, "/shell?task=" + task["id"]).status == 401

@@ -55,6 +55,10 @@ def test_one_navigation_from_either_port(cluster, master, agent, pages):
         assert links(page, ".sections") == SECTIONS and page.text(".sections [aria-current]").lower() == section
     page.run("history.back()")
     arrive(page, marathon, "Jobs")
+    page.run("location.hash = '#/members/services'")
+    page.wait_text(marathon.address, "document.querySelector('#group')")
+    page.click(".tabs a[href='#/members/people']")
+    page.wait_text("keeps no list of members")
     # Each address opens at each port, and the first pages are the released ones.
     for at, view, daemon, title in ((master, "#/apps/%2Fshop%2Fweb", marathon, "/shop/web"),
                                     (marathon, "#/slaves?heat=mem", master, "Agents"),

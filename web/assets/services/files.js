@@ -10,7 +10,7 @@ import File from '../pages/file.js';
 import { appHref, appOfTask, instanceHref, isPods, podHref, shortTask } from './bits.js';
 import { store } from './data.js';
 import { jobHref } from './jobs.js';
-import { runHref } from './runs.js';
+import { runHref } from './run_words.js';
 import { keyOf, keyOfJob } from './use.js';
 
 export default function Files({ params, query }) {

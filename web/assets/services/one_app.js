@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One app: its instances, what is being changed, why it waits, how it failed last, and its definition with former ones.
-import { html, useMemo, useState, useStore } from '../lib.js';
+import { html, useLayoutEffect, useMemo, useState, useStore } from '../lib.js';
 import { useLive } from '../data.js';
 import { href, seg } from '../router.js';
 import { amount, date, megabytes, number } from '../format.js';
@@ -10,7 +10,7 @@ import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Code, Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { pathOf, store } from './data.js';
-import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, seconds, shortTask, stateOf, trailOf, useQueueItem, useMayChange } from './bits.js';
+import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, podHref, seconds, shortTask, stateOf, trailOf, useQueueItem, useMayChange } from './bits.js';
 import { Changes, Definition, Warnings, definitionOf } from './compare.js';
 import { Failures } from './failures.js';
 import { Deployment } from './steps.js';
@@ -85,10 +85,19 @@ function App({ app, warnings }) {
     <${Versions} app=${app} />`;
 }
 
+/** Troubles call a pod an app, as `mesos app` does. So the id may be a pod's. */
+function NoApp({ id }) {
+  const { data: pod } = useLive(`/v2/pods${id.split('/').map(seg).join('/')}`);
+  useLayoutEffect(() => {
+    if (pod?.id === id) location.replace(podHref(id));
+  }, [pod]);
+  return html`<${PageHead} title=${id} trail=${trailOf(id)} /><${Empty} title=${t('There is no such app')}><a href=${href('/')}>${t('All apps')}</a><//>`;
+}
+
 export default function OneApp({ params }) {
   const id = idOf(params.app);
   const { data, error, isLoading, reload } = useLive(pathOf(id), { embed: 'app.earlierTaskFailures' }, { topics: [id, 'link'], keep: true });
-  if (error?.status === 404) return html`<${PageHead} title=${id} trail=${trailOf(id)} /><${Empty} title=${t('There is no such app')}><a href=${href('/')}>${t('All apps')}</a><//>`;
+  if (error?.status === 404) return html`<${NoApp} id=${id} />`;
   if (isLoading && !data) return html`<${PageHead} title=${id} trail=${trailOf(id)} /><${Skeleton} lines=${8} />`;
   return html`${error && html`<${Failure} error=${error} retry=${reload} />`}${data && html`<${App} app=${data.app} warnings=${data.warnings} />`}`;
 }

@@ -10,7 +10,7 @@ import { AgentState, Meter, PageHead, Pill, Section, Use } from '../parts/bits.j
 import { DataTable } from '../parts/table.js';
 import { store } from './data.js';
 import { Moment } from './jobs.js';
-import { REASONS, runHref } from './runs.js';
+import { REASONS, runHref } from './run_words.js';
 
 /**
  * @typedef {Record<string, number>} Amounts
@@ -53,7 +53,7 @@ const RUN_COLUMNS = [
   { key: 'nodes', title: t('Nodes'), width: '5rem', align: 'end', hide: 'narrow', sort: true, descends: true, cell: (run) => number(run.nodes) },
   { key: 'cpus', title: t('CPUs'), width: '5rem', align: 'end', hide: 'phone', sort: true, descends: true, cell: (run) => number(run.cpus, 2) },
   { key: 'limit', title: t('Time limit'), width: '8rem', align: 'end', hide: 'narrow', cell: (run) => (run.timeLimit ? duration(run.timeLimit) : '–') },
-  { key: 'reason', title: t('Reason'), width: '24%', cell: reasonOf, hint: (run) => run.firstWaiting?.reason },
+  { key: 'reason', title: t('Reason'), width: '24%', phone: '11rem', cell: reasonOf, hint: (run) => run.firstWaiting?.reason },
   { key: 'start', title: t('Expected start'), width: '13.5rem', hide: 'phone', cell: (run) => html`<${Moment} at=${(run.firstWaiting?.expectedStart ?? 0) / 1000} />` },
 ];
 

@@ -8,9 +8,7 @@ import { t } from '../words.js';
 import { DataTable } from '../parts/table.js';
 import { PageHead, Time } from '../parts/bits.js';
 import { OneRun } from './one_run.js';
-import { REASONS, State, countEnded, countOf, runHref, stateOf, why } from './run_words.js';
-
-export { REASONS, runHref };
+import { State, countEnded, countOf, runHref, stateOf, why } from './run_words.js';
 
 const SHOWN = 1000;
 const LIVE = { topics: ['link'], keep: true, every: 3000 }; // no event tells of a submission
