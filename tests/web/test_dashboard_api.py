@@ -100,7 +100,7 @@ def test_the_stream_speaks_when_something_changed(cluster, master, agent):
         assert process.stdout.readline() == "\n"
         return name.removeprefix("event: ").strip(), json.loads(data.removeprefix("data: "))
 
-    assert read() == ("reader", {"changes_ask": False, "frameworks_ask": False, "forbidden": []})
+    assert read() == ("reader", {"is_secure": False, "is_admin": False, "changes_ask": False, "frameworks_ask": False, "forbidden": []})
     kind, before = read()
     assert kind == "overview" and before["agents"]["active"] == 1 and before["tasks"]["active"] == 0
     # Nothing changes: it is silent. Then it is not, and says which tables are new.
