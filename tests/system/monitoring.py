@@ -36,7 +36,7 @@ class Prometheus:
         self.target_count = len(masters) + len(agents) + len(services)
         harness.plain_addresses.add(self.address)
         text = (FILES / example).read_text()
-        for old, new in {"/usr/share/meseta/monitoring": str(FILES), "interval: 15s": "interval: 1s", **(paths or {})}.items():
+        for old, new in {"/usr/share/meseta/monitoring": str(FILES), "interval: 15s": "interval: 2s", **(paths or {})}.items():
             assert old in text
             text = text.replace(old, new)
         lists = [json.dumps([daemon.address for daemon in daemons]) for daemons in (masters, agents, services)]

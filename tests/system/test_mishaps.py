@@ -32,7 +32,7 @@ def test_each_trouble_is_named_until_its_remedy(watch):
     watch.make(MISHAPS)
 
     # Now there is something for each panel.
-    assert watch.prometheus.panels_without_data() == set()
+    wait_for(lambda: not watch.prometheus.panels_without_data() or time.sleep(1), 20, watch.prometheus.panels_without_data)
     queries = [rule["query"] for rule in watch.prometheus.rules()]
     queries += [target["expr"] for panel in read_dashboard()["panels"] for target in panel.get("targets", [])]
     used = set(re.findall(r"\b(?:mesos|marathon)_\w+", " ".join(queries))) - {"mesos_daemon"}

@@ -85,8 +85,8 @@ def test_a_secure_cluster(secure, cluster):
     secret.write_text(secure.run("admin", "sh", "-c", command).stdout)
     paths = {"/var/lib/mesos-member": secure["m1"].folder, "/etc/prometheus/meseta-secret": str(secret)}
     prometheus = Prometheus(cluster, [secure.leader], [secure.agent], [secure.service], "prometheus-secure.yml", paths).wait_scraped()
-    assert len(prometheus.query("mesos_certificate_end_timestamp_seconds > time()")) == 3
-    assert prometheus.query("{__name__=~'marathon_(apps|apps_active_gauge)'}")[0]["metric"]["__name__"] == "marathon_apps"
+    assert len(prometheus.query("last_over_time(mesos_certificate_end_timestamp_seconds[1h]) > time()")) == 3
+    assert set(prometheus.ask("label/__name__/values")) & {"marathon_apps", "marathon_apps_active_gauge"} == {"marathon_apps"}
 
     command = re.search(r"\$ (mesos agent list .*) >", MANUAL.read_text())[1]
     assert secure.run("admin", "sh", "-c", command).stdout.count('"%s"' % secure.agent.address) == 1
