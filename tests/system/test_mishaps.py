@@ -89,15 +89,18 @@ def lose_an_instance(site, _):
     assert site.service.ask("DELETE", "/v2/apps/web/tasks/" + task).status == 200
 
 
-def drain_and_reboot(site, _):
+def drain_and_reboot(site, turn):
+    """The machine reboots only every eleven minutes: more often is the trouble agent_flaps."""
     agent = site.agents["away"]
     name = agent.state()["id"]
     site.cli(["agent", "drain", name])
     wait_for(lambda: site.cluster.find_registration(agent, site.leader) is None and not agent.state()["frameworks"] or time.sleep(0.5),
              60, "the drain")
-    agent.stop()
-    time.sleep(15)  # longer than the master waits for an agent whose absence is not planned
-    agent.restart()
+    if turn == 0 or time.monotonic() - site.last_reboot > 660:
+        agent.stop()
+        time.sleep(15)  # longer than the master waits for an agent whose absence is not planned
+        agent.restart()
+        site.last_reboot = time.monotonic()
     wait_for(lambda: site.cli.run(["agent", "reactivate", name]).returncode == 0 or time.sleep(0.5), 30, "the agent")
     site.cluster.wait_registered(agent, site.leader, 30)
 
@@ -116,6 +119,8 @@ def test_ordinary_load_raises_none(watch):
     site, prometheus = watch.site, watch.prometheus
     began, seconds = time.monotonic(), float(os.environ.get("MESETA_SOAK_SECONDS", "3600"))
     logs = {path: path.stat().st_size for path in pathlib.Path(site.cluster.directory).glob("*.log")}
+    for host in site.disks:  # too small for an hour's sandboxes
+        site.cli(["agent", "deactivate", host])
     check = {"protocol": "COMMAND", "command": {"value": "true"}, "intervalSeconds": 5, "delaySeconds": 1}
     site.service.wait_done(site.add_app("/web", "sleep 100000", instances=3, constraints=[], healthChecks=[check]))
     job = {"id": "often", "run": {"cmd": "sleep 2", **SMALL}, "schedules": [{"id": "s", "cron": "* * * * *"}]}
