@@ -224,7 +224,9 @@ class Secure:
         for who, uid in {**UIDS, "admin": 0}.items():
             os.makedirs(self.home(who))
             os.chown(self.home(who), uid, uid)
-        script = 'mount --bind "$0/passwd" /etc/passwd && mount --bind "$0/group" /etc/group && exec "$@"'
+        # `mesos cluster start` knows no other folder than the package's. On a member, it would start this machine's own daemons.
+        script = ('mount --bind "$0/passwd" /etc/passwd && mount --bind "$0/group" /etc/group && '
+                  '{ test ! -e /var/lib/mesos-member || mount -t tmpfs -o ro none /var/lib/mesos-member; } && exec "$@"')
         return ["unshare", "--mount", "sh", "-c", script, self.cluster.directory]
 
     def home(self, who):

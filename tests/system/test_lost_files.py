@@ -13,7 +13,7 @@ from imaged import image, make_base, run, start_agent
 
 
 def test_nothing_lies_in_tmp_by_default(cluster, master):
-    agent = cluster.start_agent(master, fetcher_cache_dir=None)
+    agent = cluster.start_agent(master, fetcher_cache_dir=None, docker_store_dir=None)
     flags = agent.get("/flags").json()["flags"]
     assert (flags["docker_store_dir"], flags["fetcher_cache_dir"]) == ("/var/lib/mesos/images", agent.flags["work_dir"] + "/fetch")
 
