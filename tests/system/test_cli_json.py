@@ -6,8 +6,9 @@ import pathlib
 import shlex
 import subprocess
 
-from cli import DONE, Cli
+from cli import DONE, FAILED, Cli
 from harness import wait_for
+from marathon_service import Marathon
 from secure import Laptop, Machine
 from test_packages import write
 
@@ -16,8 +17,15 @@ PACKAGE = {"name": "tiny", "title": "Tiny", "description": "One app.", "options"
 GROUP = {"apps": [{"id": "one", "cmd": "exec sleep 1000", "instances": "${count}", "cpus": 0.1, "mem": 32}]}
 JOB = {"id": "night", "run": {"cmd": "echo dark", "cpus": 0.1, "mem": 32}}
 
+# These run first, without words. No command runs unless it is listed, since its defaults may reach beyond the test.
+PLAIN = [
+    "agent list", "agent rests", "cluster authority", "cluster-id", "events", "flags", "framework list", "group status", "help",
+    "job list", "job runs", "logins list", "machine list", "maintenance status", "move", "offer list", "package list", "queue list",
+    "queue nodes", "queue reservations", "queue shares", "quota list", "role list", "state", "status", "task list", "usage",
+    "user list", "weight list", "whoami",
+]
 # These run in this order, as root of a secure cluster. Then comes a part of the last value that the command prints. A text in its place
-# is a part of its error. A command without a row runs first, without words. The tests of `mesos app` have its rows.
+# is a part of its error. The tests of `mesos app` have its rows.
 ROWS = [
     ("job submit", "--wait --sandbox --cpus=0.1 -- printf 'one\\ntwo'", {"number": 1, "state": "COMPLETED"}),
     ("job logs", "1", {"file": "stdout", "line": "two"}),
@@ -58,8 +66,7 @@ ROWS = [
     ("maintenance start", "spare/127.0.0.9 --yes", None),
     ("maintenance stop", "spare/127.0.0.9", None),
     ("log-level", "0", None),
-    ("config", "agent.timeout 7", {"key": "agent.timeout", "done": "set"}),
-    ("config", "agent.timeout", None),
+    ("config", "", {}),
     ("completion", "bash", {"shell": "bash"}),
     ("auth can-i", "ann run_tasks ann --acls={folder}/acls.json", {}),
     ("group backup", "{folder}/backup.db", {"done": "saved"}),
@@ -138,9 +145,9 @@ def test_every_command_prints_json(secure):
         return fault and "%s %s: %s" % (name, words, fault)
 
     names = [one["name"] for one in json.loads(secure.mesos("admin", "help", "-o", "json")) if not one["name"].startswith("app ")]
-    listed = {row[0] for row in ROWS} | ON_LAPTOP
-    assert len(names) > 85 and listed <= set(names)
-    faults = [run(*row) for row in [(name, "", None) for name in names if name not in listed] + ROWS]
+    listed = {row[0] for row in ROWS} | set(PLAIN) | ON_LAPTOP
+    assert listed == set(names)
+    faults = [run(*row) for row in [(name, "", None) for name in PLAIN] + ROWS]
     assert "\n".join(filter(None, faults)) == ""
 
     laptop = Laptop(secure, "ann")
@@ -153,9 +160,19 @@ def test_every_command_prints_json(secure):
     assert not run("user remove", "ann", {"done": "removed"})
 
 
-def test_the_configuration_changes_nothing_that_scripts_read(cluster, master):
+def test_the_configuration_changes_nothing_that_scripts_read(cluster, master, agent):
     mesos = Cli(cluster, master)
     mesos("config core.output json")
-    assert json.loads(mesos("agent list")) == []
-    assert mesos("config core.output") == "json\n" and mesos("config core.output -o json") == '"json"\n'
+    assert len(json.loads(mesos("agent list"))) == 1
+    assert mesos("config agent.timeout 7 -o json") == "" and mesos("config agent.timeout -o json") == "7\n"
+    assert mesos("config core.output") == mesos("config core.output -o json") == "json\n"
     assert mesos("dashboard").startswith("http://") and mesos("help").startswith("Usage") and mesos("completion bash").startswith("#")
+    service = Marathon(cluster, master).start()
+    wait_for(lambda: service.get("/v2/info")["frameworkId"], what="the subscription")
+    assert mesos("job submit --sandbox --cpus=0.1 -- sh -c".split() + ["echo result; exit 3"]) == "1\n"
+    waited = mesos.run("job wait 1")
+    assert (waited.returncode, waited.stdout) == (FAILED, b"") and b"1: failed, exit code 3" in waited.stderr
+    assert mesos("job logs 1") == "result\n" and mesos("job cancel 1") == "Done for 0 elements\n"
+    assert json.loads(mesos("job info 1"))["number"] == 1 and mesos.json("job cancel 1") == [{"run": "1", "changed": 0}]
+    mesos("app deploy -", input=b'{"id": "web", "cmd": "true", "instances": 0}')
+    assert "(deployment " in mesos("app scale web 0 --force")

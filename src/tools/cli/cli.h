@@ -100,7 +100,6 @@ struct cli_command {
     struct cli_example examples[CLI_EXAMPLES_MAX];
     bool has_output;  // accepts -o
     bool has_ids;     // accepts -q
-    bool prints_data; // scripts read its plain output, so `core.output` does not apply
     bool passes_rest; // words after the first go unparsed to another program
     bool needs_no_master;
     const char *done; // NULL, or the verb of a command that tells a story (cli_story.h)
@@ -125,7 +124,8 @@ const struct cli_command *cli_command_at(size_t index); // counts through all gr
 // NULL.
 const struct cli_flag *cli_flag_at(const struct cli_command *command, size_t index);
 
-const char *cli_command_word(const struct cli_command *command); // "list" for "agent list"
+const char *cli_command_word(const struct cli_command *command);     // "list" for "agent list"
+bool cli_command_follows_setting(const struct cli_command *command); // that is, `core.output`
 
 // ---- one run ----
 
@@ -141,7 +141,6 @@ struct cli {
     const char **many_flags;          // the flag's name for each of them
     size_t many_count;
     enum cli_output output;
-    bool is_output_given; // by -o, and not by the configuration
     bool ids_only;
     bool has_colours;
     unsigned width;     // of the terminal; 0: unlimited

@@ -172,7 +172,6 @@ static const struct cli_command single_commands[] = {
      .examples = {{"completion bash > /etc/bash_completion.d/mesos", "install it for all users"}},
      .needs_no_master = true,
      .has_output = true,
-     .prints_data = true,
      .run = cli_completion},
     {.name = "help",
      .summary = "Explain a command.",
@@ -182,7 +181,6 @@ static const struct cli_command single_commands[] = {
      .examples = {{"help task logs", "one command"}, {"help agent", "a group of commands"}},
      .needs_no_master = true,
      .has_output = true,
-     .prints_data = true,
      .run = cli_help},
     {0},
 };
@@ -248,6 +246,65 @@ const struct cli_command *cli_command_find(const struct cli_group *group, const 
         if (strcmp(cli_command_word(one), word) == 0)
             return one;
     return NULL;
+}
+
+// Scripts read the plain output of the other commands, also where the configuration asks for JSON.
+// So this list never grows.
+bool cli_command_follows_setting(const struct cli_command *command)
+{
+    static const char *const names[] = {"agent deactivate",
+                                        "agent drain",
+                                        "agent gone",
+                                        "agent info",
+                                        "agent list",
+                                        "agent reactivate",
+                                        "app info",
+                                        "app list",
+                                        "auth can-i",
+                                        "config",
+                                        "events",
+                                        "flags",
+                                        "framework info",
+                                        "framework list",
+                                        "framework teardown",
+                                        "framework why",
+                                        "group add",
+                                        "group backup",
+                                        "group recover",
+                                        "group remove",
+                                        "group replace",
+                                        "group status",
+                                        "image list",
+                                        "job info",
+                                        "job list",
+                                        "job runs",
+                                        "log-level",
+                                        "maintenance schedule",
+                                        "maintenance start",
+                                        "maintenance status",
+                                        "maintenance stop",
+                                        "move",
+                                        "offer list",
+                                        "package describe",
+                                        "package install",
+                                        "package list",
+                                        "package update",
+                                        "quota list",
+                                        "quota remove",
+                                        "quota set",
+                                        "role list",
+                                        "state",
+                                        "task files",
+                                        "task info",
+                                        "task kill",
+                                        "task list",
+                                        "usage",
+                                        "weight list",
+                                        "weight set"};
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        if (strcmp(names[i], command->name) == 0)
+            return true;
+    return false;
 }
 
 static bool takes_global(const struct cli_command *command, const struct cli_flag *flag)

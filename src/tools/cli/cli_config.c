@@ -45,7 +45,7 @@ const struct cli_config_key cli_config_keys[] = {
     {"marathon.principal", TOML_TEXT,
      "The user for logging in to mesos-marathon. MARATHON_HTTP_CREDENTIALS overrides this.", false},
     {"marathon.secret", TOML_TEXT, "The password of that user.", true},
-    {"core.output", TOML_TEXT, "The default output format: table or json.", false},
+    {"core.output", TOML_TEXT, "The default output format of some commands: table or json.", false},
 };
 const size_t cli_config_key_count = ARRAY_COUNT(cli_config_keys);
 

@@ -12,7 +12,6 @@
 #include "base/text.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_config.h"
-#include "cli/cli_parts.h"
 
 enum { FILE_MODE = 0600, FOLDER_MODE = 0700 };
 
@@ -151,14 +150,8 @@ int cli_config_run(struct cli *cli, struct error *err)
     }
     if (value != NULL && unsets)
         return error_set(err, CLI_ERROR_USAGE, "--unset takes no VALUE");
-    // Scripts read a key's plain value, so `core.output` does not apply from here on.
-    bool is_json = cli->output == CLI_JSON && cli->is_output_given;
-    if (value != NULL || unsets) {
-        r = change(cli, &toml, text, key, value, err);
-        if (r == 0 && is_json)
-            cli_done(cli, "key", name, unsets ? "unset" : "set", "%s", name);
-        return r;
-    }
+    if (value != NULL || unsets)
+        return change(cli, &toml, text, key, value, err);
     const struct toml_entry *entry = toml_get(&toml, name);
     if (entry == NULL) {
         return error_set(err, CLI_ERROR_NOT_FOUND, "'%s' is not set in %s", name,
@@ -166,10 +159,6 @@ int cli_config_run(struct cli *cli, struct error *err)
     }
     AUTO_BUF struct buf out = BUF_INIT;
     put_value(entry, &out);
-    if (is_json) {
-        cli_app_put_json(cli, json_tree_new(cli->arena, JSON_TREE_TEXT, out.data));
-        return 0;
-    }
     buf_putc(&out, '\n');
     cli_write(out.data, out.size);
     return 0;

@@ -293,10 +293,9 @@ int cli_parse(struct cli *cli, int argc, char **argv, bool *ret_help, struct err
         cli->words[0] = (char *)(uintptr_t)p.group->name;
     if (r != 0 || *ret_help)
         return r;
-    cli->is_output_given = p.output != NULL;
     if (p.output != NULL)
         cli->output = strcmp(p.output, "json") == 0 ? CLI_JSON : CLI_TABLE;
-    else if (cli->config.is_json && cli->command->has_output && !cli->command->prints_data)
+    else if (cli->config.is_json && cli_command_follows_setting(cli->command))
         cli->output = CLI_JSON;
     return check_words(&p);
 }

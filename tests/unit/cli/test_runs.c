@@ -135,6 +135,16 @@ static void every_command_takes_json(void **state)
             fail_msg("`mesos %s` lacks -o json", cli_command_at(i)->name);
 }
 
+// The commands that had -o json in a release are 49. No other may follow the setting.
+static void the_setting_reaches_no_further_command(void **state)
+{
+    (void)state;
+    size_t count = 0;
+    for (size_t i = 0; cli_command_at(i) != NULL; i++)
+        count += cli_command_follows_setting(cli_command_at(i));
+    assert_int_equal(count, 49);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -144,6 +154,7 @@ int main(void)
         cmocka_unit_test(paths_are_those_of_the_service),
         cmocka_unit_test(output_becomes_lines_of_json),
         cmocka_unit_test(every_command_takes_json),
+        cmocka_unit_test(the_setting_reaches_no_further_command),
     };
     cli.arena = arena_new(0, 0);
     int failures = cmocka_run_group_tests_name("cli-runs", tests, NULL, NULL);

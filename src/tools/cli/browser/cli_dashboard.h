@@ -21,6 +21,5 @@ int cli_dashboard(struct cli *cli, struct error *err);
      .examples = {{"dashboard", "then open the link"}, \
                   {"dashboard --port=7050", "behind a tunnel for the ports 7050 and 7051"}}, \
      .has_output = true, \
-     .prints_data = true, \
      .run = cli_dashboard}
 // clang-format on

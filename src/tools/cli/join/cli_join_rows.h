@@ -44,7 +44,6 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
                   {"cluster init --address=10.0.0.1", "on a machine with several networks"}}, \
      .needs_no_master = true, \
      .has_output = true, \
-     .prints_data = true, \
      .done = "founded", \
      .run = cli_cluster_init}
 
