@@ -77,6 +77,12 @@ class Site:
         assert program == "mesos"
         self.cli(words)
 
+    def follow(self, trouble, verb, words):
+        """Runs the printed command, which only shows, and then the one that the remedy names."""
+        self.apply(trouble)
+        assert "`mesos %s`" % verb in trouble["remedy"]
+        self.cli("%s %s" % (verb, words))
+
     def add_app(self, name, cmd, **fields):
         answer = self.service.ask("POST", "/v2/apps", {"id": name, "cmd": cmd, "portDefinitions": [], **SMALL, **on_host("n1"), **fields})
         assert answer.status == 201, answer.text
@@ -145,7 +151,7 @@ def run_never_fits(site):
     number = runs.submit(site.service, "true", run={"cpus": 64})
     trouble = yield
     assert trouble["subject"] == str(number)
-    site.apply(trouble)
+    site.follow(trouble, "job cancel", number)
 
 
 NIGHT = list(MISHAPS)
@@ -230,7 +236,7 @@ def app_short_no_room(site):
 def deployment_stuck(site):
     site.service.wait_done(site.add_app("/shop", "sleep 1000", backoffFactor=3))
     site.change_app("/shop", cmd="exit 4")
-    site.apply((yield))
+    site.follow((yield), "app rollback --force", "shop")
 
 
 @mishap()
@@ -243,14 +249,17 @@ def job_failing(site):
         site.cli("job run nightly --wait", FAILED)
     trouble = yield
     needed.touch()
-    site.apply(trouble)
+    site.follow(trouble, "job run", "nightly --wait")
 
 
 @mishap()
 def run_dependency_failed(site):
-    first = runs.submit(site.service, "false", run=placed_on("n1"))
+    needed = pathlib.Path(site.cluster.path("copy"))
+    first = runs.submit(site.service, "test -e %s" % needed, run=placed_on("n1"))
     second = runs.submit(site.service, "true", run=placed_on("n1"), after=[{"run": first}], ifImpossible="wait")
-    site.apply((yield))
+    trouble = yield
+    needed.touch()
+    site.follow(trouble, "job requeue --failed", first)
     runs.wait_ended(site.service, second)
 
 

@@ -90,10 +90,12 @@ static bool is_hers(void *ctx, const struct trouble *trouble)
 }
 
 void inspection_put_json(const struct inspection *inspection, const struct marathon_request *asker,
-                         struct buf *out)
+                         size_t listed_max, struct buf *out)
 {
     struct marathon_request member = *asker;
-    const struct trouble_view view = {.is_visible = is_hers, .ctx = &member};
-    troubles_put_json(inspection->findings.troubles,
-                      asker->rights == MARATHON_MEMBER ? &view : NULL, out);
+    const struct trouble_view view = {.is_visible =
+                                          asker->rights == MARATHON_MEMBER ? is_hers : NULL,
+                                      .ctx = &member,
+                                      .listed_max = listed_max};
+    troubles_put_json(inspection->findings.troubles, &view, out);
 }

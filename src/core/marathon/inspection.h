@@ -20,5 +20,6 @@ void inspection_begin(struct inspection *inspection);
 // Does a slice: some thousand looks, or one large app. Returns true once the inspection has ended.
 bool inspection_go_on(struct inspection *inspection, struct instant now);
 // Appends the list for that asker. A member gets the cluster's troubles, and those of her work.
+// `listed_max` is that of struct trouble_view.
 void inspection_put_json(const struct inspection *inspection, const struct marathon_request *asker,
-                         struct buf *out);
+                         size_t listed_max, struct buf *out);

@@ -17,9 +17,15 @@ struct stake {
     const char *agent_id; // one of them
 };
 
+// What runs on one agent.
+struct load {
+    size_t instances; // all that are told, of apps and jobs
+    size_t jobs;
+};
+
 struct stakes {
     struct rest_call *call;
-    struct map agents; // id -> size_t: the tasks of jobs and runs there
+    struct map agents; // id -> struct load
     struct map apps;   // id -> struct stake
 };
 
@@ -38,13 +44,14 @@ static void count_instances(struct stakes *s)
 {
     MAP_FOREACH (instances_all(s->call->marathon), entry) {
         const struct instance *i = entry->value;
-        size_t *jobs = i->agent_id != NULL ? map_get(&s->agents, i->agent_id) : NULL;
-        if (jobs == NULL || !instance_is_alive(i))
+        struct load *load = i->agent_id != NULL ? map_get(&s->agents, i->agent_id) : NULL;
+        if (load == NULL || !instance_is_alive(i))
             continue;
+        load->instances += i->state != INSTANCE_SCHEDULED;
         if (i->app->owner == &apps_owner)
             add_stake(s, i->app->id, i->agent_id, 1);
         else
-            (*jobs)++;
+            load->jobs++;
     }
 }
 
@@ -53,8 +60,10 @@ static void count_inherited(struct stakes *s)
     MAP_FOREACH (&s->agents, agent) {
         struct map counts = MAP_INIT;
         inherit_count_on(s->call->marathon, agent->key, &counts);
-        MAP_FOREACH (&counts, entry)
+        MAP_FOREACH (&counts, entry) {
             add_stake(s, entry->key, agent->key, (uintptr_t)entry->value);
+            ((struct load *)agent->value)->instances += (uintptr_t)entry->value;
+        }
         map_free(&counts);
     }
 }
@@ -66,7 +75,7 @@ static void show_elsewhere(const struct stakes *s, const struct app *app, struct
     size_t count = 0;
     DOC_OPEN_ARRAY(w, "readyOn");
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
-        if (!instance_seems_ready(i) || map_has(&s->agents, i->agent_id))
+        if (!instance_is_dependable(i) || map_has(&s->agents, i->agent_id))
             continue;
         if (count++ < READY_ON_MAX)
             json_string(w, i->agent_id);
@@ -85,6 +94,7 @@ static void show_stake(const struct stakes *s, const char *id, const struct stak
     JSON_KEY_U64(w, "instances", stake->count);
     JSON_KEY_BOOL(w, "hasVolumes", app != NULL && app->current.spec.volume_count > 0);
     JSON_KEY_BOOL(w, "isDaemon", app != NULL && app->current.spec.is_daemon);
+    JSON_KEY_U64(w, "readyNeeded", app != NULL ? app_ready_needed(app) : 0);
     if (app != NULL) {
         show_elsewhere(s, app, w);
     } else {
@@ -101,9 +111,11 @@ static void show_stakes(const struct stakes *s)
     JSON_KEY_STRING(&w, "frameworkId", s->call->marathon->framework_id);
     DOC_OPEN_ARRAY(&w, "agents");
     MAP_FOREACH (&s->agents, entry) {
+        const struct load *load = entry->value;
         json_object_open(&w);
         JSON_KEY_STRING(&w, "id", entry->key);
-        JSON_KEY_U64(&w, "jobs", *(const size_t *)entry->value);
+        JSON_KEY_U64(&w, "jobs", load->jobs);
+        JSON_KEY_U64(&w, "instances", load->instances);
         json_object_close(&w);
     }
     json_array_close(&w);
@@ -127,7 +139,7 @@ void rest_stakes(struct rest_call *c)
         return;
     }
     for (size_t at = 0; s.agents.count <= AGENTS_MAX && (id = rest_query_next(c, "agent", &at));)
-        map_put(&s.agents, id, arena_zalloc(c->arena, sizeof(size_t)));
+        map_put(&s.agents, id, arena_zalloc(c->arena, sizeof(struct load)));
     if (s.agents.count == 0 || s.agents.count > AGENTS_MAX) {
         marathon_answer_error(c->answer, 400, "Name 1 to %d agents, each as agent=ID", AGENTS_MAX);
     } else {

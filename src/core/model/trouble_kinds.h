@@ -226,7 +226,8 @@
     TROUBLE_KINDS_OF_MACHINES(K) TROUBLE_KINDS_OF_MASTERS(K) TROUBLE_KINDS_OF_AGENTS(K)            \
     TROUBLE_KINDS_OF_FRAMEWORKS(K)
 
-// What the service finds.
+// What the service finds. Its commands for work only show: what starts or ends work is named in the
+// remedy, with its cost.
 #define TROUBLE_KINDS_OF_SERVICE(K)                                                                \
     K(SERVICE_NO_LEADER, "service_no_leader", CRITICAL, "service",                                 \
       "No service leads, so no app, job or run starts: {1}.",                                      \
@@ -256,7 +257,8 @@
       "mesos group status --service={0}")                                                          \
     K(SERVICE_STANDBY_UNREPORTED, "service_standby_unreported", UNKNOWN, "service",                \
       "The service {0} does not tell the leader of its disk and certificate: {1}.",                \
-      "Upgrade it, and let the services reach /troubles/own of each other.",                       \
+      "Let the services reach /troubles/own of each other. If it is of an earlier release, "       \
+      "upgrade it.",                                                                               \
       "")                                                                                          \
     K(SERVICE_NO_MASTER, "service_no_master", CRITICAL, "service",                                 \
       "The service {0} is not subscribed at a master, so no app, job or run starts.",              \
@@ -330,66 +332,97 @@
       "{0} is below its number, and the service's new leader does not know yet why.",              \
       "Ask again in half a minute.",                                                               \
       "mesos app info {0}")                                                                        \
+    K(APP_DOWN_BARRED, "app_down_barred", CRITICAL, "app",                                         \
+      "{0} is down and starts no instance, since the account that made it may not any more.",      \
+      "Give that account its role back. Or take the app over: deploy it without the label "        \
+      "MESOS_MEMBER.",                                                                             \
+      "mesos app info {0}")                                                                        \
     K(APP_BARRED, "app_barred", WARNING, "app",                                                    \
       "{0} starts no instance, since the account that made it may not any more.",                  \
-      "Give that account its role back, or delete the app.",                                       \
-      "mesos app delete {0}")                                                                      \
+      "Give that account its role back. Or take the app over: deploy it without the label "        \
+      "MESOS_MEMBER.",                                                                             \
+      "mesos app info {0}")                                                                        \
     K(DEPLOYMENT_STUCK, "deployment_stuck", WARNING, "app",                                        \
       "The deployment of {0} is stuck, since {2}. The old ones still serve.",                      \
-      "Remove that cause, or go back to the former definition.",                                   \
-      "mesos app rollback {0} --force")                                                            \
+      "Remove that cause, and it goes on. If it has changed the definition, `mesos app rollback "  \
+      "--force` goes back, and ends the new instances.",                                           \
+      "mesos app info {0}")                                                                        \
     K(DEPLOYMENT_NOT_ENDING, "deployment_not_ending", WARNING, "app",                              \
       "The deployment of {0} is stuck, since an old instance does not end.",                       \
       "End that task's processes on its machine, or restart the machine.",                         \
       "mesos app info {0}")                                                                        \
     K(JOB_FAILING, "job_failing", WARNING, "job",                                                  \
       "The job {0} has failed {1} times in a row.",                                                \
-      "Mend what `mesos job logs` shows, and run it once with success.",                           \
-      "mesos job run {0} --wait")                                                                  \
+      "Mend what `mesos job logs` shows. Its next success ends this; `mesos job run` starts it "   \
+      "at once, even beside an active run.",                                                       \
+      "mesos job info {0}")                                                                        \
     K(JOB_MISSED, "job_missed", WARNING, "job",                                                    \
       "The job {0} has missed a start, since no service led before its deadline.",                 \
-      "Run it now, or wait for its next start.",                                                   \
-      "mesos job run {0}")                                                                         \
+      "Wait for its next start. If it may run this late, start it with `mesos job run`.",          \
+      "mesos job info {0}")                                                                        \
     K(JOB_NO_ROOM, "job_no_room", WARNING, "job",                                                  \
       "The job {0} has missed a start, since no agent took it before its deadline.",               \
-      "Add an agent that fits, or let the job ask for less. Then run it.",                         \
-      "mesos job run {0}")                                                                         \
+      "Add an agent that fits, or let the job ask for less. Its next start ends this; `mesos "     \
+      "job run` starts it at once, even beside an active run.",                                    \
+      "mesos job info {0}")                                                                        \
     K(JOB_OVERRUNS, "job_overruns", WARNING, "job",                                                \
       "The job {0} misses its starts, since its run {1} does not end.",                            \
-      "Stop that run, if it hangs.",                                                               \
-      "mesos job stop {0} {1}")                                                                    \
+      "See whether that run still works. If it hangs, `mesos job stop` ends it, and its work is "  \
+      "lost.",                                                                                     \
+      "mesos job logs {0} {1}")                                                                    \
+    K(JOB_PILES_UP, "job_piles_up", WARNING, "job",                                                \
+      "The job {0} has {2} runs at once, and its run {1} does not end.",                           \
+      "See whether that run still works. If it hangs, `mesos job stop` ends it, and its work is "  \
+      "lost.",                                                                                     \
+      "mesos job logs {0} {1}")                                                                    \
+    K(JOB_INVALID, "job_invalid", WARNING, "job",                                                  \
+      "The job {0} cannot start, since this service refuses its definition.",                      \
+      "Start the service with its former flags. Or add the job again, which names what is "        \
+      "wrong.",                                                                                    \
+      "mesos job info {0}")                                                                        \
+    K(JOB_NO_ZONE, "job_no_zone", WARNING, "job",                                                  \
+      "The job {0} does not start, since the leading service lacks its time zone.",                \
+      "Install that zone (tzdata) on the services' machines, and restart them. Or give the job "   \
+      "another zone.",                                                                             \
+      "mesos job info {0}")                                                                        \
     K(JOB_BARRED, "job_barred", WARNING, "job",                                                    \
       "The job {0} does not start, since the account that made it may not any more.",              \
-      "Give that account its role back, or remove the job.",                                       \
-      "mesos job remove {0}")                                                                      \
+      "Give that account its role back. Or take the job over: add it again without the label "     \
+      "MESOS_MEMBER.",                                                                             \
+      "mesos job info {0}")                                                                        \
     K(RUN_NEVER_FITS, "run_never_fits", WARNING, "run",                                            \
-      "Run {0} of {1} can never start: {2}.",                                                      \
-      "Add agents that fit, or cancel it and ask for less.",                                       \
-      "mesos job cancel {0}")                                                                      \
+      "Run {0} of {1} waits for agents that the cluster lacks now: {2}.",                          \
+      "Add agents that fit, or bring them back from maintenance. `mesos job cancel` gives the "    \
+      "run up, and also ends its running elements.",                                               \
+      "mesos job info {0}")                                                                        \
     K(RUN_OVER_LIMIT, "run_over_limit", WARNING, "run",                                            \
-      "Run {0} of {1} can never start: one element exceeds that user's limit.",                    \
-      "Raise the limit with `mesos queue user`, or cancel the run.",                               \
-      "mesos job cancel {0}")                                                                      \
+      "Run {0} of {1} waits in vain: one element exceeds that user's limit.",                      \
+      "Raise the limit with `mesos queue user`. `mesos job cancel` gives the run up, and also "    \
+      "ends its running elements.",                                                                \
+      "mesos job info {0}")                                                                        \
     K(RUN_DEPENDENCY_FAILED, "run_dependency_failed", WARNING, "run",                              \
-      "Run {0} of {1} can never start: a run that it waits for has ended in another way.",         \
-      "Let it start without that, or cancel it.",                                                  \
-      "mesos job update {0} --after=none")                                                         \
+      "Run {0} of {1} waits in vain: a run that it needs has failed.",                             \
+      "Mend that other run, and repeat it with `mesos job requeue --failed`. `mesos job cancel` "  \
+      "gives the waiting run up, and also ends its running elements.",                             \
+      "mesos job info {0}")                                                                        \
     K(RUN_RESERVATION_OVER, "run_reservation_over", WARNING, "run",                                \
-      "Run {0} of {1} can never start: the reservation {2} is gone, or leaves it no time.",        \
-      "Take it out of the reservation, or cancel it.",                                             \
-      "mesos job update {0} --reservation=none")                                                   \
+      "Run {0} of {1} waits in vain: the reservation {2} is gone, or leaves it no time.",          \
+      "Give it another reservation, or none, with `mesos job update --reservation`. `mesos job "   \
+      "cancel` gives the run up, and also ends its running elements.",                             \
+      "mesos job info {0}")                                                                        \
     K(RUN_BARRED, "run_barred", WARNING, "run",                                                    \
-      "Run {0} of {1} can never start: the account that submitted it may not any more.",           \
-      "Give that account its role back, or cancel the run.",                                       \
-      "mesos job cancel {0}")                                                                      \
+      "Run {0} of {1} waits in vain: the account that submitted it may start no more work.",       \
+      "Give that account its role back. `mesos job cancel` gives the run up, and also ends its "   \
+      "running elements.",                                                                         \
+      "mesos job info {0}")                                                                        \
     K(AGENT_RESTS, "agent_rests", WARNING, "agent",                                                \
       "Agent {0} rests from all work, since many programs fail only there.",                       \
-      "Mend what `mesos agent rests` shows, and wake it.",                                         \
-      "mesos agent wake {1}")                                                                      \
+      "Mend what fails there. Then `mesos agent wake` gives it work again.",                       \
+      "mesos agent rests")                                                                         \
     K(AGENT_RESTS_FROM, "agent_rests_from", WARNING, "agent",                                      \
       "Agent {0} rests from {2}, whose tasks fail only there.",                                    \
-      "Mend what `mesos agent rests` shows, and wake it.",                                         \
-      "mesos agent wake {1}")
+      "Mend what fails there. Then `mesos agent wake` gives it work again.",                       \
+      "mesos agent rests")
 
 // What `mesos status` finds while it asks.
 #define TROUBLE_KINDS_OF_COMMAND(K)                                                                \

@@ -219,18 +219,27 @@ static bool is_visible(void *ctx, const struct trouble *trouble)
     return true;
 }
 
+int checkup_read_limit(struct http_request *r, size_t *ret_limit, struct error *err)
+{
+    const char *limit = http_query(r, "limit");
+    uint64_t number = 0;
+    if (limit != NULL &&
+        (text_parse_u64(limit, &number, NULL) < 0 || number == 0 || number > LIMIT_MAX))
+        return error_set(err, -EINVAL, "Parameter 'limit' must be a number from 1 to %d",
+                         LIMIT_MAX);
+    *ret_limit = (size_t)number;
+    return 0;
+}
+
 void checkup_respond(struct http_request *r, const struct troubles *set)
 {
     struct principal who = *api_principal(r);
     struct trouble_view view = {.is_visible = who.acls != NULL ? is_visible : NULL, .ctx = &who};
-    const char *limit = http_query(r, "limit");
-    uint64_t number = 0;
-    if (limit != NULL &&
-        (text_parse_u64(limit, &number, NULL) < 0 || number == 0 || number > LIMIT_MAX)) {
-        http_respond_text(r, 400, "Parameter 'limit' must be a number from 1 to %d", LIMIT_MAX);
+    struct error why;
+    if (checkup_read_limit(r, &view.listed_max, &why) < 0) {
+        http_respond_text(r, 400, "%s", why.text);
         return;
     }
-    view.listed_max = (size_t)number;
     AUTO_BUF struct buf out = BUF_INIT;
     troubles_put_json(set, &view, &out);
     api_respond_json(r, &out);

@@ -33,5 +33,7 @@ void checkup_put_metrics(const struct checkup *checkup, const struct troubles *s
 
 struct disk_room checkup_room_of(const struct statvfs *fs);
 
+// Reads the parameter `limit`; 0 if there is none.
+int checkup_read_limit(struct http_request *r, size_t *ret_limit, struct error *err);
 // Responds with the troubles that the client may see. It takes the parameter `limit`.
 void checkup_respond(struct http_request *r, const struct troubles *set);

@@ -33,7 +33,7 @@ static const struct operation operations[] = {
     {"getInfo", "GET", "/v2/info", "Shows the leading service and its settings.",
      .answers = {{200, .shape = &shape_info}}},
     {"listTroubles", "GET", "/v1/troubles", "Tells what is wrong, as this service sees it.",
-     .answers = {{200, .shape = &shape_troubles}}},
+     .answers = {{200, .shape = &shape_troubles}}, .query = &shape_troubles_query},
     {"getLeader", "GET", "/v2/leader", "Names the leading service.",
      .answers = {{200, .shape = &shape_leader}}},
     {"abdicate", "DELETE", "/v2/leader", "Ends the leading service.",

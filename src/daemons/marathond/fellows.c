@@ -95,9 +95,10 @@ static int read_answer(struct standby *s, struct error *err)
 {
     const struct trouble_source source = {s->address, REPORT_COUNT_MAX, admit, NULL};
     const struct buf *body = &s->answer.body;
+    if (s->answer.status == 404)
+        return error_set(err, -EIO, "it is of an earlier release");
     if (s->answer.status != 200)
-        return error_set(err, -EIO, "it answers with status %d, as an earlier release does",
-                         s->answer.status);
+        return error_set(err, -EIO, "it answers with status %d", s->answer.status);
     if (body->overflow || body->size == 0)
         return error_set(err, -EIO, "its answer cannot be read");
     return troubles_take_report(s->fellows->set, &source, body->data, body->size,
@@ -174,26 +175,13 @@ static void standby_free(struct standby *s)
 
 // ---- a group ----
 
-// A broken link tells it at once. The group waits for its timeouts.
-static bool is_down(struct member *member, const struct group_member *one)
-{
-    const struct member_links *links = member_links_of(member);
-    if (one->is_self)
-        return false;
-    if (!one->is_reachable && member_problem(member, one) == NULL)
-        return true;
-    if (member_links_presence(links, one->address) == MEMBER_PRESENT)
-        return false;
-    return !one->is_reachable || member_links_problem(links, one->address) != NULL;
-}
-
 // Returns whether the member could vote now. Only one that works is sent the group's password.
 static bool examine_member(struct fellows *f, struct member *member, const struct group_member *one)
 {
     const char *problem = member_problem(member, one);
     bool is_behind = one->trouble == GROUP_BEHIND;
     struct trouble trouble = {.subject = one->address, .wait_ns = RESTART_NS};
-    if (is_down(member, one)) {
+    if (member_is_down(member, one)) {
         trouble.kind = TROUBLE_SERVICE_DOWN;
         raise_trouble(f, trouble);
         return false;

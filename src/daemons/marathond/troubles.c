@@ -166,11 +166,14 @@ static void put_peer(void *ctx, const char *address)
     json_string(ctx, address);
 }
 
-// Adds a member to the object that `body` ends with.
-static void add_peers(const struct marathon_server *server, struct buf *body)
+// Adds members to the object that `body` ends with.
+static void add_addresses(const struct marathon_server *server, struct buf *body)
 {
     struct json_writer w;
     body->size--;
+    buf_puts(body, ",\"self\":");
+    json_begin(&w, body);
+    json_string(&w, server->troubles->name);
     buf_puts(body, ",\"peers\":");
     json_begin(&w, body);
     json_array_open(&w);
@@ -185,9 +188,15 @@ void service_troubles_serve(void *ctx, struct http_request *r)
     struct http_header headers[HTTP_OWN_HEADERS_MAX];
     struct marathon_request asker = {0};
     AUTO_BUF struct buf body = BUF_INIT;
+    struct error why;
+    size_t limit = 0;
+    if (checkup_read_limit(r, &limit, &why) < 0) {
+        http_respond_error(server, r, 400, why.text);
+        return;
+    }
     ranks_describe(server, r, &asker);
-    inspection_put_json(server->troubles->inspection, &asker, &body);
-    add_peers(server, &body);
+    inspection_put_json(server->troubles->inspection, &asker, limit, &body);
+    add_addresses(server, &body);
     size_t count = http_put_headers(server, r, headers);
     http_respond_buf(r, 200, "application/json", &body, headers, count);
 }

@@ -13,6 +13,7 @@
 static struct inspection *inspection;
 static size_t slice_count;     // of the last inspection
 static unsigned crash_after_s; // a task with the command "crash" lives so long
+static bool is_slow;           // a new task is unhealthy for its first 90 s
 static bool must_be_quiet;     // after each second
 static unsigned ages[WORLD_TASKS_MAX];
 
@@ -21,7 +22,7 @@ static void begin(struct world *w, size_t agents, void **state)
     open_world(w, agents, state);
     inspection = inspection_new(w->core);
     crash_after_s = 0;
-    must_be_quiet = false;
+    must_be_quiet = is_slow = false;
     memset(ages, 0, sizeof(ages));
 }
 
@@ -45,7 +46,7 @@ static const struct json_tree *list_for(struct world *w, const struct marathon_r
     inspection_begin(inspection);
     for (slice_count = 1; !inspection_go_on(inspection, w->now);)
         slice_count++;
-    inspection_put_json(inspection, asker, &text);
+    inspection_put_json(inspection, asker, 0, &text);
     return doc_parse(w->arena, arena_strdup(w->arena, text.data));
 }
 
@@ -83,6 +84,8 @@ static void play(struct world *w, unsigned seconds)
             struct world_task *task = &w->tasks[i];
             if (task->is_over || task->state != TASK(RUNNING))
                 continue;
+            if (is_slow && world_variable(task, "NEW") != NULL)
+                task->bad_path = ++ages[i] < 90 ? "/up" : NULL;
             if (is_command(task, "sick"))
                 task->bad_path = "/up";
             if (is_command(task, "work") && ++ages[i] > 5)
@@ -224,6 +227,37 @@ static void a_slow_start_is_named_only_after_ten_minutes(void **state)
     must_be_quiet = false;
     play(&w, 20);
     NAMES(&w, "app_down_not_ready /web");
+    finish(&w);
+}
+
+static void an_app_that_has_served_is_down_after_half_a_minute(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "db",
+            "'cmd':'serve','upgradeStrategy':{'minimumHealthCapacity':0,'maximumOverCapacity':0}");
+    play(&w, 5);
+    w.holds_tasks = true;
+    put_app(&w, "db", "'env':{'NEW':'1'}");
+    play(&w, 40);
+    NAMES(&w, "app_down_not_ready /db");
+    finish(&w);
+}
+
+static void a_slow_rolling_update_is_no_trouble(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web",
+            "'cmd':'serve','cpus':0.1,'instances':10,'portDefinitions':[{}],'healthChecks':[{'path'"
+            ":'/up',"
+            "'intervalSeconds':2,'delaySeconds':2,'gracePeriodSeconds':3600}],"
+            "'upgradeStrategy':{'minimumHealthCapacity':0.9,'maximumOverCapacity':0}");
+    play(&w, 10);
+    must_be_quiet = is_slow = true;
+    put_app(&w, "web", "'env':{'NEW':'1'}");
+    play(&w, 700);
+    assert_int_equal(inspection_figures(inspection)->instances_missing, 1); // it is under way
     finish(&w);
 }
 
@@ -375,7 +409,103 @@ static void a_run_that_keeps_its_job_from_starting_is_named(void **state)
     finish(&w);
 }
 
+static void put_scheduled(struct world *w, const char *run, const char *schedule)
+{
+    expect_answer(w, "POST", "/v1/scheduled-jobs",
+                  FORMAT(w, "{'id':'j','run':{%s},'schedules':[{'id':'s',%s}]}", run, schedule),
+                  201, "");
+}
+
+static void a_job_that_is_tried_again_for_ever_is_named(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_scheduled(&w, "'cmd':'crash','restart':{'policy':'ON_FAILURE'}", "'cron':'0 0 29 2 *'");
+    run_job(&w);
+    play(&w, 30);
+    NAMES(&w, "");
+    skip_time(&w, 600);
+    NAMES(&w, "job_failing j");
+    expect_answer(&w, "DELETE", "/scheduler/task/kill/j", "", 204, "");
+    play(&w, 2);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void runs_that_pile_up_are_named(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_scheduled(&w, "'cmd':'serve','cpus':0.1", "'cron':'0 * * * *'");
+    for (int hour = 0; hour < 3; hour++) {
+        NAMES(&w, "");
+        skip_to_hour(&w);
+        play(&w, 2);
+    }
+    NAMES(&w, "job_piles_up j");
+    expect_answer(&w, "DELETE", "/scheduler/task/kill/j", "", 204, "");
+    play(&w, 2);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void the_missed_last_start_of_a_repetition_is_named(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    expect_answer(&w, "POST", "/scheduler/iso8601",
+                  "{'name':'j','command':'x','cpus':64,'schedule':'R1//PT1H'}", 204, "");
+    play(&w, 2);
+    skip_time(&w, 2 * 86400);
+    NAMES(&w, "job_no_room j");
+    finish(&w);
+}
+
+// As if a leader with other flags, or other files, had stored the job.
+static void change_stored(struct world *w, const char *from, const char *to)
+{
+    world_turn(w, 1);
+    MAP_FOREACH (&w->stored, entry) {
+        char *at = strstr(entry->value, from);
+        if (at != NULL)
+            memcpy(at, to, strlen(from));
+    }
+    restart(w);
+}
+
+static void a_job_that_a_new_leader_cannot_start_is_named(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_scheduled(&w, "'cmd':'serve'", "'cron':'0 * * * *','timezone':'UTC'");
+    NAMES(&w, "");
+    change_stored(&w, "\"UTC\"", "\"Oz!\"");
+    NAMES(&w, "job_no_zone j");
+    change_stored(&w, "\"Oz!\"", "\"UTC\"");
+    change_stored(&w, "\"gpus\":0", "\"gpus\":1");
+    NAMES(&w, "job_invalid j");
+    put_job(&w, "PUT", "'cmd':'serve'");
+    NAMES(&w, "");
+    finish(&w);
+}
+
 // ---- runs and rests ----
+
+static void a_handler_of_errors_is_no_trouble_but_a_stranded_element_is(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    expect_answer(&w, "POST", "/v1/runs", "{'run':{'cmd':'work'}}", 201, "");
+    submit(&w, "", ",'after':[{'run':1,'on':'failure'}],'ifImpossible':'wait'");
+    play(&w, 20);
+    assert_int_equal(inspection_figures(inspection)->elements_pending, 1);
+    NAMES(&w, "");
+    expect_answer(&w, "POST", "/v1/runs", "{'array':'1-2','run':{'cmd':'work'}}", 201, "");
+    submit(&w, "", ",'array':'1-2','after':[{'run':3,'each':true}],'ifImpossible':'wait'");
+    play(&w, 25);
+    NAMES(&w, "run_dependency_failed 5");
+    finish(&w);
+}
 
 static void runs_that_can_never_start_are_named(void **state)
 {
@@ -402,10 +532,11 @@ static void runs_that_can_never_start_are_named(void **state)
     play(&w, 1);
     NAMES(&w, "run_never_fits 1, run_dependency_failed 4, run_reservation_over 5");
     SAYS(&w, "text",
-         "Run 1 of root can never start: it needs 64 CPUs on a node, and no agent for it has more "
-         "than 4.");
+         "Run 1 of root waits for agents that the cluster lacks now: it needs 64 CPUs on a node, "
+         "and no agent for it has more than 4.");
     world_add_agent_as(&w, "cpus:64;mem:4096", NULL);
-    act(&w, "4", "cancel", "{}");
+    crash_after_s = 100000;
+    act(&w, "3", "requeue", "{}");
     act(&w, "5", "cancel", "{}");
     play(&w, 10);
     NAMES(&w, "");
@@ -485,9 +616,10 @@ static void a_member_gets_only_her_own(void **state)
     const struct marathon_request ann = {.rights = MARATHON_MEMBER, .user = "ann"};
     assert_string_equal(sum_up(&w, list_for(&w, &ann)), "run_never_fits 1");
     NAMES(&w, "app_down_no_room /bobs, app_down_no_room /admins, run_never_fits 1");
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/anns','cmd':'x','cpus':64}", 201, "");
     set_roster(&w, "viewer");
     play(&w, 12);
-    assert_string_equal(sum_up(&w, list_for(&w, &ann)), "run_barred 1");
+    assert_string_equal(sum_up(&w, list_for(&w, &ann)), "app_down_barred /anns, run_barred 1");
     inspection = inspection_free(inspection);
     close_cluster(&w);
 }
@@ -503,7 +635,7 @@ static void stakes_tell_what_runs_there_and_elsewhere(void **state)
            "");
     play(&w, 2);
     expect_at(&w, "/v1/stakes?agent=a0",
-              "{'agents':[{'id':'a0','jobs':1}],'apps':[{'id':'/web','instances':1,"
+              "{'agents':[{'id':'a0','jobs':1,'instances':3}],'apps':[{'id':'/web','instances':1,"
               "'readyElsewhere':1,'readyOn':['a1'],'hasVolumes':false},{'id':'/one',"
               "'readyElsewhere':0}]}");
     expect_at(&w, "/v1/stakes?agent=a1&agent=a0",
@@ -512,6 +644,48 @@ static void stakes_tell_what_runs_there_and_elsewhere(void **state)
     expect_answer(&w, "GET", "/v1/stakes", "", 400, "agent=ID");
     expect_answer(&w, "GET", "/v1/stakes/a0", "", 404, "");
     finish(&w);
+}
+
+static void stakes_trust_only_what_a_drain_would(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    put_app(&w, "web", "'cmd':'serve','instances':2,'constraints':[['hostname','UNIQUE']]");
+    play(&w, 3);
+    put_app(&w, "web",
+            "'env':{'NEW':'1'},'upgradeStrategy':{'minReadySeconds':10,'minimumHealthCapacity':0}");
+    play(&w, 3);
+    expect_at(&w, "/v1/stakes?agent=a0", "{'apps':[{'readyElsewhere':0,'readyNeeded':1}]}");
+    play(&w, 10);
+    expect_at(&w, "/v1/stakes?agent=a0", "{'apps':[{'readyElsewhere':1}]}");
+    expect_answer(&w, "PUT", "/v2/drains/a1", "", 200, "");
+    expect_at(&w, "/v1/stakes?agent=a0", "{'apps':[{'readyElsewhere':0}]}");
+    finish(&w);
+}
+
+// People paste them at night.
+static void no_command_of_the_service_starts_or_ends_work(void **state)
+{
+    static const char *const harmless[] = {"",
+                                           "mesos app info {0}",
+                                           "mesos job info {0}",
+                                           "mesos job logs {0} {1}",
+                                           "mesos agent rests",
+                                           "mesos group status --marathon",
+                                           "mesos group status --service={0}",
+                                           "sudo systemctl start mesos-marathon"};
+#define KIND(id, ...) TROUBLE_##id,
+    static const enum trouble_kind kinds[] = {TROUBLE_KINDS_OF_SERVICE(KIND)};
+#undef KIND
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
+        const struct trouble_row *row = trouble_row(kinds[i]);
+        size_t at = 0;
+        while (at < ARRAY_COUNT(harmless) && strcmp(row->command, harmless[at]) != 0)
+            at++;
+        if (at == ARRAY_COUNT(harmless))
+            fail_msg("%s prints `%s`", row->name, row->command);
+    }
 }
 
 int main(void)
@@ -537,6 +711,15 @@ int main(void)
         cmocka_unit_test(a_inspection_goes_in_slices_while_work_changes),
         cmocka_unit_test(a_member_gets_only_her_own),
         cmocka_unit_test(stakes_tell_what_runs_there_and_elsewhere),
+        cmocka_unit_test(an_app_that_has_served_is_down_after_half_a_minute),
+        cmocka_unit_test(a_slow_rolling_update_is_no_trouble),
+        cmocka_unit_test(a_job_that_is_tried_again_for_ever_is_named),
+        cmocka_unit_test(runs_that_pile_up_are_named),
+        cmocka_unit_test(the_missed_last_start_of_a_repetition_is_named),
+        cmocka_unit_test(a_job_that_a_new_leader_cannot_start_is_named),
+        cmocka_unit_test(a_handler_of_errors_is_no_trouble_but_a_stranded_element_is),
+        cmocka_unit_test(stakes_trust_only_what_a_drain_would),
+        cmocka_unit_test(no_command_of_the_service_starts_or_ends_work),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -50,3 +50,8 @@ void rest_subscribers(struct rest_call *c);
 extern const struct stored_kind stored_app, stored_group, stored_deployment, stored_past;
 extern const struct stored_kind stored_newest;
 extern const struct stored_kind stored_subscribers;
+
+// ---- what a drain relies on (rest_drains.c) ----
+// Returns whether others may be ended because this one serves. Its agent must also be present.
+bool instance_is_dependable(const struct instance *i);
+size_t app_ready_needed(const struct app *app); // that a drain leaves it

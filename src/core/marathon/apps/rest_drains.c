@@ -22,16 +22,25 @@ struct verdict {
     size_t needed, left; // ready instances that it must keep, and that it has on other agents
 };
 
+bool instance_is_dependable(const struct instance *i)
+{
+    return instance_is_ready(i) && !instance_is_leaving(i) &&
+           instance_trial_left_ms(i, &i->app->current) == 0;
+}
+
+size_t app_ready_needed(const struct app *app)
+{
+    if (app->current.spec.is_daemon || app->is_removed || app->current.spec.instances == 0)
+        return 0;
+    return app_least_ready(app) > 0 ? app_least_ready(app) : 1; // never the last one
+}
+
 // Counts the instances that would serve without the closed agents.
 static size_t count_left(const struct app *app)
 {
     size_t count = 0;
-    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
-        if (!instance_is_ready(i) || instance_is_leaving(i))
-            continue;
-        if (instance_trial_left_ms(i, &app->current) == 0)
-            count += presence_has(app->marathon, i->agent_id);
-    }
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        count += instance_is_dependable(i) && presence_has(app->marathon, i->agent_id);
     return count;
 }
 
@@ -62,9 +71,8 @@ static bool may_end(struct app *app, const struct share *here, const struct verd
 static struct verdict judge(struct app *app, const struct share *here)
 {
     size_t wanted = app->current.spec.instances;
-    struct verdict v = {.state = "moving", .left = count_left(app)};
-    if (!app->current.spec.is_daemon && !app->is_removed && wanted > 0)
-        v.needed = app_least_ready(app) > 0 ? app_least_ready(app) : 1; // never the last one
+    struct verdict v = {
+        .state = "moving", .needed = app_ready_needed(app), .left = count_left(app)};
     enum move_state state = MOVE_STUCK;
     if (here->listed > 0)
         state = move_state_of(app, &v.why);

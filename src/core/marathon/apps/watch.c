@@ -244,6 +244,27 @@ static void raise_about(struct findings *f, const struct app *app, struct troubl
     findings_raise(f, &trouble);
 }
 
+// Returns for how long an app below its number has made no headway. A fall moves the mark only at
+// first. Otherwise an instance that comes and goes would hide one that stays away.
+static int64_t follow_shortage(const struct app *app, const struct look *look)
+{
+    struct watch *watch = watch_of(app);
+    int64_t now = app->marathon->now.mono, ready = (int64_t)look->ready;
+    if (watch->short_since == 0)
+        watch->short_since = now;
+    if (now - watch->short_since < PATIENCE_NS && ready < watch->ready.best)
+        watch->ready.best = ready;
+    int64_t waited_ns = follow(&watch->ready, ready, now);
+    if (deployed(app)->plan != PLAN_RESTART || ready == 0) {
+        watch->renewed.since = 0;
+        return waited_ns;
+    }
+    // An old instance may end as soon as a new one is ready, so their sum stays level.
+    int64_t renewed_ns =
+        follow(&watch->renewed, (int64_t)look->fresh_ready - (int64_t)look->old, now);
+    return renewed_ns < waited_ns ? renewed_ns : waited_ns;
+}
+
 static void examine_shortage(struct findings *f, const struct app *app, const struct look *look)
 {
     static const enum trouble_kind kinds[][2] = {
@@ -254,10 +275,10 @@ static void examine_shortage(struct findings *f, const struct app *app, const st
         [CAUSE_SLOW] = {TROUBLE_APP_DOWN_NOT_READY, TROUBLE_APP_SHORT_NOT_READY},
     };
     struct watch *watch = watch_of(app);
-    int64_t waited_ns = follow(&watch->ready, (int64_t)look->ready, f->marathon->now.mono);
+    int64_t waited_ns = follow_shortage(app, look);
     enum cause cause = find_cause(app, look, waited_ns);
     bool is_deployed = deployed(app)->change != NULL || deployed(app)->scaling != NULL;
-    bool may_be_slow = is_deployed || look->ready > 0;
+    bool may_be_slow = look->ready > 0 || (is_deployed && !watch->has_served);
     char ready[24], wanted[24];
     if (cause == CAUSE_NONE && !watch->is_known) // it may have been short under the former leader
         raise_about(f, app, (struct trouble){.kind = TROUBLE_APP_NOT_JUDGED}, waited_ns);
@@ -333,11 +354,14 @@ static void examine(struct findings *f, const struct app *app)
     f->figures.instances_missing += is_short ? look.wanted - look.ready : 0;
     f->figures.apps_short += is_short;
     if (!is_short)
-        watch->ready.since = 0;
+        watch->short_since = watch->ready.since = watch->renewed.since = 0;
+    if (look.ready > 0 || app->current.spec.instances == 0)
+        watch->has_served = look.ready > 0;
     if (!is_short || marathon_now_ms(f->marathon) - app->current.time < PATIENCE_NS / NS_PER_MS)
         watch->is_known = true;
+    enum trouble_kind barred = look.ready > 0 ? TROUBLE_APP_BARRED : TROUBLE_APP_DOWN_BARRED;
     if (app->scheduled_count > 0 && !queue_has_only_spare(app) && app_is_barred(app))
-        raise_about(f, app, (struct trouble){.kind = TROUBLE_APP_BARRED}, 0);
+        raise_about(f, app, (struct trouble){.kind = barred}, 0);
     else if (is_short)
         examine_shortage(f, app, &look);
     else

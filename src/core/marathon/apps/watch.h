@@ -24,10 +24,13 @@ struct headway {
 };
 
 struct watch {
-    bool is_well;  // and has not been settled since, so an inspection passes it over
-    bool is_known; // this leader has seen it whole, or has seen it change
+    bool is_well;    // and has not been settled since, so an inspection passes it over
+    bool is_known;   // this leader has seen it whole, or has seen it change
+    bool has_served; // this leader has seen an instance ready, and the app was not stopped since
     struct mishaps mishaps;
+    int64_t short_since;     // 0: it has its number
     struct headway ready;    // towards its number
+    struct headway renewed;  // in a deployment, while it is below its number
     struct headway replaced; // in a deployment
     int64_t deployment;      // the version of that
 };

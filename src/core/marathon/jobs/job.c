@@ -257,6 +257,7 @@ struct job *job_define(struct marathon *m, const Marathon__Job *definition)
     bool was_enabled = job->schedule.is_enabled;
     job->definition = copy;
     job->arena = arena;
+    job->validity = JOB_UNJUDGED;
     arena_free(former);
     job->parent_count = copy->n_dependencies;
     schedule_read(m, copy, &job->schedule);

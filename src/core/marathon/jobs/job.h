@@ -54,6 +54,8 @@ struct job {
     int64_t missed_at;  // ms: the first start that was missed since a task last ran; 0: none
     bool lacked_room;   // for the last of them; otherwise the service was late
     struct timer timer; // when it is due
+    // Whether this process can make a run of the definition. Its flags may be new.
+    enum { JOB_UNJUDGED, JOB_VALID, JOB_INVALID } validity;
 };
 
 enum job_run_state { JOB_RUN_STARTING, JOB_RUN_ACTIVE, JOB_RUN_SUCCESS, JOB_RUN_FAILED };

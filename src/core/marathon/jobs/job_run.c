@@ -138,6 +138,8 @@ struct job_run *job_run_start(struct job *job, const char *arguments, int64_t st
         id = draw_id(m, arena);
     Marathon__App *definition = job_app_read(m, problems != NULL ? problems : &own, job->definition,
                                              job_run_app_id(job, id, arena), arguments);
+    if (arguments == NULL)
+        job->validity = definition != NULL ? JOB_VALID : JOB_INVALID;
     if (definition == NULL)
         return NULL;
     int64_t launch_ms = job->definition->run->max_launch_delay * 1000;

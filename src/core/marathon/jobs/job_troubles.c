@@ -9,15 +9,16 @@
 #include "marathon/state/findings.h"
 
 enum {
-    FAILURES_MIN = 3,      // in a row
-    HOUR_MS = 3600 * 1000, // two failures are enough if they are so far apart
-    OVERRUN_FACTOR = 3,    // a run that takes so much longer than the last success seems to hang
+    FAILURES_MIN = 3,        // in a row
+    HOUR_MS = 3600 * 1000,   // two failures are enough if they are so far apart
+    OVERRUN_FACTOR = 3,      // a run that takes so much longer than the last success seems to hang
+    PILE_MIN = 3,            // active runs of a job that allows several
+    RETRIES_MS = 600 * 1000, // so long a run may try again without a trouble
+    DEFINITION_LOOKS = 50,   // the cost of checking one
 };
 
 static bool starts_by_itself(const struct job *job)
 {
-    if (job->is_removed)
-        return false;
     if (job->schedule.is_there)
         return job->schedule.is_enabled && job->due != INT64_MAX;
     return job->parent_count > 0 && !job->definition->disabled;
@@ -30,13 +31,24 @@ static void raise_about(struct findings *f, const struct job *job, struct troubl
     findings_raise(f, &trouble);
 }
 
-// A run that somebody has stopped says nothing about the job.
-static void examine_failures(struct findings *f, const struct job *job)
+// Failures since the last success. Times are in ms.
+struct failures {
+    size_t count;
+    int64_t oldest, newest;
+};
+
+static void add_failure(struct failures *all, int64_t time)
 {
-    int64_t newest = 0, oldest = 0;
-    size_t count = 0;
-    char text[24];
-    if (job->failures_in_row < 2)
+    if (all->count++ == 0 || time < all->oldest)
+        all->oldest = time;
+    if (time > all->newest)
+        all->newest = time;
+}
+
+// A run that somebody has stopped says nothing about the job.
+static void count_failed_runs(struct findings *f, const struct job *job, struct failures *all)
+{
+    if (job->failures_in_row == 0)
         return;
     LIST_FOREACH ((struct list *)&job->ended, struct job_run, in_job, run) {
         f->looks--;
@@ -46,21 +58,45 @@ static void examine_failures(struct findings *f, const struct job *job)
             continue;
         if (run->is_stopping && text_is_equal(run->message, JOB_STOPPED_BY_USER))
             continue;
-        newest = count++ == 0 ? run->completed_at : newest;
-        oldest = run->completed_at;
+        add_failure(all, run->completed_at);
     }
-    if (count < FAILURES_MIN && newest - oldest < HOUR_MS)
-        return;
-    text_format(text, sizeof(text), "%zu", count);
-    raise_about(f, job,
-                (struct trouble){
-                    .kind = TROUBLE_JOB_FAILING, .values = {text}, .since_ns = oldest * NS_PER_MS});
 }
 
-// Returns the run that keeps the job from its schedule, and seems to hang; or NULL.
+// A run that is tried again without a limit never ends as failed.
+static void count_failed_attempts(const struct job *job, struct failures *all)
+{
+    int64_t now = marathon_now_ms(job->marathon);
+    LIST_FOREACH ((struct list *)&job->active, struct job_run, in_job, run) {
+        if (run->is_stopping || now - run->created_at < RETRIES_MS)
+            continue;
+        for (size_t i = 0; i < run->task_count; i++)
+            if (run->tasks[i].completed_at > job->last_success)
+                add_failure(all, run->tasks[i].completed_at);
+        if (run->created_at > job->last_success && (size_t)run->failures > run->task_count)
+            all->count += (size_t)run->failures - run->task_count; // it keeps only the latest
+    }
+}
+
+// Returns whether it has raised a trouble.
+static bool examine_failures(struct findings *f, const struct job *job)
+{
+    struct failures all = {0};
+    char text[24];
+    count_failed_runs(f, job, &all);
+    count_failed_attempts(job, &all);
+    if (all.count < FAILURES_MIN && all.newest - all.oldest < HOUR_MS)
+        return false;
+    text_format(text, sizeof(text), "%zu", all.count);
+    struct trouble trouble = {
+        .kind = TROUBLE_JOB_FAILING, .values = {text}, .since_ns = all.oldest * NS_PER_MS};
+    raise_about(f, job, trouble);
+    return true;
+}
+
+// Returns the oldest active run if it seems to hang, and its next start has been due; or NULL.
 static const struct job_run *find_overrun(const struct job *job)
 {
-    if (!job->schedule.is_there || !job->schedule.is_alone || job->active_count == 0)
+    if (!job->schedule.is_there || job->active_count == 0)
         return NULL;
     const struct job_run *run = LIST_ENTRY(job->active.next, struct job_run, in_job);
     int64_t now = marathon_now_ms(job->marathon), age = now - run->created_at;
@@ -74,23 +110,65 @@ static const struct job_run *find_overrun(const struct job *job)
     return run;
 }
 
-static void examine(struct findings *f, const struct job *job)
+static void examine_overrun(struct findings *f, const struct job *job)
 {
-    const struct job_run *overrun = find_overrun(job);
+    const struct job_run *run = find_overrun(job);
+    char count[24];
+    if (run == NULL)
+        return;
+    struct trouble trouble = {.kind = TROUBLE_JOB_OVERRUNS,
+                              .values = {run->id},
+                              .since_ns = job_next(job, run->created_at) * NS_PER_MS};
+    if (!job->schedule.is_alone) {
+        if (job->active_count < PILE_MIN)
+            return;
+        text_format(count, sizeof(count), "%zu", job->active_count);
+        trouble.kind = TROUBLE_JOB_PILES_UP;
+        trouble.values[1] = count;
+    }
+    raise_about(f, job, trouble);
+}
+
+static bool is_invalid(struct findings *f, struct job *job)
+{
+    if (job->validity == JOB_UNJUDGED) {
+        AUTO_ARENA struct arena *arena = arena_new(0, 0);
+        struct problems problems = {.arena = arena};
+        const char *id = job_run_app_id(job, "20260131103000Ab3dE", arena);
+        bool passes = job_app_read(job->marathon, &problems, job->definition, id, NULL) != NULL;
+        job->validity = passes ? JOB_VALID : JOB_INVALID;
+        f->looks -= DEFINITION_LOOKS;
+    }
+    return job->validity == JOB_INVALID;
+}
+
+static void raise_miss(struct findings *f, const struct job *job)
+{
+    enum trouble_kind kind = job->lacked_room ? TROUBLE_JOB_NO_ROOM : TROUBLE_JOB_MISSED;
+    raise_about(f, job, (struct trouble){.kind = kind, .since_ns = job->missed_at * NS_PER_MS});
+}
+
+static void examine_starts(struct findings *f, struct job *job)
+{
     if (job_is_barred(job))
         raise_about(f, job, (struct trouble){.kind = TROUBLE_JOB_BARRED});
-    else if (overrun != NULL)
-        raise_about(f, job,
-                    (struct trouble){.kind = TROUBLE_JOB_OVERRUNS,
-                                     .values = {overrun->id},
-                                     .since_ns = job_next(job, overrun->created_at) * NS_PER_MS});
+    else if (is_invalid(f, job))
+        raise_about(f, job, (struct trouble){.kind = TROUBLE_JOB_INVALID});
     else if (job->missed_at != 0)
-        raise_about(
-            f, job,
-            (struct trouble){.kind = job->lacked_room ? TROUBLE_JOB_NO_ROOM : TROUBLE_JOB_MISSED,
-                             .since_ns = job->missed_at * NS_PER_MS});
-    else
-        examine_failures(f, job);
+        raise_miss(f, job);
+    else if (!examine_failures(f, job))
+        examine_overrun(f, job);
+}
+
+static void examine(struct findings *f, struct job *job)
+{
+    const struct schedule *s = &job->schedule;
+    if (s->is_enabled && !s->is_there)
+        raise_about(f, job, (struct trouble){.kind = TROUBLE_JOB_NO_ZONE});
+    else if (starts_by_itself(job))
+        examine_starts(f, job);
+    else if (s->is_enabled && job->missed_at != 0) // the last start of a repetition
+        raise_miss(f, job);
 }
 
 bool jobs_find_troubles(struct findings *f)
@@ -99,12 +177,12 @@ bool jobs_find_troubles(struct findings *f)
         const struct map_entry *entry = findings_next(f, &f->marathon->jobs->by_id);
         if (entry == NULL)
             return true;
-        const struct job *job = entry->value;
+        struct job *job = entry->value;
         f->looks -= (int64_t)job->active_count + 2;
         f->figures.jobs += !job->is_removed;
         LIST_FOREACH ((struct list *)&job->active, struct job_run, in_job, run)
             f->figures.job_runs_waiting += run->app->scheduled_count > 0;
-        if (starts_by_itself(job))
+        if (!job->is_removed)
             examine(f, job);
     }
     return false;

@@ -303,6 +303,9 @@ void run_pause(struct run *run);
 uint32_t run_ready_after(const struct run *run, uint32_t position);
 uint32_t run_next_ready(struct run *run);                         // there must be one
 const char *run_reason(const struct run *run, uint32_t position); // why the element waits
+// Returns whether pending elements need a run that has failed. One that waits for a failure that
+// has not come does not count. Adds the elements that it has looked at to `looks`.
+bool run_is_let_down(const struct run *run, int64_t *looks);
 
 // ---- run_queue.c ----
 void order_begin(struct marathon *m);

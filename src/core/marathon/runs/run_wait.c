@@ -265,6 +265,36 @@ const char *run_reason(const struct run *run, uint32_t position)
     return run->in_queue.is_in ? forecast_reason(run) : "Resources";
 }
 
+// Elements are looked at only once no other can start, since there may be very many.
+static bool has_element_let_down(const struct run *run, const struct condition *c, int64_t *looks)
+{
+    if (c->parent == NULL || run->ready_count > 0 || !(outline_run(c->parent) & HAS_ENDED))
+        return false;
+    for (uint32_t at = 0, left = run->counts[ELEMENT_PENDING]; left > 0; at++) {
+        (*looks)++;
+        if (run_element(run, at)->state != ELEMENT_PENDING)
+            continue;
+        if (judge(c, indices_at(&run->indices, at)) == VERDICT_NEVER)
+            return true;
+        left--;
+    }
+    return false;
+}
+
+bool run_is_let_down(const struct run *run, int64_t *looks)
+{
+    for (size_t i = 0; run->waits_for_ever && i < run->condition_count; i++) {
+        const struct condition *c = &run->conditions[i];
+        if (c->on == ON_FAILURE)
+            continue;
+        if (c->is_each && has_element_let_down(run, c, looks))
+            return true;
+        if (!c->is_each && run->verdict == VERDICT_NEVER && judge(c, c->index) == VERDICT_NEVER)
+            return true;
+    }
+    return false;
+}
+
 // ---- time ----
 
 static void on_pause_over(struct timer *timer, struct instant now)

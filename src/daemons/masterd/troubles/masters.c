@@ -9,7 +9,6 @@
 #include "replica/member/member.h"
 
 #define RESTART_NS (5 * NS_PER_S) // an election or a restart is over by then
-#define HEARD_NS (2 * NS_PER_S)
 #define CATCH_UP_NS (30 * NS_PER_S)
 
 enum { CANDIDATES_MAX = 32 };
@@ -39,26 +38,13 @@ static void judge_lead(struct master_troubles *t, struct instant now)
 
 // ---- a group ----
 
-// One that refuses our link runs, and so does one that is heard though our link to it fails.
-static bool is_down(struct member *member, const struct group_member *one)
-{
-    const struct member_links *links = member_links_of(member);
-    if (one->is_self)
-        return false;
-    if (member_links_problem(links, one->address) == NULL)
-        return !one->is_reachable && one->trouble == GROUP_SOUND;
-    if (member_links_presence(links, one->address) == MEMBER_PRESENT)
-        return false;
-    return !one->is_reachable || one->silent_ns > HEARD_NS;
-}
-
 // Returns whether the member could vote now.
 static bool judge_member(struct master_troubles *t, struct member *member,
                          const struct group_member *one, struct instant now)
 {
     const char *problem = member_problem(member, one);
     struct trouble trouble = {.subject = one->address, .wait_ns = RESTART_NS};
-    if (is_down(member, one)) {
+    if (member_is_down(member, one)) {
         trouble.kind = TROUBLE_MASTER_DOWN;
     } else if (problem != NULL && one->trouble != GROUP_BEHIND) {
         trouble.kind = TROUBLE_MASTER_UNFIT;

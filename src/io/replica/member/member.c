@@ -477,6 +477,19 @@ const char *member_problem(const struct member *m, const struct group_member *on
                ?: group_trouble_text(m->group, one->trouble);
 }
 
+// One that refuses our link runs, and so does one that is heard though our link to it fails.
+bool member_is_down(const struct member *m, const struct group_member *one)
+{
+    const int64_t heard_ns = 2 * NS_PER_S;
+    if (one->is_self)
+        return false;
+    if (member_links_problem(m->links, one->address) == NULL)
+        return !one->is_reachable && one->trouble == GROUP_SOUND;
+    if (member_links_presence(m->links, one->address) == MEMBER_PRESENT)
+        return false;
+    return !one->is_reachable || one->silent_ns > heard_ns;
+}
+
 bool member_put_conflict(const struct member *m, struct buf *out)
 {
     return m->group != NULL && group_put_conflict(m->group, out);

@@ -49,6 +49,8 @@ bool member_has_led(const struct member *member);
 void member_status(const struct member *member, struct group_status *ret_status);
 // Why that member is of no use now, or NULL. The text is valid during this turn.
 const char *member_problem(const struct member *member, const struct group_member *one);
+// Whether its process seems not to run. A broken link tells that before the group's timeouts do.
+bool member_is_down(const struct member *member, const struct group_member *one);
 // Whether only a request to add it vouches for this address, which may be a typo. Nobody sends a
 // password there, until the newcomer has called with the group's.
 bool member_is_stranger(const struct member *member, const struct group_member *one);
