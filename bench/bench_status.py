@@ -71,6 +71,10 @@ def count_absent(answer: Any) -> int:
     return sum(answer["counts"].get(kind, 0) for kind in ("agent_disconnected", "agent_unreachable"))
 
 
+def count_lost_apps(answer: Any) -> int:
+    return sum(one["kind"] == "only_instance" for one in answer["findings"])
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", default=os.environ.get("MESETA_BUILD", "build-release"))
@@ -89,7 +93,8 @@ def main() -> None:
         print(f"{agents:,} agents\n{'':<16}{'median, ms':>12}{'longest, ms':>13}")
         result["well"] = cluster.measure("all is well", rounds, lambda answer: answer["state"] == "well")
         host = json.loads(programs.get(cluster.port, "/v2/apps/app0/tasks"))["tasks"][0]["host"]
-        result["may_stop"] = cluster.measure("--may-stop", rounds, lambda answer: len(answer["agents"]) > 0, f"--may-stop={host}")
+        result["may_stop"] = cluster.measure("--may-stop", rounds, lambda answer: count_lost_apps(answer) == agents // APP_SIZE,
+                                             f"--may-stop={host}")
         cluster.swarm.process.kill()
         result["all_down"] = cluster.measure("all agents down", rounds, lambda answer: count_absent(answer) == agents)
     result["longest_ms"] = max(result[name]["longest_ms"] for name in ("well", "all_down"))

@@ -2,6 +2,7 @@
 """`mesos status` on real clusters. The rules of the service's troubles are in tests/unit/marathon/test_inspection.c."""
 
 import json
+import os
 import re
 import shlex
 import signal
@@ -94,11 +95,22 @@ def test_troubles_of_work_end_with_their_remedies(cluster, master, agent):
     assert (metrics["marathon_instances_missing"], metrics["marathon_elements_pending"]) == (1, 1)
     assert "Trouble app_down_crashes" in service.read_log()
 
+    second = runs.submit(service, "true", run={"cpus": 64})
+    wait_for(lambda: time.sleep(0.25) or service.get("/v1/troubles")["counts"]["run_never_fits"] == 2, 30, "the second run")
+    assert service.get("/v1/troubles?limit=1")["omitted"] == status.ask("--limit=1")[1]["omitted"] == 1
+    assert service.ask("GET", "/v1/troubles?limit=0").status == 400
+    runs.act(service, second, "cancel")
+
     status.cli("app delete bad --yes")
     status.wait(DOUBTFUL, *kinds[1:])
     open(cluster.path("mended"), "w").close()
     for kind in kinds[1:]:
-        status.apply(found[kind])
+        status.apply(found[kind])  # it only shows the cause
+    status.wait(DOUBTFUL, *kinds[1:])
+    for kind, verb, rest in (("deployment_stuck", "app rollback --force", "web"), ("job_failing", "job run", "nightly --wait"),
+                             ("run_never_fits", "job cancel", large)):
+        assert "`mesos %s`" % verb in found[kind]["remedy"]
+        status.cli("%s %s" % (verb, rest))
     status.wait(DONE)
     assert "Trouble app_down_crashes has ended" in service.read_log()
     service.change("DELETE", "/v2/apps/web")
@@ -186,7 +198,7 @@ def test_in_a_secure_cluster(secure):
     app = {"id": "/bobs", "cmd": "exit 3 # HUSH", "user": "bob", "cpus": 0.1, "mem": 16, "backoffFactor": 2}
     wait_for(lambda: secure.service.ask("POST", "/v2/apps", app).status == 201, what="the service")
     wait_for(lambda: time.sleep(0.5) or "/bobs" in secure.leader.get("/troubles").text, 30, "the master's list")
-    assert list_apps("bob") == ["/bobs"]
+    assert list_apps("bob") == ["/bobs"] and "HUSH" not in json.dumps(ask("bob")) + secure.leader.get("/troubles").text
     answer = ask("ann")
     assert [one["answers"] for one in answer["masters"] + answer["services"]] == [True] * 4 and answer["unknown"] == []
     assert "HUSH" not in json.dumps(answer) and list_apps("ann") == []
@@ -209,6 +221,7 @@ def test_with_zookeeper(cluster):
         wait_for(lambda: len(status.ask()[1]["services"]) == 2, what="both services")
         assert len(status.last["masters"]) == 2
         assert status.may_stop("127.0.0.1") == (FAILED, ["no quorum"] * 3)
+        assert "unknown quorum" in Status(cluster, leader).may_stop("127.0.0.1")[1]  # only the URL names ZooKeeper's machines
         time.sleep(2)  # an inspection must have seen both
         services[1].process.terminate()
         assert status.wait(DOUBTFUL, "service_left_election")["service_left_election"]["subject"] == services[1].address
@@ -240,6 +253,7 @@ def test_what_it_cannot_ask_is_never_well(cluster, master, agent):
         text = command_line.Cli(cluster, master)(["status", PATIENT, new.flag], DOUBTFUL)
         assert "a?[2Jb" in text and "30 more" in text
     command_line.Cli(cluster, master).fails("status --timeout=0secs", USAGE, "--timeout")
+    command_line.Cli(cluster, master).fails("status --limit=201", USAGE, "--limit")
 
 
 def test_a_missing_login_is_said(cluster):
@@ -274,6 +288,7 @@ def test_may_stop_looks_at_apps_volumes_jobs_and_other_tasks(cluster, master):
     service.change("POST", "/v2/apps", {**app, "id": "/web", "instances": 2, "constraints": [["hostname", "UNIQUE"]]}, 201)
     assert status.may_stop("127.0.0.2") == (DONE, ["note instances"])
     assert status.may_stop("n2", "S1") == (FAILED, ["no only_instance"])
+    assert status.last["findings"][0]["command"].startswith("mesos agent drain ")
     volume = {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}]}
     service.change("POST", "/v2/apps", {**app, **on_n2, "id": "/db", "container": volume}, 201)
     placement = {"constraints": [{"attribute": "hostname", "operator": "IS", "value": "n2"}]}
@@ -282,6 +297,7 @@ def test_may_stop_looks_at_apps_volumes_jobs_and_other_tasks(cluster, master):
     assert status.may_stop("n2") == (FAILED, ["no jobs", "no volume", "note instances", "note volume"])
     text = status.cli(["status", PATIENT, "--may-stop=n2"], FAILED)
     assert text.startswith("No: n2") and "1 running job" in text and "mesos agent deactivate" in text
+    assert "$ mesos agent drain" not in text  # it would end that job
     runs.act(service, run, "cancel")
     service.change("DELETE", "/v2/apps/db")
 
@@ -290,6 +306,7 @@ def test_may_stop_looks_at_apps_volumes_jobs_and_other_tasks(cluster, master):
     scheduler.launch(scheduler.take_offer(lambda offer: offer["hostname"] == "n3"), [task])
     scheduler.wait_update(task["task_id"]["value"], "TASK_RUNNING")
     assert status.may_stop("n3") == (FAILED, ["no tasks", "note instances"])
+    assert not any("drain" in one.get("command", "") for one in status.last["findings"])
     scheduler.teardown()
 
     # The service still takes the instance on n2 for ready.
@@ -299,3 +316,63 @@ def test_may_stop_looks_at_apps_volumes_jobs_and_other_tasks(cluster, master):
     agents["n2"].start()
     cluster.wait_registered(agents["n2"], master)
     service.change("DELETE", "/v2/apps/web")
+
+
+def test_may_stop_waits_for_a_task_that_is_ending_at_a_service_with_another_name(cluster, master):
+    cluster.start_agent(master, ip="127.0.0.2", hostname="n2")
+    service = Marathon(cluster, master, framework_name="lab").start()
+    status = Status(cluster, master)
+    container = {"exec": {"command": {"shell": "sleep 600"}}, "resources": {"cpus": 0.1, "mem": 16}}
+    service.change("POST", "/v2/pods", {"id": "/pod", "containers": [{**container, "name": name} for name in "ab"]}, 201)
+    assert status.may_stop("n2") == (FAILED, ["no only_instance"])  # its executor and its two tasks are explained
+    service.wait_done(service.ask("DELETE", "/v2/pods/pod").headers["Marathon-Deployment-Id"])
+    started, done = cluster.path("started"), cluster.path("done")
+    app = {"id": "/db", "cmd": "trap '' TERM; touch %s; until test -e %s; do sleep 0.2; done" % (started, done), "cpus": 0.1, "mem": 16,
+           "taskKillGracePeriodSeconds": 300}
+    service.change("POST", "/v2/apps", app, 201)
+    wait_for(lambda: os.path.exists(started), what="the program")
+    assert service.ask("PUT", "/v2/apps/db", {"instances": 0}).status == 200
+    wait_for(lambda: status.may_stop("n2") == (FAILED, ["no tasks"]) and "still ending" in status.last["findings"][0]["text"],
+             what="the kill")
+    open(done, "w").close()
+    wait_for(lambda: status.may_stop("n2") == (DONE, []), what="its end")
+
+    Marathon(cluster, master, "second").start()
+    wait_for(lambda: status.may_stop("n2") == (DOUBTFUL, ["unknown service"]), what="the second service")
+
+
+def test_may_stop_with_odd_answers_of_services(cluster, master):
+    cluster.start_agent(master, ip="127.0.0.2", hostname="n2")
+    leads = {"GET /v2/leader": [{"leader": "x:1"}]}
+    with FakeService({**leads, "GET /members": [401], "GET /v1/troubles": [401]}) as locked:  # its group may have a member on n2
+        assert Status(cluster, master, locked.flag).may_stop("n2") == (DOUBTFUL, ["unknown quorum"])
+
+    app = {"id": "/web", "agentId": "-sx;true", "instances": 1, "readyElsewhere": 101, "readyOn": ["away"] * 100}
+    listed = {"troubles": [{"kind": "job_failing", "id": "j", "command": "mesos job info j"}]}
+    with FakeService({**leads, "GET /v1/troubles": [listed], "GET /v1/stakes": [{"apps": [app]}]}) as odd:
+        status = Status(cluster, master, odd.flag)
+        assert status.may_stop("n2") == (FAILED, ["no only_instance"])
+        assert status.last["findings"][0]["command"] == "mesos agent drain %s -- '-sx;true'" % odd.flag
+        assert status.wait(DOUBTFUL, "job_failing")["job_failing"]["command"] == "mesos job info %s j" % odd.flag
+
+    # One service, which also answers through a proxy on another machine.
+    listed = {"troubles": []}
+    with FakeService({**leads, "GET /v1/troubles": [listed]}) as proxy, FakeService({**leads, "GET /v1/troubles": [listed]}) as real:
+        listed.update(self="n2:8080", peers=[real.flag.partition("=")[2]])
+        status = Status(cluster, master, proxy.flag)
+        assert status.may_stop("n2")[0] == FAILED and "No other service is known" in str(status.last)
+
+
+def test_may_stop_does_not_overlook_hidden_tasks(cluster):
+    with open(cluster.path("acls"), "w") as file:
+        json.dump({"view_tasks": [{"principals": {"type": "ANY"}, "users": {"values": ["nobody"]}},
+                                  {"principals": {"type": "ANY"}, "users": {"type": "NONE"}}]}, file)
+    master = cluster.start_master(acls=cluster.path("acls"))
+    cluster.start_agent(master, ip="127.0.0.2", hostname="n2", switch_user="false")
+    scheduler = cluster.scheduler(master)
+    seen, hidden = make_task("sleep 600"), make_task("sleep 600")
+    seen["command"]["user"] = "nobody"
+    scheduler.launch(scheduler.take_offer(), [seen, hidden])
+    for task in (seen, hidden):
+        scheduler.wait_update(task["task_id"]["value"], "TASK_RUNNING")
+    assert Status(cluster, master).may_stop("n2") == (FAILED, ["no tasks", "unknown tasks"])

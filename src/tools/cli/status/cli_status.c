@@ -219,8 +219,47 @@ static void add_gaps(struct report *report, const struct roll_call *roll)
     troubles_free(own);
 }
 
+const char *status_quote(struct cli *cli, const char *text)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,:/@";
+    AUTO_BUF struct buf word = BUF_INIT;
+    if (text[0] != '\0' && text[strspn(text, plain)] == '\0')
+        return text;
+    text_put_word(&word, text);
+    return arena_strdup(cli->arena, word.data);
+}
+
+const char *status_service_flag(struct cli *cli)
+{
+    const char *given = cli_flag_value(cli, "service");
+    return given != NULL ? arena_printf(cli->arena, " --service=%s", status_quote(cli, given)) : "";
+}
+
+// A service does not know that the reader has found it only by --service.
+static void address_commands(struct cli *cli, const struct json_tree *items)
+{
+    static const char *const verbs[] = {"mesos app info", "mesos job info", "mesos job logs",
+                                        "mesos agent rests"};
+    JSON_TREE_FOREACH (items, item) {
+        const char *command = json_tree_text(item, "command");
+        for (size_t i = 0; i < ARRAY_COUNT(verbs); i++)
+            if (text_starts_with(command, verbs[i]))
+                json_tree_find(item, "command")->text =
+                    arena_printf(cli->arena, "%s%s%s", verbs[i], status_service_flag(cli),
+                                 command + strlen(verbs[i]));
+    }
+}
+
 static void join_lists(struct report *report, const struct roll_call *roll)
 {
+    DAEMONS_FOREACH(roll, true, one)
+    {
+        if (one->troubles == NULL)
+            continue;
+        address_commands(report->cli, json_tree_get(one->troubles, "troubles"));
+        address_commands(report->cli, json_tree_get(one->troubles, "unknown"));
+    }
     if (roll->leader != NULL && roll->leader->troubles != NULL)
         add_list(report, roll->leader->troubles);
     for (const struct daemon *one = roll->daemons; one < roll->daemons + roll->count; one++)
@@ -277,7 +316,8 @@ static void put_item(struct cli *cli, const struct json_tree *item, size_t omitt
     status_put_command(cli, json_tree_text(item, "command"));
     if (omitted > 0)
         status_put_line(cli, "", NULL,
-                        arena_printf(cli->arena, "There are %zu more of this kind (%s).", omitted,
+                        arena_printf(cli->arena,
+                                     "There are %zu more of this kind (%s); see --limit.", omitted,
                                      json_tree_text(item, "kind")));
 }
 

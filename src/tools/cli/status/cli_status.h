@@ -23,6 +23,8 @@ void cli_status_put_brief(struct cli *cli); // the leading master's troubles, on
                 NULL, CLI_TEXTS},                                                                  \
                {0, "timeout", "DURATION", "Wait this long for each answer. Default: 3secs.", NULL, \
                 0},                                                                                \
+               {0, "limit", "NUMBER",                                                              \
+                "List so many troubles of each kind, up to 200. Default: 20.", NULL, 0},           \
                AT_SERVICE},                                                                        \
      .examples = {{"status", "is the cluster well?"},                                              \
                   {"status --may-stop=node7", "before a reboot"},                                  \

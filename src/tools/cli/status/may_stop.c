@@ -11,9 +11,12 @@
 #include "base/text.h"
 #include "cli/cli_parts.h"
 #include "cli/status/roll_call.h"
+#include "model/task_state.h"
 #include "replica/zookeeper/zk.h"
 
 typedef Mesos__V1__Master__Response__GetAgents__Agent agent_record;
+
+enum { TARGET_SIZE_MAX = 6000 }; // of one question to the service; proxies take that
 
 enum weight { WEIGHT_NOTE, WEIGHT_UNKNOWN, WEIGHT_NO };
 
@@ -26,6 +29,9 @@ struct inquiry {
     agent_record **agents; // all; ends with NULL
     const Mesos__V1__MasterInfo *leader; // NULL: not known
     const char *service_id;              // the framework whose tasks the service has told; or NULL
+    struct map told;                     // agent id -> its json_tree in the service's answer
+    struct map apps;                     // id -> struct app_stake
+    bool has_other_work;                 // than apps, or may have: a drain would end it
     struct json_tree *findings;
     enum weight worst;
 };
@@ -105,7 +111,9 @@ static struct names name_agent(const struct inquiry *q, const agent_record *agen
 static struct names name_daemon(const struct inquiry *q, const struct daemon *daemon)
 {
     struct names names = {{daemon->address.host, daemon->ip}};
-    if (daemon->members != NULL)
+    if (daemon->is_service && daemon->self != NULL) // it may have answered through a proxy
+        names.of[2] = host_of(q, daemon->self);
+    else if (daemon->members != NULL)
         names.of[2] = host_of(q, json_tree_text(daemon->members, "name"));
     if (daemon == q->roll->leader && q->leader != NULL) {
         names.of[3] = q->leader->hostname;
@@ -260,12 +268,16 @@ static void check_standbys(struct inquiry *q, bool is_service)
 {
     const char *what = is_service ? "service" : "master";
     size_t here = 0, left = 0;
+    bool is_no_group = false;
+    DAEMONS_FOREACH(q->roll, is_service, one)
+    is_no_group |= one->is_alone;
     DAEMONS_FOREACH(q->roll, is_service, one)
     {
         bool is_here = names_stop(q, name_daemon(q, one));
-        if (is_here && !one->is_alone)
-            find(q, WEIGHT_UNKNOWN, "quorum", NULL, "The %s %s has not named its group.", what,
-                 one->name);
+        const char *why = one->refusal.code != 0 ? one->refusal.text : "it has not answered that";
+        if (!one->is_alone && (is_here || !is_no_group)) // a member may be on any machine
+            find(q, WEIGHT_UNKNOWN, "quorum", NULL, "The %s %s has not named its group: %s.", what,
+                 one->name, why);
         here += is_here && one->is_alone;
         left += !is_here && one->is_alone;
     }
@@ -278,11 +290,41 @@ static void check_standbys(struct inquiry *q, bool is_service)
              left == 1 ? "" : "s");
 }
 
+// A reader may not be allowed to see the flags.
+static bool has_master_zk_flag(struct inquiry *q)
+{
+    Mesos__V1__Master__Response *response;
+    if (cli_master_call(q->cli, MASTER_CALL(GET_FLAGS), &response, &(struct error){0}) != 0)
+        return false;
+    for (size_t i = 0; response->get_flags != NULL && i < response->get_flags->n_flags; i++) {
+        const Mesos__V1__Flag *flag = response->get_flags->flags[i];
+        if (strcmp(flag->name, "zk") == 0)
+            return flag->value != NULL && flag->value[0] != '\0';
+    }
+    return false;
+}
+
+// Daemons that have peers, but no group, elect their leader there.
+static bool uses_zookeeper(struct inquiry *q)
+{
+    size_t masters = 0;
+    DAEMONS_FOREACH(q->roll, true, one)
+    if (one->is_alone && one->troubles != NULL && json_tree_get(one->troubles, "peers")->count > 0)
+        return true;
+    DAEMONS_FOREACH(q->roll, false, one)
+    masters++;
+    return q->roll->leader->is_alone && (masters > 1 || has_master_zk_flag(q));
+}
+
 static void check_zookeeper(struct inquiry *q)
 {
     size_t count = 0, left = 0;
     for (const char **host = list_zookeepers(q); *host != NULL; host++, count++)
         left += !is_stopping(q, *host);
+    if (count == 0 && uses_zookeeper(q))
+        find(q, WEIGHT_UNKNOWN, "quorum", NULL,
+             "The cluster uses ZooKeeper, whose machines are not known. Name the master by its "
+             "zk:// address, or check them yourself.");
     if (left == count)
         return;
     if (left <= count / 2)
@@ -308,29 +350,51 @@ static void check_quorums(struct inquiry *q)
     if (!q->roll->knows_services)
         find(q, WEIGHT_UNKNOWN, "service", NULL,
              "The master has not said where the service is. Name it with --service.");
+    if (q->roll->other_service != NULL)
+        find(q, WEIGHT_UNKNOWN, "service", NULL,
+             "The machines of the service %s are not known. Ask once for each service, with "
+             "--service.",
+             q->roll->other_service);
 }
 
 // ---- the service's work ----
 
+// An agent chooses its own id.
 static const char *command_for(const struct inquiry *q, const char *verb, const char *agent_id)
 {
-    return arena_printf(q->cli->arena, "mesos agent %s %s", verb, agent_id);
+    return arena_printf(q->cli->arena, "mesos agent %s%s%s %s", verb,
+                        strcmp(verb, "drain") == 0 ? status_service_flag(q->cli) : "",
+                        agent_id[0] == '-' ? " --" : "", status_quote(q->cli, agent_id));
 }
 
-// The service hears of a disconnected agent only after a minute, so the master's word counts.
+struct app_stake {
+    const struct json_tree *json; // of the first answer that names it
+    long long here;               // instances, by all answers
+};
+
+// The service hears of a disconnected agent only after a minute, so the master's word counts. It
+// names only the first agents. The others count if all of those serve.
 static int64_t count_left(const struct inquiry *q, const struct json_tree *app)
 {
-    int64_t left = json_tree_integer(app, "readyElsewhere");
-    JSON_TREE_FOREACH (json_tree_get(app, "readyOn"), agent)
-        left -= agent->text == NULL || !map_has(&q->serving, agent->text);
-    return left;
+    const struct json_tree *named = json_tree_get(app, "readyOn");
+    size_t left = 0;
+    JSON_TREE_FOREACH (named, agent)
+        left += agent->text != NULL && map_has(&q->serving, agent->text);
+    return left > 0 && left == named->count ? json_tree_integer(app, "readyElsewhere")
+                                            : (int64_t)left;
 }
 
-static void check_app(struct inquiry *q, const struct json_tree *app)
+// Call it last: a drain is printed only if it would end nothing.
+static void check_app(struct inquiry *q, const struct app_stake *stake)
 {
+    const struct json_tree *app = stake->json;
     const char *id = json_tree_text(app, "id");
-    const char *drain = command_for(q, "drain", json_tree_text(app, "agentId"));
-    long long here = json_tree_integer(app, "instances"), left = count_left(q, app);
+    const char *drain =
+        q->has_other_work ? NULL : command_for(q, "drain", json_tree_text(app, "agentId"));
+    const char *but = q->has_other_work ? ", but ends the other work there" : "";
+    long long here = stake->here, left = count_left(q, app);
+    bool is_low = left < json_tree_integer(app, "readyNeeded");
+    const char *low = is_low ? ", which is below its minimumHealthCapacity" : "";
     bool has_volumes = json_tree_is_true(app, "hasVolumes");
     if (json_tree_is_true(app, "isDaemon"))
         return;
@@ -341,42 +405,56 @@ static void check_app(struct inquiry *q, const struct json_tree *app)
              id);
     else if (left <= 0)
         find(q, WEIGHT_NO, "only_instance", drain,
-             "%s has no ready instance elsewhere. A drain moves it first.", id);
+             "%s has no ready instance elsewhere. A drain moves it first%s.", id, but);
     else if (has_volumes)
         find(q, WEIGHT_NOTE, "volume", NULL,
-             "%s keeps %lld of %lld instances. The rest wait for the machine, since their volumes "
-             "are there.",
-             id, left, left + here);
+             "%s keeps %lld of %lld instances%s. The rest wait for the machine, since their "
+             "volumes are there.",
+             id, left, left + here, low);
     else
         find(q, WEIGHT_NOTE, "instances", drain,
-             "%s keeps %lld of %lld instances. A drain would move the rest first.", id, left,
-             left + here);
+             "%s keeps %lld of %lld instances%s. A drain moves the rest first%s.", id, left,
+             left + here, low, but);
 }
 
-static void check_jobs(struct inquiry *q, const struct json_tree *agent)
+static void check_jobs(struct inquiry *q)
 {
-    long long count = json_tree_integer(agent, "jobs");
-    if (count > 0)
-        find(q, WEIGHT_NO, "jobs", command_for(q, "deactivate", json_tree_text(agent, "id")),
+    MAP_FOREACH (&q->told, entry) {
+        long long count = json_tree_integer(entry->value, "jobs");
+        if (count <= 0)
+            continue;
+        q->has_other_work = true;
+        find(q, WEIGHT_NO, "jobs", command_for(q, "deactivate", entry->key),
              "%lld running job%s would be lost. Let the agent take no more, and wait.", count,
              count == 1 ? "" : "s");
+    }
 }
 
-// Any service that knows a leader passes the question on. Without an answer, its tasks count like
-// those of any framework.
-static void check_service(struct inquiry *q)
+static void take_stakes(struct inquiry *q, const struct json_tree *json)
+{
+    q->service_id = json_tree_text(json, "frameworkId");
+    JSON_TREE_FOREACH (json_tree_get(json, "agents"), agent)
+        map_put(&q->told, json_tree_text(agent, "id"), (void *)agent);
+    JSON_TREE_FOREACH (json_tree_get(json, "apps"), app) {
+        struct app_stake *stake = map_get(&q->apps, json_tree_text(app, "id"));
+        if (stake == NULL) {
+            stake = arena_zalloc(q->cli->arena, sizeof(*stake));
+            stake->json = app;
+            map_put(&q->apps, json_tree_text(app, "id"), stake);
+        }
+        stake->here += json_tree_integer(app, "instances");
+    }
+}
+
+// Any service that knows a leader passes the question on. Returns whether one has answered.
+static bool ask_for_stakes(struct inquiry *q, const char *target)
 {
     struct cli *cli = q->cli;
-    AUTO_BUF struct buf target = BUF_INIT;
-    MAP_FOREACH (&q->stopping, entry) {
-        buf_puts(&target, target.size == 0 ? "/v1/stakes?agent=" : "&agent=");
-        text_percent_encode(&target, entry->key);
-    }
     DAEMONS_FOREACH(q->roll, true, one)
     {
         struct cli_request request = {.method = "GET",
                                       .address = &one->address,
-                                      .target = target.data,
+                                      .target = target,
                                       .timeout_ms = q->roll->timeout_ns / NS_PER_MS};
         struct cli_answer answer;
         struct json_tree *json;
@@ -385,44 +463,121 @@ static void check_service(struct inquiry *q)
             continue;
         if (json_tree_read(cli->arena, answer.body, answer.size, &json, NULL) != 0)
             continue;
-        q->service_id = json_tree_text(json, "frameworkId");
-        JSON_TREE_FOREACH (json_tree_get(json, "apps"), app)
-            check_app(q, app);
-        JSON_TREE_FOREACH (json_tree_get(json, "agents"), agent)
-            check_jobs(q, agent);
-        return;
+        take_stakes(q, json);
+        return true;
+    }
+    return false;
+}
+
+// On an agent without an answer, the service's tasks count like those of any framework.
+static void ask_service(struct inquiry *q)
+{
+    AUTO_BUF struct buf target = BUF_INIT;
+    size_t left = q->stopping.count;
+    MAP_FOREACH (&q->stopping, entry) {
+        buf_puts(&target, target.size == 0 ? "/v1/stakes?agent=" : "&agent=");
+        text_percent_encode(&target, entry->key);
+        if (--left > 0 && target.size < TARGET_SIZE_MAX)
+            continue;
+        if (!ask_for_stakes(q, target.data))
+            return;
+        buf_clear(&target);
     }
 }
 
-// ---- other frameworks ----
+// ---- the master's tasks ----
 
 struct tally {
     size_t count;
     const char *agent_id; // of the first
 };
 
+// What the master shows of one agent.
+struct sight {
+    bool has_tasks;
+    int64_t instances; // of the service
+    int64_t amount;    // of all tasks and executors; see sum_up()
+};
+
 struct task_count {
     struct inquiry *inquiry;
     struct map frameworks; // id -> struct tally
-    struct map busy;       // ids of the agents that have a task
+    struct map sights;     // agent id -> struct sight
+    struct map executors;  // of the service, by agent and id
 };
+
+// Adds thousandths of all kinds. The sum only tells whether a part is missing.
+static int64_t sum_up(Mesos__V1__Resource *const *resources, size_t count)
+{
+    int64_t sum = 0;
+    for (size_t i = 0; i < count; i++)
+        if (resources[i]->scalar != NULL && resources[i]->scalar->value < 1e12)
+            sum += (int64_t)(resources[i]->scalar->value * 1000 + 0.5);
+    return sum;
+}
+
+// The tasks of a pod's instance share their executor.
+static bool is_new_instance(struct task_count *c, const Mesos__V1__Task *task)
+{
+    if (task->executor_id == NULL)
+        return true;
+    AUTO_FREE char *key = mem_printf("%s/%s", task->agent_id->value, task->executor_id->value);
+    return map_put(&c->executors, key, c) == NULL;
+}
 
 static void count_task(void *ctx, enum cli_task_list list, const Mesos__V1__Task *task)
 {
     struct task_count *c = ctx;
-    struct arena *arena = c->inquiry->cli->arena;
-    if (list != CLI_TASKS_ACTIVE || !map_has(&c->inquiry->stopping, task->agent_id->value))
+    const struct inquiry *q = c->inquiry;
+    struct sight *sight = map_get(&c->sights, task->agent_id->value);
+    if (list != CLI_TASKS_ACTIVE || sight == NULL)
         return;
-    map_put(&c->busy, task->agent_id->value, c);
-    if (text_is_equal(task->framework_id->value, c->inquiry->service_id))
+    sight->has_tasks = true;
+    if (task_state_is_terminal(task->state))
         return;
+    sight->amount += sum_up(task->resources, task->n_resources);
+    if (text_is_equal(task->framework_id->value, q->service_id) &&
+        map_has(&q->told, task->agent_id->value)) {
+        sight->instances += is_new_instance(c, task);
+        return;
+    }
     struct tally *tally = map_get(&c->frameworks, task->framework_id->value);
     if (tally == NULL) {
-        tally = arena_zalloc(arena, sizeof(*tally));
-        tally->agent_id = arena_strdup(arena, task->agent_id->value);
+        tally = arena_zalloc(q->cli->arena, sizeof(*tally));
+        tally->agent_id = arena_strdup(q->cli->arena, task->agent_id->value);
         map_put(&c->frameworks, task->framework_id->value, tally);
     }
     tally->count++;
+}
+
+// The master hides the tasks of others from some readers, but not what they hold.
+static bool hides_some(const agent_record *agent, const struct sight *sight)
+{
+    if (agent->n_allocated_resources > 0 && !sight->has_tasks)
+        return true;
+    return sum_up(agent->allocated_resources, agent->n_allocated_resources) > sight->amount;
+}
+
+// The list may be long, so it is fetched only if the tasks do not explain all.
+static int count_executors(struct task_count *c, struct error *err)
+{
+    Mesos__V1__Master__Response *response;
+    bool is_needed = false;
+    MAP_FOREACH (&c->inquiry->stopping, entry)
+        is_needed |= hides_some(entry->value, map_get(&c->sights, entry->key));
+    if (!is_needed)
+        return 0;
+    int r = cli_master_call(c->inquiry->cli, MASTER_CALL(GET_EXECUTORS), &response, err);
+    if (r != 0 || response->get_executors == NULL)
+        return r;
+    for (size_t i = 0; i < response->get_executors->n_executors; i++) {
+        const Mesos__V1__ExecutorInfo *info = response->get_executors->executors[i]->executor_info;
+        struct sight *sight =
+            map_get(&c->sights, response->get_executors->executors[i]->agent_id->value);
+        if (sight != NULL)
+            sight->amount += sum_up(info->resources, info->n_resources);
+    }
+    return 0;
 }
 
 static const char *name_framework(const struct inquiry *q, const char *id)
@@ -436,40 +591,62 @@ static const char *name_framework(const struct inquiry *q, const char *id)
     return id;
 }
 
-static void check_agent(struct inquiry *q, const agent_record *agent, bool has_tasks)
+static void check_volumes(struct inquiry *q, const agent_record *agent)
 {
-    const char *id = agent->agent_info->id->value, *host = agent->agent_info->hostname;
     size_t volumes = 0;
     for (size_t i = 0; i < agent->n_total_resources; i++) {
         const Mesos__V1__Resource *one = agent->total_resources[i];
         volumes += one->disk != NULL && one->disk->persistence != NULL;
     }
     if (volumes > 0)
-        find(q, WEIGHT_NOTE, "volume", command_for(q, "info", id),
-             "%s holds %zu persistent volume%s. That data is out of reach until it is back.", host,
-             volumes, volumes == 1 ? "" : "s");
-    if (agent->pid == NULL)
+        find(q, WEIGHT_NOTE, "volume", command_for(q, "info", agent->agent_info->id->value),
+             "%s holds %zu persistent volume%s. That data is out of reach until it is back.",
+             agent->agent_info->hostname, volumes, volumes == 1 ? "" : "s");
+}
+
+static void check_agent(struct inquiry *q, const agent_record *agent, const struct sight *sight)
+{
+    const char *id = agent->agent_info->id->value, *host = agent->agent_info->hostname;
+    const struct json_tree *told = map_get(&q->told, id);
+    long long untold = told != NULL ? sight->instances - json_tree_integer(told, "instances") : 0;
+    check_volumes(q, agent);
+    if (untold > 0)
+        find(q, WEIGHT_NO, "tasks", command_for(q, "info", id),
+             "%lld of the service's tasks on %s %s still ending, or not in its state. Wait until "
+             "they have ended.",
+             untold, host, untold == 1 ? "is" : "are");
+    else if (agent->pid == NULL)
         find(q, WEIGHT_UNKNOWN, "tasks", NULL,
              "The agent on %s has not come back to this master, so its tasks are not known.", host);
-    else if (agent->n_allocated_resources > 0 && !has_tasks)
+    else if (hides_some(agent, sight))
         find(q, WEIGHT_UNKNOWN, "tasks", command_for(q, "info", id),
-             "Something holds resources on %s, but the master shows you no task there.", host);
+             "More is in use on %s than by the tasks that the master shows you.", host);
+    else
+        return;
+    q->has_other_work = true;
 }
 
 static int check_tasks(struct inquiry *q, struct error *err)
 {
     struct task_count c = {.inquiry = q};
+    MAP_FOREACH (&q->stopping, entry)
+        map_put(&c.sights, entry->key, arena_zalloc(q->cli->arena, sizeof(struct sight)));
     int r = cli_master_walk_tasks(q->cli, count_task, &c, err);
+    if (r == 0)
+        r = count_executors(&c, err);
     MAP_FOREACH (&c.frameworks, entry) {
         const struct tally *tally = entry->value;
-        find(q, WEIGHT_NO, "tasks", command_for(q, "drain", tally->agent_id),
-             "%zu task%s of the framework %s would be lost. A drain ends tasks in good order.",
+        q->has_other_work = true;
+        find(q, WEIGHT_NO, "tasks", command_for(q, "deactivate", tally->agent_id),
+             "%zu task%s of the framework %s would be lost. Let the agent take no more, and wait. "
+             "Or `mesos agent drain` ends all tasks there in good order.",
              tally->count, tally->count == 1 ? "" : "s", name_framework(q, entry->key));
     }
     MAP_FOREACH (&q->stopping, entry)
-        check_agent(q, entry->value, map_has(&c.busy, entry->key));
+        check_agent(q, entry->value, map_get(&c.sights, entry->key));
     map_free(&c.frameworks);
-    map_free(&c.busy);
+    map_free(&c.sights);
+    map_free(&c.executors);
     return r;
 }
 
@@ -531,8 +708,12 @@ static int inquire(struct inquiry *q, struct error *err)
     check_quorums(q);
     if (q->stopping.count == 0)
         return 0;
-    check_service(q);
-    return check_tasks(q, err);
+    ask_service(q);
+    check_jobs(q);
+    r = check_tasks(q, err);
+    MAP_FOREACH (&q->apps, entry)
+        check_app(q, entry->value);
+    return r;
 }
 
 int status_may_stop(const struct roll_call *roll, struct error *err)
@@ -552,5 +733,7 @@ int status_may_stop(const struct roll_call *roll, struct error *err)
     map_free(&q.hosts);
     map_free(&q.stopping);
     map_free(&q.serving);
+    map_free(&q.told);
+    map_free(&q.apps);
     return r != 0 ? r : statuses[q.worst];
 }

@@ -13,6 +13,7 @@
 #include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
 #include "cli/cli_race.h"
+#include "model/framework.h"
 #include "net/membership_client.h"
 #include "net/tls.h"
 #include "replica/zookeeper/election.h"
@@ -21,7 +22,7 @@
 
 #define TIMEOUT_NS (3 * NS_PER_S)
 
-enum { ANSWER_SIZE_MAX = 64 * 1024 * 1024 };
+enum { ANSWER_SIZE_MAX = 64 * 1024 * 1024, LIMIT_MAX = 200 };
 
 struct asking {
     struct roll_call *roll;
@@ -188,6 +189,8 @@ static void take_troubles(struct question *q, const struct cli_answer *answer)
         error_set(&daemon->refusal, CLI_ERROR_FAILED, "its answer is no list of troubles");
     if (daemon->troubles == NULL)
         return;
+    if (daemon->is_service && daemon->self == NULL && json_tree_text(json, "self")[0] != '\0')
+        daemon->self = json_tree_text(json, "self");
     JSON_TREE_FOREACH (json_tree_get(json, "peers"), peer)
         if (peer->type == JSON_TREE_TEXT)
             add_peer(q, peer->text);
@@ -212,24 +215,40 @@ static void take_service_leader(struct question *q, const struct cli_answer *ans
     q->daemon->leads = read_object(q, answer) != NULL;
 }
 
-// The other commands find the service in the same way. An inactive one may say why it is so.
+// The other commands take the framework "marathon". An inactive one may say why it is so. The
+// master has the troubles of a service with another name, but --may-stop must ask it.
+static int rank_service(const struct asking *a,
+                        const Mesos__V1__Master__Response__GetFrameworks__Framework *one)
+{
+    const Mesos__V1__FrameworkInfo *info = one->framework_info;
+    if (info->webui_url == NULL)
+        return 0;
+    if (strcmp(info->name, "marathon") == 0)
+        return 3 + one->active;
+    return framework_is_service(info) && cli_has_flag(a->roll->cli, "may-stop") ? 1 + one->active
+                                                                                : 0;
+}
+
 static void add_registered_service(struct asking *a)
 {
     const Mesos__V1__Master__Response__GetFrameworks *all = a->roll->frameworks;
-    const char *url = NULL;
-    bool is_active = false;
+    const Mesos__V1__FrameworkInfo *found = NULL;
     struct address address;
+    int best = 1;
+    for (size_t i = 0; i < all->n_frameworks; i++) {
+        if (rank_service(a, all->frameworks[i]) < best)
+            continue;
+        best = rank_service(a, all->frameworks[i]);
+        found = all->frameworks[i]->framework_info;
+    }
     for (size_t i = 0; i < all->n_frameworks; i++) {
         const Mesos__V1__FrameworkInfo *info = all->frameworks[i]->framework_info;
-        if (strcmp(info->name, "marathon") != 0 || info->webui_url == NULL)
-            continue;
-        if (is_active && !all->frameworks[i]->active)
-            continue;
-        url = info->webui_url;
-        is_active = all->frameworks[i]->active;
+        if (framework_is_service(info) && (found == NULL || strcmp(info->name, found->name) != 0))
+            a->roll->other_service = info->name;
     }
-    a->roll->knows_services = url == NULL || address_parse_location(url, &address, NULL) == 0;
-    if (url != NULL && a->roll->knows_services)
+    a->roll->knows_services =
+        found == NULL || address_parse_location(found->webui_url, &address, NULL) == 0;
+    if (found != NULL && a->roll->knows_services)
         add_daemon(a, &address, true);
 }
 
@@ -310,7 +329,8 @@ static void add_daemon(struct asking *a, const struct address *address, bool is_
     else
         ask(a, daemon, LEADER_PATH, take_view);
     ask(a, daemon, "/members", take_members);
-    ask(a, daemon, is_service ? "/v1/troubles" : "/troubles", take_troubles);
+    const char *list = is_service ? "/v1/troubles" : "/troubles";
+    ask(a, daemon, arena_printf(roll->cli->arena, "%s%s", list, roll->limit_query), take_troubles);
 }
 
 static int find_elected(struct roll_call *roll, struct master_list *ret_list, struct error *err)
@@ -371,12 +391,30 @@ static int read_timeout(const struct cli *cli, int64_t *ret_ns, struct error *er
     return r;
 }
 
+static int read_limit(struct cli *cli, const char **ret_query, struct error *err)
+{
+    const char *text = cli_flag_value(cli, "limit");
+    uint64_t limit;
+    *ret_query = "";
+    if (text == NULL)
+        return 0;
+    if (cli_has_flag(cli, "may-stop"))
+        return error_set(err, CLI_ERROR_USAGE,
+                         "--may-stop lists no troubles, so it takes no --limit");
+    if (text_parse_u64(text, &limit, NULL) < 0 || limit == 0 || limit > LIMIT_MAX)
+        return error_set(err, CLI_ERROR_USAGE, "--limit must be a number from 1 to %d", LIMIT_MAX);
+    *ret_query = arena_printf(cli->arena, "?limit=%u", (unsigned)limit);
+    return 0;
+}
+
 int roll_call_take(struct cli *cli, struct roll_call **ret_roll, struct error *err)
 {
     struct roll_call *roll = arena_zalloc(cli->arena, sizeof(*roll));
     struct master_list masters = {0}, services = {0};
     roll->cli = cli;
     int r = read_timeout(cli, &roll->timeout_ns, err);
+    if (r == 0)
+        r = read_limit(cli, &roll->limit_query, err);
     if (r == 0)
         r = election_is_url(cli->master) ? find_elected(roll, &masters, err)
                                          : cli_master_list(cli, &masters, err);

@@ -35,6 +35,8 @@ struct roll_call {
     const struct daemon *leader; // the master; NULL: none
     const char *election_error;  // why ZooKeeper names no leader; NULL: it does, or is not used
     bool knows_services;         // false: there may be one that was not found
+    const char *other_service;   // the name of a further one, which was not asked; or NULL
+    const char *limit_query;     // "?limit=N", or ""
     Mesos__V1__Master__Response__GetFrameworks *frameworks; // NULL: not known
 };
 
@@ -53,3 +55,5 @@ int status_may_stop(const struct roll_call *roll, struct error *err); // returns
 // Prints the text behind a label, wrapped to the terminal. `colour` may be NULL.
 void status_put_line(struct cli *cli, const char *label, const char *colour, const char *text);
 void status_put_command(struct cli *cli, const char *command); // on one line; "" prints nothing
+const char *status_quote(struct cli *cli, const char *text);   // as one word of a shell
+const char *status_service_flag(struct cli *cli); // " --service=…" if that was given, else ""
