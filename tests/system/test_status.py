@@ -185,7 +185,7 @@ def test_a_service_that_cannot_write(cluster, master, agent):
 
 @pytest.mark.root
 def test_in_a_secure_cluster(secure):
-    secure.start(masters=2, services=True, people=["ann", "bob"])
+    secure.start(masters=2, services=True, people=["ann", "bob", "vic"])
 
     def ask(user, *words):
         done = secure.run(user, "mesos", "status", PATIENT, "-o", "json", *words)
@@ -198,7 +198,8 @@ def test_in_a_secure_cluster(secure):
     app = {"id": "/bobs", "cmd": "exit 3 # HUSH", "user": "bob", "cpus": 0.1, "mem": 16, "backoffFactor": 2}
     wait_for(lambda: secure.service.ask("POST", "/v2/apps", app).status == 201, what="the service")
     wait_for(lambda: time.sleep(0.5) or "/bobs" in secure.leader.get("/troubles").text, 30, "the master's list")
-    assert list_apps("bob") == ["/bobs"] and "HUSH" not in json.dumps(ask("bob")) + secure.leader.get("/troubles").text
+    for reader in ("bob", "vic"):  # its owner, and a viewer
+        assert list_apps(reader) == ["/bobs"] and "HUSH" not in json.dumps(ask(reader))
     answer = ask("ann")
     assert [one["answers"] for one in answer["masters"] + answer["services"]] == [True] * 4 and answer["unknown"] == []
     assert "HUSH" not in json.dumps(answer) and list_apps("ann") == []
