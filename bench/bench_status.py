@@ -4,7 +4,7 @@
 
 A real master and a real mesos-marathon hold the simulated agents of mesos-swarm, with one instance on each. The command is timed from
 its start to its end: while all is well, with --may-stop, and after all agents have died at once. Each figure is the median of the
-rounds, with the longest beside it. The agents share one address, so --may-stop has to weigh all of them.
+rounds, with the longest beside it. --may-stop names three hosts. Agents share addresses, so it has to weigh up to 300.
 A run whose answer is wrong fails the benchmark.
 """
 
@@ -71,8 +71,13 @@ def count_absent(answer: Any) -> int:
     return sum(answer["counts"].get(kind, 0) for kind in ("agent_disconnected", "agent_unreachable"))
 
 
-def count_lost_apps(answer: Any) -> int:
-    return sum(one["kind"] == "only_instance" for one in answer["findings"])
+def names_the_apps(answer: Any, tasks: list[Any]) -> bool:
+    """Whether each app with a task on the machines has its finding, of the right kind."""
+    agents = set(answer["agents"])
+    there = {task["appId"] for task in tasks if task["slaveId"] in agents}
+    elsewhere = {task["appId"] for task in tasks if task["slaveId"] not in agents}
+    found = {one["text"].split()[0]: one["kind"] for one in answer["findings"] if one["kind"] != "quorum"}
+    return bool(there) and found == {app: "instances" if app in elsewhere else "only_instance" for app in there}
 
 
 def main() -> None:
@@ -92,9 +97,10 @@ def main() -> None:
         cluster.deploy(agents)
         print(f"{agents:,} agents\n{'':<16}{'median, ms':>12}{'longest, ms':>13}")
         result["well"] = cluster.measure("all is well", rounds, lambda answer: answer["state"] == "well")
-        host = json.loads(programs.get(cluster.port, "/v2/apps/app0/tasks"))["tasks"][0]["host"]
-        result["may_stop"] = cluster.measure("--may-stop", rounds, lambda answer: count_lost_apps(answer) == agents // APP_SIZE,
-                                             f"--may-stop={host}")
+        tasks = json.loads(programs.get(cluster.port, "/v2/tasks"))["tasks"]
+        hosts = sorted({task["host"] for task in tasks})
+        flags = [f"--may-stop={host}" for host in (hosts[0], hosts[len(hosts) // 2], hosts[-1])]
+        result["may_stop"] = cluster.measure("--may-stop", rounds, lambda answer: names_the_apps(answer, tasks), *flags)
         cluster.swarm.process.kill()
         result["all_down"] = cluster.measure("all agents down", rounds, lambda answer: count_absent(answer) == agents)
     result["longest_ms"] = max(result[name]["longest_ms"] for name in ("well", "all_down"))
