@@ -73,6 +73,22 @@ static void test_failures_are_grouped_by_cause(void **state)
     world_close(&w);
 }
 
+static void test_a_cause_outlasts_the_limit_of_messages(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    submit(&w, ",'cpus':0.01,'mem':1", ",'array':'1-110','maxRunning':10");
+    for (unsigned number = 1; number <= 110; number++) {
+        turn(&w, 5);
+        fail_with(&w, number, 0,
+                  FORMAT(&w, "Command exited with status 126: cannot write /x/out.%u", number));
+    }
+    expect_at(&w, "/v1/runs/1?embed=summary", "{'summary':{'causes':[{'count':110}]}}");
+    assert_string_equal(search(&w, "search=cannot&limit=1"), "1 of 110");
+    expect_answer(&w, "GET", "/v1/runs/1_110?embed=elements", "", 200, "cannot write /x/#");
+    world_close(&w);
+}
+
 static void test_one_host_has_all_failures(void **state)
 {
     struct world w;
@@ -199,6 +215,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TWICE(test_failures_are_grouped_by_cause),
+        cmocka_unit_test(test_a_cause_outlasts_the_limit_of_messages),
         cmocka_unit_test(test_one_host_has_all_failures),
         cmocka_unit_test(test_a_run_that_never_fits_says_why),
         cmocka_unit_test(test_the_search),

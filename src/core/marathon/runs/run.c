@@ -93,20 +93,44 @@ static void drop_note(struct runs *all, struct note *note)
     mem_free(note);
 }
 
+#define WORD_STARTS " /:'\""
+
+static size_t measure_word(const char *text)
+{
+    return strcspn(text + 1, WORD_STARTS) + 1;
+}
+
 // Words with a digit are indices, ids, sizes and times. They do not tell causes apart.
+static bool is_particular(const char *word, size_t size)
+{
+    return strcspn(word, "0123456789#") < size;
+}
+
 static uint64_t find_shape(const char *text)
 {
     uint64_t hash = UINT64_C(0xcbf29ce484222325); // FNV-1a
     while (*text != '\0') {
-        size_t size = strcspn(text + 1, " /:'\"") + 1;
-        bool has_digit = false;
-        for (size_t i = 0; i < size; i++)
-            has_digit = has_digit || (text[i] >= '0' && text[i] <= '9');
-        for (size_t i = 0; i < size && !has_digit; i++)
+        size_t size = measure_word(text);
+        bool counts = !is_particular(text, size);
+        for (size_t i = 0; i < size && counts; i++)
             hash = (hash ^ (uint8_t)text[i]) * UINT64_C(0x100000001b3);
         text += size;
     }
     return hash | 1;
+}
+
+void run_put_general_text(const char *text, struct buf *out)
+{
+    for (size_t size; *text != '\0'; text += size) {
+        size = measure_word(text);
+        if (!is_particular(text, size)) {
+            buf_append(out, text, size);
+            continue;
+        }
+        if (strchr(WORD_STARTS, *text) != NULL)
+            buf_putc(out, *text);
+        buf_putc(out, '#');
+    }
 }
 
 void run_set_note(struct run *run, struct note **slot, const char *text)

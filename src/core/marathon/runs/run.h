@@ -269,6 +269,8 @@ void run_mark_begun(struct run *run, struct element *e);
 // Sets the state and draws the consequences. The caller has had the page written, if need be.
 void run_set_state(struct run *run, uint32_t position, enum element_state state);
 void run_set_note(struct run *run, struct note **slot, const char *text); // NULL clears it
+// Appends the text with "#" for each word that has a digit. That keeps its shape.
+void run_put_general_text(const char *text, struct buf *out);
 
 // ---- run_definition.c ----
 // Checks and completes a submission. Returns false if there are problems.

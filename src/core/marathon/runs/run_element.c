@@ -18,7 +18,8 @@
 
 #define START_AGAIN_NS (2 * NS_PER_S) // messages to executors may get lost
 
-// A run keeps this many different messages, so that its elements stay small.
+// A run keeps this many different messages, so that its elements stay small. It keeps as many
+// again in their general form.
 enum { MESSAGES_MAX = 100, MESSAGE_SIZE_MAX = 500 };
 
 enum { REQUEUES_MAX = 5 }; // after NODE_FAIL, beyond the element's retries
@@ -142,18 +143,38 @@ static char *cut_message(const char *text)
     return mem_strndup(text, size);
 }
 
+// Returns false if the text is new, and the run has added `max` messages already.
+static bool keep_message(struct run *run, struct element *e, const char *text, uint32_t max)
+{
+    bool is_new = !map_has(&run->marathon->runs->notes, text);
+    if (is_new && run->note_count >= max)
+        return false;
+    run->note_count += is_new;
+    run_set_note(run, &e->message, text);
+    return true;
+}
+
 static void set_message(struct run *run, struct element *e, const char *text)
 {
     AUTO_FREE char *cut = cut_message(text);
-    bool is_new = !map_has(&run->marathon->runs->notes, cut);
-    if (is_new && run->note_count == MESSAGES_MAX) {
-        // Only its message tells that an element has not started.
-        if (text_starts_with(text, TASK_UNSTARTED_TEXT))
-            run_set_note(run, &e->message, TASK_UNSTARTED_TEXT "see the run's earlier messages");
+    keep_message(run, e, cut, MESSAGES_MAX);
+}
+
+// Beyond the limit, the general form keeps the element with those that have failed alike.
+static void set_cause(struct run *run, struct element *e, const char *text)
+{
+    AUTO_FREE char *cut = cut_message(text);
+    AUTO_BUF struct buf general = BUF_INIT;
+    if (keep_message(run, e, cut, MESSAGES_MAX))
+        return;
+    // Only its message tells that an element has not started.
+    if (text_starts_with(text, TASK_UNSTARTED_TEXT)) {
+        run_set_note(run, &e->message, TASK_UNSTARTED_TEXT "see the run's earlier messages");
         return;
     }
-    run->note_count += is_new;
-    run_set_note(run, &e->message, cut);
+    run_put_general_text(cut, &general);
+    if (general.size > 0)
+        keep_message(run, e, general.data, 2 * MESSAGES_MAX);
 }
 
 static struct element *decide(struct run *run, uint32_t position, enum element_state fate)
@@ -275,7 +296,7 @@ static void take_message(struct run *run, struct element *e, const struct outcom
             mem_printf("Memory limit exceeded: it asked for %.12g MB", (double)run->mem / 1000);
         set_message(run, e, text);
     } else if (outcome->message[0] != '\0' && !outcome->is_only_exit) {
-        set_message(run, e, outcome->message);
+        set_cause(run, e, outcome->message);
     }
 }
 
