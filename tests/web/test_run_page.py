@@ -4,7 +4,7 @@
 import os
 
 import looks
-from harness import request
+from harness import request, wait_for
 from marathon_service import Marathon
 from runs import act, elements, submit, wait_ended
 from test_services import fill, press
@@ -45,6 +45,20 @@ def test_failures_and_running_them_again(cluster, master, agent, pages):
     page.resize(360, 780, phone=True)
     looks.settle(page)
     looks.check_width(page)
+
+
+def test_running_all_again_kills_nothing(cluster, master, agent, pages):
+    service = Marathon(cluster, master).start()
+    wait_ended(service, submit(service, "test $MESOS_JOB_ATTEMPT = 0 || exec sleep 100"))
+    page = pages(service, "/#/runs/1")
+    press(page, "Run all again")
+    page.run("""const own = window.fetch;
+        window.fetch = (path, options) => (options?.method === 'POST' ? own(path, options) : new Promise(() => {})); 0""")
+    act(service, 1, "requeue")  # the page does not learn of it
+    wait_for(lambda: elements(service, 1)[0]["state"] == "RUNNING", what="the second attempt")
+    press(page, "Run them again", "dialog[open]")
+    page.wait("!document.querySelector('dialog[open]')")
+    assert [(one["state"], one["attempt"]) for one in elements(service, 1)] == [("RUNNING", 1)]
 
 
 def test_the_picture_and_the_search_cover_all_elements(cluster, master, pages):
@@ -97,3 +111,12 @@ def test_a_submitter_cancels_her_own_run(cluster, master, pages):
     press(page, "Cancel the run", "dialog[open]")
     page.wait_text("By ann", "document.querySelector('#elements')")
     assert [elements(service, number)[0]["state"] for number in (1, 2)] == ["CANCELLED", "PENDING"]
+
+    assert request("POST", service.address, "/v1/runs", {"run": {"cmd": "true"}, "array": "0-1", "hold": True}, login="ann:b").status == 201
+    act(service, 3, "release", indices="1")
+    act(service, 3, "hold", indices="1")  # as the admin
+    page.run("location.hash = '#/runs/3'")
+    press(page, "Release")
+    page.wait_text("may have run already", "document.querySelector('dialog[open]')")
+    press(page, "Release", "dialog[open]")
+    page.wait_text("1 element stays held", "document.querySelector('#warnings')")

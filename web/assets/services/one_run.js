@@ -11,6 +11,7 @@ import { DataTable } from '../parts/table.js';
 import { Empty, Facts, Failure, Meter, PageHead, Section, Skeleton, Time } from '../parts/bits.js';
 import { call, info } from './data.js';
 import { sandboxHref } from './bits.js';
+import { Warnings } from './compare.js';
 import { Causes } from './run_causes.js';
 import { Picture } from './run_picture.js';
 import { FAILED_STATES, REASONS, STATES, State, countEnded, countOf, idOf, runHref, statesOf, took, why } from './run_words.js';
@@ -18,6 +19,7 @@ import { FAILED_STATES, REASONS, STATES, State, countEnded, countOf, idOf, runHr
 /** @typedef {import('./run_words.js').Run} Run */
 
 const EVERY_MS = 3000; // no event tells of an element's end
+const ENDED_STATES = ['COMPLETED', 'CANCELLED', ...FAILED_STATES]; // a requeue of all would kill what runs by now
 const EXECUTOR_MB = 32; // that an agent adds to a task's limit
 const ELEMENTS_PER_MS = 100; // each look is a pass over all elements, so a larger run is asked less often
 
@@ -30,7 +32,7 @@ function Action({ text, children, ...rest }) {
     ${isOpen && html`<${Ask} ...${rest} close=${() => setOpen(false)}>${children}<//>`}`;
 }
 
-/** @type {(props: {run: Run, path: string, done: () => void}) => unknown} */
+/** @type {(props: {run: Run, path: string, done: (answer: {warnings?: string[]} | null) => void}) => unknown} */
 function Actions({ run, path, done }) {
   const send = (action, body) => () => call('POST', `${path}/actions/${action}`, body).then(done);
   const failed = countOf(run, 'FAILED');
@@ -41,9 +43,11 @@ function Actions({ run, path, done }) {
       <p>${t('They start with the same command and the same limits. The other elements stay as they are.')}</p>
       ${hasHitLimit && html`<p>${t('Some have hit a limit, and will probably hit it again.')}</p>`}<//>`}
     ${REASONS[run.firstWaiting?.reason] === REASONS.Held && html`<${Action} key="release" text=${t('Release')} title=${t('Let the held elements start?')}
-      submit=${t('Release')} send=${send('release')} />`}
+      submit=${t('Release')} send=${send('release')}>
+      <p>${t('If a restore from a backup has held them, they may have run already, and would then run twice.')}</p><//>`}
     ${run.ended ? html`<${Action} key="all" text=${t('Run all again')} title=${tn(run.count, 'Run {0} element again?', 'Run all {0} elements again?')}
-      submit=${t('Run them again')} send=${send('requeue')}><p>${t('Those that have completed start again too, and may overwrite their results.')}</p><//>`
+      submit=${t('Run them again')} send=${send('requeue', { states: ENDED_STATES })}>
+      <p>${t('Those that have completed start again too, and may overwrite their results.')}</p><//>`
     : html`<${Action} key="cancel" text=${t('Cancel the run')} title=${t('Cancel this run?')} submit=${t('Cancel the run')} send=${send('cancel')}>
       <p>${t('Pending elements end at once, and running ones are killed.')}</p><//>`}
   </div>`;
@@ -134,8 +138,14 @@ function LiveRun({ first, query, trail }) {
   const every = Math.max(EVERY_MS, first.count / ELEMENTS_PER_MS);
   const { data, error, reload } = useLive(path, { embed: 'summary,picture,firstWaiting' }, { topics: ['link'], every });
   const run = data ?? first;
+  const [warnings, setWarnings] = useState([]);
+  const done = (answer) => {
+    setWarnings(answer?.warnings ?? []);
+    reload();
+  };
   return html`<${PageHead} title=${`${t('Run')} ${run.number} (${run.name})`} trail=${trail}>
-      ${first.definition && html`<${Actions} run=${run} path=${path} done=${reload} />`}<//>
+      ${first.definition && html`<${Actions} run=${run} path=${path} done=${done} />`}<//>
+    <${Warnings} of=${warnings} />
     ${error && html`<${Failure} error=${error} retry=${reload} />`}
     <${Facts} of=${[
       [t('State'), html`<${State} of=${run} />`], [t('User'), run.user], [t('Submitted'), html`<${Time} at=${run.submitted / 1000} />`], [t('Took'), took(run)],

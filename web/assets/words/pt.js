@@ -120,6 +120,7 @@ export default {
   'Health check': 'Verificação de saúde',
   'Healthy': 'Saudável',
   'Host': 'Host',
+  'If a restore from a backup has held them, they may have run already, and would then run twice.': 'Se a restauração de um backup os reteve, eles podem já ter sido executados, e seriam executados duas vezes.',
   'Image': 'Imagem',
   'Index': 'Índice',
   'Instance': 'Instância',
