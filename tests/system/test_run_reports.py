@@ -2,6 +2,7 @@
 """What the commands tell of a run: its progress, why it waits, why it has failed, and what it has used.
 tests/unit/marathon/test_run_views.c has the rules of the service, and tests/unit/cli/test_runs.c those of the words."""
 
+import contextlib
 import http.server
 import json
 import os
@@ -9,12 +10,14 @@ import pathlib
 import re
 import signal
 import threading
+import time
 
 import pytest
 
 from cli import FAILED, NOT_FOUND, Cli
-from harness import get, wait_for
+from harness import request, wait_for
 from marathon_service import Marathon
+from runs import act
 
 PROGRAM = """#!/bin/sh
 echo "reading in.$1" >&2
@@ -42,6 +45,29 @@ def mesos(cluster, master, monkeypatch):
     return command
 
 
+@contextlib.contextmanager
+def proxy_of(address, look):
+    """Gives the address of a proxy. look(path, body) sees each request, and may return another path."""
+
+    class Proxy(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            body = self.rfile.read(int(self.headers.get("Content-Length", 0))) or None
+            headers = {name: self.headers[name] for name in ("Content-Type", "Accept") if name in self.headers}
+            answer = request(self.command, address, look(self.path, body) or self.path, body, headers=headers)
+            self.send_response(answer.status)
+            self.end_headers()
+            self.wfile.write(answer.body)
+
+        do_POST = do_GET
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Proxy) as proxy:
+        threading.Thread(target=proxy.serve_forever).start()
+        try:
+            yield "127.0.0.1:%d" % proxy.server_port
+        finally:
+            proxy.shutdown()
+
+
 def test_one_command_names_each_error(mesos):
     done = mesos.run("job submit --wait -n 8 --cpus=0.1 --mem=64 --time=3secs -- ./prog {index}")
     said = done.stderr.decode()
@@ -58,7 +84,7 @@ def test_one_command_names_each_error(mesos):
     reading in.6
   Submit it again with a larger --time, and --array=6
 For the whole output: mesos job logs 1 --stderr --state=failed
-To run what failed again: mesos job requeue 1 --failed --wait
+To run again what hit no limit: mesos job requeue 1 --failed --indices=1-5 --wait
 """
     assert report in said and said.endswith("mesos: Run 1: 2 completed, 6 failed\n")
     assert re.search(r"^Peak memory: [\d.]+[KM]B of 64MB asked, in 1_\d; [\d.]+[KM]B on average$", said, re.M)
@@ -74,6 +100,7 @@ To run what failed again: mesos job requeue 1 --failed --wait
     failed = mesos.rows("job runs 1 --state=failed")
     assert [(row["ELEMENT"], row["STATE"]) for row in failed] == [("1_%d" % i, "failed") for i in range(1, 7)]
     assert mesos("job runs 1 --state=timeout -q") == "1_6\n"
+    assert mesos("job runs 1 --state=FAILED -q") == "1_1\n1_2\n1_3\n1_4\n1_5\n"  # as the JSON spells it
     logs = mesos("job logs 1 --stderr --state=failed")
     assert logs.startswith("==> 1_1: failed, exit code 1 <==\nreading in.1\nFileNotFoundError: data/in.1\n==> 1_2")
     assert logs.count("==>") == 6
@@ -116,20 +143,53 @@ def test_an_agent_that_hangs_hides_only_the_last_lines(cluster, mesos):
 def test_a_service_without_summaries(mesos):
     """Earlier releases ignore what they do not know in `embed`. A proxy takes it out here."""
     mesos("job submit --wait --array=1,2 --cpus=0.1 -- ./prog {index}", FAILED)
-    service = mesos.service.address
-
-    class Proxy(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            answer = get(service, self.path.replace("summary", "unknown"))
-            self.send_response(answer.status)
-            self.end_headers()
-            self.wfile.write(answer.body)
-
-    with http.server.HTTPServer(("127.0.0.1", 0), Proxy) as proxy:
-        threading.Thread(target=proxy.serve_forever).start()
-        done = mesos.run("job wait 1 --service=127.0.0.1:%d" % proxy.server_port)
-        proxy.shutdown()
+    with proxy_of(mesos.service.address, lambda path, _: path.replace("summary", "unknown")) as proxy:
+        done = mesos.run("job wait 1 --service=" + proxy)
     assert done.returncode == FAILED and b"data/in.1\n1_2: failed, exit code 1\n    reading in.2" in done.stderr
+
+
+def test_a_requeue_just_before_the_summary(mesos):
+    mesos("job submit --wait --array=1,2 --cpus=0.1 -- ./prog {index}", FAILED)
+    summaries = []
+
+    def look(path, _):
+        if "summary" in path:
+            summaries.append(path)
+        if len(summaries) == 1:
+            act(mesos.service, 1, "requeue", hold=True) if "summary" in path else act(mesos.service, 1, "cancel")
+
+    with proxy_of(mesos.service.address, look) as proxy:
+        mesos.fails("job wait 1_2 --service=" + proxy, FAILED, "Element 1_2: cancelled")
+
+
+def test_the_master_lists_its_agents_once(cluster, master, mesos):
+    cluster.start_agent(master, resources="cpus:4;mem:1024;disk:1024")
+    for _ in range(2):
+        mesos("job submit --array=1,3 --cpus=3 -- ./prog {index}")
+    mesos("job wait 1 3 -q", FAILED)
+    calls = []
+    with proxy_of(master.address, lambda path, body: calls.append(path)) as proxy:
+        done = mesos.run("job wait 1 3 --master=%s --service=%s" % (proxy, mesos.service.address))
+    assert done.stderr.count(b"FileNotFoundError") == 2 and calls.count("/api/v1") == 1
+
+
+def test_each_file_of_a_run_is_printed_once(cluster, master, mesos):
+    cluster.start_agent(master, hostname="localhost", resources="cpus:4;mem:1024;disk:1024")
+    mesos("job submit --wait --nodes=2 --cpus=0.1 --stdout=rank.{rank} -- sh -c".split() + ["echo rank $MESOS_JOB_RANK"])
+    assert mesos("job logs 1") == "rank 0\nrank 1\n"
+    mesos("job submit --wait --array=1,3 --cpus=0.1 --stdout=all -- echo same")
+    assert mesos("job logs 2") == pathlib.Path("all").read_text(encoding="utf-8")
+    mesos.fails("job logs 2 --state=completed", FAILED, "/all, so --state cannot")
+
+
+def test_no_progress_goes_between_the_output(cluster, mesos):
+    """The agent stands still for longer than a plain line of progress waits."""
+    mesos("job submit --wait -n 3 --cpus=0.1 -- echo {index}")
+    cluster.agents[0].send_signal(signal.SIGSTOP)
+    logs = mesos.popen(cluster, "job logs 1")
+    time.sleep(2.5)
+    cluster.agents[0].send_signal(signal.SIGCONT)
+    assert logs.communicate() == (b"0\n1\n2\n", b"") and mesos("job logs 1 -q") == "0\n1\n2\n"
 
 
 def test_progress_and_why_a_run_waits(cluster, mesos):

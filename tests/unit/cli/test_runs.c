@@ -89,7 +89,9 @@ static void a_sample_is_called_one(void **state)
                         "--state=out_of_memory -q | cut -d_ -f2 | paste -sd,)\n"
                         "5 more have other causes: mesos job runs 17 --state=failed,cancelled\n"
                         "For the whole output: mesos job logs 17 --stderr --state=failed\n"
-                        "To run what failed again: mesos job requeue 17 --failed --wait\n");
+                        "To run again what hit no limit: mesos job requeue 17 --failed "
+                        "--indices=$(mesos job runs 17 --state=FAILED,node_fail -q | cut -d_ -f2 | "
+                        "paste -sd,) --wait\n");
 }
 
 static void paths_are_those_of_the_service(void **state)

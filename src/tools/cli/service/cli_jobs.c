@@ -641,7 +641,9 @@ const struct cli_command cli_job_commands[] = {
          {AT_SERVICE,
           {0, "state", "LIST",
            "Only submitted runs or elements in these states: pending, running, completed, failed, "
-           "cancelled or active. Kinds of failed are timeout, out_of_memory and node_fail.",
+           "cancelled or active. Kinds of failed are timeout, out_of_memory, node_fail, and FAILED "
+           "in "
+           "capitals for all others.",
            NULL, 0},
           {0, "user", "USER", "Only submitted runs of this user.", NULL, 0},
           {0, "name", "NAME", "Only submitted runs with this name.", NULL, 0}},
@@ -670,6 +672,7 @@ const struct cli_command cli_job_commands[] = {
                   {"job logs -e 17 --state=failed", "the errors of all that failed"},
                   {"job logs -f 17_3", "follow one element of an array"}},
      .has_output = true,
+     .has_ids = true,
      .run = run_job_logs},
     {.name = "job stop",
      .summary = "Stop runs of a job.",

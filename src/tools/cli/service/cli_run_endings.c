@@ -15,6 +15,7 @@
 #include "cli/cli_notes.h"
 #include "cli/cli_parts.h"
 #include "cli/cli_progress.h"
+#include "cli/service/cli_app.h"
 #include "cli/service/cli_runs.h"
 
 enum {
@@ -61,16 +62,11 @@ void cli_run_put_error_key(const struct json_tree *lines, struct buf *out)
 
 // ---- reading ----
 
-struct place {
-    struct cli_sandbox sandbox;
-    struct error failure; // its code is 0 while the agent answers
-};
-
 struct reading {
     struct cli *cli;
     const struct json_tree *run;
-    const char *framework;
-    struct map places; // an agent's id -> struct place
+    struct app_places *places;
+    struct map failures; // an agent's id -> struct error, if it cannot be asked
     double deadline;
 };
 
@@ -95,35 +91,43 @@ static int read_here(const struct reading *r, const struct json_tree *element, c
     return 0;
 }
 
-// The master is asked once for each agent, and an agent that is away costs its time once.
+static int ask_agent(struct reading *r, const struct json_tree *element, const char *file,
+                     struct buf *out, struct error *err)
+{
+    struct app_task task = {.id = json_tree_text(element, "taskId"),
+                            .agent_id = json_tree_text(element, "agentId")};
+    struct app_place place;
+    int code = cli_app_find_place(r->cli, r->places, &task, false, &place, err);
+    if (code != 0)
+        return code;
+    place.agent->sandbox.path = place.path;
+    code = cli_log_put_tail(&place.agent->sandbox, file, LINES_MAX, "", out, NULL, err);
+    if (code == CLI_ERROR_NOT_FOUND)
+        return error_set(err, code, "it is gone, or was never written");
+    if (code == CLI_ERROR_UNREACHABLE)
+        return error_set(err, code, "the agent on %s does not answer",
+                         cli_run_join(r->cli, json_tree_get(element, "hosts"), false));
+    return code;
+}
+
+// An agent that is away costs its time once. The answers are freed after each read.
 static int read_sandbox(struct reading *r, const struct json_tree *element, const char *file,
                         struct buf *out, struct error *err)
 {
     struct cli *cli = r->cli;
     const char *agent = json_tree_text(element, "agentId");
-    const char *task = json_tree_text(element, "taskId");
-    struct place *place = map_get(&r->places, agent);
-    if (place == NULL) {
-        place = arena_zalloc(cli->arena, sizeof(*place));
-        map_put(&r->places, agent, place);
-        cli_sandbox_open(cli, cli_run_make_task(cli, r->framework, task, agent), &place->sandbox,
-                         &place->failure);
-    }
-    if (place->failure.code != 0) {
-        *err = place->failure;
+    const struct error *failure = map_get(&r->failures, agent);
+    if (failure != NULL) {
+        *err = *failure;
         return err->code;
     }
-    place->sandbox.timeout_ms = ANSWER_MS;
-    place->sandbox.path =
-        arena_printf(cli->arena, "/frameworks/%s/executors/%s/runs/latest", r->framework, task);
-    int code = cli_log_put_tail(&place->sandbox, file, LINES_MAX, "", out, NULL, err);
-    if (code == CLI_ERROR_NOT_FOUND)
-        return error_set(err, code, "it is gone, or was never written");
-    if (code == CLI_ERROR_UNREACHABLE)
-        error_set(err, code, "the agent on %s does not answer",
-                  cli_run_join(cli, json_tree_get(element, "hosts"), false));
-    if (code != 0)
-        place->failure = *err;
+    struct arena *arena = TAKE_PTR(cli->arena);
+    cli->arena = arena_new(0, 0);
+    int code = ask_agent(r, element, file, out, err);
+    arena_free(cli->arena);
+    cli->arena = arena;
+    if (code != 0 && code != CLI_ERROR_NOT_FOUND)
+        map_put(&r->failures, agent, arena_dup(arena, err, sizeof(*err)));
     return code;
 }
 
@@ -136,7 +140,7 @@ static int read_stream(struct reading *r, const struct json_tree *element, bool 
     if (path[0] != '/')
         return read_sandbox(r, element, path, out, err);
     if (cli_run_shares_output(r->run, is_stderr))
-        return error_set(err, CLI_ERROR_FAILED, "all elements write to %s", path);
+        return error_set(err, CLI_ERROR_FAILED, "several elements may write to %s", path);
     return read_here(r, element, path, out, err);
 }
 
@@ -247,15 +251,12 @@ static size_t share_reads(const struct json_tree *causes)
     return 1;
 }
 
-void cli_run_read_endings(struct cli *cli, struct json_tree *run)
+void cli_run_read_endings(struct cli *cli, struct app_places *places, struct json_tree *run)
 {
     const struct json_tree *causes = json_tree_get(json_tree_get(run, "summary"), "causes");
-    struct reading r = {.cli = cli, .run = run, .deadline = cli_now() + PATIENCE_S};
-    struct json_tree *info;
-    if (cli_run_count_failed(run) == 0 ||
-        cli_app_ask(cli, "GET", "/v2/info", NULL, &info, NULL) != 0)
-        return;
-    r.framework = json_tree_text(info, "frameworkId");
+    struct reading r = {
+        .cli = cli, .run = run, .places = places, .deadline = cli_now() + PATIENCE_S};
+    places->timeout_ms = ANSWER_MS;
     JSON_TREE_FOREACH (causes, cause) {
         const char *state = json_tree_text(cause, "state");
         if (strcmp(state, "FAILED") == 0)
@@ -264,5 +265,5 @@ void cli_run_read_endings(struct cli *cli, struct json_tree *run)
             read_cause(&r, cause, 1); // one shows how far they had come
     }
     cli_progress_end();
-    map_free(&r.places);
+    map_free(&r.failures);
 }

@@ -45,11 +45,13 @@ bool cli_run_shares_output(const struct json_tree *run, bool is_stderr)
     return json_tree_integer(run, "count") > 1;
 }
 
-// Appends what a letter of a pattern stands for, in the task of rank 0.
-static void put_letter(const struct json_tree *run, const struct json_tree *element, char letter,
-                       int width, struct buf *out)
+// Appends what a letter of a pattern stands for, in the task of that rank.
+static void put_letter(const struct json_tree *run, const struct json_tree *element, int rank,
+                       char letter, int width, struct buf *out)
 {
     const struct json_tree *host = json_tree_get(element, "hosts")->first;
+    for (int i = 0; letter == 'N' && i < rank && host != NULL; i++)
+        host = host->next;
     if (letter == 'x' || letter == 'u')
         buf_puts(out, json_tree_text(run, letter == 'x' ? "name" : "user"));
     else if (letter == 'N')
@@ -60,13 +62,13 @@ static void put_letter(const struct json_tree *run, const struct json_tree *elem
         buf_printf(out, "%0*lld", width,
                    (long long)json_tree_integer(element, letter == 'j' ? "number" : "index"));
     else if (letter == 't')
-        buf_printf(out, "%0*d", width, 0);
+        buf_printf(out, "%0*d", width, rank);
     else
         buf_putc(out, letter);
 }
 
-const char *cli_run_output_path(struct cli *cli, const struct json_tree *run,
-                                const struct json_tree *element, bool is_stderr)
+static const char *path_of_rank(struct cli *cli, const struct json_tree *run,
+                                const struct json_tree *element, int rank, bool is_stderr)
 {
     const char *pattern = pattern_of(run, is_stderr), *folder = json_tree_text(run, "workDir");
     AUTO_BUF struct buf path = BUF_INIT;
@@ -82,11 +84,17 @@ const char *cli_run_output_path(struct cli *cli, const struct json_tree *run,
             width = width < PADDING_MAX ? width * 10 + (*at - '0') : width;
         if (*at == '\0')
             break;
-        put_letter(run, element, *at, width < PADDING_MAX ? width : PADDING_MAX, &path);
+        put_letter(run, element, rank, *at, width < PADDING_MAX ? width : PADDING_MAX, &path);
     }
     if (path.size == 0 || path.data[0] == '/' || folder[0] == '\0')
         return arena_strdup(cli->arena, path.data);
     return arena_printf(cli->arena, "%s/%s", folder, path.data);
+}
+
+const char *cli_run_output_path(struct cli *cli, const struct json_tree *run,
+                                const struct json_tree *element, bool is_stderr)
+{
+    return path_of_rank(cli, run, element, 0, is_stderr);
 }
 
 // A run may name any path. So a file counts only if the run's user owns it, and it is not older
@@ -128,6 +136,22 @@ static int print_file(struct cli *cli, const struct json_tree *run, const struct
     int r = size < 0 ? error_set(err, CLI_ERROR_FAILED, "Cannot read %s: %s", path, strerror(errno))
                      : 0;
     cli_lines_print_end(&lines);
+    return r;
+}
+
+// Prints the files of all ranks. `seen` has the paths that were printed already.
+static int print_files(struct cli *cli, const struct json_tree *run,
+                       const struct json_tree *element, struct map *seen, struct error *err)
+{
+    int r = 0;
+    size_t ranks = json_tree_get(element, "hosts")->count;
+    for (size_t rank = 0; r == 0 && (rank == 0 || rank < ranks); rank++) {
+        const char *path = path_of_rank(cli, run, element, (int)rank, cli_has_flag(cli, "stderr"));
+        if (map_has(seen, path))
+            continue;
+        map_put(seen, path, NULL);
+        r = print_file(cli, run, element, path, err);
+    }
     return r;
 }
 
@@ -204,6 +228,11 @@ static int check_output(struct cli *cli, const struct json_tree *run, struct err
     if (path != NULL && (cli_has_flag(cli, "follow") || cli_has_flag(cli, "lines")))
         return error_set(err, CLI_ERROR_FAILED,
                          "The run writes that to the file %s. Use `tail` on it", path);
+    if (path != NULL && cli_has_flag(cli, "state") &&
+        cli_run_shares_output(run, cli_has_flag(cli, "stderr")))
+        return error_set(err, CLI_ERROR_FAILED,
+                         "Several elements may write to %s, so --state cannot select their output",
+                         path);
     if (cli_has_flag(cli, "follow") && elements->count > 1)
         return error_set(err, CLI_ERROR_USAGE, "--follow takes one element, such as %s",
                          cli_run_id(cli, run, elements->first));
@@ -212,35 +241,43 @@ static int check_output(struct cli *cli, const struct json_tree *run, struct err
 
 // With --state, each element gets a heading. Without it, scripts read the outputs as one.
 static int print_element(struct cli *cli, const struct json_tree *run,
-                         const struct json_tree *element, const char *framework, struct error *err)
+                         const struct json_tree *element, const char *framework, struct map *seen,
+                         struct error *err)
 {
     const char *path = find_path(cli, run, element), *why = cli_run_why(cli, run, element);
     if (cli_has_flag(cli, "state") && cli->output != CLI_JSON)
         cli_print("==> %s: %s%s%s <==\n", cli_run_id(cli, run, element),
                   cli_run_state(cli, element), why[0] != '\0' ? ", " : "", why);
     if (path != NULL)
-        return print_file(cli, run, element, path, err);
+        return print_files(cli, run, element, seen, err);
     return cli_task_logs_of(cli, make_task(cli, framework, element), err);
+}
+
+// The reader of a pipe may write to the terminal that has the bar. And progress is no output.
+static bool has_file_of_its_own(void)
+{
+    struct stat out, errors;
+    if (fstat(STDOUT_FILENO, &out) < 0 || fstat(STDERR_FILENO, &errors) < 0)
+        return false;
+    return S_ISREG(out.st_mode) && (out.st_dev != errors.st_dev || out.st_ino != errors.st_ino);
 }
 
 // One element's missing file does not hide the output of the others.
 static int print_logs(struct cli *cli, const struct json_tree *run, const char *framework,
-                      struct error *err)
+                      struct map *seen, struct error *err)
 {
     const struct json_tree *elements = json_tree_get(run, "elements");
-    bool is_one_file = find_path(cli, run, elements->first) != NULL &&
-                       cli_run_shares_output(run, cli_has_flag(cli, "stderr"));
-    bool shows_progress = elements->count > 1 && !isatty(STDOUT_FILENO);
+    bool shows_progress = elements->count > 1 && has_file_of_its_own();
     size_t printed = 0, failures = 0;
     JSON_TREE_FOREACH (elements, element) {
-        if (!json_tree_has(element, "taskId") || (is_one_file && printed > 0))
+        if (!json_tree_has(element, "taskId"))
             continue;
         struct arena *arena = TAKE_PTR(cli->arena);
         cli->arena = arena_new(0, 0);
         if (shows_progress)
             cli_progress_bar(cli, printed, elements->count, "Reading the output of %s",
                              cli_run_id(cli, run, element));
-        int r = print_element(cli, run, element, framework, err);
+        int r = print_element(cli, run, element, framework, seen, err);
         bool is_final = r == CLI_ERROR_USAGE || r == CLI_ERROR_DENIED || elements->count == 1;
         bool is_early = r == CLI_ERROR_NOT_FOUND && !json_tree_has(element, "ended");
         if (r != 0 && !is_final && !is_early && ++failures <= TROUBLES_SHOWN)
@@ -282,5 +319,9 @@ int cli_run_logs(struct cli *cli, struct error *err)
     if (cli_has_flag(cli, "follow") && (r = cli_app_look_on(cli, look_for_sandbox, &f, err)) == 0)
         r = cli_run_get_elements(cli, f.id, &run, err);
     cli_progress_end();
-    return r != 0 ? r : print_logs(cli, run, f.framework, err);
+    struct map seen = MAP_INIT;
+    if (r == 0)
+        r = print_logs(cli, run, f.framework, &seen, err);
+    map_free(&seen);
+    return r;
 }

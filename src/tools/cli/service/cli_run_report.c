@@ -8,6 +8,8 @@
 #include "base/text.h"
 #include "cli/service/cli_runs.h"
 
+#define TO_INDICES " | cut -d_ -f2 | paste -sd," // makes a list of indices from ids
+
 enum {
     EXECUTOR_MB = 32,     // that an agent adds to a task's limit
     ENDINGS_SHOWN = 5,    // of one cause
@@ -132,6 +134,19 @@ static void put_endings(struct cli *cli, const struct json_tree *run, const stru
                    cli_run_text(cli, cause, "unread"));
 }
 
+static bool has_short_indices(const struct json_tree *cause)
+{
+    return !json_tree_is_true(cause, "hasMoreIndices") &&
+           strlen(json_tree_text(cause, "indices")) <= ARRAY_SIZE_MAX;
+}
+
+// Returns whether another attempt may end in another way.
+static bool may_pass(const struct json_tree *cause)
+{
+    const char *state = json_tree_text(cause, "state");
+    return strcmp(state, "FAILED") == 0 || strcmp(state, "NODE_FAIL") == 0;
+}
+
 // An element that has hit a limit would hit it again, and a requeue keeps the limits.
 static void put_limit_advice(struct cli *cli, const struct json_tree *run,
                              const struct json_tree *cause, struct buf *out)
@@ -144,12 +159,42 @@ static void put_limit_advice(struct cli *cli, const struct json_tree *run,
     buf_printf(out, "  Submit it again with a larger %s", is_memory ? "--mem" : "--time");
     if (!json_tree_has(run, "array"))
         buf_putc(out, '\n');
-    else if (!json_tree_is_true(cause, "hasMoreIndices") && strlen(indices) <= ARRAY_SIZE_MAX)
+    else if (has_short_indices(cause))
         buf_printf(out, ", and --array=%s\n", indices);
     else
-        buf_printf(out,
-                   ", and --array=$(mesos job runs %s --state=%s -q | cut -d_ -f2 | paste -sd,)\n",
+        buf_printf(out, ", and --array=$(mesos job runs %s --state=%s -q" TO_INDICES ")\n",
                    cli_run_text(cli, run, "number"), text_lower(arena_strdup(cli->arena, state)));
+}
+
+// What has hit a limit is left out, since the report tells to submit that anew.
+static void put_requeue_advice(struct cli *cli, const struct json_tree *run, const char *id,
+                               struct buf *out)
+{
+    const struct json_tree *summary = json_tree_get(run, "summary"), *only = NULL;
+    const struct json_tree *counts = json_tree_get(run, "counts");
+    bool has_others = json_tree_integer(summary, "withOtherCauses") > 0;
+    bool has_hit_limit = has_others && (json_tree_integer(counts, "TIMEOUT") > 0 ||
+                                        json_tree_integer(counts, "OUT_OF_MEMORY") > 0);
+    size_t count = 0;
+    JSON_TREE_FOREACH (json_tree_get(summary, "causes"), cause) {
+        const char *state = json_tree_text(cause, "state");
+        if (strcmp(state, "TIMEOUT") == 0 || strcmp(state, "OUT_OF_MEMORY") == 0)
+            has_hit_limit = true;
+        if (may_pass(cause)) {
+            only = cause;
+            count++;
+        }
+    }
+    if (!has_hit_limit) {
+        buf_printf(out, "To run what failed again: mesos job requeue %s --failed --wait\n", id);
+        return;
+    }
+    buf_printf(out, "To run again what hit no limit: mesos job requeue %s --failed --indices=", id);
+    if (count == 1 && !has_others && has_short_indices(only))
+        buf_puts(out, cli_run_text(cli, only, "indices"));
+    else
+        buf_printf(out, "$(mesos job runs %s --state=FAILED,node_fail -q" TO_INDICES ")", id);
+    buf_puts(out, " --wait\n");
 }
 
 void cli_run_put_causes(struct cli *cli, const struct json_tree *run, const char *id,
@@ -157,23 +202,22 @@ void cli_run_put_causes(struct cli *cli, const struct json_tree *run, const char
 {
     const struct json_tree *summary = json_tree_get(run, "summary");
     int64_t others = json_tree_integer(summary, "withOtherCauses");
-    bool may_pass = false; // another attempt may end in another way
+    bool has_hope = false;
     JSON_TREE_FOREACH (json_tree_get(summary, "causes"), cause) {
-        const char *state = json_tree_text(cause, "state");
         if (json_tree_get(cause, "examples")->first == NULL)
             continue;
         put_heading(cli, run, cause, out);
         put_endings(cli, run, cause, out);
         put_limit_advice(cli, run, cause, out);
-        may_pass = may_pass || strcmp(state, "FAILED") == 0 || strcmp(state, "NODE_FAIL") == 0;
+        has_hope = has_hope || may_pass(cause);
     }
     if (others > 0)
         buf_printf(out, "%lld more have other causes: mesos job runs %s --state=failed,cancelled\n",
                    (long long)others, id);
-    if (!may_pass)
+    if (!has_hope)
         return;
     buf_printf(out, "For the whole output: mesos job logs %s --stderr --state=failed\n", id);
-    buf_printf(out, "To run what failed again: mesos job requeue %s --failed --wait\n", id);
+    put_requeue_advice(cli, run, id, out);
 }
 
 // ---- use ----

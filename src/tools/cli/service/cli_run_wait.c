@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/cli_parts.h"
 #include "cli/cli_progress.h"
+#include "cli/service/cli_app.h"
 #include "cli/service/cli_runs.h"
 
 enum { ESTIMATE_FROM_ENDS = 10, ESTIMATE_FROM_S = 5 };
@@ -146,19 +147,26 @@ static void tell_end(struct cli *cli, const struct json_tree *run, const char *i
 }
 
 struct ending {
-    const char *id;
+    const struct awaited *awaited;
     struct arena *arena; // that outlasts a look
     struct json_tree *run;
+    bool has_ended; // also at the time of the summary
 };
 
 static int look_at_end(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err)
 {
     struct ending *e = ctx;
     struct json_tree *run;
-    int r = cli_run_get_summary(cli, e->id, "", &run, err);
+    const struct awaited *a = e->awaited;
+    int r = cli_run_get_summary(cli, a->id, a->is_one ? ",elements&limit=1" : "", &run, err);
     *ret_is_over = r == 0 || r == CLI_ERROR_NOT_FOUND;
     if (r != 0)
         return r;
+    const struct json_tree *element = json_tree_get(run, "elements")->first;
+    if (a->is_one && element == NULL)
+        return error_set(err, CLI_ERROR_FAILED, "The service's answer is no run");
+    e->has_ended = a->is_one ? json_tree_has(element, "ended") : cli_run_count_active(run) == 0;
+    json_tree_remove(run, "elements");
     const char *text = cli_json_text(cli, run);
     return json_tree_read(e->arena, text, strlen(text), &e->run, err);
 }
@@ -174,14 +182,14 @@ static int look_on(struct cli *cli, cli_app_look_fn *look, void *ctx, struct err
 // Somebody may requeue elements between the last look and the summary. Then the wait goes on.
 static int await(struct cli *cli, struct awaited *a, struct json_tree **ret_run, struct error *err)
 {
-    struct ending e = {.id = a->id, .arena = cli->arena};
+    struct ending e = {.awaited = a, .arena = cli->arena};
     do {
         int r = look_on(cli, look_for_end, a, err);
         if (r == 0)
             r = look_on(cli, look_at_end, &e, err);
         if (r != 0)
             return r;
-    } while (!cli_run_is_part(e.run, a->id) && cli_run_count_active(e.run) > 0);
+    } while (!e.has_ended);
     *ret_run = e.run;
     return 0;
 }
@@ -189,24 +197,27 @@ static int await(struct cli *cli, struct awaited *a, struct json_tree **ret_run,
 int cli_run_wait_for(struct cli *cli, const char *const *ids, size_t count, bool has_warned,
                      struct json_tree *ends, struct error *err)
 {
+    struct app_places places = {0};
     size_t failures = 0;
+    int r = 0;
     for (size_t i = 0; i < count; i++) {
         struct awaited a = {.id = ids[i], .title = "", .has_warned = has_warned};
         struct json_tree *run;
         if (count > 1)
             a.title = arena_printf(cli->arena, "Run %s (%zu of %zu): ", ids[i], i + 1, count);
-        int r = await(cli, &a, &run, err);
+        r = await(cli, &a, &run, err);
         cli_progress_end();
         if (r != 0)
-            return r;
+            break;
         if (!cli->ids_only)
-            cli_run_read_endings(cli, run);
+            cli_run_read_endings(cli, &places, run);
         tell_end(cli, run, ids[i], count == 1);
         json_tree_add(ends, run);
         failures += has_failed(run);
     }
-    if (failures == 0)
-        return 0;
+    cli_app_places_free(&places);
+    if (r != 0 || failures == 0)
+        return r;
     if (count == 1)
         return error_set(err, CLI_ERROR_FAILED, "%s", tell_result(cli, ends->last, ids[0]));
     return error_set(err, CLI_ERROR_FAILED, "%zu of %zu runs did not complete", failures, count);

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_parts.h"
+#include "cli/service/cli_app.h"
 
 enum { MEASURED_MAX = 1000 }; // tasks, as at the service
 
@@ -119,14 +120,15 @@ static void put_elements(struct cli *cli, const struct json_tree *run)
     cli_table_print_or(table, "It has no such elements");
 }
 
-// The API's FAILED is only one kind of failure.
+// The API's FAILED is only one kind of failure. In capitals, the word keeps that meaning.
 static void put_states(struct cli *cli, struct buf *query)
 {
     const char *states = cli_flag_value(cli, "state");
     for (char *rest = arena_strdup(cli->arena, states), *word;
          (word = strsep(&rest, ",")) != NULL;) {
+        bool is_any_failure = text_is_equal_nocase(word, "failed") && strcmp(word, "FAILED") != 0;
         buf_puts(query, "&state=");
-        text_percent_encode(query, text_is_equal_nocase(word, "failed") ? CLI_FAILED_STATES : word);
+        text_percent_encode(query, is_any_failure ? CLI_FAILED_STATES : word);
     }
 }
 
@@ -308,7 +310,9 @@ int cli_run_info(struct cli *cli, struct error *err)
         return 0;
     }
     put_facts(cli, run);
-    cli_run_read_endings(cli, run);
+    struct app_places places = {0};
+    cli_run_read_endings(cli, &places, run);
+    cli_app_places_free(&places);
     cli_run_put_causes(cli, run, id, &causes);
     // Of a large array, those that failed matter most.
     if (!json_tree_has(run, "next") || causes.size == 0) {

@@ -7,6 +7,8 @@
 #include "cli/cli.h"
 #include "wire/json_tree.h"
 
+struct app_places; // cli_app.h
+
 // What "failed" stands for, in each list, filter and action.
 #define CLI_FAILED_STATES "FAILED,TIMEOUT,OUT_OF_MEMORY,NODE_FAIL"
 
@@ -73,7 +75,7 @@ const char *cli_run_tell_longest(struct cli *cli, const struct json_tree *run);
 // ---- cli_run_endings.c ----
 // Reads the last lines of some examples, and adds them to each cause of the summary. They become
 // its `endings`, with a `count` for those that read alike. It never fails: `unread` then says why.
-void cli_run_read_endings(struct cli *cli, struct json_tree *run);
+void cli_run_read_endings(struct cli *cli, struct app_places *places, struct json_tree *run);
 // Appends a text that is equal for lists of lines that tell of the same error.
 void cli_run_put_error_key(const struct json_tree *lines, struct buf *out);
 
@@ -88,7 +90,7 @@ Mesos__V1__Task *cli_run_make_task(struct cli *cli, const char *framework, const
 const char *cli_run_output_path(struct cli *cli, const struct json_tree *run,
                                 const struct json_tree *element, bool is_stderr);
 bool cli_run_shares_output(const struct json_tree *run,
-                           bool is_stderr); // its elements have one file
+                           bool is_stderr); // several elements may have one file
 // Opens that file, if this machine has it. Returns a descriptor, or a negative code.
 int cli_run_open_output(const struct json_tree *run, const struct json_tree *element,
                         const char *path, struct error *err);
