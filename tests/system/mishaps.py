@@ -211,7 +211,9 @@ def framework_disconnected(site):
     scheduler.close()
     trouble = yield
     assert trouble["subject"] == "lost"
-    site.apply({"command": trouble["command"] + " --yes"})
+    site.apply(trouble)
+    assert "mesos framework teardown" in trouble["remedy"]
+    site.cli(["framework", "teardown", "--yes", scheduler.framework_id])
 
 
 @mishap()

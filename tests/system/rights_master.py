@@ -247,8 +247,8 @@ def make_master_guards():
     yield Free(m, "/troubles", get(m, "/troubles"))  # test_troubles.py has what it hides
     yield StandbysOwn(m, "/troubles/own", get(m, "/troubles/own"))
     yield Report(m, "/troubles/report", report)
-    yield Guard(m, "/troubles/backup", ["view_roles"], lambda w, login, _: w.master.post("/troubles/backup", "kind=registry", login=login),
-                **all_or_nothing)
+    yield Guard(m, "/troubles/backup", ["view_roles", "view_flags"],
+                lambda w, login, _: w.master.post("/troubles/backup", "kind=registry", login=login), **all_or_nothing)
     yield Free(m, "/members", get(m, "/members"), refuses=True)
     yield MemberLink(m, "/members/link", get(m, "/members/link"))
     yield Guard(m, "/registrar(1)/registry", ["view_roles"], get(m, "/registrar(1)/registry"), **all_or_nothing)

@@ -568,3 +568,4 @@ def test_the_way_on_with_zookeeper(zk, cluster, secure):
     operator.lock()
     check_closed(secure, *masters, *agents)
     assert is_running(pid) and "running" in operator.do("task", "list")
+    assert sorted(secure.request("admin", "GET", "/troubles/own", to=one).status for one in masters) == [200, 403]  # the standby answers

@@ -9,12 +9,14 @@ import shlex
 import shutil
 import signal
 import subprocess
+import time
 
 import pytest
 
 import zookeeper
+from cli import UNREACHABLE
 from group import CALM, Masters
-from harness import BIN, ROOT, wait_for, wait_for_text
+from harness import BIN, ROOT, find_port, wait_for, wait_for_text
 from test_registry_disk import Disk
 
 DOMAIN = {"fault_domain": {"region": {"name": "r"}, "zone": {"name": "z"}}}
@@ -96,7 +98,8 @@ def test_an_agents_disk_fills(cluster, master):
     assert "96% full" in wait_trouble(master, "disk_nearly_full")["text"]
     disk.fill()
     trouble = wait_trouble(master, "agent_disk_full")
-    assert (trouble["severity"], trouble["command"]) == ("critical", "df -h %s/work" % disk.path)
+    shown = subprocess.run([*disk.prefix, *shlex.split(trouble["command"])], capture_output=True, text=True, check=True).stdout
+    assert trouble["severity"] == "critical" and disk.path in shown and "100%" in shown
     assert wait_trouble(agent, "agent_disk_full")["text"] == trouble["text"]
     assert "disk_full" in mesos(master, "agent", "list").stdout
     assert "work directory is full" in mesos(master, "agent", "info", "S0").stdout
@@ -131,26 +134,42 @@ def test_an_agent_that_starts_no_container_is_named(cluster, master):
 def test_an_agent_says_why_the_master_refuses_it(cluster):
     master = cluster.start_master(require_agent_domain=True, domain=json.dumps(DOMAIN))
     agent = cluster.start_agent(master, wait=False).wait_serving()
+    assert mesos(master, "maintenance", "schedule", "off/127.0.0.1").returncode == 0
+    assert mesos(master, "maintenance", "start", "off/127.0.0.1", "--yes", "--now").returncode == 0
+    off = cluster.start_agent(master, wait=False, hostname="off", domain=json.dumps(DOMAIN)).wait_serving()
+    wait_for_text(off.log_path, "DOWN for maintenance")
     assert "domain" in wait_trouble(agent, "agent_refused")["text"]
     agent.stop()
     agent.flags["domain"] = json.dumps(DOMAIN)
     cluster.wait_registered(agent.restart())
     wait_quiet(agent)
+    assert "Trouble agent_" not in off.read_log()  # its absence is planned
 
 
-def test_the_printed_commands_end_an_absence_and_a_maintenance(cluster):
+def test_a_work_directory_that_goes_away_is_named(cluster, master):
+    agent = cluster.start_agent(master, work_dir=cluster.path("work"))
+    wait_for(lambda: "disk/free_bytes" in agent.metrics(), what="the first look at the disk")
+    os.rename(cluster.path("work"), cluster.path("away"))
+    assert "No such file" in wait_trouble(master, "disk_fails")["text"]
+    os.rename(cluster.path("away"), cluster.path("work"))
+    wait_quiet(master)
+
+
+def test_the_remedies_end_an_absence_and_a_maintenance(cluster):
     master = cluster.start_master(agent_ping_timeout="1secs", max_agent_ping_timeouts=2)
     lost = cluster.start_agent(master, hostname="lost")
     cluster.start_agent(master, hostname="kept")
     lost.kill()
     trouble = wait_trouble(master, "agent_unreachable")
     assert trouble["subject"] == "lost"
-    apply_command(master, {"command": trouble["command"] + " --yes"})
+    assert mesos(master, "agent", "gone", "--yes", re.search(r"id \((.*?)\)", trouble["remedy"])[1]).returncode == 0
     for kind in "maintenance_missed", "maintenance_overdue":
         assert mesos(master, "maintenance", "schedule", "n9/10.0.0.9", "--duration=1ms").returncode == 0
         if kind == "maintenance_overdue":
             assert mesos(master, "maintenance", "start", "n9/10.0.0.9", "--yes", "--now").returncode == 0
         apply_command(master, wait_trouble(master, kind))
+        if kind == "maintenance_overdue":
+            assert mesos(master, "maintenance", "stop", "n9/10.0.0.9").returncode == 0
         wait_quiet(master)
 
 
@@ -188,12 +207,15 @@ def test_clocks_apart(cluster):
 def test_a_failing_schedule_of_backups_is_named(cluster):
     master, folder = cluster.start_master(registry="replicated_log"), cluster.path("backups")
     assert mesos(master, "group", "backup", cluster.path("no", "file.db")).returncode != 0
-    assert mesos(master, "group", "backup", "--keep=2", folder).returncode == 2
+    assert mesos(master, "group", "backup", "--keep=2", folder + "/").returncode == 2
     assert wait_trouble(master, "backup_failed")["values"][:2] == ["registry", folder]
     assert master.get("/troubles").json()["counts"]["backup_failed"] == 1
     os.mkdir(folder)
     schedule = cluster.popen([BIN + "/mesos", "--master=" + master.address, "group", "backup", "--every=1secs", folder],
                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    wait_for(lambda: len(os.listdir(folder)) > 2, what="some rounds")
+    assert "backup_failed" in master.get("/troubles").text  # those were of another schedule
+    assert mesos(master, "group", "backup", "--keep=2", folder + "/.").returncode == 0
     wait_quiet(master, but=["no_agents"])
     shutil.move(folder, folder + ".away")
     assert "Cannot save the backup" in wait_trouble(master, "backup_failed")["text"]
@@ -204,6 +226,34 @@ def test_a_failing_schedule_of_backups_is_named(cluster):
     for form in "kind=x", "kind=registry&host=h", "kind=registry&failure=x", "kind=service&host=h&folder=f&every=0ms", "kind=service&x=1":
         assert master.post("/troubles/backup", form).status == 400, form
     assert [master.get("/troubles?limit=" + limit).status for limit in ("0", "x", "201", "200")] == [400, 400, 400, 200]
+
+
+def test_news_of_a_backup_need_the_login_for_changes(cluster):
+    with open(cluster.path("logins"), "w", encoding="utf-8") as file:
+        json.dump({"credentials": [{"principal": "ops", "secret": "a-long-secret"}]}, file)
+    master = cluster.start_master(registry="replicated_log", credentials=cluster.path("logins"), authenticate_http_readwrite=True)
+    assert master.post("/troubles/backup", "kind=registry").status == 401
+    assert master.post("/troubles/backup", "kind=registry", login="ops:a-long-secret").status == 202
+    os.mkdir(cluster.path("backups"))
+    done = mesos(master, "group", "backup", "--keep=2", cluster.path("backups"))
+    assert done.returncode == 0 and "will not show how this schedule goes" in done.stderr
+
+
+def test_each_command_of_a_second_service_takes_its_address(cluster, master):
+    """Nothing listens there, so a command that has understood its words says that it cannot reach it."""
+    address = "127.0.0.1:%d" % find_port()
+    service = cluster.scheduler(master, webui_url="http://" + address, **SERVICE)
+    with open(ROOT + "/src/core/model/trouble_kinds.h", encoding="utf-8") as file:
+        kinds = re.findall(r'K\(\w+, "(\w+)"', file.read().partition("#define TROUBLE_KINDS_OF_SERVICE")[2])
+    subjects = {"service": address, "run": "7"}
+    report = {"troubles": [{"kind": kind, "subject": subjects.get(kind.split("_")[0], "-h"), "values": ["-h"] * 4} for kind in kinds]}
+    answer = master.post("/troubles/report?framework_id=" + service.framework_id, report, headers={"Mesos-Stream-Id": service.stream_id})
+    assert answer.status == 202, answer.text
+    commands = {one["command"] for one in read_list(master) if one["kind"] in kinds and one["command"].startswith("mesos ")}
+    assert len(commands) > 4
+    for command in commands:
+        done = mesos(master, *shlex.split(command)[1:])
+        assert done.returncode == UNREACHABLE and address in done.stderr, (command, done.stderr)
 
 
 @pytest.mark.root
@@ -249,11 +299,23 @@ def test_masters_in_zookeeper(cluster):
         wait_trouble(leader, "no_agents")  # so surveys have seen both
         standby.stop()
         assert wait_trouble(leader, "master_left_election")["subject"] == standby.address
-        leader.send_signal(signal.SIGHUP)
-        wait_quiet(leader, but=["no_agents"])
+        leader.send_signal(signal.SIGHUP)  # as the rotation of logs does
+        rules = pathlib.Path(cluster.path("acls.json"))
+        rules.write_text("{}")
+        time.sleep(2.5)  # two surveys
+        assert "master_left_election" in leader.get("/troubles").text
         leader.stop()
         zk.nodes[0].kill()
-        standby.flags["acls"] = '{"permissive": true, "view_flags": [{"principals": {"type": "ANY"}, "flags": {"type": "NONE"}}]}'
+        standby.flags["acls"] = str(rules)
+        standby.start().wait_serving()
+        wait_trouble(standby, "zookeeper_away")
+        assert "settings" in standby.get("/troubles/own").json()
+        rules.write_text('{"view_flags": [{"principals": {"type": "ANY"}, "flags": {"type": "NONE"}}]}')
+        standby.send_signal(signal.SIGHUP)
+        wait_for(lambda: (own := standby.get("/troubles/own")).status == 200 and "settings" not in own.json(), what="the new rules")
+        standby.stop()
+        del standby.flags["acls"]
+        standby.flags["firewall_rules"] = '{"disabled_endpoints": {"paths": ["/master/flags"]}}'
         standby.start().wait_serving()
         wait_trouble(standby, "zookeeper_away")
         assert "settings" not in standby.get("/troubles/own").json()
@@ -275,7 +337,7 @@ def test_rules_hide_the_troubles_of_work_that_they_hide(cluster):
     assert answer.status == 202, answer.text
     found = master.get("/troubles").json()
     assert {(one["kind"], one["subject"]) for one in found["troubles"] if one["part"] not in ("machine", "cluster")} == {
-        ("other_warning", "ann"), ("service_displaced", "7")}
+        ("other_warning", "service"), ("service_displaced", "7")}
     assert found["counts"]["other_warning"] == 1 and found["unknown"] == []
 
 

@@ -65,7 +65,8 @@ export function said(text, depth = 0) {
 }
 
 /** [text, remedy] of a trouble. A kind that only a later release knows stays English. */
-export function troubleWords({ kind, subject, values, text, remedy }) {
+export function troubleWords({ kind, subject, values, text, remedy, service }) {
   if (!Object.hasOwn(troubles, kind)) return [text, remedy];
-  return troubles[kind].map((words) => fill(words, (i) => (i === 0 ? subject : said(values[i - 1] ?? ''))));
+  const [what, help] = troubles[kind].map((words) => fill(words, (i) => (i === 0 ? subject : said(values[i - 1] ?? ''))));
+  return [service === undefined ? what : `${what} ${t('This is from the service {0}.', service)}`, help];
 }

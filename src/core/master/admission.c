@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "master/internal.h"
+#include "model/trouble_machine.h"
 
 enum admission_kind { ADMIT_NEW, ADMIT_AGAIN, UPDATE_KNOWN, MARK_UNREACHABLE };
 
@@ -201,7 +202,7 @@ void master_agent_register(struct master *m, struct master_channel *channel,
         return;
     }
     if (master_machine_is_down(m, description)) {
-        refuse(m, channel, description, "its machine is DOWN for maintenance");
+        refuse(m, channel, description, REFUSAL_OF_MAINTENANCE);
         return;
     }
     const char *id = make_id(m);
@@ -235,7 +236,7 @@ static void admit_new(struct admission *admission)
     const Meseta__Link__AgentDescription *description = admission->message->register_->agent;
     if (master_machine_is_down(m, description)) {
         master_registry_forget_agent(m, admission->agent_id);
-        refuse(m, channel, description, "its machine is DOWN for maintenance");
+        refuse(m, channel, description, REFUSAL_OF_MAINTENANCE);
         return;
     }
     // Another attempt of the same agent may have been admitted meanwhile, over a stalled link.

@@ -22,6 +22,8 @@ enum { FLAPS_MIN = 5 };
 #define CALM_MIN_NS (20 * NS_PER_S)
 #define CALM_MAX_NS (600 * NS_PER_S)
 
+#define DEFAULT_SERVICE_NAME "marathon"
+
 #define BACKUP_SLACK_NS (30 * NS_PER_S)
 enum { AGENT_REPORT_MAX = 16, SCHEDULES_MAX = 32 };
 
@@ -70,9 +72,7 @@ static bool admit_from_agent(void *ctx, struct trouble *trouble)
     trouble->subject = a->info->hostname;
     trouble->user = NULL;
     trouble->more = 0;
-    if (trouble->kind == TROUBLE_CERTIFICATE_ENDS_SOON ||
-        trouble->kind == TROUBLE_CERTIFICATE_ENDED)
-        trouble->values[3] = "mesos-slave"; // an admin runs the command that has it
+    trouble_confine(trouble, a->info->hostname, "mesos-agent", "mesos-slave");
     return trouble_is_of_machine(trouble->kind) || trouble->kind == TROUBLE_AGENT_DISK_FULL ||
            trouble->kind == TROUBLE_AGENT_CANNOT_START_TASKS;
 }
@@ -149,15 +149,26 @@ static void judge_awaited(struct master *m, struct master_survey *survey, void *
         raise_absence(m, trouble, r->info->hostname, NULL);
 }
 
+// An agent may bring any id, and `mesos agent gone` takes a short one for another agent's name.
+static const char *id_for_remedy(const char *id)
+{
+    enum { UUID_LENGTH = 36 };
+    size_t size = strspn(id, "0123456789abcdef-S");
+    bool is_whole =
+        id[size] == '\0' && size > UUID_LENGTH && id[0] != '-' && strstr(id, "-S") != NULL;
+    return is_whole ? id : "?";
+}
+
 static void judge_unreachable(struct master *m, struct master_survey *survey, void *record)
 {
     const struct unreachable_agent *u = record;
     const char *machine = master_agent_owner(m, u->id);
     if (machine != NULL && survey->is_removed != NULL && survey->is_removed(survey->ctx, machine))
         return;
-    raise_absence(
-        m, (struct trouble){TROUBLE_AGENT_UNREACHABLE, .key = u->id, .since_ns = u->since_ns},
-        u->hostname, u->pid);
+    const struct trouble trouble = {TROUBLE_AGENT_UNREACHABLE, .key = u->id,
+                                    .values = {u->id, id_for_remedy(u->id)},
+                                    .since_ns = u->since_ns};
+    raise_absence(m, trouble, u->hostname, u->pid);
 }
 
 static void judge_machine(struct master *m, struct master_survey *survey, void *record)
@@ -184,7 +195,7 @@ static void judge_machine(struct master *m, struct master_survey *survey, void *
 // ---- frameworks ----
 
 // A member can give her framework any label. Its id then ends in her account.
-static bool is_clusters_service(const struct framework *f)
+static bool may_report(const struct framework *f)
 {
     const struct acls *acls = f->master->options.acls;
     if (!framework_is_service(f->info))
@@ -195,6 +206,56 @@ static bool is_clusters_service(const struct framework *f)
     return (rank == RANK_ADMIN || rank == RANK_UNLISTED) && strchr(f->id, '.') == NULL;
 }
 
+// Whether `mesos` may take `other` in the place of `f`. In a secure cluster it asks the roster, and
+// elsewhere it takes a connected framework by its name.
+static bool is_rival(const struct framework *other, const struct framework *f)
+{
+    if (other == f || (other->subscriber == NULL && f->subscriber != NULL))
+        return false;
+    if (acls_has_roster(f->master->options.acls))
+        return may_report(other);
+    return strcmp(other->info->name, DEFAULT_SERVICE_NAME) == 0;
+}
+
+// Whether a command without --service goes to it.
+static bool is_default_service(const struct framework *f)
+{
+    if (strcmp(f->info->name, DEFAULT_SERVICE_NAME) != 0)
+        return false;
+    MAP_FOREACH (&f->master->frameworks, entry)
+        if (is_rival(entry->value, f))
+            return false;
+    return true;
+}
+
+// Whether it speaks for the whole cluster. Without a roster, anybody can have the label. It then
+// counts only for a framework that gains nothing by it.
+static bool is_clusters_service(const struct framework *f)
+{
+    const struct acls *acls = f->master->options.acls;
+    if (!may_report(f))
+        return false;
+    if (acls_has_roster(acls))
+        return true;
+    return acls_allow_all(acls, f->info->principal, ACTION_TEARDOWN_FRAMEWORK) ||
+           is_default_service(f);
+}
+
+// Its web URL as --service takes it, or NULL. Without a port, the command would guess another.
+static const char *find_service_address(const struct framework *f)
+{
+    const char *url = f->info->webui_url != NULL ? f->info->webui_url : "";
+    bool is_tls = text_starts_with(url, "https://");
+    if (!is_tls && !text_starts_with(url, "http://"))
+        return NULL;
+    const char *host = strstr(url, "//") + 2;
+    host = arena_strndup(f->master->scratch, host, strcspn(host, "/?#"));
+    const char *colon = strrchr(host, ':');
+    if (is_tls)
+        return arena_printf(f->master->scratch, "https://%s", host);
+    return colon != NULL && strchr(colon, ']') == NULL ? host : NULL;
+}
+
 static const char *framework_source(const struct framework *f)
 {
     return arena_printf(f->master->scratch, "service/%s", f->id);
@@ -202,8 +263,10 @@ static const char *framework_source(const struct framework *f)
 
 static void raise_for_service(const struct framework *f, enum trouble_kind kind, int64_t wait_ns)
 {
-    const struct trouble trouble = {kind, f->info->name, f->id, .values = {f->id},
-                                    .wait_ns = wait_ns};
+    struct trouble trouble = {kind, f->info->name, f->id, .values = {f->id, f->info->user},
+                              .wait_ns = wait_ns};
+    if (!is_clusters_service(f))
+        trouble.user = f->info->user;
     troubles_raise(f->master->troubles, &trouble, f->master->now);
 }
 
@@ -213,21 +276,33 @@ void master_troubles_forget_framework(struct framework *f)
         troubles_drop_source(f->master->troubles, framework_source(f));
     f->has_reported = false;
     // The list must not look complete until the next survey.
-    if (is_clusters_service(f))
+    if (may_report(f))
         raise_for_service(f, TROUBLE_SERVICE_UNREPORTED, 0);
 }
 
-// A service speaks of itself, and of the users for whom it may run tasks.
+struct reporter {
+    const struct framework *framework;
+    bool is_trusted;
+    const char *name, *address; // see `service` in struct trouble
+};
+
+// A service speaks of itself, and of the users for whom it may run tasks. Whatever else it says is
+// a trouble of its own user: the rule that keeps its word out also keeps that work from running.
 static bool admit_from_service(void *ctx, struct trouble *trouble)
 {
-    const struct framework *f = ctx;
-    if (trouble->kind == TROUBLE_CERTIFICATE_ENDS_SOON ||
-        trouble->kind == TROUBLE_CERTIFICATE_ENDED)
-        trouble->values[3] = "mesos-marathon";
+    const struct reporter *reporter = ctx;
+    const struct framework *f = reporter->framework;
     if (!trouble_is_of_service(trouble->kind) && !trouble_is_of_machine(trouble->kind))
         return false;
-    return trouble->user == NULL || acls_allow(f->master->options.acls, f->info->principal,
-                                               ACTION_RUN_TASK, trouble->user, NULL);
+    trouble_confine(trouble, f->info->name, "mesos-marathon", "mesos-marathon");
+    trouble->service = reporter->name;
+    trouble->service_address = reporter->address;
+    if (!reporter->is_trusted)
+        trouble->user = f->info->user;
+    if (trouble->user != NULL && !acls_allow(f->master->options.acls, f->info->principal,
+                                             ACTION_RUN_TASK, trouble->user, NULL))
+        trouble->user = f->info->user;
+    return true;
 }
 
 int master_take_report(struct master *m, const char *framework_id, const char *stream_id,
@@ -239,10 +314,15 @@ int master_take_report(struct master *m, const char *framework_id, const char *s
         return REFUSE(400, err,
                       "A report needs the 'framework_id' and the 'Mesos-Stream-Id' of a "
                       "subscription");
-    if (!is_clusters_service(f))
+    if (!may_report(f))
         return REFUSE(403, err, "Only a mesos-marathon of an admin may report troubles");
+    struct reporter reporter = {f, .is_trusted = is_clusters_service(f)};
+    if (!is_default_service(f)) {
+        reporter.name = f->info->name;
+        reporter.address = reporter.is_trusted ? find_service_address(f) : NULL;
+    }
     const struct trouble_source source = {framework_source(f), TROUBLES_REPORTED_MAX,
-                                          admit_from_service, f};
+                                          admit_from_service, &reporter};
     if (troubles_take_report(m->troubles, &source, report, size, now, err) < 0)
         return 400;
     f->has_reported = true;
@@ -262,7 +342,8 @@ static void judge_service(struct master *m, struct framework *f)
         raise_for_service(f, TROUBLE_SERVICE_UNREPORTED, 0);
     } else if (time_listened(m->now) - f->reported > SILENCE_MAX_NS) {
         troubles_drop_source(m->troubles, framework_source(f));
-        raise_for_service(f, TROUBLE_SERVICE_SILENT, 0);
+        raise_for_service(
+            f, is_clusters_service(f) ? TROUBLE_SERVICE_SILENT : TROUBLE_SERVICE_UNREPORTED, 0);
     }
 }
 
@@ -271,6 +352,10 @@ static void judge_framework(struct master *m, struct master_survey *survey, void
     struct framework *f = record;
     if (is_clusters_service(f)) {
         survey->services++;
+        judge_service(m, f);
+        return;
+    }
+    if (may_report(f) && f->subscriber != NULL) {
         judge_service(m, f);
         return;
     }
@@ -291,14 +376,16 @@ static void judge_framework(struct master *m, struct master_survey *survey, void
 struct backup_schedule {
     bool is_of_service;
     int64_t every_ns; // 0: not known
-    int64_t heard;    // monotonic
+    uint64_t keep;
+    int64_t heard; // monotonic
     char host[TROUBLE_TEXT_SIZE_MAX], folder[TROUBLE_TEXT_SIZE_MAX];
     char failure[TROUBLE_TEXT_SIZE_MAX]; // "": the last round has saved
 };
 
 static const char *schedule_key(struct master *m, const struct backup_schedule *s)
 {
-    return arena_printf(m->scratch, "%s %s:%s", s->is_of_service ? "service" : "registry", s->host,
+    return arena_printf(m->scratch, "%s %lld %llu %s:%s", s->is_of_service ? "service" : "registry",
+                        (long long)(s->every_ns / NS_PER_S), (unsigned long long)s->keep, s->host,
                         s->folder);
 }
 
@@ -314,6 +401,7 @@ void master_note_backup(struct master *m, const struct master_backup *backup, st
     struct backup_schedule *s = mem_zalloc(sizeof(*s));
     s->is_of_service = backup->is_of_service;
     s->every_ns = backup->every_ns;
+    s->keep = backup->keep;
     s->heard = now.mono;
     text_format(s->host, sizeof(s->host), "%s", backup->host);
     text_format(s->folder, sizeof(s->folder), "%s", backup->folder);

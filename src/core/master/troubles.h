@@ -37,5 +37,6 @@ struct master_backup {
                                // as new
     const char *failure;       // NULL: it was saved
     int64_t every_ns;          // 0: not known
+    uint64_t keep;             // with `every_ns`, it tells the schedules of one folder apart
 };
 void master_note_backup(struct master *m, const struct master_backup *backup, struct instant now);

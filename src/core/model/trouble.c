@@ -12,7 +12,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "model/trouble_machine.h"
 #include "model/trouble_set.h"
+
+enum { PLACE_SIZE = sizeof("{0}") - 1 };
 
 // ---- kinds and their texts ----
 
@@ -32,43 +35,114 @@ const char *trouble_severity_name(enum trouble_severity severity)
     return names[severity];
 }
 
-static void put_filled(struct buf *out, const char *pattern, const struct trouble *trouble,
-                       void (*put)(struct buf *out, const char *text))
+// Makes it a string, even if nothing is appended.
+static void terminate(struct buf *out)
 {
-    for (const char *at = pattern; *at != '\0'; at++) {
-        bool is_place =
-            at[0] == '{' && at[1] >= '0' && at[1] <= '0' + TROUBLE_VALUES_MAX && at[2] == '}';
-        if (!is_place) {
-            buf_putc(out, *at);
-            continue;
-        }
-        const char *value = at[1] == '0' ? trouble->subject : trouble->values[at[1] - '1'];
-        put(out, value != NULL ? value : "");
-        at += 2;
-    }
+    buf_reserve(out, 1);
+    out->data[out->size] = '\0';
+}
+
+static bool is_place(const char *at)
+{
+    return at[0] == '{' && at[1] >= '0' && at[1] <= '0' + TROUBLE_VALUES_MAX && at[2] == '}';
+}
+
+static const char *value_at(const char *place, const struct trouble *trouble)
+{
+    const char *value = place[1] == '0' ? trouble->subject : trouble->values[place[1] - '1'];
+    return value != NULL ? value : "";
 }
 
 void trouble_put_text(struct buf *out, const char *pattern, const struct trouble *trouble)
 {
-    buf_puts(out, "");
-    put_filled(out, pattern, trouble, buf_puts);
+    terminate(out);
+    for (const char *at = pattern; *at != '\0'; at += is_place(at) ? PLACE_SIZE : 1)
+        if (is_place(at))
+            buf_puts(out, value_at(at, trouble));
+        else
+            buf_putc(out, *at);
+}
+
+void trouble_put_statement(struct buf *out, const struct trouble *trouble)
+{
+    trouble_put_text(out, trouble_row(trouble->kind)->text, trouble);
+    if (trouble->service != NULL)
+        buf_printf(out, " This is from the service %s.", trouble->service);
+}
+
+// ---- commands ----
+
+// See put_clean(). Shells also differ in what a backslash means within quotes.
+static bool is_whole(const char *value)
+{
+    AUTO_BUF struct buf visible = BUF_INIT;
+    text_put_visible(&visible, value);
+    bool is_cut = strlen(value) >= TROUBLE_TEXT_SIZE_MAX - UTF8_SIZE_MAX;
+    return value[0] != '\0' && !is_cut && strchr(visible.data, '\\') == NULL;
 }
 
 static void put_word(struct buf *out, const char *text)
 {
     static const char plain[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,:/@";
-    if (text[0] != '\0' && text[strspn(text, plain)] == '\0')
+    if (text[strspn(text, plain)] == '\0')
         buf_puts(out, text);
     else
         text_put_word(out, text);
 }
 
+// Appends a space and one word of a pattern. Returns false if one of its values is not whole.
+static bool put_filled_word(struct buf *out, const char *word, const struct trouble *trouble)
+{
+    buf_putc(out, ' ');
+    for (const char *at = word; *at != '\0'; at += is_place(at) ? PLACE_SIZE : 1)
+        if (!is_place(at))
+            buf_putc(out, *at);
+        else if (is_whole(value_at(at, trouble)))
+            put_word(out, value_at(at, trouble));
+        else
+            return false;
+    return true;
+}
+
+static bool needs_service(const char *pattern, const struct trouble *trouble)
+{
+    return trouble->service != NULL && trouble_is_of_service(trouble->kind) &&
+           text_starts_with(pattern, "mesos ") && strstr(pattern, "--service") == NULL;
+}
+
+void trouble_put_command_of(struct buf *out, const char *pattern, const struct trouble *trouble)
+{
+    AUTO_FREE char *words = mem_strdup(pattern);
+    AUTO_BUF struct buf head = BUF_INIT, operands = BUF_INIT;
+    bool has_dash = false;
+    terminate(out);
+    if (trouble->service != NULL && trouble->service_address == NULL)
+        return;
+    for (char *rest = NULL, *word = strtok_r(words, " ", &rest); word != NULL;
+         word = strtok_r(NULL, " ", &rest)) {
+        const char *value = is_place(word) ? value_at(word, trouble) : "";
+        if (strcmp(value, TROUBLE_ANY_WORK_DIR) == 0 && !text_starts_with(pattern, "mesos "))
+            continue;
+        has_dash = has_dash || value[0] == '-';
+        bool is_operand = is_place(word) || (operands.size > 0 && word[0] != '-');
+        if (!put_filled_word(is_operand ? &operands : &head, word, trouble))
+            return;
+    }
+    const struct trouble service = {.subject = trouble->service_address};
+    if (needs_service(pattern, trouble) && !put_filled_word(&head, "--service={0}", &service))
+        return;
+    if (head.size > 0)
+        buf_printf(out, "%s%s%s", head.data + 1, has_dash ? " --" : "",
+                   operands.size > 0 ? operands.data : "");
+}
+
 void trouble_put_command(struct buf *out, const struct trouble *trouble)
 {
-    buf_puts(out, "");
-    put_filled(out, trouble_row(trouble->kind)->command, trouble, put_word);
+    trouble_put_command_of(out, trouble_row(trouble->kind)->command, trouble);
 }
+
+// ---- entries ----
 
 // Appends `text` with hidden characters escaped, cut to TROUBLE_TEXT_SIZE_MAX bytes.
 static void put_clean(struct buf *out, const char *text)
@@ -81,8 +155,6 @@ static void put_clean(struct buf *out, const char *text)
     out->size = start + utf8_whole_size(out->data + start, TROUBLE_TEXT_SIZE_MAX - strlen("..."));
     buf_puts(out, "...");
 }
-
-// ---- entries ----
 
 static bool is_shown(const struct trouble_entry *e)
 {
@@ -104,15 +176,13 @@ static void log_start(struct trouble_entry *e)
     }
     kind->logged++;
     e->is_logged = true;
-    AUTO_BUF struct buf line = BUF_INIT;
-    trouble_put_text(&line, row->text, &e->facts);
+    AUTO_BUF struct buf line = BUF_INIT, command = BUF_INIT;
+    trouble_put_statement(&line, &e->facts);
     buf_putc(&line, ' ');
     trouble_put_text(&line, row->remedy, &e->facts);
-    if (row->command[0] != '\0') {
-        buf_puts(&line, " (");
-        trouble_put_command(&line, &e->facts);
-        buf_putc(&line, ')');
-    }
+    trouble_put_command(&command, &e->facts);
+    if (command.size > 0)
+        buf_printf(&line, " (%s)", command.data);
     log_warning("Trouble %s (%s): %s", row->name, trouble_severity_name(row->severity), line.data);
 }
 
@@ -165,7 +235,9 @@ static bool has_same_texts(const struct trouble *a, const struct trouble *b)
     for (size_t i = 0; i < TROUBLE_VALUES_MAX; i++)
         if (!text_is_equal(a->values[i], b->values[i]))
             return false;
-    return text_is_equal(a->subject, b->subject) && text_is_equal(a->user, b->user);
+    return text_is_equal(a->subject, b->subject) && text_is_equal(a->user, b->user) &&
+           text_is_equal(a->service, b->service) &&
+           text_is_equal(a->service_address, b->service_address);
 }
 
 // Returns whether they have changed.
@@ -174,11 +246,12 @@ static bool set_texts(struct trouble_entry *e, const struct trouble *from)
     if (has_same_texts(&e->facts, from))
         return false;
     struct trouble to = *from;
-    const char **places[2 + TROUBLE_VALUES_MAX] = {&to.subject, &to.user};
+    const char **places[4 + TROUBLE_VALUES_MAX] = {&to.subject, &to.user, &to.service,
+                                                   &to.service_address};
     for (size_t i = 0; i < TROUBLE_VALUES_MAX; i++) {
         if (i > 0 && to.values[i - 1] == NULL)
             to.values[i] = NULL;
-        places[2 + i] = &to.values[i];
+        places[4 + i] = &to.values[i];
     }
     size_t starts[ARRAY_COUNT(places)];
     AUTO_BUF struct buf all = BUF_INIT;
@@ -196,6 +269,8 @@ static bool set_texts(struct trouble_entry *e, const struct trouble *from)
     e->texts = texts;
     e->facts.subject = to.subject;
     e->facts.user = to.user;
+    e->facts.service = to.service;
+    e->facts.service_address = to.service_address;
     memcpy(e->facts.values, to.values, sizeof(to.values));
     return has_changed;
 }

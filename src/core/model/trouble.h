@@ -64,12 +64,21 @@ struct trouble {
     int64_t since_ns;                       // wall clock; 0: when it was first raised
     int64_t wait_ns;                        // it is shown once it has been raised for this long
     size_t more;                            // it also stands for this many that are not named
+    // Set if the reporter is not the service that `mesos` finds by itself. Commands then get the
+    // address as --service. Without an address, there is no command.
+    const char *service, *service_address;
 };
+
+// Stands for a path that is not known, or not told. A command leaves it out.
+#define TROUBLE_ANY_WORK_DIR "WORK_DIR"
 
 // Appends `pattern`, the text or remedy of a row, with the subject and values of `trouble`.
 void trouble_put_text(struct buf *out, const char *pattern, const struct trouble *trouble);
-// Appends its command; nothing if its kind has none.
+// Appends its command. Each value is one shell word, and never a flag. It appends nothing if the
+// kind has no command, or if a value is missing, cut or escaped, and so may name something else.
 void trouble_put_command(struct buf *out, const struct trouble *trouble);
+// The same for any `pattern`. Its flags must carry their values after a `=`.
+void trouble_put_command_of(struct buf *out, const char *pattern, const struct trouble *trouble);
 
 // ---- the set ----
 
@@ -128,8 +137,8 @@ struct trouble_source {
     void *ctx;
 };
 
-// Replaces the troubles of that source. A kind of a later release becomes TROUBLE_OTHER_…, with
-// the reporter's text and remedy, but without a command. -EINVAL: nothing has changed.
+// Replaces the troubles of that source. A kind of a later release becomes TROUBLE_OTHER_…,
+// which quotes the reporter's text. -EINVAL: nothing has changed.
 int troubles_take_report(struct troubles *set, const struct trouble_source *source,
                          const char *report, size_t size, struct instant now, struct error *err);
 void troubles_drop_source(struct troubles *set, const char *name); // harmless if it has none

@@ -23,14 +23,6 @@ struct item {
     size_t order; // breaks ties; in a report, its place among those of its kind and user
 };
 
-static void put_pattern(struct json_writer *w, const char *key, const char *pattern,
-                        const struct trouble *trouble)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    trouble_put_text(&text, pattern, trouble);
-    json_key_string(w, key, text.data);
-}
-
 static void put_fields(struct json_writer *w, const struct trouble_entry *e)
 {
     const struct trouble *trouble = &e->facts;
@@ -41,10 +33,12 @@ static void put_fields(struct json_writer *w, const struct trouble_entry *e)
     JSON_KEY_STRING(w, "subject", trouble->subject);
     JSON_KEY_STRING(w, "id", e->id);
     JSON_KEY_I64(w, "since", trouble->since_ns / NS_PER_MS);
-    put_pattern(w, "text", row->text, trouble);
-    put_pattern(w, "remedy", row->remedy, trouble);
-    AUTO_BUF struct buf command = BUF_INIT;
+    AUTO_BUF struct buf text = BUF_INIT, remedy = BUF_INIT, command = BUF_INIT;
+    trouble_put_statement(&text, trouble);
+    trouble_put_text(&remedy, row->remedy, trouble);
     trouble_put_command(&command, trouble);
+    JSON_KEY_STRING(w, "text", text.data);
+    JSON_KEY_STRING(w, "remedy", remedy.data);
     JSON_KEY_STRING(w, "command", command.data);
     JSON_KEY(w, "values");
     json_array_open(w);
@@ -53,6 +47,8 @@ static void put_fields(struct json_writer *w, const struct trouble_entry *e)
     json_array_close(w);
     if (trouble->user != NULL)
         JSON_KEY_STRING(w, "user", trouble->user);
+    if (trouble->service != NULL)
+        JSON_KEY_STRING(w, "service", trouble->service);
 }
 
 static enum trouble_severity severity_of(const struct item *item)
@@ -95,6 +91,22 @@ static size_t gather(const struct troubles *set, enum trouble_kind kind,
     return count;
 }
 
+// All work depends on the service, so a list that hides its trouble must not look well.
+static const struct trouble_entry *find_hidden(const struct troubles *set,
+                                               const struct trouble_view *view)
+{
+    if (view == NULL || view->is_visible == NULL)
+        return NULL;
+    for (size_t kind = 0; kind < TROUBLE_KIND_COUNT; kind++) {
+        if (strcmp(trouble_row(kind)->part, "service") != 0)
+            continue;
+        LIST_FOREACH (&set->kinds[kind].shown, struct trouble_entry, by_kind, e)
+            if (e->facts.user == NULL && !view->is_visible(view->ctx, &e->facts))
+                return e;
+    }
+    return NULL;
+}
+
 static void put_items(struct json_writer *w, const struct item *items, size_t from, size_t to)
 {
     json_array_open(w);
@@ -115,6 +127,14 @@ void troubles_put_json(const struct troubles *set, const struct trouble_view *vi
         counts[kind] = gather(set, kind, view != NULL ? view : &all, &gathered);
         if (trouble_row(kind)->severity != TROUBLE_IS_UNKNOWN)
             total += counts[kind];
+    }
+    const struct trouble_entry *hidden = find_hidden(set, view);
+    char id[] = "service_hidden:cluster";
+    struct trouble_entry stand_in = {.facts = {TROUBLE_SERVICE_HIDDEN, "cluster"}, .id = id};
+    if (hidden != NULL) {
+        stand_in.facts.since_ns = hidden->facts.since_ns;
+        buf_append(&gathered, &(struct item){.entry = &stand_in}, sizeof(struct item));
+        counts[TROUBLE_SERVICE_HIDDEN] = 1;
     }
     struct item *items = (void *)gathered.data;
     size_t count = gathered.size / sizeof(*items), known = 0;
@@ -264,9 +284,8 @@ static void read_other_kind(const struct json_tree *json, struct arena *arena,
     if (strcmp(severity, trouble_severity_name(TROUBLE_IS_UNKNOWN)) == 0)
         trouble->kind = TROUBLE_OTHER_UNKNOWN;
     trouble->values[0] = json_tree_text(json, "text");
-    trouble->values[1] = json_tree_text(json, "remedy");
-    trouble->values[2] = json_tree_text(json, "kind");
-    trouble->key = arena_printf(arena, "%s:%s", trouble->values[2], trouble->key);
+    trouble->values[1] = json_tree_text(json, "kind");
+    trouble->key = arena_printf(arena, "%s:%s", trouble->values[1], trouble->key);
 }
 
 static int read_item(const struct json_tree *json, struct arena *arena, struct trouble *ret_trouble,

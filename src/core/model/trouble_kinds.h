@@ -7,6 +7,9 @@
 // In the last three, {0} stands for the subject, and {1} to {4} for the values. A command gets each
 // as one shell word. A name never changes, nor does the meaning of a value: alert rules and the
 // pages' translations depend on them.
+//
+// People paste a command unread, so it ends no work and starts none. A last resort stands in the
+// remedy, with its cost. A command in a remedy has no places, since only commands are quoted.
 
 #pragma once
 
@@ -15,29 +18,36 @@
 // What any daemon finds on its machine, and the kinds of later releases.
 #define TROUBLE_KINDS_OF_MACHINES(K)                                                               \
     K(OTHER_CRITICAL, "other_critical", CRITICAL, "other",                                         \
-      "{1}",                                                                                       \
-      "{2}",                                                                                       \
+      "The daemon {0} reports a trouble that this release does not know. In its own words: "       \
+      "\"{1}\"",                                                                                   \
+      "Read that daemon's own list of troubles, and install one release everywhere.",              \
       "")                                                                                          \
     K(OTHER_WARNING, "other_warning", WARNING, "other",                                            \
-      "{1}",                                                                                       \
-      "{2}",                                                                                       \
+      "The daemon {0} reports a trouble that this release does not know. In its own words: "       \
+      "\"{1}\"",                                                                                   \
+      "Read that daemon's own list of troubles, and install one release everywhere.",              \
       "")                                                                                          \
     K(OTHER_UNKNOWN, "other_unknown", UNKNOWN, "other",                                            \
-      "{1}",                                                                                       \
-      "{2}",                                                                                       \
+      "The daemon {0} reports a trouble that this release does not know. In its own words: "       \
+      "\"{1}\"",                                                                                   \
+      "Read that daemon's own list of troubles, and install one release everywhere.",              \
       "")                                                                                          \
     K(DISK_NEARLY_FULL, "disk_nearly_full", WARNING, "machine",                                    \
       "The disk of {1} on {0} is {3}% full.",                                                      \
       "Free space or files in {2} on that machine, or enlarge that disk.",                         \
-      "df -h {2}")                                                                                 \
+      "df -h --output=target,avail,pcent,iavail,ipcent {2}")                                       \
     K(DISK_FULL, "disk_full", CRITICAL, "machine",                                                 \
       "The disk of {1} on {0} is full. Its writes will fail once its reserve is used up.",         \
       "Free space or files in {2} on that machine, or enlarge that disk.",                         \
-      "df -h {2}")                                                                                 \
+      "df -h --output=target,avail,pcent,iavail,ipcent {2}")                                       \
     K(DISK_HANGS, "disk_hangs", CRITICAL, "machine",                                               \
       "The disk of {1} on {0} does not answer.",                                                   \
       "Mend the disk or the mount of {2} on that machine.",                                        \
       "")                                                                                          \
+    K(DISK_FAILS, "disk_fails", CRITICAL, "machine",                                               \
+      "The work directory of {1} on {0} cannot be used: \"{3}\".",                                 \
+      "Mend the disk or the mount of {2} on that machine, and restart the daemon.",                \
+      "sudo journalctl -k -n 50")                                                                  \
     K(CERTIFICATE_ENDS_SOON, "certificate_ends_soon", WARNING, "machine",                          \
       "The certificate of {1} on {0} ends at {3}.",                                                \
       "Put a new certificate into {2} on that machine, and reload the daemon with SIGHUP.",        \
@@ -88,8 +98,8 @@
       "sudo systemctl start mesos-master")                                                         \
     K(MASTER_LEFT_ELECTION, "master_left_election", WARNING, "master",                             \
       "Master {0} has left the election in ZooKeeper, and {1} remain.",                            \
-      "Start that machine and its mesos-master. If it is retired, reload the other masters "       \
-      "with SIGHUP.",                                                                              \
+      "Start that machine and its mesos-master. If it is retired, restart the other masters "      \
+      "one by one.",                                                                               \
       "sudo systemctl start mesos-master")                                                         \
     K(MASTER_BEHIND, "master_behind", WARNING, "master",                                           \
       "Master {0} has not caught up with the leader, so it could not take over.",                  \
@@ -126,14 +136,16 @@
       "")                                                                                          \
     K(AUTHORITY_ENDS_SOON, "authority_ends_soon", WARNING, "cluster",                              \
       "The cluster's authority ends at {1}, and all certificates with it.",                        \
-      "Replace it with a new one of your site (--certificate and --key), or let the cluster "      \
-      "make its own.",                                                                             \
-      "mesos cluster authority replace --own")                                                     \
+      "Bring a new one of your site with `mesos cluster authority replace --certificate=FILE "     \
+      "--key=FILE`. With --own the cluster makes its own, which clients that trust only your "     \
+      "site refuse.",                                                                              \
+      "mesos cluster authority")                                                                   \
     K(AUTHORITY_EXPOSED, "authority_exposed", CRITICAL, "cluster",                                 \
       "A master that was removed knows the key of the cluster's authority.",                       \
-      "Replace it with a new one of your site (--certificate and --key), or let the cluster "      \
-      "make its own.",                                                                             \
-      "mesos cluster authority replace --own")                                                     \
+      "Bring a new one of your site with `mesos cluster authority replace --certificate=FILE "     \
+      "--key=FILE`. With --own the cluster makes its own, which clients that trust only your "     \
+      "site refuse.",                                                                              \
+      "mesos cluster authority")                                                                   \
     K(BACKUP_FAILED, "backup_failed", WARNING, "backup",                                           \
       "The last backup of the {1} to {2} on {0} has failed: {3}",                                  \
       "Mend that, and save a backup; one that is saved to a file also ends this for a schedule "   \
@@ -163,8 +175,9 @@
       "sudo systemctl start mesos-slave")                                                          \
     K(AGENT_UNREACHABLE, "agent_unreachable", WARNING, "agent",                                    \
       "Agent {0} is unreachable, and its tasks count as lost.",                                    \
-      "Start that machine and its agent. Only if it will never return, mark it gone.",             \
-      "mesos agent gone {1}")                                                                      \
+      "Start that machine and its agent. Only if it will never return, give its id ({2}) to "      \
+      "`mesos agent gone`. That cannot be undone, and its instances get new, empty volumes.",      \
+      "sudo systemctl start mesos-slave")                                                          \
     K(AGENT_FLAPS, "agent_flaps", WARNING, "agent",                                                \
       "Agent {0} loses its connection again and again.",                                           \
       "Mend its network, or what makes it restart; its log says which. This ends when it stays "   \
@@ -173,9 +186,9 @@
     K(AGENT_DISK_FULL, "agent_disk_full", CRITICAL, "agent",                                       \
       "The disk of agent {0} is full, so it takes no tasks.",                                      \
       "Free space or files in {1} on that machine, or enlarge that disk.",                         \
-      "df -h {1}")                                                                                 \
+      "df -h --output=target,avail,pcent,iavail,ipcent {1}")                                       \
     K(AGENT_CANNOT_START_TASKS, "agent_cannot_start_tasks", CRITICAL, "agent",                     \
-      "Agent {0} takes no tasks. {1}",                                                             \
+      "Agent {0} takes no tasks. It says: \"{1}\"",                                                \
       "Mend that on its machine; the agent tries again by itself within 15 seconds.",              \
       "journalctl -u mesos-slave -n 50")                                                           \
     K(AGENT_NOT_REGISTERED, "agent_not_registered", CRITICAL, "agent",                             \
@@ -188,8 +201,9 @@
       "journalctl -u mesos-slave -n 50")                                                           \
     K(MAINTENANCE_OVERDUE, "maintenance_overdue", WARNING, "agent",                                \
       "The maintenance of {0} was to end at {1}, and the machine is still down.",                  \
-      "Bring the machine up, or schedule a longer window.",                                        \
-      "mesos maintenance stop {2}")                                                                \
+      "If the work on it is done, `mesos maintenance stop` lets it take tasks again. Otherwise "   \
+      "schedule a longer window.",                                                                 \
+      "mesos maintenance status")                                                                  \
     K(MAINTENANCE_MISSED, "maintenance_missed", WARNING, "agent",                                  \
       "The maintenance window of {0} has ended at {1}, and the machine is still in the "           \
       "schedule. Frameworks may avoid it.",                                                        \
@@ -199,12 +213,13 @@
 #define TROUBLE_KINDS_OF_FRAMEWORKS(K)                                                             \
     K(FRAMEWORK_DISCONNECTED, "framework_disconnected", WARNING, "framework",                      \
       "Framework {0} is not connected, so nobody looks after its tasks.",                          \
-      "Start its scheduler. Only if it will never return, tear it down, which ends its tasks.",    \
-      "mesos framework teardown {1}")                                                              \
+      "Start its scheduler. Only if it will never return, use `mesos framework teardown`, "        \
+      "which ends its tasks.",                                                                     \
+      "mesos framework info {1}")                                                                  \
     K(SERVICE_DISCONNECTED, "service_disconnected", CRITICAL, "service",                           \
       "The service {0} is not connected. No app is repaired, and no job starts.",                  \
-      "Start mesos-marathon. Only if this service is retired, end it and its tasks with `mesos "   \
-      "framework teardown {1}`.",                                                                  \
+      "Start mesos-marathon. Only if this service is retired, find its id with `mesos "            \
+      "framework list`, and use `mesos framework teardown`, which ends its tasks.",                \
       "sudo systemctl start mesos-marathon")                                                       \
     K(SERVICE_MISSING, "service_missing", CRITICAL, "service",                                     \
       "No mesos-marathon has connected to the leading master. No app is repaired, and no job "     \
@@ -215,6 +230,10 @@
       "The service {0} is connected, but has stopped reporting. It may hang.",                     \
       "Restart the leading mesos-marathon, or mend the network to it.",                            \
       "sudo systemctl restart mesos-marathon")                                                     \
+    K(SERVICE_HIDDEN, "service_hidden", UNKNOWN, "service",                                        \
+      "A service has a trouble that the masters' rules hide from you.",                            \
+      "Ask somebody who may see all frameworks.",                                                  \
+      "")                                                                                          \
     K(SERVICE_UNREPORTED, "service_unreported", UNKNOWN, "service",                                \
       "The service {0} has not told the master of its apps and jobs.",                             \
       "Ask again in some seconds. If this stays, upgrade mesos-marathon, and allow "               \
@@ -240,8 +259,8 @@
       "sudo systemctl start mesos-marathon")                                                       \
     K(SERVICE_LEFT_ELECTION, "service_left_election", WARNING, "service",                          \
       "The service {0} has left the election in ZooKeeper.",                                       \
-      "Start that machine and its mesos-marathon. If it is retired, reload the other services "    \
-      "with SIGHUP.",                                                                              \
+      "Start that machine and its mesos-marathon. If it is retired, restart the other services "   \
+      "one by one.",                                                                               \
       "sudo systemctl start mesos-marathon")                                                       \
     K(SERVICE_UNFIT, "service_unfit", WARNING, "service",                                          \
       "The service {0} is of no use to its group: {1}.",                                           \

@@ -3,6 +3,7 @@
 #include "model/trouble_machine.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/text.h"
 
@@ -55,6 +56,12 @@ static void judge_disk(struct troubles *set, const struct machine_facts *f, stru
     const struct disk_room *room = f->disk;
     if (f->disk_hangs) {
         trouble.kind = TROUBLE_DISK_HANGS;
+        troubles_raise(set, &trouble, now);
+        return;
+    }
+    if (f->disk_failure != NULL) {
+        trouble.kind = TROUBLE_DISK_FAILS;
+        trouble.values[2] = f->disk_failure;
         troubles_raise(set, &trouble, now);
         return;
     }
@@ -155,6 +162,43 @@ void trouble_judge_obstacle(struct troubles *set, const char *host, const char *
         trouble.kind = TROUBLE_AGENT_CANNOT_START_TASKS;
         trouble.values[0] = obstacle;
         troubles_raise(set, &trouble, now);
+    }
+}
+
+// A path with spaces or backticks could read as a sentence of the remedy.
+static void confine_path(const char **path, const char *stand_in)
+{
+    if (*path == NULL || strpbrk(*path, " `") != NULL)
+        *path = stand_in;
+}
+
+void trouble_confine(struct trouble *trouble, const char *daemon, const char *program,
+                     const char *unit)
+{
+    switch (trouble->kind) {
+    case TROUBLE_OTHER_CRITICAL:
+    case TROUBLE_OTHER_WARNING:
+    case TROUBLE_OTHER_UNKNOWN:
+        trouble->subject = daemon;
+        break;
+    case TROUBLE_DISK_NEARLY_FULL:
+    case TROUBLE_DISK_FULL:
+    case TROUBLE_DISK_HANGS:
+    case TROUBLE_DISK_FAILS:
+        trouble->values[0] = program;
+        confine_path(&trouble->values[1], TROUBLE_ANY_WORK_DIR);
+        break;
+    case TROUBLE_AGENT_DISK_FULL:
+        confine_path(&trouble->values[0], TROUBLE_ANY_WORK_DIR);
+        break;
+    case TROUBLE_CERTIFICATE_ENDS_SOON:
+    case TROUBLE_CERTIFICATE_ENDED:
+        trouble->values[0] = program;
+        confine_path(&trouble->values[1], TROUBLE_ANY_CERTIFICATE_FILE);
+        trouble->values[3] = unit;
+        break;
+    default:
+        break;
     }
 }
 

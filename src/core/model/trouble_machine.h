@@ -11,8 +11,10 @@
 #define OBSTACLE_OF_DISK "The disk of the agent's work directory "
 #define OBSTACLE_OF_CONTAINERS "No container can be started: "
 
-// Stands for a path that is not known, or not told.
-#define TROUBLE_ANY_WORK_DIR "WORK_DIR"
+// What a master of any release answers an agent whose absence is planned.
+#define REFUSAL_OF_MAINTENANCE "its machine is DOWN for maintenance"
+
+#define TROUBLE_ANY_CERTIFICATE_FILE "SSL_CERT_FILE"
 
 // Blocks that are reserved for root count neither as used nor as free, as in `df`.
 struct disk_room {
@@ -31,6 +33,7 @@ struct machine_facts {
 
     const char *work_dir;
     const struct disk_room *disk; // NULL: not known
+    const char *disk_failure;     // NULL: none
     bool disk_hangs;
     bool names_full_disk; // an agent: its obstacle says that the disk is full
 
@@ -51,6 +54,10 @@ void trouble_judge_obstacle(struct troubles *set, const char *host, const char *
                             const char *obstacle, const char *work_dir, struct instant now);
 // Whether any daemon may report this kind of its own machine.
 bool trouble_is_of_machine(enum trouble_kind kind);
+// Keeps a reporter's words out of the remedy and the command of a trouble of its machine. `daemon`
+// is what the reporter is known to be.
+void trouble_confine(struct trouble *trouble, const char *daemon, const char *program,
+                     const char *unit);
 // Whether only the service finds this kind.
 bool trouble_is_of_service(enum trouble_kind kind);
 

@@ -42,6 +42,9 @@ struct troubles {
     } kinds[TROUBLE_KIND_COUNT];
 };
 
+// Appends the text of the trouble, with the service that it is from.
+void trouble_put_statement(struct buf *out, const struct trouble *trouble);
+
 // Replaces the troubles of a source by these.
 void troubles_replace_source(struct troubles *set, const char *name, const struct trouble *troubles,
                              size_t count, struct instant now);

@@ -22,6 +22,7 @@ struct agent_troubles {
     bool is_new;         // it has not got one yet
     uint64_t changes;    // of the set, at the last report
     bool has_clock;      // that master has told its time
+    int64_t away_since;  // monotonic; 0: it is registered, or its absence is planned
     int64_t masters_lag; // its wall clock minus our monotonic one
 };
 
@@ -29,6 +30,7 @@ static void judge_link(struct agent_troubles *t, const char *host, struct instan
 {
     const struct agent *agent = t->daemon->agent;
     if (agent->state == AGENT_REGISTERED) {
+        t->away_since = 0;
         if (t->has_clock)
             trouble_judge_clock(t->set, host, time_add(now.wall - now.mono, -t->masters_lag),
                                 CLOCK_WAIT_NS, now);
@@ -38,12 +40,21 @@ static void judge_link(struct agent_troubles *t, const char *host, struct instan
         return;
     const char *refusal =
         agent->refusal != NULL ? agent->refusal : agent_link_refusal(t->daemon->link);
+    if (text_is_equal(refusal, REFUSAL_OF_MAINTENANCE)) {
+        t->away_since = 0;
+        return;
+    }
+    // Both kinds share one wait, since they may take turns.
+    if (t->away_since == 0)
+        t->away_since = now.mono;
+    if (now.mono - t->away_since < MASTER_WAIT_NS)
+        return;
     const struct trouble trouble = {
         .kind = refusal != NULL ? TROUBLE_AGENT_REFUSED : TROUBLE_AGENT_NOT_REGISTERED,
         .subject = host,
         .key = "self",
         .values = {refusal},
-        .wait_ns = refusal != NULL ? 0 : MASTER_WAIT_NS,
+        .since_ns = now.wall - (now.mono - t->away_since),
     };
     troubles_raise(t->set, &trouble, now);
 }

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
+#include "api/router.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -22,8 +23,9 @@ enum { LIMIT_MAX = 200 };
 struct look {
     struct env_work work;
     struct checkup *checkup;
-    char *work_dir, *folder; // either may be NULL
+    char *work_dir, *folder; // the latter may be NULL
     struct disk_room room;   // all zeros: not known
+    int error;               // an errno of the disk, or 0
     bool lacks_door;
 };
 
@@ -34,6 +36,9 @@ struct checkup {
     struct look *look;  // under way, or NULL
     int64_t look_began; // on the listening clock
     struct disk_room room;
+    int error;
+    bool has_worked; // the disk; a daemon that never could use it does not need it
+    bool hides_paths;
     bool lacks_door;
     int64_t first_end; // of the first certificate that this process has had
 };
@@ -70,8 +75,12 @@ static void run_look(struct env_work *work)
 {
     struct look *look = CONTAINER_OF(work, struct look, work);
     struct statvfs fs;
-    if (look->work_dir != NULL && statvfs(look->work_dir, &fs) == 0)
+    if (statvfs(look->work_dir, &fs) == 0) {
         look->room = checkup_room_of(&fs);
+        look->error = (fs.f_flag & ST_RDONLY) != 0 ? EROFS : 0;
+    } else {
+        look->error = errno;
+    }
     look->lacks_door = look->folder != NULL && lacks_door(look->folder);
 }
 
@@ -89,6 +98,8 @@ static void on_looked(struct env_work *work)
     struct checkup *c = look->checkup;
     c->look = NULL;
     c->room = look->room;
+    c->error = look->error;
+    c->has_worked = c->has_worked || look->error == 0;
     c->lacks_door = look->lacks_door;
     drop_look(work);
     env_timer_set(c->options.env, &c->timer, LOOK_NS);
@@ -142,8 +153,9 @@ void checkup_raise(struct checkup *c, struct troubles *set, const char *subject,
         .subject = subject,
         .program = c->options.program,
         .unit = c->options.unit,
-        .work_dir = c->options.hides_paths ? TROUBLE_ANY_WORK_DIR : c->work_dir,
+        .work_dir = c->hides_paths ? TROUBLE_ANY_WORK_DIR : c->work_dir,
         .disk = c->room.size > 0 ? &c->room : NULL,
+        .disk_failure = c->has_worked && c->error != 0 ? strerror(c->error) : NULL,
         .disk_hangs = c->look != NULL && time_listened(now) - c->look_began > HANG_NS,
         .names_full_disk = names_full_disk,
         .lacks_door = c->lacks_door,
@@ -151,13 +163,26 @@ void checkup_raise(struct checkup *c, struct troubles *set, const char *subject,
     struct tls_dates dates;
     if (tls_get_dates(&dates)) {
         facts.certificate_file = dates.file;
-        if (dates.file != NULL && c->options.hides_paths)
-            facts.certificate_file = "SSL_CERT_FILE";
+        if (dates.file != NULL && c->hides_paths)
+            facts.certificate_file = TROUBLE_ANY_CERTIFICATE_FILE;
         facts.issued = dates.begins + (dates.file == NULL ? PKI_CLOCK_SLACK_S : 0);
         facts.expires = dates.ends;
         facts.was_renewed = dates.ends > c->first_end;
     }
     trouble_judge_machine(set, &facts, now);
+}
+
+void checkup_hide_paths(struct checkup *c, bool hides)
+{
+    c->hides_paths = hides;
+}
+
+bool checkup_are_flags_open(const struct api_router *router)
+{
+    const struct entry *flags = map_get(&router->entries, "/flags");
+    return flags != NULL && !flags->is_disabled &&
+           !api_router_is_closed(router, API_REALM_READONLY) &&
+           acls_allow(router->acls, NULL, ACTION_VIEW_FLAGS, NULL, NULL);
 }
 
 // ---- views ----
@@ -208,6 +233,9 @@ static bool is_visible(void *ctx, const struct trouble *trouble)
                principal_sees(who, ACTION_VIEW_TASK, trouble->user);
     if (trouble->kind == TROUBLE_MAINTENANCE_OVERDUE || trouble->kind == TROUBLE_MAINTENANCE_MISSED)
         return principal_sees(who, ACTION_GET_MAINTENANCE_SCHEDULE, NULL);
+    if (trouble->kind == TROUBLE_SERVICE_DISCONNECTED || trouble->kind == TROUBLE_SERVICE_SILENT ||
+        trouble->kind == TROUBLE_SERVICE_UNREPORTED)
+        return principal_sees(who, ACTION_VIEW_FRAMEWORK, trouble->values[1]);
     if (strcmp(part, "service") == 0 || trouble->kind == TROUBLE_AGENT_RESTS)
         return acls_allow_all(who->acls, who->name, ACTION_VIEW_FRAMEWORK);
     // Work without an owner may run as anybody. A kind of a later release may be about work.

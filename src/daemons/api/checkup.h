@@ -17,7 +17,6 @@ struct checkup_options {
     struct env *env;
     const char *program, *unit; // constants; see struct machine_facts
     const char *work_dir;       // copied; NULL: the daemon has no disk
-    bool hides_paths;           // its troubles name the flags instead
     bool watches_door;          // one daemon of a machine does
 };
 
@@ -27,6 +26,10 @@ struct checkup *checkup_free(struct checkup *checkup); // NULL is fine; returns 
 // Raises what is wrong with the disk, the certificate and the door. Call it in each survey.
 void checkup_raise(struct checkup *checkup, struct troubles *set, const char *subject,
                    bool names_full_disk);
+// From now on, its troubles name the flags in the place of their paths, or no longer.
+void checkup_hide_paths(struct checkup *checkup, bool hides);
+// Whether a client without a login can read /flags now.
+bool checkup_are_flags_open(const struct api_router *router);
 // disk/…, tls/… and troubles/….
 void checkup_put_metrics(const struct checkup *checkup, const struct troubles *set,
                          struct api_metric_sink *sink);

@@ -37,7 +37,6 @@ struct fellows {
     const char *name;
     struct map standbys;   // address -> struct standby
     struct map candidates; // the addresses that ZooKeeper has listed
-    struct env_reload reload;
     uint64_t round;
 };
 
@@ -266,11 +265,6 @@ static void examine_election(struct fellows *f, const struct election *election)
     map_free(&present);
 }
 
-static void on_reload(struct env_reload *reload)
-{
-    map_clear(&CONTAINER_OF(reload, struct fellows, reload)->candidates);
-}
-
 // ---- all of them ----
 
 void fellows_examine(struct fellows *f)
@@ -295,8 +289,7 @@ void fellows_examine(struct fellows *f)
 struct fellows *fellows_new(struct marathon_server *server, struct troubles *set, const char *name)
 {
     struct fellows *f = mem_alloc(sizeof(*f));
-    *f = (struct fellows){.server = server, .set = set, .name = name, .reload.run = on_reload};
-    env_on_reload(server->env, &f->reload);
+    *f = (struct fellows){.server = server, .set = set, .name = name};
     return f;
 }
 
@@ -304,7 +297,6 @@ struct fellows *fellows_free(struct fellows *f)
 {
     if (f == NULL)
         return NULL;
-    env_reload_forget(&f->reload);
     MAP_FOREACH (&f->standbys, entry)
         standby_free(entry->value);
     map_free(&f->standbys);

@@ -30,6 +30,7 @@ enum { TELL_TIMEOUT_MS = 5000 };
 
 struct plan {
     const char *path;
+    const char *whole_path; // as the master knows it
     bool is_folder;
     uint64_t keep;    // 0: all
     int64_t every_ns; // 0: once
@@ -223,13 +224,15 @@ static void tell_master(struct cli *cli, const struct plan *plan, const char *fa
     AUTO_BUF struct buf form = BUF_INIT;
     buf_printf(&form, "kind=%s", cli_group_is_service(cli) ? "service" : "registry");
     if (is_schedule) {
-        char host[256] = "", folder[PATH_MAX];
+        char host[256] = "";
         (void)gethostname(host, sizeof(host) - 1);
         put_field(&form, "host", host);
-        put_field(&form, "folder", realpath(plan->path, folder) != NULL ? folder : plan->path);
+        put_field(&form, "folder", plan->whole_path);
     }
     if (plan->every_ns > 0)
         buf_printf(&form, "&every=%lldsecs", (long long)(plan->every_ns / NS_PER_S));
+    if (plan->keep > 0)
+        buf_printf(&form, "&keep=%llu", (unsigned long long)plan->keep);
     if (failure != NULL)
         put_field(&form, "failure", failure);
     struct cli_request request = {.target = "/troubles/backup",
@@ -238,8 +241,10 @@ static void tell_master(struct cli *cli, const struct plan *plan, const char *fa
                                   .body_size = form.size,
                                   .timeout_ms = TELL_TIMEOUT_MS};
     struct cli_answer answer;
-    struct error ignored;
-    (void)cli_master_ask(cli, &request, &answer, &ignored);
+    struct error why;
+    if (cli_master_ask(cli, &request, &answer, &why) == CLI_ERROR_DENIED && is_schedule)
+        fprintf(stderr, "mesos: `mesos status` will not show how this schedule goes: %s\n",
+                why.text);
 }
 
 static int save_and_tell(struct cli *cli, const struct plan *plan, struct error *err)
@@ -250,11 +255,26 @@ static int save_and_tell(struct cli *cli, const struct plan *plan, struct error 
     return r;
 }
 
+// It does not ask the disk, so a folder keeps its name while it is away.
+static const char *make_whole(struct cli *cli, const char *path)
+{
+    char here[PATH_MAX];
+    bool is_relative = path[0] != '/' && getcwd(here, sizeof(here)) != NULL;
+    char *parts = arena_printf(cli->arena, "%s/%s", is_relative ? here : "", path);
+    const char *whole = "";
+    for (char *rest = NULL, *part = strtok_r(parts, "/", &rest); part != NULL;
+         part = strtok_r(NULL, "/", &rest))
+        if (strcmp(part, ".") != 0)
+            whole = arena_printf(cli->arena, "%s/%s", whole, part);
+    return whole[0] != '\0' ? whole : "/";
+}
+
 static int read_plan(struct cli *cli, struct plan *plan, struct error *err)
 {
     const char *keep = cli_flag_value(cli, "keep"), *every = cli_flag_value(cli, "every");
     struct stat file;
     plan->path = cli->words[0];
+    plan->whole_path = make_whole(cli, plan->path);
     plan->is_folder = stat(plan->path, &file) == 0 && S_ISDIR(file.st_mode);
     if (keep != NULL && (text_parse_u64(keep, &plan->keep, NULL) < 0 || plan->keep == 0))
         return error_set(err, CLI_ERROR_USAGE, "--keep must be a number greater than 0");

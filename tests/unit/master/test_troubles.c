@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "auth/acls.h"
+#include "base/text.h"
 #include "master/internal.h"
 #include "master/troubles.h"
 #include "wire/json_tree.h"
@@ -16,6 +17,8 @@
     "\"accounts\":[{\"name\":\"ann\",\"role\":\"member\"},{\"name\":\"ada\",\"role\":\"admin\"}]}"
 #define NONE "{\"troubles\":[]}"
 #define FULL "{\"kind\":\"disk_full\",\"subject\":\"x\",\"values\":[\"p\",\"/w\"]}"
+#define DOWN(user)                                                                                 \
+    "{\"troubles\":[{\"kind\":\"app_down_crashes\",\"subject\":\"/web\",\"user\":\"" user "\"}]}"
 #define FORGED "{\"kind\":\"agent_unreachable\",\"subject\":\"x\",\"values\":[\"M-S0\"]}"
 
 struct scene {
@@ -70,6 +73,17 @@ static int begin_secure(void **state)
     return 0;
 }
 
+// Only ada may tear frameworks down.
+static int begin_with_rules(void **state)
+{
+    *state = begin_with(
+        NULL, "{\"teardown_frameworks\":[{\"principals\":{\"values\":[\"ada\"]},"
+              "\"framework_principals\":{\"type\":\"ANY\"}},"
+              "{\"principals\":{\"type\":\"NONE\"},\"framework_principals\":{\"type\":\"ANY\"}}]}");
+    connect_agent(*state, 0, NULL, true);
+    return 0;
+}
+
 static int end(void **state)
 {
     struct scene *c = *state;
@@ -107,6 +121,17 @@ static const char *listed(struct scene *c)
     return all;
 }
 
+// A field of the first trouble.
+static const char *first(struct scene *c, const char *key)
+{
+    AUTO_BUF struct buf json = BUF_INIT;
+    struct json_tree *list;
+    troubles_put_json(c->w.master->troubles, NULL, &json);
+    assert_int_equal(json_tree_read(c->w.arena, json.data, json.size, &list, NULL), 0);
+    assert_non_null(json_tree_get(list, "troubles")->first);
+    return arena_strdup(c->w.arena, json_tree_text(json_tree_get(list, "troubles")->first, key));
+}
+
 // The same after so many seconds of surveys.
 static const char *after(struct scene *c, int seconds)
 {
@@ -138,6 +163,17 @@ static void subscribe(struct scene *c, const char *principal, const char *label)
                                   principal, principal, label));
 }
 
+static void subscribe_service(struct scene *c, struct stream *s, const char *principal,
+                              const char *name, const char *url)
+{
+    stream_subscribe(&c->w, s,
+                     arena_printf(c->w.arena,
+                                  "{\"framework_info\":{\"user\":\"%s\",\"principal\":\"%s\","
+                                  "\"name\":\"%s\",\"webui_url\":\"%s\",\"failover_timeout\":1000,"
+                                  "\"labels\":{\"labels\":[{\"key\":\"marathon_state\"}]}}}",
+                                  principal, principal, name, url));
+}
+
 static int report_as_service(struct scene *c, const char *stream_id, const char *report)
 {
     return master_take_report(c->w.master, c->s.framework_id, stream_id, report, strlen(report),
@@ -161,6 +197,7 @@ static void an_agent_that_stays_away_is_named_until_it_is_gone(void **state)
     assert_string_equal(after(c, 8), "");
     assert_string_equal(after(c, 3), "agent_disconnected:n0 ");
     assert_string_equal(after(c, 100), "agent_unreachable:n0 ");
+    assert_null(strstr(first(c, "remedy"), "M-S0")); // it could be the last part of another id
     master_mark_agent_gone(c->w.master, "M-S0", &c->w, c->w.now, &c->w.err);
     assert_string_equal(after(c, 1), "");
 }
@@ -218,6 +255,23 @@ static void an_agent_reports_only_of_itself(void **state)
     end_break(&c->w, &c->e[0]);
     connect_agent(c, 0, "M-S0", true);
     assert_string_equal(after(c, 2), "");
+}
+
+static void an_agent_cannot_write_into_a_remedy(void **state)
+{
+    struct scene *c = *state;
+    const char *kinds[] = {"disk_full",         "disk_hangs",     "disk_fails", "agent_disk_full",
+                           "certificate_ended", "other_critical", "later"};
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
+        report_as_agent(c,
+                        arena_printf(c->w.arena,
+                                     "{\"troubles\":[{\"kind\":\"%s\",\"remedy\":\"`oops`\","
+                                     "\"values\":[\"`oops`\",\"/w. Run oops\",\"t\",\"oops\"]}]}",
+                                     kinds[i]));
+        assert_non_null(strstr(first(c, "text"), "n0"));
+        assert_null(strstr(first(c, "remedy"), "oops"));
+        assert_null(strstr(first(c, "command"), "oops"));
+    }
 }
 
 static void an_earlier_agent_is_judged_by_its_obstacle(void **state)
@@ -292,12 +346,58 @@ static void a_service_speaks_only_for_its_users(void **state)
 {
     struct scene *c = *state;
     subscribe(c, "ada", "marathon_state");
-    assert_int_equal(
-        report_as_service(c, c->s.id,
-                          "{\"troubles\":[{\"kind\":\"new\",\"subject\":\"a\",\"user\":"
-                          "\"ann\"},{\"kind\":\"new\",\"subject\":\"b\",\"user\":\"bob\"}]}"),
-        202);
-    assert_string_equal(listed(c), "other_warning:a ");
+    assert_int_equal(report_as_service(c, c->s.id, DOWN("ann")), 202);
+    assert_string_equal(first(c, "user"), "ann");
+    assert_int_equal(report_as_service(c, c->s.id, DOWN("bob")), 202);
+    assert_string_equal(first(c, "user"), "ada");
+}
+
+static void a_command_goes_to_the_service_that_has_the_trouble(void **state)
+{
+    struct scene *c = *state;
+    static struct stream twin;
+    subscribe_service(c, &c->s, "ada", "marathon", "http://m1:8080");
+    report_as_service(c, c->s.id, DOWN("ann"));
+    assert_string_equal(first(c, "command"), "mesos app info /web");
+    subscribe_service(c, &twin, "ada", "marathon", "http://m2:8080");
+    report_as_service(c, c->s.id, DOWN("ann"));
+    assert_string_equal(first(c, "command"), "mesos app info --service=m1:8080 /web");
+    const char *cases[][2] = {{"http://m3:81/ui", "mesos app info --service=m3:81 /web"},
+                              {"https://m3", "mesos app info --service=https://m3 /web"},
+                              {"http://m3", ""},
+                              {"m3:81", ""}};
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        stream_break(&c->w, &c->s);
+        subscribe_service(c, &c->s, "ada", "lab", cases[i][0]);
+        report_as_service(c, c->s.id, DOWN("ann"));
+        assert_string_equal(first(c, "command"), cases[i][1]);
+        assert_true(text_ends_with(first(c, "text"), " This is from the service lab."));
+    }
+}
+
+static void a_label_alone_speaks_only_for_its_own_user(void **state)
+{
+    struct scene *c = *state;
+    subscribe_service(c, &c->s, "ann", "hers", "http://laptop:8080");
+    assert_int_equal(report_as_service(c, c->s.id, DOWN("bob")), 202);
+    assert_string_equal(after(c, 1), "app_down_crashes:/web ");
+    assert_string_equal(first(c, "user"), "ann");
+    assert_string_equal(first(c, "service"), "hers");
+    assert_string_equal(first(c, "command"), "");
+    assert_string_equal(after(c, 40), "service_unreported:hers ");
+    stream_break(&c->w, &c->s);
+    assert_string_equal(after(c, 35), "framework_disconnected:hers service_unreported:hers ");
+}
+
+static void the_usual_service_needs_no_right_to_tear_down(void **state)
+{
+    struct scene *c = *state;
+    subscribe_service(c, &c->s, "svc", "marathon", "http://m1:8080");
+    report_as_service(c, c->s.id, DOWN("bob"));
+    assert_string_equal(first(c, "user"), "bob");
+    assert_string_equal(first(c, "command"), "mesos app info /web");
+    stream_break(&c->w, &c->s);
+    assert_string_equal(after(c, 11), "service_disconnected:marathon ");
 }
 
 static void a_member_cannot_pose_as_the_service(void **state)
@@ -318,7 +418,7 @@ static void a_schedule_of_backups_is_watched(void **state)
 {
     struct scene *c = *state;
     struct master_backup round = {.host = "h", .folder = "/b", .every_ns = 10 * NS_PER_S};
-    const struct master_backup other = {.host = "h", .folder = "/other"};
+    const struct master_backup other = {.host = "h", .folder = "/b", .keep = 2};
     round.failure = "No space";
     master_note_backup(c->w.master, &round, c->w.now);
     master_note_backup(c->w.master, &other, c->w.now);
@@ -359,12 +459,18 @@ int main(void)
         CASE(a_new_leader_vouches_for_nothing_until_it_can_name_who_is_missing),
         CASE(an_agent_flaps_until_it_stays),
         CASE(an_agent_reports_only_of_itself),
+        CASE(an_agent_cannot_write_into_a_remedy),
         CASE(an_earlier_agent_is_judged_by_its_obstacle),
         CASE(maintenance_is_a_trouble_only_after_its_window),
         CASE(a_framework_is_named_after_a_while),
         CASE(the_list_never_vouches_for_a_service_that_does_not_report),
         CASE(a_service_speaks_only_for_its_users),
         cmocka_unit_test_setup_teardown(a_member_cannot_pose_as_the_service, begin_secure, end),
+        CASE(a_command_goes_to_the_service_that_has_the_trouble),
+        cmocka_unit_test_setup_teardown(a_label_alone_speaks_only_for_its_own_user,
+                                        begin_with_rules, end),
+        cmocka_unit_test_setup_teardown(the_usual_service_needs_no_right_to_tear_down,
+                                        begin_with_rules, end),
         CASE(a_schedule_of_backups_is_watched),
         CASE(a_large_cluster_is_surveyed_in_steps),
     };

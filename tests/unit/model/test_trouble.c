@@ -144,7 +144,8 @@ static void texts_stay_text(void **state)
 {
     (void)state;
     char *long_one = arena_printf(arena, "%05000d", 1);
-    struct trouble t = {TROUBLE_AGENT_UNREACHABLE, "a\n\033[0m{1}", .values = {"x; y", long_one}};
+    struct trouble t = {TROUBLE_FRAMEWORK_DISCONNECTED, "a\n\033[0m{1}",
+                        .values = {"x; y", long_one}};
     troubles_raise(set, &t, at(1));
     const struct json_tree *item = first_of(set);
     assert_non_null(strstr(json_tree_text(item, "text"), "a\\n\\x1b[0m{1}"));
@@ -180,10 +181,11 @@ static void a_report_brings_no_command_of_its_own(void **state)
 {
     (void)state;
     assert_int_equal(take("{\"troubles\":[{\"kind\":\"new\",\"severity\":\"critical\","
-                          "\"text\":\"T\",\"command\":\"rm\"}]}"),
+                          "\"text\":\"T\",\"remedy\":\"`rm`\",\"command\":\"rm\"}]}"),
                      0);
     assert_string_equal(json_tree_text(first_of(masters), "kind"), "other_critical");
-    assert_string_equal(json_tree_text(first_of(masters), "text"), "T");
+    assert_true(text_ends_with(json_tree_text(first_of(masters), "text"), "own words: \"T\""));
+    assert_null(strstr(json_tree_text(first_of(masters), "remedy"), "rm"));
     assert_string_equal(json_tree_text(first_of(masters), "command"), "");
     const char *bad[] = {"", "[]", "{\"troubles\":[1]}",
                          "{\"troubles\":[{\"kind\":\"a\",\"more\":-1}]}",
@@ -205,6 +207,79 @@ static void each_kind_has_its_own_name_and_a_remedy(void **state)
         for (size_t b = 0; b < a; b++)
             assert_string_not_equal(trouble_row(a)->name, trouble_row(b)->name);
     }
+}
+
+static const char *command_of(const char *pattern, struct trouble trouble)
+{
+    AUTO_BUF struct buf out = BUF_INIT;
+    trouble_put_command_of(&out, pattern, &trouble);
+    return arena_strdup(arena, out.data);
+}
+
+static const char *with(const char *pattern, const char *subject)
+{
+    return command_of(pattern, (struct trouble){.subject = subject, .values = {"r1"}});
+}
+
+static void a_value_is_one_word_and_never_a_flag(void **state)
+{
+    (void)state;
+    assert_string_equal(with("mesos job logs {0} {1}", "a.b"), "mesos job logs a.b r1");
+    assert_string_equal(with("mesos job logs {0} {1}", "-sx"), "mesos job logs -- -sx r1");
+    assert_string_equal(with("mesos job run {0} --wait", "-h"), "mesos job run --wait -- -h");
+    assert_string_equal(with("mesos x --service={0}", "-a b"), "mesos x --service='-a b'");
+    assert_string_equal(with("mesos agent drain {0}", "S1;id"), "mesos agent drain 'S1;id'");
+    assert_string_equal(with("df -h {0}", TROUBLE_ANY_WORK_DIR), "df -h");
+    assert_string_equal(with("mesos job info {0}", "WORK_DIR"), "mesos job info WORK_DIR");
+}
+
+static void a_value_that_is_not_whole_gives_no_command(void **state)
+{
+    (void)state;
+    const char *values[] = {"", "a\nb", "a\\nb", arena_printf(arena, "%0500d", 1)};
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++) {
+        const struct trouble t = {TROUBLE_FRAMEWORK_DISCONNECTED, "f", .values = {values[i]}};
+        troubles_raise(set, &t, at(1));
+        assert_string_equal(json_tree_text(first_of(set), "command"), "");
+        assert_string_equal(with("mesos agent drain {0}", values[i]), "");
+    }
+}
+
+static void no_command_ends_or_starts_work(void **state)
+{
+    (void)state;
+    const char *verbs[] = {" gone", " teardown", " delete",  " remove",   " cancel", " kill",
+                           " stop", " drain",    " replace", " rollback", " run ",   " update"};
+    for (size_t kind = 0; kind < TROUBLE_KIND_COUNT; kind++)
+        for (size_t i = 0; i < ARRAY_COUNT(verbs); i++)
+            if (strstr(trouble_row(kind)->command, verbs[i]) != NULL)
+                fail_msg("%s has the command %s", trouble_row(kind)->name,
+                         trouble_row(kind)->command);
+}
+
+static void a_command_within_a_remedy_has_no_values(void **state)
+{
+    (void)state;
+    for (size_t kind = 0; kind < TROUBLE_KIND_COUNT; kind++) {
+        bool is_command = false;
+        for (const char *at = trouble_row(kind)->remedy; *at != '\0'; at++) {
+            is_command = is_command != (*at == '`');
+            if (is_command && *at == '{')
+                fail_msg("%s would print a value without quotes", trouble_row(kind)->name);
+        }
+    }
+}
+
+static void a_list_says_that_it_hides_a_trouble_of_the_service(void **state)
+{
+    (void)state;
+    const struct trouble_view bobs = {.is_visible = is_bobs};
+    raise_one(TROUBLE_SERVICE_UNREPORTED, "anns", "ann", 1);
+    assert_int_equal(json_tree_get(list_of(set, &bobs), "unknown")->count, 0);
+    raise_one(TROUBLE_SERVICE_DISCONNECTED, "marathon", NULL, 1);
+    const struct json_tree *unknown = json_tree_get(list_of(set, &bobs), "unknown");
+    assert_int_equal(unknown->count, 1);
+    assert_string_equal(json_tree_text(unknown->first, "kind"), "service_hidden");
 }
 
 // The name of the worst trouble after one survey of these facts, or "".
@@ -237,6 +312,7 @@ static void a_disk_is_judged_by_space_and_files(void **state)
     assert_string_equal(judge_disk(10000, 5000, 40000), "disk_nearly_full");
     assert_string_equal(judge_disk(10000, 5000, 100), "disk_full");
     assert_string_equal(judge((struct machine_facts){.disk_hangs = true}, 1), "disk_hangs");
+    assert_string_equal(judge((struct machine_facts){.disk_failure = "EIO"}, 1), "disk_fails");
 }
 
 static void a_certificate_is_judged_by_who_renews_it(void **state)
@@ -289,6 +365,11 @@ int main(void)
         CASE(a_report_keeps_the_counts_and_each_user),
         CASE(a_report_brings_no_command_of_its_own),
         CASE(each_kind_has_its_own_name_and_a_remedy),
+        CASE(a_value_is_one_word_and_never_a_flag),
+        CASE(a_value_that_is_not_whole_gives_no_command),
+        CASE(no_command_ends_or_starts_work),
+        CASE(a_command_within_a_remedy_has_no_values),
+        CASE(a_list_says_that_it_hides_a_trouble_of_the_service),
         CASE(a_disk_is_judged_by_space_and_files),
         CASE(a_certificate_is_judged_by_who_renews_it),
         CASE(clocks_may_be_a_little_apart),

@@ -11,7 +11,7 @@ import { Code, Time } from './bits.js';
 
 /**
  * @typedef {{kind: string, severity: string, part: string, subject: string, id: string, since: number, text: string, remedy: string,
- *   command: string, values: string[]}} Trouble
+ *   command: string, values: string[], service?: string}} Trouble
  * @typedef {{troubles: Trouble[], unknown: Trouble[], omitted: number, isPartial?: boolean}} List `isPartial`: only a service's own
  */
 

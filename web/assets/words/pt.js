@@ -340,6 +340,7 @@ export default {
   'This group is empty': 'Este grupo está vazio',
   'This help': 'Esta ajuda',
   'This instance has ended': 'Esta instância terminou',
+  'This is from the service {0}.': 'Isto vem do serviço {0}.',
   'This needs a login.': 'Isto exige login.',
   'This was not done': 'Isto não foi feito',
   'This will be started': 'Isto será iniciado',

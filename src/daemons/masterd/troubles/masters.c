@@ -105,7 +105,7 @@ static void remember(struct master_troubles *t, const struct map *present, const
 }
 
 // ZooKeeper has no list of the masters that there should be. So each master remembers those that it
-// has seen.
+// has seen, until it ends. SIGHUP must not forget them, since the rotation of logs sends it.
 static void judge_election(struct master_troubles *t, const struct election *election,
                            struct instant now)
 {
@@ -122,11 +122,6 @@ static void judge_election(struct master_troubles *t, const struct election *ele
             troubles_raise(t->set, &trouble, now);
     }
     map_free(&present);
-}
-
-static void on_reload(struct env_reload *reload)
-{
-    map_clear(&CONTAINER_OF(reload, struct master_troubles, reload)->candidates);
 }
 
 void troubles_masters_judge(struct master_troubles *t, struct instant now)
@@ -146,14 +141,7 @@ void troubles_masters_judge(struct master_troubles *t, struct instant now)
     }
 }
 
-void troubles_masters_open(struct master_troubles *t)
-{
-    t->reload.run = on_reload;
-    env_on_reload(t->server->env, &t->reload);
-}
-
 void troubles_masters_close(struct master_troubles *t)
 {
-    env_reload_forget(&t->reload);
     map_free(&t->candidates);
 }

@@ -11,6 +11,7 @@
 #include "masterd/troubles/shell.h"
 #include "net/address.h"
 #include "net/http_ask.h"
+#include "net/http_origin.h"
 #include "net/membership.h"
 #include "replica/member/member.h"
 #include "wire/json_tree.h"
@@ -118,7 +119,23 @@ static const char *find_refusal(const struct master_troubles *t, const struct ht
         return "this master leads";
     if (member != NULL)
         return member_links_find_lack(member_links_of(member), r);
-    return membership_roster() != NULL ? "this master is in no group" : NULL;
+    if (membership_roster() == NULL)
+        return NULL;
+    const struct tls_peer *client = tls_session_peer(http_origin_tls(r));
+    if (client == NULL || roster_find_master(membership_roster(), client->key) == NULL)
+        return "it has the key of no master in the roster";
+    return NULL;
+}
+
+// Masters that share neither keys nor a password cannot prove to each other who they are.
+bool troubles_peers_must_hide(const struct master_troubles *t)
+{
+    struct member *member = replica_member(t->server->replica);
+    if (membership_roster() != NULL || !replica_is_shared(t->server->replica))
+        return false;
+    if (member != NULL && member_links_authorization(member_links_of(member)) != NULL)
+        return false;
+    return !checkup_are_flags_open(t->server->router);
 }
 
 void troubles_peers_answer(void *ctx, struct http_request *r)
@@ -129,6 +146,11 @@ void troubles_peers_answer(void *ctx, struct http_request *r)
         http_respond_text(r, 403, "Only a leader asks this of a standby, and %s", refusal);
         return;
     }
+    bool must_hide = troubles_peers_must_hide(t);
+    if (must_hide && !t->hides_paths) {
+        http_respond_text(r, 503, "The rules have just changed. Ask again in a second");
+        return;
+    }
     AUTO_BUF struct buf report = BUF_INIT, out = BUF_INIT;
     troubles_put_some(t->set, &(struct trouble_view){.is_visible = is_of_machine}, &report);
     struct json_writer w;
@@ -137,7 +159,7 @@ void troubles_peers_answer(void *ctx, struct http_request *r)
     json_key_string(&w, "version", MESETA_VERSION);
     json_key_i64(&w, "now_ms", env_now(t->server->env).wall / NS_PER_MS);
     json_key_string(&w, "report", report.data);
-    if (!t->is_public) {
+    if (!must_hide) {
         json_key(&w, "settings");
         json_tree_put(&w, make_settings(t, http_arena(r)));
     }
@@ -149,11 +171,10 @@ void troubles_peers_answer(void *ctx, struct http_request *r)
 
 static bool admit(void *ctx, struct trouble *trouble)
 {
+    const struct peer *peer = ctx;
     trouble->user = NULL;
     trouble->more = 0;
-    if (trouble->kind == TROUBLE_CERTIFICATE_ENDS_SOON ||
-        trouble->kind == TROUBLE_CERTIFICATE_ENDED)
-        trouble->values[3] = "mesos-master";
+    trouble_confine(trouble, peer->address, "mesos-master", "mesos-master");
     return is_of_machine(ctx, trouble);
 }
 
@@ -172,7 +193,7 @@ static int read_answer(struct peer *peer, struct instant now, struct error *err)
     if (answer->body.overflow || answer->body.size == 0 ||
         json_tree_read(arena, answer->body.data, answer->body.size, &json, NULL) < 0)
         return error_set(err, -1, "its answer cannot be read");
-    const struct trouble_source source = {peer->address, PEER_REPORT_MAX, admit, NULL};
+    const struct trouble_source source = {peer->address, PEER_REPORT_MAX, admit, peer};
     const char *report = json_tree_text(json, "report");
     int r = troubles_take_report(peer->troubles->set, &source, report, strlen(report), now, err);
     if (r < 0)

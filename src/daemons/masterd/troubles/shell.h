@@ -12,7 +12,7 @@ struct master_troubles {
     struct master_server *server;
     struct troubles *set; // the core's
     char *name;           // of this master: "host:port"
-    bool is_public;       // /troubles/own answers anybody, so it tells no paths and settings
+    bool hides_paths;     // the set names none
 
     // survey.c
     struct checkup *checkup;
@@ -23,7 +23,6 @@ struct master_troubles {
 
     // masters.c
     struct map candidates; // address -> whether ZooKeeper lists it now; all that it ever has
-    struct env_reload reload;
 
     // peers.c
     struct map peers; // address -> struct peer
@@ -31,11 +30,12 @@ struct master_troubles {
 };
 
 // ---- masters.c ----
-void troubles_masters_open(struct master_troubles *t);
 void troubles_masters_close(struct master_troubles *t);
 void troubles_masters_judge(struct master_troubles *t, struct instant now);
 
 // ---- peers.c ----
 void troubles_peers_judge(struct master_troubles *t, struct instant now); // only on the leader
+// Whether /troubles/own answers those who may not read /flags. It then tells no paths and settings.
+bool troubles_peers_must_hide(const struct master_troubles *t);
 void troubles_peers_free(struct master_troubles *t);
 void troubles_peers_answer(void *ctx, struct http_request *r); // /troubles/own

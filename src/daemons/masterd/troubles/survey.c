@@ -9,7 +9,6 @@
 #include "base/text.h"
 #include "masterd/access/secure.h"
 #include "masterd/troubles/shell.h"
-#include "net/membership.h"
 #include "replica/member/member.h"
 
 #define PAUSE_NS NS_PER_S
@@ -50,6 +49,8 @@ static void go_on(struct env_hook *hook, struct instant now)
     for (bool goes_on = !is_done; goes_on; goes_on = !is_done && !env_piece_is_over())
         is_done = master_survey_step(server->core, &t->survey, now);
     if (is_done) {
+        t->hides_paths = troubles_peers_must_hide(t);
+        checkup_hide_paths(t->checkup, t->hides_paths);
         checkup_raise(t->checkup, t->set, t->name, false);
         troubles_masters_judge(t, now);
         if (server->recovered)
@@ -116,6 +117,7 @@ static void take_report(void *ctx, struct http_request *r)
 static const char *read_backup(struct http_request *r, struct master_backup *ret_backup)
 {
     const char *kind = http_form(r, "kind"), *every = http_form(r, "every");
+    const char *keep = http_form(r, "keep");
     struct master_backup backup = {.is_of_service = text_is_equal(kind, "service"),
                                    .host = http_form(r, "host"),
                                    .folder = http_form(r, "folder"),
@@ -124,23 +126,26 @@ static const char *read_backup(struct http_request *r, struct master_backup *ret
         return "Parameter 'kind' must be 'registry' or 'service'";
     if ((backup.host == NULL) != (backup.folder == NULL))
         return "Give both 'host' and 'folder', or neither";
-    if (backup.folder == NULL && (backup.failure != NULL || every != NULL))
-        return "'failure' and 'every' need 'host' and 'folder'";
+    if (backup.folder == NULL && (backup.failure != NULL || every != NULL || keep != NULL))
+        return "'failure', 'every' and 'keep' need 'host' and 'folder'";
     if (text_is_equal(backup.failure, ""))
         return "Parameter 'failure' must say what has failed";
     if (every != NULL &&
         (text_parse_duration(every, &backup.every_ns, NULL) < 0 || backup.every_ns <= 0))
         return "Parameter 'every' must be a duration, such as 1hrs";
+    if (keep != NULL && text_parse_u64(keep, &backup.keep, NULL) < 0)
+        return "Parameter 'keep' must be a number";
     *ret_backup = backup;
     return NULL;
 }
 
-// It needs the rights of a backup itself.
+// It needs the rights of a backup itself, and those to see its troubles.
 static void take_backup(void *ctx, struct http_request *r)
 {
     struct master_server *server = ((struct master_troubles *)ctx)->server;
     if (!master_require_recovery(server, r) || !master_require_admin(r) ||
-        !api_require_understood_form(r, "kind host folder failure every"))
+        !api_pass(r, ACTION_VIEW_FLAGS) ||
+        !api_require_understood_form(r, "kind host folder failure every keep"))
         return;
     struct master_backup backup;
     const char *fault = read_backup(r, &backup);
@@ -159,24 +164,16 @@ static const struct api_route routes[] = {
      "Where the leader asks a standby for the troubles of its machine."},
     {"/troubles/report", ACTION_AS_FRAMEWORK, "POST", take_report,
      "Where mesos-marathon reports its troubles."},
+    {0},
+};
+
+static const struct api_route changing_routes[] = {
     {"/troubles/backup", ACTION_VIEW_ROLE, "POST", take_backup,
      "Where `mesos group backup` says how a round of its schedule went."},
     {0},
 };
 
 // ---- life ----
-
-// Masters that share neither keys nor a password cannot prove to each other who they are.
-static bool is_public(const struct master_server *server)
-{
-    struct member *member = replica_member(server->replica);
-    if (membership_roster() != NULL || !replica_is_shared(server->replica))
-        return false;
-    if (member != NULL && member_links_authorization(member_links_of(member)) != NULL)
-        return false;
-    return api_router_is_closed(server->router, API_REALM_READONLY) ||
-           !acls_allow(api_router_acls(server->router), NULL, ACTION_VIEW_FLAGS, NULL, NULL);
-}
 
 void master_troubles_new(struct master_server *server, const struct master_server_options *options)
 {
@@ -187,18 +184,16 @@ void master_troubles_new(struct master_server *server, const struct master_serve
     t->set = server->core->troubles;
     t->name = member != NULL ? mem_strdup(member_own_name(member)->text)
                              : mem_printf("%s:%u", info->hostname, info->port);
-    t->is_public = is_public(server);
     t->checkup = checkup_new(&(struct checkup_options){.env = server->env,
                                                        .program = "mesos-master",
                                                        .unit = "mesos-master",
-                                                       .work_dir = options->move.work_dir,
-                                                       .hides_paths = t->is_public});
+                                                       .work_dir = options->move.work_dir});
     t->timer.run = on_survey_due;
     t->step.run = go_on;
     list_init(&t->step.link);
-    troubles_masters_open(t);
     server->troubles = t;
     api_router_add(server->router, routes, t);
+    api_router_add_changing(server->router, changing_routes, t);
     env_timer_set(server->env, &t->timer, 0);
 }
 

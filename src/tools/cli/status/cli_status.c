@@ -219,21 +219,18 @@ static void add_gaps(struct report *report, const struct roll_call *roll)
     troubles_free(own);
 }
 
-const char *status_quote(struct cli *cli, const char *text)
+const char *status_fill(struct cli *cli, const char *pattern, const char *word)
 {
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,:/@";
-    AUTO_BUF struct buf word = BUF_INIT;
-    if (text[0] != '\0' && text[strspn(text, plain)] == '\0')
-        return text;
-    text_put_word(&word, text);
-    return arena_strdup(cli->arena, word.data);
+    const struct trouble values = {.subject = word, .values = {cli_flag_value(cli, "service")}};
+    AUTO_BUF struct buf command = BUF_INIT;
+    trouble_put_command_of(&command, pattern, &values);
+    return arena_strdup(cli->arena, command.data);
 }
 
-const char *status_service_flag(struct cli *cli)
+static const char *service_flag(struct cli *cli)
 {
-    const char *given = cli_flag_value(cli, "service");
-    return given != NULL ? arena_printf(cli->arena, " --service=%s", status_quote(cli, given)) : "";
+    const char *flag = status_fill(cli, "--service={1}", NULL);
+    return flag[0] != '\0' ? arena_printf(cli->arena, " %s", flag) : "";
 }
 
 // A service does not know that the reader has found it only by --service.
@@ -245,9 +242,8 @@ static void address_commands(struct cli *cli, const struct json_tree *items)
         const char *command = json_tree_text(item, "command");
         for (size_t i = 0; i < ARRAY_COUNT(verbs); i++)
             if (text_starts_with(command, verbs[i]))
-                json_tree_find(item, "command")->text =
-                    arena_printf(cli->arena, "%s%s%s", verbs[i], status_service_flag(cli),
-                                 command + strlen(verbs[i]));
+                json_tree_find(item, "command")->text = arena_printf(
+                    cli->arena, "%s%s%s", verbs[i], service_flag(cli), command + strlen(verbs[i]));
     }
 }
 
@@ -286,7 +282,8 @@ void status_put_line(struct cli *cli, const char *label, const char *colour, con
     for (char *rest = NULL, *word = strtok_r(words, " ", &rest); word != NULL;
          word = strtok_r(NULL, " ", &rest)) {
         size_t size = cli_text_width(word);
-        if (column > 0 && column + 1 + size >= width) {
+        // A line that begins with `$` is our command, and never somebody's text.
+        if (column > 0 && column + 1 + size >= width && word[0] != '$') {
             cli_print("\n%*s", LABEL_WIDTH, "");
             column = 0;
         }

@@ -362,9 +362,10 @@ static void check_quorums(struct inquiry *q)
 // An agent chooses its own id.
 static const char *command_for(const struct inquiry *q, const char *verb, const char *agent_id)
 {
-    return arena_printf(q->cli->arena, "mesos agent %s%s%s %s", verb,
-                        strcmp(verb, "drain") == 0 ? status_service_flag(q->cli) : "",
-                        agent_id[0] == '-' ? " --" : "", status_quote(q->cli, agent_id));
+    bool names_service = strcmp(verb, "drain") == 0 && cli_flag_value(q->cli, "service") != NULL;
+    const char *pattern = arena_printf(q->cli->arena, "mesos agent %s%s {0}", verb,
+                                       names_service ? " --service={1}" : "");
+    return status_fill(q->cli, pattern, agent_id);
 }
 
 struct app_stake {

@@ -55,5 +55,5 @@ int status_may_stop(const struct roll_call *roll, struct error *err); // returns
 // Prints the text behind a label, wrapped to the terminal. `colour` may be NULL.
 void status_put_line(struct cli *cli, const char *label, const char *colour, const char *text);
 void status_put_command(struct cli *cli, const char *command); // on one line; "" prints nothing
-const char *status_quote(struct cli *cli, const char *text);   // as one word of a shell
-const char *status_service_flag(struct cli *cli); // " --service=…" if that was given, else ""
+// Makes a command as a trouble does. {0} stands for `word`, and {1} for the value of --service.
+const char *status_fill(struct cli *cli, const char *pattern, const char *word);
