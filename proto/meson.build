@@ -20,8 +20,9 @@ marathon_shapes = custom_target('marathon-shapes', input: ['shapes.py', 'maratho
   output: ['marathon.shape.c', 'marathon.shape.h'], command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
 # So are the messages that only describe its API.
 marathon_api_sources = []
-foreach name : ['marathon_requests', 'marathon_answers']
-  marathon_api_sources += custom_target(name + '-proto', input: name + '.proto', depend_files: ['shape.proto', 'marathon.proto'],
+foreach name : ['marathon_requests', 'marathon_answers', 'marathon_job_answers']
+  marathon_api_sources += custom_target(name + '-proto', input: name + '.proto',
+    depend_files: ['shape.proto', 'marathon.proto'] + (name == 'marathon_job_answers' ? ['marathon_answers.proto'] : []),
     output: [name + '.pb-c.c', name + '.pb-c.h'],
     command: [protoc_c, '-I' + meson.current_source_dir(), '-I/usr/include', '--c_out=' + meson.current_build_dir(), name + '.proto'])
   marathon_api_sources += custom_target(name + '-shapes', input: ['shapes.py', name + '.proto'],

@@ -104,6 +104,7 @@ NOT_TAKEN = [
     ("app", {"container": {"docker": {}}}), ("app", {"container": {"docker": {"image": "i", "credential": {"principal": "p"}}}}),
     ("pod", {"containers": [{**CONTAINER, "name": None}]}), ("pod", {"cmd": "x"}),
     ("group", {"apps": [{"id": "a", "cmd": "x", "memory": 1}]}), ("group", {"aps": []}),
+    ("group", {"groups": [{"id": "h", "x-note": 1}]}), ("group", {"apps": [{"id": "a", "cmd": "x", "$schema": "app.json"}]}),
     ("job", {"other": ""}), ("job", {"run": None}), ("run", {"nodes": 0}), ("run", {"run": {"cmd": "x", "memory": 1}}),
     ("chronos", {"executor": "mine"}), ("chronos", {"comand": "x"}),
 ]

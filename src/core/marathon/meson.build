@@ -38,6 +38,6 @@ marathon_sources += files('definition/maker.c', 'state/asker.c', 'state/outline.
 marathon_sources += files('state/findings.c', 'instances/blame_troubles.c', 'apps/watch.c', 'jobs/job_troubles.c', 'runs/run_troubles.c',
   'inspection.c', 'stakes.c')
 marathon_sources += files('adopt.c', 'marathon.c', 'principal.c', 'rest_query.c', 'roles.c', 'routes.c', 'store.c')
-marathon_sources += files('openapi.c', 'operations.c', 'schema.c')
+marathon_sources += files('apps/rest_rollout.c', 'openapi.c', 'operations.c', 'schema.c')
 marathon_lib = static_library('meseta-marathon', marathon_sources, marathon_shapes[0], marathon_api_sources, include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])
 marathon_dep = declare_dependency(link_with: marathon_lib, sources: marathon_api_headers, include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])

@@ -99,6 +99,8 @@ static void put_parameter(struct description *d, const struct schema_field *fiel
     json_object_open(&d->w);
     JSON_KEY_STRING(&d->w, "name", field->rule->key);
     JSON_KEY_STRING(&d->w, "in", "query");
+    if (field->type->label == PROTOBUF_C_LABEL_REQUIRED)
+        JSON_KEY_BOOL(&d->w, "required", true);
     DOC_KEY_OPTIONAL(&d->w, "description", field->rule->note);
     JSON_KEY(&d->w, "schema");
     schemas_put_field(&d->schemas, &parameter, &d->w);
@@ -124,7 +126,7 @@ static void put_parameters_of_change(struct description *d, const struct operati
     const struct schema_field *known = schema_list_fields(d->arena, &shape_change_query);
     for (char *rest = find_names(d->arena, operation), *name;
          (name = strsep(&rest, " ")) != NULL;) {
-        if (name[0] == '\0')
+        if (name[0] == '\0' || (operation->ignores != NULL && words_have(operation->ignores, name)))
             continue;
         const struct schema_field *field = known;
         while (field->rule != NULL && strcmp(field->rule->key, name) != 0)

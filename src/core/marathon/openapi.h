@@ -23,6 +23,7 @@ struct operation {
     const char *errors;        // its statuses beside those of all requests, between spaces
     const struct shape *query; // the parameters of a read
     const char *obeys;         // those that any change may have, and this one obeys
+    const char *ignores;       // those that rest_query.c lets this one have, without an effect
     const struct shape *body;
     const char *example; // of the body
     bool may_lack_body;

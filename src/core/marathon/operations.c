@@ -5,6 +5,7 @@
 
 #include "marathon/openapi.h"
 #include "proto/marathon_answers.shape.h"
+#include "proto/marathon_job_answers.shape.h"
 #include "proto/marathon_requests.shape.h"
 
 #define ANSWER(message) .answers = {{200, .shape = &shape_##message}}
@@ -16,6 +17,7 @@
 #define QUERY(message) .query = &shape_##message
 #define BODY(message, json) .body = &shape_##message, .example = (json)
 #define DEPLOYS .errors = "409 422", .obeys = "force"
+#define DELETES DEPLOYS, .ignores = "restart"
 #define UPDATES .errors = "409 422", .obeys = "force partialUpdate"
 #define ACTION(answer, json)                                                                       \
     ANSWER(answer), BODY(run_action, json), .may_lack_body = true, .errors = "409 422 429"
@@ -50,13 +52,14 @@ const struct operation marathon_operations[] = {
     {"patchApps", "PATCH", "/v2/apps", "Changes the given fields of several apps.", ANSWER(change),
      BODY(apps, "[" APP "]"), DEPLOYS},
     {"getApp", "GET", "/v2/apps/{appId}", "Shows an app with its tasks.", ANSWER(one_app),
-     QUERY(app_query)},
-    {"putApp", "PUT", "/v2/apps/{appId}", "Creates or changes an app.", CREATED_OR(change, change),
-     BODY(app, APP), UPDATES},
+     QUERY(one_app_query)},
+    {"putApp", "PUT", "/v2/apps/{appId}", "Creates, changes or rolls back an app.",
+     CREATED_OR(change, change), BODY(app_update, APP), UPDATES},
     {"patchApp", "PATCH", "/v2/apps/{appId}", "Changes the given fields of an app.", ANSWER(change),
-     BODY(app, "{\"instances\":2}"), DEPLOYS},
+     BODY(app_update, "{\"instances\":2}"), DEPLOYS},
     {"deleteApp", "DELETE", "/v2/apps/{appId}",
-     "Deletes an app, with the data in its persistent volumes.", ANSWER(change), DEPLOYS},
+     "Deletes an app, with the data in its persistent volumes. Here `force` is true by default.",
+     ANSWER(change), DELETES},
     {"restartApp", "POST", "/v2/apps/{appId}/restart", "Replaces all instances of an app.",
      ANSWER(change), DEPLOYS},
     {"listAppVersions", "GET", "/v2/apps/{appId}/versions", "Lists the versions of an app.",
@@ -92,16 +95,17 @@ const struct operation marathon_operations[] = {
      ANSWER(pod_change), BODY(pod, POD), DEPLOYS},
     {"deletePod", "DELETE", "/v2/pods/{podId}",
      "Deletes a pod, with the data in its persistent volumes.",
-     .answers = {{.status = 202}, {200, .shape = &shape_change}}, DEPLOYS},
+     .answers = {{.status = 202}, {200, .shape = &shape_change}}, DELETES},
     {"getPodStatus", "GET", "/v2/pods/{podId}::status", "Shows a pod with its instances.",
-     ANSWER(pod_status)},
+     ANSWER(pod_status), QUERY(pod_query)},
     {"listPodVersions", "GET", "/v2/pods/{podId}::versions", "Lists the versions of a pod.",
-     ANSWER(names), QUERY(versions_query)},
+     ANSWER(texts), QUERY(versions_query)},
     {"getPodVersion", "GET", "/v2/pods/{podId}::versions/{version}", "Shows a version of a pod.",
      ANSWER(pod_version)},
     {"killPodInstances", "DELETE", "/v2/pods/{podId}::instances",
-     "Kills instances of a pod by their ids.", ANSWER(killed_instances),
-     BODY(texts, "[\"shop_pod.instance-1\"]"), .errors = "422"},
+     "Kills instances of a pod by their ids. Some generators drop the body of a DELETE: then use "
+     "killPodInstance.",
+     ANSWER(killed_instances), BODY(texts, "[\"shop_pod.instance-1\"]"), .errors = "422"},
     {"killPodInstance", "DELETE", "/v2/pods/{podId}::instances/{instanceId}",
      "Kills one instance of a pod.", ANSWER(killed_instance)},
 
@@ -115,11 +119,11 @@ const struct operation marathon_operations[] = {
      ANSWER(change), BODY(group, GROUP), DEPLOYS},
     {"deleteRootGroup", "DELETE", "/v2/groups",
      "Deletes all groups, apps and pods, with the data in their persistent volumes.",
-     ANSWER(change), DEPLOYS},
+     ANSWER(change), DELETES},
     {"listRootApps", "GET", "/v2/groups/apps", "Lists the apps that are in no group.",
      ANSWER(app_statuses), QUERY(app_query)},
     {"listRootVersions", "GET", "/v2/groups/versions", "Lists the versions of the root group.",
-     ANSWER(names)},
+     ANSWER(texts)},
     {"getRootVersion", "GET", "/v2/groups/versions/{version}", "Shows a version of the root group.",
      ANSWER(group_version), .errors = "422"},
     {"getGroup", "GET", "/v2/groups/{groupId}", "Shows a group.", ANSWER(group_status),
@@ -134,11 +138,11 @@ const struct operation marathon_operations[] = {
      STATUS(200), BODY(group_settings, "{\"enforceRole\":false}"), .errors = "422"},
     {"deleteGroup", "DELETE", "/v2/groups/{groupId}",
      "Deletes a group and all in it, with the data in persistent volumes.", ANSWER(change),
-     DEPLOYS},
+     DELETES},
     {"listGroupApps", "GET", "/v2/groups/{groupId}/apps",
      "Lists the apps that are directly in a group.", ANSWER(app_statuses), QUERY(app_query)},
     {"listGroupVersions", "GET", "/v2/groups/{groupId}/versions", "Lists the versions of a group.",
-     ANSWER(names)},
+     ANSWER(texts)},
     {"getGroupVersion", "GET", "/v2/groups/{groupId}/versions/{version}",
      "Shows a version of a group.", ANSWER(group_version), .errors = "422"},
 
@@ -195,7 +199,8 @@ const struct operation marathon_operations[] = {
      "Replaces the schedule of a job.", ANSWER(schedule_status), BODY(schedule, SCHEDULE),
      .errors = "422"},
     {"deleteSchedule", "DELETE", "/v1/jobs/{jobId}/schedules/{scheduleId}",
-     "Removes the schedule of a job.", STATUS(200), .errors = "422"},
+     "Removes the schedule of a job.", STATUS(200), .errors = "422",
+     .ignores = "stopCurrentJobRuns"},
     {"listScheduledJobs", "GET", "/v1/scheduled-jobs", "Lists the jobs.", ANSWER(job_statuses),
      QUERY(job_query)},
     {"createScheduledJob", "POST", "/v1/scheduled-jobs", "Defines a job with its schedule.",
@@ -286,7 +291,7 @@ const struct operation marathon_operations[] = {
     {"deleteChronosJob", "DELETE", "/v1/scheduler/job/{jobId}",
      "Deletes a job. Its followers get its parents, or its schedule.", STATUS(204)},
     {"markChronosJob", "PUT", "/v1/scheduler/job/success/{jobId}", "Counts a success for a job.",
-     PLAIN_TEXT},
+     PLAIN_TEXT, .ignores = "arguments"},
     {"stopChronosJob", "DELETE", "/v1/scheduler/task/kill/{jobId}", "Stops the runs of a job.",
      STATUS(204)},
 

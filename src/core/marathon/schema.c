@@ -84,19 +84,25 @@ const struct schema_field *schema_list_fields(struct arena *arena, const struct 
     return list;
 }
 
+const struct shape *schema_find_old_forms(const struct shape *shape)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(old_forms); i++)
+        if (old_forms[i].shape == shape)
+            return old_forms[i].old;
+    return NULL;
+}
+
 static const struct schema_field *list_with_old_forms(const struct schemas *all,
                                                       const struct shape *shape)
 {
-    for (size_t i = 0; is_for_editors(all) && i < ARRAY_COUNT(old_forms); i++) {
-        if (old_forms[i].shape != shape)
-            continue;
-        size_t count = count_fields(shape) + count_fields(old_forms[i].old);
-        struct schema_field *list = arena_calloc(all->arena, count + 1, sizeof(*list));
-        add_fields(list, shape);
-        add_fields(list, old_forms[i].old);
-        return list;
-    }
-    return schema_list_fields(all->arena, shape);
+    const struct shape *old = is_for_editors(all) ? schema_find_old_forms(shape) : NULL;
+    if (old == NULL)
+        return schema_list_fields(all->arena, shape);
+    size_t count = count_fields(shape) + count_fields(old);
+    struct schema_field *list = arena_calloc(all->arena, count + 1, sizeof(*list));
+    add_fields(list, shape);
+    add_fields(list, old);
+    return list;
 }
 
 // Returns the field that has the values: for a map, that of its entries.
@@ -123,6 +129,8 @@ void schemas_add(struct schemas *all, const struct shape *shape, enum schema_use
     }
     bool is_new = (known->uses & use) == 0;
     known->uses |= use;
+    if (use == SCHEMA_IN_PATH && shape->base != NULL)
+        schemas_add(all, shape->base, use);
     if (!is_new || use == SCHEMA_EMPTIED || use == SCHEMA_IN_PATH)
         return;
     for (const struct schema_field *one = list_with_old_forms(all, shape); one->rule != NULL;
@@ -417,6 +425,12 @@ static void put_for_clients(const struct schemas *all, const struct schema_field
         JSON_KEY_BOOL(w, "deprecated", true);
     if (field->rule->nullable)
         JSON_KEY_BOOL(w, "nullable", true);
+    // `nullable` counts only beside a type, so it cannot stand beside a reference.
+    if (field->rule->nullable && field->rule->shape != NULL) {
+        CHECK(count_fields(field->rule->shape) == 0);
+        JSON_KEY_STRING(w, "type", "object");
+        return;
+    }
     put_beside_note(all, field, w);
 }
 
@@ -488,12 +502,11 @@ void schemas_put_reference(const struct schemas *all, const struct shape *shape,
 }
 
 // Editors offer no names that stand in a pattern.
-static void put_other_members(const struct shape *shape, struct json_writer *w)
+static void put_other_members(const struct shape *shape, bool is_root, struct json_writer *w)
 {
     AUTO_BUF struct buf ignored = BUF_INIT;
-    for (size_t i = 0; i < ARRAY_COUNT(documents); i++)
-        if (documents[i].shape == shape)
-            buf_puts(&ignored, "|\\$schema|x-.*"); // `mesos` drops the second kind from YAML
+    if (is_root)
+        buf_puts(&ignored, "|\\$schema|x-.*"); // `mesos` drops the second kind from YAML
     for (const char *const *name = shape->reserved; *name != NULL; name++)
         buf_printf(&ignored, "|%s", *name);
     if (ignored.size > 0) {
@@ -528,7 +541,8 @@ static void put_required(const struct schemas *all, const struct schema_field *f
         json_array_close(w);
 }
 
-static void put_object(const struct schemas *all, const struct known *known, struct json_writer *w)
+static void put_object(const struct schemas *all, const struct known *known, bool is_root,
+                       struct json_writer *w)
 {
     const struct shape *shape = known->shape;
     const struct schema_field *fields = list_with_old_forms(all, shape);
@@ -547,7 +561,7 @@ static void put_object(const struct schemas *all, const struct known *known, str
     // A later release may add members to an answer.
     bool only_asks = !(known->uses & SCHEMA_IN_ANSWER) && shape->reserved[0] == NULL;
     if (is_for_editors(all))
-        put_other_members(shape, w);
+        put_other_members(shape, is_root, w);
     else if (shape->closed != NULL && only_asks)
         JSON_KEY_BOOL(w, "additionalProperties", false);
     json_object_close(w);
@@ -561,7 +575,7 @@ void schemas_put(const struct schemas *all, struct json_writer *w)
         if (!is_object(known->shape))
             continue;
         json_key(w, entry->key);
-        put_object(all, known, w);
+        put_object(all, known, false, w);
     }
     json_object_close(w);
 }
@@ -589,7 +603,8 @@ bool schema_write(const char *name, struct buf *out)
     JSON_KEY_STRING(&w, "$schema", "http://json-schema.org/draft-07/schema#");
     JSON_KEY_STRING(&w, "title", arena_printf(arena, "Meseta: %s", name));
     DOC_OPEN_ARRAY(&w, "allOf");
-    schemas_put_reference(&all, document->shape, &w);
+    // The top takes more keys than the same message does further down.
+    put_object(&all, map_get(&all.by_name, document->shape->type->short_name), true, &w);
     json_array_close(&w);
     JSON_KEY(&w, "definitions");
     schemas_put(&all, &w);

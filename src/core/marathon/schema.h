@@ -53,6 +53,9 @@ const struct schema_field *schema_list_fields(struct arena *arena, const struct 
 void schemas_put_field(const struct schemas *all, const struct schema_field *field,
                        struct json_writer *w);
 
+// Returns the message with the fields that are replaced before `shape` is read, or NULL.
+const struct shape *schema_find_old_forms(const struct shape *shape);
+
 // Returns the name of the nth schema for editors, such as "app"; or NULL.
 const char *schema_name(size_t n);
 // Appends that schema as a document of draft 7. Returns false if there is none with this name.

@@ -11,7 +11,7 @@
 #include "marathon/schema.h"
 #include "marathond/internal.h"
 #include "net/transport.h"
-#include "proto/marathon_answers.shape.h"
+#include "proto/marathon_job_answers.shape.h"
 #include "proto/marathon_requests.shape.h"
 
 #define SCHEMAS_PATH "/v1/schemas"
@@ -58,7 +58,7 @@ static const struct operation operations[] = {
     {"getDescription", "GET", "/v1/openapi.json", "Sends this description.",
      .answers = {{200, .shape = &shape_any_object}}},
     {"listSchemas", "GET", SCHEMAS_PATH, "Lists the paths of the JSON schemas.",
-     .answers = {{200, .shape = &shape_names}}},
+     .answers = {{200, .shape = &shape_texts}}},
     {"getSchema", "GET", SCHEMAS_PATH "/{schema}.json",
      "Sends the JSON schema of a definition, for editors.",
      .answers = {{200, .shape = &shape_any_object}}},

@@ -182,6 +182,19 @@ static bool wants_text(const struct http_request *r)
            strstr(accept, "json") == NULL && strstr(accept, "*/*") == NULL;
 }
 
+// A preview changes nothing, and its answer may be far larger than its request.
+static bool is_preview(struct http_request *r, const char *query)
+{
+    static const char *const names[] = {"plan", "dryRun"};
+    for (size_t i = 0; query != NULL && i < ARRAY_COUNT(names); i++) {
+        size_t at = 0;
+        const char *value = marathon_query_next(http_arena(r), query + 1, names[i], &at);
+        if (value != NULL && text_is_equal_nocase(value, "true"))
+            return true;
+    }
+    return false;
+}
+
 void http_serve(void *ctx, struct http_request *r)
 {
     struct marathon_server *server = ctx;
@@ -207,7 +220,7 @@ void http_ask_core(struct marathon_server *server, struct http_request *r, int64
     if (!http_is_ready(server, r))
         return;
     // Clients that do not read their responses must not use up all memory.
-    if (is_looking &&
+    if ((is_looking || is_preview(r, query)) &&
         transport_queued_by_all() + server->held_size > server->flags->max_answers_size) {
         http_refuse_more(server, r);
         return;
@@ -236,6 +249,7 @@ void http_ask_core(struct marathon_server *server, struct http_request *r, int64
     request.body = http_body(r, &request.size);
     struct held_answer *held = mem_zalloc(sizeof(*held));
     held->request = r;
+    held->is_preview = is_preview(r, query);
     marathon_request(server->core, &request, &held->answer, env_now(server->env));
     if (held->answer.is_provisional && again_later(server, r, waited_ns))
         free_answer(held);

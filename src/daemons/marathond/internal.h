@@ -124,6 +124,7 @@ extern const struct api_route marathon_routes[];
 struct held_answer {
     struct http_request *request;
     struct marathon_answer answer;
+    bool is_preview; // it counts towards --max_answers_size, as a read does
 };
 // Returns false if the request has been answered, or forwarded to the leader.
 bool http_is_ready(struct marathon_server *server, struct http_request *r);

@@ -118,7 +118,10 @@ static void on_publish(void *ctx, const char *type, const struct buf *json)
 
 void server_answer_later(struct marathon_server *server, struct held_answer *held)
 {
-    add_effect(server, EFFECT_ANSWER)->answer = held;
+    struct effect *e = add_effect(server, EFFECT_ANSWER);
+    e->answer = held;
+    e->read_size = held->is_preview ? held->answer.body.size : 0;
+    server->held_size += e->read_size;
     server->unconfirmed_count++;
     server_touch(server);
 }

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "marathon/definition/doc.h"
 #include "marathon/openapi.h"
-#include "proto/marathon_answers.shape.h"
+#include "proto/marathon_job_answers.shape.h"
 
 static struct arena *kept;
 static const struct json_tree *description;
@@ -74,7 +74,7 @@ static bool fits_object(const struct json_tree *schema, const struct json_tree *
         const struct json_tree *own =
             others->type == JSON_TREE_OBJECT ? others : json_tree_get(properties, member->key);
         if (own->type == JSON_TREE_NULL)
-            return refuse("proto/marathon_answers.proto lacks its member", member->key);
+            return refuse("proto/marathon_*answers.proto lacks its member", member->key);
         if (!fits(own, member, member->key))
             return false;
     }
@@ -91,8 +91,10 @@ static bool is_listed(const struct json_tree *words, const char *text)
 
 static bool fits(const struct json_tree *schema, const struct json_tree *value, const char *key)
 {
+    // In OpenAPI 3.0.3, `nullable` counts only beside a type.
     if (value->type == JSON_TREE_NULL)
-        return json_tree_is_true(schema, "nullable") || refuse("null is not described for", key);
+        return (json_tree_is_true(schema, "nullable") && json_tree_has(schema, "type")) ||
+               refuse("null is not described for", key);
     schema = resolve(schema);
     JSON_TREE_FOREACH (json_tree_get(schema, "oneOf"), form)
         if (has_type(value, json_tree_text(resolve(form), "type")))

@@ -70,7 +70,8 @@ static const struct json_tree *read_description(struct arena *arena)
     return doc_parse(arena, arena_strdup(arena, text.data));
 }
 
-// Returns the path with its examples, and a query with all parameters of a change.
+// Returns the path with its examples. The query has all parameters of a change, or those that a
+// read requires.
 static const char *make_target(struct arena *arena, const char *path, const struct json_tree *call)
 {
     AUTO_BUF struct buf target = BUF_INIT;
@@ -85,10 +86,10 @@ static const char *make_target(struct arena *arena, const char *path, const stru
         at = strchr(at, '}');
     }
     buf_putc(&target, '?');
-    if (strcmp(path, "/v1/stakes") == 0)
-        buf_puts(&target, "agent=a0");
-    for (; parameter != NULL && strcmp(call->key, "get") != 0; parameter = parameter->next) {
+    for (; parameter != NULL; parameter = parameter->next) {
         const char *name = json_tree_text(parameter, "name");
+        if (strcmp(call->key, "get") == 0 && !json_tree_is_true(parameter, "required"))
+            continue;
         buf_printf(&target, "%s=%s&", name, strcmp(name, "restart") == 0 ? "true" : "false");
     }
     return arena_strdup(arena, target.data);
@@ -178,6 +179,9 @@ static void try_field(struct trial *t, const struct schema_field *field, const c
     // The path has the id, and this operation keeps the schedule.
     if (depth == 0 && strcmp(field->rule->key, "id") == 0 && strchr(t->row->path, '{') != NULL)
         return;
+    // Beside other fields, it is that of a saved answer.
+    if (field->owner->base == &shape_app)
+        return;
     if (strcmp(t->row->name, "putJob") == 0 && strcmp(field->rule->key, "schedules") == 0)
         return;
     if (field->rule->is_map) {
@@ -228,7 +232,7 @@ static void test_a_wrong_type_is_told(void **state)
         t.target = make_target(arena, t.row->path, call);
         try_values(&t, "", "", t.row->example[0]);
         try_message(&t, t.row->body, "", "", 0);
-        if (t.row->body == &shape_app)
+        if (t.row->body == &shape_app || t.row->body->base == &shape_app)
             try_message(&t, &shape_old_app, "", "", 0);
         world_close(&w);
     }
@@ -257,6 +261,113 @@ static void test_parameters_follow_the_rules(void **state)
     assert_string_equal(list_parameters(arena, "/v2/apps/{appId}/tasks/{taskId}", "delete"),
                         " appId taskId force scale wipe");
     assert_string_equal(list_parameters(arena, "/v2/groups/{groupId}", "patch"), " groupId");
+    assert_string_equal(list_parameters(arena, "/v2/apps/{appId}", "delete"),
+                        " appId force plan dryRun embed");
+    assert_string_equal(list_parameters(arena, "/v1/jobs/{jobId}/schedules/{scheduleId}", "delete"),
+                        " jobId scheduleId");
+    assert_string_equal(list_parameters(arena, "/v1/scheduler/job/success/{jobId}", "put"),
+                        " jobId");
+}
+
+// ---- the parameters of reads ----
+
+static int ask_with(struct world *w, const char *target, const char *more)
+{
+    return world_ask(w, "GET", arena_printf(w->arena, "%s%s", target, more), NULL);
+}
+
+static bool has_parameter(const struct json_tree *call, const char *name)
+{
+    JSON_TREE_FOREACH (json_tree_get(call, "parameters"), one)
+        if (strcmp(json_tree_text(one, "name"), name) == 0)
+            return true;
+    return false;
+}
+
+// Sends each parameter that this read does not describe. Returns how many have an effect.
+static size_t count_hidden(struct world *w, const char *target, const struct json_tree *call)
+{
+    static const char *const probes[] = {"embed=lastUnusedOffers",
+                                         "embed=apps.taskStats",
+                                         "embed=app.rollout",
+                                         "embed=pod.rollout",
+                                         "embed=group.groups",
+                                         "embed=history",
+                                         "embed=elements",
+                                         "id=zz",
+                                         "cmd=zz",
+                                         "label=zz",
+                                         "status=zz",
+                                         "name=zz",
+                                         "command=zz",
+                                         "any=zz",
+                                         "user=zz",
+                                         "state=zz",
+                                         "search=zz",
+                                         "sort=zz",
+                                         "order=zz",
+                                         "like=zz",
+                                         "limit=zz",
+                                         "offset=zz",
+                                         "from=zz",
+                                         "since=4102444800000",
+                                         "until=1"};
+    size_t count = 0;
+    ask_with(w, target, "");
+    const char *usual = arena_strdup(w->arena, w->answer.body.data);
+    for (size_t i = 0; i < ARRAY_COUNT(probes); i++) {
+        if (has_parameter(call, arena_strndup(w->arena, probes[i], strcspn(probes[i], "="))))
+            continue;
+        ask_with(w, target, probes[i]);
+        if (text_is_equal(usual, w->answer.body.data))
+            continue;
+        print_error("%s obeys %s, which is not described\n", target, probes[i]);
+        count++;
+    }
+    return count;
+}
+
+// Returns whether the parameter has an upper limit.
+static bool try_limits(struct world *w, const char *target, const struct json_tree *parameter)
+{
+    const struct json_tree *schema = json_tree_get(parameter, "schema");
+    const char *name = json_tree_text(parameter, "name");
+    double min = json_tree_number(schema, "minimum"), max = json_tree_number(schema, "maximum");
+    const double values[] = {min, max, min - 1, max + 1};
+    for (size_t i = 0; max > 0 && i < ARRAY_COUNT(values); i++)
+        assert_int_equal(ask_with(w, target, arena_printf(w->arena, "%s=%.0f", name, values[i])),
+                         i < 2 ? 200 : 400);
+    return max > 0;
+}
+
+static void test_reads_have_the_described_parameters_and_limits(void **state)
+{
+    (void)state;
+    struct world w;
+    size_t hidden = 0, limits = 0;
+    world_open(&w, 1);
+    add_work(&w);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/big", "{\"cmd\":\"x\",\"cpus\":999}"), 201);
+    world_turn(&w, 10);
+    JSON_TREE_FOREACH (json_tree_get(read_description(w.arena), "paths"), path) {
+        const struct json_tree *call = json_tree_get(path, "get");
+        if (call->type == JSON_TREE_NULL)
+            continue;
+        const char *target = make_target(w.arena, path->key, call);
+        hidden += count_hidden(&w, target, call);
+        JSON_TREE_FOREACH (json_tree_get(call, "parameters"), one)
+            limits += try_limits(&w, target, one);
+    }
+    assert_int_equal(hidden, 0);
+    assert_true(limits >= 3);
+    for (const struct shape_field *one = shape_group.fields; one->key != NULL; one++) {
+        for (int over = 0; one->max > 0 && over <= 1; over++) {
+            const char *body = arena_printf(w.arena, "{\"%s\":%.0f}", one->key, one->max + over);
+            assert_int_equal(world_ask(&w, "PUT", "/v2/groups/shop?plan=true", body),
+                             over ? 422 : 200);
+        }
+    }
+    world_close(&w);
 }
 
 static void test_a_definition_may_name_its_schema(void **state)
@@ -285,6 +396,7 @@ int main(void)
         cmocka_unit_test(test_each_operation_takes_its_example),
         cmocka_unit_test(test_a_wrong_type_is_told),
         cmocka_unit_test(test_parameters_follow_the_rules),
+        cmocka_unit_test(test_reads_have_the_described_parameters_and_limits),
         cmocka_unit_test(test_a_definition_may_name_its_schema),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

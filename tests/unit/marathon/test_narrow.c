@@ -159,6 +159,9 @@ static void test_what_would_be_ignored_is_refused(void **state)
         {"POST", "/v2/deployments/@/continue?apps=/g/a", NULL, 400},
         {"POST", "/v2/deployments/@/continue", "{'app':'/g/a'}", 400},
         {"POST", "/v2/deployments/@/continue/other", NULL, 404},
+        {"PUT", "/v2/groups?force=true", "{'id':['g'],'apps':[],'groups':[]}", 422},
+        {"PUT", "/v2/groups?force=true", "{'id':{},'groups':[]}", 422},
+        {"PUT", "/v2/groups/g", "{'apps':[],'pods':{'id':'a'}}", 422},
         {"DELETE", "/v1/jobs/j?dryRun=true", NULL, 400},
         {"POST", "/v1/jobs/j/runs?plan=true", NULL, 400},
         {"DELETE", "/v1/scheduler/job/j?dryRun=true", NULL, 400},
@@ -185,6 +188,8 @@ static void test_previews_change_nothing(void **state)
         {"DELETE", "/v2/groups/g?plan=true&embed=plan.changes", NULL, 200},
         {"POST", "/v2/apps?plan=true&embed=plan.changes", "{'id':'/new','cmd':'x'}", 200},
         {"POST", "/v2/apps/g/a/restart?plan=true&embed=plan.changes", NULL, 200},
+        {"PUT", "/v2/groups?plan=true",
+         "{'groups':[{'id':'g','enforceRole':true},{'id':'g','enforceRole':false}]}", 200},
         {"GET", "/v2/apps?anything=1", NULL, 200},
     };
     assert_int_equal(try_rows(rows, ARRAY_COUNT(rows), false), 0);
@@ -204,6 +209,8 @@ static void test_what_clients_of_marathon_send_is_obeyed(void **state)
         {"POST", "/v2/apps/g/a/restart", "{}", 200},
         {"PUT", "/v2/groups//g/", "{'id':'g','apps':[],'scaleBy':null}", 200},
         {"PUT", "/v2/groups/g/", "{'scaleBy':2}", 200},
+        {"PUT", "/v2/groups/g", "{'apps':[],'dependencies':{}}", 200},
+        {"PUT", "/v2/groups", "{'id':['g'],'groups':[{'id':'g'},{'id':'h'}]}", 200},
         {"PUT", "/v2/groups/new", "{'id':'/g','apps':[{'id':'a','cmd':'x'}]}", 200},
         {"PUT", "/v2/apps/g/a/", "{'cmd':'y'}", 200},
         {"DELETE", "/v2/apps//g/a", NULL, 200},

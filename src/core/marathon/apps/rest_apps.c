@@ -6,6 +6,7 @@
 
 #include "marathon/apps/rest_change.h"
 #include "marathon/apps/rest_rights.h"
+#include "marathon/apps/rest_rollout.h"
 #include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/selector.h"
@@ -71,6 +72,7 @@ static void look(struct rest_call *c)
     JSON_KEY(&w, "app");
     ASKER_SHOW(c, app_user(app), show_app(app, rest_embedded(c) | SHOW_TASKS | SHOW_FAILURE, &w));
     json_object_close(&w);
+    rest_add_rollout(c, app);
     warn_of_kept_unknown(c, app);
     warn_of_app(c, app);
     for (const char *at = app->id; at[1] != '\0'; at = id_parent(c->arena, at))

@@ -11,9 +11,17 @@
 
 // ---- what a request would take away ----
 
-// Earlier releases took such a group, so it is no refusal.
-static void warn_of_type(struct rest_call *c, const char *id, const struct json_tree *member,
-                         const ProtobufCFieldDescriptor *field)
+// Returns whether a member of the wrong type asks for something that is not done.
+static bool is_lost(const struct json_tree *member, const ProtobufCFieldDescriptor *field)
+{
+    if (field->type == PROTOBUF_C_TYPE_STRING && field->label != PROTOBUF_C_LABEL_REPEATED)
+        return member->text == NULL; // a number counts as its text
+    return member->count > 0 || (member->text != NULL && member->text[0] != '\0');
+}
+
+// Earlier releases took such a group, so it is refused only if it takes something away.
+static void note_type(struct wish *wish, const char *id, const struct json_tree *member,
+                      const ProtobufCFieldDescriptor *field)
 {
     const char *wanted = NULL;
     if (field->label == PROTOBUF_C_LABEL_REPEATED)
@@ -22,9 +30,12 @@ static void warn_of_type(struct rest_call *c, const char *id, const struct json_
         wanted = member->type != JSON_TREE_BOOL ? "true or false" : NULL;
     else if (field->type == PROTOBUF_C_TYPE_STRING)
         wanted = member->type != JSON_TREE_TEXT ? "a text" : NULL;
-    if (wanted != NULL)
-        rest_warn(c, "%.300s: '%s' should be %s, and may not have its effect", id, member->key,
-                  wanted);
+    if (wanted == NULL)
+        return;
+    rest_warn(wish->call, "%.300s: '%s' should be %s, and may not have its effect", id, member->key,
+              wanted);
+    if (is_lost(member, field))
+        wish->mistyped = member->key;
 }
 
 static const ProtobufCFieldDescriptor *find_field(const char *key)
@@ -45,7 +56,7 @@ void guard_note_unknown(struct wish *wish, const char *id, const struct json_tre
         // A group within another one cannot be scaled.
         bool is_misplaced = strcmp(one->key, "scaleBy") == 0 && strcmp(id, wish->call->id) != 0;
         if (field != NULL && !is_misplaced) {
-            warn_of_type(wish->call, id, one, field);
+            note_type(wish, id, one, field);
             continue;
         }
         rest_warn(wish->call, "%.300s: an unknown field is ignored: %.100s", id, one->key);
@@ -108,7 +119,8 @@ bool guard_losses(const struct wish *wish, const char *own_id)
     bool lacks_part = has_empty_part(wish, own_id);
     const char *loser = wish->count > 0 ? find_loser(wish) : NULL;
     bool is_partial = rest_is_set(wish->call, "partialUpdate", false);
-    if (loser == NULL || (wish->unknown == NULL && !lacks_part && !is_partial))
+    bool is_understood = wish->unknown == NULL && wish->mistyped == NULL;
+    if (loser == NULL || (is_understood && !lacks_part && !is_partial))
         return true;
     if (is_partial)
         marathon_answer_error(
@@ -123,6 +135,12 @@ bool guard_losses(const struct wish *wish, const char *own_id)
                               "would be deleted or scaled down. Leave the extra slash out, or name "
                               "the whole id in the body. Nothing was changed",
                               loser);
+    else if (wish->mistyped != NULL)
+        marathon_answer_error(
+            wish->call->answer, 422,
+            "A group's '%s' has the wrong type, and '%s' would be deleted or "
+            "scaled down. Correct the field, or leave it out. Nothing was changed",
+            wish->mistyped, loser);
     else
         marathon_answer_error(wish->call->answer, 422,
                               "A group has no field '%.100s', and '%s' would be deleted or scaled "

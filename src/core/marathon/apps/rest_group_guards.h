@@ -17,9 +17,10 @@ struct wish {
     struct map dependencies; // id of a group -> its future dependencies, as JSON
     struct map groups;       // id -> struct wished_group
     const char *unknown;     // a member of a group that was not understood; or NULL
+    const char *mistyped;    // one that is ignored for its type; or NULL
 };
 
-// Warns of the unknown fields of the group `id`, and keeps one of them for guard_losses.
+// Warns of unknown and mistyped fields of the group `id`, and keeps one of each for guard_losses.
 void guard_note_unknown(struct wish *wish, const char *id, const struct json_tree *given);
 // For an earlier version of a group: refuses to delete an app whose volumes hold data.
 bool guard_volumes(const struct wish *wish);

@@ -447,7 +447,10 @@ static bool read_group(struct wish *wish, const char *id, struct json_tree *give
     bool is_on = json_tree_is_true(given, "enforceRole");
     if (is_top && json_tree_get(given, "enforceRole")->type == JSON_TREE_BOOL &&
         map_has(&wish->call->marathon->apps->enforcing, id) != is_on) {
-        map_put(&wish->enforcing, id, wish);
+        if (map_has(&wish->enforcing, id)) // the group is given twice, and returns to its rule
+            map_remove(&wish->enforcing, id);
+        else
+            map_put(&wish->enforcing, id, wish);
         group_enforce_role(wish->call->marathon, id, is_on);
     }
     return add_group(wish, id, given, at) && read_apps(wish, id, apps, false, at) &&

@@ -6,6 +6,7 @@
 
 #include "marathon/apps/rest_change.h"
 #include "marathon/apps/rest_rights.h"
+#include "marathon/apps/rest_rollout.h"
 #include "marathon/apps/show.h"
 #include "marathon/definition/pod.h"
 #include "marathon/instances/reservation.h"
@@ -108,6 +109,7 @@ static void look(struct rest_call *c)
         rest_show_version(c, pod);
     if (!text_is_equal(c->verb, "status"))
         return;
+    rest_add_rollout(c, pod);
     warn_of_kept_unknown(c, pod);
     warn_of_app(c, pod);
 }
