@@ -4,6 +4,7 @@
 import json
 import re
 import signal
+import socket
 import urllib.parse
 
 import pytest
@@ -34,9 +35,9 @@ containers:
 
 
 class Day:
-    def __init__(self, cluster, master):
+    def __init__(self, cluster, master, min_ready_time="1secs"):
         self.cluster = cluster
-        self.marathon = Marathon(cluster, master, min_ready_time="1secs").start()
+        self.marathon = Marathon(cluster, master, min_ready_time=min_ready_time).start()
         self.cli = Cli(cluster, master)
         wait_for(lambda: self.cli.run("app list").returncode == 0, what="the service's framework")
 
@@ -127,6 +128,38 @@ def test_previews_and_versions(day):
     assert day.cli.json("app delete shop/web --yes")["done"] == "delete"
 
 
+def test_a_group_in_yaml_deletes_only_after_a_question(day):
+    group = "id: shop\napps:\n- id: a\n  cmd: x\n  instances: 0\n  portDefinitions:\n  - port: 0\n"
+    day.deploy(group + "- {id: b, cmd: y, instances: 0}")
+    status, _, errors = day.run("app deploy -", group + "  - {id: b, cmd: y, instances: 0}")
+    assert status == USAGE and re.search("unknown field.*The file lacks /shop/b.*--yes", errors, re.DOTALL)
+    assert len(day.marathon.get("/v2/apps")["apps"]) == 2
+    day.deploy(group, "--wait --yes")
+    day.deploy('{"id": "shop", "apps": []}')  # as in earlier releases
+    assert day.marathon.get("/v2/apps")["apps"] == []
+
+
+def test_unread_previews_count_towards_the_limit(cluster, master):
+    marathon = Marathon(cluster, master, max_answers_size="1MB").start()
+    app = {"id": "/long", "cmd": "true", "instances": 0, "labels": {"text": "x" * 4000000}}
+    assert marathon.ask("POST", "/v2/apps", app, timeout=60).status == 201
+    clients = []
+
+    def is_refused():
+        assert len(clients) < 10
+        clients.append(socket.create_connection(("127.0.0.1", marathon.port), 20))
+        clients[-1].sendall(b"POST /v2/apps/long/restart?plan=true&force=true&embed=plan.changes HTTP/1.1\r\n"
+                            b"Host: marathon\r\nContent-Length: 0\r\n\r\n")
+        return b" 503 " in clients[-1].recv(20)
+
+    try:
+        wait_for(is_refused, 20, "the limit")
+        assert marathon.ask("DELETE", "/v2/apps/long").status == 200
+    finally:
+        for client in clients:
+            client.close()
+
+
 def test_a_preview_is_never_sent_to_a_service_that_would_deploy_it(cluster, master):
     steps = {"steps": [{"actions": [{"action": "RestartApplication", "app": "/shop/web"}]}]}
     for build, status, text in (("62f0c48", FAILED, b"nothing was sent"), ("meseta-0.1.0", 0, b"/shop/web: RestartApplication")):
@@ -146,7 +179,8 @@ def test_logs_and_shells(day, agent):
     assert cli("app logs shop/web -e -n 1 --instance=" + names[1]) == names[1] + " | oops\n"
     assert cli.json("app logs shop/web --stdout --instance=" + tasks[0]) == {
         "instance": names[0], "taskId": tasks[0], "host": "127.0.0.1", "file": "stdout", "line": "out 1.10 no 0755"}
-    cli.fails("app logs shop/web --instance=x", NOT_FOUND, names[0] + " (running)")
+    for part in ("x", names[0][:2], tasks[0][:-9]):  # a host such as c1 must not match the start of a name
+        cli.fails("app logs shop/web --instance=" + part, NOT_FOUND, names[0] + " (running)")
 
     # Mesos' clients find the executor's lines where they have always been.
     assert cli("task logs -e -n 1 " + tasks[0]) == cli("task logs -e " + tasks[0]) == "oops\n"
@@ -207,6 +241,10 @@ def test_pods(day, agent):
         "web| serving", "writer| writing"]
     assert day.cli("app exec -c writer news printenv MARATHON_CONTAINER_ID") == "writer\n"
     day.cli.fails("app logs -f -c nobody news", NOT_FOUND, "/writer (running)")
+    day.cli("app scale news 2 --wait")
+    pod = day.marathon.get("/v2/pods/news::status?embed=pod.rollout")
+    assert len(pod["instances"]) == 2 and pod["rollout"]["outdated"] == []
+    day.cli("app scale news 1 --wait")
     bad = POD.replace("echo writing >&2; exec sleep 1000", "echo no pen >&2; exit 4")
     assert "/containers(1)/exec/command/shell" in day.deploy(bad, "--dry-run")
     waiting, read = day.start("app deploy --wait " + day.write("bad.yaml", bad), "waited")
@@ -214,13 +252,14 @@ def test_pods(day, agent):
     assert "/writer failed: Command exited with status 4" in read() and "  | no pen\n" in day.cli("app info news")
     assert day.cli.json("app rollback news --force")["done"] == "rollback"
     assert waiting.wait(30) == FAILED and "another one took its place" in read()
-    assert len(day.cli.rows("app versions news")) == 3
+    assert len(day.cli.rows("app versions news")) == 5
+    assert "with an earlier definition\n" in day.cli("app info news")
 
 
 def test_a_failing_program_has_the_last_word(day, cluster, master):
     cluster.start_agent(master, resources="cpus:2;mem:1024;ports:[%s]" % find_task_ports())
     crash = "cpus: 0.1\nmem: 16\ncmd: echo starting; printf '\\033[2Jno config' >&2; exit 3\n"
-    new, read_new = day.start("app deploy --wait " + day.write("new.yaml", "id: new\n" + crash), "new")
+    new, read_new = day.start("app deploy --wait --watch=1 " + day.write("new.yaml", "id: new\n" + crash), "new")
     sick = "id: sick\ncpus: 0.1\nmem: 16\ncmd: echo wrong port; exec sleep 1000\n" \
            "healthChecks: [{protocol: MESOS_TCP, delaySeconds: 0, intervalSeconds: 5}]"
     _, read_sick = day.start("app deploy --wait " + day.write("sick.yaml", sick), "sick")
@@ -228,8 +267,43 @@ def test_a_failing_program_has_the_last_word(day, cluster, master):
     status, out, errors = day.run("app deploy - --wait -o json", "id: shop/web\nupgradeStrategy: {timeoutSeconds: 4}\n" + crash)
     words = "  Its last output:\n  | starting\n  Its last errors:\n  | ?[2Jno config\n"
     assert (status, out) == (FAILED, "") and errors.count(words) == 1 and "was rolled back" in errors
-    assert words in day.cli("app info shop/web")
+    assert "with an earlier definition\n" + words in day.cli("app info shop/web")
     assert day.cli("app logs --failed --stdout shop/web").endswith(" | starting\n")
     assert [row["STATE"] for row in day.cli.rows("app versions shop/web")] == ["current", "given up", "earlier"]
     assert new.wait(60) == FAILED and read_new().count(words) == 1 and "keeps failing" in read_new()
     wait_for(lambda: "  | wrong port\n  Its health check: " in read_sick(), 30, "the lines of the unhealthy one")
+
+
+def test_a_new_app_that_comes_up_after_failures_is_done(day, agent):
+    def start(name, failures, then, more, flags):
+        path = day.cluster.path(name + ".count")
+        cmd = "echo >> %s; [ $(wc -l < %s) -gt %d ] || exit 3; %s" % (path, path, failures, then)
+        file = day.write(name + ".json", json.dumps({"id": name, "cmd": cmd, "cpus": 0.1, "mem": 16, **more}))
+        return day.start("app deploy --wait %s %s" % (flags, file), name)
+
+    waits = [start("slow", 1, "exec sleep 1000", {"backoffSeconds": 12}, ""),
+             start("twice", 2, "exec sleep 1000", {"backoffSeconds": 2}, "--watch=1"),
+             start("often", 4, "exec sleep 1000", {}, ""),
+             start("short", 1, "sleep 0.5", {"backoffSeconds": 2}, "")]
+    for process, read in waits:
+        assert process.wait(90) == 0, read()
+    assert [len(day.marathon.tasks(name)) for name in ("slow", "twice", "often")] == [1, 1, 1]
+    day.cli("app delete short --yes")
+    day.deploy("id: never\ncmd: exit 3\ncpus: 0.1\nmem: 16", "--wait --watch=0")
+    assert day.run("app deploy - --watch=5", WEB)[0] == day.run("app deploy - --wait --watch=x", WEB)[0] == USAGE
+
+
+def test_new_apps_are_not_watched_without_a_ready_time(cluster, master):
+    day = Day(cluster, master, "0secs")
+    cluster.start_agent(master)
+    day.deploy("id: never\ncmd: sleep 0.5; exit 3\ncpus: 0.1\nmem: 16", "--wait --watch=1")
+
+
+def test_a_frozen_master_holds_up_no_info(day, master, agent):
+    day.deploy("id: bad\ncmd: exit 3\ncpus: 0.1\nmem: 16\nbackoffSeconds: 100", "")
+    wait_for(lambda: "lastTaskFailure" in day.marathon.get("/v2/apps/bad")["app"], what="the failure")
+    master.process.send_signal(signal.SIGSTOP)
+    try:
+        assert "Its output cannot be read" in day.cli("app info bad --service=" + day.marathon.address)
+    finally:
+        master.process.send_signal(signal.SIGCONT)

@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "cli/cli.h"
+#include "cli/cli_master.h"
 #include "cli/cli_membership.h"
 #include "cli/cli_race.h"
 #include "cli/cli_walk.h"
@@ -27,6 +28,13 @@
 #define API "/api/v1"
 
 enum { REDIRECTS_MAX = 5 };
+
+static int64_t usual_timeout_ms;
+
+void cli_master_set_timeout(int64_t timeout_ms)
+{
+    usual_timeout_ms = timeout_ms;
+}
 
 const char *cli_master_shown(struct cli *cli)
 {
@@ -129,6 +137,8 @@ int cli_master_ask(struct cli *cli, struct cli_request *request, struct cli_answ
     *ret_answer = (struct cli_answer){0};
     request->principal = cli->config.principal;
     request->secret = cli->config.secret;
+    if (request->timeout_ms == 0)
+        request->timeout_ms = usual_timeout_ms;
     int r;
     if (!cli->has_leader && election_is_url(cli->master)) {
         if (cli_membership_start(NULL, 0, err) < 0 || tls_start_client(environ, false, err) < 0)

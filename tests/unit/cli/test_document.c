@@ -73,6 +73,10 @@ static void other_fields_get_their_types(void **state)
         "pods: [{spec: {id: 6, scaling: {instances: 7}}}]",
         "{'id':'1','enforceRole':true,'groups':[{'id':'2','dependencies':['3'],'apps':[{'id':'4',"
         "'mem':5}]}],'pods':[{'spec':{'id':'6','scaling':{'instances':7}}}]}");
+    expect(
+        DOCUMENT_APPS,
+        "ipAddress: {discovery: {ports: [{number: 80, name: 80, labels: {v: 1.10}}]}}",
+        "{'ipAddress':{'discovery':{'ports':[{'number':80,'name':'80','labels':{'v':'1.10'}}]}}}");
     expect(DOCUMENT_APPS, "app: {id: 1, mem: 2}", "{'id':'1','mem':2}");
     expect(DOCUMENT_APPS, "---\n- {id: 1, mem: 2}\n---\n", "[{'id':'1','mem':2}]");
 }
@@ -125,10 +129,38 @@ static void mistakes_name_their_lines(void **state)
     refuse("-", "id: a\ncmd: \001", "line 2: control characters");
     refuse("-", "id: a\ncmd: {{x}}", "line 2: a key must be a text");
     refuse("-", "id: a\n<<: b", "line 2: << takes");
+    refuse("-", "id: a\ncron: */5 * * * *", "Quote a text that begins with * or &");
     refuse("-", "id:a", "a space behind");
     refuse("a.yml", "# nothing\n", "it is empty");
     refuse("a.json", "id: a", "must end with .yaml");
     refuse("-", "{id: a}", "at line 1, column 2");
+}
+
+// These are valid YAML, and would deploy something else than what was meant.
+static void silent_slips_are_refused(void **state)
+{
+    (void)state;
+    refuse("-", "id: a\nenv:\n  MODE: x\n  instances: 5", "line 4: 'instances' is inside 'env'");
+    refuse("-", "id: g\napps:\n- id: a\n  labels:\n    user: ann", "line 5: 'user' is inside");
+    refuse("-", "x-a: &a\n  env:\n    tty: yes\n<<: *a", "line 3: 'tty' is inside 'env'");
+    expect(DOCUMENT_APPS,
+           "mem: 1\nlabels:\n  mem: 2\n  'cpus': 3\n  env: prod\n  disk: ssd\n  id: 4",
+           "{'mem':1,'labels':{'mem':'2','cpus':'3','env':'prod','disk':'ssd','id':'4'}}");
+    expect(DOCUMENT_APPS, "labels: {role: web}", "{'labels':{'role':'web'}}");
+    refuse("-", "id: a\nenv:\n  PASSWORD: &x7Kq\n", "line 3: the value is missing");
+    refuse("-", "cmd: \xc3\xa9\xe2\x82\xac\r\nenv:\r\n  A:\r\n  COLOR:  #ff0000",
+           "line 4: the value is missing");
+    refuse("-", "args:\n- #x\n", "line 2: the value is missing");
+    expect(DOCUMENT_APPS, "---\n#a\nenv: #b\n  A: # none\n  B:\n#c\n  C: '#d'\n---\n#e",
+           "{'env':{'A':'','B':'','C':'#d'}}");
+    refuse("-",
+           "id: a\nenv:\n\xc2\xa0\xc2\xa0"
+           "DB: x",
+           "line 3 is indented with");
+    refuse("-",
+           "id: a\nenv:\n  \xe3\x80\x80"
+           "DB: x",
+           "line 3 is indented with");
 }
 
 static void repeat(struct buf *out, const char *text, size_t count)
@@ -177,6 +209,7 @@ int main(void)
         cmocka_unit_test(an_alias_takes_the_type_of_each_place),
         cmocka_unit_test(paths_have_lines),
         cmocka_unit_test(mistakes_name_their_lines),
+        cmocka_unit_test(silent_slips_are_refused),
         cmocka_unit_test(monsters_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

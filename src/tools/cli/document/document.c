@@ -122,10 +122,10 @@ int document_read(struct arena *arena, const char *name, const char *text, enum 
                              : read_json(arena, text, &whole, err);
     if (r < 0 && !document.is_yaml && !begins_like_json(text))
         return error_wrap(err, r, "its name says JSON, and a YAML file must end with .yaml");
+    if (r == 0 && document.is_yaml)
+        r = document_set_types(arena, whole, kind, err);
     if (r < 0)
         return r;
-    if (document.is_yaml)
-        document_set_types(arena, whole, kind);
     document.root = kind == DOCUMENT_APPS ? unwrap(whole) : whole;
     bool is_as_given = !document.is_yaml && document.root == whole;
     document.json = is_as_given ? arena_strdup(arena, text) : print_json(arena, document.root);

@@ -9,8 +9,9 @@
 // Every value of a document's tree is one of these.
 struct document_node {
     struct json_tree tree;
-    unsigned line; // from 1; for a member of an object, that of its key
-    bool is_bare;  // a YAML text without quotes, whose type is still open
+    unsigned line;     // from 1; for a member of an object, that of its key
+    bool is_bare;      // a YAML text without quotes, whose type is still open
+    bool is_key_loose; // a YAML key without quotes, which only its indentation puts into its object
 };
 
 static inline struct document_node *document_node_of(const struct json_tree *tree)
@@ -26,5 +27,7 @@ void document_node_add(struct document_node *parent, const char *key, struct doc
 // All scalars of the result are texts.
 int document_read_yaml(struct arena *arena, const char *text, struct json_tree **ret_root,
                        struct error *err);
-// Turns bare texts into numbers, booleans and null, where their fields want that.
-void document_set_types(struct arena *arena, struct json_tree *root, enum document_kind kind);
+// Turns bare texts into numbers, booleans and null, where their fields want that. Refuses a field
+// that has slipped into a map.
+int document_set_types(struct arena *arena, struct json_tree *root, enum document_kind kind,
+                       struct error *err);

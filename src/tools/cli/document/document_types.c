@@ -3,26 +3,20 @@
 // Gives the bare words of a YAML document the types of their fields. A word that does not fit its
 // field stays a text, and the service then refuses it with its path.
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/words.h"
 #include "cli/document/document_parts.h"
-#include "proto/marathon.shape.h"
+#include "marathon/schema.h"
+#include "proto/marathon_requests.shape.h"
 #include "wire/json_scan.h"
 
-// Fields of earlier Marathon releases, which the service rewrites before it applies the shapes.
-static const struct old_form {
-    const struct shape *in;
-    const char *key;
-    const struct shape *shape; // of the value or its items; NULL: texts
-} old_forms[] = {
-    {&shape_app, "uris", NULL},
-    {&shape_app, "ipAddress", &shape_network},
-    {&shape_network, "networkName", NULL},
-    {&shape_artifact, "outputFile", NULL},
-    {&shape_docker, "portMappings", &shape_port_mapping},
+struct typing {
+    struct arena *arena;
+    const struct json_tree *stray, *map; // the first field that has slipped into a map; or NULL
 };
 
 // ---- single words ----
@@ -83,124 +77,125 @@ static void guess(struct arena *arena, struct json_tree *value)
 
 // ---- messages ----
 
-static void type_message(struct arena *arena, struct json_tree *value, const struct shape *shape);
-
-static void type_value(struct arena *arena, struct json_tree *value, const struct shape *shape,
-                       size_t index)
+static struct schema_field field_at(const struct shape *shape, size_t index)
 {
-    ProtobufCType type = shape->type->fields[index].type;
-    if (shape->fields[index].shape != NULL)
-        type_message(arena, value, shape->fields[index].shape);
-    else if (type == PROTOBUF_C_TYPE_BOOL)
-        take_bool(value);
-    else if (type != PROTOBUF_C_TYPE_STRING)
-        take_number(arena, value);
+    return (struct schema_field){.rule = &shape->fields[index],
+                                 .type = &shape->type->fields[index]};
 }
 
-static void type_field(struct arena *arena, struct json_tree *value, const struct shape *shape,
-                       size_t index)
+// The result's `rule` is NULL if there is no such field. `shape` may be NULL.
+static struct schema_field find_field(const struct shape *shape, const char *key)
 {
-    if (shape->type->fields[index].label != PROTOBUF_C_LABEL_REPEATED) {
-        type_value(arena, value, shape, index);
+    for (size_t i = 0; shape != NULL && shape->fields[i].key != NULL; i++)
+        if (strcmp(shape->fields[i].key, key) == 0)
+            return field_at(shape, i);
+    return (struct schema_field){0};
+}
+
+static void type_message(struct typing *t, struct json_tree *value, const struct shape *shape);
+
+static void type_value(struct typing *t, struct json_tree *value, struct schema_field field)
+{
+    if (field.rule->shape != NULL)
+        type_message(t, value, field.rule->shape);
+    else if (field.type->type == PROTOBUF_C_TYPE_BOOL)
+        take_bool(value);
+    else if (field.type->type != PROTOBUF_C_TYPE_STRING)
+        take_number(t->arena, value);
+}
+
+static void type_field(struct typing *t, struct json_tree *value, struct schema_field field)
+{
+    if (field.type->label != PROTOBUF_C_LABEL_REPEATED) {
+        type_value(t, value, field);
         return;
     }
-    JSON_TREE_FOREACH (value, one) {
-        if (shape->fields[index].is_map)
-            type_value(arena, one, shape->fields[index].shape, 1); // the entry's `value`
-        else
-            type_value(arena, one, shape, index);
-    }
+    if (field.rule->is_map)
+        field = field_at(field.rule->shape, 1); // the entry's `value`
+    JSON_TREE_FOREACH (value, one)
+        type_value(t, one, field);
 }
 
-static void type_member(struct arena *arena, struct json_tree *member, const struct shape *shape)
+// Returns whether a map's entry would be a valid field of the object around the map, which lacks
+// it. The service would then take that field's default without a word.
+static bool is_stray(struct typing *t, const struct json_tree *entry,
+                     const struct json_tree *object, const struct shape *shape)
 {
+    const struct schema_field field = find_field(shape, entry->key);
+    if (!document_node_of(entry)->is_key_loose || entry->type != JSON_TREE_TEXT)
+        return false;
+    if (field.rule == NULL || field.rule->internal || field.rule->shape != NULL)
+        return false;
+    if (field.type->label != PROTOBUF_C_LABEL_OPTIONAL || json_tree_has(object, entry->key))
+        return false;
+    struct document_node copy = *document_node_of(entry);
+    type_value(t, &copy.tree, field);
+    return field.type->type == PROTOBUF_C_TYPE_STRING || copy.tree.type != JSON_TREE_TEXT;
+}
+
+static void type_member(struct typing *t, struct json_tree *member, const struct json_tree *object,
+                        const struct shape *shape)
+{
+    struct schema_field field = find_field(shape, member->key);
+    if (field.rule == NULL)
+        field = find_field(schema_find_old_forms(shape), member->key);
+    if (field.rule == NULL) {
+        guess(t->arena, member);
+        return;
+    }
     take_null(member);
-    for (size_t i = 0; shape->fields[i].key != NULL; i++) {
-        if (strcmp(shape->fields[i].key, member->key) == 0) {
-            type_field(arena, member, shape, i);
-            return;
+    type_field(t, member, field);
+    if (!field.rule->is_map || member->type != JSON_TREE_OBJECT)
+        return;
+    JSON_TREE_FOREACH (member, entry) {
+        if (t->stray == NULL && is_stray(t, entry, object, shape)) {
+            t->stray = entry;
+            t->map = member;
         }
     }
-    for (const struct old_form *old = old_forms; old < old_forms + ARRAY_COUNT(old_forms); old++) {
-        if (old->in != shape || strcmp(old->key, member->key) != 0)
-            continue;
-        if (old->shape != NULL && member->type == JSON_TREE_ARRAY)
-            JSON_TREE_FOREACH (member, one)
-                type_message(arena, one, old->shape);
-        else if (old->shape != NULL)
-            type_message(arena, member, old->shape);
-        return;
-    }
-    guess(arena, member);
 }
 
-static void type_message(struct arena *arena, struct json_tree *value, const struct shape *shape)
+static void type_message(struct typing *t, struct json_tree *value, const struct shape *shape)
 {
+    // A group's response has each pod within its status.
+    if (shape == &shape_pod && json_tree_has(value, "spec"))
+        value = json_tree_find(value, "spec");
     if (value->type == JSON_TREE_OBJECT)
         JSON_TREE_FOREACH (value, one)
-            type_member(arena, one, shape);
+            type_member(t, one, value, shape);
     else if (shape->fields[0].bare)
-        type_field(arena, value, shape, 0);
+        type_field(t, value, field_at(shape, 0));
 }
 
 // ---- documents ----
 
-// A group's response has each pod within its status.
-static void type_pod(struct arena *arena, struct json_tree *pod)
-{
-    struct json_tree *spec = json_tree_find(pod, "spec");
-    type_message(arena, spec != NULL ? spec : pod, &shape_pod);
-}
-
-static void type_apps(struct arena *arena, struct json_tree *list)
-{
-    JSON_TREE_FOREACH (list, app)
-        type_message(arena, app, &shape_app);
-}
-
-// Also takes the API's wrapper around an app.
-static void type_group(struct arena *arena, struct json_tree *group)
-{
-    if (group->type != JSON_TREE_OBJECT)
-        return;
-    JSON_TREE_FOREACH (group, member) {
-        take_null(member);
-        if (strcmp(member->key, "app") == 0)
-            type_message(arena, member, &shape_app);
-        else if (strcmp(member->key, "apps") == 0)
-            type_apps(arena, member);
-        else if (strcmp(member->key, "pods") == 0)
-            JSON_TREE_FOREACH (member, pod)
-                type_pod(arena, pod);
-        else if (strcmp(member->key, "groups") == 0)
-            JSON_TREE_FOREACH (member, inner)
-                type_group(arena, inner);
-        else if (strcmp(member->key, "enforceRole") == 0)
-            take_bool(member);
-        else if (!words_have("id dependencies", member->key))
-            guess(arena, member);
-    }
-}
-
-static bool is_group(const struct json_tree *root)
-{
-    if (json_tree_get(root, "app")->type == JSON_TREE_OBJECT && !json_tree_has(root, "id"))
-        return true;
-    return json_tree_get(root, "apps")->type == JSON_TREE_ARRAY ||
-           json_tree_get(root, "pods")->type == JSON_TREE_ARRAY ||
-           json_tree_get(root, "groups")->type == JSON_TREE_ARRAY;
-}
-
-void document_set_types(struct arena *arena, struct json_tree *root, enum document_kind kind)
+static const struct shape *find_shape(const struct json_tree *root, enum document_kind kind)
 {
     if (kind == DOCUMENT_JOB)
-        type_message(arena, root, json_tree_has(root, "id") ? &shape_job : &shape_chronos_job);
-    else if (root->type == JSON_TREE_ARRAY)
-        type_apps(arena, root);
-    else if (is_group(root))
-        type_group(arena, root);
-    else if (json_tree_get(root, "containers")->type == JSON_TREE_ARRAY)
-        type_pod(arena, root);
+        return json_tree_has(root, "id") ? &shape_job : &shape_chronos_job;
+    if (root->type == JSON_TREE_ARRAY)
+        return &shape_apps;
+    if (json_tree_get(root, "apps")->type == JSON_TREE_ARRAY ||
+        json_tree_get(root, "pods")->type == JSON_TREE_ARRAY ||
+        json_tree_get(root, "groups")->type == JSON_TREE_ARRAY)
+        return &shape_group;
+    return json_tree_get(root, "containers")->type == JSON_TREE_ARRAY ? &shape_pod : &shape_app;
+}
+
+int document_set_types(struct arena *arena, struct json_tree *root, enum document_kind kind,
+                       struct error *err)
+{
+    struct typing t = {.arena = arena};
+    bool is_wrapped = kind == DOCUMENT_APPS && !json_tree_has(root, "id") &&
+                      json_tree_get(root, "app")->type == JSON_TREE_OBJECT;
+    if (is_wrapped)
+        type_message(&t, json_tree_find(root, "app"), &shape_app);
     else
-        type_message(arena, root, &shape_app);
+        type_message(&t, root, find_shape(root, kind));
+    if (t.stray == NULL)
+        return 0;
+    return error_set(err, -EBADMSG,
+                     "line %u: '%s' is inside '%s'. Move it left, or put the key in quotes if it "
+                     "belongs there",
+                     document_node_of(t.stray)->line, t.stray->key, t.map->key);
 }

@@ -23,6 +23,8 @@ struct reader {
     yaml_event_t event; // the current one
     struct map anchors; // name -> struct document_node, once that is complete
     size_t value_count, text_size;
+    const char *cursor; // at the character with this index, by which libyaml names places
+    size_t cursor_index;
     struct error *err;
 };
 
@@ -45,6 +47,8 @@ static const char *find_hint(const struct reader *r)
         return ". Check the indentation, and quote a text as a whole";
     if (strstr(problem, "unknown escape") != NULL)
         return ". A backslash stays as it is between single quotes";
+    if (strstr(problem, "alphabetic or numeric") != NULL)
+        return ". Quote a text that begins with * or &";
     return "";
 }
 
@@ -130,6 +134,7 @@ static int copy_value(struct reader *r, const struct json_tree *from, unsigned d
     struct document_node *node =
         document_node_new(r->arena, from->type, from->text, document_node_of(from)->line);
     node->is_bare = document_node_of(from)->is_bare;
+    node->is_key_loose = document_node_of(from)->is_key_loose;
     JSON_TREE_FOREACH (from, one) {
         struct document_node *child = NULL;
         code = one->key != NULL ? count_value(r, one->key) : 0;
@@ -171,12 +176,41 @@ static int check_tag(const struct reader *r, const yaml_char_t *tag)
                      line_of(r), (const char *)tag);
 }
 
+// Returns the text behind the current event.
+static const char *find_rest(struct reader *r)
+{
+    for (; r->cursor_index < r->event.end_mark.index && *r->cursor != '\0'; r->cursor_index++) {
+        r->cursor++;
+        while ((*r->cursor & 0xc0) == 0x80)
+            r->cursor++;
+    }
+    return r->cursor;
+}
+
+// Returns whether YAML has taken all of a value, such as &x7Kq or #ff0000, for an anchor or a
+// comment.
+static bool is_swallowed(struct reader *r)
+{
+    const yaml_event_t *e = &r->event;
+    if (e->data.scalar.length > 0 || e->data.scalar.style != YAML_PLAIN_SCALAR_STYLE)
+        return false;
+    if (e->data.scalar.anchor != NULL)
+        return true;
+    const char *rest = find_rest(r);
+    size_t gap = strspn(rest, " \t");
+    return gap > 0 && rest[gap] == '#' && strchr(" \t\r\n", rest[gap + 1]) == NULL;
+}
+
 static int read_scalar(struct reader *r, struct document_node *node)
 {
     const char *text = (const char *)r->event.data.scalar.value;
     const char *tag = (const char *)r->event.data.scalar.tag;
     if (strlen(text) != r->event.data.scalar.length)
         return error_set(r->err, -EBADMSG, "line %u: a text has a NUL character", line_of(r));
+    if (is_swallowed(r))
+        return error_set(r->err, -EBADMSG,
+                         "line %u: the value is missing. Quote a text that begins with & or #",
+                         line_of(r));
     node->tree.type = JSON_TREE_TEXT;
     node->tree.text = arena_strdup(r->arena, text);
     node->is_bare = tag != NULL ? strcmp(tag, YAML_STR_TAG) != 0
@@ -205,7 +239,19 @@ struct members {
     struct document_node *object;
     struct map by_key;            // -> struct document_node
     struct document_node *merged; // the value of `<<`; NULL: none
+    bool is_block;                // it has no braces
 };
+
+// Web pages and chats indent with these. For YAML they are letters.
+static bool begins_with_odd_space(const char *text)
+{
+    static const char *const spaces[] = {"\u00a0", "\u2002", "\u2003", "\u2007", "\u2009",
+                                         "\u200b", "\u202f", "\u3000", "\ufeff"};
+    for (size_t i = 0; i < ARRAY_COUNT(spaces); i++)
+        if (text_starts_with(text, spaces[i]))
+            return true;
+    return false;
+}
 
 // Gives the object those members of `from` that it lacks.
 static int merge(struct reader *r, struct members *m, const struct json_tree *from)
@@ -250,6 +296,10 @@ static int read_member(struct reader *r, unsigned depth, struct members *m)
         return error_set(r->err, -EBADMSG,
                          "line %u: a key must be a text. Quote a text that begins with { or [",
                          key->line);
+    if (key->is_bare && begins_with_odd_space(name))
+        return error_set(r->err, -EBADMSG,
+                         "line %u is indented with a no-break space, or the like. Use plain spaces",
+                         key->line);
     bool is_merge = key->is_bare && strcmp(name, "<<") == 0;
     const struct document_node *twin = is_merge ? m->merged : map_get(&m->by_key, name);
     if (twin != NULL)
@@ -261,6 +311,7 @@ static int read_member(struct reader *r, unsigned depth, struct members *m)
     if (code < 0)
         return code;
     value->line = key->line;
+    value->is_key_loose = key->is_bare && m->is_block;
     if (is_merge) {
         m->merged = value;
         return 0;
@@ -275,6 +326,7 @@ static int read_member(struct reader *r, unsigned depth, struct members *m)
 static int read_members(struct reader *r, unsigned depth, struct document_node *object)
 {
     struct members m = {.object = object, .by_key = MAP_INIT};
+    m.is_block = r->event.data.mapping_start.style == YAML_BLOCK_MAPPING_STYLE;
     object->tree.type = JSON_TREE_OBJECT;
     int code = next_event(r);
     while (code == 0 && r->event.type != YAML_MAPPING_END_EVENT) {
@@ -372,7 +424,8 @@ static int read_stream(struct reader *r, struct json_tree **ret_root)
 int document_read_yaml(struct arena *arena, const char *text, struct json_tree **ret_root,
                        struct error *err)
 {
-    struct reader r = {.arena = arena, .text = text, .anchors = MAP_INIT, .err = err};
+    struct reader r = {
+        .arena = arena, .text = text, .cursor = text, .anchors = MAP_INIT, .err = err};
     int code = check_text(text, err);
     if (code < 0)
         return code;

@@ -11,6 +11,7 @@
 // Turns the `details` of a refusal into "; line 4, /cpus: must be ...".
 void cli_app_put_details(const struct json_tree *details, bool was_sent, struct buf *out);
 bool cli_app_has_file(void); // cli_app_read_file or cli_job_read_file has read one
+bool cli_app_has_yaml(void); // and it is YAML
 // Prints a warning of the service. An unknown field of the file gets its line.
 void cli_app_print_warning(struct cli *cli, const char *text);
 // Returns the line of the file's own id, or 0.
@@ -25,6 +26,7 @@ struct cli_change {
     bool is_pod;                     // the answer then names no deployment
     const char *done;                // the sentence for people
     const struct json_tree *created; // the ids of new apps and pods, for --wait; may be NULL
+    double patience;                 // how long those may keep failing, in seconds
 };
 // Sends a change, waits for it with --wait, and then reports it.
 int cli_app_change(struct cli *cli, const struct cli_change *change, struct error *err);
@@ -65,6 +67,7 @@ struct app_view {
     const struct json_tree *shown;      // the app, or the pod's status
     const struct json_tree *definition; // within that
     const struct json_tree *warnings;
+    const struct json_tree *rollout;   // what ?embed=app.rollout adds; null for an older service
     double instances;                  // wanted
     double ready;                      // instances that are current and ready
     size_t outdated;                   // tasks that are not current
@@ -74,7 +77,8 @@ struct app_view {
 
 // Asks the service. Everything is in the arena.
 int cli_app_view(struct cli *cli, const char *id, struct app_view *ret_view, struct error *err);
-// Reads an answer that has `app`, or the status of a pod.
+// Reads an answer that has `app`, or the status of a pod. Without the embedded `rollout`, only the
+// times of versions tell what is current, and they mislead after a rollback.
 struct app_view cli_app_view_of(struct cli *cli, const struct json_tree *answer);
 // If the first word was not found, adds the app that may be meant to the error. Returns `code`.
 int cli_app_suggest(struct cli *cli, int code, struct error *err);
@@ -125,8 +129,9 @@ void cli_app_tell_failure(struct cli *cli, const struct app_view *view,
                           const struct app_task *failure);
 // The same for a current task that runs, and is not healthy.
 void cli_app_tell_unhealthy(struct cli *cli, const struct app_view *view);
-// Fails unless the new apps and pods with these ids keep running for a moment.
-int cli_app_watch_new(struct cli *cli, const struct json_tree *ids, struct error *err);
+// Waits until the change's new apps and pods have run for a moment, or fails if one keeps failing
+// (cli_app_watch.c).
+int cli_app_watch_new(struct cli *cli, const struct cli_change *change, struct error *err);
 
 // ---- commands ----
 

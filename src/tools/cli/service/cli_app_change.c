@@ -77,7 +77,7 @@ static int wait_for_change(struct cli *cli, const struct cli_change *change,
                               err);
     }
     if (r == 0 && change->created != NULL)
-        r = cli_app_watch_new(cli, change->created, err);
+        r = cli_app_watch_new(cli, change, err);
     cli_progress_end();
     return r;
 }

@@ -10,6 +10,7 @@
 #include "cli/service/cli_app.h"
 
 enum { DEFINITION_SIZE_MAX = 16 * 1024 * 1024 };
+enum { PATIENCE_DEFAULT_S = 60 };
 
 // ---- what a group's file deletes ----
 
@@ -80,12 +81,21 @@ static int confirm_losses(struct cli *cli, const struct json_tree *plan, struct 
 {
     struct losses losses = {BUF_INIT, BUF_INIT};
     int r = find_losses(cli, plan, &losses, err);
-    if (r == 0 && losses.with_volumes.size > 0)
+    // Most YAML files stay valid when they are cut short or misindented.
+    bool is_doubtful = losses.all.size > 0 && cli_app_has_yaml();
+    if (r == 0 && is_doubtful && !cli_has_flag(cli, "yes"))
+        cli_app_warn(cli, plan);
+    if (r == 0 && losses.with_volumes.size > 0 && losses.all.size > losses.with_volumes.size)
+        r = cli_confirm(cli, err, "The file lacks %s. Delete that, and destroy the volumes of %s?",
+                        losses.all.data, losses.with_volumes.data);
+    else if (r == 0 && losses.with_volumes.size > 0)
         r = cli_confirm(cli, err, "The file lacks %s. Delete that, and destroy its volumes?",
                         losses.with_volumes.data);
     else if (r == 0 && losses.all.size > 0 && cli_has_flag(cli, "no-restart"))
         r = cli_confirm(cli, err, "The file lacks %s. Delete that in spite of --no-restart?",
                         losses.all.data);
+    else if (r == 0 && is_doubtful)
+        r = cli_confirm(cli, err, "The file lacks %s. Delete that?", losses.all.data);
     if (r == 0 && losses.all.size > 0)
         fprintf(stderr, "Deleting what the file lacks: %s\n",
                 cli_clean(cli->arena, losses.all.data));
@@ -193,13 +203,28 @@ static int explain_refusal(struct cli *cli, const struct json_tree *file, int co
     return code;
 }
 
+static int read_patience(const struct cli *cli, uint64_t *ret_seconds, struct error *err)
+{
+    const char *text = cli_flag_value(cli, "watch");
+    *ret_seconds = PATIENCE_DEFAULT_S;
+    if (text != NULL && !cli_has_flag(cli, "wait"))
+        return error_set(err, CLI_ERROR_USAGE, "--watch needs --wait");
+    if (text != NULL && text_parse_u64(text, ret_seconds, NULL) < 0)
+        return error_set(err, CLI_ERROR_USAGE, "--watch: '%s' is no whole number of seconds", text);
+    return 0;
+}
+
 int cli_app_deploy(struct cli *cli, struct error *err)
 {
     AUTO_FREE char *text = NULL;
     struct json_tree *file, *created = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     struct cli_change change = {0};
-    bool is_dry = cli_has_flag(cli, "dry-run"), waits = cli_has_flag(cli, "wait");
-    int r = cli_app_read_file(cli, DEFINITION_SIZE_MAX, &text, &file, err);
+    bool is_dry = cli_has_flag(cli, "dry-run");
+    uint64_t patience;
+    int r = read_patience(cli, &patience, err);
+    bool watches = cli_has_flag(cli, "wait") && patience > 0;
+    if (r == 0)
+        r = cli_app_read_file(cli, DEFINITION_SIZE_MAX, &text, &file, err);
     if (r == 0)
         r = make_change(cli, file, text, &change, err);
     if (r == 0 && is_group(file) && !is_dry)
@@ -210,11 +235,12 @@ int cli_app_deploy(struct cli *cli, struct error *err)
         warn_of_kept(cli, file);
     if (is_dry)
         return explain_refusal(cli, file, cli_app_preview(cli, &change, err), err);
-    if (waits && file->type == JSON_TREE_ARRAY)
+    if (watches && file->type == JSON_TREE_ARRAY)
         JSON_TREE_FOREACH (file, app)
             add_if_new(cli, "/v2/apps", app, created);
-    else if (waits && !is_group(file))
+    else if (watches && !is_group(file))
         add_if_new(cli, change.is_pod ? "/v2/pods" : "/v2/apps", file, created);
-    change.created = created;
+    change.created = watches ? created : NULL;
+    change.patience = (double)patience;
     return explain_refusal(cli, file, cli_app_change(cli, &change, err), err);
 }

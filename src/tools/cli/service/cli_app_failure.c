@@ -10,26 +10,39 @@
 #include "base/text.h"
 #include "base/words.h"
 #include "cli/cli_log.h"
-#include "cli/cli_progress.h"
+#include "cli/cli_master.h"
 #include "cli/service/cli_app.h"
 
-#define READY_S 3.0     // the service's default of minReadySeconds
-#define PATIENCE_S 10.0 // for a new app that has failed, and may yet come up
+#define MASTER_REST_S 60.0 // a master that has not answered is not asked again so soon
 
-enum { TIMEOUT_MS = 3000 };                 // of a read
-enum { LINES_SHOWN = 10, REPORTS_MAX = 3 }; // the second is for each app
+enum { TIMEOUT_MS = 3000, MASTER_TIMEOUT_MS = 5000 }; // of a request
+enum { LINES_SHOWN = 10, REPORTS_MAX = 3 };           // the second is for each app
 
 // ---- last lines ----
+
+static int find_place(struct cli *cli, const struct app_task *task, struct app_place *ret_place,
+                      struct error *err)
+{
+    static struct app_places places = {.timeout_ms = TIMEOUT_MS}; // for the whole command
+    static double rests_until;
+    if (cli_now() < rests_until)
+        return error_set(err, CLI_ERROR_UNREACHABLE, "The master does not answer");
+    cli_master_set_timeout(MASTER_TIMEOUT_MS);
+    int r = cli_app_find_place(cli, &places, task, false, ret_place, err);
+    cli_master_set_timeout(0);
+    if (r == CLI_ERROR_UNREACHABLE && places.framework_id != NULL && !cli->has_leader)
+        rests_until = cli_now() + MASTER_REST_S;
+    return r;
+}
 
 static int put_files(struct cli *cli, const struct app_task *task, struct buf *out,
                      struct error *err)
 {
     static const char *const files[][2] = {{"stdout", "output"}, {"stderr", "errors"}};
     AUTO_BUF struct buf lines = BUF_INIT, check = BUF_INIT;
-    struct app_places places = {.timeout_ms = TIMEOUT_MS};
-    struct app_place place;
+    struct app_place place = {0};
     size_t before = out->size;
-    int r = cli_app_find_place(cli, &places, task, false, &place, err);
+    int r = find_place(cli, task, &place, err);
     for (size_t i = 0; r == 0 && i < ARRAY_COUNT(files); i++) {
         buf_clear(&lines);
         place.agent->sandbox.path = place.path;
@@ -42,7 +55,6 @@ static int put_files(struct cli *cli, const struct app_task *task, struct buf *o
         buf_puts(out, "  The program wrote nothing.\n");
     if (check.size > 0)
         buf_printf(out, "  Its health check: %s\n", cli_clean(cli->arena, check.data));
-    cli_app_places_free(&places);
     return r;
 }
 
@@ -160,96 +172,4 @@ void cli_app_tell_unhealthy(struct cli *cli, const struct app_view *view)
     const struct app_task *task = find_unhealthy(view);
     if (task != NULL)
         tell(cli, view, task, "runs, but is not healthy yet", true);
-}
-
-// ---- new apps ----
-
-// The service counts a new app as deployed once its instances have started.
-struct newcomer {
-    const char *id;
-    double since;     // when it was last seen to fail, or to be short of instances after that
-    double failed_at; // when its first failure was seen; 0: never
-    char *failure;    // the task that failed last, or NULL
-    bool is_settled;
-};
-
-struct watch {
-    struct newcomer *all;
-    size_t count;
-};
-
-// Returns how long the instances must run, in seconds.
-static double find_ready_time(const struct app_view *view)
-{
-    const struct json_tree *strategy = json_tree_get(view->definition, "upgradeStrategy");
-    if (view->instances == 0 || json_tree_get(view->definition, "healthChecks")->count > 0)
-        return 0;
-    if (json_tree_has(strategy, "minReadySeconds") &&
-        json_tree_number(strategy, "minReadySeconds") < READY_S)
-        return json_tree_number(strategy, "minReadySeconds");
-    return READY_S;
-}
-
-// Returns whether it has kept failing.
-static bool judge(struct cli *cli, struct newcomer *n, const struct app_view *view)
-{
-    const struct app_task *failure = &view->failures[0];
-    double now = cli_now(), ready_time = find_ready_time(view);
-    if (ready_time == 0) {
-        n->is_settled = true;
-        return false;
-    }
-    bool is_new = view->failure_count > 0 && failure->is_current &&
-                  strcmp(failure->state, "TASK_FAILED") == 0 &&
-                  !text_is_equal(failure->id, n->failure);
-    if (is_new) {
-        cli_app_tell_failure(cli, view, failure);
-        mem_free(n->failure);
-        n->failure = mem_strdup(failure->id);
-        n->failed_at = n->failed_at != 0 ? n->failed_at : now;
-    }
-    bool is_down = is_new || (n->failed_at != 0 && view->ready < view->instances);
-    if (is_down)
-        n->since = now;
-    n->is_settled = now - n->since >= ready_time;
-    return is_down && now - n->failed_at >= PATIENCE_S;
-}
-
-static int look_at_newcomers(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err)
-{
-    struct watch *watch = ctx;
-    const struct newcomer *awaited = NULL;
-    for (struct newcomer *n = watch->all; n < watch->all + watch->count; n++) {
-        struct app_view view;
-        if (n->is_settled)
-            continue;
-        int r = cli_app_view(cli, n->id, &view, err);
-        *ret_is_over = r == CLI_ERROR_NOT_FOUND;
-        if (r != 0)
-            return r;
-        *ret_is_over = judge(cli, n, &view);
-        if (*ret_is_over)
-            return error_set(
-                err, CLI_ERROR_FAILED,
-                "%s is deployed, but its program keeps failing, and the service keeps "
-                "starting it. Deploy a corrected file, or stop it: mesos app scale %s 0",
-                view.id, view.id);
-        if (!n->is_settled && (awaited == NULL || n->failed_at != 0))
-            awaited = n;
-    }
-    *ret_is_over = awaited == NULL;
-    if (awaited != NULL && awaited->failed_at != 0)
-        cli_progress(cli, "%s: waiting for it to stay up", awaited->id);
-    return 0;
-}
-
-int cli_app_watch_new(struct cli *cli, const struct json_tree *ids, struct error *err)
-{
-    struct watch watch = {.all = arena_calloc(cli->arena, ids->count + 1, sizeof(*watch.all))};
-    JSON_TREE_FOREACH (ids, one)
-        watch.all[watch.count++] = (struct newcomer){.id = one->text, .since = cli_now()};
-    int r = watch.count > 0 ? cli_app_look_on(cli, look_at_newcomers, &watch, err) : 0;
-    for (size_t i = 0; i < watch.count; i++)
-        mem_free(watch.all[i].failure);
-    return r;
 }

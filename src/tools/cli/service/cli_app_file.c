@@ -47,6 +47,11 @@ bool cli_app_has_file(void)
     return file.root != NULL;
 }
 
+bool cli_app_has_yaml(void)
+{
+    return file.is_yaml;
+}
+
 unsigned cli_app_line_of_id(void)
 {
     return file.root != NULL ? document_find_line(&file, "/id") : 0;

@@ -45,6 +45,13 @@ static struct app_task name_task(struct arena *arena, const char *id, bool is_po
     return task;
 }
 
+// `outdated` has the ids that the service names. An older one names none, and then `guess` counts.
+static bool is_current(const struct app_view *view, const struct map *outdated, const char *id,
+                       bool guess)
+{
+    return view->rollout->type == JSON_TREE_OBJECT ? !map_has(outdated, id) : guess;
+}
+
 // ---- apps ----
 
 static bool is_healthy(const struct json_tree *app, const struct json_tree *task)
@@ -73,7 +80,8 @@ static struct app_task read_app_task(struct arena *arena, const struct json_tree
     return task;
 }
 
-static void read_app(struct arena *arena, const struct json_tree *app, struct app_view *view)
+static void read_app(struct arena *arena, const struct json_tree *app, const struct map *outdated,
+                     struct app_view *view)
 {
     const struct json_tree *tasks = json_tree_get(app, "tasks");
     const struct json_tree *last = json_tree_get(app, "lastTaskFailure");
@@ -84,6 +92,7 @@ static void read_app(struct arena *arena, const struct json_tree *app, struct ap
     view->failures = arena_calloc(arena, earlier->count + 1, sizeof(*view->failures));
     JSON_TREE_FOREACH (tasks, one) {
         struct app_task task = read_app_task(arena, app, one, "id");
+        task.is_current = is_current(view, outdated, task.id, task.is_current);
         view->ready += task.is_current && task.is_ready;
         view->tasks[view->task_count++] = task;
     }
@@ -104,17 +113,18 @@ static bool is_container_healthy(const struct json_tree *container)
 }
 
 static void read_pod_instance(struct arena *arena, const struct json_tree *instance,
-                              struct app_view *view)
+                              const struct map *outdated, struct app_view *view)
 {
-    bool is_current = text_ends_with(json_tree_text(instance, "specReference"),
-                                     json_tree_text(view->definition, "version"));
-    view->ready += is_current && strcmp(json_tree_text(instance, "status"), "STABLE") == 0;
+    bool is_newest = text_ends_with(json_tree_text(instance, "specReference"),
+                                    json_tree_text(view->definition, "version"));
+    is_newest = is_current(view, outdated, json_tree_text(instance, "id"), is_newest);
+    view->ready += is_newest && strcmp(json_tree_text(instance, "status"), "STABLE") == 0;
     JSON_TREE_FOREACH (json_tree_get(instance, "containers"), one) {
         struct app_task task = name_task(arena, json_tree_text(one, "containerId"), true);
         task.agent_id = json_tree_text(instance, "agentId");
         task.host = json_tree_text(instance, "agentHostname");
         task.state = json_tree_text(one, "status");
-        task.is_current = is_current;
+        task.is_current = is_newest;
         task.is_ready = strcmp(task.state, "TASK_RUNNING") == 0 && is_container_healthy(one);
         view->tasks[view->task_count++] = task;
     }
@@ -144,7 +154,8 @@ static void read_pod_end(struct arena *arena, const struct json_tree *end, struc
     view->failures[view->failure_count++] = task;
 }
 
-static void read_pod(struct arena *arena, const struct json_tree *status, struct app_view *view)
+static void read_pod(struct arena *arena, const struct json_tree *status,
+                     const struct map *outdated, struct app_view *view)
 {
     const struct json_tree *instances = json_tree_get(status, "instances");
     const struct json_tree *ends = json_tree_get(status, "terminationHistory");
@@ -158,7 +169,7 @@ static void read_pod(struct arena *arena, const struct json_tree *status, struct
     view->tasks = arena_calloc(arena, count + 1, sizeof(*view->tasks));
     view->failures = arena_calloc(arena, ends->count + 1, sizeof(*view->failures));
     JSON_TREE_FOREACH (instances, one)
-        read_pod_instance(arena, one, view);
+        read_pod_instance(arena, one, outdated, view);
     JSON_TREE_FOREACH (ends, one)
         read_pod_end(arena, one, view);
 }
@@ -167,11 +178,19 @@ static void read_pod(struct arena *arena, const struct json_tree *status, struct
 
 struct app_view cli_app_view_of(struct cli *cli, const struct json_tree *answer)
 {
-    struct app_view view = {.warnings = json_tree_get(answer, "warnings")};
+    struct app_view view = {.warnings = json_tree_get(answer, "warnings"),
+                            .rollout = json_tree_get(answer, "rollout")};
+    struct map outdated = MAP_INIT;
+    JSON_TREE_FOREACH (json_tree_get(view.rollout, "outdated"), id)
+        if (id->text != NULL)
+            map_put(&outdated, id->text, id);
     if (json_tree_has(answer, "app"))
-        read_app(cli->arena, json_tree_get(answer, "app"), &view);
+        read_app(cli->arena, json_tree_get(answer, "app"), &outdated, &view);
     else
-        read_pod(cli->arena, answer, &view);
+        read_pod(cli->arena, answer, &outdated, &view);
+    for (struct app_task *one = view.failures; one < view.failures + view.failure_count; one++)
+        one->is_current = is_current(&view, &outdated, one->id, one->is_current);
+    map_free(&outdated);
     view.id = json_tree_text(view.shown, "id");
     for (size_t i = 0; i < view.task_count; i++)
         view.outdated += !view.tasks[i].is_current;
@@ -189,11 +208,13 @@ int cli_app_view(struct cli *cli, const char *id, struct app_view *ret_view, str
     int r = cli_app_service(cli, &service, err);
     if (r != 0)
         return r;
-    r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/apps", id, "?embed=app.earlierTaskFailures"),
-                    NULL, &json, err);
+    r = cli_app_ask(
+        cli, "GET",
+        cli_app_path(cli, "/v2/apps", id, "?embed=app.earlierTaskFailures&embed=app.rollout"), NULL,
+        &json, err);
     if (r == CLI_ERROR_NOT_FOUND)
-        r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/pods", id, "::status"), NULL, &json,
-                        err);
+        r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/pods", id, "::status?embed=pod.rollout"),
+                        NULL, &json, err);
     // The path of an id such as "db/tasks" leads to something else than an app.
     if (r == CLI_ERROR_NOT_FOUND ||
         (r == 0 && !json_tree_has(json, "app") && !json_tree_has(json, "spec")))
@@ -232,17 +253,23 @@ int cli_app_view_named(struct cli *cli, struct app_view *ret_view, struct error 
 
 // ---- choosing ----
 
+// Only whole parts count, since a host such as c1 looks like the start of a name.
+static bool is_named(const char *name, const char *start)
+{
+    return text_starts_with(name, start) && strchr("./", name[strlen(start)]) != NULL;
+}
+
 bool cli_app_selects(const struct cli *cli, const struct app_task *task)
 {
     const char *instance = cli_flag_value(cli, "instance");
     const char *container = cli_flag_value(cli, "container");
     if (container != NULL && !text_is_equal(container, task->container))
         return false;
-    if (instance == NULL || text_starts_with(task->name, instance))
+    if (instance == NULL || is_named(task->name, instance))
         return true;
     if (strcmp(instance, task->host) == 0)
         return true;
-    return strstr(instance, INSTANCE_MARK) != NULL && text_starts_with(task->id, instance);
+    return strstr(instance, INSTANCE_MARK) != NULL && is_named(task->id, instance);
 }
 
 int cli_app_refuse_selection(const struct cli *cli, const struct app_view *view, struct error *err)

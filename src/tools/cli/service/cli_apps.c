@@ -432,7 +432,8 @@ static int run_app_info(struct cli *cli, struct error *err)
     if (r == 0 && pod != NULL)
         return cli_pod_info(cli, cli->words[0], err);
     if (r == 0)
-        r = cli_app_ask(cli, "GET", path_of(cli, cli->words[0], ""), NULL, &json, err);
+        r = cli_app_ask(cli, "GET", path_of(cli, cli->words[0], "?embed=app.rollout"), NULL, &json,
+                        err);
     if (r != 0)
         return cli_app_suggest(cli, r, err);
     const struct json_tree *app = json_tree_get(json, "app");
@@ -667,17 +668,22 @@ const struct cli_command cli_app_commands[] = {
          "Give a "
          "dash to read standard input. Omitted fields get their defaults. A group replaces the "
          "one that exists: apps that the file lacks are deleted. If they have persistent volumes, "
-         "the command asks first. With --wait, it prints the last lines of instances that fail, "
-         "and "
-         "it fails if a new app keeps failing.",
+         "or if the file is YAML, the command asks first. With --wait, it prints the last lines of "
+         "instances that fail. It fails if an instance of a new app has failed three times, and "
+         "still fails after a minute.",
      .words = {ONE("FILE", CLI_FILE)},
-     .flags = {AT_SERVICE,
-               FORCE,
-               {0, "dry-run", NULL, "Show what would change, and change nothing.", NULL, 0},
-               {0, "no-restart", NULL, "Refuse the change if it would restart running instances.",
-                NULL, 0},
-               UNTIL_DONE,
-               YES},
+     .flags =
+         {AT_SERVICE,
+          FORCE,
+          {0, "dry-run", NULL, "Show what would change, and change nothing.", NULL, 0},
+          {0, "no-restart", NULL, "Refuse the change if it would restart running instances.", NULL,
+           0},
+          UNTIL_DONE,
+          {0, "watch", "SECONDS",
+           "With --wait: how long a new app may keep failing. Default: 60. With 0, a new app is "
+           "done once it has started.",
+           NULL, 0},
+          YES},
      .examples = {{"app deploy web.yaml --dry-run", "check the file, and see the difference"},
                   {"app deploy web.yaml --wait", "wait until all instances are running"},
                   {"app deploy web.json --no-restart",

@@ -99,8 +99,8 @@ static void add_containers(struct cli *cli, struct cli_table *table,
 int cli_pod_info(struct cli *cli, const char *id, struct error *err)
 {
     struct json_tree *status;
-    int r =
-        cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/pods", id, "::status"), NULL, &status, err);
+    const char *rest = cli->output == CLI_JSON ? "::status" : "::status?embed=pod.rollout";
+    int r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/pods", id, rest), NULL, &status, err);
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The last part of `mesos app deploy --wait`. The service counts a new app as deployed once its
+// instances have started, even if they fail at once. So the command watches them for a moment. It
+// gives up only at a failure, never during a delay or a slow start, since the app may yet come up.
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/cli_progress.h"
+#include "cli/service/cli_app.h"
+
+#define READY_S 3.0 // the service's default of minReadySeconds
+
+enum { FAILURES_FORGIVEN = 2 }; // for each instance, however long they take
+
+struct newcomer {
+    const char *id;
+    double since;      // when it was last seen to fail, or to be short of instances after that
+    double failed_at;  // when its first failure was seen; 0: never
+    struct map failed; // the ids of the tasks that have failed
+    struct map counts; // an instance -> the number of its failures
+    bool has_finished; // its program has ended well since the last failure
+    bool is_settled;
+};
+
+struct watch {
+    struct newcomer *all;
+    size_t count;
+    double patience;
+};
+
+// Returns how long the instances must run, in seconds.
+static double find_ready_time(const struct app_view *view)
+{
+    const struct json_tree *strategy = json_tree_get(view->definition, "upgradeStrategy");
+    if (view->instances == 0 || json_tree_get(view->definition, "healthChecks")->count > 0)
+        return 0;
+    if (json_tree_has(view->rollout, "minReadySeconds") &&
+        json_tree_number(view->rollout, "minReadySeconds") == 0)
+        return 0; // by the service's --min_ready_time
+    if (json_tree_has(strategy, "minReadySeconds") &&
+        json_tree_number(strategy, "minReadySeconds") < READY_S)
+        return json_tree_number(strategy, "minReadySeconds");
+    return READY_S;
+}
+
+// ---- failures ----
+
+static const char *instance_of(struct cli *cli, const struct app_task *task)
+{
+    return arena_strndup(cli->arena, task->name, strcspn(task->name, "./"));
+}
+
+static unsigned long launch_of(const struct app_task *task)
+{
+    const char *rest = task->name + strcspn(task->name, "./");
+    return *rest == '.' ? strtoul(rest + 1, NULL, 10) : 1;
+}
+
+// Returns whether the program has ended well since its last failure. Such a one is meant to end.
+static bool has_finished(struct cli *cli, const struct app_view *view)
+{
+    const struct app_task *last = &view->failures[0];
+    if (view->failure_count == 0)
+        return false;
+    if (strcmp(last->state, "TASK_FINISHED") == 0) // only pods record that
+        return true;
+    const char *instance = instance_of(cli, last);
+    for (const struct app_task *task = view->tasks; task < view->tasks + view->task_count; task++)
+        if (launch_of(task) > launch_of(last) + 1 && strcmp(instance_of(cli, task), instance) == 0)
+            return true;
+    return false;
+}
+
+// Counts the failures that were not seen before. Returns the highest count that they bring an
+// instance to, or 0 if there are none.
+static uintptr_t count_failures(struct cli *cli, struct newcomer *n, const struct app_view *view)
+{
+    uintptr_t most = 0;
+    for (size_t i = view->failure_count; i > 0; i--) {
+        const struct app_task *failure = &view->failures[i - 1];
+        if (!failure->is_current || strcmp(failure->state, "TASK_FAILED") != 0)
+            continue;
+        if (map_put(&n->failed, failure->id, n) != NULL)
+            continue;
+        cli_app_tell_failure(cli, view, failure);
+        const char *instance = instance_of(cli, failure);
+        uintptr_t count = (uintptr_t)map_get(&n->counts, instance) + 1;
+        map_put(&n->counts, instance, (void *)count);
+        most = count > most ? count : most;
+    }
+    return most;
+}
+
+// Returns whether it has kept failing.
+static bool judge(struct cli *cli, struct newcomer *n, const struct app_view *view, double patience)
+{
+    double now = cli_now(), ready_time = find_ready_time(view);
+    if (ready_time == 0) {
+        n->is_settled = true;
+        return false;
+    }
+    uintptr_t most = count_failures(cli, n, view);
+    if (most > 0 && n->failed_at == 0)
+        n->failed_at = now;
+    n->has_finished = (n->has_finished && most == 0) || has_finished(cli, view);
+    bool is_short = n->failed_at != 0 && view->ready < view->instances && !n->has_finished;
+    if (most > 0 || is_short)
+        n->since = now;
+    n->is_settled = now - n->since >= ready_time;
+    if (most == 0 || now - n->failed_at < patience)
+        return false;
+    // An old Marathon gives each launch a new instance.
+    return most > FAILURES_FORGIVEN ||
+           (double)n->failed.count > FAILURES_FORGIVEN * view->instances;
+}
+
+// ---- the watch ----
+
+// Sets `ret_is_over` if the error is final.
+static int look_at_newcomer(struct cli *cli, struct newcomer *n, double patience, bool *ret_is_over,
+                            struct error *err)
+{
+    struct app_view view = {0};
+    int r = cli_app_view(cli, n->id, &view, err);
+    if (r != 0 && r != CLI_ERROR_NOT_FOUND)
+        return r;
+    bool is_stopped = r != 0 || view.instances == 0;
+    n->is_settled = is_stopped && n->failed_at == 0;
+    if (n->is_settled)
+        return 0;
+    *ret_is_over = is_stopped || judge(cli, n, &view, patience);
+    if (is_stopped)
+        return error_set(err, CLI_ERROR_FAILED, "%s has failed, and was then stopped", n->id);
+    if (*ret_is_over)
+        return error_set(
+            err, CLI_ERROR_FAILED,
+            "%s is deployed, but its program keeps failing. The service keeps starting "
+            "it, until you deploy a corrected file or scale it to 0. For its output: "
+            "mesos app logs --failed %s",
+            view.id, view.id);
+    return 0;
+}
+
+static int look_at_newcomers(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err)
+{
+    struct watch *watch = ctx;
+    const struct newcomer *awaited = NULL;
+    for (struct newcomer *n = watch->all; n < watch->all + watch->count; n++) {
+        int r = n->is_settled ? 0 : look_at_newcomer(cli, n, watch->patience, ret_is_over, err);
+        if (r != 0)
+            return r;
+        if (!n->is_settled && (awaited == NULL || n->failed_at != 0))
+            awaited = n;
+    }
+    *ret_is_over = awaited == NULL;
+    if (awaited != NULL && awaited->failed_at != 0)
+        cli_progress(cli, "%s: waiting for it to start again, and to stay up", awaited->id);
+    return 0;
+}
+
+int cli_app_watch_new(struct cli *cli, const struct cli_change *change, struct error *err)
+{
+    struct watch watch = {
+        .all = arena_calloc(cli->arena, change->created->count + 1, sizeof(*watch.all)),
+        .patience = change->patience,
+    };
+    JSON_TREE_FOREACH (change->created, one)
+        watch.all[watch.count++] = (struct newcomer){.id = one->text, .since = cli_now()};
+    int r = watch.count > 0 ? cli_app_look_on(cli, look_at_newcomers, &watch, err) : 0;
+    bool is_down = false;
+    for (struct newcomer *n = watch.all; n < watch.all + watch.count; n++) {
+        is_down = is_down || (n->failed_at != 0 && !n->is_settled);
+        map_free(&n->failed);
+        map_free(&n->counts);
+    }
+    if (r == 0 || is_down)
+        return r;
+    // The deployment has finished, and nothing is known against it.
+    cli_progress_hide();
+    fprintf(stderr, "Warning: the new instances could not be watched: %s\n",
+            cli_clean(cli->arena, err->text));
+    return 0;
+}
