@@ -133,11 +133,12 @@ def test_an_agent_that_starts_no_container_is_named(cluster, master):
 
 def test_an_agent_says_why_the_master_refuses_it(cluster):
     master = cluster.start_master(require_agent_domain=True, domain=json.dumps(DOMAIN))
-    agent = cluster.start_agent(master, wait=False).wait_serving()
     assert mesos(master, "maintenance", "schedule", "off/127.0.0.1").returncode == 0
     assert mesos(master, "maintenance", "start", "off/127.0.0.1", "--yes", "--now").returncode == 0
     off = cluster.start_agent(master, wait=False, hostname="off", domain=json.dumps(DOMAIN)).wait_serving()
     wait_for_text(off.log_path, "DOWN for maintenance")
+    time.sleep(1.5)  # a survey, so this one would be named first
+    agent = cluster.start_agent(master, wait=False).wait_serving()
     assert "domain" in wait_trouble(agent, "agent_refused")["text"]
     agent.stop()
     agent.flags["domain"] = json.dumps(DOMAIN)
