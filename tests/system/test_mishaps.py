@@ -89,18 +89,15 @@ def lose_an_instance(site, _):
     assert site.service.ask("DELETE", "/v2/apps/web/tasks/" + task).status == 200
 
 
-def drain_and_reboot(site, turn):
-    """The machine reboots only every eleven minutes: more often is the trouble agent_flaps."""
+def drain_and_reboot(site, _):
     agent = site.agents["away"]
     name = agent.state()["id"]
     site.cli(["agent", "drain", name])
     wait_for(lambda: site.cluster.find_registration(agent, site.leader) is None and not agent.state()["frameworks"] or time.sleep(0.5),
              60, "the drain")
-    if turn == 0 or time.monotonic() - site.last_reboot > 660:
-        agent.stop()
-        time.sleep(15)  # longer than the master waits for an agent whose absence is not planned
-        agent.restart()
-        site.last_reboot = time.monotonic()
+    agent.stop()
+    time.sleep(15)  # longer than the master waits for an agent whose absence is not planned
+    agent.restart()
     wait_for(lambda: site.cli.run(["agent", "reactivate", name]).returncode == 0 or time.sleep(0.5), 30, "the agent")
     site.cluster.wait_registered(agent, site.leader, 30)
 

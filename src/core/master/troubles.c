@@ -54,17 +54,6 @@ void master_troubles_forget_agent(struct agent *a)
     troubles_drop_source(a->master->troubles, agent_source(a));
 }
 
-void master_troubles_lose_link(struct agent *a)
-{
-    struct flaps *flaps = &a->flaps;
-    int64_t now = a->master->now.mono;
-    if (flaps->count == 0 || now - flaps->last >= calm_ns(flaps))
-        *flaps = (struct flaps){.first = now};
-    flaps->last = now;
-    flaps->count++;
-    master_troubles_forget_agent(a);
-}
-
 // An agent speaks only of itself.
 static bool admit_from_agent(void *ctx, struct trouble *trouble)
 {
@@ -107,6 +96,19 @@ static bool is_absence_planned(struct master *m, const char *id, const char *hos
     if (machine == NULL)
         return false;
     return machine->is_down || machine->unavailability->start->nanoseconds <= m->now.wall;
+}
+
+void master_troubles_lose_link(struct agent *a)
+{
+    master_troubles_forget_agent(a);
+    if (is_absence_planned(a->master, a->id, a->info->hostname, a->pid))
+        return;
+    struct flaps *flaps = &a->flaps;
+    int64_t now = a->master->now.mono;
+    if (flaps->count == 0 || now - flaps->last >= calm_ns(flaps))
+        *flaps = (struct flaps){.first = now};
+    flaps->last = now;
+    flaps->count++;
 }
 
 static void raise_absence(struct master *m, struct trouble trouble, const char *hostname,

@@ -245,6 +245,21 @@ static void an_agent_flaps_until_it_stays(void **state)
     assert_string_equal(after(c, 1), "");
 }
 
+static void planned_restarts_are_no_flaps(void **state)
+{
+    struct scene *c = *state;
+    master_deactivate_agent(c->w.master, "M-S0", &c->w, c->w.now, &c->w.err);
+    world_settle(&c->w);
+    for (int i = 0; i < 5; i++) {
+        assert_string_equal(after(c, 20), "");
+        end_break(&c->w, &c->e[0]);
+        connect_agent(c, 0, "M-S0", true);
+    }
+    master_reactivate_agent(c->w.master, "M-S0", &c->w, c->w.now, &c->w.err);
+    world_settle(&c->w);
+    assert_string_equal(after(c, 5), "");
+}
+
 static void an_agent_reports_only_of_itself(void **state)
 {
     struct scene *c = *state;
@@ -458,6 +473,7 @@ int main(void)
         CASE(a_deactivated_agent_may_be_off),
         CASE(a_new_leader_vouches_for_nothing_until_it_can_name_who_is_missing),
         CASE(an_agent_flaps_until_it_stays),
+        CASE(planned_restarts_are_no_flaps),
         CASE(an_agent_reports_only_of_itself),
         CASE(an_agent_cannot_write_into_a_remedy),
         CASE(an_earlier_agent_is_judged_by_its_obstacle),
