@@ -16,6 +16,7 @@ export const MEASURE_MS = 3000;
 const POLL_PER_TOOK = 1000;
 const POLL_MAX_MS = 12000;
 const QUICK_RUNS = 3; // the first requests follow each other sooner, since they start the measuring
+const GAP_PER_WAIT = 50; // for an answer that does not say what it took: at most 1/50 of the time is spent waiting for it
 
 /** An answer that is none: `status` 0 when nobody answered. `message` can be shown; `text` is as the server has it. */
 export class ApiError extends Error {
@@ -66,9 +67,10 @@ export async function getJson(path, params, options) {
 }
 
 /** Runs `run` (which may be slow, and gets an AbortSignal) now and whenever one of the topics changed; with `every`, also
- * after so many ms. */
+ * after so many ms. `isPlain`: the answers have no `took_us`, and start no measuring. */
 export class Refresher {
-  constructor(topics, run, every = 0) {
+  constructor(topics, run, every = 0, isPlain = false) {
+    this.isPlain = isPlain;
     this.every = every;
     this.runs = 0;
     this.topics = topics;
@@ -116,6 +118,7 @@ export class Refresher {
     const controller = new AbortController();
     this.controller = controller;
     const versions = overview.get() ? versionsOf(overview.get(), this.topics) : null;
+    const began = performance.now();
     let took = 0;
     let failed = false;
     this.isRefused = false;
@@ -133,11 +136,12 @@ export class Refresher {
     this.seen = versions;
     this.isDue = false;
     if (this.every) {
-      const gap = Math.max(this.every, Math.min(POLL_MAX_MS, (POLL_PER_TOOK * took) / 1000));
+      const pace = this.isPlain && !failed ? GAP_PER_WAIT * (performance.now() - began) : Math.min(POLL_MAX_MS, (POLL_PER_TOOK * took) / 1000);
+      const gap = Math.max(this.every, pace);
       this.poll = setTimeout(() => {
         this.isDue = true;
         this.check();
-      }, ++this.runs <= QUICK_RUNS ? GAP_MIN_MS : gap);
+      }, ++this.runs <= QUICK_RUNS && !this.isPlain ? GAP_MIN_MS : gap);
     }
     this.notBefore = performance.now() + Math.max(failed ? 3000 : GAP_MIN_MS, (GAP_PER_TOOK * took) / 1000);
     this.check();
@@ -148,7 +152,7 @@ export class Refresher {
  * JSON of the master, kept up to date: {data, error, isLoading, reload}. While another address is fetched the former
  * data stays when `keep` says so.
  */
-export function useLive(path, params, { topics = [], keep = false, every = 0 } = {}) {
+export function useLive(path, params, { topics = /** @type {string[]} */ ([]), keep = false, every = 0, isPlain = false } = {}) {
   const url = path === null ? null : withQuery(path, params);
   const [state, setState] = useState({ url, data: null, error: null });
   const refresher = useRef(null);
@@ -163,7 +167,7 @@ export function useLive(path, params, { topics = [], keep = false, every = 0 } =
         if (!signal.aborted) setState((old) => ({ url, data: old.url === url || keep ? old.data : null, error }));
         throw error;
       }
-    }, every);
+    }, every, isPlain);
     return () => refresher.current.stop();
   }, [url, topics.join(' ')]);
   const reload = useCallback(() => refresher.current?.now(), []);

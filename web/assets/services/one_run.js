@@ -17,6 +17,7 @@ import { Picture } from './run_picture.js';
 import { FAILED_STATES, REASONS, STATES, State, countEnded, countOf, idOf, runHref, statesOf, took, why } from './run_words.js';
 
 /** @typedef {import('./run_words.js').Run} Run */
+/** @typedef {import('./run_words.js').Element} Element */
 
 const EVERY_MS = 3000; // no event tells of an element's end
 const ENDED_STATES = ['COMPLETED', 'CANCELLED', ...FAILED_STATES]; // a requeue of all would kill what runs by now
@@ -25,7 +26,10 @@ const ELEMENTS_PER_MS = 100; // each look is a pass over all elements, so a larg
 
 // ---- what can be done ----
 
-/** Not an AskButton, which is hidden from a submitter. She may change her own runs, and nothing else. */
+/**
+ * Not an AskButton, which is hidden from a submitter. She may change her own runs, and nothing else.
+ * @param {{text: string, children: unknown}} props
+ */
 function Action({ text, children, ...rest }) {
   const [isOpen, setOpen] = useState(false);
   return html`<button type="button" onClick=${() => setOpen(true)}>${text}…</button>
@@ -34,6 +38,7 @@ function Action({ text, children, ...rest }) {
 
 /** @type {(props: {run: Run, path: string, done: (answer: {warnings?: string[]} | null) => void}) => unknown} */
 function Actions({ run, path, done }) {
+  /** @type {(action: string, body?: object) => () => Promise<void>} */
   const send = (action, body) => () => call('POST', `${path}/actions/${action}`, body).then(done);
   const failed = countOf(run, 'FAILED');
   const hasHitLimit = Boolean(run.counts.TIMEOUT || run.counts.OUT_OF_MEMORY);
@@ -70,7 +75,7 @@ function Command({ definition: { run, script } }) {
 /** @type {(run: Run) => [string, unknown][]} what the ended elements have used, beside what was asked */
 function factsOfUse(run) {
   const use = run.summary?.use ?? {};
-  const where = (index) => run.count > 1 && html` <a href=${runHref(run.number, { search: String(index) })}>${idOf(run, index)}</a>`;
+  const where = (/** @type {number} */ index) => run.count > 1 && html` <a href=${runHref(run.number, { search: String(index) })}>${idOf(run, index)}</a>`;
   return [
     [t('Peak memory'), use.maxMem && html`${t('{0} of {1} asked', megabytes(use.maxMem), megabytes(run.mem))}${where(use.maxMemIndex)}`],
     [t('Added for the executor'), run.counts.OUT_OF_MEMORY && use.maxMem > run.mem && use.maxMem <= run.mem + EXECUTOR_MB + 1 ? megabytes(EXECUTOR_MB) : null],
@@ -101,7 +106,7 @@ function Progress({ run }) {
 
 // ---- its elements ----
 
-/** @type {(run: Run) => object[]} */
+/** @type {(run: Run) => import('../parts/columns.js').Column<Element>[]} */
 const columnsOf = (run) => [
   { key: 'index', title: t('Index'), width: '6rem', sort: true, cell: (element) => element.index },
   { key: 'state', title: t('State'), width: '9rem', sort: true, cell: (element) => html`<${State} of=${element} />` },
@@ -121,25 +126,28 @@ function Elements({ run, path, query: { state, like, search } }) {
     if (table.current?.answer) table.current.reload();
   }, [news]);
   useEffect(() => { // links far above choose what the table shows
-    if (state || like || search) document.querySelector('#elements').scrollIntoView({ block: 'nearest' });
+    if (state || like || search) document.querySelector('#elements')?.scrollIntoView({ block: 'nearest' });
   }, [state, like, search]);
   const title = like ? t('Elements that ended like {0}', idOf(run, like)) : STATES[state]?.[1] ?? t('Elements');
   return html`<${Section} id="elements" title=${title} actions=${(state || like) && html`<a href=${runHref(run.number)}>${t('Show all')}</a>`}>
     <${DataTable} label=${`${run.number} ${run.name}`} source=${`${path}/elements`} params=${{ state: state && statesOf(state).join(), like }} topics=${['link']}
       columns=${columnsOf(run)} sort="index" search=${run.count > 10 || Boolean(search)} empty=${t('Nothing matches')}
-      onAnswer=${(data) => { table.current = data; }} /><//>`;
+      onAnswer=${(/** @type {unknown} */ data) => { table.current = data; }} /><//>`;
 }
 
 // ---- the page ----
 
-/** `first` is the first answer. It has the definition, if the reader may change the run. */
+/**
+ * `first` is the first answer. It has the definition, if the reader may change the run.
+ * @param {{first: Run, query: Record<string, string>, trail: string[][]}} props
+ */
 function LiveRun({ first, query, trail }) {
   const path = `/v1/runs/${first.number}`;
   const every = Math.max(EVERY_MS, first.count / ELEMENTS_PER_MS);
   const { data, error, reload } = useLive(path, { embed: 'summary,picture,firstWaiting' }, { topics: ['link'], every });
   const run = data ?? first;
   const [warnings, setWarnings] = useState([]);
-  const done = (answer) => {
+  const done = (/** @type {{warnings?: string[]} | null} */ answer) => {
     setWarnings(answer?.warnings ?? []);
     reload();
   };

@@ -27,7 +27,7 @@ import { REASONS, runHref } from './run_words.js';
  */
 
 const RUNS_MAX = 2000;
-const LIVE = { topics: [], keep: true, every: 5000 }; // no event tells of the queue
+const LIVE = { topics: [], keep: true, every: 5000, isPlain: true }; // no event tells of the queue
 
 /** @param {{title: string, command: string, children?: unknown}} props */
 const Head = ({ title, command, children }) => html`<${PageHead} title=${title}>
@@ -38,7 +38,7 @@ const Head = ({ title, command, children }) => html`<${PageHead} title=${title}>
 /** @param {Run} run */
 function reasonOf(run) {
   const reason = run.firstWaiting?.reason ?? '';
-  const text = /** @type {Record<string, string>} */ (REASONS)[reason] ?? reason;
+  const text = REASONS[reason] ?? reason;
   return /Never/.test(reason) ? html`<${Pill} kind="bad">${text}<//>` : text;
 }
 

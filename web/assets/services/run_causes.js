@@ -17,16 +17,18 @@ import { State, idOf, runHref, why } from './run_words.js';
 
 const READS_MAX = 128; // for all causes together
 const ENDINGS_SHOWN = 5;
+/** @type {Record<string, string>} */
+const LIMIT_FLAGS = { OUT_OF_MEMORY: '--mem', TIMEOUT: '--time' };
 
 /** @type {(lines: string[]) => string} equal for lines that tell of the same error */
 function keyOf(lines) {
-  const line = lines.findLast((one) => /error|exception|fatal|fail|panic/i.test(one)) ?? lines.at(-1) ?? '';
+  const line = lines.filter((one) => /error|exception|fatal|fail|panic/i.test(one)).at(-1) ?? lines.at(-1) ?? '';
   return line.replace(/(?<!\w)('[^']*'|"[^"]*")/g, '').replace(/[^\s/:]*\d[^\s/:]*/g, '').replace(/\s+/g, '');
 }
 
 /** @type {(causes: Record<string, any>[]) => number} how many examples of each may be read; small ones leave their part to the others */
 function shareReads(causes) {
-  const sum = (share) => causes.filter((one) => one.state === 'FAILED').reduce((all, one) => all + Math.min(one.examples.length, share), 0);
+  const sum = (/** @type {number} */ share) => causes.filter((one) => one.state === 'FAILED').reduce((all, one) => all + Math.min(one.examples.length, share), 0);
   let share = READS_MAX;
   while (share > 1 && sum(share) > READS_MAX) share -= 1;
   return share;
@@ -34,7 +36,8 @@ function shareReads(causes) {
 
 /** @type {(run: Run, cause: Record<string, any>) => Element[]} those whose output is read, evenly spread */
 function chooseExamples(run, cause) {
-  const all = cause.examples.filter((one) => one.taskId && one.started);
+  /** @type {Element[]} */
+  const all = cause.examples.filter((/** @type {Element} */ one) => one.taskId && one.started);
   if (cause.state === 'CANCELLED' || cause.state === 'NODE_FAIL' || run.stdout || run.stderr) return [];
   const count = Math.min(all.length, cause.state === 'FAILED' ? shareReads(run.summary.causes) : 1);
   return Array.from({ length: count }, (_, i) => all[Math.floor((i * all.length) / count)]);
@@ -60,7 +63,7 @@ function useTails(wanted) {
         if (controller.signal.aborted) return;
         if (tail.error && tail.error.status !== 404) away.set(one.agentId, tail);
         tails.set(one.taskId, tail);
-        draw((n) => n + 1);
+        draw((/** @type {number} */ n) => n + 1);
       }
     })();
     return () => controller.abort();
@@ -90,7 +93,7 @@ function Ending({ run, group, lines, read, all }) {
 
 /** @type {(props: {run: Run, cause: Record<string, any>}) => unknown} */
 function Advice({ run, cause }) {
-  const flag = { OUT_OF_MEMORY: '--mem', TIMEOUT: '--time' }[cause.state];
+  const flag = LIMIT_FLAGS[cause.state];
   if (!flag) return null;
   const hasList = run.array && !cause.hasMoreIndices;
   return html`<p class="muted">${hasList ? t('Submit it again with a larger {0}, and {1}', flag, `--array=${cause.indices}`) : t('Submit it again with a larger {0}', flag)}</p>`;
@@ -106,7 +109,7 @@ function Cause({ run, cause, examples, tails }) {
   return html`<div class="card stack cause">
     <p class="under"><${State} of=${first} /> <a href=${runHref(run.number, { like: String(first.index) })}>${tn(cause.count, '{0} element', '{0} elements')}</a>
       <span class="failure-message">${why(run, first)}</span> ${cause.host && html`<b>${t('all on {0}', cause.host)}</b>`}</p>
-    ${groups.slice(0, ENDINGS_SHOWN).map((group) => html`<${Ending} key=${group[0].taskId} run=${run} group=${group} lines=${tails.get(group[0].taskId).lines}
+    ${groups.slice(0, ENDINGS_SHOWN).map((group) => html`<${Ending} key=${group[0].taskId} run=${run} group=${group} lines=${tails.get(group[0].taskId)?.lines}
       read=${read} all=${cause.count} />`)}
     ${others > 0 && html`<p class="muted">${t('{0} more that were read end in other ways.', others)}</p>`}
     ${error && html`<p class="muted">${t('Its output cannot be read: {0}', error.message)}</p>`}
@@ -118,6 +121,7 @@ function Cause({ run, cause, examples, tails }) {
 
 /** @type {(props: {run: Run, mayRead: boolean}) => unknown} */
 export function Causes({ run, mayRead }) {
+  /** @type {Record<string, any>[]} */
   const causes = run.summary?.causes ?? [];
   const chosen = causes.map((cause) => (mayRead ? chooseExamples(run, cause) : []));
   const tails = useTails(chosen.flat());

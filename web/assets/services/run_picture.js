@@ -10,6 +10,7 @@ import { STATES, runHref } from './run_words.js';
 /** @typedef {import('./run_words.js').Run} Run */
 
 // A failed square is the only dark one with a gap in it, so colour is not its only sign.
+/** @type {Record<string, {state: string, colour: string, alpha: number}>} */
 const CELLS = {
   C: { state: 'COMPLETED', colour: '--good', alpha: 0.45 }, X: { state: 'CANCELLED', colour: '--muted', alpha: 0.6 },
   P: { state: 'PENDING', colour: '--free', alpha: 1 }, R: { state: 'RUNNING', colour: '--offered', alpha: 1 }, F: { state: 'FAILED', colour: '--bad', alpha: 1 },
@@ -62,7 +63,9 @@ function draw(canvas, cells, at) {
   canvas.width = Math.round(width * ratio);
   canvas.height = Math.round(height * ratio);
   const context = canvas.getContext('2d');
+  if (!context) return;
   context.scale(ratio, ratio);
+  /** @type {(i: number) => [number, number]} */
   const corner = (i) => [(i % columns) * size, Math.floor(i / columns) * size];
   for (const [letter, { colour, alpha }] of Object.entries(CELLS)) {
     context.fillStyle = readColour(canvas, colour);
@@ -84,7 +87,7 @@ function draw(canvas, cells, at) {
 function useLooks() {
   const [count, setCount] = useState(0);
   useEffect(() => {
-    const again = () => setCount((n) => n + 1);
+    const again = () => setCount((/** @type {number} */ n) => n + 1);
     const media = matchMedia('(prefers-color-scheme: dark)');
     const watcher = new MutationObserver(again);
     watcher.observe(document.documentElement, { attributes: true, attributeFilter: ['data-theme'] });
@@ -106,17 +109,17 @@ export function Picture({ run }) {
   const canvas = useRef(null);
   const looks = useLooks();
   useLayoutEffect(() => draw(canvas.current, cells, at), [cells, at, looks]);
-  const find = (event) => {
+  const find = (/** @type {MouseEvent} */ event) => {
     const box = canvas.current.getBoundingClientRect();
     const { size, columns } = grid(cells.length, canvas.current.clientWidth);
     const column = Math.floor((event.clientX - box.left) / size);
     const i = Math.floor((event.clientY - box.top) / size) * columns + column;
     return column >= 0 && column < columns && i >= 0 && i < cells.length ? i : null;
   };
-  const open = (i) => {
+  const open = (/** @type {number | null} */ i) => {
     if (i !== null) location.hash = runHref(run.number, { search: indicesOf(run, i) });
   };
-  const press = (event) => {
+  const press = (/** @type {KeyboardEvent} */ event) => {
     const { columns } = grid(cells.length, canvas.current.clientWidth);
     const from = at ?? -1;
     const next = { ArrowRight: from + 1, ArrowLeft: from - 1, ArrowDown: at === null ? 0 : from + columns, ArrowUp: from - columns, Home: 0, End: cells.length - 1 }[event.key];
@@ -128,7 +131,8 @@ export function Picture({ run }) {
   const legend = step === 1 ? t('Each square is one element.') : t('Each square stands for {0} elements. It shows a failure if one of them has failed.', number(step));
   return html`<div class="heat">
     <canvas ref=${canvas} id="picture" tabindex="0" role="img" aria-label=${t('All elements by their state. Arrow keys move, Enter shows them in the table.')}
-      onPointerMove=${(event) => setAt(find(event))} onPointerLeave=${() => setAt(null)} onClick=${(event) => open(find(event))} onKeyDown=${press}
+      onPointerMove=${(/** @type {MouseEvent} */ event) => setAt(find(event))} onPointerLeave=${() => setAt(null)}
+      onClick=${(/** @type {MouseEvent} */ event) => open(find(event))} onKeyDown=${press}
       onBlur=${() => setAt(null)}></canvas>
     <p id="picture-word" class="heat-foot" aria-live="polite">${at === null ? legend : `${indicesOf(run, at)}: ${STATES[CELLS[cells[at]].state][1]}`}</p>
   </div>`;

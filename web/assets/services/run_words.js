@@ -13,11 +13,13 @@ import { Pill } from '../parts/bits.js';
 /** What “failed” stands for, in each list, filter and action. */
 export const FAILED_STATES = ['FAILED', 'TIMEOUT', 'OUT_OF_MEMORY', 'NODE_FAIL'];
 
+/** @type {Record<string, [string, string]>} */
 export const STATES = {
   COMPLETED: ['good', t('Completed')], FAILED: ['bad', t('Failed')], CANCELLED: ['quiet', t('Cancelled')],
   RUNNING: ['busy', t('Running')], COMPLETING: ['warn', t('Completing')], PENDING: ['warn', t('Pending')],
 };
 
+/** @type {Record<string, string>} */
 export const REASONS = {
   Resources: t('Waits for resources'), Held: t('Is held'), Dependency: t('Waits for another run'), MaxRunning: t('Waits for its turn'),
   DependencyNeverSatisfied: t('Its condition cannot come true'), RetryDelay: t('Waits for its retry'),
@@ -50,7 +52,7 @@ export const State = ({ of }) => html`<${Pill} kind=${STATES[stateOf(of)][0]}>${
 /** @type {(one: Run | Element) => string} */
 export const took = (one) => (one.started ? duration(((one.ended ?? Date.now()) - one.started) / 1000) : '');
 
-/** @type {(run: Run, index: number) => string} */
+/** @type {(run: Run, index: number | string) => string} */
 export const idOf = (run, index) => (run.array ? `${run.number}_${index}` : String(run.number));
 
 /** @type {(run: Run, element: Element) => string} why it waits, or has not completed */
