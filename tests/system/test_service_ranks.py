@@ -339,3 +339,11 @@ def test_nothing_starts_for_a_removed_member(secure):
     assert [one["id"] for one in secure.service.get("/v2/apps/anns/tasks")["tasks"]] == [task["id"]]
     secure.mesos("admin", "user", "add", "ann")
     wait_for(lambda: secure.service.get("/v1/runs/%d" % number)["state"] == "RUNNING", 30, "her run")
+
+
+def test_the_page_gets_the_masters_troubles_in_the_readers_name(secure):
+    folder = "/srv/backups"
+    secure.masters.ask("POST", "/troubles/backup", "kind=registry&host=m1&failure=full&folder=" + folder)
+    wait_for(lambda: folder in ask(secure, "ada", "GET", "/page/troubles").text, 30, "the failed backup")
+    for answer in secure.request("ann", "GET", "/troubles"), ask(secure, "ann", "GET", "/page/troubles"):
+        assert answer.status == 200 and folder not in answer.text

@@ -177,6 +177,7 @@ class Page:
     def wait(self, script, what=None, timeout=15.0):
         """The first value of the expression that counts as true."""
         deadline = time.monotonic() + timeout * PATIENCE
+        pause = 0.03
         while True:
             try:
                 value = self.run(script)
@@ -189,7 +190,8 @@ class Page:
             if time.monotonic() > deadline:
                 raise AssertionError("waited in vain for %s; the page shows: %s\nconsole: %s" % (
                     what or script, self.run("document.body.innerText")[:1500], self.console))
-            time.sleep(0.03)
+            time.sleep(pause)
+            pause = min(pause * 1.2, 0.4)  # each look costs the browser work
 
     def wait_text(self, text, where="document.body", timeout=15.0):
         self.wait("%s?.innerText.includes(%s)" % (where, json.dumps(text)), "the text " + text, timeout)

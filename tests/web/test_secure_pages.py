@@ -157,7 +157,7 @@ def test_the_pages_keep_bobs_secrets(cluster, secure, pages):
 def test_an_admin_sees_the_members_and_no_member_poses_as_the_service(cluster, secure, pages):
     secure.start(people=("ann",))
     with secure.acting_as("ann"):
-        cluster.scheduler(secure.leader, user="ann", name="mine", webui_url="http://%s/" % secure.agent.address,
+        cluster.scheduler(secure.leader, user="ann", name="mine", failover_timeout=600, webui_url="http://%s/" % secure.agent.address,
                           labels={"labels": [{"key": "marathon_state", "value": "mine"}]})
     dashboard = Dashboard(cluster, functools.partial(secure.popen, "admin"))
     page = pages(dashboard, "/")
@@ -175,3 +175,7 @@ def test_an_admin_sees_the_members_and_no_member_poses_as_the_service(cluster, s
     assert {(row[4][-3:], row[5]) for row in page.rows("#machines")} <= {("ago", "Valid"), ("now", "Valid")}
     looks.check_barriers(page)
     looks.keep(page, "members-machines")
+    secure.mesos("admin", "user", "remove", "ann")
+    secure.wait_for_roster()
+    overview = secure.leader.get("/dashboard/overview").json()
+    assert overview["services"] == [] and "mine" in secure.leader.get("/frameworks").text

@@ -399,6 +399,9 @@ def test_one_that_stands_by_sends_to_the_leader(cluster, master, agent, pages):
         page.expected = ["CORS", "ERR_"]  # its stream of events is elsewhere
         page.wait("location.host == %s && location.hash == '#/deployments'" % json.dumps(first.address))
         page.wait_text("Live", "document.querySelector('#live')")
+        page.expected.append("404.*/members")
+        page.run("location.hash = '#/members/services'")
+        page.wait_text("Standby", "document.querySelector('[data-member=\"%s\"]')" % second.address)
         second.kill()
         first.kill()
     finally:

@@ -55,6 +55,7 @@ def test_one_navigation_from_either_port(cluster, master, agent, pages):
         assert links(page, ".sections") == SECTIONS and page.text(".sections [aria-current]").lower() == section
     page.run("history.back()")
     arrive(page, marathon, "Jobs")
+    assert page.run("document.querySelector('.brand').hash") == "#/"
     page.run("location.hash = '#/members/services'")
     page.wait_text(marathon.address, "document.querySelector('#group')")
     page.click(".tabs a[href='#/members/people']")
@@ -81,7 +82,6 @@ def test_without_a_service_and_with_two(cluster, master, pages):
     page.expected = AWAY
     page.wait_text("mesos-marathon --master=" + master.address, "document.querySelector('#no-service')")
     looks.check_barriers(page)
-    looks.keep(page, "no-service")
     page.click("#to-cluster")
     first, second = (Marathon(cluster, master, name, framework_name=name).start() for name in ("blue", "green"))
     page.masters += [first.address, second.address]
@@ -90,16 +90,20 @@ def test_without_a_service_and_with_two(cluster, master, pages):
     page.click("#to-jobs")
     page.wait("document.querySelectorAll('#services .member').length == 2")
     looks.check_barriers(page)
-    looks.keep(page, "two-services")
     page.click("a[aria-label='Open green']")
     arrive(page, second, "Jobs")
     page.wait_text("green", "document.querySelector('#which-service')")
+    # A link to one service's run never opens another's.
+    page.run("location.hash = '#/runs/1?service=%s'" % first.get("/v2/info")["frameworkId"])
+    page.wait_text("cannot be opened from here", "document.querySelector('#other-service')")
     # The way back leads to the same one, and to no dead port.
     for section, daemon, title in (("usage", master, "Usage"), ("queue", second, "Pending"), ("cluster", master, "Cluster")):
         page.click("#to-" + section)
         arrive(page, daemon, title)
     second.kill()
     page.wait_text("Disconnected", "document.querySelector('#frameworks-card')")
+    page.run("location.hash = '#/runs/1?service=gone'")
+    page.wait("location.host == '%s' && !!document.querySelector('#other-service')" % master.address)
     page.click("#to-apps")
     page.wait_text("its pages may not answer", "document.querySelector('#services')")
     page.click("a[aria-label='Open blue']")
@@ -153,11 +157,11 @@ def test_the_night(cluster, pages):
     leader.kill()
     page.wait_text("Status not known", "document.querySelector('#trouble-badge')", 30)
     wait_for(lambda: get(last.address, "/dashboard/leader").json()["leader"] is None, 60, "the last master to know no leader")
-    assert get(last.address, "/").status == 503
+    java = "text/html, image/gif, image/jpeg, *; q=.2, */*; q=.2"
+    assert [get(last.address, "/", headers={"Accept": accept}).status for accept in ("*/*", java)] == [503, 503]
     page.open("http://%s/#/cluster" % marathon.address)
     page.click("#no-master a[href*='%s']" % last.address)
     page.wait("location.host == '%s' && !!document.querySelector('#troubles li.bad')" % last.address, "what the last master knows", 60)
-    looks.keep(page, "no-leader")
     down.start()
     leader.start()
     wait_troubles(page)
@@ -198,7 +202,15 @@ def test_the_queue(cluster, master, agent, pages):
         page.run("location.hash = '#/queue/%s'" % view)
         for text in texts:
             page.wait_text(text, "document.querySelector('%s')" % where)
-    looks.check_views(pages, marathon, ["#/queue", "#/queue/shares"], False)
+        if where == "#accounts":
+            looks.check_barriers(page)
+    page.resize(360, 780, phone=True)
+    for view, where in ("#/queue/shares", "#shares"), ("#/queue", "#pending"):
+        page.run("location.hash = '%s'" % view)
+        page.wait("!!document.querySelector('%s tr[data-row]')" % where)
+        looks.check_width(page)
+    looks.check_barriers(page)
+    looks.keep(page, "queue-phone")
 
 
 def test_the_cluster_and_its_messages_in_portuguese(cluster, master, agent, scheduler, pages):
@@ -213,7 +225,7 @@ def test_the_cluster_and_its_messages_in_portuguese(cluster, master, agent, sche
     framework = "#/frameworks/" + scheduler.framework_id
     for view, text in (("#/agents", "Todos os agentes"), ("#/agents/" + agent_id, "Esvaziar"), ("#/roles", "Todos os papéis"),
                        (framework + "/tasks/held", "Linha do tempo"), ("#/usage", "Uso em"), ("#/members", "único master"),
-                       ("#/frameworks/nobody", "O master não conhece nenhum framework com o ID nobody"), (framework, "Parcela justa")):
+                       ("#/frameworks/nobody", "O master não conhece nenhum framework com o ID nobody"), (framework, "Fatia justa")):
         page.run("location.hash = %s" % json.dumps(view))
         page.wait_text(text, "document.querySelector('main')")
         looks.check_width(page)

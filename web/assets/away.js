@@ -11,6 +11,26 @@ export function recall(key) {
   }
 }
 
+const OPENED = 'meseta.opened';
+const OPENED_MAX = 32;
+
+const listOpened = () => (recall(OPENED) ?? '').split(' ').filter(Boolean);
+
+/**
+ * Whether the reader has ever chosen a service at that origin from the list. No address can set this.
+ * @param {string} url
+ */
+export const wasOpened = (url) => listOpened().includes(new URL(url).origin);
+
+/** @param {string} url */
+export function noteOpened(url) {
+  try {
+    localStorage.setItem(OPENED, [...new Set([new URL(url).origin, ...listOpened()])].slice(0, OPENED_MAX).join(' '));
+  } catch {
+    // storage is forbidden: the reader is asked each time
+  }
+}
+
 /**
  * `hash` with the reader's choices, for arrive.js.
  * @param {string} hash
@@ -31,7 +51,7 @@ export function carry(hash, service) {
  * Where the browser finds a daemon; null if `address` is no web address. A daemon on this page's machine gets the name by which
  * the browser has reached that machine, since the machine's own name may mean nothing there.
  * @param {string} address
- * @param {string} ownHost the host name of the daemon that serves this page
+ * @param {string | null} ownHost the host name of the daemon that serves this page; null: an operator has given the address, so it stays
  */
 export function locate(address, ownHost) {
   let url;
@@ -41,7 +61,7 @@ export function locate(address, ownHost) {
     return null;
   }
   if (url.protocol !== 'http:' && url.protocol !== 'https:') return null;
-  const isHere = url.hostname === ownHost.toLowerCase() || /^(localhost|127\.[\d.]+|\[::1\])$/.test(url.hostname);
+  const isHere = ownHost !== null && (url.hostname === ownHost.toLowerCase() || /^(localhost|127\.[\d.]+|\[::1\])$/.test(url.hostname));
   if (isHere) url.hostname = location.hostname;
   return `${url.origin}${url.pathname}`;
 }

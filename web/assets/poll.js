@@ -3,7 +3,7 @@
 // Asks again and again for what is needed most when no stream works: the troubles, and a group's members.
 import { useEffect, useState } from './lib.js';
 import { getJson } from './data.js';
-import { link } from './live.js';
+import { link, reader } from './live.js';
 
 const EVERY_MS = 4000;
 const PATIENCE_MS = 10000;
@@ -22,8 +22,8 @@ export function poll(ask, tell) {
   const look = async () => {
     clearTimeout(timer);
     const mine = ++round;
-    // The stream is the first to ask, so that a browser wants only one password.
-    if (document.hidden || ['connecting', 'out'].includes(link.get().kind)) return;
+    // The stream is the first to ask, so that a browser wants only one password. A proxy may hold it back, though.
+    if (document.hidden || link.get().kind === 'out' || (link.get().kind === 'connecting' && !reader.get())) return;
     const answer = await ask(AbortSignal.timeout(PATIENCE_MS)).then((data) => ({ data, error: null }), (error) => ({ data: null, error }));
     if (mine !== round) return;
     tell(answer);
@@ -34,12 +34,18 @@ export function poll(ask, tell) {
     if (now.kind !== kind) look();
     kind = now.kind;
   });
+  let hasReader = Boolean(reader.get());
+  const endReader = reader.subscribe(() => {
+    if (!hasReader && link.get().kind === 'connecting') look();
+    hasReader = Boolean(reader.get());
+  });
   document.addEventListener('visibilitychange', look);
   look();
   return () => {
     round++;
     clearTimeout(timer);
     end();
+    endReader();
     document.removeEventListener('visibilitychange', look);
   };
 }

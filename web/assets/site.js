@@ -39,6 +39,8 @@ function Page({ route, params, query }) {
   return html`<${Component} key=${JSON.stringify(params)} params=${params} query=${query} />`;
 }
 
+const Unguarded = ({ children }) => children;
+
 function Site({ site }) {
   const { route, path, params, query } = useStore(place);
   const cluster = useStore(overview, (state) => state?.cluster);
@@ -50,16 +52,17 @@ function Site({ site }) {
     const parts = [route ? `${route.title}${subject ? ` ${subject}` : ''}` : t('Not found'), cluster, 'Meseta'];
     document.title = (path === '/' ? parts.slice(1) : parts).filter(Boolean).join(' · ');
   }, [path, cluster]);
+  const Guard = site.Guard ?? Unguarded;
   return html`<${Layout} site=${site}>
-    ${route ? html`<${Page} key=${route.path} route=${route} params=${params} query=${query} />` : html`<h1>${t('Not found')}</h1><${Empty}
+    ${route ? html`<${Guard} route=${route} query=${query}><${Page} key=${route.path} route=${route} params=${params} query=${query} /><//>` : html`<h1>${t('Not found')}</h1><${Empty}
       title=${t('There is no such page')}>${t('Nothing is at “{0}”.', path)} <a href=${href('/')}>${t('To the first page')}</a><//>`}
   <//>`;
 }
 
 /**
- * Draws the site: {routes, others, away, search: {path, text, label}, Notes, Aside}. `others` are the routes of the other port,
+ * Draws the site: {routes, others, away, search: {path, text, label}, Notes, Aside, Guard}. `others` are the routes of the other port,
  * and `away` is the {page, part} that stands for each. What is typed into the frame's search is looked for on the page `path`.
- * The component Notes stands beside the state of the link, and Aside beside the search.
+ * The component Notes stands beside the state of the link, and Aside beside the search. Guard may stand in for a page.
  */
 export function openSite(site) {
   const isOwn = (name, value) => site.routes.some((route) => route[name] === value);

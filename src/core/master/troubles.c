@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "master/internal.h"
+#include "master/services.h"
 #include "model/trouble_machine.h"
 
 // A restart or a failover is over within these times.
@@ -196,16 +197,9 @@ static void judge_machine(struct master *m, struct master_survey *survey, void *
 
 // ---- frameworks ----
 
-// A member can give her framework any label. Its id then ends in her account.
 static bool may_report(const struct framework *f)
 {
-    const struct acls *acls = f->master->options.acls;
-    if (!framework_is_service(f->info))
-        return false;
-    if (!acls_has_roster(acls))
-        return true;
-    enum rank rank = acls_find_standing(acls, f->info->principal).rank;
-    return (rank == RANK_ADMIN || rank == RANK_UNLISTED) && strchr(f->id, '.') == NULL;
+    return framework_is_service(f->info) && master_is_operators_framework(f);
 }
 
 // Whether `mesos` may take `other` in the place of `f`. In a secure cluster it asks the roster, and
@@ -278,7 +272,7 @@ void master_troubles_forget_framework(struct framework *f)
         troubles_drop_source(f->master->troubles, framework_source(f));
     f->has_reported = false;
     // The list must not look complete until the next survey.
-    if (may_report(f))
+    if (master_counts_as_service(f))
         raise_for_service(f, TROUBLE_SERVICE_UNREPORTED, 0);
 }
 

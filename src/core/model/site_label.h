@@ -6,3 +6,6 @@
 #pragma once
 
 #define FRAMEWORK_SETTINGS_LABEL "marathon_settings"
+
+// It has this label if an operator has given its web URL. The pages then take that as it is.
+#define FRAMEWORK_GIVEN_URL_LABEL "marathon_url_is_given"

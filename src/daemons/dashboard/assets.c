@@ -137,9 +137,10 @@ static void front(void *ctx, struct http_request *r)
         return;
     }
     // Without a leader the page shows this master's troubles. Programs still get their 503.
+    // Java asks for text/html too.
     const struct master_server *server = ctx;
     const char *accept = http_get_header(r, "Accept");
-    bool is_browser = accept != NULL && strstr(accept, "text/html") != NULL;
+    bool is_browser = accept != NULL && strstr(accept, "application/xhtml+xml") != NULL;
     if ((is_browser && server->leader == NULL) || master_require_leader(ctx, r))
         respond(ctx, r, "/index.html");
 }

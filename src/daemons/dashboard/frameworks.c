@@ -6,9 +6,10 @@
 
 #include "api/v0_json.h"
 #include "dashboard/internal.h"
+#include "master/services.h"
 #include "masterd/views/sight.h"
 #include "model/framework.h"
-#include "net/membership.h"
+#include "model/site_label.h"
 #include "wire/wire.h"
 
 enum column {
@@ -291,40 +292,70 @@ void dashboard_framework(void *ctx, struct http_request *r)
 
 enum { SERVICES_MAX = 32, SERVICE_TEXT_SIZE_MAX = 500 };
 
-// The navigation leads to a service's address unasked. So no member's framework counts as one.
 static bool is_service(const struct framework *f)
 {
     const Mesos__V1__FrameworkInfo *info = f->info;
-    if (info->webui_url == NULL)
+    if (info->webui_url == NULL || !master_counts_as_service(f))
         return false;
-    // Services of earlier releases have no label.
-    if (!framework_is_service(info) && strcmp(info->name, "marathon") != 0)
-        return false;
-    if (strlen(info->webui_url) > SERVICE_TEXT_SIZE_MAX)
-        return false;
-    if (strlen(info->name) > SERVICE_TEXT_SIZE_MAX)
-        return false;
-    enum rank rank = roster_find_standing(membership_roster(), info->principal).rank;
-    return rank == RANK_ADMIN || rank == RANK_UNLISTED;
+    return strlen(info->webui_url) <= SERVICE_TEXT_SIZE_MAX &&
+           strlen(info->name) <= SERVICE_TEXT_SIZE_MAX;
+}
+
+static bool has_given_url(const Mesos__V1__FrameworkInfo *info)
+{
+    for (size_t i = 0; info->labels != NULL && i < info->labels->n_labels; i++)
+        if (strcmp(info->labels->labels[i]->key, FRAMEWORK_GIVEN_URL_LABEL) == 0)
+            return true;
+    return false;
+}
+
+static void put_service(struct json_writer *w, const struct framework *f)
+{
+    json_object_open(w);
+    json_key_string(w, "id", f->id);
+    json_key_string(w, "name", f->info->name);
+    json_key_string(w, "state", state_of(f));
+    json_key_string(w, "url", f->info->webui_url);
+    json_key_bool(w, "is_url_given", has_given_url(f->info));
+    json_key_string(w, "principal", f->info->principal);
+    json_key_bool(w, "is_vouched", master_vouches_for_framework(f));
+    json_object_close(w);
+}
+
+// The list is cut, so those that matter come first: connected ones, and vouched ones among them.
+enum { SERVICE_PLACE_COUNT = 4 };
+
+static int find_place(const struct framework *f)
+{
+    return (f->subscriber != NULL ? 0 : 2) + (master_vouches_for_framework(f) ? 0 : 1);
 }
 
 void dashboard_put_services(struct json_writer *w, const struct master *m,
                             const struct principal *who)
 {
-    size_t count = 0;
-    json_key(w, "services");
-    json_array_open(w);
+    const struct framework *places[SERVICE_PLACE_COUNT][SERVICES_MAX];
+    size_t counts[SERVICE_PLACE_COUNT] = {0};
+    size_t seen = 0, listed = 0;
+    bool is_any_hidden = false;
     MAP_FOREACH (&m->frameworks, entry) {
         const struct framework *f = entry->value;
-        if (count == SERVICES_MAX || !is_service(f) || !master_sees(who, RECORD_FRAMEWORK, f))
+        if (!is_service(f))
             continue;
-        count++;
-        json_object_open(w);
-        json_key_string(w, "id", f->id);
-        json_key_string(w, "name", f->info->name);
-        json_key_string(w, "state", state_of(f));
-        json_key_string(w, "url", f->info->webui_url);
-        json_object_close(w);
+        if (!master_sees(who, RECORD_FRAMEWORK, f)) {
+            is_any_hidden = true;
+            continue;
+        }
+        seen++;
+        int place = find_place(f);
+        if (counts[place] < SERVICES_MAX)
+            places[place][counts[place]++] = f;
     }
+    json_key(w, "services");
+    json_array_open(w);
+    for (int place = 0; place < SERVICE_PLACE_COUNT; place++)
+        for (size_t i = 0; i < counts[place] && listed < SERVICES_MAX; i++, listed++)
+            put_service(w, places[place][i]);
     json_array_close(w);
+    json_key_i64(w, "services_omitted", (int64_t)(seen - listed));
+    json_key_bool(w, "services_hidden", is_any_hidden);
 }

@@ -127,6 +127,8 @@ static const struct flag rows[] = {
     ROW(disable_checkpoint, FLAG_BOOL, "false", 0, "The same as --no-checkpoint."),
     ROW(webui_url, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "What the master shows as the framework's page. Not given: the API's address."),
+    ROW(mesos_leader_ui_url, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+        "Where browsers find the masters' pages. Not given: the leading master's address."),
     ROW(local_port_min, FLAG_INT, "10000", 0, "The least number for a service port that is found."),
     ROW(local_port_max, FLAG_INT, "20000", 0, "The greatest one."),
     ROW(default_network_name, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,

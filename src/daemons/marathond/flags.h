@@ -56,6 +56,7 @@ struct marathon_flags {
     bool checkpoint;
     bool disable_checkpoint;
     char *webui_url;
+    char *mesos_leader_ui_url;
     int64_t local_port_min, local_port_max;
     char *default_network_name;
     char *env_vars_prefix;

@@ -373,10 +373,12 @@ static Mesos__V1__FrameworkInfo *make_framework(const struct marathon_server *se
                           : arena_printf(arena, "%s://%s:%u", server_scheme(server),
                                          server->hostname, (unsigned)marathon_server_port(server));
     info->labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
-    info->labels->labels = arena_calloc(arena, 3, sizeof(*info->labels->labels));
+    info->labels->labels = arena_calloc(arena, 4, sizeof(*info->labels->labels));
     add_label(info->labels, FRAMEWORK_SERVICE_LABEL, predecessor_name_state(server, arena), arena);
     add_label(info->labels, CONTACT_FRAMEWORK, packages_contact(server, arena), arena);
     add_settings_label(info->labels, server, arena);
+    if (flags->webui_url != NULL)
+        add_label(info->labels, FRAMEWORK_GIVEN_URL_LABEL, arena_strdup(arena, "true"), arena);
     info->roles = roles;
     info->n_roles = role_count;
     info->capabilities =

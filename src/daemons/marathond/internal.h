@@ -220,7 +220,9 @@ void sandbox_look(void *ctx, struct http_request *r); // GET /agent/AGENT/files/
 const char *sandbox_login(const struct marathon_server *server, struct arena *arena);
 
 // Relays a GET of `target` to the master. `target` lives as long as the request.
-void sandbox_ask_master(struct marathon_server *server, struct http_request *r, const char *target);
+// `rewrite` may be NULL; see struct relay_order.
+void sandbox_ask_master(struct marathon_server *server, struct http_request *r, const char *target,
+                        void (*rewrite)(void *ctx, struct http_request *r, const struct buf *body));
 // The path at the master for the task that the request names with ?task=.
 const char *sandbox_task_target(const struct marathon_server *server, struct http_request *r);
 

@@ -6,13 +6,28 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "marathond/flags.h"
 #include "marathond/internal.h"
 #include "net/tls.h"
+#include "wire/json_tree.h"
 
-// With a password of its own, the service could show its readers more than the master shows them.
+// With a password or a certificate of its own, the service could show its readers more than the
+// master shows them. In a secure cluster it asks in the reader's name.
 static bool may_show_cluster(const struct marathon_server *server, struct http_request *r)
 {
-    return sandbox_login(server, http_arena(r)) == NULL;
+    const struct tls_settings *tls = &server->flags->daemon.tls;
+    if (api_speak_for(r) != NULL)
+        return true;
+    if (sandbox_login(server, http_arena(r)) != NULL)
+        return false;
+    if (!tls->enabled || tls->serves_only)
+        return true;
+    return tls->cert_file == NULL && tls->keystore == NULL;
+}
+
+static void put_peer(void *ctx, const char *address)
+{
+    json_string(ctx, address);
 }
 
 // Where the navigation finds the master's pages.
@@ -29,6 +44,7 @@ static void put_masters(struct json_writer *w, const struct marathon_server *ser
         json_key_string(w, "master", address_text(&leader, name));
     json_key_string(w, "masters", all.data);
     json_key_bool(w, "mastersUseTls", leader.is_tls || (tls != NULL && tls->enabled));
+    json_key_string(w, "mastersUrl", server->flags->mesos_leader_ui_url);
     json_key_string(w, "hostname", server->hostname);
 }
 
@@ -51,6 +67,30 @@ static void respond_status(struct marathon_server *server, struct http_request *
                   server->scheduler != NULL && scheduler_master(server->scheduler, &master));
     json_key_bool(&w, "showsCluster", may_show_cluster(server, r));
     put_masters(&w, server);
+    json_key(&w, "peers");
+    json_array_open(&w);
+    replica_walk_peers(server->replica, put_peer, &w);
+    json_array_close(&w);
+    json_object_close(&w);
+    api_respond_json(r, &body);
+}
+
+// Of the master's overview, the page needs only these two.
+static void respond_cluster(void *ctx, struct http_request *r, const struct buf *overview)
+{
+    struct json_tree *json;
+    if (json_tree_read(http_arena(r), overview->data, overview->size, &json, NULL) < 0) {
+        http_respond_error(ctx, r, 502, "The master's answer is no JSON");
+        return;
+    }
+    const struct json_tree *services = json_tree_get(json, "services");
+    AUTO_BUF struct buf body = BUF_INIT;
+    struct json_writer w;
+    json_begin(&w, &body);
+    json_object_open(&w);
+    json_key_string(&w, "cluster", json_tree_text(json, "cluster"));
+    if (services != NULL)
+        json_key_i64(&w, "serviceCount", (int64_t)services->count);
     json_object_close(&w);
     api_respond_json(r, &body);
 }
@@ -96,7 +136,8 @@ void page_serve(void *ctx, struct http_request *r)
     else if (text_ends_with(http_path(r), "/page/status"))
         respond_status(server, r);
     else if (make_target(server, r, &target))
-        sandbox_ask_master(server, r, arena_strdup(http_arena(r), target.data));
+        sandbox_ask_master(server, r, arena_strdup(http_arena(r), target.data),
+                           text_ends_with(http_path(r), "/page/cluster") ? respond_cluster : NULL);
     else
         http_respond_error(server, r, 404, "There is nothing here");
 }

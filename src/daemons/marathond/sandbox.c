@@ -77,7 +77,8 @@ const char *sandbox_task_target(const struct marathon_server *server, struct htt
     return arena_strdup(http_arena(r), target.data);
 }
 
-void sandbox_ask_master(struct marathon_server *server, struct http_request *r, const char *target)
+void sandbox_ask_master(struct marathon_server *server, struct http_request *r, const char *target,
+                        void (*rewrite)(void *ctx, struct http_request *r, const struct buf *body))
 {
     struct address master;
     if (server->scheduler == NULL || !scheduler_master(server->scheduler, &master)) {
@@ -91,6 +92,8 @@ void sandbox_ask_master(struct marathon_server *server, struct http_request *r, 
         .target = target,
         .authorization = sandbox_login(server, http_arena(r)),
         .own_realm = REALM,
+        .rewrite = rewrite,
+        .ctx = server,
     };
     relay_request(&server->relays, r, &order);
 }
@@ -110,6 +113,6 @@ void sandbox_look(void *ctx, struct http_request *r)
         http_respond_error(server, r, 403, "Only sandboxes of this service's tasks are shown");
     } else {
         sandbox_ask_master(server, r,
-                           is_task ? sandbox_task_target(server, r) : make_target(r, view));
+                           is_task ? sandbox_task_target(server, r) : make_target(r, view), NULL);
     }
 }

@@ -124,7 +124,7 @@ export function Layout({ site, children }) {
   return html`
     <a class="skip" href="#content" onClick=${skip}>${t('Skip to the content')}</a>
     <header class="frame"><div class="top">
-      <a class="brand" href=${href(shortest('/cluster'))}><img src="/assets/icon.svg" alt="" width="26" height="26" /><span>Meseta</span>
+      <a class="brand" href=${href('/')}><img src="/assets/icon.svg" alt="" width="26" height="26" /><span>Meseta</span>
         ${cluster && html`<span class="cluster" id="cluster">${cluster}</span>`}</a>
       <nav aria-label=${t('Sections')} class="pages sections">
         ${SECTIONS.map((section) => html`<a key=${section.id} id=${`to-${section.id}`} href=${href(shortest(section.tabs[0].path))}

@@ -39,7 +39,8 @@ const PLACES = {
 /** @param {List} list */
 function sumUp(list) {
   const count = list.troubles.length + list.omitted;
-  if (count > 0) return { kind: SEVERITIES[list.troubles[0]?.severity]?.[0] ?? 'warn', text: tn(count, '{0} trouble', '{0} troubles') };
+  const text = list.isPartial ? tn(count, 'At least {0} trouble', 'At least {0} troubles') : tn(count, '{0} trouble', '{0} troubles');
+  if (count > 0) return { kind: SEVERITIES[list.troubles[0]?.severity]?.[0] ?? 'warn', text };
   if (list.unknown.length > 0) return { kind: 'warn', text: t('Not all is known') };
   return list.isPartial ? { kind: 'quiet', text: t('Status') } : { kind: 'good', text: t('All is well') };
 }

@@ -177,13 +177,13 @@ async function readInfo() {
 let statusTimer = 0;
 let clusterReadAt = -Infinity;
 
-/** The cluster's name, and its services. */
+/** The cluster's name, and how many services it has. */
 async function readCluster() {
   if (performance.now() - clusterReadAt < CLUSTER_MS) return;
   clusterReadAt = performance.now();
   try {
-    const { cluster, services } = await getJson('/page/cluster');
-    overview.set({ ...overview.get(), cluster, services });
+    const { cluster, serviceCount } = await getJson('/page/cluster');
+    overview.set({ ...overview.get(), cluster, serviceCount });
   } catch {
     // the frame does without
   }
@@ -192,8 +192,20 @@ async function readCluster() {
 /** The whole list if the master gives it, and else the service's own. */
 export async function askTroubles(signal) {
   const known = status.get() ?? await getJson('/page/status', {}, { signal });
-  const whole = known.showsCluster && known.hasMaster && !warning.get() && await getJson('/page/troubles', {}, { signal }).catch(() => null);
-  return whole || { ...await getJson('/v1/troubles', {}, { signal }), isPartial: true };
+  const own = async () => ({ ...await getJson('/v1/troubles', {}, { signal }), isPartial: true });
+  if (!known.showsCluster) return own();
+  let cause = warning.get()?.text ?? t('The service is not connected to a master.');
+  if (known.hasMaster && !warning.get()) {
+    try {
+      return await getJson('/page/troubles', {}, { signal });
+    } catch (error) {
+      cause = error.message;
+    }
+  }
+  const list = await own();
+  const gap = { kind: 'no_whole_list', id: 'no_whole_list', severity: 'unknown', part: 'master', subject: '', since: Date.now(), values: [], command: 'mesos status',
+    text: t('The master’s list is missing, so these are only the troubles of this service.'), remedy: cause };
+  return { ...list, unknown: [...list.unknown, gap] };
 }
 
 /** The service notices a frozen master only after missed heartbeats, so the page asks the master itself. */

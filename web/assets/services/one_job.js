@@ -60,7 +60,7 @@ export default function OneJob({ params }) {
           <p>${t('Its runs are stopped, and its definition goes.')}</p><//><//></div><//>
     <${Facts} of=${[
       [t('Schedule'), schedule && html`<${Schedule} of=${schedule} />`], [t('Next run'), nextRunAt && html`<${Moment} at=${seconds(nextRunAt)} />`],
-      [t('Completed'), number(data.history.successCount)], [t('Failed'), number(data.history.failureCount)],
+      [t('Completed|runs'), number(data.history.successCount)], [t('Failed|tasks'), number(data.history.failureCount)],
     ]} />
     <${Section} id="runs" title=${t('Runs')} count=${runs.length}><${DataTable} label=${t('Runs')} rows=${runs} columns=${columns(id, data.run.user, reload)} sort="createdAt" order="desc"
       search=${runs.length > 10} empty=${t('It has not run yet')} /><//>

@@ -16,6 +16,8 @@ function useMasters() {
   const relay = useStore(otherSite);
   if (relay) return [`${location.protocol}${relay}`];
   if (!known) return [];
+  const given = known.mastersUrl && locate(known.mastersUrl, null);
+  if (given) return [given];
   const names = [known.master, ...(known.masters ?? '').split(',')].filter(Boolean);
   const urls = names.map((name) => locate(`${known.mastersUseTls ? 'https' : 'http'}://${name}/`, known.hostname) ?? '');
   return [...new Set(urls.filter(Boolean))];

@@ -7,6 +7,7 @@
 // newcomer lists its own, by packaging/cluster-services. No line holds a secret.
 
 #include "api/common.h"
+#include "master/services.h"
 #include "masterd/access/shell.h"
 #include "model/site_label.h"
 #include "wire/json_tree.h"
@@ -33,11 +34,8 @@ static void put_services_settings(const struct master_access *s, struct buf *out
     MAP_FOREACH (&s->server->core->frameworks, entry) {
         const struct framework *framework = entry->value;
         const Mesos__V1__FrameworkInfo *info = framework->info;
-        enum rank rank = roster_find_standing(membership_roster(), info->principal).rank;
-        if (info->labels == NULL || (rank != RANK_ADMIN && rank != RANK_UNLISTED))
+        if (info->labels == NULL || !master_is_operators_framework(framework))
             continue; // a member can give her framework any label
-        if (strchr(framework->id, '.') != NULL)
-            continue; // the id ends in the account of a member, who may have been removed
         for (size_t i = 0; i < info->labels->n_labels; i++) {
             const Mesos__V1__Label *label = info->labels->labels[i];
             if (text_is_equal(label->key, FRAMEWORK_SETTINGS_LABEL) && label->value != NULL)

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which frameworks count as a mesos-marathon. Anybody can give a framework any name and label.
+
+#pragma once
+
+#include "master/master.h"
+
+struct framework;
+
+// False for that of a member of a secure cluster, also after she was removed.
+bool master_is_operators_framework(const struct framework *f);
+
+// Whether it is an operator's, and has a service's label. Services of earlier releases and
+// Mesosphere's Marathon have only their name.
+bool master_counts_as_service(const struct framework *f);
+
+// Whether its owner may run tasks as anybody, and so gains nothing by the passwords that a page
+// at its address could collect.
+bool master_vouches_for_framework(const struct framework *f);
