@@ -64,7 +64,10 @@ export function said(text, depth = 0) {
   return text;
 }
 
-/** [text, remedy] of a trouble. A kind that only a later release knows stays English. */
+/**
+ * [text, remedy] of a trouble. A kind that only a later release knows stays English.
+ * @param {import('./parts/troubles.js').Trouble} trouble
+ */
 export function troubleWords({ kind, subject, values, text, remedy, service }) {
   if (!Object.hasOwn(troubles, kind)) return [text, remedy];
   const [what, help] = troubles[kind].map((words) => fill(words, (i) => (i === 0 ? subject : said(values[i - 1] ?? ''))));
