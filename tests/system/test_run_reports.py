@@ -14,7 +14,7 @@ import time
 
 import pytest
 
-from cli import FAILED, NOT_FOUND, Cli
+from cli import FAILED, NOT_FOUND, USAGE, Cli
 from harness import request, wait_for
 from marathon_service import Marathon
 from runs import act
@@ -84,7 +84,7 @@ def test_one_command_names_each_error(mesos):
     reading in.6
   Submit it again with a larger --time, and --array=6
 For the whole output: mesos job logs 1 --stderr --state=failed
-To run again what hit no limit: mesos job requeue 1 --failed --indices=1-5 --wait
+To run again what hit no limit: mesos job requeue 1 --state=FAILED,node_fail --wait
 """
     assert report in said and said.endswith("mesos: Run 1: 2 completed, 6 failed\n")
     assert re.search(r"^Peak memory: [\d.]+[KM]B of 64MB asked, in 1_\d; [\d.]+[KM]B on average$", said, re.M)
@@ -108,8 +108,21 @@ To run again what hit no limit: mesos job requeue 1 --failed --indices=1-5 --wai
     mesos.fails("job runs 1 --state=faild", FAILED, "--state takes pending, running")
     mesos.fails("job info prog", NOT_FOUND, "goes by its number")
     pathlib.Path("mended").touch()
+    mesos.fails("job requeue 1 --state=faild", FAILED, "no state")
+    mesos.fails("job requeue 1 --failed --state=running", USAGE, "exclude each other")
+    again = mesos.run("job requeue 1 --state=FAILED,node_fail --wait")
+    assert again.stdout == b"Done for 5 elements\n" and again.stderr.endswith(b"Run 1: 5 completed, 3 failed\n")
     again = mesos.run("job requeue 1 --failed --wait")
-    assert again.stdout == b"Done for 6 elements\n" and again.stderr.endswith(b"Run 1: 6 completed, 2 failed\n")
+    assert again.stdout == b"Done for 3 elements\n" and again.stderr.endswith(b"Run 1: 6 completed, 2 failed\n")
+
+
+def test_a_frozen_master_does_not_hold_up_a_report(mesos, master):
+    assert mesos.run("job submit --wait --cpus=0.1 -- ./prog 1").returncode == FAILED
+    master.process.send_signal(signal.SIGSTOP)
+    try:
+        assert "its output cannot be read" in mesos("job info 1 --service=" + mesos.service.address)
+    finally:
+        master.process.send_signal(signal.SIGCONT)
 
 
 def test_output_in_files_of_a_shared_file_system(mesos):

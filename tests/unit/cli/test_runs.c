@@ -89,9 +89,14 @@ static void a_sample_is_called_one(void **state)
                         "--state=out_of_memory -q | cut -d_ -f2 | paste -sd,)\n"
                         "5 more have other causes: mesos job runs 17 --state=failed,cancelled\n"
                         "For the whole output: mesos job logs 17 --stderr --state=failed\n"
-                        "To run again what hit no limit: mesos job requeue 17 --failed "
-                        "--indices=$(mesos job runs 17 --state=FAILED,node_fail -q | cut -d_ -f2 | "
-                        "paste -sd,) --wait\n");
+                        "To run again what hit no limit: mesos job requeue 17 "
+                        "--state=FAILED,node_fail --wait\n");
+    buf_clear(&out);
+    cli_run_put_causes(&cli,
+                       parse("{`number`:17,`count`:9,`stdout`:`out.log`,`summary`:{`causes`:["
+                             "{`state`:`FAILED`,`count`:1,`examples`:[{`index`:3}]}]}}"),
+                       "17", &out);
+    assert_non_null(strstr(out.data, "mesos job logs 17 --stderr\n"));
 }
 
 static void paths_are_those_of_the_service(void **state)

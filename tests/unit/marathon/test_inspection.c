@@ -504,6 +504,25 @@ static void a_handler_of_errors_is_no_trouble_but_a_stranded_element_is(void **s
     submit(&w, "", ",'array':'1-2','after':[{'run':3,'each':true}],'ifImpossible':'wait'");
     play(&w, 25);
     NAMES(&w, "run_dependency_failed 5");
+    act(&w, "5", "cancel", "{}");
+    play(&w, 1);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void a_held_array_is_not_walked(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    submit(&w, "", ",'array':'1-5000','hold':true");
+    act(&w, "1", "cancel", "{}");
+    for (size_t i = 0; i < 2; i++)
+        submit(&w, "",
+               ",'array':'1-5000','hold':true,'after':[{'run':1,'each':true,'on':'end'}],"
+               "'ifImpossible':'wait'");
+    play(&w, 12);
+    NAMES(&w, "");
+    assert_int_equal(slice_count, 1);
     finish(&w);
 }
 
@@ -718,6 +737,7 @@ int main(void)
         cmocka_unit_test(the_missed_last_start_of_a_repetition_is_named),
         cmocka_unit_test(a_job_that_a_new_leader_cannot_start_is_named),
         cmocka_unit_test(a_handler_of_errors_is_no_trouble_but_a_stranded_element_is),
+        cmocka_unit_test(a_held_array_is_not_walked),
         cmocka_unit_test(stakes_trust_only_what_a_drain_would),
         cmocka_unit_test(no_command_of_the_service_starts_or_ends_work),
     };

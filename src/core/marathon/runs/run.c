@@ -301,6 +301,7 @@ static void activate(struct run *run)
     }
     tree_insert(&all->active, &run->in_active);
     run->ready = mem_calloc(run_page_count(run), sizeof(*run->ready));
+    run->let_down = mem_calloc(run_page_count(run), sizeof(*run->let_down));
     run->size = measure_record(run);
     run_count_backlog(run, 1);
     all->yield_count += run->yields;
@@ -320,6 +321,8 @@ static void deactivate(struct run *run)
     run_unlink(run);
     run_drop_app(run);
     mem_free(TAKE_PTR(run->ready));
+    mem_free(TAKE_PTR(run->let_down));
+    run->let_down_count = 0;
     buf_free(&run->delayed);
     timer_cancel(&run->marathon->timers, &run->pause_timer);
     timer_cancel(&run->marathon->timers, &run->delay_timer);

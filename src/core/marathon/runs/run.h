@@ -146,6 +146,8 @@ struct run {
     uint32_t note_count; // messages that it has added
     uint64_t *ready;     // a bit for each element that may start; NULL once the run has ended
     uint32_t ready_count, ready_from;
+    uint64_t *let_down; // likewise, for each pending one whose parent's element has failed it
+    uint32_t let_down_count;
     struct map cause_times;                     // run_fate.c; position -> int64_t
     struct buf delayed;                         // positions, as uint32_t
     int64_t submitted_at, started_at, ended_at; // ms; 0: not yet
@@ -306,8 +308,8 @@ uint32_t run_ready_after(const struct run *run, uint32_t position);
 uint32_t run_next_ready(struct run *run);                         // there must be one
 const char *run_reason(const struct run *run, uint32_t position); // why the element waits
 // Returns whether pending elements need a run that has failed. One that waits for a failure that
-// has not come does not count. Adds the elements that it has looked at to `looks`.
-bool run_is_let_down(const struct run *run, int64_t *looks);
+// has not come does not count.
+bool run_is_let_down(const struct run *run);
 
 // ---- run_queue.c ----
 void order_begin(struct marathon *m);

@@ -46,20 +46,12 @@ static const char *tell_misfit(struct findings *f, struct run *run)
     return map_has(&f->texts, name) ? map_get(&f->texts, name) : "no agents fit it";
 }
 
-static bool is_let_down(struct findings *f, const struct run *run)
-{
-    int64_t cost = 0;
-    bool is = run_is_let_down(run, &cost);
-    f->looks -= cost;
-    return is;
-}
-
 // Returns false if the run can start some day, or is meant not to.
 static bool find_trouble(struct findings *f, struct run *run, struct trouble *trouble)
 {
     if (account_is_barred(f->marathon, run->owner, run->user)) {
         trouble->kind = TROUBLE_RUN_BARRED;
-    } else if (is_let_down(f, run)) {
+    } else if (run_is_let_down(run)) {
         trouble->kind = TROUBLE_RUN_DEPENDENCY_FAILED;
     } else if (run->verdict == VERDICT_NEVER) {
         return false;

@@ -152,6 +152,20 @@ void run_tell_followers(struct run *run, uint32_t position)
 
 // ---- readiness ----
 
+// An element that waits for a failure which has not come is not let down.
+static void note_let_down(struct run *run, uint32_t position, enum verdict verdict)
+{
+    uint64_t *word = &run->let_down[position / 64], bit = UINT64_C(1) << position % 64;
+    bool is = false;
+    for (size_t i = 0; verdict == VERDICT_NEVER && !is && i < run->each_count; i++)
+        is = run->conditions[i].on != ON_FAILURE &&
+             judge(&run->conditions[i], indices_at(&run->indices, position)) == VERDICT_NEVER;
+    if (is == ((*word & bit) != 0))
+        return;
+    *word ^= bit;
+    run->let_down_count = is ? run->let_down_count + 1 : run->let_down_count - 1;
+}
+
 void run_refresh(struct run *run, uint32_t position)
 {
     const struct element *e = run_element(run, position);
@@ -165,6 +179,7 @@ void run_refresh(struct run *run, uint32_t position)
     }
     if (is_ready && position / 64 < run->ready_from)
         run->ready_from = position / 64;
+    note_let_down(run, position, verdict);
     run_touch(run);
     if (verdict == VERDICT_NEVER && !run->waits_for_ever)
         give_up(run, position);
@@ -265,31 +280,16 @@ const char *run_reason(const struct run *run, uint32_t position)
     return run->in_queue.is_in ? forecast_reason(run) : "Resources";
 }
 
-// Elements are looked at only once no other can start, since there may be very many.
-static bool has_element_let_down(const struct run *run, const struct condition *c, int64_t *looks)
+bool run_is_let_down(const struct run *run)
 {
-    if (c->parent == NULL || run->ready_count > 0 || !(outline_run(c->parent) & HAS_ENDED))
+    if (!run->waits_for_ever)
         return false;
-    for (uint32_t at = 0, left = run->counts[ELEMENT_PENDING]; left > 0; at++) {
-        (*looks)++;
-        if (run_element(run, at)->state != ELEMENT_PENDING)
-            continue;
-        if (judge(c, indices_at(&run->indices, at)) == VERDICT_NEVER)
-            return true;
-        left--;
-    }
-    return false;
-}
-
-bool run_is_let_down(const struct run *run, int64_t *looks)
-{
-    for (size_t i = 0; run->waits_for_ever && i < run->condition_count; i++) {
+    if (run->let_down_count > 0 && run->ready_count == 0)
+        return true;
+    for (size_t i = run->each_count; run->verdict == VERDICT_NEVER && i < run->condition_count;
+         i++) {
         const struct condition *c = &run->conditions[i];
-        if (c->on == ON_FAILURE)
-            continue;
-        if (c->is_each && has_element_let_down(run, c, looks))
-            return true;
-        if (!c->is_each && run->verdict == VERDICT_NEVER && judge(c, c->index) == VERDICT_NEVER)
+        if (c->on != ON_FAILURE && judge(c, c->index) == VERDICT_NEVER)
             return true;
     }
     return false;

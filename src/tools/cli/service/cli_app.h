@@ -99,6 +99,7 @@ struct app_places {
     struct map addresses; // agent id -> struct address, or NULL if it has none
     struct map agents;    // agent id -> struct app_agent
     double asked_at;      // when the master last listed them
+    double master_rests_until;
 };
 
 struct app_agent {
@@ -114,6 +115,10 @@ struct app_place {
 
 int cli_app_find_place(struct cli *cli, struct app_places *places, const struct app_task *task,
                        bool needs_container, struct app_place *ret_place, struct error *err);
+// For a report, which must not hang. A master that does not answer costs some seconds, and is then
+// not asked for a minute.
+int cli_app_find_place_soon(struct cli *cli, struct app_places *places, const struct app_task *task,
+                            struct app_place *ret_place, struct error *err);
 void cli_app_places_free(struct app_places *places);
 
 // ---- failures (cli_app_failure.c) ----

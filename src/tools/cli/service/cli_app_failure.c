@@ -10,13 +10,10 @@
 #include "base/text.h"
 #include "base/words.h"
 #include "cli/cli_log.h"
-#include "cli/cli_master.h"
 #include "cli/service/cli_app.h"
 
-#define MASTER_REST_S 60.0 // a master that has not answered is not asked again so soon
-
-enum { TIMEOUT_MS = 3000, MASTER_TIMEOUT_MS = 5000 }; // of a request
-enum { LINES_SHOWN = 10, REPORTS_MAX = 3 };           // the second is for each app
+enum { TIMEOUT_MS = 3000 };                 // of a request
+enum { LINES_SHOWN = 10, REPORTS_MAX = 3 }; // the second is for each app
 
 // ---- last lines ----
 
@@ -24,15 +21,7 @@ static int find_place(struct cli *cli, const struct app_task *task, struct app_p
                       struct error *err)
 {
     static struct app_places places = {.timeout_ms = TIMEOUT_MS}; // for the whole command
-    static double rests_until;
-    if (cli_now() < rests_until)
-        return error_set(err, CLI_ERROR_UNREACHABLE, "The master does not answer");
-    cli_master_set_timeout(MASTER_TIMEOUT_MS);
-    int r = cli_app_find_place(cli, &places, task, false, ret_place, err);
-    cli_master_set_timeout(0);
-    if (r == CLI_ERROR_UNREACHABLE && places.framework_id != NULL && !cli->has_leader)
-        rests_until = cli_now() + MASTER_REST_S;
-    return r;
+    return cli_app_find_place_soon(cli, &places, task, ret_place, err);
 }
 
 static int put_files(struct cli *cli, const struct app_task *task, struct buf *out,

@@ -6,10 +6,14 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/cli_master.h"
 #include "cli/service/cli_app.h"
 #include "cli/service/cli_runs.h"
 
 #define AGENTS_FRESH_S 2.0 // the master is not asked for its agents more often
+#define MASTER_REST_S 60.0
+
+enum { MASTER_TIMEOUT_MS = 5000 };
 
 static int find_framework(struct cli *cli, struct app_places *places, struct error *err)
 {
@@ -152,6 +156,19 @@ int cli_app_find_place(struct cli *cli, struct app_places *places, const struct 
                               places->framework_id, executor, inner);
     *ret_place = place;
     return 0;
+}
+
+int cli_app_find_place_soon(struct cli *cli, struct app_places *places, const struct app_task *task,
+                            struct app_place *ret_place, struct error *err)
+{
+    if (cli_now() < places->master_rests_until)
+        return error_set(err, CLI_ERROR_UNREACHABLE, "The master does not answer");
+    cli_master_set_timeout(MASTER_TIMEOUT_MS);
+    int r = cli_app_find_place(cli, places, task, false, ret_place, err);
+    cli_master_set_timeout(0);
+    if (r == CLI_ERROR_UNREACHABLE && places->framework_id != NULL && !cli->has_leader)
+        places->master_rests_until = cli_now() + MASTER_REST_S;
+    return r;
 }
 
 void cli_app_places_free(struct app_places *places)

@@ -550,6 +550,8 @@ const struct cli_command cli_job_commands[] = {
                INDICES,
                {0, "failed", NULL, "Only elements that failed, also at a limit or with their node.",
                 NULL, 0},
+               {0, "state", "LIST", "Only elements in these states, as `job runs` takes them.",
+                NULL, 0},
                {'w', "wait", NULL, "Then wait, as `job wait` does.", NULL, 0}},
      .examples = {{"job requeue 17 --failed --wait", "repeat what went wrong"}},
      .has_output = true,

@@ -97,7 +97,7 @@ static int ask_agent(struct reading *r, const struct json_tree *element, const c
     struct app_task task = {.id = json_tree_text(element, "taskId"),
                             .agent_id = json_tree_text(element, "agentId")};
     struct app_place place;
-    int code = cli_app_find_place(r->cli, r->places, &task, false, &place, err);
+    int code = cli_app_find_place_soon(r->cli, r->places, &task, &place, err);
     if (code != 0)
         return code;
     place.agent->sandbox.path = place.path;

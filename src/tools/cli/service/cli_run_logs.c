@@ -231,7 +231,8 @@ static int check_output(struct cli *cli, const struct json_tree *run, struct err
     if (path != NULL && cli_has_flag(cli, "state") &&
         cli_run_shares_output(run, cli_has_flag(cli, "stderr")))
         return error_set(err, CLI_ERROR_FAILED,
-                         "Several elements may write to %s, so --state cannot select their output",
+                         "Several elements may write to %s, so --state cannot select their output. "
+                         "Leave --state out",
                          path);
     if (cli_has_flag(cli, "follow") && elements->count > 1)
         return error_set(err, CLI_ERROR_USAGE, "--follow takes one element, such as %s",

@@ -167,34 +167,26 @@ static void put_limit_advice(struct cli *cli, const struct json_tree *run,
 }
 
 // What has hit a limit is left out, since the report tells to submit that anew.
-static void put_requeue_advice(struct cli *cli, const struct json_tree *run, const char *id,
-                               struct buf *out)
+static void put_requeue_advice(const struct json_tree *run, const char *id, struct buf *out)
 {
-    const struct json_tree *summary = json_tree_get(run, "summary"), *only = NULL;
+    const struct json_tree *summary = json_tree_get(run, "summary");
     const struct json_tree *counts = json_tree_get(run, "counts");
     bool has_others = json_tree_integer(summary, "withOtherCauses") > 0;
     bool has_hit_limit = has_others && (json_tree_integer(counts, "TIMEOUT") > 0 ||
                                         json_tree_integer(counts, "OUT_OF_MEMORY") > 0);
-    size_t count = 0;
     JSON_TREE_FOREACH (json_tree_get(summary, "causes"), cause) {
         const char *state = json_tree_text(cause, "state");
         if (strcmp(state, "TIMEOUT") == 0 || strcmp(state, "OUT_OF_MEMORY") == 0)
             has_hit_limit = true;
-        if (may_pass(cause)) {
-            only = cause;
-            count++;
-        }
     }
     if (!has_hit_limit) {
         buf_printf(out, "To run what failed again: mesos job requeue %s --failed --wait\n", id);
         return;
     }
-    buf_printf(out, "To run again what hit no limit: mesos job requeue %s --failed --indices=", id);
-    if (count == 1 && !has_others && has_short_indices(only))
-        buf_puts(out, cli_run_text(cli, only, "indices"));
-    else
-        buf_printf(out, "$(mesos job runs %s --state=FAILED,node_fail -q" TO_INDICES ")", id);
-    buf_puts(out, " --wait\n");
+    buf_printf(out,
+               "To run again what hit no limit: mesos job requeue %s --state=FAILED,node_fail "
+               "--wait\n",
+               id);
 }
 
 void cli_run_put_causes(struct cli *cli, const struct json_tree *run, const char *id,
@@ -216,8 +208,11 @@ void cli_run_put_causes(struct cli *cli, const struct json_tree *run, const char
                    (long long)others, id);
     if (!has_hope)
         return;
-    buf_printf(out, "For the whole output: mesos job logs %s --stderr --state=failed\n", id);
-    put_requeue_advice(cli, run, id, out);
+    bool is_shared = json_tree_has(run, "stdout") || json_tree_has(run, "stderr");
+    is_shared = is_shared && cli_run_shares_output(run, true);
+    buf_printf(out, "For the whole output: mesos job logs %s --stderr%s\n", id,
+               is_shared ? "" : " --state=failed");
+    put_requeue_advice(run, id, out);
 }
 
 // ---- use ----

@@ -121,14 +121,19 @@ static void put_elements(struct cli *cli, const struct json_tree *run)
 }
 
 // The API's FAILED is only one kind of failure. In capitals, the word keeps that meaning.
+static const char *name_states(const char *word)
+{
+    bool is_any_failure = text_is_equal_nocase(word, "failed") && strcmp(word, "FAILED") != 0;
+    return is_any_failure ? CLI_FAILED_STATES : word;
+}
+
 static void put_states(struct cli *cli, struct buf *query)
 {
     const char *states = cli_flag_value(cli, "state");
     for (char *rest = arena_strdup(cli->arena, states), *word;
          (word = strsep(&rest, ",")) != NULL;) {
-        bool is_any_failure = text_is_equal_nocase(word, "failed") && strcmp(word, "FAILED") != 0;
         buf_puts(query, "&state=");
-        text_percent_encode(query, is_any_failure ? CLI_FAILED_STATES : word);
+        text_percent_encode(query, name_states(word));
     }
 }
 
@@ -341,11 +346,16 @@ static const char *make_action(struct cli *cli, const char *action)
         JSON_KEY_STRING(&w, "signal", cli->words[0]);
         JSON_KEY_STRING(&w, "to", cli_has_flag(cli, "all") ? "all" : "first");
     }
-    if (strcmp(action, "requeue") == 0 && cli_has_flag(cli, "failed")) {
+    const char *states = NULL;
+    if (strcmp(action, "requeue") == 0)
+        states = cli_has_flag(cli, "failed") ? "failed" : cli_flag_value(cli, "state");
+    if (states != NULL) {
         JSON_KEY(&w, "states");
         json_array_open(&w);
-        for (char *rest = arena_strdup(cli->arena, CLI_FAILED_STATES); rest != NULL;)
-            json_string(&w, strsep(&rest, ","));
+        for (char *words = arena_strdup(cli->arena, states); words != NULL;)
+            for (char *rest = arena_strdup(cli->arena, name_states(strsep(&words, ",")));
+                 rest != NULL;)
+                json_string(&w, strsep(&rest, ","));
         json_array_close(&w);
     }
     json_object_close(&w);
@@ -391,6 +401,8 @@ int cli_run_act(struct cli *cli, struct error *err)
     const char *action = cli_command_word(cli->command);
     struct json_tree *changes = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     int64_t changed = 0;
+    if (strcmp(action, "requeue") == 0 && cli_has_flag(cli, "failed") && cli_has_flag(cli, "state"))
+        return error_set(err, CLI_ERROR_USAGE, "--failed and --state exclude each other");
     int r = cli_run_change_all(cli, strcmp(action, "signal") == 0, make_action(cli, action),
                                changes, err);
     JSON_TREE_FOREACH (changes, change)
