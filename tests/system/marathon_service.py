@@ -111,7 +111,7 @@ class FakeService:
     """Gives to each "GET /path" the answers that it is told, one after the other, and the last of them from then on. A number: that status."""
 
     def __init__(self, answers):
-        self.asked, self.targets = [], []
+        self.asked, self.targets, self.logins = [], [], set()
         service = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -119,6 +119,7 @@ class FakeService:
                 self.rfile.read(int(self.headers.get("Content-Length", 0)))
                 question = "%s %s" % (self.command, self.path.partition("?")[0])
                 service.asked.append(question)
+                service.logins.add(self.headers.get("Authorization"))
                 service.targets.append("%s %s" % (self.command, self.path))
                 left = answers.get(question, [404])
                 one = left.pop(0) if len(left) > 1 else left[0]

@@ -18,7 +18,7 @@ from group import CALM, Masters, Services
 from harness import ROOT, find_port, make_task, request, wait_for
 from marathon_service import FakeService, Marathon
 from test_registry_disk import Disk
-from test_troubles import make_certificate
+from test_troubles import SERVICE, make_certificate
 
 DOUBTFUL = 7
 PATIENT = "--timeout=20secs"
@@ -208,6 +208,13 @@ def test_in_a_secure_cluster(secure):
     assert request("GET", standby, "/troubles/own").status == 200  # with a master's key
     secure.service.change("DELETE", "/v2/apps/bobs?force=true")
 
+    def misses_a_service():
+        return "service" in [one["kind"] for one in ask("admin", "--may-stop=S0")["findings"]]
+
+    assert not misses_a_service()
+    secure.cluster.scheduler(secure.leader, **SERVICE)
+    assert misses_a_service()
+
 
 @pytest.mark.rest
 @pytest.mark.skipif(not zookeeper.is_installed(), reason="needs ZooKeeper")
@@ -322,7 +329,7 @@ def test_may_stop_looks_at_apps_volumes_jobs_and_other_tasks(cluster, master):
 def test_may_stop_waits_for_a_task_that_is_ending_at_a_service_with_another_name(cluster, master):
     cluster.start_agent(master, ip="127.0.0.2", hostname="n2")
     service = Marathon(cluster, master, framework_name="lab").start()
-    status = Status(cluster, master)
+    status = Status(cluster, master, "--service=" + service.address)
     container = {"exec": {"command": {"shell": "sleep 600"}}, "resources": {"cpus": 0.1, "mem": 16}}
     service.change("POST", "/v2/pods", {"id": "/pod", "containers": [{**container, "name": name} for name in "ab"]}, 201)
     assert status.may_stop("n2") == (FAILED, ["no only_instance"])  # its executor and its two tasks are explained
@@ -338,8 +345,61 @@ def test_may_stop_waits_for_a_task_that_is_ending_at_a_service_with_another_name
     open(done, "w").close()
     wait_for(lambda: status.may_stop("n2") == (DONE, []), what="its end")
 
-    Marathon(cluster, master, "second").start()
-    wait_for(lambda: status.may_stop("n2") == (DOUBTFUL, ["unknown service"]), what="the second service")
+    assert Status(cluster, master).may_stop("n2") == (DOUBTFUL, ["unknown service"])
+
+
+def test_only_the_active_marathon_gets_the_login(cluster, master):
+    cluster.start_agent(master, ip="127.0.0.2", hostname="n2")
+    status = Status(cluster, master)
+    status.cli.environment["MARATHON_HTTP_CREDENTIALS"] = "ada:secret"
+    listed = {"troubles": [{"kind": "service_no_leader", "id": "x", "subject": "127.0.0.9:1", "command": "oops", "remedy": "oops"},
+                           {"kind": "agent_unreachable", "id": "y", "subject": "n2", "values": ["S0"], "command": "oops"}]}
+    with FakeService({"GET /v2/leader": [{"leader": "x:1"}], "GET /v1/troubles": [listed]}) as fake:
+        def subscribe(name):
+            return cluster.scheduler(master, **{**SERVICE, "name": name, "webui_url": fake.flag.replace("--service=", "http://")})
+
+        def look():
+            """The logins that it has got, and the commands for its troubles."""
+            fake.logins.clear()
+            status.may_stop("n2")
+            answer = status.ask()[1]
+            assert "oops" not in json.dumps(answer)
+            return fake.logins, [one["command"] for one in answer["troubles"] if one["id"] in "xy"]
+
+        subscribe("lab")
+        assert look() == (set(), [])
+        usual = subscribe("marathon")
+        assert look() == ({"Basic YWRhOnNlY3JldA=="}, ["mesos group status " + fake.flag, ""])
+        twin = subscribe("marathon")
+        assert look() == (set(), []) and "service_not_found" in status.last["counts"]
+        usual.close()
+        twin.close()
+        wait_for(lambda: sum(one["active"] for one in master.get("/frameworks").json()["frameworks"]) == 1, what="their absence")
+        assert look() == ({None}, ["", ""])
+
+
+def test_a_second_service_has_commands_only_if_it_is_named(cluster, master):
+    with open(ROOT + "/src/core/model/trouble_kinds.h", encoding="utf-8") as file:
+        kinds = re.findall(r'K\(\w+, "(\w+)"', file.read().partition("#define TROUBLE_KINDS_OF_SERVICE")[2])
+    subjects = {kind: "7" if kind.startswith("run_") else "-h" for kind in kinds}
+    report = {"troubles": [{"kind": kind, "id": kind + ":" + one, "subject": one, "values": ["-h"] * 4} for kind, one in subjects.items()]}
+
+    def list_commands(*flags):
+        return {one["command"] for one in Status(cluster, master, *flags).ask()[1]["troubles"]
+                if one["kind"] in kinds and one["command"].startswith("mesos ")}
+
+    with FakeService({"GET /v1/troubles": [report]}) as fake:
+        address = fake.flag.partition("=")[2]
+        service = cluster.scheduler(master, webui_url="http://" + address, **SERVICE)
+        answer = master.post("/troubles/report?framework_id=" + service.framework_id, report,
+                             headers={"Mesos-Stream-Id": service.stream_id})
+        assert answer.status == 202, answer.text
+        assert list_commands() == set()
+        commands = list_commands(fake.flag)
+    assert len(commands) > 4
+    for command in commands:  # nothing listens now, so one that has understood its words says that it cannot reach it
+        done = command_line.Cli(cluster, master).run(split_command(command))
+        assert done.returncode == UNREACHABLE and address in done.stderr.decode(), (command, done.stderr)
 
 
 def test_may_stop_with_odd_answers_of_services(cluster, master):
@@ -349,7 +409,7 @@ def test_may_stop_with_odd_answers_of_services(cluster, master):
         assert Status(cluster, master, locked.flag).may_stop("n2") == (DOUBTFUL, ["unknown quorum"])
 
     app = {"id": "/web", "agentId": "-sx;true", "instances": 1, "readyElsewhere": 101, "readyOn": ["away"] * 100}
-    listed = {"troubles": [{"kind": "job_failing", "id": "j", "command": "mesos job info j"}]}
+    listed = {"troubles": [{"kind": "job_failing", "id": "j", "subject": "j"}]}
     with FakeService({**leads, "GET /v1/troubles": [listed], "GET /v1/stakes": [{"apps": [app]}]}) as odd:
         status = Status(cluster, master, odd.flag)
         assert status.may_stop("n2") == (FAILED, ["no only_instance"])

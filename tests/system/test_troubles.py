@@ -14,9 +14,8 @@ import time
 import pytest
 
 import zookeeper
-from cli import UNREACHABLE
 from group import CALM, Masters
-from harness import BIN, ROOT, find_port, wait_for, wait_for_text
+from harness import BIN, ROOT, wait_for, wait_for_text
 from test_registry_disk import Disk
 
 DOMAIN = {"fault_domain": {"region": {"name": "r"}, "zone": {"name": "z"}}}
@@ -238,23 +237,6 @@ def test_news_of_a_backup_need_the_login_for_changes(cluster):
     os.mkdir(cluster.path("backups"))
     done = mesos(master, "group", "backup", "--keep=2", cluster.path("backups"))
     assert done.returncode == 0 and "will not show how this schedule goes" in done.stderr
-
-
-def test_each_command_of_a_second_service_takes_its_address(cluster, master):
-    """Nothing listens there, so a command that has understood its words says that it cannot reach it."""
-    address = "127.0.0.1:%d" % find_port()
-    service = cluster.scheduler(master, webui_url="http://" + address, **SERVICE)
-    with open(ROOT + "/src/core/model/trouble_kinds.h", encoding="utf-8") as file:
-        kinds = re.findall(r'K\(\w+, "(\w+)"', file.read().partition("#define TROUBLE_KINDS_OF_SERVICE")[2])
-    subjects = {"service": address, "run": "7"}
-    report = {"troubles": [{"kind": kind, "subject": subjects.get(kind.split("_")[0], "-h"), "values": ["-h"] * 4} for kind in kinds]}
-    answer = master.post("/troubles/report?framework_id=" + service.framework_id, report, headers={"Mesos-Stream-Id": service.stream_id})
-    assert answer.status == 202, answer.text
-    commands = {one["command"] for one in read_list(master) if one["kind"] in kinds and one["command"].startswith("mesos ")}
-    assert len(commands) > 4
-    for command in commands:
-        done = mesos(master, *shlex.split(command)[1:])
-        assert done.returncode == UNREACHABLE and address in done.stderr, (command, done.stderr)
 
 
 @pytest.mark.root

@@ -237,19 +237,28 @@ static bool is_clusters_service(const struct framework *f)
            is_default_service(f);
 }
 
-// Its web URL as --service takes it, or NULL. Without a port, the command would guess another.
+// A command sends the reader's login to its --service. So it takes an address only from the roster,
+// and never on a framework's word. Returns NULL for any other.
+static const char *find_listed_service(const struct master *m, const char *address)
+{
+    if (!acls_has_roster(m->options.acls))
+        return NULL;
+    const Meseta__Roster__Roster *roster = roster_message(acls_roster(m->options.acls));
+    for (size_t i = 0; i < roster->n_masters; i++)
+        if (text_is_equal(roster->masters[i]->service, address))
+            return roster->masters[i]->service;
+    return NULL;
+}
+
+// The address of its web URL, if the roster has that. Otherwise NULL.
 static const char *find_service_address(const struct framework *f)
 {
-    const char *url = f->info->webui_url != NULL ? f->info->webui_url : "";
-    bool is_tls = text_starts_with(url, "https://");
-    if (!is_tls && !text_starts_with(url, "http://"))
+    const char *host = f->info->webui_url != NULL ? strstr(f->info->webui_url, "://") : NULL;
+    if (host == NULL)
         return NULL;
-    const char *host = strstr(url, "//") + 2;
-    host = arena_strndup(f->master->scratch, host, strcspn(host, "/?#"));
-    const char *colon = strrchr(host, ':');
-    if (is_tls)
-        return arena_printf(f->master->scratch, "https://%s", host);
-    return colon != NULL && strchr(colon, ']') == NULL ? host : NULL;
+    host += strlen("://");
+    return find_listed_service(f->master,
+                               arena_strndup(f->master->scratch, host, strcspn(host, "/?#")));
 }
 
 static const char *framework_source(const struct framework *f)
@@ -293,6 +302,11 @@ static bool admit_from_service(void *ctx, struct trouble *trouble)
     trouble_confine(trouble, f->info->name, "mesos-marathon", "mesos-marathon");
     trouble->service = reporter->name;
     trouble->service_address = reporter->address;
+    if (trouble_asks_subject(trouble->kind) &&
+        find_listed_service(f->master, trouble->subject) == NULL) {
+        trouble->service = f->info->name;
+        trouble->service_address = NULL;
+    }
     if (!reporter->is_trusted)
         trouble->user = f->info->user;
     if (trouble->user != NULL && !acls_allow(f->master->options.acls, f->info->principal,
@@ -315,7 +329,7 @@ int master_take_report(struct master *m, const char *framework_id, const char *s
     struct reporter reporter = {f, .is_trusted = is_clusters_service(f)};
     if (!is_default_service(f)) {
         reporter.name = f->info->name;
-        reporter.address = reporter.is_trusted ? find_service_address(f) : NULL;
+        reporter.address = find_service_address(f);
     }
     const struct trouble_source source = {framework_source(f), TROUBLES_REPORTED_MAX,
                                           admit_from_service, &reporter};

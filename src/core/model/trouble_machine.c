@@ -197,6 +197,9 @@ void trouble_confine(struct trouble *trouble, const char *daemon, const char *pr
         confine_path(&trouble->values[1], TROUBLE_ANY_CERTIFICATE_FILE);
         trouble->values[3] = unit;
         break;
+    case TROUBLE_SERVICE_DISPLACED:
+        confine_path(&trouble->subject, program);
+        break;
     default:
         break;
     }
@@ -214,6 +217,11 @@ bool trouble_is_of_service(enum trouble_kind kind)
 {
     const size_t first = 0 TROUBLE_KINDS_OF_CLUSTER(ONE_MORE);
     return kind >= first && kind < first TROUBLE_KINDS_OF_SERVICE(ONE_MORE);
+}
+
+bool trouble_asks_subject(enum trouble_kind kind)
+{
+    return strstr(trouble_row(kind)->command, "--service={0}") != NULL;
 }
 
 // A core may not call gmtime, which reads files. Years here begin in March, so that a leap day is

@@ -60,6 +60,8 @@ void trouble_confine(struct trouble *trouble, const char *daemon, const char *pr
                      const char *unit);
 // Whether only the service finds this kind.
 bool trouble_is_of_service(enum trouble_kind kind);
+// Whether its command takes the subject as an address, and so sends a login there.
+bool trouble_asks_subject(enum trouble_kind kind);
 
 enum { TROUBLE_TIME_SIZE = 40 };
 // Writes "2026-12-30 08:00 UTC", and returns it.

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "master/internal.h"
 #include "master/troubles.h"
+#include "model/trouble_machine.h"
 #include "wire/json_tree.h"
 #include "world.h"
 
@@ -377,16 +378,44 @@ static void a_command_goes_to_the_service_that_has_the_trouble(void **state)
     subscribe_service(c, &twin, "ada", "marathon", "http://m2:8080");
     report_as_service(c, c->s.id, DOWN("ann"));
     assert_string_equal(first(c, "command"), "mesos app info --service=m1:8080 /web");
-    const char *cases[][2] = {{"http://m3:81/ui", "mesos app info --service=m3:81 /web"},
-                              {"https://m3", "mesos app info --service=https://m3 /web"},
-                              {"http://m3", ""},
-                              {"m3:81", ""}};
+    const char *cases[][2] = {{"https://m1:8080/ui", "mesos app info --service=m1:8080 /web"},
+                              {"https://m3:8080", ""},
+                              {"https://m1:8080@m3", ""},
+                              {"m1:8080", ""}};
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         stream_break(&c->w, &c->s);
         subscribe_service(c, &c->s, "ada", "lab", cases[i][0]);
         report_as_service(c, c->s.id, DOWN("ann"));
         assert_string_equal(first(c, "command"), cases[i][1]);
         assert_true(text_ends_with(first(c, "text"), " This is from the service lab."));
+    }
+}
+
+// The rules of this scene limit only run_tasks, so each principal may tear down all frameworks.
+static void a_service_writes_no_address_and_no_remedy(void **state)
+{
+    struct scene *c = *state;
+    const char *names[] = {"marathon", "`oops` lab"};
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        subscribe_service(c, &c->s, "ann", names[i], "http://oops:8080");
+        for (size_t kind = 0; kind < TROUBLE_KIND_COUNT; kind++) {
+            if (!trouble_is_of_service(kind) && !trouble_is_of_machine(kind))
+                continue;
+            const char *report =
+                arena_printf(c->w.arena,
+                             "{\"troubles\":[{\"kind\":\"%s\",\"subject\":\"`oops`\","
+                             "\"values\":[\"`oops`\",\"`oops`\",\"`oops`\",\"`oops`\"]}]}",
+                             trouble_row(kind)->name);
+            assert_int_equal(report_as_service(c, c->s.id, report), 202);
+            if (trouble_row(kind)->severity == TROUBLE_IS_UNKNOWN) {
+                assert_null(strchr(trouble_row(kind)->remedy, '{'));
+                continue;
+            }
+            assert_string_equal(first(c, "kind"), trouble_row(kind)->name);
+            assert_null(strstr(first(c, "remedy"), "oops"));
+            assert_null(strstr(first(c, "command"), "--service"));
+        }
+        master_teardown(c->w.master, c->s.framework_id, &c->w, c->w.now, &c->w.err);
     }
 }
 
@@ -482,7 +511,9 @@ int main(void)
         CASE(the_list_never_vouches_for_a_service_that_does_not_report),
         CASE(a_service_speaks_only_for_its_users),
         cmocka_unit_test_setup_teardown(a_member_cannot_pose_as_the_service, begin_secure, end),
-        CASE(a_command_goes_to_the_service_that_has_the_trouble),
+        cmocka_unit_test_setup_teardown(a_command_goes_to_the_service_that_has_the_trouble,
+                                        begin_secure, end),
+        CASE(a_service_writes_no_address_and_no_remedy),
         cmocka_unit_test_setup_teardown(a_label_alone_speaks_only_for_its_own_user,
                                         begin_with_rules, end),
         cmocka_unit_test_setup_teardown(the_usual_service_needs_no_right_to_tear_down,

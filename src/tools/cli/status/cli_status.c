@@ -227,40 +227,44 @@ const char *status_fill(struct cli *cli, const char *pattern, const char *word)
     return arena_strdup(cli->arena, command.data);
 }
 
-static const char *service_flag(struct cli *cli)
+// The master gives no command where that would need an address from a framework. The service's own
+// copy has one, unless the master lists the same trouble of several services.
+static void lend_command(const struct report *report, const struct json_tree *own)
 {
-    const char *flag = status_fill(cli, "--service={1}", NULL);
-    return flag[0] != '\0' ? arena_printf(cli->arena, " %s", flag) : "";
+    struct json_tree *command = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < count_items(report); i++) {
+        if (!is_same(items_of(report)[i], own))
+            continue;
+        JSON_TREE_FOREACH (items_of(report)[i], member)
+            command = text_is_equal(member->key, "command") ? member : command;
+        count++;
+    }
+    if (count == 1 && command != NULL && text_is_equal(command->text, ""))
+        command->text = json_tree_text(own, "command");
 }
 
-// A service does not know that the reader has found it only by --service.
-static void address_commands(struct cli *cli, const struct json_tree *items)
+static void add_services_list(struct report *report, const struct json_tree *list)
 {
-    static const char *const verbs[] = {"mesos app info", "mesos job info", "mesos job logs",
-                                        "mesos agent rests"};
-    JSON_TREE_FOREACH (items, item) {
-        const char *command = json_tree_text(item, "command");
-        for (size_t i = 0; i < ARRAY_COUNT(verbs); i++)
-            if (text_starts_with(command, verbs[i]))
-                json_tree_find(item, "command")->text = arena_printf(
-                    cli->arena, "%s%s%s", verbs[i], service_flag(cli), command + strlen(verbs[i]));
-    }
+    JSON_TREE_FOREACH (json_tree_get(list, "troubles"), item)
+        lend_command(report, item);
+    JSON_TREE_FOREACH (json_tree_get(list, "unknown"), item)
+        lend_command(report, item);
+    add_list(report, list);
 }
 
 static void join_lists(struct report *report, const struct roll_call *roll)
 {
-    DAEMONS_FOREACH(roll, true, one)
-    {
-        if (one->troubles == NULL)
-            continue;
-        address_commands(report->cli, json_tree_get(one->troubles, "troubles"));
-        address_commands(report->cli, json_tree_get(one->troubles, "unknown"));
-    }
     if (roll->leader != NULL && roll->leader->troubles != NULL)
         add_list(report, roll->leader->troubles);
-    for (const struct daemon *one = roll->daemons; one < roll->daemons + roll->count; one++)
-        if (one != roll->leader && one->troubles != NULL)
+    for (const struct daemon *one = roll->daemons; one < roll->daemons + roll->count; one++) {
+        if (one == roll->leader || one->troubles == NULL)
+            continue;
+        if (one->is_service)
+            add_services_list(report, status_remake_list(roll, one));
+        else
             add_list(report, one->troubles);
+    }
     add_gaps(report, roll);
     if (count_items(report) > 1)
         qsort((void *)items_of(report), count_items(report), sizeof(struct json_tree *),

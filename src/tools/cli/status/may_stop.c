@@ -347,7 +347,8 @@ static void check_quorums(struct inquiry *q)
             check_standbys(q, is_service);
     }
     check_zookeeper(q);
-    if (!q->roll->knows_services)
+    bool may_have_others = q->roll->frameworks == NULL && !cli_has_flag(q->cli, "service");
+    if (!q->roll->knows_services || may_have_others)
         find(q, WEIGHT_UNKNOWN, "service", NULL,
              "The master has not said where the service is. Name it with --service.");
     if (q->roll->other_service != NULL)
@@ -459,7 +460,7 @@ static bool ask_for_stakes(struct inquiry *q, const char *target)
                                       .timeout_ms = q->roll->timeout_ns / NS_PER_MS};
         struct cli_answer answer;
         struct json_tree *json;
-        cli_app_log_in(cli, &request);
+        roll_call_log_in(q->roll, &request);
         if (!one->leads || cli_http_ask(cli, &request, &answer, NULL) != 0 || answer.status != 200)
             continue;
         if (json_tree_read(cli->arena, answer.body, answer.size, &json, NULL) != 0)

@@ -57,6 +57,13 @@ static size_t take_bytes(char *data, size_t size, size_t count, void *ctx)
     return body->size <= ANSWER_SIZE_MAX ? size * count : 0;
 }
 
+void roll_call_log_in(const struct roll_call *roll, struct cli_request *request)
+{
+    request->principal = request->secret = NULL;
+    if (!roll->withholds_login)
+        cli_app_log_in(roll->cli, request);
+}
+
 // The caller may set further options.
 static struct question *ask(struct asking *a, struct daemon *daemon, const char *target,
                             take_fn *take)
@@ -68,7 +75,7 @@ static struct question *ask(struct asking *a, struct daemon *daemon, const char 
     q->curl = curl_easy_init();
     CHECK(q->curl != NULL);
     if (daemon->is_service)
-        cli_app_log_in(cli, &login);
+        roll_call_log_in(a->roll, &login);
     cli_curl_set_url(q->curl, &daemon->address, target);
     cli_curl_set_user(q->curl, login.principal, login.secret);
     curl_easy_setopt(q->curl, CURLOPT_PRIVATE, q);
@@ -183,6 +190,10 @@ static void take_troubles(struct question *q, const struct cli_answer *answer)
     else if (answer->status == 404 || answer->status == 307)
         error_set(&daemon->refusal, CLI_ERROR_NOT_FOUND,
                   "it is of an earlier release, which keeps no list. Upgrade it");
+    else if (answer->status == 401 && daemon->is_service && q->asking->roll->withholds_login)
+        error_set(&daemon->refusal, CLI_ERROR_DENIED,
+                  "it wants a login, and gets none while its framework is not active. If it is "
+                  "your service, name it with --service");
     else if (cli_http_check(answer, "it refuses",
                             daemon->is_service ? CLI_SERVICE_LOGIN : CLI_MASTER_LOGIN,
                             &daemon->refusal) == 0)
@@ -215,41 +226,50 @@ static void take_service_leader(struct question *q, const struct cli_answer *ans
     q->daemon->leads = read_object(q, answer) != NULL;
 }
 
-// The other commands take the framework "marathon". An inactive one may say why it is so. The
-// master has the troubles of a service with another name, but --may-stop must ask it.
-static int rank_service(const struct asking *a,
-                        const Mesos__V1__Master__Response__GetFrameworks__Framework *one)
+// In a secure cluster, a member can give her framework any label. Its id then ends in her account.
+static bool counts_as_service(const Mesos__V1__FrameworkInfo *info)
 {
-    const Mesos__V1__FrameworkInfo *info = one->framework_info;
-    if (info->webui_url == NULL)
-        return 0;
-    if (strcmp(info->name, "marathon") == 0)
-        return 3 + one->active;
-    return framework_is_service(info) && cli_has_flag(a->roll->cli, "may-stop") ? 1 + one->active
-                                                                                : 0;
+    if (membership_is_used() && info->id != NULL && strchr(info->id->value, '.') != NULL)
+        return false;
+    return framework_is_service(info);
 }
 
-static void add_registered_service(struct asking *a)
+// The roster names no framework. If there are several, any one leaves another that was not asked.
+static const Mesos__V1__FrameworkInfo *find_rosters_service(const struct roll_call *roll)
+{
+    const Mesos__V1__FrameworkInfo *found = NULL;
+    for (size_t i = 0; i < roll->frameworks->n_frameworks; i++) {
+        const Mesos__V1__FrameworkInfo *info = roll->frameworks->frameworks[i]->framework_info;
+        if (counts_as_service(info) && (found == NULL || strcmp(info->name, "marathon") == 0))
+            found = info;
+    }
+    return found;
+}
+
+// A framework chooses its own name and address. So only the one to which the other commands go gets
+// the login: the active "marathon". An inactive one is asked without it, since it may say why it is
+// so. Of several active ones, none is asked. Returns the one that is asked, or NULL.
+static const Mesos__V1__FrameworkInfo *add_registered_service(struct asking *a)
 {
     const Mesos__V1__Master__Response__GetFrameworks *all = a->roll->frameworks;
     const Mesos__V1__FrameworkInfo *found = NULL;
+    size_t active = 0;
     struct address address;
-    int best = 1;
-    for (size_t i = 0; i < all->n_frameworks; i++) {
-        if (rank_service(a, all->frameworks[i]) < best)
-            continue;
-        best = rank_service(a, all->frameworks[i]);
-        found = all->frameworks[i]->framework_info;
-    }
     for (size_t i = 0; i < all->n_frameworks; i++) {
         const Mesos__V1__FrameworkInfo *info = all->frameworks[i]->framework_info;
-        if (framework_is_service(info) && (found == NULL || strcmp(info->name, found->name) != 0))
-            a->roll->other_service = info->name;
+        if (strcmp(info->name, "marathon") != 0 || info->webui_url == NULL)
+            continue;
+        if (all->frameworks[i]->active || active == 0)
+            found = info;
+        active += all->frameworks[i]->active ? 1 : 0;
     }
-    a->roll->knows_services =
-        found == NULL || address_parse_location(found->webui_url, &address, NULL) == 0;
-    if (found != NULL && a->roll->knows_services)
-        add_daemon(a, &address, true);
+    a->roll->knows_services = found == NULL;
+    if (found == NULL || active > 1 || address_parse_location(found->webui_url, &address, NULL) < 0)
+        return NULL;
+    a->roll->knows_services = true;
+    a->roll->withholds_login = active == 0;
+    add_daemon(a, &address, true);
+    return found;
 }
 
 static void take_frameworks(struct question *q, const struct cli_answer *answer)
@@ -261,8 +281,15 @@ static void take_frameworks(struct question *q, const struct cli_answer *answer)
                     answer->size, &message, NULL) < 0)
         return;
     roll->frameworks = ((Mesos__V1__Master__Response *)message)->get_frameworks;
-    if (roll->frameworks != NULL && !q->asking->has_services)
-        add_registered_service(q->asking);
+    if (roll->frameworks == NULL || cli_has_flag(roll->cli, "service"))
+        return;
+    const Mesos__V1__FrameworkInfo *asked =
+        q->asking->has_services ? find_rosters_service(roll) : add_registered_service(q->asking);
+    for (size_t i = 0; i < roll->frameworks->n_frameworks; i++) {
+        const Mesos__V1__FrameworkInfo *info = roll->frameworks->frameworks[i]->framework_info;
+        if (info != asked && counts_as_service(info))
+            roll->other_service = info->name;
+    }
 }
 
 static void note_leader(struct asking *a, struct daemon *master)

@@ -35,6 +35,7 @@ struct roll_call {
     const struct daemon *leader; // the master; NULL: none
     const char *election_error;  // why ZooKeeper names no leader; NULL: it does, or is not used
     bool knows_services;         // false: there may be one that was not found
+    bool withholds_login;        // from the services: no other command would go to them
     const char *other_service;   // the name of a further one, which was not asked; or NULL
     const char *limit_query;     // "?limit=N", or ""
     Mesos__V1__Master__Response__GetFrameworks *frameworks; // NULL: not known
@@ -43,10 +44,17 @@ struct roll_call {
 // Fails only for the command's settings, or without a pass. Sets the leader of `cli`.
 int roll_call_take(struct cli *cli, struct roll_call **ret_roll, struct error *err);
 
+// Sets the login for a question to one of its services, which may be none.
+void roll_call_log_in(const struct roll_call *roll, struct cli_request *request);
+
 // Iterates over the masters or the services, each process once.
 #define DAEMONS_FOREACH(roll, of_services, one)                                                    \
     for (const struct daemon *one = (roll)->daemons; one < (roll)->daemons + (roll)->count; one++) \
         if (one->is_service == (of_services) && !one->is_alias)
+
+// ---- service_list.c ----
+// Returns the service's list of troubles, with the remedies and commands of this program's table.
+struct json_tree *status_remake_list(const struct roll_call *roll, const struct daemon *service);
 
 // ---- may_stop.c ----
 int status_may_stop(const struct roll_call *roll, struct error *err); // returns the exit status
