@@ -7,8 +7,11 @@ groups:
     rules:
       # One alert for each kind, with the kind's own severity. The daemons have waited already, so there is no `for`.
       # Each daemon counts, since no master may lead. The leader has the whole list, and thus the highest number.
+      # A missed scrape ends all series of its target, so the last ones count for two more minutes then.
       - alert: MesetaTrouble
-        expr: max by (cluster, severity, part, kind) (mesos_troubles_of_kind{severity!="unknown"}) > 0
+        expr: >-
+          max by (cluster, severity, part, kind) (mesos_troubles_of_kind{severity!="unknown"}
+          or (last_over_time(mesos_troubles_of_kind{severity!="unknown"}[2m]) and on (job, instance) up == 0)) > 0
         annotations:
           summary: 'Cluster {{ $labels.cluster }} has the trouble {{ $labels.kind }}{{ if gt $value 1.0 }} {{ $value }} times{{ end }}.'
           description: >-
@@ -16,10 +19,21 @@ groups:
             {{- range printf "topk(5, mesos_troubles_of_kind{cluster=%q,kind=%q})" $labels.cluster $labels.kind | query | sortByLabel "instance" }}
             {{ .Labels.mesos_daemon }} {{ .Labels.instance }}.{{ end }}
 
+      # The alert above stays the same while its number rises, so a standing trouble would hide each later one of its kind.
+      - alert: MesetaTroubleGrows
+        expr: >-
+          max by (cluster, severity, part, kind) (max_over_time(mesos_troubles_of_kind{severity!="unknown"}[2m]))
+          > max by (cluster, severity, part, kind) (max_over_time(mesos_troubles_of_kind{severity!="unknown"}[2m] offset 10m))
+        annotations:
+          summary: 'Cluster {{ $labels.cluster }} has the trouble {{ $labels.kind }} more often than before: {{ $value }} times.'
+          description: '`mesos status` says what it concerns, and what helps.'
+
       # A standby never has the whole list, so only the leader counts.
       - alert: MesetaStatusUnknown
         expr: >-
-          max by (cluster, part, kind) (mesos_troubles_of_kind{severity="unknown"} and on (job, instance) mesos_master_elected == 1)
+          max by (cluster, part, kind) ((mesos_troubles_of_kind{severity="unknown"}
+          or (last_over_time(mesos_troubles_of_kind{severity="unknown"}[2m]) and on (job, instance) up == 0))
+          and on (job, instance) last_over_time(mesos_master_elected[2m]) == 1)
         for: 15m
         labels:
           severity: warning
@@ -28,7 +42,7 @@ groups:
           description: '`mesos status` says what is not known, and what helps.'
 
       - alert: MesetaLeaderTooOld
-        expr: mesos_master_elected == 1 unless on (job, instance) mesos_troubles
+        expr: last_over_time(mesos_master_elected[2m]) == 1 unless on (job, instance) last_over_time(mesos_troubles[2m])
         for: 15m
         labels:
           severity: warning

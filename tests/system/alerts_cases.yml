@@ -29,6 +29,32 @@ tests:
       - {expr: ALERTS, eval_time: 3m}
       - {expr: ALERTS, eval_time: 30m}
 
+  - name: A second trouble of a kind begins an alert of its own, which ends by itself.
+    interval: 1m
+    input_series:
+      - {series: 'mesos_troubles_of_kind{cluster="a",instance="m1",severity="critical",part="app",kind="app_down_crashes"}', values: 1x19 2x20}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertname="MesetaTroubleGrows"}[1h])', eval_time: 19m}
+      - {expr: 'count(ALERTS{alertname="MesetaTroubleGrows",alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: 'ALERTS{alertname="MesetaTroubleGrows"}', eval_time: 31m}
+
+  - name: A missed scrape ends no alert, and restarts no wait.
+    interval: 1m
+    input_series:
+      - {series: 'up{cluster="a",mesos_daemon="master",instance="m1"}', values: 1x14 0 1x10}
+      - {series: 'mesos_master_elected{cluster="a",instance="m1"}', values: 1x14 stale 1x10}
+      - {series: 'mesos_troubles{cluster="a",instance="m1"}', values: 1x14 stale 1x10}
+      - {series: 'mesos_troubles_of_kind{cluster="a",instance="m1",severity="warning",kind="agent_unreachable"}', values: 1x14 stale 1x10}
+      - {series: 'mesos_troubles_of_kind{cluster="a",instance="m1",severity="unknown",kind="agents_unreported"}', values: 1x14 stale 1x10}
+      - {series: 'mesos_master_elected{cluster="b",instance="m2"}', values: 1x14 stale 1x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="MesetaTrouble"}', value: 1}
+          - {labels: '{alertname="MesetaStatusUnknown"}', value: 1}
+          - {labels: '{alertname="MesetaLeaderTooOld"}', value: 1}
+
   - name: A failover raises nothing. The leader of one cluster does not hide that another has none.
     interval: 1m
     input_series:

@@ -310,8 +310,9 @@ class Watch:
         assert [kind for kind, one in self.troubles.items() if one["remedy"] not in text or one["command"] not in text] == []
 
     def check_alerts(self, signs):
+        noise = (*self.site.noise, "MesetaTroubleGrows")
         alerts = wait_to_see("Prometheus", signs,
-                             lambda: {name: one for name, one in self.prometheus.alerts().items() if name not in self.site.noise})
+                             lambda: {name: one for name, one in self.prometheus.alerts().items() if name not in noise})
         for kind, trouble in self.troubles.items():
             alert = alerts[kind]
             assert (alert["state"], alert["labels"]["severity"]) == ("firing", trouble["severity"])

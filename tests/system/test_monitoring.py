@@ -2,8 +2,10 @@
 """The files of packaging/monitoring and the metrics' names, tried with Prometheus' own programs. test_mishaps.py has real troubles."""
 
 import itertools
+import json
 import pathlib
 import re
+import time
 
 import pytest
 
@@ -50,6 +52,20 @@ def test_the_panels_lie_apart_and_show_one_cluster():
             assert not re.search(r'\b(up|marathon_\w+|mesos_(?!daemon)\w+)\b(?!\{cluster="\$cluster")', target["expr"]), panel["title"]
 
 
+def test_a_leading_service_of_an_earlier_release_is_not_counted_as_none(tmp_path):
+    expression, = (one["expr"] for panel in read_dashboard()["panels"] for one in panel.get("targets", [])
+                   if "sum(marathon_leader" in one["expr"])
+    series = {'up{cluster="a",mesos_daemon="service",instance="old"}': "1 0",
+              'up{cluster="a",mesos_daemon="service",instance="new"}': "1 1",
+              'marathon_leader{cluster="a",instance="new"}': "0 0"}
+    checks = [{"expr": expression.replace("$cluster", "a"), "eval_time": at, "exp_samples": samples}
+              for at, samples in (("0m", []), ("1m", [{"labels": "{}", "value": 0}]))]
+    (tmp_path / "case.yml").write_text(json.dumps({"tests": [{
+        "interval": "1m", "input_series": [{"series": one, "values": series[one]} for one in series], "promql_expr_test": checks}]}))
+    done = promtool("test", "rules", tmp_path / "case.yml")
+    assert done.returncode == 0, done.stdout
+
+
 def test_promtool_complains_only_of_old_names(cluster):
     masters = Masters(cluster, [{}], election_timeout=CALM)
     master = masters.wait_whole()
@@ -91,8 +107,15 @@ def test_a_secure_cluster(secure, cluster):
     command = re.search(r"\$ (mesos agent list .*) >", MANUAL.read_text())[1]
     assert secure.run("admin", "sh", "-c", command).stdout.count('"%s"' % secure.agent.address) == 1
 
-    # Without a master and a service, nobody reports a trouble.
+    # The daemons wait up to 10 s before they name a door or a service that is missing. The rules must have seen a later scrape.
+    wait_for(lambda: prometheus.query("min(mesos_master_uptime_seconds or marathon_uptime_seconds) > 12") or time.sleep(0.5), 60, "12 s")
+    for _ in range(2):
+        seen = {(rule["name"], rule["lastEvaluation"]) for rule in prometheus.rules()}
+        wait_for(lambda old=seen: not old & {(rule["name"], rule["lastEvaluation"]) for rule in prometheus.rules()}, 30, "the rules")
+    assert prometheus.query("mesos_troubles")
     wait_for(lambda: set(prometheus.alerts()) <= {"disk_nearly_full"}, 30, prometheus.alerts)
+
+    # Without a master and a service, nobody reports a trouble.
     secure.leader.kill()
     secure.service.kill()
     wait_for(lambda: {"MesetaNoLeader", "MesetaNoServiceLeader", "MesetaDaemonDown"} <= set(prometheus.alerts()), 30, prometheus.alerts)
