@@ -146,7 +146,7 @@ static void test_messages_are_bounded(void **state)
     turn(&w, 1);
     assert_string_equal(json_tree_text(elements_of(&w, 1)->first, "message"), letters_499);
     expect_element(&w, 101, "{'message':'reason 101'}");
-    expect_element(&w, 102, "{'state':'FAILED','message':null}");
+    expect_element(&w, 102, "{'state':'FAILED','message':'reason #'}");
     expect_element(&w, 103, "{'message':'reason 2'}");
     world_close(&w);
 }
