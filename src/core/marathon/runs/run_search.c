@@ -25,7 +25,7 @@ struct search {
     uint8_t of_state[ELEMENT_STATES]; // the words that the state's names have
     bool with_messages;
     bool has_cause;
-    struct cause cause;
+    struct cause_key cause;
     bool sorts_by_state, descends;
     uint64_t offset, limit;
 };

@@ -20,7 +20,7 @@ enum {
 // ---- causes ----
 
 struct group {
-    struct cause cause;
+    struct cause_key cause;
     uint32_t count;
     uint32_t examples[EXAMPLES_MAX]; // positions of every `stride`th element
     uint32_t example_count, stride;
@@ -41,7 +41,7 @@ struct groups {
 };
 
 // Returns NULL if there are too many groups for a new one.
-static struct group *find_group(struct groups *groups, struct cause cause)
+static struct group *find_group(struct groups *groups, struct cause_key cause)
 {
     uint64_t key =
         cause.shape + (uint64_t)(cause.state << 16 | cause.exit_code << 8 | cause.signal);

@@ -14,15 +14,15 @@ struct span {
 };
 
 // How an element has ended. Elements with equal causes are shown together.
-struct cause {
+struct cause_key {
     uint64_t shape; // of its message; 0: it has none, or it does not count
     uint8_t state, exit_code, signal;
 };
 
 // Messages count only for one who may read them.
-static inline struct cause cause_of(const struct element *e, bool with_message)
+static inline struct cause_key cause_of(const struct element *e, bool with_message)
 {
-    struct cause cause = {.state = e->state};
+    struct cause_key cause = {.state = e->state};
     if (e->state != ELEMENT_FAILED && e->state != ELEMENT_CANCELLED)
         return cause; // the state says all, and the rest depends on how the kill went
     if (e->state == ELEMENT_CANCELLED && !(e->flags & ELEMENT_WAS_KILLED))
@@ -36,7 +36,7 @@ static inline struct cause cause_of(const struct element *e, bool with_message)
     return cause;
 }
 
-static inline bool cause_is_equal(struct cause a, struct cause b)
+static inline bool cause_is_equal(struct cause_key a, struct cause_key b)
 {
     return a.shape == b.shape && a.state == b.state && a.exit_code == b.exit_code &&
            a.signal == b.signal;
