@@ -81,6 +81,16 @@ def test_every_kind_of_trouble_has_its_words():
     assert table == kinds
 
 
+def test_page_and_commands_have_words_for_each_reason_of_the_queue():
+    source = read_c(os.path.join(ROOT, "src", "core", "marathon", "runs", "queue_forecast.c"))
+    of_queue = set(re.findall(r'"([A-Z][a-z]\w+)"', source))
+    source = read_c(os.path.join(ROOT, "src", "tools", "cli", "service", "cli_run_words.c"))
+    of_commands = dict(re.findall(r'^    \{"(\w+)", "(.*)"\},$', source, re.M))
+    source = read(os.path.join(ASSETS, "services", "run_words.js"))
+    assert "Resources" in of_queue and of_queue <= set(of_commands)
+    assert {name: text.lower() for name, text in re.findall(r"(\w+): t\(" + TEXT, source)} == of_commands
+
+
 def test_the_servers_still_say_each_translated_message():
     """A message that was reworded in C would silently be English again."""
     source = "".join(read_c(path) for path in glob.glob(os.path.join(ROOT, "src", "**", "*.[ch]"), recursive=True))

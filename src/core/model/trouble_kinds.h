@@ -439,8 +439,9 @@
       "Mend what fails there. Then `mesos agent wake` gives it work again.",                       \
       "mesos agent rests")                                                                         \
     K(AGENT_RESTS_FROM, "agent_rests_from", WARNING, "agent",                                      \
-      "Agent {0} rests from {2}, whose tasks fail only there.",                                    \
-      "Mend what fails there. Then `mesos agent wake` gives it work again.",                       \
+      "Agent {0} rests from {2}, whose tasks fail or cannot start there.", \
+      "Mend what fails there, or a wrong path of that work. Then `mesos agent wake` gives the " \
+      "agent work again.",                       \
       "mesos agent rests")
 
 // What `mesos status` finds while it asks.

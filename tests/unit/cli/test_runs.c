@@ -43,6 +43,21 @@ static void failed_has_one_meaning(void **state)
     assert_true(cli_run_is_part(run, "17_0") && cli_run_is_part(run, "18"));
 }
 
+static void a_wait_is_told_in_words(void **state)
+{
+    (void)state;
+    static const char *const rows[][2] = {
+        {"{`reason`:`Held`}", "is held"},
+        {"{`reason`:`Held`,`heldByAdmin`:true}", "is held by an admin"},
+        {"{`reason`:`Held`,`heldByRestore`:true}", "is held by a restore"},
+        {"{`reason`:`NodeResting`,`message`:`Not started: cannot enter /x`}",
+         "only a resting agent has room, after: Not started: cannot enter /x"},
+        {"{`reason`:`OfALaterRelease`}", "OfALaterRelease"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
+        assert_string_equal(cli_run_why(&cli, parse("{}"), parse(rows[i][0])), rows[i][1]);
+}
+
 static bool are_alike(const char *a, const char *b)
 {
     AUTO_BUF struct buf left = BUF_INIT, right = BUF_INIT;
@@ -156,6 +171,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(failed_has_one_meaning),
+        cmocka_unit_test(a_wait_is_told_in_words),
         cmocka_unit_test(errors_are_told_apart),
         cmocka_unit_test(a_sample_is_called_one),
         cmocka_unit_test(paths_are_those_of_the_service),

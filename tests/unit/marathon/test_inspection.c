@@ -570,7 +570,7 @@ static void a_resting_agent_is_named_until_it_is_woken(void **state)
                   "");
     play(&w, 15);
     NAMES(&w, "agent_rests_from a0");
-    SAYS(&w, "text", "Agent a0 rests from /Run/1, whose tasks fail only there.");
+    SAYS(&w, "text", "Agent a0 rests from /Run/1, whose tasks fail or cannot start there.");
     expect_answer(&w, "DELETE", "/v2/rests/a0", "", 204, "");
     NAMES(&w, "");
     finish(&w);

@@ -5,12 +5,12 @@ import { html, useStore } from '../lib.js';
 import { useLive } from '../data.js';
 import { href } from '../router.js';
 import { RESOURCES, amountOf, duration, number, percent } from '../format.js';
-import { t, tn } from '../words.js';
+import { said, t, tn } from '../words.js';
 import { AgentState, Meter, PageHead, Pill, Section, Use } from '../parts/bits.js';
 import { DataTable } from '../parts/table.js';
 import { store } from './data.js';
 import { Moment } from './jobs.js';
-import { REASONS, runHref } from './run_words.js';
+import { REASONS, reasonOf, runHref } from './run_words.js';
 
 /**
  * @typedef {Record<string, number>} Amounts
@@ -18,7 +18,8 @@ import { REASONS, runHref } from './run_words.js';
  *   firstWaiting?: {place?: number, reason?: string, expectedStart?: number}}} Run
  * @typedef {{user: string, account: string, users: string[], weight: number, share: number, usage: number, waiting: number,
  *   running: Amounts, limits?: Amounts}} Share of a user or an account
- * @typedef {{host: string, state: string, reason?: string, total: Amounts, allocated: Amounts, unavailability?: {start: number}}} Node
+ * @typedef {{host: string, state: string, reason?: string, rest?: string, total: Amounts, allocated: Amounts,
+ *   unavailability?: {start: number}}} Node
  * @typedef {{name: string, start: number, end: number, hosts: string[], users?: string[], accounts?: string[]}} Reservation
  */
 /**
@@ -36,8 +37,8 @@ const Head = ({ title, command, children }) => html`<${PageHead} title=${title}>
 // ---- who waits ----
 
 /** @param {Run} run */
-function reasonOf(run) {
-  const reason = run.firstWaiting?.reason ?? '';
+function reasonCell(run) {
+  const reason = reasonOf(run.firstWaiting);
   const text = REASONS[reason] ?? reason;
   return /Never/.test(reason) ? html`<${Pill} kind="bad">${text}<//>` : text;
 }
@@ -53,7 +54,7 @@ const RUN_COLUMNS = [
   { key: 'nodes', title: t('Nodes'), width: '5rem', align: 'end', hide: 'narrow', sort: true, descends: true, cell: (run) => number(run.nodes) },
   { key: 'cpus', title: t('CPUs'), width: '5rem', align: 'end', hide: 'phone', sort: true, descends: true, cell: (run) => number(run.cpus, 2) },
   { key: 'limit', title: t('Time limit'), width: '8rem', align: 'end', hide: 'narrow', cell: (run) => (run.timeLimit ? duration(run.timeLimit) : '–') },
-  { key: 'reason', title: t('Reason'), width: '24%', phone: '11rem', cell: reasonOf, hint: (run) => run.firstWaiting?.reason },
+  { key: 'reason', title: t('Reason'), width: '24%', phone: '11rem', cell: reasonCell, hint: (run) => reasonOf(run.firstWaiting) },
   { key: 'start', title: t('Expected start'), width: '13.5rem', hide: 'phone', cell: (run) => html`<${Moment} at=${(run.firstWaiting?.expectedStart ?? 0) / 1000} />` },
 ];
 
@@ -128,13 +129,22 @@ const allocated = (name, hide) => ({
   cell: (node) => (node.total[name] ? html`<${Use} name=${name} used=${node.allocated[name]} total=${node.total[name]} />` : '–'),
 });
 
+/** @param {Node} node */
+const stateOf = (node) => (node.rest && node.state === 'active' ? 'resting' : node.state);
+
+/** @param {Node} node */
+function nodeReason(node) {
+  if (node.reason) return node.reason;
+  if (node.rest) return said(node.rest);
+  return node.unavailability ? t('Maintenance from {0}', html`<${Moment} at=${node.unavailability.start / 1000} />`) : '';
+}
+
 /** @type {Columns<Node>} */
 const NODE_COLUMNS = [
   { key: 'host', title: t('Node'), width: '16%', sort: true, cell: (node) => node.host },
-  { key: 'state', title: t('State'), width: '9rem', phone: '7.5rem', sort: true, cell: (node) => html`<${AgentState} state=${node.state} />` },
+  { key: 'state', title: t('State'), width: '9rem', phone: '7.5rem', sort: stateOf, cell: (node) => html`<${AgentState} state=${stateOf(node)} />` },
   allocated('cpus'), allocated('mem', 'phone'), allocated('gpus', 'narrow'),
-  { key: 'reason', title: t('Reason'), hide: 'phone',
-    cell: (node) => node.reason ?? (node.unavailability ? t('Maintenance from {0}', html`<${Moment} at=${node.unavailability.start / 1000} />`) : '') },
+  { key: 'reason', title: t('Reason'), hide: 'phone', cell: nodeReason },
 ];
 
 export function Nodes() {

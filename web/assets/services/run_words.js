@@ -25,8 +25,15 @@ export const REASONS = {
   DependencyNeverSatisfied: t('Its condition cannot come true'), RetryDelay: t('Waits for its retry'),
   InvalidAccount: t('Its user was removed'), BeginTime: t('Waits for its time'), Priority: t('Waits for earlier runs'),
   UserLimit: t('Its user is at a limit'), Maintenance: t('Waits for the end of maintenance'), Reservation: t('Waits because of a reservation'),
-  NeverFits: t('Fits on no agents'),
+  NeverFits: t('Fits on no agents'), NodeResting: t('Only a resting agent has room'),
+  HeldByAdmin: t('Is held by an admin'), HeldByRestore: t('Is held by a restore'),
 };
+
+/** @type {(element?: Element) => string} its reason, with the kind of a hold */
+export function reasonOf(element) {
+  if (element?.heldByAdmin) return 'HeldByAdmin';
+  return element?.heldByRestore ? 'HeldByRestore' : element?.reason ?? '';
+}
 
 /** @type {(id: string | number, query?: object) => string} */
 export const runHref = (id, query) => href(`/runs/${seg(id)}`, query);
@@ -58,7 +65,7 @@ export const idOf = (run, index) => (run.array ? `${run.number}_${index}` : Stri
 /** @type {(run: Run, element: Element) => string} why it waits, or has not completed */
 export function why(run, element) {
   const message = element.message && said(element.message);
-  if (element.reason) return [REASONS[element.reason] ?? element.reason, message].filter(Boolean).join(': ');
+  if (element.reason) return [REASONS[reasonOf(element)] ?? element.reason, message].filter(Boolean).join(': ');
   if (element.state === 'TIMEOUT') return run.timeLimit ? t('Timeout (limit {0})', duration(run.timeLimit)) : t('Timeout');
   if (element.state === 'OUT_OF_MEMORY') return t('Out of memory (asked for {0})', megabytes(run.mem));
   if (element.state === 'NODE_FAIL') return [t('Node lost'), message].filter(Boolean).join(': ');

@@ -89,6 +89,18 @@ export default {
   'Container exited with status {0}': 'O contêiner terminou com o status {0}',
   'Executor terminated': 'O executor terminou',
   'Failed to launch container: {0}': 'Não foi possível iniciar o contêiner: {0}',
+  'Not started: {0}': 'Não começou: {0}',
+  'cannot enter {0}': 'não foi possível entrar em {0}',
+  'cannot write {0}': 'não foi possível escrever em {0}',
+  'Its node {0} was shut down or drained': 'O nó {0} foi desligado ou esvaziado',
+  'Its node {0} became unreachable': 'O nó {0} ficou inalcançável',
+  'One of its nodes was lost': 'Um dos nós foi perdido',
+  'Its agent was away for too long': 'O agente ficou ausente por tempo demais',
+  // why a node rests
+  'Rests from {0}: {1}': 'Afastado de {0}: {1}',
+  'Rests from {0}': 'Afastado de {0}',
+  'all work': 'todo trabalho',
+  'all work of some users': 'todo trabalho de alguns usuários',
   // the values of troubles
   'registry': 'registro',
   'service': 'serviço',

@@ -10,6 +10,7 @@
 #include "base/timer.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
+#include "cli/service/cli_runs.h"
 
 static const struct setting {
     const char *flag, *key, *title;
@@ -127,15 +128,6 @@ static int read_waiting(struct cli *cli, struct buf *all, struct error *err)
     return 0;
 }
 
-static const char *reason_of(struct cli *cli, const struct json_tree *element)
-{
-    if (json_tree_is_true(element, "heldByAdmin"))
-        return "HeldByAdmin";
-    if (json_tree_is_true(element, "heldByRestore"))
-        return "HeldByRestore";
-    return text_of(cli, element, "reason");
-}
-
 static void add_waiting(struct cli *cli, struct cli_table *table, const struct json_tree *run)
 {
     const struct json_tree *first = json_tree_get(run, "firstWaiting");
@@ -149,7 +141,7 @@ static void add_waiting(struct cli *cli, struct cli_table *table, const struct j
     cli_table_add(table, json_tree_has(run, "timeLimit")
                              ? cli_text_age(cli->arena, json_tree_number(run, "timeLimit"))
                              : "-");
-    cli_table_add(table, reason_of(cli, first));
+    cli_table_add(table, cli_run_reason(cli, first));
     cli_table_add(table, time_of(cli, first, "expectedStart"));
 }
 

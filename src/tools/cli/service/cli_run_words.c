@@ -13,10 +13,13 @@ static const char *const reasons[][2] = {
     {"Resources", "waits for resources"},
     {"Priority", "waits for earlier runs"},
     {"NeverFits", "fits on no agents"},
+    {"NodeResting", "only a resting agent has room"},
     {"UserLimit", "its user is at a limit"},
     {"Maintenance", "waits for the end of maintenance"},
     {"Reservation", "waits because of a reservation"},
     {"Held", "is held"},
+    {"HeldByAdmin", "is held by an admin"},
+    {"HeldByRestore", "is held by a restore"},
     {"Dependency", "waits for another run"},
     {"DependencyNeverSatisfied", "its condition cannot come true"},
     {"BeginTime", "waits for its time"},
@@ -104,11 +107,20 @@ const char *cli_run_duration(struct cli *cli, const struct json_tree *json)
 
 // ---- why ----
 
+const char *cli_run_reason(struct cli *cli, const struct json_tree *element)
+{
+    if (json_tree_is_true(element, "heldByAdmin"))
+        return "HeldByAdmin";
+    if (json_tree_is_true(element, "heldByRestore"))
+        return "HeldByRestore";
+    return cli_run_text(cli, element, "reason");
+}
+
 static const char *tell_reason(struct cli *cli, const struct json_tree *element)
 {
-    const char *text = cli_run_text(cli, element, "reason");
+    const char *reason = cli_run_reason(cli, element), *text = reason;
     for (size_t i = 0; i < ARRAY_COUNT(reasons); i++)
-        if (strcmp(reasons[i][0], json_tree_text(element, "reason")) == 0)
+        if (strcmp(reasons[i][0], reason) == 0)
             text = reasons[i][1];
     if (!json_tree_has(element, "message"))
         return text;
