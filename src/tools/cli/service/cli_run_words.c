@@ -146,6 +146,8 @@ const char *cli_run_why(struct cli *cli, const struct json_tree *run,
         return arena_printf(cli->arena, "node lost%s%s", message[0] != '\0' ? ": " : "", message);
     if (message[0] != '\0')
         return message;
+    if (json_tree_is_true(element, "notStarted"))
+        return "not started";
     if (json_tree_has(element, "cancelledBy"))
         return arena_printf(cli->arena, "by %s", cli_run_text(cli, element, "cancelledBy"));
     if (json_tree_integer(element, "signal") != 0)
