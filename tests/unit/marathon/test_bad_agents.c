@@ -10,7 +10,7 @@
     "}"
 #define NO_USER "Failed to launch container: no user 'ana'"
 
-enum fault { HEALTHY, EXITS, NO_CONTAINER, NO_ACCOUNT, NO_FOLDER, NO_OWN_FOLDER };
+enum fault { HEALTHY, EXITS, NO_CONTAINER, NO_ACCOUNT, NO_FOLDER, NO_OWN_FOLDER, NO_NAMED_FOLDER };
 
 // Ends the task as its shell would after a failed `cd`.
 static void miss_path(struct world *w, struct world_task *task, const char *script,
@@ -40,6 +40,12 @@ static void break_task(struct world *w, struct world_task *task, enum fault faul
     }
     if (fault == NO_OWN_FOLDER) {
         miss_path(w, task, task->info->command->arguments[2], FORMAT(w, "/%td", task - w->tasks));
+        return;
+    }
+    if (fault == NO_NAMED_FOLDER) { // its path has no digit, and so no general form
+        int number = (int)(task - w->tasks);
+        miss_path(w, task, task->info->command->arguments[2],
+                  FORMAT(w, "/%c%c", 'a' + number / 26, 'a' + number % 26));
         return;
     }
     task->message = fault == NO_ACCOUNT ? NO_USER : "Failed to launch container: no image";
@@ -481,6 +487,39 @@ static void a_mistyped_folder_fails_soon(void **state)
     }
 }
 
+// No agent could start the array. Then a1 is mended, and a0 is not.
+static void requeue_after_giving_up(void **state, enum fault fault, bool has_ended)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    submit(&w, ",'cpus':4", SHARED ",'array':'1-31'");
+    expect_answer(&w, "POST",
+                  has_ended ? "/v1/runs/1_31/actions/cancel" : "/v1/runs/1_31/actions/hold", "",
+                  200, "");
+    play(&w, 100, FAULTS(fault, fault), 0);
+    expect_at(&w, "/v1/runs/1", "{'counts':{'FAILED':30}}");
+    expect_answer(&w, "POST", "/v1/runs/1/actions/requeue", "{'states':['FAILED']}", 200, "");
+    play(&w, 700, FAULTS(fault), 200);
+    expect_at(&w, "/v1/runs/1", "{'counts':{'COMPLETED':30}}");
+    world_close(&w);
+}
+
+static void a_run_that_was_given_up_begins_afresh_after_its_end(void **state)
+{
+    requeue_after_giving_up(state, NO_FOLDER, true);
+}
+
+static void a_run_that_was_given_up_begins_afresh_before_its_end(void **state)
+{
+    requeue_after_giving_up(state, NO_FOLDER, false);
+}
+
+static void a_run_without_its_account_begins_afresh_too(void **state)
+{
+    requeue_after_giving_up(state, NO_ACCOUNT, true);
+    requeue_after_giving_up(state, NO_ACCOUNT, false);
+}
+
 static void a_cancel_ends_the_rests_from_a_waiting_run(void **state)
 {
     struct world w;
@@ -508,16 +547,30 @@ static void others_see_that_an_element_has_not_started(void **state)
     close_cluster(&w);
 }
 
-static void the_limit_of_messages_hides_no_failed_start(void **state)
+static void the_limit_of_messages_splits_no_cause(void **state)
 {
     struct world w;
     open_world(&w, 1, state);
     submit(&w, ",'cpus':1", SHARED ",'array':'1-110'");
     play(&w, 100, FAULTS(NO_OWN_FOLDER), 0);
+    expect_at(&w, "/v1/runs/1?embed=summary", "{'summary':{'causes':[{'count':110}]}}");
+    expect_at(&w, "/v1/runs/1_110?embed=elements",
+              "{'elements':[{'notStarted':true,'message':'Not started: cannot enter /#'}]}");
+    world_close(&w);
+}
+
+static void the_limit_of_messages_hides_no_failed_start(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    submit(&w, ",'cpus':1", SHARED ",'array':'1-210'");
+    play(&w, 100, FAULTS(NO_NAMED_FOLDER), 0);
     size_t count = 0;
     for (const struct json_tree *e = elements_of(&w, 1)->first; e != NULL; e = e->next)
         count += json_tree_is_true(e, "notStarted");
-    assert_int_equal(count, 110);
+    assert_int_equal(count, 210);
+    expect_at(&w, "/v1/runs/1_210?embed=elements",
+              "{'elements':[{'message':'Not started: the run has too many different messages'}]}");
     world_close(&w);
 }
 
@@ -576,8 +629,12 @@ int main(void)
         cmocka_unit_test(a_backlog_waits_for_the_full_agents),
         cmocka_unit_test(a_plan_leaves_out_the_agent_without_the_folder),
         cmocka_unit_test(a_mistyped_folder_fails_soon),
+        cmocka_unit_test(a_run_that_was_given_up_begins_afresh_after_its_end),
+        cmocka_unit_test(a_run_that_was_given_up_begins_afresh_before_its_end),
+        cmocka_unit_test(a_run_without_its_account_begins_afresh_too),
         cmocka_unit_test(a_cancel_ends_the_rests_from_a_waiting_run),
         cmocka_unit_test(others_see_that_an_element_has_not_started),
+        cmocka_unit_test(the_limit_of_messages_splits_no_cause),
         cmocka_unit_test(the_limit_of_messages_hides_no_failed_start),
         cmocka_unit_test(the_first_refusal_shows_as_the_reason),
         cmocka_unit_test(only_its_own_mark_proves_that_a_task_has_not_begun),

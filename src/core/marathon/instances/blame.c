@@ -683,6 +683,14 @@ void blame_forget_work(struct marathon *m, const char *app_id)
     end_rests(m->blame, work, "that work has ended");
 }
 
+// The scores of work that could start nowhere don't tell a mended agent from a bad one.
+void blame_note_requeue(struct marathon *m, const char *app_id, bool cannot_start)
+{
+    struct work *work = map_get(&m->blame->works, app_id);
+    if (work != NULL && (work->was_given_up || cannot_start))
+        drop_work(m->blame, work, "that work was requeued");
+}
+
 // ---- life cycle ----
 
 static void on_offers_due(struct timer *timer, struct instant now)

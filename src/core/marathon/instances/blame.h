@@ -32,6 +32,8 @@ bool blame_suspects(const struct instance *i, const Mesos__V1__TaskStatus *statu
 void blame_start_elsewhere(struct instance *i);
 void blame_forget_agent(struct marathon *m, const char *agent_id); // the master has lost it
 void blame_forget_work(struct marathon *m, const char *app_id);    // it has ended
+// Lets work that was given up begin afresh. `cannot_start`: its owner has given it up.
+void blame_note_requeue(struct marathon *m, const char *app_id, bool cannot_start);
 
 // ---- blame_place.c ----
 // Returns whether the work has an agent to avoid, so that the order of offers matters.

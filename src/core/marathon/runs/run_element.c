@@ -167,14 +167,13 @@ static void set_cause(struct run *run, struct element *e, const char *text)
     AUTO_BUF struct buf general = BUF_INIT;
     if (keep_message(run, e, cut, MESSAGES_MAX))
         return;
-    // Only its message tells that an element has not started.
-    if (text_starts_with(text, TASK_UNSTARTED_TEXT)) {
-        run_set_note(run, &e->message, TASK_UNSTARTED_TEXT "see the run's earlier messages");
-        return;
-    }
     run_put_general_text(cut, &general);
-    if (general.size > 0)
-        keep_message(run, e, general.data, 2 * MESSAGES_MAX);
+    if (general.size > 0 && keep_message(run, e, general.data, 2 * MESSAGES_MAX))
+        return;
+    // Only its message tells that an element has not started.
+    if (text_starts_with(text, TASK_UNSTARTED_TEXT))
+        run_set_note(run, &e->message,
+                     TASK_UNSTARTED_TEXT "the run has too many different messages");
 }
 
 static struct element *decide(struct run *run, uint32_t position, enum element_state fate)
@@ -625,6 +624,8 @@ bool run_requeue(struct run *run, uint32_t position, enum hold hold)
     struct element *e = run_change(run, position);
     e->attempt += e->launches > 0;
     e->failures = e->failed_starts = 0;
+    AUTO_FREE char *app_id = run_app_id(run);
+    blame_note_requeue(run->marathon, app_id, run->cannot_start);
     run->cannot_start = false;
     run_set_note(run, &e->message, NULL);
     e->flags = (e->flags & ELEMENT_HAS_BEGUN) | (hold != HOLD_NONE ? ELEMENT_IS_HELD : 0);
