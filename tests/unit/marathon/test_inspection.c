@@ -510,6 +510,23 @@ static void a_handler_of_errors_is_no_trouble_but_a_stranded_element_is(void **s
     finish(&w);
 }
 
+static void a_pipeline_is_no_trouble_while_its_parent_runs(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    expect_answer(&w, "POST", "/v1/runs", "{'array':'1-2','run':{'cmd':'serve'}}", 201, "");
+    submit(&w, "", ",'array':'1-2','after':[{'run':1,'each':true}],'ifImpossible':'wait'");
+    play(&w, 1);
+    end(&w, 1, 1);
+    must_be_quiet = true;
+    play(&w, 25);
+    must_be_quiet = false;
+    end(&w, 2, 0);
+    play(&w, 15);
+    NAMES(&w, "run_dependency_failed 3");
+    finish(&w);
+}
+
 static void a_held_array_is_not_walked(void **state)
 {
     struct world w;
@@ -737,6 +754,7 @@ int main(void)
         cmocka_unit_test(the_missed_last_start_of_a_repetition_is_named),
         cmocka_unit_test(a_job_that_a_new_leader_cannot_start_is_named),
         cmocka_unit_test(a_handler_of_errors_is_no_trouble_but_a_stranded_element_is),
+        cmocka_unit_test(a_pipeline_is_no_trouble_while_its_parent_runs),
         cmocka_unit_test(a_held_array_is_not_walked),
         cmocka_unit_test(stakes_trust_only_what_a_drain_would),
         cmocka_unit_test(no_command_of_the_service_starts_or_ends_work),

@@ -280,11 +280,22 @@ const char *run_reason(const struct run *run, uint32_t position)
     return run->in_queue.is_in ? forecast_reason(run) : "Resources";
 }
 
+// Until then, more elements may become ready at any time.
+static bool have_each_parents_ended(const struct run *run)
+{
+    for (size_t i = 0; i < run->each_count; i++) {
+        const struct run *parent = run->conditions[i].parent;
+        if (parent != NULL && !(outline_run(parent) & HAS_ENDED))
+            return false;
+    }
+    return true;
+}
+
 bool run_is_let_down(const struct run *run)
 {
     if (!run->waits_for_ever)
         return false;
-    if (run->let_down_count > 0 && run->ready_count == 0)
+    if (run->let_down_count > 0 && run->ready_count == 0 && have_each_parents_ended(run))
         return true;
     for (size_t i = run->each_count; run->verdict == VERDICT_NEVER && i < run->condition_count;
          i++) {
