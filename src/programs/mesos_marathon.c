@@ -48,6 +48,7 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
 {
     struct marathon_flags *flags = CONTAINER_OF(daemon, struct marathon_flags, daemon);
     marathon_flags_take_roster(flags);
+    marathon_flags_settle_ui_url(flags);
     struct replica_options options = marathon_flags_place(flags);
     struct replica *replica = NULL;
     daemon_raise_file_limit();

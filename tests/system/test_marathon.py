@@ -317,6 +317,21 @@ def test_command_line(cluster, master):
     assert get("127.0.0.1:%d" % port, "/v2/info").json()["leader"] == "127.0.0.1:%d" % port
 
 
+@pytest.mark.parametrize("given, url, warning", [
+    ("https://localhost/mesos", "https://localhost/mesos", None),
+    ("localhost", "http://localhost", "lacks http:// or https://, so it counts as http://localhost"),
+    ("localhost:5050", "http://localhost:5050", "lacks http:// or https://, so it counts as http://localhost:5050"),
+    ("/mesos", "", "has no effect: '/mesos' is no URL"),
+    ("ftp://localhost", "", "has no effect: 'ftp://localhost' is no URL"),
+])
+def test_the_address_of_the_masters_pages(cluster, master, given, url, warning):
+    """An earlier release started with any value of this variable, so none is refused. The service only shows it."""
+    marathon = Marathon(cluster, master).start({"MARATHON_MESOS_LEADER_UI_URL": given})
+    assert marathon.get("/page/status")["mastersUrl"] == url
+    warnings = [line for line in marathon.read_log().splitlines() if " --mesos_leader_ui_url " in line]
+    assert [warning in line for line in warnings] == ([True] if warning else [])
+
+
 def test_python_client(marathon):
     """Debian's python3-marathon (marathon_client.py)."""
     python = "/usr/bin/python3"

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
@@ -128,7 +129,8 @@ static const struct flag rows[] = {
     ROW(webui_url, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "What the master shows as the framework's page. Not given: the API's address."),
     ROW(mesos_leader_ui_url, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "Where browsers find the masters' pages. Not given: the leading master's address."),
+        "Where browsers find the masters' pages, such as https://mesos.example.org/. A bare host "
+        "counts as http. Not given: the leading master's address."),
     ROW(local_port_min, FLAG_INT, "10000", 0, "The least number for a service port that is found."),
     ROW(local_port_max, FLAG_INT, "20000", 0, "The greatest one."),
     ROW(default_network_name, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
@@ -356,6 +358,24 @@ static int check_endpoints(const struct marathon_flags *f, struct error *err)
             return error_wrap(err, r, "Flag 'http_endpoints'");
     }
     return 0;
+}
+
+// No value is refused, since an earlier release started with any MARATHON_MESOS_LEADER_UI_URL.
+void marathon_flags_settle_ui_url(struct marathon_flags *f)
+{
+    AUTO_FREE char *given = TAKE_PTR(f->mesos_leader_ui_url);
+    if (given == NULL)
+        return;
+    bool is_bare = strstr(given, "://") == NULL && given[0] != '/';
+    AUTO_FREE char *url = mem_printf("%s%s", is_bare ? "http://" : "", given);
+    struct error err;
+    if (asker_check_url(url, &err) < 0) {
+        log_warning("--mesos_leader_ui_url has no effect: %s", err.text);
+        return;
+    }
+    if (is_bare)
+        log_warning("--mesos_leader_ui_url lacks http:// or https://, so it counts as %s", url);
+    f->mesos_leader_ui_url = TAKE_PTR(url);
 }
 
 static int read_features(struct marathon_flags *f, struct error *err)

@@ -93,7 +93,9 @@ int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const arg
 // Copies the words, with "--name value" as "--name=value". The caller frees them and the list.
 char **marathon_flags_join(int argc, char *const argv[], int *ret_argc);
 size_t marathon_flags_tables(const struct flag_table **ret_tables);
-// What the flags say about the place of the state.
+// Once the log is open: makes --mesos_leader_ui_url a web address, or drops it. Warns of either.
+void marathon_flags_settle_ui_url(struct marathon_flags *flags);
 // After membership_start: fills in --master and --peers, unless they were given.
 void marathon_flags_take_roster(struct marathon_flags *flags);
+// What the flags say about the place of the state.
 struct replica_options marathon_flags_place(const struct marathon_flags *flags);
