@@ -191,6 +191,17 @@ def test_end_while_a_sync_hangs(cluster, master, sync):
     assert scheduler.wait_end(task_id)["state"] == "TASK_FINISHED"
 
 
+def test_a_stop_does_not_wait_for_its_mark(cluster, master, sync):
+    """The agent has nothing else to write, so only the mark of its orderly stop meets the hanging disk."""
+    skip_under_sanitizers()
+    agent = cluster.start_agent(master, environment=sync.environment)
+    cluster.scheduler(master, checkpoint=False).run("true")  # no task starts before the registration is on the disk
+    sync("hang")
+    agent.stop(timeout=30)
+    assert "A reboot may count as a power cut: the work directory's disk hangs" in agent.read_log()
+    assert not os.path.exists(agent.flags["work_dir"] + "/meta/stopped")
+
+
 def test_a_kill_that_waits_for_the_disk_keeps_its_grace_period(cluster, master, sync):
     skip_under_sanitizers()
     agent = cluster.start_agent(master, environment=sync.environment)

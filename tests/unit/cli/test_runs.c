@@ -52,6 +52,7 @@ static void a_wait_is_told_in_words(void **state)
         {"{`reason`:`Held`,`heldByRestore`:true}", "is held by a restore"},
         {"{`reason`:`NodeResting`,`message`:`Not started: cannot enter /x`}",
          "only a resting agent has room, after: Not started: cannot enter /x"},
+        {"{`state`:`FAILED`,`notStarted`:true}", "not started"},
         {"{`reason`:`OfALaterRelease`}", "OfALaterRelease"},
     };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
