@@ -75,7 +75,8 @@ static bool check_limits(const struct reader *r, const struct shape_field *rule,
         return true;
     AUTO_BUF struct buf limit = BUF_INIT;
     text_put_double(&limit, is_low ? rule->min : rule->max);
-    problem_add(r->p, at, "must be %s %s", is_low ? "at least" : "at most", limit.data);
+    int size = (int)limit.size - (text_ends_with(limit.data, ".0") ? 2 : 0);
+    problem_add(r->p, at, "must be %s %.*s", is_low ? "at least" : "at most", size, limit.data);
     return false;
 }
 

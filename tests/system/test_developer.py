@@ -5,6 +5,7 @@ import json
 import re
 import signal
 import socket
+import subprocess
 import urllib.parse
 
 import pytest
@@ -80,7 +81,8 @@ def test_mistakes_in_yaml_have_lines(day):
     assert "line 6, /apps(1)/cpus: must be at least" in day.run("app deploy - --dry-run", group)[2]
     assert "line 3, /containers(0)/resources/cpus" in day.run("app deploy -", POD.replace("0.1", "x"))[2]
     assert "line 2, /cpus" in day.run("app deploy -", '{"id": "a", "cmd": "true",\n"cpus": "1"}')[2]
-    assert "-, line 2: the id is not valid" in day.run("app deploy -", "cmd: x\nid: My_App")[2]
+    status, _, errors = day.run("app deploy -", "cmd: x\nid: My_App")
+    assert status == FAILED and "-, line 2: the id is not valid: each part" in errors
     assert "`mesos job add`" in day.run("app deploy -", "id: j\nrun: {cmd: x}")[2]
     assert "line 4, /run/retrys: is no field" in day.run("job add -", "id: j\nrun:\n  cmd: true\n  retrys: 1\n")[2]
     assert day.run("app deploy -", "id: a\n cmd: b")[::2] == (USAGE, "mesos: -: line 2, column 5: mapping values are not allowed in this "
@@ -98,12 +100,14 @@ def test_previews_and_versions(day):
     assert (done["id"], done["done"], done["waited"]) == ("/shop/web", "deploy", True) and done["deploymentId"]
     assert day.deploy(idle, "--dry-run") == "No app or pod would change.\n"
     assert day.deploy(WEB.replace("1.10", "1.20").replace("oops", "ouch"), "--dry-run").splitlines() == [
-        "/shop/web would replace its 0 instances with 2 new",
+        "/shop/web would change, and start 2 instances",
         "  - /cmd, line 2: echo oops >&2", "  + /cmd, line 2: echo ouch >&2",
         '  - /env/VERSION: "1.10"', '  + /env/VERSION: "1.20"',
         "  - /instances: 0", "  + /instances: 2",
         "This was a dry run: nothing was changed."]
     assert "would change without a restart" in day.deploy(idle + "labels: {a: b}", "--dry-run --no-restart")
+    assert day.run("app deploy - --no-restart", idle.replace("1.10", "2"))[2].endswith("restart: leave out --no-restart\n")
+    assert day.deploy(WEB, "--dry-run -q") == "/shop/web\n" and day.deploy(idle, "--wait -q") == ""
     assert "/shop/web would be deleted" in day.deploy("id: shop\napps: []", "--dry-run")
     assert "/news would be created, with 1 instance\n" in day.deploy(POD, "--dry-run")
     change, = json.loads(day.deploy(WEB, "--dry-run -o json"))["changes"]
@@ -122,7 +126,7 @@ def test_previews_and_versions(day):
     for verb in ("versions", "info", "rollback", "restart", "continue"):
         day.cli.fails("app %s web.shop" % verb, NOT_FOUND, "is '/shop/web' meant?")
     day.cli.fails("app logs shop/web", NOT_FOUND, "has no instance that runs")
-    day.deploy(WEB, "")  # there is no agent
+    assert "has accepted the file" in day.deploy(WEB, "")  # there is no agent
     assert "needs --force" in day.deploy(idle, "--dry-run")
     assert day.cli.json("app scale shop/web 0 --force")["waited"] is False
     assert day.cli.json("app delete shop/web --yes")["done"] == "delete"
@@ -191,6 +195,13 @@ def test_logs_and_shells(day, agent):
     assert cli("app exec --instance=%s shop/web -- printenv MESOS_TASK_ID" % names[1]) == tasks[1] + "\n"
     assert json.loads(cli("app exec -o json shop/web echo hi")) == {"file": "stdout", "line": "hi"}
     assert day.run("app exec shop/web", "echo $MODE; exit 7") == (7, "0755\n", "")
+    assert day.run("app exec shop/web cat", "data\n") == (0, "data\n", "")
+    unread = day.cluster.popen(cli.command("app exec shop/web true"), env=cli.environment, stdin=subprocess.PIPE)
+    with unread.stdin:
+        assert unread.wait(30) == 0
+    assert cli.terminal("app exec shop/web sh").wait("give -it").wait_end() == 0
+    assert "would replace its 2 instances with 2 new" in day.deploy(WEB.replace("1.10", "2"), "--dry-run")
+    assert "and stop its 2 instances" in day.deploy(WEB.replace("1.10", "2").replace("instances: 2", "instances: 0"), "--dry-run")
     shell = cli.terminal("app exec shop/web").wait("one of 2").keys("tty; exit 3\n").wait("/dev/pts/")
     assert shell.wait_end() == 3
     cli.fails("app exec web true", NOT_RUN, "is '/shop/web' meant?")
@@ -215,6 +226,7 @@ def test_a_paused_change_continues(day, agent):
     day.deploy(WEB)
     day.deploy(WEB.replace("1.10", "2.0").replace("minReadySeconds: 0", "minReadySeconds: 0, steps: [{instances: 1}]"), "")
     wait_for(lambda: re.search("Outdated: +1 .*mesos app continue", day.cli("app info shop/web"), re.DOTALL), what="the pause")
+    assert set(re.findall(r" - +(current|earlier)\n", day.cli("app info shop/web"))) == {"current", "earlier"}
     assert day.cli("app exec shop/web printenv VERSION") == "2.0\n"
     assert day.cli.json("app continue shop/web --wait")["done"] == "continue"
 
@@ -266,12 +278,25 @@ def test_a_failing_program_has_the_last_word(day, cluster, master):
     day.deploy(WEB)
     status, out, errors = day.run("app deploy - --wait -o json", "id: shop/web\nupgradeStrategy: {timeoutSeconds: 4}\n" + crash)
     words = "  Its last output:\n  | starting\n  Its last errors:\n  | ?[2Jno config\n"
-    assert (status, out) == (FAILED, "") and errors.count(words) == 1 and "was rolled back" in errors
+    assert sorted(json.loads(out)) == ["deploymentId", "id", "version", "waited"]
+    assert status == FAILED and errors.count(words) == 1 and "was rolled back" in errors
     assert "with an earlier definition\n" + words in day.cli("app info shop/web")
     assert day.cli("app logs --failed --stdout shop/web").endswith(" | starting\n")
     assert [row["STATE"] for row in day.cli.rows("app versions shop/web")] == ["current", "given up", "earlier"]
     assert new.wait(60) == FAILED and read_new().count(words) == 1 and "keeps failing" in read_new()
     wait_for(lambda: "  | wrong port\n  Its health check: " in read_sick(), 30, "the lines of the unhealthy one")
+    assert {row["APP"]: row["HEALTHY"] for row in day.cli.rows("app list")} == {"/new": "-", "/shop/web": "-", "/sick": "0"}
+    assert re.search("not healthy +current\n", day.cli("app info sick"))
+
+
+def test_a_new_app_that_cannot_be_started_fails_the_wait(day, agent):
+    small = "cpus: 0.1\nmem: 16\n"
+    files = {"args": "id: h/args\nargs: [nosuch]\n" + small, "fetch": "id: fetch\ncmd: x\nfetch: [{uri: /nope.tgz}]\n" + small}
+    waits = [day.start("app deploy --wait --watch=1 -q " + day.write(name + ".yaml", text), name) for name, text in files.items()]
+    for process, read in waits:
+        assert process.wait(60) == FAILED and "keeps failing to start" in read() and "--force" in read()
+    wait_for(lambda: [row["STATE"] for row in day.cli.rows("app list")] == ["failing"] * 2, what="the states")
+    assert day.cli("app scale fetch 0 --force --wait -q") == day.cli("app delete h/args --yes -q") == ""
 
 
 def test_a_new_app_that_comes_up_after_failures_is_done(day, agent):

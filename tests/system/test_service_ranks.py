@@ -293,6 +293,18 @@ def test_commands(secure):
     assert tried == known | {"mesos agent rests"} | set(os.listdir(os.path.join(BIN, "slurm")))
 
 
+def test_an_outline_is_not_taken_for_the_whole(secure):
+    app = {"id": "/outlined", **WORK, "instances": 0, "portDefinitions": []}
+    old = ask(secure, "bob", "POST", "/v2/apps", app).json()["version"]
+    assert ask(secure, "bob", "PUT", "/v2/apps/outlined?force=true", {"env": {"A": "other"}}).status == 200
+    shown = secure.mesos("ann", "app", "versions", "outlined", old)
+    assert "The outline is the same" in shown and "Nothing has changed" not in shown
+    assert json.loads(secure.mesos("ann", "app", "versions", "outlined", "-o", "json"))[0]["outline"]
+    for more in ([], [old]):
+        done = secure.run("ann", "mesos", "app", "rollback", "outlined", *more)
+        assert done.returncode == 6 and re.search(REFUSED, done.stderr), done.stderr
+
+
 # ---- jobs ----
 
 def shell(secure, who, script, **environment):

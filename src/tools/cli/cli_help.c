@@ -244,7 +244,10 @@ static void put_page_command(const struct cli_command *command, struct buf *out)
 
 void cli_put_page(struct buf *out)
 {
-    buf_puts(out, "## Flags of every command\n\n| flag | |\n|---|---|\n");
+    buf_puts(out, "## Flags of every command\n\n"
+                  "A command refuses one of these if it has no use for it, as `app logs` refuses "
+                  "`-q`. Its `--help` lists those that it takes.\n\n"
+                  "| flag | |\n|---|---|\n");
     for (const struct cli_flag *flag = cli_global_flags; flag->name != NULL; flag++) {
         buf_puts(out, "| `");
         put_flag_name(flag, out);

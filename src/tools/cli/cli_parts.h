@@ -65,7 +65,7 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
 const char *cli_app_path(struct cli *cli, const char *root, const char *id, const char *rest);
 const char *cli_json_text(struct cli *cli, const struct json_tree *json); // in the arena
 void cli_app_put_json(struct cli *cli, const struct json_tree *json);
-// An empty table for the tasks of an app or a pod: TASK, STATE, HOST, PORTS.
+// An empty table for the tasks of an app or a pod: TASK, STATE, HOST, PORTS, HEALTH, DEFINITION.
 struct cli_table *cli_app_task_table(struct cli *cli);
 int cli_app_put_waiting(struct cli *cli, const char *id, struct error *err); // from /v2/queue
 
@@ -86,7 +86,8 @@ int cli_pod_list(struct cli *cli, struct json_tree **ret_pods, struct error *err
 int cli_pod_find(struct cli *cli, const char *id, struct json_tree **ret_pod,
                  struct error *err); // NULL if there is no such pod
 const char *cli_pod_state(const struct json_tree *status);
-void cli_pod_add_row(struct cli *cli, struct cli_table *table, const struct json_tree *status);
+void cli_pod_add_row(struct cli *cli, struct cli_table *table, const struct json_tree *status,
+                     const struct json_tree *queue);
 int cli_pod_info(struct cli *cli, const char *id, struct error *err);
 void cli_pod_set_instances(struct cli *cli, struct json_tree *pod, uint64_t instances);
 

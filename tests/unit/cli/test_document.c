@@ -131,6 +131,10 @@ static void mistakes_name_their_lines(void **state)
     refuse("-", "id: a\n<<: b", "line 2: << takes");
     refuse("-", "id: a\ncron: */5 * * * *", "Quote a text that begins with * or &");
     refuse("-", "id:a", "a space behind");
+    refuse("-", "id: a\nenv: {A:b}", "line 2");
+    refuse("-", "```yaml\nid: a\n```", "Markdown");
+    refuse("-", "id: a\ncmd:\u00a0x\nmem: 1", "Line 2 has a no-break space");
+    refuse("-", "id:\u00a0x", "Line 1 has a no-break space");
     refuse("a.yml", "# nothing\n", "it is empty");
     refuse("a.json", "id: a", "must end with .yaml");
     refuse("-", "{id: a}", "at line 1, column 2");

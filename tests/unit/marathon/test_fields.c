@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "marathon/definition/doc.h"
+#include "marathon/instances/status.h"
 
 // The JSON in this file has apostrophes for quotation marks.
 static char *quoted(struct world *w, const char *text)
@@ -216,6 +217,58 @@ static void test_the_stored_form(void **state)
     }
 }
 
+#define AT_PORT(id, more) "{'id':'" id "','cmd':'x','portDefinitions':[{'port':10000}]" more "}"
+
+static void test_a_taken_service_port_is_named(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 1);
+    ask(&w, "POST", "/v2/apps", APP(""), 201);
+    ask(&w, "PUT", "/v2/apps/a?force=true", AT_PORT("a", ",'requirePorts':true"), 200);
+    expect_part(&w, "service port", false);
+    ask(&w, "PUT", "/v2/apps/b?plan=true", AT_PORT("b", ""), 200);
+    expect_part(&w, "/b: /a has the service port 10000 too", true);
+    ask(&w, "PUT", "/v2/apps/b?plan=true", AT_PORT("b", ",'requirePorts':true"), 200);
+    expect_part(&w, "service port", false);
+    // One that goes away leaves its port.
+    ask(&w, "PUT", "/v2/groups?force=true",
+        "{'id':'/','apps':[" AT_PORT("b", "") "," AT_PORT("c", "") "]}", 200);
+    expect_part(&w, "/c: /b has the service port 10000 too", true);
+    expect_part(&w, "/a has", false);
+    ask(&w, "PUT", "/v2/apps/c?force=true", "{'instances':2}", 200);
+    expect_part(&w, "service port", false);
+    world_close(&w);
+}
+
+static void test_a_kill_for_memory_names_the_field(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 1);
+    ask(&w, "POST", "/v2/apps", APP(",'mem':32"), 201);
+    world_turn(&w, 10);
+    struct world_task *task = world_task(&w, "/a", 0);
+    ask(&w, "PUT", "/v2/apps/a?force=true", "{'mem':1000000}", 200); // which finds no room
+    task->reason = REASON(CONTAINER_LIMITATION_MEMORY);
+    task->message = "Memory limit exceeded: Requested: 64MB Maximum Used: 64MB";
+    world_end_task(&w, task, TASK(FAILED));
+    world_turn(&w, 3);
+    ask(&w, "GET", "/v2/apps/a", NULL, 200);
+    expect_part(&w, "'Memory limit exceeded: it asked for 32 MB'", true);
+    world_close(&w);
+}
+
+static void test_a_whole_limit_has_no_fraction(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 1);
+    ask(&w, "POST", "/v2/apps", APP(",'instances':-1"), 422);
+    expect_part(&w, "'must be at least 0'", true);
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -225,6 +278,9 @@ int main(void)
         cmocka_unit_test(test_unknown_fields_are_named),
         cmocka_unit_test(test_unknown_fields_stay_until_they_are_mended),
         cmocka_unit_test(test_the_stored_form),
+        cmocka_unit_test(test_a_taken_service_port_is_named),
+        cmocka_unit_test(test_a_kill_for_memory_names_the_field),
+        cmocka_unit_test(test_a_whole_limit_has_no_fraction),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,8 @@
 //
 // Which version an app's waiting instances get, and what follows when a task ends.
 
+#include <string.h>
+
 #include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
 #include "marathon/apps/settle.h"
@@ -74,11 +76,28 @@ static bool is_apps_fault(const struct instance *i, const Mesos__V1__TaskStatus 
     return !status_has_reason(status, REASON(INVALID_OFFERS)); // the offer had merely expired
 }
 
+// The agent's message counts the executor's allowance as requested. Returns NULL for other ends.
+static char *explain_memory(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (i->task_count > 0 || !status_has_reason(status, REASON(CONTAINER_LIMITATION_MEMORY)))
+        return NULL;
+    if (status->message == NULL || strstr(status->message, "Requested: ") == NULL)
+        return NULL;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct kept_version *kept = app_version_find(i->app, i->version);
+    const Marathon__App *definition = instance_is_outdated(i)
+                                          ? app_parse(WIRE_GET(kept, text), arena)
+                                          : i->app->current.definition;
+    if (definition == NULL || definition->resource_limits != NULL)
+        return NULL; // with a limit of its own, `mem` is not what it has exceeded
+    return mem_printf("Memory limit exceeded: it asked for %.12g MB", definition->mem);
+}
+
 static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     AUTO_FREE char *why =
         i->is_condemned ? mem_printf("Killed since its health check failed: %s", health_cause(i))
-                        : NULL;
+                        : explain_memory(i, status);
     struct task_failure failure = {
         .task_id = status->task_id->value,
         .state = task_state_name(status->state),

@@ -227,6 +227,7 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
             return false;
         warn_of_predecessor(c, &changes[i]);
     }
+    warn_of_service_ports(c, changes, count);
     struct change_set set = {
         .arena = c->arena,
         .changes = changes,

@@ -34,6 +34,8 @@ void rest_app_tasks(struct rest_call *c); // /v2/apps/ID/tasks, in rest_tasks.c
 // ---- warnings.c ----
 void warn_of_orphans(struct rest_call *c); // tasks and volumes that belong to nothing
 void warn_of_app(struct rest_call *c, const struct app *app);
+// Before the changes are made, while the ports that are to be assigned are still 0.
+void warn_of_service_ports(struct rest_call *c, const struct change *changes, size_t count);
 void warn_of_group(struct rest_call *c, const char *id);
 void warn_of_kept_unknown(struct rest_call *c, const struct app *app);
 void warnings_keep_unknown(struct app *app, const struct change *change); // after the change

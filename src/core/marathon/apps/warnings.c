@@ -82,6 +82,61 @@ static void warn_of_volume(struct rest_call *c, const struct app *app, const cha
             app->id, inner, host);
 }
 
+// ---- service ports ----
+
+// `holders` has a definition for each port.
+static void hold_ports(const Marathon__App **holders, const Marathon__App *definition)
+{
+    for (size_t at = 0; at < definition_port_count(definition); at++) {
+        int32_t port = *definition_service_port(definition, at);
+        if (port != 0 && holders[port] == NULL)
+            holders[port] = definition;
+    }
+}
+
+static void warn_of_held(struct rest_call *c, const Marathon__App **holders,
+                         const Marathon__App *definition)
+{
+    for (size_t at = 0; at < definition_port_count(definition); at++) {
+        int32_t port = *definition_service_port(definition, at);
+        const Marathon__App *other = holders[port];
+        if (other == NULL)
+            continue;
+        if (other->require_ports && definition->require_ports)
+            continue; // both mean a port of their hosts, as the servers of a group do
+        rest_warn(c,
+                  "%s: %s has the service port %d too, and a load balancer serves only one app at "
+                  "a port. Choose another one, or leave it out to get a free one",
+                  definition->id, other->id, port);
+    }
+}
+
+static bool is_given(const struct change *change)
+{
+    return change->definition != NULL && (change->is_written || change->is_copy);
+}
+
+void warn_of_service_ports(struct rest_call *c, const struct change *changes, size_t count)
+{
+    AUTO_FREE const Marathon__App **holders = mem_calloc(UINT16_MAX + 1, sizeof(void *));
+    struct map replaced = MAP_INIT;
+    for (size_t i = 0; i < count; i++)
+        if (changes[i].definition == NULL || is_given(&changes[i]))
+            map_put(&replaced, changes[i].id, c);
+    MAP_FOREACH (&c->marathon->apps->by_id, entry) {
+        const struct app *app = entry->value;
+        if (!app->is_removed && !map_has(&replaced, app->id))
+            hold_ports(holders, app->current.definition);
+    }
+    map_free(&replaced);
+    for (size_t i = 0; i < count; i++) {
+        if (!is_given(&changes[i]))
+            continue;
+        warn_of_held(c, holders, changes[i].definition);
+        hold_ports(holders, changes[i].definition);
+    }
+}
+
 // ---- health ----
 
 static void warn_of_doubt(struct rest_call *c, const struct app *app)

@@ -39,6 +39,9 @@ static unsigned line_of(const struct reader *r)
 static const char *find_hint(const struct reader *r)
 {
     const char *problem = r->parser.problem;
+    bool has_fence = text_starts_with(r->text, "```") || strstr(r->text, "\n```") != NULL;
+    if (has_fence && strstr(problem, "cannot start any token") != NULL)
+        return ". Remove the lines with Markdown's ```";
     if (strstr(problem, "mapping values are not allowed") != NULL)
         return ". Check the indentation, and put a text with ': ' in quotes";
     if (strstr(problem, "cannot start any token") != NULL || strstr(problem, "tab char") != NULL)
@@ -50,6 +53,19 @@ static const char *find_hint(const struct reader *r)
     if (strstr(problem, "alphabetic or numeric") != NULL)
         return ". Quote a text that begins with * or &";
     return "";
+}
+
+// Such a colon does not end a key. The parser may fail some lines later.
+static const char *find_odd_colon(const struct reader *r)
+{
+    const char *colon = strstr(r->text, ":\u00a0");
+    size_t line = 1;
+    if (colon == NULL)
+        return "";
+    for (const char *at = r->text; at < colon; at++)
+        line += *at == '\n';
+    return arena_printf(r->arena, ". Line %zu has a no-break space behind a colon: use a plain one",
+                        line);
 }
 
 static int explain_failure(const struct reader *r)
@@ -66,8 +82,9 @@ static int explain_failure(const struct reader *r)
     if (p->context != NULL && p->context_mark.line != p->problem_mark.line)
         context =
             arena_printf(r->arena, ", %s from line %zu", p->context, p->context_mark.line + 1);
-    return error_set(r->err, -EBADMSG, "line %zu, column %zu: %s%s%s", p->problem_mark.line + 1,
-                     p->problem_mark.column + 1, p->problem, context, find_hint(r));
+    return error_set(r->err, -EBADMSG, "line %zu, column %zu: %s%s%s%s", p->problem_mark.line + 1,
+                     p->problem_mark.column + 1, p->problem, context, find_hint(r),
+                     find_odd_colon(r));
 }
 
 static int next_event(struct reader *r)
@@ -310,6 +327,11 @@ static int read_member(struct reader *r, unsigned depth, struct members *m)
         code = read_value(r, depth + 1, &value);
     if (code < 0)
         return code;
+    bool is_glued = !m->is_block && key->is_bare && strchr(name, ':') != NULL;
+    if (is_glued && value->is_bare && value->tree.text[0] == '\0')
+        return error_set(r->err, -EBADMSG,
+                         "line %u: '%.100s' is a key without a value. Put a space behind the colon",
+                         key->line, name);
     value->line = key->line;
     value->is_key_loose = key->is_bare && m->is_block;
     if (is_merge) {
@@ -415,8 +437,8 @@ static int read_stream(struct reader *r, struct json_tree **ret_root)
     if (root->tree.type == JSON_TREE_TEXT)
         return error_set(r->err, -EBADMSG,
                          "line %u: a definition has fields such as 'id: web', with a space behind "
-                         "the colon",
-                         root->line);
+                         "the colon%s",
+                         root->line, find_odd_colon(r));
     *ret_root = &root->tree;
     return 0;
 }

@@ -31,7 +31,8 @@ struct cli_change {
 // Sends a change, waits for it with --wait, and then reports it.
 int cli_app_change(struct cli *cli, const struct cli_change *change, struct error *err);
 struct cli_change cli_pod_change(struct cli *cli, const struct json_tree *pod, const char *done);
-// Prints the result of -o json. `verb` is what was done. `answer` is the service's, or NULL.
+// Prints the result of -o json. `verb` is what was done, or NULL after a failure. `answer` is the
+// service's, or NULL.
 void cli_app_put_result(struct cli *cli, const char *id, const char *verb,
                         const struct json_tree *answer);
 // Shows what the change would do, and changes nothing (cli_app_preview.c).
@@ -55,6 +56,7 @@ struct app_task {
     const char *agent_id;  // "" if the service does not say
     const char *host;      // likewise
     const char *state;     // "TASK_RUNNING"
+    const char *health;    // for people; NULL: it has no checks, or is a failure
     bool is_current;       // it has the newest definition
     bool is_ready;         // it runs, and passes its health checks
     const char *message, *ended, *version; // of a failure; each may be ""
@@ -134,9 +136,29 @@ void cli_app_tell_failure(struct cli *cli, const struct app_view *view,
                           const struct app_task *failure);
 // The same for a current task that runs, and is not healthy.
 void cli_app_tell_unhealthy(struct cli *cli, const struct app_view *view);
-// Waits until the change's new apps and pods have run for a moment, or fails if one keeps failing
-// (cli_app_watch.c).
-int cli_app_watch_new(struct cli *cli, const struct cli_change *change, struct error *err);
+
+// ---- new apps and pods (cli_app_watch.c) ----
+
+// Remembers the failures of those that the change creates.
+struct app_watch *cli_app_watch_begin(struct cli *cli, const struct cli_change *change);
+void cli_app_watch_end(struct app_watch *watch);
+// For an app that the deployment waits for. Fails if it is new, and keeps failing.
+int cli_app_watch_start(struct cli *cli, struct app_watch *watch, const struct app_view *view,
+                        struct error *err);
+// After the deployment: waits until all have run for a moment, or fails if one keeps failing.
+int cli_app_watch_new(struct cli *cli, struct app_watch *watch, struct error *err);
+// cli_app_wait, or cli_pod_wait if `deployment` is NULL, with cli_app_watch_start (cli_app_wait.c).
+int cli_app_wait_watching(struct cli *cli, const char *deployment, const char *pod,
+                          struct app_watch *watch, struct error *err);
+
+// ---- states (cli_apps.c) ----
+
+// Returns the entries of /v2/queue, or an empty list if the service does not give them.
+const struct json_tree *cli_app_queue(struct cli *cli);
+// Returns "failing" if the app's or pod's next start is delayed, and otherwise `state`.
+const char *cli_app_failing_or(const struct json_tree *queue, const char *id, const char *state);
+// Ends a row of cli_app_task_table.
+void cli_app_add_condition(struct cli_table *table, const struct app_task *task);
 
 // ---- commands ----
 

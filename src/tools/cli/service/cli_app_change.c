@@ -18,7 +18,8 @@ void cli_app_put_result(struct cli *cli, const char *id, const char *verb,
     json_object_open(&w);
     if (id != NULL)
         json_key_string(&w, "id", id[0] == '/' ? id : arena_printf(cli->arena, "/%s", id));
-    json_key_string(&w, "done", verb);
+    if (verb != NULL)
+        json_key_string(&w, "done", verb);
     json_key_bool(&w, "waited", cli_has_flag(cli, "wait"));
     for (size_t i = 0; answer != NULL && i < ARRAY_COUNT(passed); i++) {
         if (json_tree_has(answer, passed[i])) {
@@ -65,19 +66,22 @@ static int check_pod(struct cli *cli, const struct json_tree *kept, struct error
 static int wait_for_change(struct cli *cli, const struct cli_change *change,
                            const struct json_tree *answer, struct error *err)
 {
+    struct app_watch *watch = cli_app_watch_begin(cli, change);
     int r;
     if (change->is_pod) {
-        r = cli_pod_wait(cli, answer != NULL ? json_tree_text(answer, "id") : change->id, err);
+        const char *id = answer != NULL ? json_tree_text(answer, "id") : change->id;
+        r = cli_app_wait_watching(cli, NULL, id, watch, err);
         if (r == 0 && answer != NULL)
             r = check_pod(cli, answer, err);
     } else {
-        r = cli_app_wait(cli, json_tree_text(answer, "deploymentId"), err);
+        r = cli_app_wait_watching(cli, json_tree_text(answer, "deploymentId"), NULL, watch, err);
         if (r == 0 && strcmp(change->method, "DELETE") != 0)
             r = cli_app_check(cli, change->target, change->body, json_tree_text(answer, "version"),
                               err);
     }
-    if (r == 0 && change->created != NULL)
-        r = cli_app_watch_new(cli, change, err);
+    if (r == 0)
+        r = cli_app_watch_new(cli, watch, err);
+    cli_app_watch_end(watch);
     cli_progress_end();
     return r;
 }
@@ -96,6 +100,8 @@ int cli_app_change(struct cli *cli, const struct cli_change *change, struct erro
         json_tree_read(cli->arena, change->body, strlen(change->body), &sent, NULL) == 0)
         cli_app_warn_of_size(cli, change->is_pod ? answer : sent);
     r = cli_has_flag(cli, "wait") ? wait_for_change(cli, change, answer, err) : 0;
+    if (r != 0 && cli->output == CLI_JSON)
+        cli_app_put_result(cli, change->id, NULL, answer);
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON)

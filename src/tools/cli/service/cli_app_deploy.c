@@ -170,6 +170,8 @@ static int make_change(struct cli *cli, const struct json_tree *file, const char
     } else {
         change = cli_pod_change(cli, file, "The pod is as the file says");
     }
+    if (!cli_has_flag(cli, "wait"))
+        change.done = "The service has accepted the file. `mesos app list` shows what runs";
     *ret_change = change;
     return 0;
 }
@@ -187,15 +189,23 @@ static int prepare_group(struct cli *cli, const char *text, struct json_tree *cr
     return confirm_losses(cli, plan, err);
 }
 
-// Adds what the service cannot know of a refused file. Returns `code`.
+// Adds what the service cannot know of a refused file. Returns the error's code.
 static int explain_refusal(struct cli *cli, const struct json_tree *file, int code,
                            struct error *err)
 {
+    if (code == 0)
+        return 0;
+    const char *text = arena_strdup(cli->arena, err->text);
     // The id is part of the request's path, so a bad one gets 404.
     if (code == CLI_ERROR_NOT_FOUND && cli->status == 404 &&
-        strstr(err->text, "There is nothing at") != NULL)
-        return cli_wrap(err, code, "%s, line %u: the id is not valid", cli->words[0],
-                        cli_app_line_of_id());
+        strstr(text, "There is nothing at") != NULL) {
+        const char *rule = strstr(text, "': ");
+        return error_set(err, CLI_ERROR_FAILED, "%s, line %u: the id is not valid%s", cli->words[0],
+                         cli_app_line_of_id(), rule != NULL ? rule + 1 : "");
+    }
+    const char *advice = strstr(text, "ask without restart=false");
+    if (advice != NULL)
+        return error_set(err, code, "%.*sleave out --no-restart", (int)(advice - text), text);
     if (code == CLI_ERROR_FAILED && cli->status == 422 &&
         json_tree_get(file, "run")->type == JSON_TREE_OBJECT)
         return cli_wrap(err, code, "%s looks like a job, which `mesos job add` takes",
@@ -228,7 +238,7 @@ int cli_app_deploy(struct cli *cli, struct error *err)
     if (r == 0)
         r = make_change(cli, file, text, &change, err);
     if (r == 0 && is_group(file) && !is_dry)
-        r = prepare_group(cli, text, created, err);
+        r = explain_refusal(cli, file, prepare_group(cli, text, created, err), err);
     if (r != 0)
         return r;
     if (is_group(file))

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/cli_commands.h"
@@ -33,13 +34,20 @@ static const struct app_task *choose(const struct cli *cli, const struct app_vie
     return best;
 }
 
+// Whether standard input is a pipe or a file. A terminal and /dev/null are devices.
+static bool has_input(void)
+{
+    struct stat status;
+    return fstat(STDIN_FILENO, &status) == 0 && !S_ISCHR(status.st_mode);
+}
+
 static int read_command(const struct cli *cli, struct cli_exec *ret_exec, struct error *err)
 {
     static char shell[] = "sh";
     static char *default_words[] = {shell, NULL};
     struct cli_exec exec = {
         .words = cli->words + 1,
-        .is_interactive = cli_has_flag(cli, "interactive"),
+        .is_interactive = cli_has_flag(cli, "interactive") || has_input(),
         .is_terminal = cli_has_flag(cli, "tty"),
     };
     if (exec.words[0] != NULL && strcmp(exec.words[0], "--") == 0)
@@ -73,6 +81,9 @@ int cli_app_exec(struct cli *cli, struct error *err)
     const struct app_task *task = choose(cli, &view);
     if (task == NULL)
         return cli_app_refuse_selection(cli, &view, err);
+    // A program without arguments is often one that prompts. It would end without a word.
+    if (!exec.is_interactive && exec.words[1] == NULL && isatty(STDIN_FILENO))
+        fputs("mesos: the command gets no input; for a shell or a prompt, give -it\n", stderr);
     r = cli_app_find_place(cli, &places, task, true, &place, err);
     if (r == 0 && !place.agent->sandbox.has_address)
         r = error_set(err, CLI_ERROR_UNREACHABLE, "The master knows no address of %s", task->host);

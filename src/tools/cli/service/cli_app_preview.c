@@ -48,6 +48,10 @@ static const char *find_effect(struct cli *cli, const struct json_tree *change)
     // Amid a change, some instances may have this definition already.
     if (restarts && json_tree_is_true(change, "locked"))
         return "would replace the instances that run another definition";
+    if (restarts && from == 0)
+        return arena_printf(cli->arena, "would change, and start %s", name_instances(cli, to));
+    if (restarts && to == 0)
+        return arena_printf(cli->arena, "would change, and stop its %s", name_instances(cli, from));
     if (restarts)
         return arena_printf(cli->arena, "would replace its %s with %.0f new",
                             name_instances(cli, from), to);
@@ -60,6 +64,10 @@ static const char *find_effect(struct cli *cli, const struct json_tree *change)
 static void print_change(struct cli *cli, const struct json_tree *change)
 {
     AUTO_BUF struct buf text = BUF_INIT;
+    if (cli->ids_only) {
+        cli_print("%s\n", cli_clean(cli->arena, json_tree_text(change, "id")));
+        return;
+    }
     cli_print(cli->has_colours ? "\033[1m%s\033[0m %s\n" : "%s %s\n",
               cli_clean(cli->arena, json_tree_text(change, "id")), find_effect(cli, change));
     if (json_tree_has(change, "after"))

@@ -99,6 +99,14 @@ static int find_version(struct cli *cli, struct subject *s, struct json_tree **r
     return 0;
 }
 
+// Outlines are alike even if the definitions differ.
+static bool is_outline(struct cli *cli, const char *id)
+{
+    struct app_view view;
+    struct error ignored;
+    return cli_app_view(cli, id, &view, &ignored) == 0 && view.is_outline;
+}
+
 int cli_app_rollback(struct cli *cli, struct error *err)
 {
     const char *id = cli->words[0];
@@ -112,8 +120,14 @@ int cli_app_rollback(struct cli *cli, struct error *err)
                                 : cli_app_path(cli, "/v2/apps", id, "/versions"),
     };
     r = find_version(cli, &s, &found, err);
+    if (r != 0 && s.present == NULL)
+        return cli_app_suggest(cli, r, err);
+    bool finds_none = r == CLI_ERROR_NOT_FOUND || (r == 0 && is_same(cli, s.present, found));
+    if (finds_none && is_outline(cli, id))
+        return error_set(err, CLI_ERROR_DENIED, "%s is another user's, so you may not roll it back",
+                         id);
     if (r != 0)
-        return s.present == NULL ? cli_app_suggest(cli, r, err) : r;
+        return r;
     if (is_same(cli, s.present, found)) {
         if (cli->output == CLI_JSON)
             cli_app_put_result(cli, id, "nothing", NULL);

@@ -62,6 +62,18 @@ static bool is_healthy(const struct json_tree *app, const struct json_tree *task
     return passed >= json_tree_get(app, "healthChecks")->count;
 }
 
+// An outline lacks the checks, but has their results.
+static const char *name_health(const struct json_tree *app, const struct json_tree *task)
+{
+    const struct json_tree *results = json_tree_get(task, "healthCheckResults");
+    if (results->count == 0 && json_tree_get(app, "healthChecks")->count == 0)
+        return NULL;
+    JSON_TREE_FOREACH (results, result)
+        if (!json_tree_is_true(result, "alive"))
+            return "not healthy";
+    return is_healthy(app, task) ? "healthy" : "not healthy";
+}
+
 // A task and a failure have the same fields, but for the id.
 static struct app_task read_app_task(struct arena *arena, const struct json_tree *app,
                                      const struct json_tree *json, const char *id_key)
@@ -93,6 +105,7 @@ static void read_app(struct arena *arena, const struct json_tree *app, const str
     JSON_TREE_FOREACH (tasks, one) {
         struct app_task task = read_app_task(arena, app, one, "id");
         task.is_current = is_current(view, outdated, task.id, task.is_current);
+        task.health = name_health(app, one);
         view->ready += task.is_current && task.is_ready;
         view->tasks[view->task_count++] = task;
     }
@@ -126,6 +139,8 @@ static void read_pod_instance(struct arena *arena, const struct json_tree *insta
         task.state = json_tree_text(one, "status");
         task.is_current = is_newest;
         task.is_ready = strcmp(task.state, "TASK_RUNNING") == 0 && is_container_healthy(one);
+        if (json_tree_get(one, "conditions")->count > 0)
+            task.health = task.is_ready ? "healthy" : "not healthy";
         view->tasks[view->task_count++] = task;
     }
 }

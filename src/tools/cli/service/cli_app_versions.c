@@ -45,8 +45,8 @@ static bool is_listed(const struct json_tree *list, const char *version)
     return false;
 }
 
-// Returns {"version", "current", "givenUp", "definition", "differences"} for each, the newest
-// first. The oldest has no differences.
+// Returns {"version", "current", "givenUp", "outline", "definition", "differences"} for each, the
+// newest first. The oldest has no differences.
 static int read_all(const struct history *h, struct json_tree **ret_rows, struct error *err)
 {
     struct arena *arena = h->cli->arena;
@@ -68,6 +68,7 @@ static int read_all(const struct history *h, struct json_tree **ret_rows, struct
         json_tree_set(row, "version", json_tree_new(arena, JSON_TREE_TEXT, one->text));
         json_tree_set(row, "current", json_tree_new_bool(arena, newer == NULL));
         json_tree_set(row, "givenUp", json_tree_new_bool(arena, !is_listed(finished, one->text)));
+        json_tree_set(row, "outline", json_tree_new_bool(arena, h->view.is_outline));
         json_tree_set(row, "definition", definition);
         if (newer != NULL)
             json_tree_set(newer, "differences",
@@ -142,9 +143,14 @@ static int show_one(const struct history *h, const char *version, struct error *
     }
     cli_diff_put(cli_diff_find(cli->arena, then, now), cli->has_colours, &text);
     if (h->view.is_outline)
-        cli_say(cli, "You see only the outline of another user's work.");
-    cli_say(cli, text.size > 0 ? "What has changed since %s:" : "Nothing has changed since %s.",
-            version);
+        cli_say(cli, "You see only the outline of another user's work. Its command, its variables "
+                     "and more may have changed too.");
+    if (text.size > 0)
+        cli_say(cli, "What has changed since %s:", version);
+    else if (h->view.is_outline)
+        cli_say(cli, "The outline is the same as in %s.", version);
+    else
+        cli_say(cli, "Nothing has changed since %s.", version);
     cli_write(text.data, text.size);
     return 0;
 }

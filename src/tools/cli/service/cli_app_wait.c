@@ -85,6 +85,8 @@ struct why {
     double ready, instances; // of all its apps
     bool is_held;            // by a pause, a lack of room or a failure; then a bar would mislead
     bool tells_failures, tells_unhealthy;
+    struct app_watch *watch; // may be NULL
+    bool is_given_up;        // by the watch
 };
 
 static struct buf *next_part(struct why *why)
@@ -175,7 +177,9 @@ static int add_action(struct cli *cli, const struct json_tree *action,
         cli_app_tell_failure(cli, &view, &view.failures[0]);
     if (why->tells_unhealthy)
         cli_app_tell_unhealthy(cli, &view);
-    return 0;
+    r = why->watch != NULL ? cli_app_watch_start(cli, why->watch, &view, err) : 0;
+    why->is_given_up = r != 0;
+    return r;
 }
 
 static int find_why(struct cli *cli, const struct json_tree *deployment, struct why *why,
@@ -192,6 +196,7 @@ static int find_why(struct cli *cli, const struct json_tree *deployment, struct 
 struct waiting {
     const char *deployment; // NULL: any that affects `pod`
     const char *pod;
+    struct app_watch *watch; // may be NULL
     unsigned round, next_look;
     struct why why; // as last found
 };
@@ -237,14 +242,16 @@ static int look_at_deployment(struct cli *cli, void *ctx, bool *ret_is_over, str
     *ret_is_over = r == 0 && one == NULL;
     if (r == CLI_ERROR_UNREACHABLE)
         cli_progress(cli, "Waiting for the service, which does not answer");
-    if (r != 0 || one == NULL || cli->ids_only)
+    if (r != 0 || one == NULL || (cli->ids_only && w->watch == NULL))
         return r;
     if (++w->round >= w->next_look) {
         double began = cli_now();
         buf_free(&w->why.text);
-        w->why =
-            (struct why){.tells_failures = true, .tells_unhealthy = w->round >= UNHEALTHY_AFTER};
+        w->why = (struct why){.tells_failures = true,
+                              .tells_unhealthy = w->round >= UNHEALTHY_AFTER,
+                              .watch = w->watch};
         r = find_why(cli, one, &w->why, err);
+        *ret_is_over = w->why.is_given_up;
         double busy = fmin(fmax(cli_now() - began, 0), 10);
         w->next_look = w->round + LOOK_EVERY + (unsigned)(busy * ROUNDS_PER_BUSY_S);
     }
@@ -269,6 +276,13 @@ int cli_app_wait(struct cli *cli, const char *deployment, struct error *err)
 int cli_pod_wait(struct cli *cli, const char *id, struct error *err)
 {
     return wait_for(cli, &(struct waiting){.pod = id}, err);
+}
+
+int cli_app_wait_watching(struct cli *cli, const char *deployment, const char *pod,
+                          struct app_watch *watch, struct error *err)
+{
+    struct waiting waiting = {.deployment = deployment, .pod = pod, .watch = watch};
+    return wait_for(cli, &waiting, err);
 }
 
 int cli_app_put_change(struct cli *cli, const struct json_tree *app, struct error *err)

@@ -3,6 +3,7 @@
 // The last part of `mesos app deploy --wait`. The service counts a new app as deployed once its
 // instances have started, even if they fail at once. So the command watches them for a moment. It
 // gives up only at a failure, never during a delay or a slow start, since the app may yet come up.
+// A program that cannot be started at all holds its deployment, so failures count during that too.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "cli/cli_progress.h"
 #include "cli/service/cli_app.h"
 
@@ -27,7 +29,8 @@ struct newcomer {
     bool is_settled;
 };
 
-struct watch {
+struct app_watch {
+    struct map by_path; // -> struct newcomer
     struct newcomer *all;
     size_t count;
     double patience;
@@ -83,7 +86,7 @@ static uintptr_t count_failures(struct cli *cli, struct newcomer *n, const struc
     uintptr_t most = 0;
     for (size_t i = view->failure_count; i > 0; i--) {
         const struct app_task *failure = &view->failures[i - 1];
-        if (!failure->is_current || strcmp(failure->state, "TASK_FAILED") != 0)
+        if (!failure->is_current || !words_have("TASK_FAILED TASK_ERROR", failure->state))
             continue;
         if (map_put(&n->failed, failure->id, n) != NULL)
             continue;
@@ -93,7 +96,20 @@ static uintptr_t count_failures(struct cli *cli, struct newcomer *n, const struc
         map_put(&n->counts, instance, (void *)count);
         most = count > most ? count : most;
     }
+    if (most > 0 && n->failed_at == 0)
+        n->failed_at = cli_now();
     return most;
+}
+
+// `most` is the result of count_failures.
+static bool has_kept_failing(const struct newcomer *n, const struct app_view *view, uintptr_t most,
+                             double patience)
+{
+    if (most == 0 || cli_now() - n->failed_at < patience)
+        return false;
+    // An old Marathon gives each launch a new instance.
+    return most > FAILURES_FORGIVEN ||
+           (double)n->failed.count > FAILURES_FORGIVEN * view->instances;
 }
 
 // Returns whether it has kept failing.
@@ -105,21 +121,54 @@ static bool judge(struct cli *cli, struct newcomer *n, const struct app_view *vi
         return false;
     }
     uintptr_t most = count_failures(cli, n, view);
-    if (most > 0 && n->failed_at == 0)
-        n->failed_at = now;
     n->has_finished = (n->has_finished && most == 0) || has_finished(cli, view);
     bool is_short = n->failed_at != 0 && view->ready < view->instances && !n->has_finished;
     if (most > 0 || is_short)
         n->since = now;
     n->is_settled = now - n->since >= ready_time;
-    if (most == 0 || now - n->failed_at < patience)
-        return false;
-    // An old Marathon gives each launch a new instance.
-    return most > FAILURES_FORGIVEN ||
-           (double)n->failed.count > FAILURES_FORGIVEN * view->instances;
+    return has_kept_failing(n, view, most, patience);
 }
 
 // ---- the watch ----
+
+struct app_watch *cli_app_watch_begin(struct cli *cli, const struct cli_change *change)
+{
+    struct app_watch *watch = arena_calloc(cli->arena, 1, sizeof(*watch));
+    watch->patience = change->patience;
+    if (change->created == NULL)
+        return watch;
+    watch->all = arena_calloc(cli->arena, change->created->count + 1, sizeof(*watch->all));
+    JSON_TREE_FOREACH (change->created, one) {
+        struct newcomer *n = &watch->all[watch->count++];
+        n->id = one->text;
+        map_put(&watch->by_path, cli_app_path(cli, "", n->id, ""), n);
+    }
+    return watch;
+}
+
+void cli_app_watch_end(struct app_watch *watch)
+{
+    for (size_t i = 0; i < watch->count; i++) {
+        map_free(&watch->all[i].failed);
+        map_free(&watch->all[i].counts);
+    }
+    map_free(&watch->by_path);
+}
+
+int cli_app_watch_start(struct cli *cli, struct app_watch *watch, const struct app_view *view,
+                        struct error *err)
+{
+    struct newcomer *n = map_get(&watch->by_path, cli_app_path(cli, "", view->id, ""));
+    if (n == NULL || json_tree_get(view->definition, "healthChecks")->count > 0)
+        return 0;
+    if (!has_kept_failing(n, view, count_failures(cli, n, view), watch->patience))
+        return 0;
+    return error_set(err, CLI_ERROR_FAILED,
+                     "%s keeps failing to start. Its deployment keeps trying, until you deploy a "
+                     "corrected file or scale it to 0, each with --force. For the cause: "
+                     "mesos app info %s",
+                     view->id, view->id);
+}
 
 // Sets `ret_is_over` if the error is final.
 static int look_at_newcomer(struct cli *cli, struct newcomer *n, double patience, bool *ret_is_over,
@@ -148,7 +197,7 @@ static int look_at_newcomer(struct cli *cli, struct newcomer *n, double patience
 
 static int look_at_newcomers(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err)
 {
-    struct watch *watch = ctx;
+    struct app_watch *watch = ctx;
     const struct newcomer *awaited = NULL;
     for (struct newcomer *n = watch->all; n < watch->all + watch->count; n++) {
         int r = n->is_settled ? 0 : look_at_newcomer(cli, n, watch->patience, ret_is_over, err);
@@ -163,21 +212,16 @@ static int look_at_newcomers(struct cli *cli, void *ctx, bool *ret_is_over, stru
     return 0;
 }
 
-int cli_app_watch_new(struct cli *cli, const struct cli_change *change, struct error *err)
+int cli_app_watch_new(struct cli *cli, struct app_watch *watch, struct error *err)
 {
-    struct watch watch = {
-        .all = arena_calloc(cli->arena, change->created->count + 1, sizeof(*watch.all)),
-        .patience = change->patience,
-    };
-    JSON_TREE_FOREACH (change->created, one)
-        watch.all[watch.count++] = (struct newcomer){.id = one->text, .since = cli_now()};
-    int r = watch.count > 0 ? cli_app_look_on(cli, look_at_newcomers, &watch, err) : 0;
+    if (watch->count == 0)
+        return 0;
+    for (struct newcomer *n = watch->all; n < watch->all + watch->count; n++)
+        n->since = cli_now();
+    int r = cli_app_look_on(cli, look_at_newcomers, watch, err);
     bool is_down = false;
-    for (struct newcomer *n = watch.all; n < watch.all + watch.count; n++) {
+    for (struct newcomer *n = watch->all; n < watch->all + watch->count; n++)
         is_down = is_down || (n->failed_at != 0 && !n->is_settled);
-        map_free(&n->failed);
-        map_free(&n->counts);
-    }
     if (r == 0 || is_down)
         return r;
     // The deployment has finished, and nothing is known against it.

@@ -323,6 +323,27 @@ const char *cli_app_state(const struct json_tree *app)
                                                                : "running";
 }
 
+const struct json_tree *cli_app_queue(struct cli *cli)
+{
+    struct json_tree *json;
+    struct error ignored; // the states are then less exact
+    if (cli_app_ask(cli, "GET", "/v2/queue", NULL, &json, &ignored) != 0)
+        return json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    return json_tree_get(json, "queue");
+}
+
+const char *cli_app_failing_or(const struct json_tree *queue, const char *id, const char *state)
+{
+    JSON_TREE_FOREACH (queue, item) {
+        const struct json_tree *app =
+            json_tree_get(item, json_tree_has(item, "pod") ? "pod" : "app");
+        if (strcmp(json_tree_text(app, "id"), id) == 0)
+            return json_tree_number(json_tree_get(item, "delay"), "timeLeftSeconds") > 0 ? "failing"
+                                                                                         : state;
+    }
+    return state;
+}
+
 const char *cli_json_text(struct cli *cli, const struct json_tree *json)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -339,18 +360,59 @@ void cli_app_put_json(struct cli *cli, const struct json_tree *json)
 
 struct cli_table *cli_app_task_table(struct cli *cli)
 {
-    static const struct cli_column columns[] = {{"TASK", CLI_COLUMN_TEXT},
-                                                {"STATE", CLI_COLUMN_STATE},
-                                                {"HOST", CLI_COLUMN_TEXT},
-                                                {"PORTS", CLI_COLUMN_TEXT}};
+    static const struct cli_column columns[] = {
+        {"TASK", CLI_COLUMN_TEXT},  {"STATE", CLI_COLUMN_STATE}, {"HOST", CLI_COLUMN_TEXT},
+        {"PORTS", CLI_COLUMN_TEXT}, {"HEALTH", CLI_COLUMN_TEXT}, {"DEFINITION", CLI_COLUMN_TEXT}};
     return cli_table_new(cli, columns, ARRAY_COUNT(columns));
+}
+
+void cli_app_add_condition(struct cli_table *table, const struct app_task *task)
+{
+    cli_table_add(table, task->health != NULL ? task->health : "-");
+    cli_table_add(table, task->is_current ? "current" : "earlier");
+}
+
+// An outline lacks the checks, but has their results.
+static bool is_checked(const struct json_tree *app)
+{
+    return json_tree_get(app, "healthChecks")->count > 0 ||
+           json_tree_number(app, "tasksHealthy") + json_tree_number(app, "tasksUnhealthy") > 0;
+}
+
+static void print_apps(struct cli *cli, const struct json_tree *apps, const struct json_tree *pods)
+{
+    static const struct cli_column columns[] = {
+        {"APP", CLI_COLUMN_TEXT},      {"STATE", CLI_COLUMN_STATE}, {"RUNNING", CLI_COLUMN_NUMBER},
+        {"WANTED", CLI_COLUMN_NUMBER}, {"CPUS", CLI_COLUMN_NUMBER}, {"MEM", CLI_COLUMN_NUMBER},
+        {"HEALTHY", CLI_COLUMN_NUMBER}};
+    const struct json_tree *queue = cli_app_queue(cli);
+    bool has_health = false;
+    JSON_TREE_FOREACH (apps, app)
+        has_health = has_health || is_checked(app);
+    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns) - !has_health);
+    JSON_TREE_FOREACH (apps, app) {
+        const char *id = json_tree_text(app, "id");
+        cli_table_add(table, cli_clean(cli->arena, id));
+        cli_table_add(table, cli_app_failing_or(queue, id, cli_app_state(app)));
+        cli_table_addf(table, "%.0f", json_tree_number(app, "tasksRunning"));
+        cli_table_addf(table, "%.0f", json_tree_number(app, "instances"));
+        cli_table_add(table, cli_text_amount(cli->arena, json_tree_number(app, "cpus")));
+        cli_table_add(table, cli_text_megabytes(cli->arena, json_tree_number(app, "mem")));
+        if (is_checked(app))
+            cli_table_addf(table, "%.0f", json_tree_number(app, "tasksHealthy"));
+        else if (has_health)
+            cli_table_add(table, "-");
+    }
+    JSON_TREE_FOREACH (pods, pod) {
+        cli_pod_add_row(cli, table, pod, queue);
+        if (has_health)
+            cli_table_add(table, "-");
+    }
+    cli_table_print_or(table, "There are no apps");
 }
 
 static int run_app_list(struct cli *cli, struct error *err)
 {
-    static const struct cli_column columns[] = {
-        {"APP", CLI_COLUMN_TEXT},      {"STATE", CLI_COLUMN_STATE}, {"RUNNING", CLI_COLUMN_NUMBER},
-        {"WANTED", CLI_COLUMN_NUMBER}, {"CPUS", CLI_COLUMN_NUMBER}, {"MEM", CLI_COLUMN_NUMBER}};
     struct json_tree *json;
     int r = cli_app_ask(cli, "GET", "/v2/apps", NULL, &json, err);
     if (r != 0)
@@ -368,27 +430,14 @@ static int run_app_list(struct cli *cli, struct error *err)
         cli_app_put_json(cli, apps);
         return 0;
     }
-    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
-    JSON_TREE_FOREACH (apps, app) {
-        const char *id = cli_clean(cli->arena, json_tree_text(app, "id"));
-        if (cli->ids_only) {
-            cli_print("%s\n", id);
-            continue;
-        }
-        cli_table_add(table, id);
-        cli_table_add(table, cli_app_state(app));
-        cli_table_addf(table, "%.0f", json_tree_number(app, "tasksRunning"));
-        cli_table_addf(table, "%.0f", json_tree_number(app, "instances"));
-        cli_table_add(table, cli_text_amount(cli->arena, json_tree_number(app, "cpus")));
-        cli_table_add(table, cli_text_megabytes(cli->arena, json_tree_number(app, "mem")));
+    if (!cli->ids_only) {
+        print_apps(cli, apps, pods);
+        return 0;
     }
+    JSON_TREE_FOREACH (apps, app)
+        cli_print("%s\n", cli_clean(cli->arena, json_tree_text(app, "id")));
     JSON_TREE_FOREACH (pods, pod)
-        if (cli->ids_only)
-            cli_print("%s\n", cli_clean(cli->arena, json_tree_text(pod, "id")));
-        else
-            cli_pod_add_row(cli, table, pod);
-    if (!cli->ids_only)
-        cli_table_print_or(table, "There are no apps");
+        cli_print("%s\n", cli_clean(cli->arena, json_tree_text(pod, "id")));
     return 0;
 }
 
@@ -402,7 +451,8 @@ int cli_app_put_waiting(struct cli *cli, const char *id, struct error *err)
         if (strcmp(json_tree_text(json_tree_get(item, "app"), "id"), id) != 0 &&
             strcmp(json_tree_text(json_tree_get(item, "pod"), "id"), id) != 0)
             continue;
-        cli_fieldf(cli, "Waiting", "%.0f instances", json_tree_number(item, "count"));
+        double count = json_tree_number(item, "count");
+        cli_fieldf(cli, "Waiting", "%.0f instance%s", count, count == 1 ? "" : "s");
         const struct json_tree *summary = json_tree_get(item, "processedOffersSummary");
         JSON_TREE_FOREACH (json_tree_get(summary, "rejectSummaryLastOffers"), why)
             if (json_tree_number(why, "declined") > 0)
@@ -446,16 +496,17 @@ static int run_app_info(struct cli *cli, struct error *err)
     const struct json_tree *failure = json_tree_get(app, "lastTaskFailure");
     const struct app_view view = cli_app_view_of(cli, json);
     cli_field(cli, "App", id);
-    cli_field(cli, "State", cli_app_state(app));
+    cli_field(cli, "State", cli_app_failing_or(cli_app_queue(cli), id, cli_app_state(app)));
     cli_fieldf(cli, "Instances", "%.0f of %.0f", json_tree_number(app, "tasksRunning"),
                json_tree_number(app, "instances"));
     if (view.outdated > 0)
         cli_fieldf(cli, "Outdated", "%zu with an earlier definition", view.outdated);
     cli_field(cli, "Command", cmd[0] != '\0' ? first_line(cli, cmd) : NULL);
     cli_field(cli, "Version", json_tree_text(app, "version"));
+    const char *message = json_tree_text(failure, "message");
     if (failure->type == JSON_TREE_OBJECT)
-        cli_fieldf(cli, "Last failure", "%s: %s", json_tree_text(failure, "state"),
-                   first_line(cli, json_tree_text(failure, "message")));
+        cli_fieldf(cli, "Last failure", "%s%s%s", json_tree_text(failure, "state"),
+                   message[0] != '\0' ? ": " : "", first_line(cli, message));
     JSON_TREE_FOREACH (json_tree_get(json, "warnings"), one)
         if (one->text != NULL)
             cli_field(cli, "Warning", cli_clean(cli->arena, one->text));
@@ -465,6 +516,7 @@ static int run_app_info(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     struct cli_table *table = cli_app_task_table(cli);
+    const struct app_task *viewed = view.tasks; // in the same order
     JSON_TREE_FOREACH (json_tree_get(app, "tasks"), task) {
         AUTO_BUF struct buf ports = BUF_INIT;
         JSON_TREE_FOREACH (json_tree_get(task, "ports"), port)
@@ -473,6 +525,7 @@ static int run_app_info(struct cli *cli, struct error *err)
         cli_table_add(table, cli_text_state_name(cli->arena, json_tree_text(task, "state")));
         cli_table_add(table, json_tree_text(task, "host"));
         cli_table_add(table, ports.size > 0 ? ports.data : "");
+        cli_app_add_condition(table, viewed++);
     }
     cli_print("\n");
     cli_table_print(table);
@@ -596,7 +649,9 @@ static int run_app_delete(struct cli *cli, struct error *err)
 const struct cli_command cli_app_commands[] = {
     {.name = "app list",
      .summary = "List the apps and pods.",
-     .help = "RUNNING is the number of running instances. WANTED is the target number.",
+     .help = "RUNNING is the number of running instances. WANTED is the target number. "
+             "HEALTHY appears if an app has health checks. An app is `failing` while it waits to "
+             "start again after its program has ended. `mesos status` judges over a longer time.",
      .flags = {AT_SERVICE},
      .examples = {{"app list", "all apps"}, {"app list -o json", "the JSON from mesos-marathon"}},
      .has_output = true,
@@ -637,14 +692,17 @@ const struct cli_command cli_app_commands[] = {
      .summary = "Run a command or a shell in an instance of an app.",
      .help = "Without COMMAND, you get the shell sh. The command takes an instance with the newest "
              "definition, and a healthy one if it can. Put flags before APP. The rest is as in "
-             "`mesos task exec`, also the exit status.",
+             "`mesos task exec`, also the exit status. But input from a pipe or a file is "
+             "forwarded without -i, so give </dev/null in a loop that reads its own input.",
      .words = {ONE("APP", CLI_TEXT), MANY("COMMAND", CLI_TEXT, true)},
      .flags = {AT_SERVICE,
-               {'i', "interactive", NULL, "Forward standard input to the command.", NULL, 0},
+               {'i', "interactive", NULL, "Forward standard input also if it is a terminal.", NULL,
+                0},
                {'t', "tty", NULL, "Give the command a terminal.", NULL, 0},
                OF_INSTANCE,
                OF_CONTAINER},
      .examples = {{"app exec shop/web", "a shell"},
+                  {"app exec -it shop/web python3", "another program that prompts"},
                   {"app exec --instance=3f2a91c0 shop/web env", "one command, in one instance"}},
      .passes_rest = true,
      .has_output = true,
@@ -689,6 +747,7 @@ const struct cli_command cli_app_commands[] = {
                   {"app deploy web.json --no-restart",
                    "change labels, for example, without a restart"}},
      .has_output = true,
+     .has_ids = true,
      .run = cli_app_deploy},
     {.name = "app continue",
      .summary = "Continue a deployment that has paused after a step.",
@@ -698,6 +757,7 @@ const struct cli_command cli_app_commands[] = {
      .flags = {AT_SERVICE, UNTIL_DONE},
      .examples = {{"app continue shop/web", "upgrade the next batch of instances"}},
      .has_output = true,
+     .has_ids = true,
      .run = cli_app_continue},
     {.name = "app scale",
      .summary = "Change an app's number of instances.",
@@ -706,6 +766,7 @@ const struct cli_command cli_app_commands[] = {
      .flags = APP_CHANGE_FLAGS,
      .examples = {{"app scale shop/web 5", "five instances"}},
      .has_output = true,
+     .has_ids = true,
      .run = run_app_scale},
     {.name = "app restart",
      .summary = "Replace all instances of an app with new ones.",
@@ -714,6 +775,7 @@ const struct cli_command cli_app_commands[] = {
      .flags = APP_CHANGE_FLAGS,
      .examples = {{"app restart shop/web", "replace every instance"}},
      .has_output = true,
+     .has_ids = true,
      .run = run_app_restart},
     {.name = "app rollback",
      .summary = "Return an app to an earlier definition.",
@@ -723,6 +785,7 @@ const struct cli_command cli_app_commands[] = {
      .flags = APP_CHANGE_FLAGS,
      .examples = {{"app rollback shop/web --wait", "return to the previous definition, and wait"}},
      .has_output = true,
+     .has_ids = true,
      .run = cli_app_rollback},
     {.name = "app delete",
      .summary = "Stop an app and delete its definition.",
@@ -732,6 +795,7 @@ const struct cli_command cli_app_commands[] = {
      .examples = {{"app delete shop/web", "ask for confirmation first"},
                   {"app delete shop/web -y", "skip the confirmation"}},
      .has_output = true,
+     .has_ids = true,
      .run = run_app_delete},
     {0},
 };

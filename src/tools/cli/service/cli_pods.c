@@ -70,18 +70,22 @@ static double sum_of(const struct json_tree *status, const char *name)
     return sum;
 }
 
-void cli_pod_add_row(struct cli *cli, struct cli_table *table, const struct json_tree *status)
+void cli_pod_add_row(struct cli *cli, struct cli_table *table, const struct json_tree *status,
+                     const struct json_tree *queue)
 {
     cli_table_add(table, cli_clean(cli->arena, json_tree_text(status, "id")));
-    cli_table_add(table, cli_pod_state(status));
+    cli_table_add(table,
+                  cli_app_failing_or(queue, json_tree_text(status, "id"), cli_pod_state(status)));
     cli_table_addf(table, "%zu", count_instances(status, "STABLE"));
     cli_table_addf(table, "%.0f", wanted(status));
     cli_table_add(table, cli_text_amount(cli->arena, sum_of(status, "cpus")));
     cli_table_add(table, cli_text_megabytes(cli->arena, sum_of(status, "mem")));
 }
 
-static void add_containers(struct cli *cli, struct cli_table *table,
-                           const struct json_tree *instance)
+// `task` is the first container's in the view. Returns the one behind the last.
+static const struct app_task *add_containers(struct cli *cli, struct cli_table *table,
+                                             const struct json_tree *instance,
+                                             const struct app_task *task)
 {
     JSON_TREE_FOREACH (json_tree_get(instance, "containers"), one) {
         AUTO_BUF struct buf ports = BUF_INIT;
@@ -93,7 +97,9 @@ static void add_containers(struct cli *cli, struct cli_table *table,
         cli_table_add(table, cli_text_state_name(cli->arena, json_tree_text(one, "status")));
         cli_table_add(table, cli_clean(cli->arena, json_tree_text(instance, "agentHostname")));
         cli_table_add(table, ports.size > 0 ? ports.data : "");
+        cli_app_add_condition(table, task++);
     }
+    return task;
 }
 
 int cli_pod_info(struct cli *cli, const char *id, struct error *err)
@@ -109,7 +115,9 @@ int cli_pod_info(struct cli *cli, const char *id, struct error *err)
     }
     const struct json_tree *last = json_tree_get(status, "terminationHistory")->first;
     cli_field(cli, "Pod", json_tree_text(status, "id"));
-    cli_field(cli, "State", cli_pod_state(status));
+    cli_field(cli, "State",
+              cli_app_failing_or(cli_app_queue(cli), json_tree_text(status, "id"),
+                                 cli_pod_state(status)));
     cli_fieldf(cli, "Instances", "%zu of %.0f", count_instances(status, "STABLE"), wanted(status));
     cli_field(cli, "Version", json_tree_text(json_tree_get(status, "spec"), "version"));
     if (last != NULL)
@@ -122,11 +130,12 @@ int cli_pod_info(struct cli *cli, const char *id, struct error *err)
     if (r != 0)
         return r;
     struct cli_table *table = cli_app_task_table(cli);
+    const struct app_view view = cli_app_view_of(cli, status);
+    const struct app_task *task = view.tasks;
     JSON_TREE_FOREACH (json_tree_get(status, "instances"), one)
-        add_containers(cli, table, one);
+        task = add_containers(cli, table, one, task);
     cli_print("\n");
     cli_table_print(table);
-    struct app_view view = cli_app_view_of(cli, status);
     cli_app_put_last_lines(cli, &view);
     return 0;
 }
