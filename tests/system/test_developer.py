@@ -2,6 +2,7 @@
 """A developer's day with `mesos app`: YAML, previews, logs, shells, versions, and programs that fail."""
 
 import json
+import os
 import re
 import signal
 import socket
@@ -196,9 +197,9 @@ def test_logs_and_shells(day, agent):
     assert json.loads(cli("app exec -o json shop/web echo hi")) == {"file": "stdout", "line": "hi"}
     assert day.run("app exec shop/web", "echo $MODE; exit 7") == (7, "0755\n", "")
     assert day.run("app exec shop/web cat", "data\n") == (0, "data\n", "")
-    unread = day.cluster.popen(cli.command("app exec shop/web true"), env=cli.environment, stdin=subprocess.PIPE)
-    with unread.stdin:
-        assert unread.wait(30) == 0
+    reader, writer = os.pipe()  # input that never ends holds up no command
+    with open(reader, "rb") as unread, open(writer, "wb"):
+        subprocess.run(cli.command("app exec shop/web true"), env=cli.environment, stdin=unread, timeout=60, check=True)
     assert cli.terminal("app exec shop/web sh").wait("give -it").wait_end() == 0
     assert "would replace its 2 instances with 2 new" in day.deploy(WEB.replace("1.10", "2"), "--dry-run")
     assert "and stop its 2 instances" in day.deploy(WEB.replace("1.10", "2").replace("instances: 2", "instances: 0"), "--dry-run")
@@ -258,6 +259,7 @@ def test_pods(day, agent):
     assert len(pod["instances"]) == 2 and pod["rollout"]["outdated"] == []
     day.cli("app scale news 1 --wait")
     bad = POD.replace("echo writing >&2; exec sleep 1000", "echo no pen >&2; exit 4")
+    bad += "scheduling: {backoff: {backoff: 100}}"  # a start during the rollback would count for the new version
     assert "/containers(1)/exec/command/shell" in day.deploy(bad, "--dry-run")
     waiting, read = day.start("app deploy --wait " + day.write("bad.yaml", bad), "waited")
     wait_for(lambda: "  | no pen\n" in read(), 20, "the last lines")
