@@ -156,7 +156,7 @@ function One({ task, framework, place, trail }) {
         <a class="button" href=${sandboxHref(link)}>${t('Sandbox')}</a>
         <a href=${href(`/agents/${seg(agent)}/frameworks/${seg(framework)}/executors/${seg(executor)}`)}>${t('Executor')}</a>
         <a href=${href(`/agents/${seg(agent)}`)}>${t('Agent')}</a>
-        ${isLive && container && html`<${KillTask} task=${task} container=${container} isShared=${!container.parent && executor !== link.id} />`}</p>
+        ${isLive && container && html`<${KillTask} key=${container.value} task=${task} container=${container} isShared=${!container.parent && executor !== link.id} />`}</p>
     <//>
     <${Facts} of=${[
       [t('Task'), html`<${Code}>${task.task_id.value}<//>`], [t('Framework'), html`<${Code}>${framework}<//>`], [t('Agent'), html`<${Code}>${agent}<//>`],

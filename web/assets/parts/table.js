@@ -8,6 +8,7 @@
 // width there, hide: 'narrow' | 'phone'}.
 // With `measure` among `params`, the rows have measured use and are fetched again every few seconds.
 // `search={false}` leaves the field out (a search in the address still counts).
+// A cell may have a question only if the rows come as a whole, and each has its own `id`.
 // `rowHref(row)` is where a row leads: its first column becomes the link. Keys: see the help (parts/layout.js).
 import { html, useEffect, useLayoutEffect, useMemo, useRef, useState, useStore } from '../lib.js';
 import { getJson, MEASURE_MS, Refresher, withQuery } from '../data.js';
@@ -150,7 +151,8 @@ function useWindow(count) {
     const node = box.current;
     if (!node) return;
     const from = Math.max(0, Math.floor(node.scrollTop / ROW) - SPARE);
-    const to = Math.min(count, Math.ceil((node.scrollTop + Math.max(node.clientHeight, 400)) / ROW) + SPARE);
+    // Not cut to `count` here: a new first row would push the last one out for a moment, with its open question.
+    const to = Math.ceil((node.scrollTop + Math.max(node.clientHeight, 400)) / ROW) + SPARE;
     setSight((old) => (old[0] === from && old[1] === to ? old : [from, to]));
   };
   useLayoutEffect(look, [count]);
@@ -223,6 +225,16 @@ function SearchField({ choice, label }) {
     aria-label=${t('Search {0}', label.toLowerCase())} autocomplete="off" spellcheck=${false} />`;
 }
 
+/** The keys of the rows in sight. A row keeps its key when it moves, so an open question stays with what was clicked. */
+function keysOf(data, from, to) {
+  const keys = new Set();
+  for (let i = from; i < to; i++) {
+    const id = data.at(i)?.id;
+    keys.add(id === undefined || keys.has(`id ${id}`) ? i : `id ${id}`);
+  }
+  return [...keys];
+}
+
 export function DataTable({
   label, columns, rows, source, params, topics = [], rowHref, sort, order = 'asc', prefix = '', search = true, tools,
   empty = t('There is nothing'), emptyNote, onAnswer, tall = false, error: givenError, retry,
@@ -244,7 +256,8 @@ export function DataTable({
   const isFiltered = choice.search !== '';
   const hasSearch = search || isFiltered;
   const drawn = [];
-  for (let i = from; i < to; i++) drawn.push(html`<${Row} key=${i} index=${i} row=${data.at(i)} columns=${columns} rowHref=${rowHref} />`);
+  const keys = source ? [] : keysOf(data, from, to);
+  for (let i = from; i < to; i++) drawn.push(html`<${Row} key=${keys[i - from] ?? i} index=${i} row=${data.at(i)} columns=${columns} rowHref=${rowHref} />`);
   const waiting = data.isLoading && data.matched === 0;
   return html`<div class="table">
     ${(hasSearch || tools) && html`<div class="table-tools">

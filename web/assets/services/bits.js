@@ -9,6 +9,7 @@ import { amount, number } from '../format.js';
 import { t, tn } from '../words.js';
 import { AskButton, useMay } from '../parts/ask.js';
 import { Pill } from '../parts/bits.js';
+import { Newer, compare } from './compare.js';
 import { call, info, pathOf, store } from './data.js';
 
 export const seconds = (time) => (time ? Date.parse(time) / 1000 : 0);
@@ -136,22 +137,32 @@ export function useMayChange(user) {
 /** Its children, for a reader who may change the work of that user. Without a user, that is an admin. */
 export const ForOwner = ({ user, children }) => (useMayChange(user) ? children : null);
 
-/** A change that asks first. `path` and `body` are of the call; children say what will happen. */
+/** A change that asks first. `path` and `body` are of the call; `body()` may wait, or refuse. Children say what will happen. */
 export function ChangeButton({ id, isChanging, method = 'PUT', path, body, done, children, onOpen, ...rest }) {
   const force = useForce(isChanging);
   const open = () => {
     force.reset();
     onOpen?.();
   };
-  return html`<${AskButton} ...${rest} onOpen=${open} send=${() => force.call(method, path ?? pathOf(id), body?.()).then(done)}>${children}${force.box}<//>`;
+  const send = async () => force.call(method, path ?? pathOf(id), await body?.()).then(done);
+  return html`<${AskButton} ...${rest} onOpen=${open} send=${send}>${children}${force.box}<//>`;
 }
 
-/** A change with a definition as JSON in it. */
-export function DefinitionButton({ value, ...rest }) {
+/** A change with a definition as JSON in it. `read()` fetches the present one, which is overwritten only after it was shown. */
+export function DefinitionButton({ value, read, ...rest }) {
   const field = useRef(null);
-  return html`<${ChangeButton} ...${rest} body=${() => field.current.value}>
+  const [{ first, seen }, setKnown] = useState({ first: value, seen: value });
+  const body = async () => {
+    const text = field.current.value;
+    const present = read ? await read() : seen;
+    if (compare(seen, present).length === 0) return text;
+    setKnown({ first, seen: present });
+    throw new Error(t('It has been changed meanwhile.'));
+  };
+  return html`<${ChangeButton} ...${rest} onOpen=${() => setKnown({ first: value, seen: value })} body=${body}>
     <label class="field">${t('Definition, as JSON')}
-      <textarea ref=${field} rows="20" spellcheck=${false} defaultValue=${JSON.stringify(value, null, 2)}></textarea></label><//>`;
+      <textarea ref=${field} rows="20" spellcheck=${false} defaultValue=${JSON.stringify(first, null, 2)}></textarea></label>
+    <${Newer} key=${JSON.stringify(seen)} first=${first} present=${seen} /><//>`;
 }
 
 const LEAP = 10; // more than so many times the instances is likely a typing error

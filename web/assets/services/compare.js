@@ -38,6 +38,12 @@ export function Changes({ before, after }) {
     : html`<dd class="muted">${t('left to its default')}</dd>`}</div>`)}</dl>`;
 }
 
+/** What was changed since an editor was opened with `first`, and the box that allows to overwrite it. */
+export const Newer = ({ first, present }) => compare(first, present).length > 0 && html`<div id="newer" class="stack">
+  <p class="problem" role="alert">${t('This was changed after you began to edit. Your definition would overwrite it:')}</p>
+  <${Changes} before=${first} after=${present} />
+  <label class="check"><input type="checkbox" required /> ${t('Yes, overwrite these changes')}</label></div>`;
+
 /** A whole definition, a value a line. */
 export const Definition = ({ of }) => html`<dl class="changes">${flatten(of).map(([path, value]) => html`<div key=${path}>
   <dt><code>${path}</code></dt><dd>${text(value)}</dd></div>`)}</dl>`;

@@ -3,7 +3,7 @@
 // An app's definition, as a form and as JSON at once. Before anything is changed, what will be different is shown, and the
 // steps that this takes. `version` in the address: begin with that former definition.
 import { html, useEffect, useLayoutEffect, useRef, useState, useStore } from '../lib.js';
-import { useLive } from '../data.js';
+import { getJson, useLive } from '../data.js';
 import { reader } from '../live.js';
 import { go, href, useDraft } from '../router.js';
 import { t } from '../words.js';
@@ -11,7 +11,7 @@ import { useMay } from '../parts/ask.js';
 import { Empty, Failure, PageHead, Section, Skeleton } from '../parts/bits.js';
 import { pathOf } from './data.js';
 import { Leap, appHref, idOf, nameOf, trailOf, useForce } from './bits.js';
-import { Changes, definitionOf } from './compare.js';
+import { Changes, Newer, compare, definitionOf } from './compare.js';
 import { Form, put, wrong } from './form.js';
 import { Steps } from './steps.js';
 
@@ -26,8 +26,10 @@ function Rest({ error, shown }) {
     ${rest.length > 0 && html`<ul class="problems">${rest.map((one) => html`<li key=${one.path}><code>${one.path}</code> ${wrong(one.errors)}</li>`)}</ul>`}`;
 }
 
-function Editor({ id, before, first, isChanging }) {
+function Editor({ id, opened, first, isChanging }) {
   const isNew = id === null;
+  const [original] = useState(opened);
+  const [before, setBefore] = useState(opened); // the definition that the preview compares with
   const [value, setValue] = useState(first);
   const [text, setText] = useState(pretty(first));
   const [trouble, setTrouble] = useState(''); // of the JSON
@@ -57,14 +59,17 @@ function Editor({ id, before, first, isChanging }) {
       setTrouble(reason.message);
     }
   };
-  const send = async (isPlan) => {
-    const query = new URLSearchParams({ ...(isNew ? {} : { partialUpdate: 'false' }), ...(isPlan ? { plan: 'true' } : {}) });
-    if (!isPlan && review.current.querySelector('#leap input')?.reportValidity() === false) return;
+  const send = async (wantsPlan) => {
+    if (!wantsPlan && ![...review.current.querySelectorAll('input[required]')].every((box) => box.reportValidity())) return;
     setSent(true);
     setError(null);
     try {
+      const present = isNew ? before : definitionOf((await getJson(pathOf(id))).app);
+      const isPlan = wantsPlan || compare(before, present).length > 0; // an outdated preview is made again
+      const query = new URLSearchParams({ ...(isNew ? {} : { partialUpdate: 'false' }), ...(isPlan ? { plan: 'true' } : {}) });
       const answer = await force.call(isNew ? 'POST' : 'PUT', `${isNew ? '/v2/apps' : pathOf(id)}?${query}`, text);
       draft.current &&= isPlan;
+      setBefore(present);
       if (isPlan) setPlan(answer);
       else go(appHref(isNew ? answer.id : id).slice(1));
     } catch (reason) {
@@ -97,6 +102,7 @@ function Editor({ id, before, first, isChanging }) {
       <h3>${t('Steps')}</h3>
       ${plan.steps.length > 0 ? html`<${Steps} steps=${plan.steps} />` : html`<p class="muted">${t('None: nothing has to be started or ended.')}</p>`}
       ${error && html`<${Failure} error=${error} title=${t('The service refuses this')} />`}${force.box}
+      <${Newer} key=${JSON.stringify(before)} first=${original} present=${before} />
       ${!isNew && html`<${Leap} from=${before.instances} to=${value.instances} />`}
       <p class="buttons"><button type="button" id="apply" class="primary" disabled=${isSent} onClick=${() => send(false)}>${isNew ? t('Start it') : t('Change it')}</button></p>
     </div><//></div>`}
@@ -111,7 +117,7 @@ function Change({ id, version }) {
   if (error) return html`${head}<${error.status === 404 ? Empty : Failure} error=${error} title=${t('There is no such app')} />`;
   if (!now.data || (version && !former.data)) return html`${head}<${Skeleton} lines=${8} />`;
   const before = definitionOf(now.data.app);
-  return html`${head}<${Editor} id=${id} isChanging=${now.data.app.deployments.length > 0} before=${before} first=${version ? { ...definitionOf(former.data), instances: before.instances } : before} />`;
+  return html`${head}<${Editor} id=${id} isChanging=${now.data.app.deployments.length > 0} opened=${before} first=${version ? { ...definitionOf(former.data), instances: before.instances } : before} />`;
 }
 
 export default function Edit({ params, query }) {
@@ -119,5 +125,5 @@ export default function Edit({ params, query }) {
   const mayChange = useMay();
   if (!mayChange) return isKnown ? html`<${PageHead} title=${t('Edit')} /><${Empty} title=${t('You may only read')} />` : html`<${Skeleton} lines=${8} />`;
   if (params.app) return html`<${Change} key=${query.version} id=${idOf(params.app)} version=${query.version} />`;
-  return html`<${PageHead} title=${t('New app')} trail=${[[t('Apps'), href('/')]]} /><${Editor} id=${null} before=${{}} first=${example(idOf(query.group))} />`;
+  return html`<${PageHead} title=${t('New app')} trail=${[[t('Apps'), href('/')]]} /><${Editor} id=${null} opened=${{}} first=${example(idOf(query.group))} />`;
 }

@@ -15,7 +15,7 @@ import { instanceOf, useInstances } from './use.js';
 
 function EndButton({ id, task }) {
   const [scales, setScales] = useState(false);
-  return html`<${ChangeButton} text=${t('End')} title=${t('End this instance?')} submit=${t('End it')} method="DELETE" onOpen=${() => setScales(false)}
+  return html`<${ChangeButton} text=${t('End')} title=${t('End the instance {0} of {1}?', shortTask(task.id), id)} submit=${t('End it')} method="DELETE" onOpen=${() => setScales(false)}
       path=${`${pathOf(id)}/tasks/${seg(task.id)}${scales ? '?scale=true' : ''}`} done=${() => go(appHref(id).slice(1))}>
     <p>${t('Another one takes its place.')}</p>
     <label class="check"><input type="checkbox" checked=${scales} onChange=${(event) => setScales(event.target.checked)} /> ${t('Not this time: there shall be one less from now on')}</label><//>`;

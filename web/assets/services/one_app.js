@@ -76,7 +76,7 @@ function App({ app, warnings }) {
       [t('GPUs'), app.gpus || null], [t('Image'), app.container?.docker?.image], [t('Command'), app.cmd && html`<${Code}>${app.cmd}<//>`],
       [t('Service ports'), (app.portDefinitions ?? app.container?.portMappings ?? []).map((one) => one.port ?? one.servicePort).filter(Boolean).join(', ')],
     ]} />
-    ${deployment && html`<${Section} id="deployment" title=${t('Deployment')}><${Deployment} deployment=${deployment} /><//>`}
+    ${deployment && html`<${Section} id="deployment" title=${t('Deployment')}><${Deployment} key=${deployment.id} deployment=${deployment} /><//>`}
     ${item && html`<${Section} id="waiting" title=${t('Waiting')} count=${item.count}><${Waiting} item=${item} /><//>`}
     <${Failures} failures=${app.lastTaskFailure ? [app.lastTaskFailure, ...app.earlierTaskFailures ?? []] : []} />
     <${Section} id="instances" title=${t('Instances')} count=${app.tasks.length}>

@@ -2,7 +2,7 @@
 //
 // One job: its schedule, its runs, and its definition.
 import { html } from '../lib.js';
-import { useLive } from '../data.js';
+import { getJson, useLive } from '../data.js';
 import { go, href, seg } from '../router.js';
 import { duration, number } from '../format.js';
 import { said, t } from '../words.js';
@@ -20,7 +20,7 @@ const STATES = {
   STARTING: ['warn', t('Starting')], ACTIVE: ['busy', t('Running')], SUCCESS: ['good', t('Completed')], FAILED: ['bad', t('Failed')], INITIAL: ['warn', t('Starting')],
 };
 
-const Stop = ({ job, run, done }) => html`<${AskButton} text=${t('Stop')} label=${t('Stop run {0}', run.id)} title=${t('Stop this run?')} submit=${t('Stop it')}
+const Stop = ({ job, run, done }) => html`<${AskButton} text=${t('Stop')} label=${t('Stop run {0}', run.id)} title=${t('Stop run {0} of {1}?', run.id, job)} submit=${t('Stop it')}
   send=${() => call('POST', `${jobPath(job)}/runs/${seg(run.id)}/actions/stop`).then(done)} />`;
 
 const columns = (job, user, reload) => [
@@ -39,6 +39,14 @@ const columns = (job, user, reload) => [
 
 const OTHERS = new Set(['activeRuns', 'history', 'historySummary']);
 
+const definitionOf = (job) => Object.fromEntries(Object.entries(job).filter(([name]) => !OTHERS.has(name)));
+
+/** Its definition without the time of the next run, which changes by itself. */
+function editableOf(job) {
+  const { nextRunAt, ...schedule } = job.schedules?.[0] ?? {};
+  return { ...definitionOf(job), ...(job.schedules?.[0] ? { schedules: [schedule] } : {}) };
+}
+
 export default function OneJob({ params }) {
   const id = params.job;
   const path = jobPath(id);
@@ -47,15 +55,15 @@ export default function OneJob({ params }) {
   const trail = [[t('Jobs'), href('/jobs')]];
   if (error?.status === 404) return html`<${PageHead} title=${id} trail=${trail} /><${Empty} title=${t('There is no such job')} />`;
   if (!data) return html`<${PageHead} title=${id} trail=${trail} />${error ? html`<${Failure} error=${error} retry=${reload} />` : html`<${Skeleton} lines=${8} />`}`;
-  const definition = Object.fromEntries(Object.entries(data).filter(([name]) => !OTHERS.has(name)));
+  const definition = definitionOf(data);
   const [schedule] = data.schedules ?? [];
-  const { nextRunAt, ...ownSchedule } = schedule ?? {};
-  const editable = { ...definition, ...(schedule ? { schedules: [ownSchedule] } : {}) };
+  const nextRunAt = schedule?.nextRunAt;
   const runs = [...data.activeRuns.map((run) => ({ ...run, measured: usedByRun(sums, id, run) })), ...data.history.successfulFinishedRuns.map((run) => ({ ...run, status: 'SUCCESS' })), ...data.history.failedFinishedRuns.map((run) => ({ ...run, status: 'FAILED' }))];
   return html`<${PageHead} title=${id} trail=${trail}>
       ${data.description && html`<p>${data.description}</p>`}
       <div class="agent-actions"><${ForOwner} user=${data.run.user}><${RunNow} id=${id} done=${reload} />
-        <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${editable} path=${`/v1/scheduled-jobs/${seg(id)}`} done=${reload} />
+        <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${editableOf(data)}
+          read=${() => getJson(path, { embed: 'schedules' }).then(editableOf)} path=${`/v1/scheduled-jobs/${seg(id)}`} done=${reload} />
         <${AskButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this job')} send=${() => call('DELETE', `${path}?stopCurrentJobRuns=true`).then(() => go('/jobs'))}>
           <p>${t('Its runs are stopped, and its definition goes.')}</p><//><//></div><//>
     <${Facts} of=${[

@@ -28,12 +28,12 @@ const ELEMENTS_PER_MS = 100; // each look is a pass over all elements, so a larg
 
 /**
  * Not an AskButton, which is hidden from a submitter. She may change her own runs, and nothing else.
- * @param {{text: string, children: unknown}} props
+ * @param {{run: Run, text: string, children: unknown}} props
  */
-function Action({ text, children, ...rest }) {
+function Action({ run, text, children, ...rest }) {
   const [isOpen, setOpen] = useState(false);
   return html`<button type="button" onClick=${() => setOpen(true)}>${text}…</button>
-    ${isOpen && html`<${Ask} ...${rest} close=${() => setOpen(false)}>${children}<//>`}`;
+    ${isOpen && html`<${Ask} ...${rest} close=${() => setOpen(false)}><p><b>${t('Run')} ${run.number} (${run.name})</b></p>${children}<//>`}`;
 }
 
 /** @type {(props: {run: Run, path: string, done: (answer: {warnings?: string[]} | null) => void}) => unknown} */
@@ -43,17 +43,17 @@ function Actions({ run, path, done }) {
   const failed = countOf(run, 'FAILED');
   const hasHitLimit = Boolean(run.counts.TIMEOUT || run.counts.OUT_OF_MEMORY);
   return html`<div class="agent-actions">
-    ${failed > 0 && html`<${Action} key="failed" text=${t('Run failed again')} title=${tn(failed, 'Run {0} failed element again?', 'Run {0} failed elements again?')}
+    ${failed > 0 && html`<${Action} run=${run} key="failed" text=${t('Run failed again')} title=${tn(failed, 'Run {0} failed element again?', 'Run {0} failed elements again?')}
       submit=${t('Run them again')} send=${send('requeue', { states: FAILED_STATES })}>
       <p>${t('They start with the same command and the same limits. The other elements stay as they are.')}</p>
       ${hasHitLimit && html`<p>${t('Some have hit a limit, and will probably hit it again.')}</p>`}<//>`}
-    ${REASONS[run.firstWaiting?.reason] === REASONS.Held && html`<${Action} key="release" text=${t('Release')} title=${t('Let the held elements start?')}
+    ${REASONS[run.firstWaiting?.reason] === REASONS.Held && html`<${Action} run=${run} key="release" text=${t('Release')} title=${t('Let the held elements start?')}
       submit=${t('Release')} send=${send('release')}>
       <p>${t('If a restore from a backup has held them, they may have run already, and would then run twice.')}</p><//>`}
-    ${run.ended ? html`<${Action} key="all" text=${t('Run all again')} title=${tn(run.count, 'Run {0} element again?', 'Run all {0} elements again?')}
+    ${run.ended ? html`<${Action} run=${run} key="all" text=${t('Run all again')} title=${tn(run.count, 'Run {0} element again?', 'Run all {0} elements again?')}
       submit=${t('Run them again')} send=${send('requeue', { states: ENDED_STATES })}>
       <p>${t('Those that have completed start again too, and may overwrite their results.')}</p><//>`
-    : html`<${Action} key="cancel" text=${t('Cancel the run')} title=${t('Cancel this run?')} submit=${t('Cancel the run')} send=${send('cancel')}>
+    : html`<${Action} run=${run} key="cancel" text=${t('Cancel the run')} title=${t('Cancel this run?')} submit=${t('Cancel the run')} send=${send('cancel')}>
       <p>${t('Pending elements end at once, and running ones are killed.')}</p><//>`}
   </div>`;
 }

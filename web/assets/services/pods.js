@@ -2,7 +2,7 @@
 //
 // Pods: several containers that run together and share their network and files.
 import { html, useMemo, useStore } from '../lib.js';
-import { useLive } from '../data.js';
+import { getJson, useLive } from '../data.js';
 import { go, href, seg } from '../router.js';
 import { amount, number } from '../format.js';
 import { said, t } from '../words.js';
@@ -53,11 +53,11 @@ function Container({ of, agent, host }) {
     ${of.message && html`<p class="failure-message">${said(of.message)}</p>`}</li>`;
 }
 
-function Instance({ of, path, reload, use }) {
+function Instance({ of, pod, path, reload, use }) {
   return html`<div class="card stack" data-instance=${of.id}><p class="under"><b>${shortTask(of.id)}</b> <${PodState} state=${of.status} /> <span class="muted">${of.agentHostname}</span>
       <${Time} at=${seconds(of.lastChanged)} />
       ${use && html`<span>${t('Uses {0} CPUs and {1}', amount('cpus', use.cpus), amount('mem', use.mem))}</span>`}
-      <${ForOwner}><${AskButton} text=${t('End')} label=${t('End {0}', of.id)} title=${t('End this instance?')} submit=${t('End it')} send=${() => call('DELETE', `${path}::instances/${seg(of.id)}`).then(reload)}>
+      <${ForOwner}><${AskButton} text=${t('End')} label=${t('End {0}', of.id)} title=${t('End the instance {0} of {1}?', shortTask(of.id), pod)} submit=${t('End it')} send=${() => call('DELETE', `${path}::instances/${seg(of.id)}`).then(reload)}>
         <p>${t('Another one takes its place.')}</p><//><//></p>
     <ul class="plain stack">${of.containers.map((one) => html`<${Container} key=${one.name} of=${one} agent=${of.agentId} host=${of.agentHostname} />`)}</ul></div>`;
 }
@@ -79,10 +79,11 @@ function OnePod({ id }) {
   if (!data) return html`<${PageHead} title=${id} trail=${trail} />${error ? html`<${Failure} error=${error} retry=${reload} />` : html`<${Skeleton} lines=${8} />`}`;
   const { version, ...spec } = data.spec;
   const count = spec.scaling?.instances ?? 1;
+  const read = () => getJson(`${path}::status`).then(({ spec: { version: _, ...present } }) => present);
   return html`<${PageHead} title=${id} trail=${trail}><p class="under" id="state"><${PodState} state=${data.status} /> <span>${t('{0} of {1} run', number(stable(data)), number(count))}</span></p>
       <div class="agent-actions"><${ForOwner}>
-        <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${spec} isChanging=${isChanging} path=${path} done=${reload} />
-        <${ScaleButton} id=${id} count=${count} isChanging=${isChanging} path=${path} done=${reload} body=${(instances) => ({ ...spec, scaling: { kind: 'fixed', instances } })} />
+        <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${spec} read=${read} isChanging=${isChanging} path=${path} done=${reload} />
+        <${ScaleButton} id=${id} count=${count} isChanging=${isChanging} path=${path} done=${reload} body=${async (instances) => ({ ...await read(), scaling: { kind: 'fixed', instances } })} />
         <${ChangeButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this pod')} method="DELETE" path=${path} done=${() => go('/pods')}>
           <p>${t('All its instances end, and its definition goes.')}</p><//><//></div><//>
     <${Warnings} of=${data.warnings} />
@@ -90,7 +91,7 @@ function OnePod({ id }) {
     ${item && html`<${Section} id="waiting" title=${t('Waiting')} count=${item.count}><${Waiting} item=${item} /><//>`}
     <${Failures} failures=${data.terminationHistory.filter((end) => end.containers.length > 0).map(failureOf)} />
     <${Section} id="instances" title=${t('Instances')} count=${data.instances.length}>
-      ${data.instances.length === 0 ? html`<${Empty} title=${t('No instance runs')} />` : html`<div class="stack">${data.instances.map((one) => html`<${Instance} key=${one.id} of=${one} path=${path} reload=${reload} use=${use.get(instanceOf(one.id))} />`)}</div>`}<//>
+      ${data.instances.length === 0 ? html`<${Empty} title=${t('No instance runs')} />` : html`<div class="stack">${data.instances.map((one) => html`<${Instance} key=${one.id} of=${one} pod=${id} path=${path} reload=${reload} use=${use.get(instanceOf(one.id))} />`)}</div>`}<//>
     <${Section} id="configuration" title=${t('Configuration')}><div class="card"><${Definition} of=${spec} /></div><//>`;
 }
 

@@ -14,6 +14,7 @@ const ACTIONS = {
 };
 
 const subjectOf = (action) => action.app ?? action.pod;
+const namesOf = (deployment) => [...deployment.affectedApps, ...deployment.affectedPods ?? []].join(', ');
 
 /** The steps of a plan; `at` is the one under way, from 1 on, or null where none is. */
 export function Steps({ steps, at = null, current = [] }) {
@@ -33,16 +34,17 @@ function Pause({ deployment }) {
   if (pauses.length === 0) return null;
   return html`<div class="pause">${pauses.map(({ pause, ...action }) => html`<p key=${subjectOf(action)}><b>${t('{0} of {1} instances are replaced.', pause.replaced, pause.instances)}</b>${' '}
       ${pause.secondsLeft === undefined ? t('The rest waits until somebody says so.') : t('The rest follows in {0} s.', pause.secondsLeft)}</p>`)}
-    <${AskButton} text=${t('Continue')} title=${t('Go on with this change?')} submit=${t('Continue')} send=${() => call('POST', `/v2/deployments/${deployment.id}/continue`)}>
+    <${AskButton} key=${pauses.map(({ pause }) => pause.replaced).join()} text=${t('Continue')} title=${t('Go on with the change of {0}?', namesOf(deployment))}
+      submit=${t('Continue')} send=${() => call('POST', `/v2/deployments/${deployment.id}/continue`)}>
       <p>${t('The next part of the instances is replaced.')}</p><//></div>`;
 }
 
 export function TakeBack({ deployment }) {
-  const what = [...deployment.affectedApps, ...deployment.affectedPods ?? []].join(', ');
-  return html`<${AskButton} text=${t('Take back')} label=${t('Take back the change of {0}', what)} title=${t('Take this change back?')} submit=${t('Take it back')}
+  const what = namesOf(deployment);
+  return html`<${AskButton} text=${t('Take back')} label=${t('Take back the change of {0}', what)} title=${t('Take back the change of {0}?', what)} submit=${t('Take it back')}
       send=${() => call('DELETE', `/v2/deployments/${deployment.id}`)}>
       <p>${t('The apps get their former definitions. What still runs from before stays.')}</p><//>
-    <${AskButton} text=${t('Stop here')} label=${t('Stop here: the change of {0}', what)} title=${t('Stop this change here?')} submit=${t('Stop here')}
+    <${AskButton} text=${t('Stop here')} label=${t('Stop here: the change of {0}', what)} title=${t('Stop the change of {0} here?', what)} submit=${t('Stop here')}
       send=${() => call('DELETE', `/v2/deployments/${deployment.id}?force=true`)}>
       <p>${t('Nothing is taken back: the apps keep their new definitions, and instances of both may run.')}</p><//>`;
 }

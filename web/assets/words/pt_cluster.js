@@ -312,6 +312,7 @@ export default {
   'The newest stay here with their newest tasks.': 'Os mais recentes ficam aqui, com as suas últimas tarefas.',
   'The principal {0} has registered this address, and may not run tasks as everybody. Give a password there only if you know the address.': 'O principal {0} registrou este endereço, e não tem permissão para executar tarefas como qualquer usuário. Só informe uma senha lá se você conhece o endereço.',
   'The registry knows this agent; it has not come back yet since this master was elected.': 'O registro conhece este agente; ele ainda não voltou desde a eleição deste master.',
+  'The role {0} has other values than this form began with. It shows them now, so make your change again.': 'O papel {0} tem valores diferentes dos iniciais deste formulário. Ele os mostra agora; refaça a sua alteração.',
   'The role': 'O papel',
   'The role (weight {0})': 'O papel (peso {0})',
   'The server was not reached.': 'O servidor não foi alcançado.',

@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Things change while a question or an editor is open. The question stays with its subject, and the editor overwrites nothing unseen."""
+
+import json
+
+import pytest
+
+from harness import post, wait_for
+from marathon_service import Marathon
+from test_services import fill, press
+
+ASKED = "dialog[open]"
+IDLE = {"id": "/e", "cmd": "sleep 1001", "cpus": 0.1, "mem": 32, "instances": 0}
+JOB = {"id": "tick", "run": {"cmd": "sleep 600", "cpus": 0.01, "mem": 32, "disk": 0}, "schedules": [{"id": "n", "cron": "0 3 1 1 *"}]}
+
+
+@pytest.fixture
+def marathon(cluster, master, agent):
+    return Marathon(cluster, master).start()
+
+
+def test_a_question_stays_with_its_run(marathon, pages):
+    assert marathon.ask("POST", "/v1/scheduled-jobs", JOB).status == 201
+    clicked = marathon.ask("POST", "/v1/jobs/tick/runs").json()["id"]
+    page = pages(marathon, "/#/jobs/tick")
+    press(page, "Stop", "#runs tbody")
+    page.wait_text(clicked, "document.querySelector('#ask-title')")
+    newer = marathon.ask("POST", "/v1/jobs/tick/runs").json()["id"]
+    page.wait_text(newer, "document.querySelector('#runs tr[data-row]')")
+    assert clicked in page.text("#ask-title") and page.run("document.querySelector('dialog[open]').matches(':modal')")
+    press(page, "Stop it", ASKED)
+    wait_for(lambda: [run["id"] for run in marathon.get("/v1/jobs/tick/runs")] == [newer], what="the end of the clicked run")
+
+
+def test_a_question_ends_with_its_deployment(marathon, pages):
+    stuck = {**IDLE, "cpus": 999, "instances": 1}
+    marathon.ask("POST", "/v2/apps", stuck)
+    page = pages(marathon, "/#/apps/e")
+    press(page, "Take back")
+    page.wait_text("/e", "document.querySelector('#ask-title')")
+    newer = marathon.ask("PUT", "/v2/apps/e?force=true", {**stuck, "cmd": "sleep 1002", "instances": 2}).json()["deploymentId"]
+    page.wait("!!document.querySelector('[data-id=\"%s\"]')" % newer)
+    assert page.text(ASKED) is None
+
+
+def test_an_apps_editor_shows_a_newer_definition(marathon, pages):
+    marathon.change("POST", "/v2/apps", IDLE, status=201)
+    page = pages(marathon, "/#/edit/e")
+    fill(page, "#field-mem", "48")
+    marathon.change("PUT", "/v2/apps/e", {"cmd": "sleep 1002"})
+    press(page, "See what will change")
+    page.wait_text("sleep 1002", "document.querySelector('#newer')")
+    assert "sleep 1002" in page.text("#review .changes")
+    page.click("#apply")  # without the tick
+    page.click("#newer input")
+    marathon.change("PUT", "/v2/apps/e", {"cmd": "sleep 1003"})
+    press(page, "Change it")
+    page.wait_text("sleep 1003", "document.querySelector('#newer')")
+    assert marathon.get("/v2/apps/e")["app"]["mem"] == 32 and not page.run("document.querySelector('#newer input').checked")
+    page.click("#newer input")
+    press(page, "Change it")
+    page.wait("location.hash == '#/apps/e'")
+    assert marathon.get("/v2/apps/e")["app"]["mem"] == 48
+
+
+def test_the_editors_of_jobs_and_pods_show_a_newer_definition(marathon, pages):
+    pod = {"id": "/pair", "scaling": {"kind": "fixed", "instances": 0},
+           "containers": [{"name": "one", "exec": {"command": {"shell": "sleep 600"}}, "resources": {"cpus": 0.1, "mem": 16}}]}
+    for view, kind, path, first in (("jobs/tick", "/v1/scheduled-jobs", "/v1/jobs/tick", JOB), ("pods/pair", "/v2/pods", "/v2/pods/pair", pod)):
+        def saying(command, first=first):
+            return json.loads(json.dumps(first).replace("sleep 600", command))
+
+        def save(page, command):
+            fill(page, ASKED + " textarea", json.dumps(saying(command)))
+            press(page, "Change it", ASKED)
+
+        assert marathon.ask("POST", kind, first).status == 201
+        page = pages(marathon, "/#/" + view)
+        press(page, "Edit")
+        save(page, "sleep 601")
+        page.wait_text("sleep 601", "document.querySelector('#configuration')")
+        page.wait("!document.querySelector('dialog[open]')")
+        press(page, "Edit")
+        page.wait("!!document.querySelector('dialog[open]')")
+        assert marathon.ask("PUT", "%s/%s?force=true" % (kind, view[5:]) if first is pod else kind + "/tick", saying("sleep 602")).status == 200
+        save(page, "sleep 603")
+        page.wait_text("sleep 602", "document.querySelector('#newer')")
+        press(page, "Change it", ASKED)  # without the tick
+        assert "sleep 602" in json.dumps(marathon.get(path))
+        page.click("#newer input")
+        press(page, "Change it", ASKED)
+        page.wait_text("sleep 603", "document.querySelector('#configuration')")
+
+
+def test_a_quota_is_not_replaced_unseen(master, pages):
+    limits = {"mem": {"value": 512.0}}
+    page = pages(master, "/#/roles")
+    press(page, "Set a quota")
+    fill(page, ASKED + " input", "eng")
+    fill(page, "[aria-label='At most: CPUs']", "2")
+    update = {"quota_configs": [{"role": "eng", "limits": limits}]}
+    assert post(master.address, "/api/v1", {"type": "UPDATE_QUOTA", "update_quota": update}).status == 200
+    press(page, "Save", ASKED)
+    page.wait_text("has other values")
+    fill(page, "[aria-label='At most: CPUs']", "2")
+    press(page, "Save", ASKED)
+    page.wait("!document.querySelector('dialog[open]')")
+    quota, = post(master.address, "/api/v1", {"type": "GET_QUOTA"}).json()["get_quota"]["status"]["configs"]
+    assert quota["limits"] == {**limits, "cpus": {"value": 2.0}}
