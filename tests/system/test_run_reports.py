@@ -76,10 +76,12 @@ def test_one_command_names_each_error(mesos):
   3 end like 1_1 (indices 1,3,5):
     reading in.1
     FileNotFoundError: data/in.1
+    (3 different texts; 1_3 has: FileNotFoundError: data/in.3)
   2 end like 1_2 (indices 2,4):
     reading in.2
     ValueError: 'x' is no number
     Execution halted
+    (2 different texts; 1_4 has: ValueError: 'y' is no number)
 1_6: failed, timeout (limit 3s)
     reading in.6
   Submit it again with a larger --time, and --array=6
@@ -87,7 +89,7 @@ For the whole output: mesos job logs 1 --stderr --state=failed
 To run again what hit no limit: mesos job requeue 1 --state=FAILED,node_fail --wait
 """
     assert report in said and said.endswith("mesos: Run 1: 2 completed, 6 failed\n")
-    assert re.search(r"^Peak memory: [\d.]+[KM]B of 64MB asked, in 1_\d; [\d.]+[KM]B on average$", said, re.M)
+    assert re.search(r"^Peak memory: [\d.]+[KM]B of 64MB asked, in 1_\d; [\d.]+[KM]B on average \(only the largest .*$", said, re.M)
     info = mesos("job info 1")
     assert report in info and "Peak memory:" in info and re.search(r"Longest: +\ds, in 1_6", info)
     end, = json.loads(mesos("job wait 1 -o json", FAILED))
@@ -104,6 +106,7 @@ To run again what hit no limit: mesos job requeue 1 --state=FAILED,node_fail --w
     logs = mesos("job logs 1 --stderr --state=failed")
     assert logs.startswith("==> 1_1: failed, exit code 1 <==\nreading in.1\nFileNotFoundError: data/in.1\n==> 1_2")
     assert logs.count("==>") == 6
+    assert json.loads(mesos("job logs 1_6 -o json"))["index"] == 6
     mesos.fails("job logs 1 --state=cancelled", NOT_FOUND, "It has 2 completed, 6 failed")
     mesos.fails("job runs 1 --state=faild", FAILED, "--state takes pending, running")
     mesos.fails("job info prog", NOT_FOUND, "goes by its number")
@@ -114,6 +117,43 @@ To run again what hit no limit: mesos job requeue 1 --state=FAILED,node_fail --w
     assert again.stdout == b"Done for 5 elements\n" and again.stderr.endswith(b"Run 1: 5 completed, 3 failed\n")
     again = mesos.run("job requeue 1 --failed --wait")
     assert again.stdout == b"Done for 3 elements\n" and again.stderr.endswith(b"Run 1: 6 completed, 2 failed\n")
+
+
+def test_an_error_outside_the_last_lines_is_shown(mesos):
+    script = """case $MESOS_JOB_INDEX in
+        0) echo "java.io.IOException: full" >&2; seq 12 | xargs printf '\\tat ErrorHandler.f%s\\n' >&2 ;;
+        1) echo "careful" >&2; echo "FATAL: no licence"; echo bye ;;
+        2 | 3) echo "no errors so far" >&2; seq 9 >&2; echo "lost $MESOS_JOB_INDEX" | tr 23 xy >&2 ;;
+    esac; exit 1"""
+    said = mesos.run("job submit --wait -n 4 --cpus=0.1 -- sh -c".split() + [script]).stderr.decode()
+    assert re.search(r"1_0 ends with:\n    java.io.IOException: full\n    \.\.\.\n(.*at ErrorHandler.*\n){8}  1_1", said)
+    assert "1_1 ends with:\n    careful\n    (stdout) FATAL: no licence\n" in said
+    assert "lost x" in said and "lost y" in said and "different texts" not in said
+    assert "For the standard output: mesos job logs 1 --state=failed\n" in said
+
+
+def test_cancelled_dependents_are_named(mesos):
+    mesos("job submit --hold --array=0,1 --cpus=0.1 -- ./prog {index}")
+    assert mesos("job submit --array=0,1 --cpus=0.1 --after=each:1 -- true") == "3\n"
+    assert mesos("job submit -n 2 --cpus=0.1 --after=1 -- true") == "5\n"
+    assert mesos("job submit --cpus=0.1 --after=1 -- true") == "7\n"
+    assert mesos("job submit --cpus=0.1 --after=failure:1_0 -- true") == "8\n"
+    mesos("job cancel 5_0 7")
+    mesos("job release 1")
+    own = """Run 3 has 1 element that its condition (each:success:1) has cancelled.
+  Once what it waits for was requeued: mesos job requeue 3 --state=cancelled
+"""
+    mixed = """Run 5 has 1 element that its condition (success:1) has cancelled.
+  A person has cancelled others, so requeue it with --indices. To see which: mesos job runs 5 --state=cancelled
+"""
+    assert own + mixed + "mesos: Run 1:" in mesos.run("job wait 1").stderr.decode()
+    assert mesos.run("job requeue 1 --failed").stderr.decode() == own + mixed
+    mesos("job wait 1", FAILED)
+    pathlib.Path("mended").touch()
+    assert mesos.run("job requeue 1 --failed --wait").stderr.decode().endswith(own + mixed + "Run 1: 2 completed\n")
+    assert mesos.run("job requeue 3 --failed").stderr.decode() == own and own in mesos("job info 3")
+    mesos("job requeue 3 --state=cancelled --wait")
+    assert "Run 3" not in mesos("job info 1")
 
 
 def test_a_frozen_master_does_not_hold_up_a_report(mesos, master):
@@ -129,6 +169,7 @@ def test_output_in_files_of_a_shared_file_system(mesos):
     said = mesos.run("job submit --wait --array=1,3 --cpus=0.1 --stdout=out.{index} -- ./prog {index}").stderr.decode()
     assert "(indices 1,3)\n    reading in.1\n    FileNotFoundError: data/in.1\n" in said
     assert mesos("job logs -e 1_3") == "reading in.3\nFileNotFoundError: data/in.3\n"
+    assert {json.loads(line)["index"] for line in mesos("job logs 1 -o json").splitlines()} == {1, 3}
     mesos.fails("job logs -f 1_3", FAILED, "/out.3. Use `tail`")
     os.utime("out.1", (0, 0))
     mesos.fails("job logs 1_1", FAILED, "is older than the run")
@@ -141,7 +182,7 @@ def test_output_in_files_of_a_shared_file_system(mesos):
 def test_a_kill_for_memory_names_what_was_asked(mesos):
     said = mesos.run(["job", "submit", "--wait", "--mem=64", "--", "sh", "-c", "head -c 300M /dev/zero | tail"]).stderr.decode()
     assert "1: failed, out of memory (asked for 64MB)\n" in said and "Submit it again with a larger --mem\n" in said
-    assert "of 64MB asked (the agent adds 32MB for its executor)" in said
+    assert "of 64MB asked (the agent adds 32MB for its executor)\n" in said
     assert "Requested" not in said + mesos("job info 1") + mesos("job runs 1 -o json")
 
 
@@ -183,7 +224,7 @@ def test_the_master_lists_its_agents_once(cluster, master, mesos):
     calls = []
     with proxy_of(master.address, lambda path, body: calls.append(path)) as proxy:
         done = mesos.run("job wait 1 3 --master=%s --service=%s" % (proxy, mesos.service.address))
-    assert done.stderr.count(b"FileNotFoundError") == 2 and calls.count("/api/v1") == 1
+    assert done.stderr.count(b"    FileNotFoundError") == 2 and calls.count("/api/v1") == 1
 
 
 def test_each_file_of_a_run_is_printed_once(cluster, master, mesos):
@@ -214,10 +255,10 @@ def test_progress_and_why_a_run_waits(cluster, mesos):
     terminal.wait("[#####.....] 50%").wait("1 completed, 1 running")
     wait_for(lambda: [row["WHY"] for row in mesos.rows("job runs")] == ["-", "waits for resources", "fits on no agents"])
     assert "it needs 64 CPUs on a node, and no agent for it has more than 4" in mesos("job info 4")
-    assert re.search(r"Memory so far: [\d.]+[KM]B of 128MB asked", mesos("job info 1"))
+    assert re.search(r"Memory so far: [\d.]+[KM]B of 128MB asked.*only the largest process", mesos("job info 1"))
     never = mesos.terminal("job wait 4").wait("pending: fits on no agents")
     assert never.text.count("Warning: The run cannot start: it needs 64 CPUs") == 1
-    never.signal(signal.SIGINT).wait_end()
+    never.signal(signal.SIGINT).wait("The run goes on. To wait again: mesos job wait 4").wait_end()
     while not re.fullmatch(rb"1 completed, 1 running \(50% after \d+s\)\n", piped.stderr.readline()):
         assert piped.poll() is None
     mesos("job cancel 1")

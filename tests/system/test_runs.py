@@ -138,7 +138,7 @@ def test_commands(cluster, monkeypatch):
     assert [(row["RUN"], row["NAME"], row["STATE"]) for row in mesos.rows("job list")] == [("1", "prog", "pending"), ("4", "echo", "pending")]
     mesos("job release 1")
     assert "1_1: failed, exit code 1" in mesos.fails("job wait 1", FAILED, "Run 1: 2 completed, 1 failed")
-    mesos.fails("job wait 4 1_0", FAILED, "4_1: cancelled, its condition cannot come true")
+    mesos.fails("job wait 4 1_0", FAILED, "4_1: cancelled, its condition could not come true")
     assert (folder / "100%.2").read_text() == "2\n"
     assert mesos("job logs 1") == "input 0\n-- red\ninput 2\n-- red\n"
     assert "in.1" in mesos("job logs -e 1 1")

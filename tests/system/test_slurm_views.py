@@ -177,7 +177,8 @@ def test_used_memory_and_processor_time(slurm, nodes, count):
     assert 40 * count <= float(step[1].removesuffix("M")) < 40 * count + 40 and step[3].endswith("mem=" + step[1])
     values = dict(line.split(": ", 1) for line in report.splitlines())
     assert list(values) == ["Job ID", "Cluster", "User/Group", "State", *(["Cores"] if count == 1 else ["Nodes", "Cores per node"]),
-                            "CPU Utilized", "CPU Efficiency", "Job Wall-clock time", "Memory Utilized", "Memory Efficiency"]
+                            "CPU Utilized", "CPU Efficiency", "Job Wall-clock time", "Memory Utilized", "Memory Efficiency", "Note"]
+    assert values["Note"].startswith("Only the largest process is measured")
     assert (values["Job ID"], values["State"]) == ("ID", "COMPLETED (exit code 0)")
     share, asked = values["Memory Efficiency"].split("% of ")
     assert float(share) == pytest.approx(float(step[1].removesuffix("M")) * count / nodes / 2, abs=0.03)

@@ -10,8 +10,8 @@ from runs import act, elements, submit, wait_ended
 from test_services import fill, press
 
 COMMAND = """case $MESOS_JOB_INDEX in
-1 | 3) test $MESOS_JOB_ATTEMPT = 1 || { echo "<b>NotFoundError</b>: in.$MESOS_JOB_INDEX" >&2; exit 1; } ;;
-2) echo "ValueError: 'x'" >&2; exit 1 ;;
+1 | 3) test $MESOS_JOB_ATTEMPT = 1 || { echo "<b>NotFoundError</b>: in.$MESOS_JOB_INDEX" >&2; seq -f ' at Error.f%g' 9 >&2; exit 1; } ;;
+2) echo careful >&2; echo "ValueError: 'x'"; exit 1 ;;
 4) test $MESOS_JOB_ATTEMPT = 1 || exec sleep 100 ;;
 esac"""
 CAUSES = "document.querySelector('#causes')"
@@ -26,10 +26,11 @@ def test_failures_and_running_them_again(cluster, master, agent, pages):
     number = submit(service, COMMAND, {"maxCompletionTime": 2}, array="0-5")
     wait_ended(service, number)
     page = pages(service, "/#/runs/1")
-    for text in ("3 elements", "2 end like 1_1", "<b>NotFoundError</b>: in.1", "1_2 ends with", "ValueError", "--time, and --array=4"):
+    for text in ("3 elements", "2 end like 1_1", "<b>NotFoundError</b>: in.1", "1_2 ends with", "(stdout) ValueError",
+                 "2 different texts; 1_3 has: <b>NotFoundError</b>: in.3", "--time, and --array=4"):
         page.wait_text(text, CAUSES)
     assert "executor" not in page.text("#causes") and COMMAND in page.text("#command")
-    assert "of 16 MB asked" in page.text(".facts")
+    assert "in the largest process, of 16 MB asked for all processes" in page.text(".facts")
     looks.check_barriers(page)
     looks.keep(page, "run-failures")
     page.click("#causes a[href*=like]")

@@ -18,6 +18,8 @@ static void put_line(const struct cli_lines *lines, const char *text, size_t siz
     json_object_open(&w);
     if (lines->task_id != NULL)
         JSON_KEY_STRING(&w, "taskId", lines->task_id);
+    if (lines->index != NULL)
+        JSON_KEY_I64(&w, "index", *lines->index);
     JSON_KEY_STRING(&w, "file", lines->file);
     JSON_KEY(&w, "line");
     json_string_n(&w, text, size);

@@ -9,7 +9,8 @@
 #include "cli/cli.h"
 
 struct cli_lines {
-    const char *task_id; // NULL: left out
+    const char *task_id;  // NULL: left out
+    const int64_t *index; // of a run's element; NULL: left out
     const char *file;
     struct buf held; // an unfinished line
 };

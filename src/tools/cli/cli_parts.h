@@ -25,7 +25,8 @@ int cli_find_container(struct cli *cli, const Mesos__V1__Task **ret_task,
                        struct error *err);
 
 // `mesos task logs` for that task. NULL stands for the one that the first word names.
-int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, struct error *err);
+int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, const int64_t *index,
+                     struct error *err); // `index` is for -o json, and may be NULL
 
 struct cli_exec {
     char **words; // the program and its arguments; NULL-terminated

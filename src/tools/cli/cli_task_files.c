@@ -126,7 +126,8 @@ static int follow(struct cli *cli, struct cli_log *log, struct cli_lines *out, s
     }
 }
 
-int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, struct error *err)
+int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, const int64_t *index,
+                     struct error *err)
 {
     const char *file = cli_flag_value(cli, "file");
     const char *lines_text = cli_flag_value(cli, "lines");
@@ -146,8 +147,8 @@ int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, struct error 
                          : open_sandbox(cli, &sandbox, err);
     if (r == 0 && lines_text != NULL)
         r = cli_log_seek_lines(&log, lines, err);
-    struct cli_lines out = {.task_id = r == 0 ? sandbox.task->task_id->value : NULL,
-                            .file = log.file};
+    struct cli_lines out = {
+        .task_id = r == 0 ? sandbox.task->task_id->value : NULL, .index = index, .file = log.file};
     bool has_news;
     if (r == 0)
         r = cli_has_flag(cli, "follow") ? follow(cli, &log, &out, err)
@@ -161,7 +162,7 @@ int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, struct error 
 
 int cli_task_logs(struct cli *cli, struct error *err)
 {
-    return cli_task_logs_of(cli, NULL, err);
+    return cli_task_logs_of(cli, NULL, NULL, err);
 }
 
 // ---- files ----

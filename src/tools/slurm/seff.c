@@ -83,6 +83,8 @@ static void print_memory(const struct slurm_job *job)
     cli_print("\n");
     if (strcmp(job->state, "OUT_OF_MEMORY") == 0 && job->memory.most > asked)
         cli_print("Note: A node's limit is the job's memory plus 32 MB for its executor.\n");
+    if (strcmp(job->state, "OUT_OF_MEMORY") != 0)
+        cli_print("Note: Only the largest process is measured. A task with several needs more.\n");
 }
 
 // An array's number stands for its first element, so the walk ends there.

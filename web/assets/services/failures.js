@@ -14,12 +14,12 @@ import { SandboxLinks, sandboxPath, seconds } from './bits.js';
 const TAIL = 8192; // bytes
 const LINES_MAX = 8;
 
-export async function tailOf(agent, path, signal) {
+export async function tailOf(agent, path, signal, count = LINES_MAX) {
   const start = Math.max(0, await sizeOf(agent, path, signal) - TAIL);
   const { text } = await read(agent, path, start, TAIL, signal);
   const all = lines({ start: 0, text }).map((line) => line.parts.map((part) => part.text).join('').replace(EXECUTOR_NOTE, '').trimEnd());
   // The first line of a piece may be cut.
-  return all.slice(start > 0 && all.length > 1 ? 1 : 0).filter((line) => line !== '').slice(-LINES_MAX);
+  return all.slice(start > 0 && all.length > 1 ? 1 : 0).filter((line) => line !== '').slice(-count);
 }
 
 function LastLines({ agent, task }) {

@@ -76,9 +76,12 @@ function Command({ definition: { run, script } }) {
 function factsOfUse(run) {
   const use = run.summary?.use ?? {};
   const where = (/** @type {number} */ index) => run.count > 1 && html` <a href=${runHref(run.number, { search: String(index) })}>${idOf(run, index)}</a>`;
+  const isWhole = run.counts.OUT_OF_MEMORY && use.maxMem > run.mem; // a kill for memory has the figure of the whole container
+  const peak = () => (isWhole ? t('{0} of {1} asked', megabytes(use.maxMem), megabytes(run.mem))
+    : t('{0} in the largest process, of {1} asked for all processes', megabytes(use.maxMem), megabytes(run.mem)));
   return [
-    [t('Peak memory'), use.maxMem && html`${t('{0} of {1} asked', megabytes(use.maxMem), megabytes(run.mem))}${where(use.maxMemIndex)}`],
-    [t('Added for the executor'), run.counts.OUT_OF_MEMORY && use.maxMem > run.mem && use.maxMem <= run.mem + EXECUTOR_MB + 1 ? megabytes(EXECUTOR_MB) : null],
+    [t('Peak memory'), use.maxMem && html`${peak()}${where(use.maxMemIndex)}`],
+    [t('Added for the executor'), isWhole && use.maxMem <= run.mem + EXECUTOR_MB + 1 ? megabytes(EXECUTOR_MB) : null],
     [t('Mean memory'), use.measured > 1 ? megabytes(use.meanMem) : null],
     [t('CPUs used'), use.meanCpus === undefined ? null : t('{0} of {1} asked', number(use.meanCpus, 2), number(run.cpus, 3))],
     [t('Longest'), run.count > 1 && use.maxSeconds !== undefined ? html`${duration(use.maxSeconds)}${where(use.maxSecondsIndex)}` : null],

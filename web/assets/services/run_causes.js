@@ -13,18 +13,23 @@ import { State, idOf, runHref, why } from './run_words.js';
 
 /** @typedef {import('./run_words.js').Run} Run */
 /** @typedef {import('./run_words.js').Element} Element */
-/** @typedef {{lines?: string[], error?: Error}} Tail */
+/** @typedef {{lines?: string[], last?: string, error?: Error}} Tail `last` is the stream's last line, if the error's line is from elsewhere */
 
 const READS_MAX = 128; // for all causes together
 const ENDINGS_SHOWN = 5;
+const LINES_MAX = 8;
+const LINES_SEARCHED = 200; // for one that names an error
 /** @type {Record<string, string>} */
 const LIMIT_FLAGS = { OUT_OF_MEMORY: '--mem', TIMEOUT: '--time' };
 
-/** @type {(lines: string[]) => string} equal for lines that tell of the same error */
-function keyOf(lines) {
-  const line = lines.filter((one) => /error|exception|fatal|fail|panic/i.test(one)).at(-1) ?? lines.at(-1) ?? '';
-  return line.replace(/(?<!\w)('[^']*'|"[^"]*")/g, '').replace(/[^\s/:]*\d[^\s/:]*/g, '').replace(/\s+/g, '');
-}
+/** @type {(line: string) => boolean} a frame of a trace, such as "at ErrorHandler.run", does not */
+const namesError = (line) => /error|exception|fatal|fail|panic/i.test(line) && !/^\s+at /.test(line);
+
+/** @type {(lines: string[]) => string} */
+const tellingLine = (lines) => lines.filter(namesError).at(-1) ?? lines.at(-1) ?? '';
+
+/** @type {(line: string) => string} equal for lines that tell of the same error */
+const keyOf = (line) => line.replace(/(?<!\w)('[^']*'|"[^"]*")/g, '').replace(/[^\s/:]*\d[^\s/:]*/g, '').replace(/\s+/g, '');
 
 /** @type {(causes: Record<string, any>[]) => number} how many examples of each may be read; small ones leave their part to the others */
 function shareReads(causes) {
@@ -43,10 +48,24 @@ function chooseExamples(run, cause) {
   return Array.from({ length: count }, (_, i) => all[Math.floor((i * all.length) / count)]);
 }
 
-/** @type {(element: Element, signal: AbortSignal) => Promise<string[]>} */
-async function readLines({ agentId, taskId }, signal) {
-  const errors = await tailOf(agentId, `${sandboxPath(taskId)}/stderr`, signal);
-  return errors.length > 0 ? errors : tailOf(agentId, `${sandboxPath(taskId)}/stdout`, signal);
+/** @type {(all: string[]) => Tail} If the last lines name no error, the last earlier line that does goes before them. */
+function lastLines(all) {
+  const lines = all.slice(-LINES_MAX);
+  const at = all.map(namesError).lastIndexOf(true);
+  const left = all.length - at;
+  if (at < 0 || left <= LINES_MAX) return { lines };
+  return { lines: [all[at], ...(left > LINES_MAX + 1 ? ['...'] : []), ...lines], last: all.at(-1) };
+}
+
+/** @type {(element: Element, signal: AbortSignal) => Promise<Tail>} Errors that name no error may be mere warnings. */
+async function readTail({ agentId, taskId }, signal) {
+  /** @type {(file: string) => Promise<string[]>} */
+  const read = (file) => tailOf(agentId, `${sandboxPath(taskId)}/${file}`, signal, LINES_SEARCHED);
+  const errors = await read('stderr');
+  if (errors.length === 0) return lastLines(await read('stdout'));
+  if (errors.some(namesError)) return lastLines(errors);
+  const error = (await read('stdout').catch(() => [])).filter(namesError).at(-1);
+  return error ? { lines: [...errors.slice(-LINES_MAX), `(stdout) ${error}`], last: errors.at(-1) } : lastLines(errors);
 }
 
 /** @type {(wanted: Element[]) => Map<string, Tail>} by the task's id. Each is read once, and one after another. */
@@ -59,7 +78,7 @@ function useTails(wanted) {
     const away = new Map(); // agent -> why it does not answer
     (async () => {
       for (const one of hasFramework ? wanted.filter(({ taskId }) => !tails.has(taskId)) : []) {
-        const tail = away.get(one.agentId) ?? await readLines(one, controller.signal).then((lines) => ({ lines }), (error) => ({ error }));
+        const tail = away.get(one.agentId) ?? await readTail(one, controller.signal).catch((error) => ({ error }));
         if (controller.signal.aborted) return;
         if (tail.error && tail.error.status !== 404) away.set(one.agentId, tail);
         tails.set(one.taskId, tail);
@@ -75,20 +94,26 @@ function useTails(wanted) {
 function groupEndings(examples, tails) {
   const groups = new Map();
   for (const one of examples) {
-    const lines = tails.get(one.taskId)?.lines;
-    if (lines) groups.set(keyOf(lines), [...groups.get(keyOf(lines)) ?? [], one]);
+    const { lines, last } = tails.get(one.taskId) ?? {};
+    if (!lines) continue;
+    const key = `${keyOf(tellingLine(lines))}=${keyOf(last ?? '')}`;
+    groups.set(key, [...groups.get(key) ?? [], one]);
   }
   return [...groups.values()].sort((a, b) => b.length - a.length);
 }
 
-/** @type {(props: {run: Run, group: Element[], lines: string[], read: number, all: number}) => unknown} */
-function Ending({ run, group, lines, read, all }) {
+/** @type {(props: {run: Run, group: Element[], tails: Map<string, Tail>, read: number, all: number}) => unknown} */
+function Ending({ run, group, tails, read, all }) {
   const [first] = group;
+  const lines = tails.get(first.taskId)?.lines ?? [];
+  const texts = group.map((one) => tellingLine(tails.get(one.taskId)?.lines ?? []));
+  const other = texts.findIndex((text) => text !== texts[0]);
   const id = idOf(run, first.index);
   let title = t('{0} ends with:', id);
   if (group.length > 1) title = read < all ? t('{0} of the {1} that were read end like {2}:', group.length, read, id) : t('{0} end like {1}:', group.length, id);
   return html`<div class="ending"><p class="under"><span class="muted">${title}</span> <${SandboxLinks} agent=${first.agentId} task=${first.taskId} /></p>
-    ${lines.length > 0 ? html`<pre class="command last-lines" tabindex="0">${lines.join('\n')}</pre>` : html`<p class="muted">${t('The program wrote nothing.')}</p>`}</div>`;
+    ${lines.length > 0 ? html`<pre class="command last-lines" tabindex="0">${lines.join('\n')}</pre>` : html`<p class="muted">${t('The program wrote nothing.')}</p>`}
+    ${other > 0 && html`<p class="muted failure-message">${t('{0} different texts; {1} has: {2}', new Set(texts).size, idOf(run, group[other].index), texts[other])}</p>`}</div>`;
 }
 
 /** @type {(props: {run: Run, cause: Record<string, any>}) => unknown} */
@@ -109,7 +134,7 @@ function Cause({ run, cause, examples, tails }) {
   return html`<div class="card stack cause">
     <p class="under"><${State} of=${first} /> <a href=${runHref(run.number, { like: String(first.index) })}>${tn(cause.count, '{0} element', '{0} elements')}</a>
       <span class="failure-message">${why(run, first)}</span> ${cause.host && html`<b>${t('all on {0}', cause.host)}</b>`}</p>
-    ${groups.slice(0, ENDINGS_SHOWN).map((group) => html`<${Ending} key=${group[0].taskId} run=${run} group=${group} lines=${tails.get(group[0].taskId)?.lines}
+    ${groups.slice(0, ENDINGS_SHOWN).map((group) => html`<${Ending} key=${group[0].taskId} run=${run} group=${group} tails=${tails}
       read=${read} all=${cause.count} />`)}
     ${others > 0 && html`<p class="muted">${t('{0} more that were read end in other ways.', others)}</p>`}
     ${error && html`<p class="muted">${t('Its output cannot be read: {0}', error.message)}</p>`}

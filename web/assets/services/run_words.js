@@ -65,6 +65,7 @@ export const idOf = (run, index) => (run.array ? `${run.number}_${index}` : Stri
 /** @type {(run: Run, element: Element) => string} why it waits, or has not completed */
 export function why(run, element) {
   const message = element.message && said(element.message);
+  if (element.reason === 'DependencyNeverSatisfied' && element.ended) return t('Its condition could not come true');
   if (element.reason) return [REASONS[reasonOf(element)] ?? element.reason, message].filter(Boolean).join(': ');
   if (element.state === 'TIMEOUT') return run.timeLimit ? t('Timeout (limit {0})', duration(run.timeLimit)) : t('Timeout');
   if (element.state === 'OUT_OF_MEMORY') return t('Out of memory (asked for {0})', megabytes(run.mem));

@@ -432,7 +432,7 @@ static int run_job_logs(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     const char *framework = json_tree_text(info, "frameworkId");
-    return cli_task_logs_of(cli, cli_run_make_task(cli, framework, task, agent), err);
+    return cli_task_logs_of(cli, cli_run_make_task(cli, framework, task, agent), NULL, err);
 }
 
 // ---- the commands ----

@@ -23,6 +23,7 @@ enum {
     PATIENCE_S = 10, // after that, only one example of each cause is read
     ANSWER_MS = 3000,
     LINES_MAX = 8,
+    LINES_SEARCHED = 200, // for one that names an error
     LINE_SIZE_MAX = 500,
     TAIL_SIZE = 8192, // of a file on this machine
 };
@@ -32,19 +33,36 @@ enum {
 static bool tells_of_error(const char *line)
 {
     static const char *const words[] = {"error", "exception", "fatal", "fail", "panic"};
+    size_t indent = strspn(line, " \t?"); // a tab may have become a question mark
+    if (indent > 0 && text_starts_with(line + indent, "at "))
+        return false; // a frame of a trace, such as "at ErrorHandler.run"
     for (size_t i = 0; i < ARRAY_COUNT(words); i++)
         if (strcasestr(line, words[i]) != NULL)
             return true;
     return false;
 }
 
-// Quotations and words with digits name the element's own input, so they are left out.
-void cli_run_put_error_key(const struct json_tree *lines, struct buf *out)
+// Returns the last line that names an error, or NULL.
+static const char *find_error(const struct json_tree *lines)
 {
-    const char *line = lines->last != NULL ? lines->last->text : "";
+    const char *line = NULL;
     JSON_TREE_FOREACH (lines, one)
         if (tells_of_error(one->text))
             line = one->text;
+    return line;
+}
+
+static const char *find_telling_line(const struct json_tree *lines)
+{
+    const char *line = find_error(lines);
+    if (line != NULL)
+        return line;
+    return lines->last != NULL ? lines->last->text : "";
+}
+
+// Quotations and words with digits often name the element's own input, so they are left out.
+static void put_key(const char *line, struct buf *out)
+{
     buf_putc(out, '=');
     for (const char *at = line; *at != '\0';) {
         bool opens = strchr("'\"", *at) != NULL && (at == line || !isalnum((unsigned char)at[-1]));
@@ -58,6 +76,11 @@ void cli_run_put_error_key(const struct json_tree *lines, struct buf *out)
             buf_append(out, at, size);
         at += size;
     }
+}
+
+void cli_run_put_error_key(const struct json_tree *lines, struct buf *out)
+{
+    put_key(find_telling_line(lines), out);
 }
 
 // ---- reading ----
@@ -101,7 +124,7 @@ static int ask_agent(struct reading *r, const struct json_tree *element, const c
     if (code != 0)
         return code;
     place.agent->sandbox.path = place.path;
-    code = cli_log_put_tail(&place.agent->sandbox, file, LINES_MAX, "", out, NULL, err);
+    code = cli_log_put_tail(&place.agent->sandbox, file, LINES_SEARCHED, "", out, NULL, err);
     if (code == CLI_ERROR_NOT_FOUND)
         return error_set(err, code, "it is gone, or was never written");
     if (code == CLI_ERROR_UNREACHABLE)
@@ -144,40 +167,111 @@ static int read_stream(struct reading *r, const struct json_tree *element, bool 
     return read_here(r, element, path, out, err);
 }
 
-// Returns the last lines of its errors, or else of its output. NULL if they cannot be read.
+// Returns the lines that are not empty. NULL if they cannot be read.
 static struct json_tree *read_lines(struct reading *r, const struct json_tree *element,
-                                    struct error *err)
+                                    bool is_stderr, struct error *err)
 {
     struct arena *arena = r->cli->arena;
     AUTO_BUF struct buf text = BUF_INIT;
-    if (read_stream(r, element, true, &text, err) != 0)
+    if (read_stream(r, element, is_stderr, &text, err) != 0)
         return NULL;
-    if (text.size == 0 && read_stream(r, element, false, &text, err) != 0)
-        return NULL;
-    const char *last[LINES_MAX];
-    size_t count = 0;
+    struct json_tree *lines = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
     for (char *rest = arena_strdup(arena, text.data), *line; (line = strsep(&rest, "\n")) != NULL;)
         if (line[0] != '\0')
-            last[count++ % LINES_MAX] = line;
-    struct json_tree *lines = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
-    for (size_t i = count > LINES_MAX ? count - LINES_MAX : 0; i < count; i++)
-        json_tree_add(lines, json_tree_new(arena, JSON_TREE_TEXT, last[i % LINES_MAX]));
+            json_tree_add(lines, json_tree_new(arena, JSON_TREE_TEXT, line));
     return lines;
+}
+
+struct tail {
+    struct json_tree *lines; // to show
+    const char *last;        // the stream's last line, if the error's line is from elsewhere
+    bool uses_stdout;
+};
+
+static void add_line(struct cli *cli, struct tail *tail, const char *text)
+{
+    json_tree_add(tail->lines, json_tree_new(cli->arena, JSON_TREE_TEXT, text));
+}
+
+// Takes the last lines. If they name no error, the last earlier line that does goes before them.
+static void take_last_lines(struct cli *cli, const struct json_tree *all, struct tail *tail)
+{
+    const char *error = find_error(all);
+    size_t left = all->count;
+    JSON_TREE_FOREACH (all, line) {
+        if (left <= LINES_MAX) {
+            add_line(cli, tail, line->text);
+        } else if (line->text == error) {
+            add_line(cli, tail, error);
+            if (left > LINES_MAX + 1)
+                add_line(cli, tail, "...");
+            tail->last = all->last->text;
+        }
+        left--;
+    }
+}
+
+// Reads its errors, or else its output. Errors that name no error may be mere warnings, so the
+// output is searched too. Returns false if they cannot be read.
+static bool read_tail(struct reading *r, const struct json_tree *element, struct tail *ret_tail,
+                      struct error *err)
+{
+    struct cli *cli = r->cli;
+    const struct json_tree *errors = read_lines(r, element, true, err);
+    *ret_tail = (struct tail){.lines = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL)};
+    if (errors == NULL)
+        return false;
+    take_last_lines(cli, errors, ret_tail);
+    if (find_error(errors) != NULL)
+        return true;
+    const struct json_tree *output = read_lines(r, element, false, err);
+    if (output == NULL)
+        return errors->count > 0;
+    const char *error = find_error(output);
+    if (errors->count == 0) {
+        take_last_lines(cli, output, ret_tail);
+        ret_tail->uses_stdout = output->count > 0;
+    } else if (error != NULL) {
+        add_line(cli, ret_tail, arena_printf(cli->arena, "(stdout) %s", error));
+        ret_tail->last = errors->last->text;
+        ret_tail->uses_stdout = true;
+    }
+    return true;
 }
 
 // ---- grouping ----
 
-static void add_ending(struct cli *cli, struct map *endings, const struct json_tree *element,
-                       struct json_tree *lines)
+// Lines with one key may still differ in what matters. So an ending counts its `texts`, and keeps
+// the second one as `other`.
+static void count_text(struct cli *cli, struct json_tree *ending, const struct json_tree *element,
+                       const char *line)
+{
+    int64_t texts = json_tree_integer(ending, "texts") + 1;
+    json_tree_set(ending, "texts", json_tree_new_integer(cli->arena, texts));
+    if (texts != 2)
+        return;
+    struct json_tree *other = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
+    json_tree_set(other, "index", json_tree_copy(cli->arena, json_tree_get(element, "index")));
+    json_tree_set(other, "line", json_tree_new(cli->arena, JSON_TREE_TEXT, line));
+    json_tree_set(ending, "other", other);
+}
+
+// `texts` has the keys with the lines that were seen for them.
+static void add_ending(struct cli *cli, struct map *endings, struct map *texts,
+                       const struct json_tree *element, const struct tail *tail)
 {
     AUTO_BUF struct buf key = BUF_INIT;
     const char *indices = cli_run_text(cli, element, "index");
-    cli_run_put_error_key(lines, &key);
+    const char *line = find_telling_line(tail->lines);
+    cli_run_put_error_key(tail->lines, &key);
+    if (tail->last != NULL) // a line from elsewhere may be harmless, so it does not decide alone
+        put_key(tail->last, &key);
     struct json_tree *ending = map_get(endings, key.data);
     if (ending == NULL) {
         ending = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
         json_tree_set(ending, "index", json_tree_copy(cli->arena, json_tree_get(element, "index")));
-        json_tree_set(ending, "lines", lines);
+        json_tree_set(ending, "lines", tail->lines);
+        json_tree_set(ending, "usesStdout", json_tree_new_bool(cli->arena, tail->uses_stdout));
         map_put(endings, key.data, ending);
     } else {
         indices = arena_printf(cli->arena, "%s,%s", json_tree_text(ending, "indices"), indices);
@@ -185,6 +279,11 @@ static void add_ending(struct cli *cli, struct map *endings, const struct json_t
     json_tree_set(ending, "count",
                   json_tree_new_integer(cli->arena, json_tree_integer(ending, "count") + 1));
     json_tree_set(ending, "indices", json_tree_new(cli->arena, JSON_TREE_TEXT, indices));
+    buf_printf(&key, "\n%s", line);
+    if (map_has(texts, key.data))
+        return;
+    map_put(texts, key.data, NULL);
+    count_text(cli, ending, element, line);
 }
 
 static bool goes_before(const struct json_tree *a, const struct json_tree *b)
@@ -214,7 +313,7 @@ static void read_cause(struct reading *r, struct json_tree *cause, size_t wanted
 {
     struct cli *cli = r->cli;
     const struct json_tree *examples = json_tree_get(cause, "examples");
-    struct map endings = MAP_INIT;
+    struct map endings = MAP_INIT, texts = MAP_INIT;
     size_t at = 0, tried = 0, read = 0;
     JSON_TREE_FOREACH (examples, element) {
         struct error err;
@@ -224,15 +323,17 @@ static void read_cause(struct reading *r, struct json_tree *cause, size_t wanted
             break;
         tried++;
         cli_progress(cli, "Reading the last lines of %s", cli_run_id(cli, r->run, element));
-        struct json_tree *lines = read_lines(r, element, &err);
-        if (lines != NULL)
-            add_ending(cli, &endings, element, lines);
+        struct tail tail;
+        bool is_read = read_tail(r, element, &tail, &err);
+        if (is_read)
+            add_ending(cli, &endings, &texts, element, &tail);
         else
             json_tree_set(
                 cause, "unread",
                 json_tree_new(cli->arena, JSON_TREE_TEXT, cli_clean(cli->arena, err.text)));
-        read += lines != NULL;
+        read += is_read;
     }
+    map_free(&texts);
     json_tree_set(cause, "read", json_tree_new_integer(cli->arena, (int64_t)read));
     json_tree_set(cause, "endings", sort_endings(cli, &endings));
 }

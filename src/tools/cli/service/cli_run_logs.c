@@ -127,8 +127,11 @@ static int print_file(struct cli *cli, const struct json_tree *run, const struct
 {
     AUTO_CLOSE int fd = cli_run_open_output(run, element, path, err);
     struct cli_lines lines = {.task_id = json_tree_text(element, "taskId"), .file = path};
+    int64_t index = json_tree_integer(element, "index");
     char piece[16 * 1024];
     ssize_t size;
+    if (!cli_run_shares_output(run, cli_has_flag(cli, "stderr")))
+        lines.index = &index;
     if (fd < 0)
         return cli_wrap(err, fd, "The output cannot be read");
     while ((size = read(fd, piece, sizeof(piece))) > 0)
@@ -251,7 +254,8 @@ static int print_element(struct cli *cli, const struct json_tree *run,
                   cli_run_state(cli, element), why[0] != '\0' ? ", " : "", why);
     if (path != NULL)
         return print_files(cli, run, element, seen, err);
-    return cli_task_logs_of(cli, make_task(cli, framework, element), err);
+    int64_t index = json_tree_integer(element, "index");
+    return cli_task_logs_of(cli, make_task(cli, framework, element), &index, err);
 }
 
 // The reader of a pipe may write to the terminal that has the bar. And progress is no output.

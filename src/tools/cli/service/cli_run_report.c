@@ -126,6 +126,11 @@ static void put_endings(struct cli *cli, const struct json_tree *run, const stru
             buf_printf(out, "    %s\n", cli_clean(cli->arena, line->text));
         if (json_tree_get(ending, "lines")->count == 0)
             buf_puts(out, "    (the program wrote nothing)\n");
+        const struct json_tree *other = json_tree_get(ending, "other");
+        if (json_tree_has(ending, "other"))
+            buf_printf(out, "    (%s different texts; %s has: %s)\n",
+                       cli_run_text(cli, ending, "texts"), cli_run_id(cli, run, other),
+                       cli_run_text(cli, other, "line"));
     }
     if (others > 0)
         buf_printf(out, "  %lld more that were read end in other ways\n", (long long)others);
@@ -189,6 +194,15 @@ static void put_requeue_advice(const struct json_tree *run, const char *id, stru
                id);
 }
 
+static bool shows_stdout(const struct json_tree *summary)
+{
+    JSON_TREE_FOREACH (json_tree_get(summary, "causes"), cause)
+        JSON_TREE_FOREACH (json_tree_get(cause, "endings"), ending)
+            if (json_tree_is_true(ending, "usesStdout"))
+                return true;
+    return false;
+}
+
 void cli_run_put_causes(struct cli *cli, const struct json_tree *run, const char *id,
                         struct buf *out)
 {
@@ -212,6 +226,8 @@ void cli_run_put_causes(struct cli *cli, const struct json_tree *run, const char
     is_shared = is_shared && cli_run_shares_output(run, true);
     buf_printf(out, "For the whole output: mesos job logs %s --stderr%s\n", id,
                is_shared ? "" : " --state=failed");
+    if (shows_stdout(summary))
+        buf_printf(out, "For the standard output: mesos job logs %s --state=failed\n", id);
     put_requeue_advice(run, id, out);
 }
 
@@ -231,15 +247,16 @@ const char *cli_run_tell_memory(struct cli *cli, const struct json_tree *run)
                                     cli_text_megabytes(cli->arena, json_tree_number(use, "maxMem")),
                                     cli_text_megabytes(cli->arena, json_tree_number(run, "mem")));
     double excess = json_tree_number(use, "maxMem") - json_tree_number(run, "mem");
-    if (json_tree_has(json_tree_get(run, "counts"), "OUT_OF_MEMORY") && excess > 0 &&
-        excess <= EXECUTOR_MB + 1)
+    // A kill for memory has the figure of the whole container.
+    bool is_whole = json_tree_has(json_tree_get(run, "counts"), "OUT_OF_MEMORY") && excess > 0;
+    if (is_whole && excess <= EXECUTOR_MB + 1)
         text = arena_printf(cli->arena, "%s (the agent adds %dMB for its executor)", text,
                             EXECUTOR_MB);
-    if (json_tree_integer(use, "measured") == 1)
-        return text;
-    return arena_printf(cli->arena, "%s, in %s_%s; %s on average", text,
-                        cli_run_text(cli, run, "number"), cli_run_text(cli, use, "maxMemIndex"),
-                        cli_text_megabytes(cli->arena, json_tree_number(use, "meanMem")));
+    if (json_tree_integer(use, "measured") != 1)
+        text = arena_printf(cli->arena, "%s, in %s_%s; %s on average", text,
+                            cli_run_text(cli, run, "number"), cli_run_text(cli, use, "maxMemIndex"),
+                            cli_text_megabytes(cli->arena, json_tree_number(use, "meanMem")));
+    return is_whole ? text : arena_printf(cli->arena, "%s " CLI_RUN_MEMORY_REMARK, text);
 }
 
 const char *cli_run_tell_cpus(struct cli *cli, const struct json_tree *run)

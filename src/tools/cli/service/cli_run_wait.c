@@ -4,8 +4,10 @@
 // goes to standard error.
 
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/text.h"
@@ -141,6 +143,7 @@ static void tell_end(struct cli *cli, const struct json_tree *run, const char *i
     cli_run_put_causes(cli, run, id, &text);
     if (memory != NULL)
         buf_printf(&text, "Peak memory: %s\n", memory);
+    cli_run_put_dependents(cli, run, &text);
     if (!is_only || !has_failed(run))
         buf_printf(&text, "%s\n", tell_result(cli, run, id));
     fputs(text.size > 0 ? text.data : "", stderr);
@@ -194,6 +197,30 @@ static int await(struct cli *cli, struct awaited *a, struct json_tree **ret_run,
     return 0;
 }
 
+static char farewell[128];
+
+static void on_interrupt(int number)
+{
+    ssize_t ignored = write(STDERR_FILENO, farewell, strlen(farewell));
+    (void)ignored;
+    raise(number); // the handler was reset, so this ends the command as usual
+}
+
+// Ctrl-C ends only the waiting, and the user must know that.
+static int await_or_leave(struct cli *cli, struct awaited *a, struct json_tree **ret_run,
+                          struct error *err)
+{
+    struct sigaction before, action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
+    snprintf(farewell, sizeof(farewell), "\nThe run goes on. To wait again: mesos job wait %s\n",
+             a->id);
+    sigaction(SIGINT, NULL, &before);
+    if (before.sa_handler == SIG_DFL)
+        sigaction(SIGINT, &action, NULL);
+    int r = await(cli, a, ret_run, err);
+    sigaction(SIGINT, &before, NULL);
+    return r;
+}
+
 int cli_run_wait_for(struct cli *cli, const char *const *ids, size_t count, bool has_warned,
                      struct json_tree *ends, struct error *err)
 {
@@ -205,7 +232,7 @@ int cli_run_wait_for(struct cli *cli, const char *const *ids, size_t count, bool
         struct json_tree *run;
         if (count > 1)
             a.title = arena_printf(cli->arena, "Run %s (%zu of %zu): ", ids[i], i + 1, count);
-        r = await(cli, &a, &run, err);
+        r = await_or_leave(cli, &a, &run, err);
         cli_progress_end();
         if (r != 0)
             break;

@@ -122,6 +122,8 @@ static const char *tell_reason(struct cli *cli, const struct json_tree *element)
     for (size_t i = 0; i < ARRAY_COUNT(reasons); i++)
         if (strcmp(reasons[i][0], reason) == 0)
             text = reasons[i][1];
+    if (strcmp(reason, "DependencyNeverSatisfied") == 0 && json_tree_has(element, "ended"))
+        text = "its condition could not come true"; // after a requeue of the parent, it can
     if (!json_tree_has(element, "message"))
         return text;
     return arena_printf(cli->arena, "%s, after: %s", text, cli_run_text(cli, element, "message"));

@@ -146,6 +146,14 @@ int cli_run_get_elements(struct cli *cli, const char *id, struct json_tree **ret
     return get_pages(cli, target.data, "elements", ret_run, err);
 }
 
+int cli_run_get_in_states(struct cli *cli, const char *id, const char *states,
+                          struct json_tree **ret_run, struct error *err)
+{
+    const char *target =
+        arena_printf(cli->arena, "/v1/runs/%s?embed=elements&state=%s", id, states);
+    return get_pages(cli, target, "elements", ret_run, err);
+}
+
 int cli_run_list(struct cli *cli, struct error *err)
 {
     static const char *const flags[] = {"user", "name"};
@@ -204,7 +212,7 @@ int cli_run_elements(struct cli *cli, struct error *err)
     return 0;
 }
 
-static const char *conditions_of(struct cli *cli, const struct json_tree *run)
+const char *cli_run_conditions(struct cli *cli, const struct json_tree *run)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     JSON_TREE_FOREACH (json_tree_get(run, "after"), one)
@@ -260,7 +268,8 @@ static void put_present_use(struct cli *cli, const struct json_tree *run)
     JSON_TREE_FOREACH (json_tree_get(answer, "elements"), one)
         peak = fmax(peak, json_tree_number(one, "maxMem"));
     if (peak > 0)
-        cli_fieldf(cli, "Memory so far", "%s of %s asked, in what still runs",
+        cli_fieldf(cli, "Memory so far",
+                   "%s of %s asked, in what still runs " CLI_RUN_MEMORY_REMARK,
                    cli_text_megabytes(cli->arena, peak),
                    cli_text_megabytes(cli->arena, json_tree_number(run, "mem")));
 }
@@ -290,7 +299,7 @@ static void put_facts(struct cli *cli, const struct json_tree *run)
                cli_text_megabytes(cli->arena, json_tree_number(run, "mem")));
     put_settings(cli, run);
     cli_field(cli, "Indices", cli_run_text(cli, run, "array"));
-    cli_field(cli, "After", conditions_of(cli, run));
+    cli_field(cli, "After", cli_run_conditions(cli, run));
     cli_field(cli, "Submitted",
               cli_text_time(cli->arena, json_tree_number(run, "submitted") / 1000));
     cli_field(cli, "Time", cli_run_duration(cli, run));
@@ -324,6 +333,7 @@ int cli_run_info(struct cli *cli, struct error *err)
         cli_print("\n");
         put_elements(cli, run);
     }
+    cli_run_put_dependents(cli, run, &causes);
     if (causes.size > 0)
         cli_print("\n%s", causes.data);
     if (json_tree_has(run, "next"))
@@ -396,6 +406,19 @@ static int wait_after(struct cli *cli, struct json_tree *changes, struct error *
     return r;
 }
 
+static void tell_dependents(struct cli *cli)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    for (size_t i = 0; !cli->ids_only && i < cli->word_count; i++) {
+        struct json_tree *run;
+        struct error ignored; // the requeue is done
+        if (cli_run_get(cli, cli->words[i], "", &run, &ignored) == 0)
+            cli_run_put_dependents(cli, run, &text);
+    }
+    cli_flush();
+    fputs(text.size > 0 ? text.data : "", stderr);
+}
+
 int cli_run_act(struct cli *cli, struct error *err)
 {
     const char *action = cli_command_word(cli->command);
@@ -411,6 +434,8 @@ int cli_run_act(struct cli *cli, struct error *err)
         cli_say(cli, "Done for %lld element%s", (long long)changed, changed == 1 ? "" : "s");
     if (r == 0 && strcmp(action, "requeue") == 0 && cli_has_flag(cli, "wait"))
         r = wait_after(cli, changes, err);
+    else if (r == 0 && strcmp(action, "requeue") == 0)
+        tell_dependents(cli);
     if (cli->output == CLI_JSON && changes->count > 0)
         cli_app_put_json(cli, changes);
     return r;

@@ -24,6 +24,10 @@ int cli_run_get(struct cli *cli, const char *id, const char *query, struct json_
 // Gets the run that `id` names, with all its elements that --state selects.
 int cli_run_get_elements(struct cli *cli, const char *id, struct json_tree **ret_run,
                          struct error *err);
+// The same for the API's states, which commas separate.
+int cli_run_get_in_states(struct cli *cli, const char *id, const char *states,
+                          struct json_tree **ret_run, struct error *err);
+const char *cli_run_conditions(struct cli *cli, const struct json_tree *run); // NULL if it has none
 // Sends the command's action to each run that the words name, from `first` on. Adds {"run",
 // "changed"} to the list `changes` for each that has taken it.
 int cli_run_change_all(struct cli *cli, size_t first, const char *body, struct json_tree *changes,
@@ -69,10 +73,16 @@ int cli_run_get_summary(struct cli *cli, const char *id, const char *query,
 // Appends each cause with what its programs wrote last, and the commands that lead on.
 void cli_run_put_causes(struct cli *cli, const struct json_tree *run, const char *id,
                         struct buf *out);
+#define CLI_RUN_MEMORY_REMARK "(only the largest process; --mem must hold all processes together)"
 // What the ended elements have used, beside what was asked. NULL if that is not known.
 const char *cli_run_tell_memory(struct cli *cli, const struct json_tree *run);
 const char *cli_run_tell_cpus(struct cli *cli, const struct json_tree *run);
 const char *cli_run_tell_longest(struct cli *cli, const struct json_tree *run);
+
+// ---- cli_run_dependents.c ----
+// Appends which of this run and its user's later dependents have elements that a failure has
+// cancelled, and how to bring them back. It appends nothing if the service does not answer.
+void cli_run_put_dependents(struct cli *cli, const struct json_tree *run, struct buf *out);
 
 // ---- cli_run_endings.c ----
 // Reads the last lines of some examples, and adds them to each cause of the summary. They become
