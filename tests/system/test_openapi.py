@@ -73,6 +73,7 @@ def test_schemas_are_served_and_printed(marathon):
 # ---- the schemas for editors ----
 
 CONTAINER = {"name": "c", "exec": {"command": {"shell": "x"}}}
+SCHEDULE = {"id": "a", "cron": "1 1 1 1 *"}
 BASES = {
     "app": ("/v2/apps?dryRun=true", {"id": "/a", "cmd": "x"}),
     "pod": ("/v2/pods?dryRun=true", {"id": "/p", "containers": [CONTAINER]}),
@@ -94,6 +95,12 @@ TAKEN = [
     ("group", {"groups": [{"id": "h", "apps": [{"id": "a", "cmd": "x"}]}], "pods": [{"id": "p", "containers": [CONTAINER]}]}),
     ("job", {"run": {"cmd": "x", "env": []}, "other": None}),
     ("run", {"priority": -5, "array": "1-3"}),
+    ("run", {"name": "n" * 1024, "account": "a" * 255, "workDir": "/tmp"}),
+    ("run", {"run": {"cmd": "x", "maxLaunchDelay": None, "restart": {"policy": "ON_FAILURE", "retries": 10000}}}),
+    ("job", {"run": {"cmd": "x", "maxLaunchDelay": 5, "restart": {"policy": "ON_FAILURE", "retries": 10001}}, "schedules": [SCHEDULE]}),
+    ("app", {"constraints": [["hostname", "unique"], ["rack", "GROUP_BY", "2"]]}),
+    ("pod", {"scheduling": {"placement": {"constraints": [{"fieldName": "hostname", "operator": "unique"}]}}}),
+    ("chronos", {"constraints": [["rack", "EQUALS", "a"]]}),
     ("chronos", {"cpus": "0.5", "disabled": "false", "owner": 7, "container": "", "executor": ""}),
 ]
 NOT_TAKEN = [
@@ -107,6 +114,13 @@ NOT_TAKEN = [
     ("group", {"groups": [{"id": "h", "x-note": 1}]}), ("group", {"apps": [{"id": "a", "cmd": "x", "$schema": "app.json"}]}),
     ("job", {"other": ""}), ("job", {"run": None}), ("run", {"nodes": 0}), ("run", {"run": {"cmd": "x", "memory": 1}}),
     ("chronos", {"executor": "mine"}), ("chronos", {"comand": "x"}),
+    *[("app", {"constraints": [one]}) for one in (["hostname", "UNIQ"], ["hostname"], ["a", "IS", "b", "c"])],
+    ("pod", {"scheduling": {"placement": {"constraints": [{"fieldName": "hostname", "operator": "UNIQ"}]}}}),
+    ("job", {"schedules": [SCHEDULE, {**SCHEDULE, "id": "b"}]}),
+    ("run", {"name": ""}), ("run", {"name": "n" * 1025}), ("run", {"account": "a" * 256}), ("run", {"workDir": "here"}),
+    ("run", {"reservation": ""}), ("run", {"gpuType": "g" * 256, "run": {"cmd": "x", "gpus": 1}}),
+    ("run", {"run": {"cmd": "x", "maxLaunchDelay": 5}}),
+    *[("run", {"run": {"cmd": "x", "restart": {"policy": "ON_FAILURE", key: 10001}}}) for key in ("retries", "activeDeadlineSeconds")],
 ]
 
 
@@ -121,6 +135,41 @@ def test_schemas_and_service_agree(marathon):
         if not is_good == is_taken == (complaint is None):
             wrong.append((value, answer.text, complaint))
     assert not wrong, "\n".join(map(str, wrong))
+
+
+KEYWORDS = {"$schema", "$ref", "title", "description", "default", "definitions", "type", "enum", "pattern", "minLength", "maxLength",
+            "minimum", "maximum", "items", "minItems", "maxItems", "required", "properties", "patternProperties",
+            "additionalProperties", "allOf", "anyOf", "not", "if", "then", "else"}
+
+
+def walk(schema):
+    """Yields a schema, and those in it."""
+    if isinstance(schema, list):
+        for one in schema:
+            yield from walk(one)
+    elif isinstance(schema, dict):
+        yield schema
+        for key, value in schema.items():
+            if key in ("definitions", "properties", "patternProperties"):
+                yield from walk(list(value.values()))
+            elif key not in ("default", "enum"):
+                yield from walk(value)
+
+
+@pytest.mark.parametrize("name", BASES)
+def test_a_schema_has_only_keywords_of_draft_7(name):
+    """Ajv refuses a schema with any other."""
+    assert {key for one in walk(json.loads(describe(name))) for key in one} - KEYWORDS == set()
+
+
+def test_a_schema_has_the_forms_that_editors_understand():
+    """The YAML language server shows the `enum` of a condition as the allowed values, and offers no value from under a condition."""
+    schema = json.loads(describe("app"))
+    assert not [one for one in walk(schema) if "enum" in one.get("if", {})]
+    fields = schema["allOf"][0]["properties"]
+    assert fields["killSelection"]["anyOf"][0] == {"enum": ["YOUNGEST_FIRST", "OLDEST_FIRST"]}
+    assert fields["unreachableStrategy"]["anyOf"][0] == {"enum": ["disabled"]}
+    assert openapi_tools.validate([("app", {"id": "/a", "instance": 2})])[0].startswith("$: 'instance' ")
 
 
 def test_schemas_take_what_the_service_shows(marathon):

@@ -40,7 +40,7 @@ static const struct error_kind {
     const char *status, *name, *note;
 } error_kinds[] = {
     {"400", "BadRequest", "The request is malformed, or has a parameter that it cannot have."},
-    {"401", "Unauthorized", "The service needs a login."},
+    {"401", "Unauthorized", "The login is missing or wrong. The answer is plain text."},
     {"403", "Forbidden", "The user may not do this, or too many deployments run."},
     {"404", "NotFound", "Nothing has this path."},
     {"405", "MethodNotAllowed", "The path is that of another operation, by a part of an id."},

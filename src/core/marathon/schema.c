@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "marathon/definition/check.h"
+#include "marathon/definition/constraint.h"
 #include "marathon/definition/doc.h"
 #include "marathon/state/outline.h"
 #include "proto/marathon_requests.shape.h"
@@ -33,6 +34,25 @@ static const struct {
     {&shape_app, &shape_old_app},
     {&shape_docker, &shape_old_docker},
     {&shape_artifact, &shape_old_artifact},
+};
+
+#define SIZE_UP_TO(most) "{\"type\":\"string\",\"minLength\":1,\"maxLength\":" #most "}"
+
+// Limits that code checks, so that no shape has them. Only editors are told of them.
+static const struct limit {
+    const struct shape *top, *owner;
+    const char *key;
+    const char *schema; // NULL: the document lacks the field
+} limits[] = {
+    {&shape_job, &shape_job, "schedules", "{\"type\":\"array\",\"maxItems\":1}"},
+    {&shape_submission, &shape_submission, "name", SIZE_UP_TO(1024)},
+    {&shape_submission, &shape_submission, "account", SIZE_UP_TO(255)},
+    {&shape_submission, &shape_submission, "reservation", SIZE_UP_TO(255)},
+    {&shape_submission, &shape_submission, "gpuType", SIZE_UP_TO(255)},
+    {&shape_submission, &shape_submission, "workDir", "{\"type\":\"string\",\"pattern\":\"^/\"}"},
+    {&shape_submission, &shape_run, "maxLaunchDelay", NULL},
+    {&shape_submission, &shape_restart, "activeDeadlineSeconds", NULL},
+    {&shape_submission, &shape_restart, "retries", "{\"type\":\"integer\",\"maximum\":10000}"},
 };
 
 struct known {
@@ -103,6 +123,21 @@ static const struct schema_field *list_with_old_forms(const struct schemas *all,
     add_fields(list, shape);
     add_fields(list, old);
     return list;
+}
+
+static const struct limit *find_limit(const struct schemas *all, const struct schema_field *field)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(limits); i++)
+        if (limits[i].top == all->top && limits[i].owner == field->owner &&
+            strcmp(limits[i].key, field->rule->key) == 0)
+            return &limits[i];
+    return NULL;
+}
+
+static bool is_member(const struct schemas *all, const struct schema_field *field)
+{
+    const struct limit *limit = find_limit(all, field);
+    return !field->rule->bare && (limit == NULL || limit->schema != NULL);
 }
 
 // Returns the field that has the values: for a map, that of its entries.
@@ -206,19 +241,30 @@ static void put_words(const struct schemas *all, const char *words, struct json_
     json_array_close(w);
 }
 
-static void put_text(const struct schemas *all, const struct shape_field *rule,
+// Appends the fixed words of a text, if it has some.
+static void list_words(const struct schemas *all, const struct schema_field *field,
+                       struct buf *words)
+{
+    const struct shape_field *rule = field->rule;
+    bool is_operator = field->owner == &shape_pod_constraint && strcmp(rule->key, "operator") == 0;
+    if (rule->words != NULL)
+        buf_puts(words, rule->words);
+    else if (rule->verify == app_health_check_protocol)
+        app_health_put_protocols(words);
+    else if (is_operator && is_for_editors(all))
+        constraint_put_operators(words);
+}
+
+static void put_text(const struct schemas *all, const struct schema_field *field,
                      struct json_writer *w)
 {
     AUTO_BUF struct buf words = BUF_INIT;
-    if (rule->words != NULL)
-        buf_puts(&words, rule->words);
-    else if (rule->verify == app_health_check_protocol)
-        app_health_put_protocols(&words);
+    list_words(all, field, &words);
     if (words.size > 0)
         put_words(all, words.data, w);
     else
         JSON_KEY_STRING(w, "type", "string");
-    DOC_KEY_OPTIONAL(w, "pattern", rule->pattern);
+    DOC_KEY_OPTIONAL(w, "pattern", field->rule->pattern);
 }
 
 static void put_amount(double value, struct json_writer *w)
@@ -282,6 +328,7 @@ static void put_pod_or_status(const struct schemas *all, struct json_writer *w)
 {
     DOC_KEY_RAW(w, "if", "{\"type\":\"object\",\"required\":[\"spec\"]}");
     DOC_OPEN_OBJECT(w, "then");
+    JSON_KEY_STRING(w, "type", "object");
     DOC_OPEN_OBJECT(w, "properties");
     JSON_KEY(w, "spec");
     schemas_put_reference(all, &shape_pod, w);
@@ -291,17 +338,46 @@ static void put_pod_or_status(const struct schemas *all, struct json_writer *w)
     schemas_put_reference(all, &shape_pod, w);
 }
 
+// A field, an operator and perhaps a value. Ajv warns of a tuple whose length is not fixed.
+static void put_constraint(const struct schemas *all, struct json_writer *w)
+{
+    AUTO_BUF struct buf operators = BUF_INIT;
+    constraint_put_operators(&operators);
+    JSON_KEY_STRING(w, "type", "array");
+    open_choice(all, w);
+    for (int count = 2; count <= 3; count++) {
+        json_object_open(w);
+        JSON_KEY_I64(w, "minItems", count);
+        JSON_KEY_I64(w, "maxItems", count);
+        DOC_OPEN_ARRAY(w, "items");
+        for (int i = 0; i < count; i++) {
+            json_object_open(w);
+            if (i == 1)
+                put_words(all, operators.data, w);
+            else
+                JSON_KEY_STRING(w, "type", "string");
+            json_object_close(w);
+        }
+        json_array_close(w);
+        json_object_close(w);
+    }
+    json_array_close(w);
+}
+
 static void put_value(const struct schemas *all, const struct schema_field *field,
                       struct json_writer *w)
 {
     if (field->rule->shape == &shape_pod && is_for_editors(all))
         put_pod_or_status(all, w);
+    else if (field->rule->verify == constraint_check && is_for_editors(all))
+        put_constraint(all, w);
     else if (field->rule->shape != NULL)
         put_message(all, field->rule->shape, w);
     else if (all->dialect == SCHEMA_EDITORS_LOOSE && field->rule->words == NULL)
-        DOC_KEY_RAW(w, "type", "[\"string\",\"number\",\"boolean\"]");
+        DOC_KEY_RAW(w, "anyOf",
+                    "[{\"type\":\"string\"},{\"type\":\"number\"},{\"type\":\"boolean\"}]");
     else if (field->type->type == PROTOBUF_C_TYPE_STRING)
-        put_text(all, field->rule, w);
+        put_text(all, field, w);
     else if (field->type->type == PROTOBUF_C_TYPE_BOOL)
         JSON_KEY_STRING(w, "type", "boolean");
     else if (field->rule->infinite != NULL)
@@ -313,12 +389,13 @@ static void put_value(const struct schemas *all, const struct schema_field *fiel
 // ---- lists and maps ----
 
 // Opens the schema for all values but `others`. An editor then reports that schema's errors; with
-// "anyOf" it would report those of `others` too.
+// "anyOf" it would report those of `others` too. Without the "not", it would show `others`
+// as the allowed values.
 static void open_unless(const char *others, struct json_writer *w)
 {
-    AUTO_FREE char *text = mem_printf("{\"enum\":[%s]}", others);
+    AUTO_FREE char *text = mem_printf("{\"not\":{\"enum\":[%s]}}", others);
     DOC_KEY_RAW(w, "if", text);
-    DOC_OPEN_OBJECT(w, "else");
+    DOC_OPEN_OBJECT(w, "then");
 }
 
 static void put_values(const struct schemas *all, const struct schema_field *field,
@@ -401,6 +478,33 @@ static void put_beside_note(const struct schemas *all, const struct schema_field
     json_array_close(w);
 }
 
+// The YAML language server offers no values that stand under a condition. This choice names them,
+// and forbids nothing.
+static void put_offers(const struct schemas *all, const struct schema_field *field,
+                       struct json_writer *w)
+{
+    const struct shape *shape = field->rule->shape;
+    bool has_bare_form = shape != NULL && shape->fields[0].bare;
+    const struct schema_field plain = has_bare_form ? field_of(shape, 0) : *field;
+    bool is_switch = plain.type->type == PROTOBUF_C_TYPE_BOOL;
+    AUTO_BUF struct buf words = BUF_INIT;
+    if (plain.rule->infinite != NULL)
+        buf_puts(&words, plain.rule->infinite);
+    else
+        list_words(all, &plain, &words);
+    if (is_list(field) || (words.size == 0 && !is_switch))
+        return;
+    open_choice(all, w);
+    json_object_open(w);
+    if (is_switch)
+        JSON_KEY_STRING(w, "type", "boolean");
+    else
+        put_enum(words.data, w);
+    json_object_close(w);
+    json_raw(w, "{}", 2);
+    json_array_close(w);
+}
+
 static void put_for_editors(const struct schemas *all, const struct schema_field *field,
                             struct json_writer *w)
 {
@@ -413,8 +517,12 @@ static void put_for_editors(const struct schemas *all, const struct schema_field
         put_beside_note(all, field, w);
         return;
     }
+    const struct limit *limit = find_limit(all, field);
+    put_offers(all, field, w);
     open_unless(takes_empty ? EMPTY_VALUES : "null", w);
     put_values(all, field, w);
+    if (limit != NULL)
+        DOC_KEY_RAW(w, "allOf", arena_printf(all->arena, "[%s]", limit->schema));
     json_object_close(w);
 }
 
@@ -501,9 +609,21 @@ void schemas_put_reference(const struct schemas *all, const struct shape *shape,
     json_object_close(w);
 }
 
-// Editors offer no names that stand in a pattern.
-static void put_other_members(const struct shape *shape, bool is_root, struct json_writer *w)
+// Writes a schema that judges only the unknown members, by `others`. Editors offer no names that
+// stand in a pattern.
+static void put_unknown(const struct schemas *all, const struct shape *shape, bool is_root,
+                        const char *others, struct json_writer *w)
 {
+    json_object_open(w);
+    DOC_OPEN_OBJECT(w, "properties");
+    for (const struct schema_field *one = list_with_old_forms(all, shape); one->rule != NULL;
+         one++) {
+        if (!is_member(all, one))
+            continue;
+        json_key(w, one->rule->key);
+        json_raw(w, "true", 4);
+    }
+    json_object_close(w);
     AUTO_BUF struct buf ignored = BUF_INIT;
     if (is_root)
         buf_puts(&ignored, "|\\$schema|x-.*"); // `mesos` drops the second kind from YAML
@@ -516,13 +636,20 @@ static void put_other_members(const struct shape *shape, bool is_root, struct js
         json_raw(w, "{}", 2);
         json_object_close(w);
     }
-    DOC_OPEN_OBJECT(w, "additionalProperties");
+    DOC_KEY_RAW(w, "additionalProperties", others);
+    json_object_close(w);
+}
+
+// Unknown members pass if all of them are empty. Only `false` makes a validator name one.
+static void put_other_members(const struct schemas *all, const struct shape *shape, bool is_root,
+                              struct json_writer *w)
+{
     bool is_strict = shape->closed != NULL || shape == &shape_group;
-    open_unless(is_strict ? "null" : EMPTY_VALUES, w);
-    DOC_KEY_RAW(w, "not", "{}");
-    JSON_KEY_STRING(w, "errorMessage", "There is no such field."); // VS Code shows this
-    json_object_close(w);
-    json_object_close(w);
+    const char *empty = is_strict ? "{\"enum\":[null]}" : "{\"enum\":[" EMPTY_VALUES "]}";
+    JSON_KEY(w, "if");
+    put_unknown(all, shape, is_root, empty, w);
+    JSON_KEY(w, "else");
+    put_unknown(all, shape, is_root, "false", w);
 }
 
 static void put_required(const struct schemas *all, const struct schema_field *fields,
@@ -552,7 +679,7 @@ static void put_object(const struct schemas *all, const struct known *known, boo
     put_required(all, fields, w);
     DOC_OPEN_OBJECT(w, "properties");
     for (const struct schema_field *one = fields; one->rule != NULL; one++) {
-        if (one->rule->bare)
+        if (!is_member(all, one))
             continue;
         json_key(w, one->rule->key);
         schemas_put_field(all, one, w);
@@ -561,7 +688,7 @@ static void put_object(const struct schemas *all, const struct known *known, boo
     // A later release may add members to an answer.
     bool only_asks = !(known->uses & SCHEMA_IN_ANSWER) && shape->reserved[0] == NULL;
     if (is_for_editors(all))
-        put_other_members(shape, is_root, w);
+        put_other_members(all, shape, is_root, w);
     else if (shape->closed != NULL && only_asks)
         JSON_KEY_BOOL(w, "additionalProperties", false);
     json_object_close(w);
@@ -596,7 +723,7 @@ bool schema_write(const char *name, struct buf *out)
     if (document == NULL)
         return false;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct schemas all = {.dialect = document->dialect, .arena = arena};
+    struct schemas all = {.dialect = document->dialect, .top = document->shape, .arena = arena};
     struct json_writer w;
     schemas_add(&all, document->shape, SCHEMA_IN_REQUEST);
     doc_begin(&w, out);

@@ -28,6 +28,7 @@ enum schema_use {
 // The messages of one document.
 struct schemas {
     enum schema_dialect dialect;
+    const struct shape *top; // of a document for editors
     struct arena *arena;
     struct map by_name; // the caller frees it; the values are in the arena
 };

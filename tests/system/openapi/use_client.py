@@ -28,6 +28,7 @@ def is_running(count):
 
 
 assert list_subscribers.sync_detailed(client=Client(sys.argv[1])).status_code == 401
+assert list_subscribers.sync(client=Client(sys.argv[1], httpx_args={"auth": ("ada", "wrong")})) == "401 Unauthorized."
 client = Client(sys.argv[1], raise_on_unexpected_status=True, httpx_args={"auth": ("ada", sys.argv[2])})
 
 app = models.App(id="/shop/web", cmd="exec sleep 1000", cpus=0.1, mem=16, port_definitions=[],

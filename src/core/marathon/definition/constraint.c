@@ -72,6 +72,12 @@ void constraint_check(struct problems *p, void *slot, const struct place *at)
         problem_add(p, at, "%s", err.text);
 }
 
+void constraint_put_operators(struct buf *out)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        buf_printf(out, "%s%s", i > 0 ? "|" : "", names[i]);
+}
+
 void constraint_compile(struct constraint *c)
 {
     if (c->op != CONSTRAINT_LIKE && c->op != CONSTRAINT_UNLIKE)

@@ -32,7 +32,8 @@ struct constraint {
 // Parses one constraint. The result points into `given`.
 int constraint_read(const Marathon__Constraint *given, struct constraint *ret_constraint,
                     struct error *err);
-void constraint_compile(struct constraint *c); // after constraint_read has accepted it
+void constraint_put_operators(struct buf *out); // with | between them
+void constraint_compile(struct constraint *c);  // after constraint_read has accepted it
 void constraint_free(struct constraint *c);
 
 // Counts an app's instances by their value of a constraint's field.
