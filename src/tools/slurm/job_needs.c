@@ -379,7 +379,11 @@ int slurm_parse_dependency(struct arena *arena, const char *text, struct json_tr
         if (strcasecmp(part, "singleton") == 0 && !is_any)
             json_tree_set(definition, "singleton", json_tree_new_bool(arena, true));
         else if (!add_conditions(arena, part, after))
-            return error_set(err, -EINVAL, "Job dependency problem: %s", part);
+            return error_set(err, -EINVAL, "Job dependency problem: %s%s", part,
+                             strchr(part, '+') != NULL
+                                 ? ". Meseta has no delay after a job: use --begin, or let the "
+                                   "script sleep first"
+                                 : "");
     }
     json_tree_set(definition, "after", after);
     json_tree_set(definition, "afterAny", json_tree_new_bool(arena, is_any));

@@ -56,9 +56,11 @@ static const char *reason_of(const struct slurm_job *job)
     int64_t signal = json_tree_integer(job->element, "signal");
     if (json_tree_is_true(job->element, "notStarted"))
         return "JobLaunchFailure";
-    bool has_run = signal != 0 ? signal != SLURM_LAUNCH_FAILURE
-                               : json_tree_integer(job->element, "exitCode") != 0;
-    return has_run ? "NonZeroExitCode" : "JobLaunchFailure";
+    if (signal == SLURM_LAUNCH_FAILURE)
+        return "JobLaunchFailure";
+    if (signal == 0 && json_tree_integer(job->element, "exitCode") == 0)
+        return "SystemFailure"; // nobody has seen its end, so it may have run
+    return "NonZeroExitCode";
 }
 
 static const char *exit_of(const struct slurm_job *job)

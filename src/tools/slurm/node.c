@@ -342,12 +342,17 @@ static const char *failure_path(const struct node *node)
     return arena_printf(node->arena, "%s/" TASK_FAILURE_FILE, variable("MESOS_SANDBOX"));
 }
 
+static void write_failure(const struct node *node, const char *mark, const struct error *err)
+{
+    const char *line = arena_printf(node->arena, "%s%s\n", mark, err->text);
+    umask(022);
+    (void)file_write(failure_path(node), line, strlen(line), NULL);
+}
+
 // Tells the service that another node may try. Returns `code`.
 static int refuse(const struct node *node, int code, const struct error *err)
 {
-    const char *line = arena_printf(node->arena, "%s%s\n", variable(TASK_MARK_VARIABLE), err->text);
-    umask(022);
-    (void)file_write(failure_path(node), line, strlen(line), NULL);
+    write_failure(node, variable(TASK_MARK_VARIABLE), err);
     return code;
 }
 
@@ -376,9 +381,13 @@ static int check_directory(const struct node *node, struct error *err)
 static int call_srun(struct node *node, struct error *err)
 {
     int fd = slurm_connect(words_get(&node->spec, "srun"), err);
-    if (fd >= 0)
-        node_steps_add(node, fd, NODE_SCRIPT);
-    return fd < 0 ? fd : 0;
+    if (fd < 0) {
+        error_wrap(err, fd, "Its srun or salloc is gone, or out of reach");
+        write_failure(node, "", err); // without the mark, since the node is not to blame
+        return fd;
+    }
+    node_steps_add(node, fd, NODE_SCRIPT);
+    return 0;
 }
 
 static int begin_job(struct node *node, struct error *err)
@@ -427,7 +436,8 @@ static void terminate(struct node *node, bool is_out_of_time)
         dprintf(node->notes, "slurmstepd-%s: error: *** JOB %s %s ***\n", node->name, node->job,
                 what);
     node_steps_tell(node, what);
-    if (node->rank > 0 && !is_out_of_time)
+    node->is_out_of_time |= is_out_of_time;
+    if (!is_out_of_time)
         node_steps_break(node);
     task_process_signal_all(SIGTERM, NULL); // with SIGCONT
 }
@@ -520,7 +530,7 @@ static int64_t find_warning_time(const struct node *node)
 // node's word, and takes silence for a loss. So a script with a broken step must not succeed.
 static void deny_success(struct node *node)
 {
-    if (node->rank > 0 || node->count == 1 || node->status != 0)
+    if (node->rank > 0 || node->is_out_of_time || node->status != 0)
         return;
     // What srun has sent before the script ended may still be unread.
     AUTO_BUF struct buf polls = BUF_INIT;
@@ -531,7 +541,7 @@ static void deny_success(struct node *node)
     if (!node->has_broken_step)
         return;
     dprintf(node->notes,
-            "slurmstepd-%s: error: Job %s has not succeeded: another node has cancelled a step\n",
+            "slurmstepd-%s: error: Job %s has not succeeded: a node has cancelled a step\n",
             node->name, node->job);
     node->status = SIGTERM;
 }
@@ -573,8 +583,7 @@ static void serve(struct node *node, int signals, int listener)
         }
     }
     fd_close_at(&memory.event.fd);
-    if (!is_ending)
-        deny_success(node);
+    deny_success(node);
 }
 
 // Ends as the script did, so that the service learns its exit code or signal.

@@ -35,6 +35,7 @@ struct node {
     bool is_over; // the script has ended, with `status`
     int status;
     bool has_broken_step; // a node was told to end while a step ran there
+    bool is_out_of_time;  // the job's time limit has ended it
     int notes;            // the script's standard error
 };
 
@@ -65,7 +66,7 @@ void node_steps_note_exit(struct node *node, pid_t pid, int status);
 void node_steps_signal(struct node *node, int signal);
 // Writes "*** STEP 1.0 ON n1 <what> ***" to each step's standard error.
 void node_steps_tell(struct node *node, const char *what);
-// Tells each srun that has tasks here that this node is ending.
+// This node is ending. If a step has tasks here, the first node learns that it is broken.
 void node_steps_break(struct node *node);
 // Sends a line at once to each srun that does not write to the script's standard error.
 void node_steps_shout(struct node *node, const char *line);

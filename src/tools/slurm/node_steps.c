@@ -459,7 +459,10 @@ void node_steps_tell(struct node *node, const char *what)
 void node_steps_break(struct node *node)
 {
     for (struct node_step *step = node->steps; step != NULL; step = step->next) {
-        if (step->running == 0)
+        if (step->running == 0 || step->role != NODE_STEP)
+            continue;
+        node->has_broken_step = true;
+        if (node->rank == 0)
             continue;
         slurm_link_send(&step->link, SLURM_BROKEN, 0, NULL, 0);
         slurm_link_flush(&step->link);

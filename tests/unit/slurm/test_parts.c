@@ -208,6 +208,7 @@ static void test_ids_and_dependencies(void **state)
         slurm_parse_dependency(arena, "afternotok:1:2_0,singleton,aftercorr:3", made, &err), 0);
     assert_true(json_tree_is_equal(made, wanted));
     assert_int_equal(slurm_parse_dependency(arena, "after:1+10", made, &err), -EINVAL);
+    assert_non_null(strstr(err.text, "use --begin"));
     assert_int_equal(slurm_parse_dependency(arena, "afterok:", made, &err), -EINVAL);
     assert_int_equal(slurm_parse_dependency(arena, "afterok:1,afterok:2?afterok:3", made, &err),
                      -EINVAL);
@@ -406,6 +407,24 @@ static void test_placement(void **state)
     }
 }
 
+static const char *reason_after(const char *element)
+{
+    struct json_tree *tree;
+    assert_int_equal(json_tree_read(arena, element, strlen(element), &tree, &err), 0);
+    const struct slurm_job job = {
+        .arena = arena, .run = tree, .element = tree, .state = "FAILED"};
+    return slurm_job_value(&job, JOB_REASON);
+}
+
+static void test_a_job_that_may_have_run_is_no_launch_failure(void **state)
+{
+    (void)state;
+    assert_string_equal(reason_after("{}"), "SystemFailure");
+    assert_string_equal(reason_after("{\"exitCode\":3}"), "NonZeroExitCode");
+    assert_string_equal(reason_after("{\"signal\":53}"), "JobLaunchFailure");
+    assert_string_equal(reason_after("{\"notStarted\":true}"), "JobLaunchFailure");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -423,6 +442,7 @@ int main(void)
         cmocka_unit_test(test_the_short_fields_of_the_first_release_mean_the_same),
         cmocka_unit_test(test_settings),
         cmocka_unit_test(test_placement),
+        cmocka_unit_test(test_a_job_that_may_have_run_is_no_launch_failure),
     };
     arena = arena_new(0, 0);
     int failures = cmocka_run_group_tests(tests, NULL, NULL);
