@@ -22,6 +22,7 @@ from real_slurm import RealSlurm
 from slurm_cluster import CPUS, MEMORY, SlurmCluster, run_shell
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+MESOS = os.path.join(harness.BIN, "mesos")
 with open(os.path.join(HERE, "slurm_scripts.txt"), encoding="utf-8") as scripts_file:
     SCRIPTS = {name: (script, expected) for name, script, expected in
                re.findall(r"^=== (.*?)\n(.*?)^---\n(.*?)(?=^\n=== |\Z)", scripts_file.read(), re.M | re.S)}
@@ -225,6 +226,31 @@ def test_a_script_succeeds_although_its_user_has_terminated_a_step(slurm):
     assert slurm.shell("""echo 'trap "exit 0" TERM; touch began.$SLURM_NODEID; sleep 1000 & wait' > step
         id=$(submit -N2 -o out --wrap='srun sh step'); await 'ls began.0 began.1'
         scancel -s TERM $id; ended $id; states $id""") == "COMPLETED|0:0\n"
+
+
+@pytest.mark.parametrize("nodes, flags", [(1, ""), (2, ""), (2, "--all")])
+def test_a_script_does_not_succeed_after_its_first_node_has_cancelled_a_step(slurm, nodes, flags):
+    assert slurm.shell("""echo 'trap "touch stop; exit 0" TERM; touch began.$SLURM_NODEID; until [ -e stop ]; do sleep 0.1; done' > step
+        id=$(submit -N$NODES -o out --wrap='trap : TERM; srun sh step; exit 0'); await "ls began.0 began.$((NODES - 1))"
+        $MESOS -q job signal $FLAGS TERM $id; ended $id; states $id; grep -c 'has not succeeded' out""",
+                       MESOS=MESOS, NODES=str(nodes), FLAGS=flags) == "FAILED|0:15\n1\n"
+
+
+def test_a_script_without_a_step_decides_how_it_ends_after_sigterm(slurm):
+    assert slurm.shell("""id=$(submit -N2 -o out --wrap='trap "exit 0" TERM; srun true; touch began; while :; do sleep 0.1; done')
+        await 'ls began'; $MESOS -q job signal TERM $id; ended $id; states $id""", MESOS=MESOS) == "COMPLETED|0:0\n"
+
+
+def test_a_job_says_that_its_caller_was_gone(slurm):
+    assert slurm.shell("""srun -Q -H -J orphan true & await 'squeue -h -n orphan | grep PD'; id=$(squeue -h -n orphan -o %i)
+        { kill -9 $!; wait; } 2>/dev/null; scontrol release $id; ended $id; states $id
+        $MESOS job runs $id | grep -c 'srun or salloc is gone'""", MESOS=MESOS) == "FAILED|0:53\n1\n"
+
+
+def test_mesos_goes_on_after_a_job_that_it_cannot_change(slurm):
+    assert lines(slurm.shell("""a=$(submit -H --no-requeue --wrap=true); b=$(submit -H --wrap=true); scancel $a $b; ended $b
+        $MESOS job requeue $a 99999999 $b 2>errors; echo $?; grep -c '^mesos: ' errors; ended $b; states $b""", MESOS=MESOS)) == [
+            "Done for 1 element", "4", "2", "COMPLETED|0:0"]
 
 
 def test_a_shutdown_that_the_service_misses_lets_no_broken_job_succeed(cluster):

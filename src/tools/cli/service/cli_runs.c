@@ -377,13 +377,21 @@ int cli_run_change_all(struct cli *cli, size_t first, const char *body, struct j
 {
     const char *action = cli_command_word(cli->command);
     int r = cli_run_check_ids(cli, first, err);
-    for (size_t i = first; r == 0 && i < cli->word_count; i++) {
+    if (r != 0)
+        return r;
+    for (size_t i = first; r != CLI_ERROR_UNREACHABLE && i < cli->word_count; i++) {
         const char *id = cli->words[i];
+        struct error refusal = {0};
         struct json_tree *change = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL), *answer;
-        r = cli_app_ask(cli, "POST", arena_printf(cli->arena, "/v1/runs/%s/actions/%s", id, action),
-                        body, &answer, err);
-        if (r != 0)
-            break;
+        const char *target = arena_printf(cli->arena, "/v1/runs/%s/actions/%s", id, action);
+        int code = cli_app_ask(cli, "POST", target, body, &answer, &refusal);
+        if (code != 0) {
+            if (r != 0) // the caller prints only the last error
+                fprintf(stderr, "mesos: %s\n", cli_clean(cli->arena, err->text));
+            *err = refusal;
+            r = cli->word_count > first + 1 ? cli_wrap(err, code, "Run %s", id) : code;
+            continue;
+        }
         json_tree_set(change, "run", json_tree_new(cli->arena, JSON_TREE_TEXT, id));
         json_tree_set(change, "changed",
                       json_tree_new_integer(cli->arena, json_tree_integer(answer, "changed")));
@@ -430,7 +438,7 @@ int cli_run_act(struct cli *cli, struct error *err)
                                changes, err);
     JSON_TREE_FOREACH (changes, change)
         changed += json_tree_integer(change, "changed");
-    if (r == 0 && cli->output != CLI_JSON)
+    if (changes->count > 0 && cli->output != CLI_JSON)
         cli_say(cli, "Done for %lld element%s", (long long)changed, changed == 1 ? "" : "s");
     if (r == 0 && strcmp(action, "requeue") == 0 && cli_has_flag(cli, "wait"))
         r = wait_after(cli, changes, err);

@@ -29,7 +29,8 @@ int cli_run_get_in_states(struct cli *cli, const char *id, const char *states,
                           struct json_tree **ret_run, struct error *err);
 const char *cli_run_conditions(struct cli *cli, const struct json_tree *run); // NULL if it has none
 // Sends the command's action to each run that the words name, from `first` on. Adds {"run",
-// "changed"} to the list `changes` for each that has taken it.
+// "changed"} to the list `changes` for each that has taken it. It goes on after a refusal, and
+// returns the last error.
 int cli_run_change_all(struct cli *cli, size_t first, const char *body, struct json_tree *changes,
                        struct error *err);
 int cli_run_act(struct cli *cli, struct error *err); // the command's name is the action
