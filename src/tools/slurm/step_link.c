@@ -30,7 +30,8 @@
 #define TLS_MARK "TLS1.3"
 
 enum { HEAD_SIZE = 12, PROOF_SIZE = 32, READ_SIZE = 65536, CONNECT_S = 10 };
-// A machine that is silent for ten minutes is gone. That is longer than the service waits for a node.
+// A machine that is silent for ten minutes is gone. That is longer than the service waits for a
+// node.
 enum { PROBE_AFTER_S = 60, PROBE_PAUSE_S = 30, PROBE_COUNT = 18 };
 
 static void put_frame(struct buf *out, enum slurm_frame_type type, uint32_t task, const void *data,

@@ -411,8 +411,7 @@ static const char *reason_after(const char *element)
 {
     struct json_tree *tree;
     assert_int_equal(json_tree_read(arena, element, strlen(element), &tree, &err), 0);
-    const struct slurm_job job = {
-        .arena = arena, .run = tree, .element = tree, .state = "FAILED"};
+    const struct slurm_job job = {.arena = arena, .run = tree, .element = tree, .state = "FAILED"};
     return slurm_job_value(&job, JOB_REASON);
 }
 
