@@ -66,7 +66,8 @@ def test_an_apps_editor_shows_a_newer_definition(marathon, pages):
 def test_the_editors_of_jobs_and_pods_show_a_newer_definition(marathon, pages):
     pod = {"id": "/pair", "scaling": {"kind": "fixed", "instances": 0},
            "containers": [{"name": "one", "exec": {"command": {"shell": "sleep 600"}}, "resources": {"cpus": 0.1, "mem": 16}}]}
-    for view, kind, path, first in (("jobs/tick", "/v1/scheduled-jobs", "/v1/jobs/tick", JOB), ("pods/pair", "/v2/pods", "/v2/pods/pair", pod)):
+    cases = [("jobs/tick", "/v1/scheduled-jobs", "/v1/jobs/tick", JOB), ("pods/pair", "/v2/pods", "/v2/pods/pair", pod)]
+    for view, kind, path, first in cases:
         def saying(command, first=first):
             return json.loads(json.dumps(first).replace("sleep 600", command))
 
@@ -77,12 +78,13 @@ def test_the_editors_of_jobs_and_pods_show_a_newer_definition(marathon, pages):
         assert marathon.ask("POST", kind, first).status == 201
         page = pages(marathon, "/#/" + view)
         press(page, "Edit")
+        assert page.text("#outline") is None
         save(page, "sleep 601")
         page.wait_text("sleep 601", "document.querySelector('#configuration')")
         page.wait("!document.querySelector('dialog[open]')")
         press(page, "Edit")
         page.wait("!!document.querySelector('dialog[open]')")
-        assert marathon.ask("PUT", "%s/%s?force=true" % (kind, view[5:]) if first is pod else kind + "/tick", saying("sleep 602")).status == 200
+        assert marathon.ask("PUT", path + "?force=true" if first is pod else kind + "/tick", saying("sleep 602")).status == 200
         save(page, "sleep 603")
         page.wait_text("sleep 602", "document.querySelector('#newer')")
         press(page, "Change it", ASKED)  # without the tick

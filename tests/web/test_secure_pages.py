@@ -126,6 +126,22 @@ def test_a_member_uses_both_sites(cluster, secure, pages):
         page.wait("location.host == '%s' && document.body.innerText.includes('run `mesos dashboard`')" % daemon.address)
 
 
+def check_offers(secure, page, who):
+    """Only bob is offered his files and buttons. A member is told that her list of troubles lacks the work of others."""
+    for view, text in ("/apps/stuck", "Step 2 of 2"), ("/apps/bobs", "newest"), ("/jobs/bobs", "run.cpus"):
+        page.open("http://%s/#%s" % (page.masters[1], view))
+        page.wait_text(text, "document.querySelector('main')", 30)
+        assert (page.text("#outline") is None) == (who == "bob"), view
+        assert who == "bob" or not [one for one in ("Take back", "Errors", "constraints\n[]") if one in page.text("main")], view
+        if who == "bob" and view != "/jobs/bobs":
+            page.wait_text("Take back" if view == "/apps/stuck" else "Errors")
+    assert ("and your work" in secure.run(who, "mesos", "status").stdout) == (who != "vic")
+    if who == "ann":
+        page.open("http://%s/" % page.masters[0])
+        page.wait_text("This covers the cluster and your work")
+        assert page.text("#troubles.good") is None
+
+
 def test_the_pages_keep_bobs_secrets(cluster, secure, pages):
     people = ("bob", "ann", "vic")
     secure.start(services=True, people=people)
@@ -134,6 +150,10 @@ def test_the_pages_keep_bobs_secrets(cluster, secure, pages):
     wait_for(lambda: secure.request("bob", "POST", "/v2/apps", app, to=secure.service).status in (201, 409), 60, "the app")
     task, = wait_for(lambda: [one for one in secure.service.get("/v2/apps/bobs/tasks")["tasks"] if one["state"] == "TASK_RUNNING"], 60,
                      "its task")
+    stuck = {**app, "id": "/stuck", "cpus": 64, "constraints": [["hostname", "UNIQUE"]]}
+    assert secure.request("bob", "POST", "/v2/apps", stuck, to=secure.service).status == 201
+    job = {"id": "bobs", "run": {"cmd": "true", "cpus": 0.1, "mem": 32, "disk": 0}}
+    assert secure.request("bob", "POST", "/v1/jobs", job, to=secure.service).status == 201
     framework = "/frameworks/" + secure.service.get("/v2/info")["frameworkId"]
     output = "/agents/%s/file?path=%s/executors/%s/runs/latest/stdout" % (task["slaveId"], framework, task["id"])
     # The master's site is 0, and the service's 1. Then come the view, and what each of the people sees there.
@@ -152,6 +172,7 @@ def test_the_pages_keep_bobs_secrets(cluster, secure, pages):
             page.open("http://%s/#%s" % (page.masters[site], view))
             page.wait_text(texts[people.index(who)], "document.querySelector('main')", 30)
             assert who == "bob" or "HUSH" not in page.run("document.documentElement.outerHTML"), view
+        check_offers(secure, page, who)
 
 
 def test_an_admin_sees_the_members_and_no_member_poses_as_the_service(cluster, secure, pages):

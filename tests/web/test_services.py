@@ -425,3 +425,23 @@ def test_where_passwords_are_asked_for(cluster):
     assert not marathon.get("/page/status")["showsCluster"]
     assert [marathon.ask("GET", path).status for path in ("/page/cluster", "/page/troubles")] == [404, 404]
     assert get(marathon.address, read).status == 401 and post(marathon.address, "/shell?task=" + task["id"]).status == 401
+
+
+def test_the_preview_warns_and_the_navigation_outlives_the_service(master, marathon, pages):
+    page = pages(marathon, "/#/new")
+    fill(page, "[data-json]", json.dumps({"id": "/n", "cmd": "true", "cpus": 999, "instance": 2}))
+    press(page, "See what will change")
+    page.wait_text("did you mean 'instances'", "document.querySelector('#review')")
+    page.wait_text("the largest agent has", "document.querySelector('#review')")
+    assert "{}" not in page.text("#review .changes")
+
+    page.expected = ["ERR_", "Failed to load resource"]  # this tab loses the service too
+    page = pages(marathon, "/#/runs")
+    page.wait_text("No run yet")
+    assert page.run("document.querySelector('form.search input').placeholder") == "Search runs"
+    page.wait("import('/assets/services/data.js').then((data) => data.status.get() && data.info.get())")
+    page.expected = ["ERR_", "Failed to load resource"]
+    page.masters.append(master.address)
+    marathon.kill()
+    page.click("#to-cluster")
+    page.wait("location.host == '%s'" % master.address)

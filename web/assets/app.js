@@ -6,6 +6,7 @@ import { getJson } from './data.js';
 import { reader, start } from './live.js';
 import { routes } from './routes.js';
 import { routes as others } from './services/routes.js';
+import * as toService from './pages/services.js'; // at once: it is needed when the master is gone too
 import { watchTroubles } from './parts/troubles.js';
 import { openSite } from './site.js';
 import { t } from './words.js';
@@ -23,6 +24,6 @@ function Unguarded() {
 start();
 watchTroubles((signal) => getJson('/troubles', {}, { signal }));
 openSite({
-  routes, others, away: { part: 'ToService', page: () => import('./pages/services.js') }, Notes: Unguarded,
+  routes, others, away: { part: 'ToService', page: async () => toService }, Notes: Unguarded,
   search: { path: '/tasks', text: t('Search tasks'), label: t('Search all tasks'), help: t('Search on this page, or all tasks') },
 });

@@ -30,7 +30,7 @@ function Page({ route, params, query }) {
     route.page().then((module) => {
       loaded.set(route.path, module[route.part ?? 'default']);
       draw((n) => n + 1);
-    }, (reason) => setError(reason));
+    }, (reason) => setError(reason instanceof TypeError ? new Error(t('The server does not answer, so this page cannot be loaded.')) : reason));
   }, [route.path]);
   if (error) return html`<${Failure} error=${error} retry=${() => location.reload()} />`;
   const Component = loaded.get(route.path);
@@ -61,7 +61,8 @@ function Site({ site }) {
 
 /**
  * Draws the site: {routes, others, away, search: {path, text, label}, Notes, Aside, Guard}. `others` are the routes of the other port,
- * and `away` is the {page, part} that stands for each. What is typed into the frame's search is looked for on the page `path`.
+ * and `away` is the {page, part} that stands for each. What is typed into the frame's search is looked for on the page `path`,
+ * unless the route has a `search` of its own.
  * The component Notes stands beside the state of the link, and Aside beside the search. Guard may stand in for a page.
  */
 export function openSite(site) {

@@ -224,6 +224,12 @@ void checkup_put_metrics(const struct checkup *c, const struct troubles *set,
         api_metric(sink, "tls/certificate_end_secs", (double)dates.ends);
 }
 
+static bool sees_all_work(const struct principal *who)
+{
+    return acls_allow_all(who->acls, who->name, ACTION_VIEW_FRAMEWORK) &&
+           acls_allow_all(who->acls, who->name, ACTION_VIEW_TASK);
+}
+
 static bool is_visible(void *ctx, const struct trouble *trouble)
 {
     const struct principal *who = ctx;
@@ -240,8 +246,7 @@ static bool is_visible(void *ctx, const struct trouble *trouble)
         return acls_allow_all(who->acls, who->name, ACTION_VIEW_FRAMEWORK);
     // Work without an owner may run as anybody. A kind of a later release may be about work.
     if (trouble_is_of_service(trouble->kind) || strcmp(part, "other") == 0)
-        return acls_allow_all(who->acls, who->name, ACTION_VIEW_FRAMEWORK) &&
-               acls_allow_all(who->acls, who->name, ACTION_VIEW_TASK);
+        return sees_all_work(who);
     if (strcmp(part, "backup") == 0) // it names the files that hold the cluster's secrets
         return principal_sees(who, ACTION_VIEW_FLAGS, NULL);
     return true;
@@ -270,5 +275,9 @@ void checkup_respond(struct http_request *r, const struct troubles *set)
     }
     AUTO_BUF struct buf out = BUF_INIT;
     troubles_put_json(set, &view, &out);
+    if (who.acls != NULL && !sees_all_work(&who)) {
+        out.size--; // the closing brace
+        buf_puts(&out, ",\"hides_work\":true}");
+    }
     api_respond_json(r, &out);
 }

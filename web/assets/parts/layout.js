@@ -144,9 +144,9 @@ export function Layout({ site, children }) {
         ${at?.section.tabs.map((tab) => html`<a key=${tab.path} href=${href(shortest(tab.path))} aria-current=${tab === at.tab ? 'page' : undefined}>${tab.title}</a>`)}
       </nav>
       ${site.Aside && html`<${site.Aside} />`}
-      <${Search} ...${site.search} />
+      <${Search} ...${route?.search ?? site.search} />
     </div></header>
     <${Notice} />
     <main id="content" tabindex="-1" ref=${main}>${isOut ? html`<${SignedOut} />` : children}</main>
-    <${HelpDialog} search=${site.search} />`;
+    <${HelpDialog} search=${route?.search ?? site.search} />`;
 }

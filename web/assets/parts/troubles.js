@@ -12,7 +12,8 @@ import { Code, Time } from './bits.js';
 /**
  * @typedef {{kind: string, severity: string, part: string, subject: string, id: string, since: number, text: string, remedy: string,
  *   command: string, values: string[], service?: string}} Trouble
- * @typedef {{troubles: Trouble[], unknown: Trouble[], omitted: number, isPartial?: boolean}} List `isPartial`: only a service's own
+ * @typedef {{troubles: Trouble[], unknown: Trouble[], omitted: number, isPartial?: boolean, hides_work?: boolean}} List
+ *   `isPartial`: only a service's own; `hides_work`: without the work that the reader may not see
  */
 
 const FOLDED = 6; // so many are shown at first
@@ -42,7 +43,8 @@ function sumUp(list) {
   const text = list.isPartial ? tn(count, 'At least {0} trouble', 'At least {0} troubles') : tn(count, '{0} trouble', '{0} troubles');
   if (count > 0) return { kind: SEVERITIES[list.troubles[0]?.severity]?.[0] ?? 'warn', text };
   if (list.unknown.length > 0) return { kind: 'warn', text: t('Not all is known') };
-  return list.isPartial ? { kind: 'quiet', text: t('Status') } : { kind: 'good', text: t('All is well') };
+  if (list.isPartial) return { kind: 'quiet', text: t('Status') };
+  return list.hides_work ? { kind: 'quiet', text: t('Your part is well'), isWell: true } : { kind: 'good', text: t('All is well'), isWell: true };
 }
 
 /** The list and its sum; null until the first answer. */
@@ -51,7 +53,7 @@ function useTroubles() {
   const isLive = useStore(link, (state) => state.kind === 'live');
   if (!data && !error) return null;
   const sum = data && sumUp(data);
-  const isVouched = sum && (isLive || sum.kind !== 'good');
+  const isVouched = sum && (isLive || !sum.isWell);
   return { list: /** @type {List | null} */ (data), error, ...(isVouched ? sum : { kind: 'warn', text: t('Status not known') }) };
 }
 
@@ -87,7 +89,8 @@ export function Troubles({ isQuiet }) {
   const omitted = state.list?.omitted ?? 0;
   return html`<section id="troubles" class=${`card troubles ${state.kind}`} aria-labelledby="troubles-title">
     <header class="trouble-sum"><h2 id="troubles-title" class=${`pill ${state.kind}`} aria-live="polite">${state.text}</h2>
-      <p class="muted">${state.error?.message ?? (state.kind === 'good' && t('No master, service, agent, app or job has a trouble.'))}</p>
+      <p class="muted">${state.error?.message ?? (state.kind === 'good' && t('No master, service, agent, app or job has a trouble.'))}
+        ${state.list?.hides_work && t('This covers the cluster and your work. The troubles of other users’ work are not shown to you.')}</p>
       <p class="muted small">${t('The same in a terminal:')} <code>mesos status</code></p></header>
     ${all.length > 0 && html`<ul class="plain">${all.slice(0, isFolded ? FOLDED : undefined).map((one) => html`<${Item} key=${one.id} trouble=${one} />`)}</ul>`}
     ${isFolded && html`<p class="trouble-more"><button type="button" class="link" onClick=${() => setOpen(true)}>${t('Show {0} more', all.length - FOLDED)}</button></p>`}

@@ -12,6 +12,7 @@ import { OtherService } from '../parts/other_service.js';
 import { watchTroubles } from '../parts/troubles.js';
 import { askTroubles, info, start } from './data.js';
 import { routes } from './routes.js';
+import * as toMaster from './to_master.js'; // at once: it is needed most when the service is gone
 
 /** Which service this is, unless it is known to be the only one. */
 function Aside() {
@@ -31,6 +32,6 @@ function Guard({ route, query, children }) {
 start();
 watchTroubles(askTroubles);
 openSite({
-  routes, others, away: { page: () => import('./to_master.js') }, Aside, Guard,
+  routes, others, away: { page: async () => toMaster }, Aside, Guard,
   search: { path: '/', text: t('Search apps'), label: t('Search all apps'), help: t('Search on this page, or all apps') },
 });

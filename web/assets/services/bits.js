@@ -236,6 +236,17 @@ function Against({ item, name }) {
     ${asked > most ? html`<b class="problem">${t('No agent is large enough: ask for less, or add a larger one.')}</b>` : t('It fits once enough is free there.')}`;
 }
 
+/** Warns of each resource of which an app asks for more than any agent has. */
+export function TooLarge({ app }) {
+  const [lacks, setLacks] = useState([]);
+  useEffect(() => {
+    const names = app.instances === 0 ? [] : Object.values(SHORT_OF).filter((name) => app[name] > 0);
+    Promise.all(names.map(async (name) => [name, await askLargest(name)])).then((all) => setLacks(all.filter(([name, most]) => app[name] > most)));
+  }, [app]);
+  return lacks.map(([name, most]) => html`<p key=${name} class="problem" role="status"><code>${name}</code>${' '}
+    ${t('It asks for {0}, and the largest agent has {1}.', amount(name, app[name]), amount(name, most))}</p>`);
+}
+
 /** Why an app waits: what its queue says of the offers that came. */
 export function Waiting({ item }) {
   const { id } = item.app ?? item.pod;

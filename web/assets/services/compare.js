@@ -21,7 +21,7 @@ export function flatten(value, path = '') {
 
 /** [{path, before, after}], the values as text or undefined. */
 export function compare(before, after) {
-  const old = new Map(flatten(before));
+  const old = new Map(isTree(before) ? flatten(before) : []);
   const now = new Map(flatten(after));
   return [...new Set([...old.keys(), ...now.keys()])]
     .filter((path) => JSON.stringify(old.get(path)) !== JSON.stringify(now.get(path)))
@@ -44,9 +44,16 @@ export const Newer = ({ first, present }) => compare(first, present).length > 0 
   <${Changes} before=${first} after=${present} />
   <label class="check"><input type="checkbox" required /> ${t('Yes, overwrite these changes')}</label></div>`;
 
-/** A whole definition, a value a line. */
-export const Definition = ({ of }) => html`<dl class="changes">${flatten(of).map(([path, value]) => html`<div key=${path}>
-  <dt><code>${path}</code></dt><dd>${text(value)}</dd></div>`)}</dl>`;
+/** A whole definition, a value a line. An outline's empty lists and objects are hidden ones, so they are left out. */
+export const Definition = ({ of, isOutline }) => html`
+  ${isOutline && html`<p id="outline" class="muted">${t('You see only the outline of another user’s work. Its commands, variables and other settings are hidden.')}</p>`}
+  <dl class="changes">${flatten(of).filter(([, value]) => !isOutline || typeof value !== 'object').map(([path, value]) => html`<div key=${path}>
+    <dt><code>${path}</code></dt><dd>${text(value)}</dd></div>`)}</dl>`;
+
+// Each whole definition has these fields, and no outline has.
+export const isAppOutline = (app) => app.killSelection === undefined;
+export const isPodOutline = (pod) => pod.scheduling?.killSelection === undefined;
+export const isJobOutline = (job) => job.run.maxLaunchDelay === undefined;
 
 /** What the service accepted in a definition, but ignores or cannot do: misspelt fields, for example. */
 export const Warnings = ({ of }) => of?.length > 0 && html`<ul id="warnings" class="card problems" role="status">

@@ -10,8 +10,8 @@ import { t } from '../words.js';
 import { useMay } from '../parts/ask.js';
 import { Empty, Failure, PageHead, Section, Skeleton } from '../parts/bits.js';
 import { pathOf } from './data.js';
-import { Leap, appHref, idOf, nameOf, trailOf, useForce } from './bits.js';
-import { Changes, Newer, compare, definitionOf } from './compare.js';
+import { Leap, TooLarge, appHref, idOf, nameOf, trailOf, useForce } from './bits.js';
+import { Changes, Newer, Warnings, compare, definitionOf } from './compare.js';
 import { Form, put, wrong } from './form.js';
 import { Steps } from './steps.js';
 
@@ -98,6 +98,7 @@ function Editor({ id, opened, first, isChanging }) {
       <p class="buttons"><button type="submit" class=${plan ? '' : 'primary'} disabled=${isSent || trouble !== ''}>${t('See what will change')}</button>
         <a class="button" href=${isNew ? href('/') : appHref(id)}>${t('Cancel')}</a></p></div>
     ${plan && html`<div class="edit-foot" ref=${review}><${Section} id="review" title=${isNew ? t('This will be started') : t('This will change')}><div class="card">
+      <${Warnings} of=${plan.warnings} /><${TooLarge} app=${value} />
       <${Changes} before=${before} after=${value} />
       <h3>${t('Steps')}</h3>
       ${plan.steps.length > 0 ? html`<${Steps} steps=${plan.steps} />` : html`<p class="muted">${t('None: nothing has to be started or ended.')}</p>`}

@@ -41,21 +41,22 @@ function LastLines({ agent, task }) {
 }
 
 /** `failures` are like an app's lastTaskFailure, the newest first. */
-export function Failures({ failures }) {
+export function Failures({ failures, isOutline }) {
   const [newest, ...earlier] = failures;
   // A pod's history names no agent, but the master may know it.
   const isThere = useStore(hasMaster);
   const { data } = useLive(isThere && newest && newest.slaveId === undefined ? '/agent' : null, { task: newest?.taskId });
   if (!newest) return null;
   const last = { slaveId: data?.tasks[0]?.slave_id, ...newest };
-  const hasRun = last.slaveId && last.state !== 'TASK_ERROR';
+  const links = (one) => !isOutline && html`<${SandboxLinks} agent=${one.slaveId} task=${one.taskId} />`;
+  const hasRun = !isOutline && last.slaveId && last.state !== 'TASK_ERROR';
   return html`<${Section} id="failure" title=${t('Last failure')}><div class="card stack">
     <p class="under"><${TaskState} state=${last.state} /> <${Time} at=${seconds(last.timestamp)} /> <span class="muted">${date(seconds(last.timestamp))}</span>
-      ${last.host && html`<span>${t('on {0}', last.host)}</span>`} <${SandboxLinks} agent=${last.slaveId} task=${last.taskId} /></p>
+      ${last.host && html`<span>${t('on {0}', last.host)}</span>`} ${links(last)}</p>
     ${last.message && html`<p class="failure-message">${said(last.message)}</p>`}
     ${hasRun && html`<${LastLines} agent=${last.slaveId} task=${last.taskId} />`}
     ${earlier.length > 0 && html`<div id="earlier"><h3>${t('Earlier failures')}</h3><ul class="plain earlier">${earlier.map((one) => html`<li class="under" key=${one.taskId + one.timestamp}>
       <time datetime=${one.timestamp}>${date(seconds(one.timestamp))}</time> <${TaskState} state=${one.state} />
-      <span class="failure-message">${said(one.message ?? '')}</span> <span class="muted">${one.host}</span> <${SandboxLinks} agent=${one.slaveId} task=${one.taskId} /></li>`)}</ul></div>`}
+      <span class="failure-message">${said(one.message ?? '')}</span> <span class="muted">${one.host}</span> ${links(one)}</li>`)}</ul></div>`}
   </div><//>`;
 }

@@ -9,6 +9,7 @@ import { t } from '../words.js';
 import { Code, Empty, Facts, Failure, PageHead, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { pathOf } from './data.js';
 import { ChangeButton, SandboxLinks, appHref, appOfTask, nameOf, seconds, shortTask, trailOf, useMayChange } from './bits.js';
+import { isAppOutline } from './compare.js';
 import { Addresses, Health } from './one_app.js';
 import { Shell } from './shell.js';
 import { instanceOf, useInstances } from './use.js';
@@ -39,7 +40,7 @@ export default function Instance({ params }) {
   const mayChange = useMayChange(data?.app.user);
   const trail = [...trailOf(id), [nameOf(id), appHref(id)]];
   const head = html`<${PageHead} title=${shortTask(params.task)} trail=${trail}>
-    ${task && html`<p class="under"><${TaskState} state=${task.state} /> <${Health} task=${task} /> <${SandboxLinks} agent=${task.slaveId} task=${task.id} /></p>
+    ${task && html`<p class="under"><${TaskState} state=${task.state} /> <${Health} task=${task} /> ${!isAppOutline(data.app) && html`<${SandboxLinks} agent=${task.slaveId} task=${task.id} />`}</p>
       <div class="agent-actions">${mayChange && html`<${EndButton} id=${id} task=${task} />`}</div>`}<//>`;
   if (isLoading && !data) return html`${head}<${Skeleton} lines=${6} />`;
   if (error && error.status !== 404) return html`${head}<${Failure} error=${error} retry=${reload} />`;

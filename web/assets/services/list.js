@@ -2,6 +2,7 @@
 //
 // Apps and groups: a folder at a time, or, once something is searched or filtered, all apps below it.
 import { html, useMemo, useStore } from '../lib.js';
+import { reader } from '../live.js';
 import { href, setQuery } from '../router.js';
 import { amount, megabytes, number } from '../format.js';
 import { t, tn } from '../words.js';
@@ -113,8 +114,10 @@ function Filters({ apps, states, chosen, label }) {
       ${labels.map(([one, count]) => html`<option key=${one} value=${one}>${one} (${number(count)})</option>`)}</select>`}`;
 }
 
-function GroupActions({ group, count }) {
-  if (group === '/') return null;
+function GroupActions({ group, apps }) {
+  const member = useStore(reader)?.member;
+  const count = apps.length;
+  if (group === '/' || (member !== undefined && apps.some((app) => app.user !== member))) return null;
   return html`<${ChangeButton} id=${group} text=${t('Delete this group')} title=${t('Delete {0}?', group)} submit=${t('Delete this group')} method="DELETE"
     path=${`/v2/groups${group}`} done=${() => { location.hash = groupHref(parentOf(group)); }}>
     <p>${tn(count, '{0} app is in it: it ends, and its definition goes.', '{0} apps are in it: they end, and their definitions go.')}</p><//>`;
@@ -151,7 +154,7 @@ export default function List({ params, query }) {
   const isNothing = apps.length === 0 && group === '/';
   return html`<${PageHead} title=${group === '/' ? t('Apps') : group} trail=${trail}>
       <div class="agent-actions beside">${mayChange && html`<a class="button primary" href=${href('/new', { group: group === '/' ? '' : group })}>${t('New app')}</a>`}
-        <${GroupActions} group=${group} count=${apps.length} /></div>
+        <${GroupActions} group=${group} apps=${apps} /></div>
     <//>
     ${error && html`<${Failure} error=${error} retry=${reload} />`}
     <${Notes} deployments=${deployments} />

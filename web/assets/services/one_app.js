@@ -11,7 +11,7 @@ import { measuredColumns } from '../parts/measured.js';
 import { Code, Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { pathOf, store } from './data.js';
 import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, podHref, seconds, shortTask, stateOf, trailOf, useQueueItem, useMayChange } from './bits.js';
-import { Changes, Definition, Warnings, definitionOf } from './compare.js';
+import { Changes, Definition, Warnings, definitionOf, isAppOutline } from './compare.js';
 import { Failures } from './failures.js';
 import { Deployment } from './steps.js';
 import { instanceOf, useInstances } from './use.js';
@@ -40,7 +40,7 @@ const columns = (app) => [
   { key: 'startedAt', title: t('Started'), width: '8rem', hide: 'phone', descends: true, sort: (task) => seconds(task.startedAt), cell: (task) => html`<${Time} at=${seconds(task.startedAt)} />` },
   { key: 'version', title: t('Version'), width: '9rem', hide: 'narrow', sort: true, cell: (task) => (seconds(task.version) >= seconds(app.versionInfo?.lastConfigChangeAt ?? app.version) ? t('newest')
     : html`<span title=${task.version}>${date(seconds(task.version))}</span>`) },
-  { key: 'sandbox', title: t('Sandbox'), width: '12rem', hide: 'phone', cell: (task) => html`<${SandboxLinks} agent=${task.slaveId} task=${task.id} />` },
+  { key: 'sandbox', title: t('Sandbox'), width: '12rem', hide: 'phone', cell: (task) => !isAppOutline(app) && html`<${SandboxLinks} agent=${task.slaveId} task=${task.id} />` },
 ];
 
 /** The definition now, and a former one beside it. */
@@ -54,7 +54,7 @@ function Versions({ app }) {
   const actions = others.length > 0 && html`<label>${t('Compare with')}${' '}<select id="versions" value=${chosen} onChange=${(event) => choose(event.target.value)}>
     <option value="">${t('no other')}</option>${others.map((version) => html`<option key=${version} value=${version}>${date(seconds(version))}</option>`)}</select></label>`;
   return html`<${Section} id="configuration" title=${t('Configuration')} note=${html`${t('Changed')} <${Time} at=${seconds(app.version)} />`} actions=${actions}>
-    <div class="card">${chosen === '' ? html`<${Definition} of=${definition} />`
+    <div class="card">${chosen === '' ? html`<${Definition} of=${definition} isOutline=${isAppOutline(app)} />`
     : former.error ? html`<${Failure} error=${former.error} />` : !former.data ? html`<${Skeleton} />`
       : html`<p>${t('What has changed since {0}:', date(seconds(chosen)))}</p><${Changes} before=${definitionOf(former.data)} after=${definition} />
         ${mayChange && html`<p><a class="button" href=${href(`/edit${app.id.split('/').map(seg).join('/')}`, { version: chosen })}>${t('Go back to that one')}</a></p>`}`}</div><//>`;
@@ -78,7 +78,7 @@ function App({ app, warnings }) {
     ]} />
     ${deployment && html`<${Section} id="deployment" title=${t('Deployment')}><${Deployment} key=${deployment.id} deployment=${deployment} /><//>`}
     ${item && html`<${Section} id="waiting" title=${t('Waiting')} count=${item.count}><${Waiting} item=${item} /><//>`}
-    <${Failures} failures=${app.lastTaskFailure ? [app.lastTaskFailure, ...app.earlierTaskFailures ?? []] : []} />
+    <${Failures} isOutline=${isAppOutline(app)} failures=${app.lastTaskFailure ? [app.lastTaskFailure, ...app.earlierTaskFailures ?? []] : []} />
     <${Section} id="instances" title=${t('Instances')} count=${app.tasks.length}>
       <${DataTable} label=${t('Instances')} prefix="instances" rows=${rows} columns=${columns(app)} sort="startedAt" order="desc" search=${app.tasks.length > 10}
         rowHref=${(task) => instanceHref(task.id)} empty=${t('No instance runs')} /><//>

@@ -12,7 +12,7 @@ import { measuredColumns } from '../parts/measured.js';
 import { Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, Time } from '../parts/bits.js';
 import { call } from './data.js';
 import { DefinitionButton, FindOutput, ForOwner, seconds } from './bits.js';
-import { Definition } from './compare.js';
+import { Definition, isJobOutline } from './compare.js';
 import { Moment, RunNow, Schedule, jobPath, usedByRun } from './jobs.js';
 import { useSums } from './use.js';
 
@@ -23,7 +23,7 @@ const STATES = {
 const Stop = ({ job, run, done }) => html`<${AskButton} text=${t('Stop')} label=${t('Stop run {0}', run.id)} title=${t('Stop run {0} of {1}?', run.id, job)} submit=${t('Stop it')}
   send=${() => call('POST', `${jobPath(job)}/runs/${seg(run.id)}/actions/stop`).then(done)} />`;
 
-const columns = (job, user, reload) => [
+const columns = (job, reload) => [
   { key: 'id', title: t('Run'), width: '20%', sort: true, cell: (run) => run.id },
   { key: 'status', title: t('State'), width: '8rem', sort: true, cell: (run) => html`<${Pill} kind=${(STATES[run.status] ?? ['quiet'])[0]}>${(STATES[run.status] ?? ['', run.status])[1]}<//>` },
   { key: 'createdAt', title: t('Started'), width: '9rem', hide: 'phone', descends: true, sort: (run) => seconds(run.createdAt), cell: (run) => html`<${Time} at=${seconds(run.createdAt)} />` },
@@ -32,9 +32,9 @@ const columns = (job, user, reload) => [
   { key: 'message', title: t('Why'), width: '22%', hide: 'phone', cell: (run) => said(run.message ?? '') },
   { key: 'files', title: t('Files'), width: '6rem', cell: (run) => { // those of its last try
     const last = run.tasks?.at(-1);
-    return last ? html`<${FindOutput} task=${last.id ?? last} />` : '';
+    return last && !isJobOutline(job) ? html`<${FindOutput} task=${last.id ?? last} />` : '';
   } },
-  { key: 'stop', title: t('Stop'), width: '7rem', hide: 'phone', cell: (run) => (run.status === 'ACTIVE' || run.status === 'STARTING' ? html`<span class="edit-cell"><${ForOwner} user=${user}><${Stop} job=${job} run=${run} done=${reload} /><//></span>` : '') },
+  { key: 'stop', title: t('Stop'), width: '7rem', hide: 'phone', cell: (run) => (run.status === 'ACTIVE' || run.status === 'STARTING' ? html`<span class="edit-cell"><${ForOwner} user=${job.run.user}><${Stop} job=${job.id} run=${run} done=${reload} /><//></span>` : '') },
 ];
 
 const OTHERS = new Set(['activeRuns', 'history', 'historySummary']);
@@ -70,7 +70,7 @@ export default function OneJob({ params }) {
       [t('Schedule'), schedule && html`<${Schedule} of=${schedule} />`], [t('Next run'), nextRunAt && html`<${Moment} at=${seconds(nextRunAt)} />`],
       [t('Completed|runs'), number(data.history.successCount)], [t('Failed|tasks'), number(data.history.failureCount)],
     ]} />
-    <${Section} id="runs" title=${t('Runs')} count=${runs.length}><${DataTable} label=${t('Runs')} rows=${runs} columns=${columns(id, data.run.user, reload)} sort="createdAt" order="desc"
+    <${Section} id="runs" title=${t('Runs')} count=${runs.length}><${DataTable} label=${t('Runs')} rows=${runs} columns=${columns(data, reload)} sort="createdAt" order="desc"
       search=${runs.length > 10} empty=${t('It has not run yet')} /><//>
-    <${Section} id="configuration" title=${t('Configuration')}><div class="card"><${Definition} of=${definition} /></div><//>`;
+    <${Section} id="configuration" title=${t('Configuration')}><div class="card"><${Definition} of=${definition} isOutline=${isJobOutline(data)} /></div><//>`;
 }

@@ -10,7 +10,7 @@ import { Ask } from '../parts/ask.js';
 import { DataTable } from '../parts/table.js';
 import { Empty, Facts, Failure, Meter, PageHead, Section, Skeleton, Time } from '../parts/bits.js';
 import { call, info } from './data.js';
-import { sandboxHref } from './bits.js';
+import { sandboxHref, useMayChange } from './bits.js';
 import { Warnings } from './compare.js';
 import { Causes } from './run_causes.js';
 import { Picture } from './run_picture.js';
@@ -40,6 +40,7 @@ function Action({ run, text, children, ...rest }) {
 function Actions({ run, path, done }) {
   /** @type {(action: string, body?: object) => () => Promise<void>} */
   const send = (action, body) => () => call('POST', `${path}/actions/${action}`, body).then(done);
+  const mayRelease = useMayChange() || !run.firstWaiting?.heldByAdmin;
   const failed = countOf(run, 'FAILED');
   const hasHitLimit = Boolean(run.counts.TIMEOUT || run.counts.OUT_OF_MEMORY);
   return html`<div class="agent-actions">
@@ -47,7 +48,7 @@ function Actions({ run, path, done }) {
       submit=${t('Run them again')} send=${send('requeue', { states: FAILED_STATES })}>
       <p>${t('They start with the same command and the same limits. The other elements stay as they are.')}</p>
       ${hasHitLimit && html`<p>${t('Some have hit a limit, and will probably hit it again.')}</p>`}<//>`}
-    ${REASONS[run.firstWaiting?.reason] === REASONS.Held && html`<${Action} run=${run} key="release" text=${t('Release')} title=${t('Let the held elements start?')}
+    ${REASONS[run.firstWaiting?.reason] === REASONS.Held && mayRelease && html`<${Action} run=${run} key="release" text=${t('Release')} title=${t('Let the held elements start?')}
       submit=${t('Release')} send=${send('release')}>
       <p>${t('If a restore from a backup has held them, they may have run already, and would then run twice.')}</p><//>`}
     ${run.ended ? html`<${Action} run=${run} key="all" text=${t('Run all again')} title=${tn(run.count, 'Run {0} element again?', 'Run all {0} elements again?')}
@@ -109,20 +110,20 @@ function Progress({ run }) {
 
 // ---- its elements ----
 
-/** @type {(run: Run) => import('../parts/columns.js').Column<Element>[]} */
-const columnsOf = (run) => [
+/** @type {(run: Run, mayRead: boolean) => import('../parts/columns.js').Column<Element>[]} */
+const columnsOf = (run, mayRead) => [
   { key: 'index', title: t('Index'), width: '6rem', sort: true, cell: (element) => element.index },
   { key: 'state', title: t('State'), width: '9rem', sort: true, cell: (element) => html`<${State} of=${element} />` },
   { key: 'hosts', title: t('Host'), width: '20%', hide: 'phone', cell: (element) => element.hosts?.join(', ') ?? '' },
   { key: 'took', title: t('Took'), width: '7rem', hide: 'phone', cell: took },
   { key: 'maxMem', title: t('Peak memory'), width: '9rem', align: 'end', hide: 'narrow', cell: (element) => (element.maxMem ? megabytes(element.maxMem) : '') },
   { key: 'why', title: t('Why'), hide: 'phone', cell: (element) => why(run, element) },
-  { key: 'files', title: t('Files'), width: '6rem', cell: (element) => element.taskId
+  { key: 'files', title: t('Files'), width: '6rem', cell: (element) => mayRead && element.taskId
     && html`<a href=${sandboxHref(element.agentId, element.taskId)} aria-label=${t('Files of {0}', element.index)}>${t('Files')}</a>` },
 ];
 
-/** @type {(props: {run: Run, path: string, query: Record<string, string>}) => unknown} */
-function Elements({ run, path, query: { state, like, search } }) {
+/** @type {(props: {run: Run, path: string, mayRead: boolean, query: Record<string, string>}) => unknown} */
+function Elements({ run, path, mayRead, query: { state, like, search } }) {
   const table = useRef(null);
   const news = run.ended ?? run; // the table is read again with the run, until that has ended
   useEffect(() => {
@@ -134,7 +135,7 @@ function Elements({ run, path, query: { state, like, search } }) {
   const title = like ? t('Elements that ended like {0}', idOf(run, like)) : STATES[state]?.[1] ?? t('Elements');
   return html`<${Section} id="elements" title=${title} actions=${(state || like) && html`<a href=${runHref(run.number)}>${t('Show all')}</a>`}>
     <${DataTable} label=${`${run.number} ${run.name}`} source=${`${path}/elements`} params=${{ state: state && statesOf(state).join(), like }} topics=${['link']}
-      columns=${columnsOf(run)} sort="index" search=${run.count > 10 || Boolean(search)} empty=${t('Nothing matches')}
+      columns=${columnsOf(run, mayRead)} sort="index" search=${run.count > 10 || Boolean(search)} empty=${t('Nothing matches')}
       onAnswer=${(/** @type {unknown} */ data) => { table.current = data; }} /><//>`;
 }
 
@@ -149,6 +150,7 @@ function LiveRun({ first, query, trail }) {
   const every = Math.max(EVERY_MS, first.count / ELEMENTS_PER_MS);
   const { data, error, reload } = useLive(path, { embed: 'summary,picture,firstWaiting' }, { topics: ['link'], every });
   const run = data ?? first;
+  const mayRead = Boolean(first.definition) || run.summary?.use?.measured !== undefined;
   const [warnings, setWarnings] = useState([]);
   const done = (/** @type {{warnings?: string[]} | null} */ answer) => {
     setWarnings(answer?.warnings ?? []);
@@ -166,8 +168,8 @@ function LiveRun({ first, query, trail }) {
     <${Waits} run=${run} />
     ${first.definition && html`<${Command} definition=${first.definition} />`}
     ${run.count > 1 && html`<${Progress} run=${run} />`}
-    <${Causes} run=${run} mayRead=${Boolean(first.definition) || run.summary?.use?.measured !== undefined} />
-    <${Elements} run=${run} path=${path} query=${query} />`;
+    <${Causes} run=${run} mayRead=${mayRead} />
+    <${Elements} run=${run} mayRead=${mayRead} path=${path} query=${query} />`;
 }
 
 /** @type {(props: {id: string, query: Record<string, string>}) => unknown} */

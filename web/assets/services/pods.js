@@ -12,7 +12,7 @@ import { measuredColumns } from '../parts/measured.js';
 import { Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { call, store } from './data.js';
 import { ChangeButton, DefinitionButton, ForOwner, SandboxLinks, ScaleButton, Waiting, idOf, podHref, seconds, shortTask, useQueueItem } from './bits.js';
-import { Definition, Warnings } from './compare.js';
+import { Definition, Warnings, isPodOutline } from './compare.js';
 import { Failures } from './failures.js';
 import { instanceOf, keyOf, useInstances, useSums } from './use.js';
 
@@ -53,13 +53,13 @@ function Container({ of, agent, host }) {
     ${of.message && html`<p class="failure-message">${said(of.message)}</p>`}</li>`;
 }
 
-function Instance({ of, pod, path, reload, use }) {
+function Instance({ of, pod, path, reload, use, isOutline }) {
   return html`<div class="card stack" data-instance=${of.id}><p class="under"><b>${shortTask(of.id)}</b> <${PodState} state=${of.status} /> <span class="muted">${of.agentHostname}</span>
       <${Time} at=${seconds(of.lastChanged)} />
       ${use && html`<span>${t('Uses {0} CPUs and {1}', amount('cpus', use.cpus), amount('mem', use.mem))}</span>`}
       <${ForOwner}><${AskButton} text=${t('End')} label=${t('End {0}', of.id)} title=${t('End the instance {0} of {1}?', shortTask(of.id), pod)} submit=${t('End it')} send=${() => call('DELETE', `${path}::instances/${seg(of.id)}`).then(reload)}>
         <p>${t('Another one takes its place.')}</p><//><//></p>
-    <ul class="plain stack">${of.containers.map((one) => html`<${Container} key=${one.name} of=${one} agent=${of.agentId} host=${of.agentHostname} />`)}</ul></div>`;
+    <ul class="plain stack">${of.containers.map((one) => html`<${Container} key=${one.name} of=${one} agent=${isOutline ? null : of.agentId} host=${of.agentHostname} />`)}</ul></div>`;
 }
 
 /** The end of an instance, in the form of an app's failure: that of the container which caused it. */
@@ -79,6 +79,7 @@ function OnePod({ id }) {
   if (!data) return html`<${PageHead} title=${id} trail=${trail} />${error ? html`<${Failure} error=${error} retry=${reload} />` : html`<${Skeleton} lines=${8} />`}`;
   const { version, ...spec } = data.spec;
   const count = spec.scaling?.instances ?? 1;
+  const isOutline = isPodOutline(spec);
   const read = () => getJson(`${path}::status`).then(({ spec: { version: _, ...present } }) => present);
   return html`<${PageHead} title=${id} trail=${trail}><p class="under" id="state"><${PodState} state=${data.status} /> <span>${t('{0} of {1} run', number(stable(data)), number(count))}</span></p>
       <div class="agent-actions"><${ForOwner}>
@@ -89,10 +90,10 @@ function OnePod({ id }) {
     <${Warnings} of=${data.warnings} />
     <${Facts} of=${[[t('Changed'), html`<${Time} at=${seconds(version)} />`]]} />
     ${item && html`<${Section} id="waiting" title=${t('Waiting')} count=${item.count}><${Waiting} item=${item} /><//>`}
-    <${Failures} failures=${data.terminationHistory.filter((end) => end.containers.length > 0).map(failureOf)} />
+    <${Failures} isOutline=${isOutline} failures=${data.terminationHistory.filter((end) => end.containers.length > 0).map(failureOf)} />
     <${Section} id="instances" title=${t('Instances')} count=${data.instances.length}>
-      ${data.instances.length === 0 ? html`<${Empty} title=${t('No instance runs')} />` : html`<div class="stack">${data.instances.map((one) => html`<${Instance} key=${one.id} of=${one} pod=${id} path=${path} reload=${reload} use=${use.get(instanceOf(one.id))} />`)}</div>`}<//>
-    <${Section} id="configuration" title=${t('Configuration')}><div class="card"><${Definition} of=${spec} /></div><//>`;
+      ${data.instances.length === 0 ? html`<${Empty} title=${t('No instance runs')} />` : html`<div class="stack">${data.instances.map((one) => html`<${Instance} key=${one.id} of=${one} pod=${id} isOutline=${isOutline} path=${path} reload=${reload} use=${use.get(instanceOf(one.id))} />`)}</div>`}<//>
+    <${Section} id="configuration" title=${t('Configuration')}><div class="card"><${Definition} of=${spec} isOutline=${isOutline} /></div><//>`;
 }
 
 export default ({ params }) => (params.pod ? html`<${OnePod} key=${params.pod} id=${idOf(params.pod)} />` : html`<${AllPods} />`);

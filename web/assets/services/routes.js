@@ -8,6 +8,10 @@ const list = () => import('./list.js');
 const queue = () => import('./queue.js');
 const files = () => import('./files.js');
 
+// Where the frame's search looks from these pages.
+const JOBS = { path: '/jobs', text: t('Search jobs'), label: t('Search jobs'), help: t('Search on this page, or the jobs') };
+const RUNS = { path: '/runs', text: t('Search runs'), label: t('Search runs'), help: t('Search on this page, or the runs') };
+
 export const routes = [
   { path: '/', tab: '/apps', title: t('Apps'), key: 'a', css: 'pages/tasks.css', page: list },
   { path: '/apps', title: t('Apps'), key: 's', css: 'pages/tasks.css', page: list },
@@ -16,15 +20,15 @@ export const routes = [
   { path: '/instances/:task', title: t('Instance'), css: 'pages/files.css', page: () => import('./instance.js') },
   { path: '/pods', title: t('Pods'), key: 'p', page: () => import('./pods.js') },
   { path: '/pods/:pod*', title: t('Pod'), page: () => import('./pods.js') },
-  { path: '/jobs', title: t('Jobs'), key: 'j', page: () => import('./jobs.js') },
-  { path: '/jobs/:job', title: t('Job'), page: () => import('./one_job.js') },
-  { path: '/runs', title: t('Runs'), key: 'u', page: () => import('./runs.js') },
-  { path: '/runs/:run', title: t('Run'), page: () => import('./runs.js') },
+  { path: '/jobs', title: t('Jobs'), key: 'j', search: JOBS, page: () => import('./jobs.js') },
+  { path: '/jobs/:job', title: t('Job'), search: JOBS, page: () => import('./one_job.js') },
+  { path: '/runs', title: t('Runs'), key: 'u', search: RUNS, page: () => import('./runs.js') },
+  { path: '/runs/:run', title: t('Run'), search: RUNS, page: () => import('./runs.js') },
   { path: '/deployments', title: t('Deployments'), key: 'd', page: () => import('./deployments.js') },
-  { path: '/queue', title: t('Queue'), key: 'q', part: 'Pending', page: queue },
-  { path: '/queue/shares', title: t('Shares'), part: 'Shares', page: queue },
-  { path: '/queue/nodes', title: t('Nodes'), part: 'Nodes', page: queue },
-  { path: '/queue/reservations', title: t('Reservations'), part: 'Reservations', page: queue },
+  { path: '/queue', title: t('Queue'), key: 'q', part: 'Pending', search: RUNS, page: queue },
+  { path: '/queue/shares', title: t('Shares'), part: 'Shares', search: RUNS, page: queue },
+  { path: '/queue/nodes', title: t('Nodes'), part: 'Nodes', search: RUNS, page: queue },
+  { path: '/queue/reservations', title: t('Reservations'), part: 'Reservations', search: RUNS, page: queue },
   { path: '/members/services', title: t('Services'), page: () => import('./members.js') },
   { path: '/new', title: t('New app'), page: () => import('./edit.js') },
   { path: '/edit/:app*', title: t('Edit'), page: () => import('./edit.js') },

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A deployment: its steps, where it is, and what can be done about it.
-import { html } from '../lib.js';
+import { html, useStore } from '../lib.js';
+import { reader } from '../live.js';
 import { t } from '../words.js';
 import { AskButton } from '../parts/ask.js';
 import { Time } from '../parts/bits.js';
-import { call } from './data.js';
+import { call, store } from './data.js';
 import { appHref, podHref, seconds } from './bits.js';
 
 const ACTIONS = {
@@ -15,6 +16,14 @@ const ACTIONS = {
 
 const subjectOf = (action) => action.app ?? action.pod;
 const namesOf = (deployment) => [...deployment.affectedApps, ...deployment.affectedPods ?? []].join(', ');
+
+/** Its children, unless a member is known to be refused: the deployment has a pod, or another user's app. */
+function ForOwners({ deployment, children }) {
+  const member = useStore(reader)?.member;
+  const apps = useStore(store, (state) => state.apps);
+  const isOthers = deployment.affectedPods?.length > 0 || deployment.affectedApps.some((id) => apps?.has(id) && apps.get(id).user !== member);
+  return member !== undefined && isOthers ? null : children;
+}
 
 /** The steps of a plan; `at` is the one under way, from 1 on, or null where none is. */
 export function Steps({ steps, at = null, current = [] }) {
@@ -34,9 +43,9 @@ function Pause({ deployment }) {
   if (pauses.length === 0) return null;
   return html`<div class="pause">${pauses.map(({ pause, ...action }) => html`<p key=${subjectOf(action)}><b>${t('{0} of {1} instances are replaced.', pause.replaced, pause.instances)}</b>${' '}
       ${pause.secondsLeft === undefined ? t('The rest waits until somebody says so.') : t('The rest follows in {0} s.', pause.secondsLeft)}</p>`)}
-    <${AskButton} key=${pauses.map(({ pause }) => pause.replaced).join()} text=${t('Continue')} title=${t('Go on with the change of {0}?', namesOf(deployment))}
+    <${ForOwners} deployment=${deployment}><${AskButton} key=${pauses.map(({ pause }) => pause.replaced).join()} text=${t('Continue')} title=${t('Go on with the change of {0}?', namesOf(deployment))}
       submit=${t('Continue')} send=${() => call('POST', `/v2/deployments/${deployment.id}/continue`)}>
-      <p>${t('The next part of the instances is replaced.')}</p><//></div>`;
+      <p>${t('The next part of the instances is replaced.')}</p><//><//></div>`;
 }
 
 export function TakeBack({ deployment }) {
@@ -51,7 +60,7 @@ export function TakeBack({ deployment }) {
 
 export const Deployment = ({ deployment }) => html`<div class="card deployment" data-id=${deployment.id}>
   <div class="deployment-head"><p><b>${t('Step {0} of {1}', deployment.currentStep, deployment.totalSteps)}</b> <span class="muted">${t('begun')} <${Time} at=${seconds(deployment.version)} /></span></p>
-    <div class="agent-actions"><${TakeBack} deployment=${deployment} /></div></div>
+    <div class="agent-actions"><${ForOwners} deployment=${deployment}><${TakeBack} deployment=${deployment} /><//></div></div>
   <${Steps} steps=${deployment.steps} at=${deployment.currentStep} current=${deployment.currentActions} />
   <${Pause} deployment=${deployment} />
 </div>`;

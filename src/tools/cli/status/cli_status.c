@@ -349,12 +349,24 @@ static void put_attendance(const struct roll_call *roll, bool of_services)
                    a.answering == 1 ? "s" : "", leader);
 }
 
+// Whether the list leaves out the troubles of work that the reader may not see.
+static bool hides_work(const struct roll_call *roll)
+{
+    return roll->leader != NULL && roll->leader->troubles != NULL &&
+           json_tree_has(roll->leader->troubles, "hides_work");
+}
+
 static void put_text(const struct report *report, const struct roll_call *roll)
 {
     struct cli *cli = report->cli;
     put_attendance(roll, false);
     put_attendance(roll, true);
-    cli_field(cli, "Troubles", count_items(report) > 0 ? tell_counts(report) : "none; all is well");
+    if (hides_work(roll))
+        cli_fieldf(cli, "Troubles", "%s in the cluster and your work; that of others is not shown",
+                   tell_counts(report));
+    else
+        cli_field(cli, "Troubles",
+                  count_items(report) > 0 ? tell_counts(report) : "none; all is well");
     for (size_t i = 0; i < count_items(report); i++)
         put_item(cli, items_of(report)[i], count_omitted(report, i));
 }
@@ -400,6 +412,8 @@ static void put_json(const struct report *report, const struct roll_call *roll)
     json_begin(&w, &out);
     json_object_open(&w);
     JSON_KEY_STRING(&w, "state", name_state(report));
+    if (hides_work(roll))
+        JSON_KEY_BOOL(&w, "hides_work", true);
     JSON_KEY(&w, "leader");
     if (roll->leader != NULL)
         json_string(&w, roll->leader->name);
@@ -472,7 +486,8 @@ void cli_status_put_brief(struct cli *cli)
     }
     add_list(&report, list);
     size_t count = count_items(&report);
-    cli_fieldf(cli, "Troubles", "%s%s", tell_counts(&report),
+    cli_fieldf(cli, "Troubles", "%s%s%s", tell_counts(&report),
+               json_tree_has(list, "hides_work") ? " in the cluster and your work" : "",
                count > 0 ? "; `mesos status` says what to do" : "");
     for (size_t i = 0; i < count && i < BRIEF_MAX; i++) {
         const struct json_tree *item = items_of(&report)[i];
