@@ -425,7 +425,8 @@
       "gives the waiting run up, and also ends its running elements.",                             \
       "mesos job info {0}")                                                                        \
     K(RUN_RESERVATION_OVER, "run_reservation_over", WARNING, "run",                                \
-      "Run {0} of {1} waits in vain: the reservation {2} is gone, or leaves it no time.",          \
+      "Run {0} of {1} waits in vain: the reservation {2} is gone, is not for that user, or "       \
+      "leaves it no time.",                                                                        \
       "Give it another reservation, or none, with `mesos job update --reservation`. `mesos job "   \
       "cancel` gives the run up, and also ends its running elements.",                             \
       "mesos job info {0}")                                                                        \

@@ -193,15 +193,40 @@ static void test_a_run_that_waits_long_holds_more_agents(void **state)
     job(&w, "ann", 1, 0, MANY);
     world_turn(&w, 3);
     unsigned bob = job(&w, "bob", 4, 0, "");
-    for (int i = 0; i < 30; i++)
+    for (int i = 0; i < 7; i++)
         end_oldest(&w, "ann");
+    skip_time(&w, 50 * MINUTE);
+    end_oldest(&w, "ann");
     IS(&w, bob, "Resources");
     assert_int_equal(count_of(&w, "ann"), 4);
-    skip_time(&w, HOUR);
+    skip_time(&w, 11 * MINUTE);
     for (int i = 0; i < 4; i++)
         end_oldest(&w, "ann");
     IS(&w, bob, "RUNNING");
     world_close(&w);
+}
+
+// The same, but the tasks on the other agents keep ending. One of those is enough to hold.
+static void test_a_run_holds_an_agent_whose_tasks_keep_ending(void **state)
+{
+    for (int nodes = 1; nodes <= 3; nodes++) {
+        struct world w;
+        open_world(&w, 1, state);
+        job(&w, "cid", 1, 0, "");
+        world_turn(&w, 3);
+        for (int i = 0; i < 4; i++)
+            world_add_agent(&w);
+        job(&w, "ann", 1, 0, MANY);
+        world_turn(&w, 3);
+        unsigned bob = job(&w, "bob", 4, HOUR, FORMAT(&w, ",'nodes':%d", nodes));
+        for (int i = 0; i < 100 && count_of(&w, "bob") == 0; i++) {
+            skip_time(&w, 1);
+            end_oldest(&w, "ann");
+            assert_true(count_of(&w, "ann") >= (size_t)(4 * (4 - nodes)));
+        }
+        IS(&w, bob, "RUNNING");
+        world_close(&w);
+    }
 }
 
 static void test_runs_for_other_nodes_get_plans_too(void **state)
@@ -751,7 +776,40 @@ static void test_who_may_use_a_reservation(void **state)
     world_close(&w);
 }
 
+static void test_a_reservation_keeps_a_host_that_has_left(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    w.hides_nodes = true;
+    skip_time(&w, MINUTE);
+    reserve(&w, "r", 0, HOUR, "'hosts':['a0','away'],'users':['bob']");
+    w.hides_nodes = false;
+    skip_time(&w, MINUTE);
+    reserve(&w, "r", 0, HOUR, "'hosts':['a0','away'],'users':['ann','bob']");
+    expect_answer(&w, "PUT", "/v1/queue/reservations/r", "{'end':1800000000000,'hosts':['typo']}",
+                  422, "is no host of an agent");
+    world_close(&w);
+}
+
 // ---- what runs are told ----
+
+static void test_a_run_is_told_how_it_has_lost_its_reservation(void **state)
+{
+    static const char *const causes[] = {"no longer admits its user", "has ended", "is gone"};
+    struct world w;
+    open_world(&w, 1, state);
+    reserve(&w, "r", MINUTE, HOUR, "'hosts':['a0'],'users':['bob']");
+    unsigned bob = job(&w, "bob", 1, MINUTE, ",'reservation':'r'");
+    reserve(&w, "r", MINUTE, HOUR, "'hosts':['a0'],'users':['dan']");
+    for (size_t i = 0; i < ARRAY_COUNT(causes); i++) {
+        if (i == 1)
+            skip_time(&w, 2 * HOUR);
+        if (i == 2)
+            expect_answer(&w, "DELETE", "/v1/queue/reservations/r", "", 204, "");
+        expect_answer(&w, "GET", FORMAT(&w, "/v1/runs/%u?embed=summary", bob), "", 200, causes[i]);
+    }
+    world_close(&w);
+}
 
 static void test_a_run_that_never_fits_is_told_at_once(void **state)
 {
@@ -811,6 +869,7 @@ int main(void)
         cmocka_unit_test(test_a_run_for_all_nodes_is_not_starved),
         cmocka_unit_test(test_only_brief_runs_pass_while_no_start_is_known),
         cmocka_unit_test(test_a_run_that_waits_long_holds_more_agents),
+        cmocka_unit_test(test_a_run_holds_an_agent_whose_tasks_keep_ending),
         cmocka_unit_test(test_runs_for_other_nodes_get_plans_too),
         cmocka_unit_test(test_a_plan_heeds_constraints),
         cmocka_unit_test(test_a_run_that_cannot_start_holds_no_plan),
@@ -826,6 +885,8 @@ int main(void)
         cmocka_unit_test(test_the_plan_begins_after_a_window),
         cmocka_unit_test(test_a_reservation),
         cmocka_unit_test(test_who_may_use_a_reservation),
+        cmocka_unit_test(test_a_reservation_keeps_a_host_that_has_left),
+        cmocka_unit_test(test_a_run_is_told_how_it_has_lost_its_reservation),
         cmocka_unit_test(test_a_run_that_never_fits_is_told_at_once),
         cmocka_unit_test(test_an_array_without_a_limit_is_expected_by_its_past),
         cmocka_unit_test(test_her_own_endless_run_lets_her_stop_only_herself),

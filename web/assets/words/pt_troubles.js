@@ -175,7 +175,7 @@ export default {
     'Aumente o limite com `mesos queue user`. `mesos job cancel` desiste da execução e também encerra os elementos que estão rodando.'],
   run_dependency_failed: ['A execução {0} de {1} espera em vão: uma execução de que ela precisa falhou.',
     'Corrija a outra execução e repita-a com `mesos job requeue --failed`. `mesos job cancel` desiste da execução que espera e também encerra os elementos que estão rodando.'],
-  run_reservation_over: ['A execução {0} de {1} espera em vão: a reserva {2} acabou, ou não lhe deixa tempo.',
+  run_reservation_over: ['A execução {0} de {1} espera em vão: a reserva {2} acabou, não é para esse usuário, ou não lhe deixa tempo.',
     'Dê-lhe outra reserva, ou nenhuma, com `mesos job update --reservation`. `mesos job cancel` desiste da execução e também encerra os elementos que estão rodando.'],
   run_barred: ['A execução {0} de {1} espera em vão: a conta que a enviou perdeu a permissão.',
     'Devolva o nível a essa conta. `mesos job cancel` desiste da execução e também encerra os elementos que estão rodando.'],

@@ -4,7 +4,8 @@
 //
 // A plan with a start needs any of the sites that are free then, so it does not choose among them.
 // If runs without a limit are in the way, there is no start. The plan then holds the sites on which
-// least is lacking. No such run starts there any more, so the lack can only shrink.
+// least is lacking. No such run starts there any more, so the lack can only shrink. It
+// may never vanish, so the first plan also holds a stand-in for each such site, where tasks do end.
 //
 // No plan may keep the cluster idle for ever. The longer a task has been in the way, the longer are
 // the runs that pass. Runs without a limit pass a plan that is more than a day away.
@@ -308,16 +309,39 @@ static struct plan find_horizon(const struct draft *d)
     return plan;
 }
 
-// A run without a limit may never end, or end long before the plan's start. So the longer the first
-// run waits, the more of their sites it holds.
-static size_t count_extra_sites(const struct draft *d)
+static int64_t find_wait(const struct draft *d)
 {
-    const struct round *r = d->round;
     int64_t since = d->line->share->moved_at;
     since = d->line->want.since > since ? d->line->want.since : since;
-    if (r->plan_count > 0 || d->start - r->survey.now < WIDEN_MS || since > r->survey.now)
+    return d->round->survey.now > since ? d->round->survey.now - since : 0;
+}
+
+// Returns whether the runs without a limit that are in the way began in the second half of the
+// wait. Their site has then shown that its tasks end.
+static bool turns_over(const struct candidate *c, int64_t wait_ms)
+{
+    return c->ready == NO_END && !c->is_own && c->age_ms < wait_ms / 2;
+}
+
+// The chosen sites stay held beside their stand-ins, or the run would lose what has drained there.
+static size_t count_stand_ins(const struct draft *d, int64_t wait_ms)
+{
+    size_t count = 0;
+    if (d->round->plan_count > 0 || d->start != NO_END)
         return 0;
-    return (size_t)((r->survey.now - since) / WIDEN_MS);
+    for (const struct candidate *c = d->candidates; c < d->candidates + d->count; c++)
+        count += c->is_chosen && c->ready == NO_END && !turns_over(c, wait_ms);
+    return count;
+}
+
+// A run without a limit may never end, or end long before the plan's start. So the longer the first
+// run waits, the more of their sites it holds.
+static size_t count_extra_sites(const struct draft *d, int64_t wait_ms)
+{
+    const struct round *r = d->round;
+    if (r->plan_count > 0 || d->start - r->survey.now < WIDEN_MS)
+        return 0;
+    return (size_t)(wait_ms / WIDEN_MS);
 }
 
 static void adopt(const struct draft *d)
@@ -325,7 +349,8 @@ static void adopt(const struct draft *d)
     struct round *r = d->round;
     struct plan plan = find_horizon(d);
     bool takes_any = d->start != NO_END && !line_head(d->line)->counts_tasks;
-    size_t extra = count_extra_sites(d);
+    int64_t wait_ms = find_wait(d);
+    size_t stand_ins = count_stand_ins(d, wait_ms), extra = count_extra_sites(d, wait_ms);
     for (struct candidate *c = d->candidates; c < d->candidates + d->count; c++) {
         struct stake *stake = &c->site->stakes[r->plan_count];
         if (takes_any && c->start <= d->start) {
@@ -333,6 +358,9 @@ static void adopt(const struct draft *d)
             plan.slack += !c->is_chosen;
         } else if (c->is_chosen) {
             stake->is = STAKE_THIS;
+        } else if (stand_ins > 0 && turns_over(c, wait_ms)) {
+            stake->is = STAKE_THIS;
+            stand_ins--;
         } else if (extra > 0 && c->ready == NO_END) {
             stake->is = STAKE_THIS;
             extra--;

@@ -438,7 +438,7 @@ static const struct booking *find_overlap(const struct rest_call *c, const char 
     return NULL;
 }
 
-// Drops repeated hosts, too.
+// Drops repeated hosts, too. A host that the reservation has already may be down for maintenance.
 static void check_hosts(struct rest_call *c, struct problems *p, Marathon__QueueReservation *given)
 {
     struct map known = MAP_INIT, seen = MAP_INIT;
@@ -451,7 +451,8 @@ static void check_hosts(struct rest_call *c, struct problems *p, Marathon__Queue
         if (other != NULL)
             problem_add_member(p, NULL, "hosts", "'%s' is in the reservation '%s' at that time",
                                host, other->name);
-        if (nodes_are_current(c->marathon) && !map_has(&known, host))
+        if (nodes_are_current(c->marathon) && !map_has(&known, host) &&
+            !booking_has_host(order_of(c->marathon), c->id, host))
             problem_add_member(p, NULL, "hosts",
                                "'%s' is no host of an agent. GET /v1/queue/nodes lists them", host);
         if (map_put(&seen, host, host) == NULL)
@@ -608,6 +609,18 @@ const char *run_tell_misfit(struct run *run, struct arena *arena)
                         fitting);
 }
 
+// Returns NULL if the run's reservation is still there for it.
+static const char *tell_lost_booking(const struct run *run, const struct booking *booking)
+{
+    if (booking == NULL)
+        return "is gone";
+    if (booking->given->end <= marathon_now_ms(run->marathon))
+        return "has ended";
+    if (!booking_admits(order_of(run->marathon), booking, run->user))
+        return "no longer admits its user";
+    return NULL;
+}
+
 const char *queue_find_warning(struct run *run, struct arena *arena)
 {
     struct marathon *m = run->marathon;
@@ -621,6 +634,12 @@ const char *queue_find_warning(struct run *run, struct arena *arena)
                "raises that limit";
     const struct booking *booking =
         run->reservation != NULL ? map_get(&order_of(m)->bookings, run->reservation) : NULL;
+    const char *loss = run->reservation != NULL ? tell_lost_booking(run, booking) : NULL;
+    if (loss != NULL)
+        return arena_printf(arena,
+                            "The run cannot start: its reservation '%s' %s. Give it another one, "
+                            "or none, with `mesos job update --reservation` or `scontrol update`",
+                            run->reservation, loss);
     if (booking != NULL && run->begin_at >= booking->given->end)
         return "The run cannot start: it begins after the end of its reservation. It waits until "
                "one of them is changed";
