@@ -206,17 +206,18 @@ static void put_placement(struct job *job)
 
 // ---- its size ----
 
-static int check_hosts(const struct words *names, const struct slurm_node *nodes, size_t count,
-                       struct error *err)
+// Returns the first name that no node has, or NULL.
+static const char *find_unknown_host(const struct words *names, const struct slurm_node *nodes,
+                                     size_t count)
 {
     WORDS_FOREACH (names, name) {
         size_t i = 0;
         while (i < count && strcmp(nodes[i].name, name) != 0)
             i++;
         if (i == count)
-            return error_set(err, -EINVAL, "Invalid node name specified: %s", name);
+            return name;
     }
-    return 0;
+    return NULL;
 }
 
 // A cluster without any GPUs may still get them.
@@ -250,10 +251,14 @@ static int check_names(const struct job *job, const struct slurm_node *nodes, si
             return error_set(err, -EINVAL, "Invalid partition name specified");
         }
     }
-    int r = check_hosts(&job->needs->hosts, nodes, count, err);
-    if (r == 0)
-        r = check_hosts(&job->needs->excluded, nodes, count, err);
-    return r != 0 ? r : check_gpu_type(job, nodes, count, err);
+    const char *unknown = find_unknown_host(&job->needs->hosts, nodes, count);
+    if (unknown != NULL)
+        return error_set(err, -EINVAL, "Invalid node name specified: %s", unknown);
+    // A machine that is down for maintenance is not listed, and scripts avoid just such machines.
+    unknown = find_unknown_host(&job->needs->excluded, nodes, count);
+    if (unknown != NULL)
+        slurm_say(job->s, "warning: --exclude names %s, which sinfo does not list now", unknown);
+    return check_gpu_type(job, nodes, count, err);
 }
 
 // The size of a node that is down may be unknown. It may be large enough if a new master still
