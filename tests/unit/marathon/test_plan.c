@@ -776,21 +776,6 @@ static void test_who_may_use_a_reservation(void **state)
     world_close(&w);
 }
 
-static void test_a_reservation_keeps_a_host_that_has_left(void **state)
-{
-    struct world w;
-    open_world(&w, 1, state);
-    w.hides_nodes = true;
-    skip_time(&w, MINUTE);
-    reserve(&w, "r", 0, HOUR, "'hosts':['a0','away'],'users':['bob']");
-    w.hides_nodes = false;
-    skip_time(&w, MINUTE);
-    reserve(&w, "r", 0, HOUR, "'hosts':['a0','away'],'users':['ann','bob']");
-    expect_answer(&w, "PUT", "/v1/queue/reservations/r", "{'end':1800000000000,'hosts':['typo']}",
-                  422, "is no host of an agent");
-    world_close(&w);
-}
-
 // ---- what runs are told ----
 
 static void test_a_run_is_told_how_it_has_lost_its_reservation(void **state)
@@ -885,7 +870,6 @@ int main(void)
         cmocka_unit_test(test_the_plan_begins_after_a_window),
         cmocka_unit_test(test_a_reservation),
         cmocka_unit_test(test_who_may_use_a_reservation),
-        cmocka_unit_test(test_a_reservation_keeps_a_host_that_has_left),
         cmocka_unit_test(test_a_run_is_told_how_it_has_lost_its_reservation),
         cmocka_unit_test(test_a_run_that_never_fits_is_told_at_once),
         cmocka_unit_test(test_an_array_without_a_limit_is_expected_by_its_past),

@@ -225,6 +225,21 @@ static void test_warnings_about_reservations(void **state)
     close_cluster(&w);
 }
 
+static void test_a_reservation_keeps_a_host_that_has_left(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    w.hides_nodes = true;
+    skip_time(&w, MINUTE);
+    put(&w, "reservations/r", "{'end':1800000000000,'hosts':['a0','away'],'users':['bob']}");
+    w.hides_nodes = false;
+    skip_time(&w, MINUTE);
+    put(&w, "reservations/r", "{'end':1800000000000,'hosts':['a0','away'],'users':['ann','bob']}");
+    expect_answer(&w, "PUT", "/v1/queue/reservations/r", "{'end':1800000000000,'hosts':['typo']}",
+                  422, "is no host of an agent");
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -237,6 +252,7 @@ int main(void)
         cmocka_unit_test(test_members_can_be_kept_to_the_queue),
         cmocka_unit_test(test_a_mistyped_user_is_warned_of_and_forgotten),
         cmocka_unit_test(test_warnings_about_reservations),
+        cmocka_unit_test(test_a_reservation_keeps_a_host_that_has_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
