@@ -151,8 +151,9 @@ def test_commands(cluster):
     assert result.returncode == 0 and result.stderr.count(b"needs 64 CPUs on a node") == 1
     wait_for(lambda: count(service, ann, "RUNNING"), what="ann's first element")
     assert elements(service, ann)[0]["hosts"] == ["n0"]
-    assert [(row["PLACE"], row["RUN"], row["WAITING"], row["REASON"]) for row in mesos.rows("queue list")] == [
-        ("1", "4", "1", "Reservation"), ("2", "1", "2", "UserLimit"), ("-", "5", "1", "NeverFits")]
+    assert [(row["PLACE"], row["RUN"], row["PENDING"], row["REASON"]) for row in mesos.rows("queue list")] == [
+        ("1", "4", "1", "waits because of a reservation"), ("2", "1", "2", "its user is at a limit"),
+        ("-", "5", "1", "fits on no agents")]
     assert [one["number"] for one in mesos.json("queue list -u ann")] == [ann]
     assert "max-cpus=1 max-gpus=0 max-running=5" in mesos("queue shares")
     assert [(row["HOST"], row["CPUS"]) for row in mesos.rows("queue nodes")] == [("n0", "1/2"), ("n1", "0/2")]

@@ -46,7 +46,7 @@ def test_the_recipe_keeps_a_member_to_the_queue(secure):
 def test_an_admins_hold(secure):
     job = shell(secure, "ann", "submit -H --wrap true").strip()
     assert shell(secure, "ada", "scontrol hold %s; squeue -h -o %%r -j %s" % (job, job)) == "JobHeldAdmin\n"
-    assert "HeldByAdmin" in shell(secure, "ann", "mesos queue list").split()
+    assert "is held by an admin" in shell(secure, "ann", "mesos queue list")
     assert "an admin has held" in shell(secure, "ann", "scontrol release %s && echo released" % job)
     assert shell(secure, "ada", "scontrol uhold %s; squeue -h -o %%r -j %s" % (job, job)) == "JobHeldUser\n"
     assert shell(secure, "ann", "scontrol release %s; ended %s; states %s" % (job, job, job)) == "COMPLETED|0:0\n"

@@ -36,7 +36,7 @@ def test_a_question_ends_with_its_deployment(marathon, pages):
     stuck = {**IDLE, "cpus": 999, "instances": 1}
     marathon.ask("POST", "/v2/apps", stuck)
     page = pages(marathon, "/#/apps/e")
-    press(page, "Take back")
+    press(page, "Roll back")
     page.wait_text("/e", "document.querySelector('#ask-title')")
     newer = marathon.ask("PUT", "/v2/apps/e?force=true", {**stuck, "cmd": "sleep 1002", "instances": 2}).json()["deploymentId"]
     page.wait("!!document.querySelector('[data-id=\"%s\"]')" % newer)

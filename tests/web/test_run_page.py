@@ -48,6 +48,28 @@ def test_failures_and_running_them_again(cluster, master, agent, pages):
     looks.check_width(page)
 
 
+def test_what_never_started_and_the_search_for_the_page_s_words(cluster, master, agent, pages):
+    service = Marathon(cluster, master).start()
+    wait_ended(service, submit(service, "true", {"user": "nosuchuser"}))
+    wait_ended(service, submit(service, "true", stdout="/nonexistent/x"))
+    wait_ended(service, submit(service, "exit $MESOS_JOB_INDEX", array="0-2"))
+    page = pages(service, "/#/runs/1?search=not+started")
+    page.wait_text("Not started: Failed to launch container", CAUSES)
+    wait_rows(page, "0")
+    page.run("location.hash = '#/runs/2'")
+    page.wait_text("Not started: cannot write", CAUSES)
+    assert "mesos job logs" not in page.text("#causes") and "asked" not in page.text(".facts")
+    page.run("localStorage.setItem('meseta.language', 'pt'); location.hash = '#/runs/3?search=falhou'; location.reload()")
+    wait_rows(page, "1,2")
+    fill(page, "#elements input[type=search]", "código de saída 2")
+    wait_rows(page, "2")
+    page.run("location.hash = '#/runs/1'")
+    page.wait_text("O usuário 'nosuchuser' não existe", CAUSES)
+    page.run("location.hash = '#/runs/%d'" % submit(service, "true", {"cpus": 999}))
+    page.wait_text("A execução não pode começar: ela precisa de 999 CPUs")
+    page.run("localStorage.clear()")
+
+
 def test_running_all_again_kills_nothing(cluster, master, agent, pages):
     service = Marathon(cluster, master).start()
     wait_ended(service, submit(service, "test $MESOS_JOB_ATTEMPT = 0 || exec sleep 100"))

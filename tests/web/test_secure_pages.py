@@ -132,9 +132,9 @@ def check_offers(secure, page, who):
         page.open("http://%s/#%s" % (page.masters[1], view))
         page.wait_text(text, "document.querySelector('main')", 30)
         assert (page.text("#outline") is None) == (who == "bob"), view
-        assert who == "bob" or not [one for one in ("Take back", "Errors", "constraints\n[]") if one in page.text("main")], view
+        assert who == "bob" or not [one for one in ("Roll back", "Errors", "constraints\n[]") if one in page.text("main")], view
         if who == "bob" and view != "/jobs/bobs":
-            page.wait_text("Take back" if view == "/apps/stuck" else "Errors")
+            page.wait_text("Roll back" if view == "/apps/stuck" else "Errors")
     assert ("and your work" in secure.run(who, "mesos", "status").stdout) == (who != "vic")
     if who == "ann":
         page.open("http://%s/" % page.masters[0])

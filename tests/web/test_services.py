@@ -114,7 +114,7 @@ def test_an_app_changes_and_goes_back(marathon, pages):
     page.wait_text("blue", "document.querySelector('#configuration .before')")
     looks.check_barriers(page)
     looks.keep(page, "services-versions")
-    press(page, "Go back to that one")
+    press(page, "Roll back to that one")
     press(page, "See what will change")
     page.click("#apply")
     wait_for(lambda: marathon.get("/v2/apps/shop/web")["app"]["env"] == {"COLOUR": "blue"})
@@ -193,8 +193,8 @@ def test_what_waits(marathon, pages):
     looks.check_barriers(page)
     looks.check_width(page)
     looks.keep(page, "services-deployments-phone")
-    press(page, "Take back", "#deployments")
-    press(page, "Take it back", "dialog[open]")
+    press(page, "Roll back", "#deployments")
+    press(page, "Roll it back", "dialog[open]")
     page.wait_text("Nothing is being changed")
     assert marathon.get("/v2/apps") == {"apps": []}
 
@@ -266,7 +266,7 @@ def test_a_pod(marathon, pages):
                   for name in ("one", "two")]
     fill(page, "dialog[open] textarea", json.dumps({"id": "/pair", "containers": containers}))
     press(page, "Start it", "dialog[open]")
-    page.wait("document.querySelector('#pods tr[data-row]')?.innerText.includes('Stable')", timeout=30)
+    page.wait("document.querySelector('#pods tr[data-row]')?.innerText.includes('Running')", timeout=30)
     looks.check_barriers(page)
     page.run("document.querySelector('#pods a.row-link').click()")
     page.wait("document.querySelectorAll('#instances li').length == 2")
@@ -445,3 +445,10 @@ def test_the_preview_warns_and_the_navigation_outlives_the_service(master, marat
     marathon.kill()
     page.click("#to-cluster")
     page.wait("location.host == '%s'" % master.address)
+
+
+def test_a_task_has_the_name_of_its_app(cluster, master, agent, pages):
+    service = Marathon(cluster, master).start()
+    service.change("POST", "/v2/apps", {"id": "/shop/web", "cmd": "sleep 100", "cpus": 0.1, "mem": 16}, status=201)
+    page = pages(master, "/#/tasks?search=/shop/web")
+    page.wait("document.querySelector('tr[data-row]')?.innerText.includes('/shop/web')", timeout=30)

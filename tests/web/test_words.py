@@ -165,3 +165,9 @@ def test_no_string_is_outside_of_the_table():
             if re.search(r"^[A-Z][a-z]+( |$)|[a-z]+ [a-z]+ [a-z]+", text) and text not in ALIKE | FOR_MACHINES:
                 found.append((os.path.relpath(path, ASSETS), text[:80]))
     assert found == []
+
+
+def test_page_and_commands_have_the_same_states_of_apps():
+    source = read_c(os.path.join(ROOT, "src", "tools", "cli", "service", "cli_apps.c"))
+    table = re.search(r"(?s)const STATES = \{.*?\};", read(os.path.join(ASSETS, "services", "bits.js")))[0]
+    assert [text for text in find_texts(table) if '"%s"' % text.lower() not in source] == []

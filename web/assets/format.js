@@ -103,3 +103,9 @@ export function shortId(id) {
   const found = /^([0-9a-f]{8})-[0-9a-f-]{27}-(\w+)$/.exec(id);
   return found ? `…${found[2]}` : id;
 }
+
+/** @type {(id: string, name: string) => string} Marathon names the tasks of the app /shop/web “web.shop”. People know the app's id. */
+export function taskName(id, name) {
+  const parts = /^(.+)\.instance-[^.]+\._app\.\d+$/.exec(id)?.[1].split('_');
+  return parts && [...parts].reverse().join('.') === name ? `/${parts.join('/')}` : name;
+}

@@ -112,6 +112,18 @@ static bool is_wanted(const struct page_query *q, const struct task *t)
             text_is_equal(texts[TEXT_ROLE], resources_role(t->resources)));
 }
 
+// The page names a task "shop_web.instance-1._app.1" after its app, "/shop/web".
+static unsigned find_terms_in_app(const struct dashboard_table *table, const char *task_id)
+{
+    char app[256] = "/";
+    const char *end = strstr(task_id, ".instance-");
+    if (end == NULL || (size_t)(end - task_id) + 2 > sizeof(app))
+        return 0;
+    for (char *to = app + 1; task_id < end; task_id++)
+        *to++ = (char)(*task_id == '_' ? '/' : *task_id);
+    return dashboard_terms_in(table, app);
+}
+
 static bool is_found(const struct scan *s, const struct task *t)
 {
     const struct dashboard_table *table = &s->table;
@@ -125,7 +137,7 @@ static bool is_found(const struct scan *s, const struct task *t)
     found |= dashboard_terms_in(table, host_of(table->m, t)) |
              dashboard_terms_in(table, t->agent_id) | dashboard_terms_in(table, t->executor_id) |
              s->state_terms[state_of(t)] | dashboard_terms_in(table, resources_role(t->resources));
-    return dashboard_has_all(table, found);
+    return dashboard_has_all(table, found | find_terms_in_app(table, t->id));
 }
 
 static const char *text_key(enum column column, const struct master *m, const struct task *t)

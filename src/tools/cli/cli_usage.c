@@ -108,6 +108,8 @@ static void print_csv(struct cli *cli, const Meseta__Usage__Report *report)
 
 // The table shows this figure as the share of it that was used.
 #define MEASURED "measured_cpu_hours"
+// Tasks that held less on average were too short for a share. The page has the same rule.
+#define TASK_CPU_HOURS_MIN (0.01 / 3600)
 
 // "cpu_hours" becomes "CPU-HOURS".
 static const char *title_of(struct cli *cli, const char *name)
@@ -136,8 +138,9 @@ static const char *cell_of(struct cli *cli, const Meseta__Usage__Report__Row *ro
     if (!figure.is_set)
         return NULL;
     if (strcmp(figure.name, MEASURED) == 0)
-        return amount > 0 ? arena_printf(cli->arena, "%.0f%%", 100 * row->used_cpu_hours / amount)
-                          : NULL;
+        return amount > 0 && amount >= TASK_CPU_HOURS_MIN * (double)row->tasks
+                   ? arena_printf(cli->arena, "%.0f%%", 100 * row->used_cpu_hours / amount)
+                   : NULL;
     if (figure.unit == FIGURE_COUNT)
         return arena_printf(cli->arena, "%llu", (unsigned long long)figure.count);
     if (figure.unit == FIGURE_MEGABYTES)

@@ -134,6 +134,11 @@ static void test_the_search(void **state)
         {"search=a0+running", "19 of 1"},
         {"search=failed+16-19", "16 17 of 2"},
         {"state=FAILED&search=16-19", "16 of 1"},
+        {"search=exit+code+4", "12 of 1"},
+        {"search=Exit+code+3+11-19", "11 13 of 2"},
+        {"search=signal", "of 0"},
+        {"search=saida+4&names=exitCode:Codigo+de+saida", "12 of 1"},
+        {"search=sem+mem&names=OUT_OF_MEMORY:Sem+memoria|Held:Retido", "17 of 1"},
         {"like=11", "10 11 13 of 3"},
         {"like=15", "14 15 of 2"},
     };
@@ -144,6 +149,7 @@ static void test_the_search(void **state)
         {"limit=1001", "'limit'"},
         {"sort=host", "index or state"},
         {"order=up", "asc or desc"},
+        {"names=Held", "KEY:TEXT"},
         {"state=odd", "no state"},
         {"search=a+b+c+d+e+f+g+h+i", "8 words"},
     };
@@ -155,6 +161,18 @@ static void test_the_search(void **state)
     for (size_t i = 0; i < ARRAY_COUNT(wrong); i++)
         expect_answer(&w, "GET", FORMAT(&w, "/v1/runs/1/elements?%s", wrong[i][0]), "", 400,
                       wrong[i][1]);
+    world_close(&w);
+}
+
+static void test_the_search_finds_reasons(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    submit(&w, ",'cpus':999,'mem':64", ",'array':'1-3'");
+    act(&w, "1_2", "hold", "");
+    turn(&w, 5);
+    assert_string_equal(search(&w, "search=held&names=Held:Is+held|NeverFits:Fits"), "2 of 1");
+    assert_string_equal(search(&w, "search=fits&names=Held:Is+held|NeverFits:Fits"), "1 3 of 2");
     world_close(&w);
 }
 
@@ -219,6 +237,7 @@ int main(void)
         cmocka_unit_test(test_one_host_has_all_failures),
         cmocka_unit_test(test_a_run_that_never_fits_says_why),
         cmocka_unit_test(test_the_search),
+        cmocka_unit_test(test_the_search_finds_reasons),
         cmocka_unit_test(test_others_learn_nothing_of_messages),
         cmocka_unit_test(test_a_large_array_has_small_answers),
     };

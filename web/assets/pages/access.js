@@ -37,7 +37,7 @@ const MACHINE_COLUMNS = [
 /** @type {import('../parts/columns.js').Column<Account>[]} */
 const ACCOUNT_COLUMNS = [
   { key: 'name', title: t('Name'), sort: true, cell: (one) => one.name },
-  { key: 'role', title: t('Rank'), sort: true, width: '9rem', cell: (one) => RANKS[one.role] ?? one.role },
+  { key: 'role', title: t('Role'), sort: true, width: '9rem', cell: (one) => RANKS[one.role] ?? one.role },
   { key: 'is_login', title: t('Kind'), sort: true, width: '11rem', hide: 'phone', cell: (one) => (one.is_login ? t('Named login') : t('Person')) },
   { key: 'user', title: t('Runs work as'), sort: true, hide: 'phone', cell: (one) => one.user },
   { key: 'laptops', title: t('Laptops'), hide: 'phone', cell: (one) => one.laptops || '–' },

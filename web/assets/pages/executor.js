@@ -8,7 +8,7 @@ import { DataTable } from '../parts/table.js';
 import { sandboxHref, taskHref } from '../parts/tasks.js';
 import { Code, Empty, Facts, Failure, PageHead, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { UseNow, useUsage } from '../parts/usage.js';
-import { amount, shortId } from '../format.js';
+import { amount, shortId, taskName } from '../format.js';
 import { agentTask, executorPath, useAgentFramework } from './agent_framework.js';
 import { t } from '../words.js';
 
@@ -27,7 +27,7 @@ export default function Executor({ params }) {
   const row = (task) => agentTask(params.agent, params.framework, params.executor, task);
   const columns = [
     { key: 'id', title: t('Task'), sort: true, width: '30%', cell: (task) => task.id },
-    { key: 'name', title: t('Name'), sort: true, width: '24%', hide: 'phone', cell: (task) => task.name },
+    { key: 'name', title: t('Name'), sort: true, width: '24%', hide: 'phone', cell: (task) => taskName(task.id, task.name) },
     { key: 'state', title: t('State'), sort: true, width: '8rem', phone: '6.4rem', cell: (task) => html`<${TaskState} state=${task.state ?? 'TASK_STAGING'} />` },
     { key: 'cpus', title: t('CPUs asked'), align: 'end', width: '7rem', hide: 'phone', cell: (task) => amount('cpus', task.resources?.cpus) },
     { key: 'mem', title: t('Memory asked'), align: 'end', width: '8.5rem', hide: 'phone', cell: (task) => amount('mem', task.resources?.mem) },

@@ -8,7 +8,7 @@ import { sandboxHref } from '../parts/tasks.js';
 import { Code, Empty, Facts, Failure, PageHead, Section, Skeleton, TaskState, kindOfState } from '../parts/bits.js';
 import { KillTask } from '../parts/actions.js';
 import { UseNow, useUsage } from '../parts/usage.js';
-import { RESOURCES, amount, date, duration, number, shortId, stateName } from '../format.js';
+import { RESOURCES, amount, date, duration, number, shortId, stateName, taskName } from '../format.js';
 import { said, t, tn } from '../words.js';
 
 /** What the sources of a status are. */
@@ -150,7 +150,7 @@ function One({ task, framework, place, trail }) {
   const link = { id: task.task_id.value, agent_id: agent, framework_id: framework, executor_id: executor };
   const user = task.user;
   return html`
-    <${PageHead} title=${task.name || task.task_id.value} trail=${trail}>
+    <${PageHead} title=${taskName(task.task_id.value, task.name) || task.task_id.value} trail=${trail}>
       <p class="under"><${TaskState} state=${task.state} />
         ${place === 'unreachable' && html`<span class="muted">${t('its agent is not reached')}</span>`}
         <a class="button" href=${sandboxHref(link)}>${t('Sandbox')}</a>

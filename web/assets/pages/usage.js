@@ -9,6 +9,10 @@ import { Empty, Failure, PageHead, Section, Skeleton } from '../parts/bits.js';
 import { megabytes, number, percent } from '../format.js';
 import { LOCALE, t, tn } from '../words.js';
 
+const TASK_CPU_HOURS_MIN = 0.01 / 3600; // tasks that held less on average were too short for a share, as in `mesos usage`
+/** @type {(row: Record<string, any>) => boolean} */
+const hasShare = (row) => row.measured_cpu_hours > 0 && row.measured_cpu_hours >= TASK_CPU_HOURS_MIN * row.tasks;
+
 const GROUPS = { role: t('Role'), user: t('User'), framework: t('Framework'), node: t('Node'), state: t('State') };
 const EVERY_MS = 60000;
 const DAY_MS = 86400000;
@@ -19,7 +23,7 @@ const figure = (key, title, hide, cell = (row) => number(row[key], 2)) => ({
 });
 const figures = [
   figure('tasks', t('Ended|tasks')), figure('failed', t('Failed|tasks'), 'phone'), figure('running', t('Running'), 'narrow'), figure('cpu_hours', t('CPU hours')),
-  figure('used_cpu_hours', t('Used'), 'phone', (row) => (row.measured_cpu_hours > 0 ? percent(row.used_cpu_hours, row.measured_cpu_hours) : '–')),
+  figure('used_cpu_hours', t('Used'), 'phone', (row) => (hasShare(row) ? percent(row.used_cpu_hours, row.measured_cpu_hours) : '–')),
   figure('gpu_hours', t('GPU hours'), 'narrow'), figure('mem_gb_hours', t('GB hours'), 'narrow'),
   figure('peak_mem_mb', t('Peak memory'), 'narrow', (row) => (row.peak_mem_mb > 0 ? megabytes(row.peak_mem_mb) : '–')),
 ];

@@ -4,6 +4,7 @@
 import { html, useState } from '../lib.js';
 import { href, seg } from '../router.js';
 import { AskButton, operatorCall } from './ask.js';
+import { taskName } from '../format.js';
 import { t } from '../words.js';
 
 // ---- agents: out of service, drained, back again ----
@@ -61,7 +62,7 @@ export function Teardown({ framework, done }) {
 export function KillTask({ task, container, isShared }) {
   const send = () => operatorCall('KILL_CONTAINER', { container_id: container }, `/agent/${seg(task.agent_id.value)}/api/v1`);
   const needs = [container.parent ? 'KILL_NESTED_CONTAINER' : 'KILL_STANDALONE_CONTAINER'];
-  return html`<${AskButton} text=${t('Kill')} needs=${needs} title=${t('Kill {0}?', task.name || task.task_id.value)} submit=${t('Kill this task')} send=${send}>
+  return html`<${AskButton} text=${t('Kill')} needs=${needs} title=${t('Kill {0}?', taskName(task.task_id.value, task.name) || task.task_id.value)} submit=${t('Kill this task')} send=${send}>
     <p>${t('Its container is killed at once, without a grace period. The framework is told that the task failed, and may launch it again.')}</p>
     ${isShared && html`<p><b>${t('All tasks of its executor end with it.')}</b></p>`}<//>`;
 }

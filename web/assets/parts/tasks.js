@@ -3,7 +3,7 @@
 // Tasks as tables show them, wherever they do.
 import { html } from '../lib.js';
 import { href, seg } from '../router.js';
-import { amount, shortId } from '../format.js';
+import { amount, shortId, taskName } from '../format.js';
 import { TaskState, Time } from './bits.js';
 import { measuredColumns } from './measured.js';
 import { t } from '../words.js';
@@ -28,8 +28,8 @@ export function taskColumns(place, without = []) {
   const state = (task) => html`<${TaskState} state=${task.state} />`;
   const isMeasured = taskParams(place).measure;
   return [
-    { key: 'id', title: t('Task'), sort: true, width: '15%', hint: (task) => task.id, cell: (task) => html`<${Two} wide=${task.id} first=${task.name || task.id} second=${task.name === task.id ? '' : task.id} />` },
-    { key: 'name', title: t('Name'), sort: true, width: '11%', hide: 'phone', cell: (task) => task.name },
+    { key: 'id', title: t('Task'), sort: true, width: '15%', hint: (task) => task.id, cell: (task) => html`<${Two} wide=${task.id} first=${taskName(task.id, task.name) || task.id} second=${task.name === task.id ? '' : task.id} />` },
+    { key: 'name', title: t('Name'), sort: true, width: '11%', hide: 'phone', cell: (task) => taskName(task.id, task.name) },
     {
       key: 'state', title: t('State'), sort: true, width: '7.2rem', phone: '6.2rem', hint: (task) => task.state,
       cell: (task) => html`<${Two} wide=${state(task)} first=${state(task)} second=${html`<${Time} at=${place === 'active' ? task.started : task.updated} />`} />`,

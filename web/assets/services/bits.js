@@ -88,18 +88,19 @@ export function FindOutput({ task }) {
 
 // ---- states ----
 
+// The words are those of `mesos app list`. The keys stand in addresses.
 const STATES = {
-  delayed: ['bad', t('Delayed')], waiting: ['warn', t('Waiting')], deploying: ['busy', t('Deploying')], suspended: ['quiet', t('Suspended')],
+  delayed: ['bad', t('Failing')], deploying: ['busy', t('Changing')], suspended: ['quiet', t('Stopped')],
   unhealthy: ['bad', t('Unhealthy')], running: ['good', t('Running')], starting: ['warn', t('Starting')],
 };
 export const stateText = (state) => STATES[state][1];
 
 /** Of a row of the list; `item` is what the queue has of it. */
 export function stateOf(app, item) {
-  if (item) return item.delay.timeLeftSeconds > 0 ? 'delayed' : 'waiting';
+  if (item?.delay.timeLeftSeconds > 0) return 'delayed';
   if (app.isChanging) return 'deploying';
-  if (app.instances === 0) return 'suspended';
   if (app.unhealthy > 0) return 'unhealthy';
+  if (app.instances === 0) return 'suspended';
   return app.running >= app.instances ? 'running' : 'starting';
 }
 

@@ -2,7 +2,7 @@
 //
 // Definitions: what an answer has beside them, and what changed from one to another.
 import { html } from '../lib.js';
-import { t } from '../words.js';
+import { said, t } from '../words.js';
 
 const OTHERS = new Set(['version', 'versionInfo', 'tasks', 'tasksStaged', 'tasksRunning', 'tasksHealthy', 'tasksUnhealthy', 'deployments',
   'lastTaskFailure', 'earlierTaskFailures', 'taskStats', 'readinessCheckResults']);
@@ -57,4 +57,4 @@ export const isJobOutline = (job) => job.run.maxLaunchDelay === undefined;
 
 /** What the service accepted in a definition, but ignores or cannot do: misspelt fields, for example. */
 export const Warnings = ({ of }) => of?.length > 0 && html`<ul id="warnings" class="card problems" role="status">
-  ${of.map((text) => html`<li key=${text} class="problem">${text}</li>`)}</ul>`;
+  ${of.map((text) => html`<li key=${text} class="problem">${said(text)}</li>`)}</ul>`;

@@ -44,7 +44,7 @@ function folderRows(apps, group) {
 
 const SUMS = ['instances', 'running', 'staged', 'healthy', 'unhealthy'];
 
-const WORST = ['delayed', 'unhealthy', 'waiting', 'starting', 'deploying', 'running', 'suspended'];
+const WORST = ['delayed', 'unhealthy', 'starting', 'deploying', 'running', 'suspended'];
 
 /** The state that asks most for a look. */
 function FolderState({ states }) {

@@ -57,7 +57,7 @@ function Versions({ app }) {
     <div class="card">${chosen === '' ? html`<${Definition} of=${definition} isOutline=${isAppOutline(app)} />`
     : former.error ? html`<${Failure} error=${former.error} />` : !former.data ? html`<${Skeleton} />`
       : html`<p>${t('What has changed since {0}:', date(seconds(chosen)))}</p><${Changes} before=${definitionOf(former.data)} after=${definition} />
-        ${mayChange && html`<p><a class="button" href=${href(`/edit${app.id.split('/').map(seg).join('/')}`, { version: chosen })}>${t('Go back to that one')}</a></p>`}`}</div><//>`;
+        ${mayChange && html`<p><a class="button" href=${href(`/edit${app.id.split('/').map(seg).join('/')}`, { version: chosen })}>${t('Roll back to that one')}</a></p>`}`}</div><//>`;
 }
 
 function App({ app, warnings }) {

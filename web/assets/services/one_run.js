@@ -14,7 +14,7 @@ import { sandboxHref, useMayChange } from './bits.js';
 import { Warnings } from './compare.js';
 import { Causes } from './run_causes.js';
 import { Picture } from './run_picture.js';
-import { FAILED_STATES, REASONS, STATES, State, countEnded, countOf, idOf, runHref, statesOf, took, why } from './run_words.js';
+import { FAILED_STATES, REASONS, SEARCH_NAMES, STATES, State, countEnded, countOf, idOf, runHref, statesOf, took, why } from './run_words.js';
 
 /** @typedef {import('./run_words.js').Run} Run */
 /** @typedef {import('./run_words.js').Element} Element */
@@ -134,7 +134,7 @@ function Elements({ run, path, mayRead, query: { state, like, search } }) {
   }, [state, like, search]);
   const title = like ? t('Elements that ended like {0}', idOf(run, like)) : STATES[state]?.[1] ?? t('Elements');
   return html`<${Section} id="elements" title=${title} actions=${(state || like) && html`<a href=${runHref(run.number)}>${t('Show all')}</a>`}>
-    <${DataTable} label=${`${run.number} ${run.name}`} source=${`${path}/elements`} params=${{ state: state && statesOf(state).join(), like }} topics=${['link']}
+    <${DataTable} label=${`${run.number} ${run.name}`} source=${`${path}/elements`} params=${{ state: state && statesOf(state).join(), like, names: search && SEARCH_NAMES }} topics=${['link']}
       columns=${columnsOf(run, mayRead)} sort="index" search=${run.count > 10 || Boolean(search)} empty=${t('Nothing matches')}
       onAnswer=${(/** @type {unknown} */ data) => { table.current = data; }} /><//>`;
 }

@@ -11,7 +11,7 @@ import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { call, store } from './data.js';
-import { ChangeButton, DefinitionButton, ForOwner, SandboxLinks, ScaleButton, Waiting, idOf, podHref, seconds, shortTask, useQueueItem } from './bits.js';
+import { AppState, ChangeButton, DefinitionButton, ForOwner, SandboxLinks, ScaleButton, Waiting, idOf, podHref, seconds, shortTask, stateOf, stateText, useQueueItem } from './bits.js';
 import { Definition, Warnings, isPodOutline } from './compare.js';
 import { Failures } from './failures.js';
 import { instanceOf, keyOf, useInstances, useSums } from './use.js';
@@ -23,16 +23,25 @@ const EXAMPLE = {
     { name: 'clock', exec: { command: { shell: 'while true; do date; sleep 10; done' } }, resources: { cpus: 0.1, mem: 16 } },
   ],
 };
-const KINDS = { STABLE: ['good', t('Stable')], DEGRADED: ['warn', t('Degraded')], TERMINAL: ['quiet', t('Ending')], PENDING: ['warn', t('Waiting')], STAGING: ['busy', t('Staging')] };
+const KINDS = { STABLE: ['good', t('Running')], DEGRADED: ['bad', t('Unhealthy')], TERMINAL: ['quiet', t('Ending')], PENDING: ['warn', t('Waiting')], STAGING: ['busy', t('Staging')] };
 const PodState = ({ state }) => html`<${Pill} kind=${(KINDS[state] ?? ['quiet'])[0]}>${(KINDS[state] ?? ['', state])[1]}<//>`;
 
 const encoded = (id) => id.split('/').map(seg).join('/');
-const stable = (pod) => pod.instances.filter((one) => one.status === 'STABLE').length;
+const countIn = (pod, status) => pod.instances.filter((one) => one.status === status).length;
+const stable = (pod) => countIn(pod, 'STABLE');
+
+/** As `mesos app list` judges it. An update that is stuck has all its old instances, and a new one beside them. */
+function stateOfPod(pod, item) {
+  const instances = pod.spec.scaling?.instances ?? 1;
+  const unhealthy = countIn(pod, 'DEGRADED');
+  const isChanging = countIn(pod, 'TERMINAL') > 0 || (pod.instances.length > instances && unhealthy === 0);
+  return stateOf({ isChanging, instances, unhealthy, running: stable(pod) }, item);
+}
 
 const columns = [
   { key: 'id', title: t('Pod'), width: '34%', sort: true, cell: (pod) => pod.id },
-  { key: 'status', title: t('State'), width: '9rem', phone: '6.6rem', sort: true, cell: (pod) => html`<${PodState} state=${pod.status} />` },
-  { key: 'instances', title: t('Stable'), width: '8rem', hide: 'phone', align: 'end', sort: stable, cell: (pod) => t('{0} of {1}', number(stable(pod)), number(pod.spec.scaling?.instances ?? 1)) },
+  { key: 'status', title: t('State'), width: '9rem', phone: '6.6rem', sort: (pod) => stateText(pod.state), cell: (pod) => html`<${AppState} state=${pod.state} />` },
+  { key: 'instances', title: t('Running'), width: '8rem', hide: 'phone', align: 'end', sort: stable, cell: (pod) => t('{0} of {1}', number(stable(pod)), number(pod.spec.scaling?.instances ?? 1)) },
   ...measuredColumns(),
   { key: 'containers', title: t('Containers'), width: '30%', hide: 'phone', cell: (pod) => pod.spec.containers.map((one) => one.name).join(', ') },
 ];
@@ -40,7 +49,11 @@ const columns = [
 function AllPods() {
   const { data, error, reload } = useLive('/v2/pods/::status', {}, { topics: ['apps', 'link'], keep: true });
   const sums = useSums(data?.length > 0);
-  const rows = useMemo(() => data?.map((pod) => ({ ...pod, measured: sums.get(keyOf(pod.id)) })) ?? null, [data, sums]);
+  const queue = useStore(store, (state) => state.queue);
+  const rows = useMemo(() => {
+    const items = new Map(queue.map((item) => [item.pod?.id, item]));
+    return data?.map((pod) => ({ ...pod, state: stateOfPod(pod, items.get(pod.id)), measured: sums.get(keyOf(pod.id)) })) ?? null;
+  }, [data, sums, queue]);
   return html`<${PageHead} title=${t('Pods')}><div class="agent-actions beside"><${ForOwner}><${DefinitionButton} text=${t('New pod')} title=${t('New pod')} submit=${t('Start it')} value=${EXAMPLE}
       method="POST" path="/v2/pods" done=${reload} /><//></div><//>
     <div id="pods"><${DataTable} label=${t('Pods')} rows=${rows} error=${error} retry=${reload} columns=${columns} sort="id" tall search=${(data?.length ?? 0) > 10}
@@ -81,7 +94,7 @@ function OnePod({ id }) {
   const count = spec.scaling?.instances ?? 1;
   const isOutline = isPodOutline(spec);
   const read = () => getJson(`${path}::status`).then(({ spec: { version: _, ...present } }) => present);
-  return html`<${PageHead} title=${id} trail=${trail}><p class="under" id="state"><${PodState} state=${data.status} /> <span>${t('{0} of {1} run', number(stable(data)), number(count))}</span></p>
+  return html`<${PageHead} title=${id} trail=${trail}><p class="under" id="state"><${AppState} state=${stateOfPod(data, item)} /> <span>${t('{0} of {1} run', number(stable(data)), number(count))}</span></p>
       <div class="agent-actions"><${ForOwner}>
         <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${spec} read=${read} isChanging=${isChanging} path=${path} done=${reload} />
         <${ScaleButton} id=${id} count=${count} isChanging=${isChanging} path=${path} done=${reload} body=${async (instances) => ({ ...await read(), scaling: { kind: 'fixed', instances } })} />

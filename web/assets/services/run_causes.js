@@ -42,7 +42,7 @@ function shareReads(causes) {
 /** @type {(run: Run, cause: Record<string, any>) => Element[]} those whose output is read, evenly spread */
 function chooseExamples(run, cause) {
   /** @type {Element[]} */
-  const all = cause.examples.filter((/** @type {Element} */ one) => one.taskId && one.started);
+  const all = cause.examples.filter((/** @type {Element} */ one) => one.taskId && one.started && !one.notStarted);
   if (cause.state === 'CANCELLED' || cause.state === 'NODE_FAIL' || run.stdout || run.stderr) return [];
   const count = Math.min(all.length, cause.state === 'FAILED' ? shareReads(run.summary.causes) : 1);
   return Array.from({ length: count }, (_, i) => all[Math.floor((i * all.length) / count)]);
@@ -138,7 +138,7 @@ function Cause({ run, cause, examples, tails }) {
       read=${read} all=${cause.count} />`)}
     ${others > 0 && html`<p class="muted">${t('{0} more that were read end in other ways.', others)}</p>`}
     ${error && html`<p class="muted">${t('Its output cannot be read: {0}', error.message)}</p>`}
-    ${(run.stdout || run.stderr) && cause.state === 'FAILED'
+    ${(run.stdout || run.stderr) && cause.state === 'FAILED' && !first.notStarted
       && html`<p class="muted">${t('Its output is in a file. This command prints it: {0}', html`<code>${`mesos job logs --stderr ${idOf(run, first.index)}`}</code>`)}</p>`}
     <${Advice} run=${run} cause=${cause} />
   </div>`;

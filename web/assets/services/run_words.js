@@ -29,6 +29,13 @@ export const REASONS = {
   HeldByAdmin: t('Is held by an admin'), HeldByRestore: t('Is held by a restore'),
 };
 
+/** The words of the columns “State” and “Why”, for the service's search. */
+export const SEARCH_NAMES = [
+  ...Object.entries(STATES).flatMap(([key, [, text]]) => (key === 'FAILED' ? FAILED_STATES : [key]).map((state) => [state, text])), ...Object.entries(REASONS),
+  ['TIMEOUT', t('Timeout (limit {0})', '')], ['OUT_OF_MEMORY', t('Out of memory (asked for {0})', '')], ['NODE_FAIL', t('Node lost')],
+  ['exitCode', t('Exit code {0}', '')], ['signal', t('Signal {0}', '')], ['notStarted', t('Not started')],
+].map((pair) => pair.join(':')).join('|');
+
 /** @type {(element?: Element) => string} its reason, with the kind of a hold */
 export function reasonOf(element) {
   if (element?.heldByAdmin) return 'HeldByAdmin';
@@ -70,6 +77,7 @@ export function why(run, element) {
   if (element.state === 'TIMEOUT') return run.timeLimit ? t('Timeout (limit {0})', duration(run.timeLimit)) : t('Timeout');
   if (element.state === 'OUT_OF_MEMORY') return t('Out of memory (asked for {0})', megabytes(run.mem));
   if (element.state === 'NODE_FAIL') return [t('Node lost'), message].filter(Boolean).join(': ');
+  if (element.notStarted && !/^Not started/.test(element.message ?? '')) return [t('Not started'), message].filter(Boolean).join(': ');
   if (message) return message;
   if (element.cancelledBy) return t('By {0}', element.cancelledBy);
   if (element.signal) return t('Signal {0}', element.signal);

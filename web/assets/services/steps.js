@@ -50,12 +50,12 @@ function Pause({ deployment }) {
 
 export function TakeBack({ deployment }) {
   const what = namesOf(deployment);
-  return html`<${AskButton} text=${t('Take back')} label=${t('Take back the change of {0}', what)} title=${t('Take back the change of {0}?', what)} submit=${t('Take it back')}
+  return html`<${AskButton} text=${t('Roll back')} label=${t('Roll back the change of {0}', what)} title=${t('Roll back the change of {0}?', what)} submit=${t('Roll it back')}
       send=${() => call('DELETE', `/v2/deployments/${deployment.id}`)}>
       <p>${t('The apps get their former definitions. What still runs from before stays.')}</p><//>
     <${AskButton} text=${t('Stop here')} label=${t('Stop here: the change of {0}', what)} title=${t('Stop the change of {0} here?', what)} submit=${t('Stop here')}
       send=${() => call('DELETE', `/v2/deployments/${deployment.id}?force=true`)}>
-      <p>${t('Nothing is taken back: the apps keep their new definitions, and instances of both may run.')}</p><//>`;
+      <p>${t('Nothing is rolled back: the apps keep their new definitions, and instances of both may run.')}</p><//>`;
 }
 
 export const Deployment = ({ deployment }) => html`<div class="card deployment" data-id=${deployment.id}>

@@ -239,7 +239,6 @@ export default {
   'Quota': 'Cota',
   'Quota of a role': 'Cota de um papel',
   'Quota of {0}': 'Cota de {0}',
-  'Rank': 'Nível',
   'Reachable': 'Alcançável',
   'Reactivate': 'Reativar',
   'Reactivate this agent': 'Reativar este agente',

@@ -4,8 +4,7 @@
 
 #include <math.h>
 
-#include "marathon/runs/run.h"
-#include "model/task_start.h"
+#include "marathon/runs/run_views.h"
 
 const char *const element_state_names[ELEMENT_STATES] = {
     "PENDING",   "RUNNING", "COMPLETING",    "COMPLETED", "FAILED",
@@ -123,13 +122,6 @@ static void show_place(const struct run *run, uint32_t position, struct json_wri
     JSON_KEY_I64(w, "started", e->started_at);
 }
 
-static bool has_not_started(const struct element *e)
-{
-    if (e->state != ELEMENT_FAILED || e->message == NULL)
-        return false;
-    return text_starts_with(e->message->text, TASK_UNSTARTED_TEXT);
-}
-
 void show_element(const struct run *run, uint32_t position, struct json_writer *w)
 {
     const struct element *e = run_element(run, position);
@@ -162,11 +154,12 @@ void show_element(const struct run *run, uint32_t position, struct json_writer *
             JSON_KEY_U64(w, "exitCode", e->exit_code);
             JSON_KEY_U64(w, "signal", e->signal);
         }
-        if (has_not_started(e)) // others do not see the message
+        bool has_not_started = element_has_not_started(e);
+        if (has_not_started) // others do not see the message
             JSON_KEY_BOOL(w, "notStarted", true);
-        if (e->cpu_ms > 0)
+        if (e->cpu_ms > 0 && !has_not_started)
             JSON_KEY_DOUBLE(w, "cpuSeconds", (double)e->cpu_ms / 1000);
-        if (e->max_mem_kib > 0)
+        if (e->max_mem_kib > 0 && !has_not_started)
             JSON_KEY_DOUBLE(w, "maxMem", run_show_megabytes((int64_t)e->max_mem_kib));
         if (e->message != NULL)
             json_key_string(w, is_by_user ? "cancelledBy" : "message", e->message->text);

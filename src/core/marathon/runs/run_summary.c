@@ -15,6 +15,7 @@ enum {
     HOST_FROM_COUNT = 3, // fewer may share a host by chance
     RANGES_MAX = 50,
     CELLS_MAX = 10000,
+    TIMED_MS_MIN = 100, // the times of shorter tasks are too inexact to divide by
 };
 
 // ---- causes ----
@@ -177,7 +178,7 @@ struct use {
 
 static void add_use(struct use *use, const struct element *e, uint32_t position)
 {
-    if (e->started_at == 0)
+    if (e->started_at == 0 || element_has_not_started(e))
         return;
     int64_t ms = e->ended_at > e->started_at ? e->ended_at - e->started_at : 0;
     if (use->timed_count++ == 0 || ms > use->max_ms) {
@@ -211,7 +212,7 @@ static void show_use(const struct run *run, const struct use *use, struct json_w
                         run_show_megabytes((int64_t)(use->mem_kib / use->measured_count)));
         JSON_KEY_DOUBLE(w, "cpuSeconds", use->cpu_ms / 1000);
     }
-    if (use->wall_ms > 0)
+    if (use->measured_count > 0 && use->wall_ms / use->measured_count >= TIMED_MS_MIN)
         JSON_KEY_DOUBLE(w, "meanCpus", round(use->cpu_ms / use->wall_ms / run->nodes * 100) / 100);
     json_object_close(w);
 }

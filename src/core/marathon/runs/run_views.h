@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Views of all elements of a run: a summary, a picture and a search. Each is a pass over the
-// elements that reads no text, and its answer has a bounded size.
+// elements that reads no whole text, and its answer has a bounded size.
 
 #pragma once
 
 #include "marathon/runs/run.h"
+#include "model/task_start.h"
 
 // The elements that an id names.
 struct span {
@@ -13,10 +14,20 @@ struct span {
     uint32_t begin, end; // positions; `end` is not included
 };
 
+// Whether it has failed before its program began. The second text is an agent's.
+static inline bool element_has_not_started(const struct element *e)
+{
+    if (e->state != ELEMENT_FAILED || e->message == NULL)
+        return false;
+    return text_starts_with(e->message->text, TASK_UNSTARTED_TEXT) ||
+           text_starts_with(e->message->text, "Failed to launch container");
+}
+
 // How an element has ended. Elements with equal causes are shown together.
 struct cause_key {
     uint64_t shape; // of its message; 0: it has none, or it does not count
     uint8_t state, exit_code, signal;
+    bool has_not_started;
 };
 
 // Messages count only for one who may read them.
@@ -32,6 +43,7 @@ static inline struct cause_key cause_of(const struct element *e, bool with_messa
     if (e->state == ELEMENT_FAILED) {
         cause.exit_code = e->exit_code;
         cause.signal = e->signal;
+        cause.has_not_started = element_has_not_started(e);
     }
     return cause;
 }
@@ -39,7 +51,7 @@ static inline struct cause_key cause_of(const struct element *e, bool with_messa
 static inline bool cause_is_equal(struct cause_key a, struct cause_key b)
 {
     return a.shape == b.shape && a.state == b.state && a.exit_code == b.exit_code &&
-           a.signal == b.signal;
+           a.signal == b.signal && a.has_not_started == b.has_not_started;
 }
 
 // ---- run_summary.c: each writes one member into an open object ----

@@ -150,7 +150,7 @@ static int run_list(struct cli *cli, struct error *err)
     static const struct cli_column columns[] = {
         {"PLACE", CLI_COLUMN_NUMBER},   {"RUN", CLI_COLUMN_NUMBER},
         {"NAME", CLI_COLUMN_TEXT},      {"USER", CLI_COLUMN_TEXT},
-        {"WAITING", CLI_COLUMN_NUMBER}, {"NODES", CLI_COLUMN_NUMBER},
+        {"PENDING", CLI_COLUMN_NUMBER}, {"NODES", CLI_COLUMN_NUMBER},
         {"CPUS", CLI_COLUMN_NUMBER},    {"LIMIT", CLI_COLUMN_NUMBER},
         {"REASON", CLI_COLUMN_TEXT},    {"EXPECTED START", CLI_COLUMN_TEXT}};
     AUTO_BUF struct buf found = BUF_INIT;
@@ -207,7 +207,7 @@ static int run_shares(struct cli *cli, struct error *err)
         {"USER", CLI_COLUMN_TEXT},      {"WEIGHT", CLI_COLUMN_NUMBER},
         {"SHARE", CLI_COLUMN_NUMBER},   {"USAGE", CLI_COLUMN_NUMBER},
         {"CPUS", CLI_COLUMN_NUMBER},    {"GPUS", CLI_COLUMN_NUMBER},
-        {"RUNNING", CLI_COLUMN_NUMBER}, {"WAITING", CLI_COLUMN_NUMBER},
+        {"RUNNING", CLI_COLUMN_NUMBER}, {"PENDING", CLI_COLUMN_NUMBER},
         {"LIMITS", CLI_COLUMN_TEXT}};
     struct json_tree *json;
     int r = ask(cli, "GET", "/v1/queue/shares", NULL, &json, err);

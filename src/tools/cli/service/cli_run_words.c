@@ -107,7 +107,8 @@ const char *cli_run_duration(struct cli *cli, const struct json_tree *json)
 
 // ---- why ----
 
-const char *cli_run_reason(struct cli *cli, const struct json_tree *element)
+// The API's reason, or HeldByAdmin or HeldByRestore.
+static const char *find_reason(struct cli *cli, const struct json_tree *element)
 {
     if (json_tree_is_true(element, "heldByAdmin"))
         return "HeldByAdmin";
@@ -116,13 +117,20 @@ const char *cli_run_reason(struct cli *cli, const struct json_tree *element)
     return cli_run_text(cli, element, "reason");
 }
 
-static const char *tell_reason(struct cli *cli, const struct json_tree *element)
+const char *cli_run_reason(struct cli *cli, const struct json_tree *element)
 {
-    const char *reason = cli_run_reason(cli, element), *text = reason;
+    const char *reason = find_reason(cli, element);
     for (size_t i = 0; i < ARRAY_COUNT(reasons); i++)
         if (strcmp(reasons[i][0], reason) == 0)
-            text = reasons[i][1];
-    if (strcmp(reason, "DependencyNeverSatisfied") == 0 && json_tree_has(element, "ended"))
+            return reasons[i][1];
+    return reason;
+}
+
+static const char *tell_reason(struct cli *cli, const struct json_tree *element)
+{
+    const char *text = cli_run_reason(cli, element);
+    if (strcmp(find_reason(cli, element), "DependencyNeverSatisfied") == 0 &&
+        json_tree_has(element, "ended"))
         text = "its condition could not come true"; // after a requeue of the parent, it can
     if (!json_tree_has(element, "message"))
         return text;
@@ -146,10 +154,10 @@ const char *cli_run_why(struct cli *cli, const struct json_tree *run,
                             cli_text_megabytes(cli->arena, json_tree_number(run, "mem")));
     if (strcmp(state, "NODE_FAIL") == 0)
         return arena_printf(cli->arena, "node lost%s%s", message[0] != '\0' ? ": " : "", message);
+    if (json_tree_is_true(element, "notStarted") && !text_starts_with(message, "Not started"))
+        return arena_printf(cli->arena, "not started%s%s", message[0] != '\0' ? ": " : "", message);
     if (message[0] != '\0')
         return message;
-    if (json_tree_is_true(element, "notStarted"))
-        return "not started";
     if (json_tree_has(element, "cancelledBy"))
         return arena_printf(cli->arena, "by %s", cli_run_text(cli, element, "cancelledBy"));
     if (json_tree_integer(element, "signal") != 0)

@@ -51,7 +51,7 @@ int64_t cli_run_count_active(const struct json_tree *run);
 const char *cli_run_counts(struct cli *cli,
                            const struct json_tree *run); // "990 completed, 10 failed"
 const char *cli_run_duration(struct cli *cli, const struct json_tree *json); // so far, if it runs
-// The API's reason, or HeldByAdmin or HeldByRestore.
+// Why it waits, in words.
 const char *cli_run_reason(struct cli *cli, const struct json_tree *element);
 // Why the element waits, or has not completed.
 const char *cli_run_why(struct cli *cli, const struct json_tree *run,
