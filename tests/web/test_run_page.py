@@ -91,6 +91,7 @@ def test_the_picture_and_the_search_cover_all_elements(cluster, master, pages):
     page = pages(service, "/#/runs/1")
     page.wait_text("Each square stands for 10 elements")
     assert page.text("#waits") == "Is held"
+    service.get("/v1/queue/nodes")  # a held run does not keep the list of nodes fresh
     page.wait_text("the cluster has no agents", "document.querySelector('#obstacle')")
     page.run("document.querySelector('#picture').focus()")
     page.press("End")
