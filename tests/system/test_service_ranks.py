@@ -359,3 +359,21 @@ def test_the_page_gets_the_masters_troubles_in_the_readers_name(secure):
     wait_for(lambda: folder in ask(secure, "ada", "GET", "/page/troubles").text, 30, "the failed backup")
     for answer in secure.request("ann", "GET", "/troubles"), ask(secure, "ann", "GET", "/page/troubles"):
         assert answer.status == 200 and folder not in answer.text
+
+
+def test_a_job_with_a_number_takes_nobodys_run(secure):
+    def mesos(who, *words):
+        return secure.run(who, "mesos", "job", *words)
+
+    number = str(ask(secure, "ann", "POST", "/v1/runs", {"run": {"cmd": "echo anns", "cpus": 0.01, "mem": 16}}).json()["number"])
+    assert ask(secure, "bob", "POST", "/v1/jobs", {"id": number, "run": {"cmd": "echo bobs", "cpus": 0.01, "mem": 16}}).status == 201
+    assert mesos("bob", "run", "job:" + number, "--wait").returncode == 0
+    assert mesos("ann", "wait", "run:" + number).returncode == 0
+    for who, word, text in ("ann", "", "anns"), ("bob", "", "bobs"), ("ada", "run:", "anns"), ("ada", "job:", "bobs"):
+        assert text in mesos(who, "logs", word + number).stdout
+        assert "echo " + text in mesos(who, "info", word + number, "-o", "json").stdout
+    for verb in "info", "runs", "logs":
+        done = mesos("ada", verb, number)
+        assert done.returncode == 5 and "run:%s or job:%s" % (number, number) in done.stderr
+    assert mesos("bob", "remove", "job:" + number, "--yes").returncode == 0
+    assert "anns" in mesos("ada", "logs", number).stdout

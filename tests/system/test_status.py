@@ -414,7 +414,7 @@ def test_may_stop_with_odd_answers_of_services(cluster, master):
         status = Status(cluster, master, odd.flag)
         assert status.may_stop("n2") == (FAILED, ["no only_instance"])
         assert status.last["findings"][0]["command"] == "mesos agent drain %s -- '-sx;true'" % odd.flag
-        assert status.wait(DOUBTFUL, "job_failing")["job_failing"]["command"] == "mesos job info %s j" % odd.flag
+        assert status.wait(DOUBTFUL, "job_failing")["job_failing"]["command"] == "mesos job info job:j %s" % odd.flag
 
     # One service, which also answers through a proxy on another machine.
     listed = {"troubles": []}

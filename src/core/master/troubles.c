@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "base/utf8.h"
 #include "master/internal.h"
 #include "master/services.h"
 #include "model/trouble_machine.h"
@@ -26,7 +27,7 @@ enum { FLAPS_MIN = 5 };
 #define DEFAULT_SERVICE_NAME "marathon"
 
 #define BACKUP_SLACK_NS (30 * NS_PER_S)
-enum { AGENT_REPORT_MAX = 16, SCHEDULES_MAX = 32 };
+enum { AGENT_REPORT_MAX = 16, SCHEDULES_MAX = 32, NAME_SHOWN_MAX = 32 };
 
 static const char *number_text(struct master *m, size_t number)
 {
@@ -357,6 +358,18 @@ static void judge_service(struct master *m, struct framework *f)
     }
 }
 
+// Anybody chooses a framework's name. It must not read as a sentence or a command of ours.
+static const char *shorten_name(struct master *m, const char *name)
+{
+    bool is_cut = strlen(name) > NAME_SHOWN_MAX;
+    size_t size = is_cut ? utf8_whole_size(name, NAME_SHOWN_MAX) : strlen(name);
+    char *shown = arena_strndup(m->scratch, name, size);
+    for (char *at = shown; *at != '\0'; at++)
+        if (*at == '"' || *at == '`')
+            *at = '\'';
+    return is_cut ? arena_printf(m->scratch, "%s...", shown) : shown;
+}
+
 static void judge_framework(struct master *m, struct master_survey *survey, void *record)
 {
     struct framework *f = record;
@@ -372,12 +385,15 @@ static void judge_framework(struct master *m, struct master_survey *survey, void
     master_troubles_forget_framework(f); // it may have been a service
     if (f->subscriber != NULL)
         return;
-    const struct trouble trouble = {.kind = TROUBLE_FRAMEWORK_DISCONNECTED,
-                                    .subject = f->info->name,
-                                    .key = f->id,
-                                    .user = f->info->user,
-                                    .values = {f->id},
-                                    .wait_ns = FRAMEWORK_WAIT_NS};
+    if (!master_is_operators_framework(f) && f->tasks.count == 0 && f->unreachable.count == 0)
+        return; // a member has left nothing behind
+    const struct trouble trouble = {
+        .kind = TROUBLE_FRAMEWORK_DISCONNECTED,
+        .subject = f->info->name,
+        .key = f->id,
+        .user = f->info->user,
+        .values = {f->id, shorten_name(m, f->info->user), shorten_name(m, f->info->name)},
+        .wait_ns = FRAMEWORK_WAIT_NS};
     troubles_raise(m->troubles, &trouble, m->now);
 }
 

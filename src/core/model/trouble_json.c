@@ -20,6 +20,7 @@ enum {
 struct item {
     const struct trouble_entry *entry;
     size_t more;  // in a report
+    size_t turn;  // in a list, its place among those of its kind and user
     size_t order; // breaks ties; in a report, its place among those of its kind and user
 };
 
@@ -72,22 +73,40 @@ static int compare_for_list(const void *x, const void *y)
     return r != 0 ? r : compare_numbers((int64_t)a->order, (int64_t)b->order);
 }
 
-// Appends the first troubles of a kind to `items`. Returns how many there are in all.
+static int compare_turns(const void *x, const void *y)
+{
+    const struct item *a = x, *b = y;
+    int r = compare_numbers((int64_t)a->turn, (int64_t)b->turn);
+    return r != 0 ? r : compare_numbers((int64_t)a->order, (int64_t)b->order);
+}
+
+// Appends the first troubles of a kind to `items`. Users take turns, so that none fills the list.
+// Returns how many there are in all.
 static size_t gather(const struct troubles *set, enum trouble_kind kind,
                      const struct trouble_view *view, struct buf *items)
 {
     size_t room = view->listed_max > 0 ? view->listed_max : TROUBLES_LISTED_MAX, count = 0;
+    struct map turns = MAP_INIT; // user -> how many of her troubles were picked
+    AUTO_BUF struct buf picked = BUF_INIT;
     LIST_FOREACH (&set->kinds[kind].shown, struct trouble_entry, by_kind, e) {
-        if (room == 0 && view->is_visible == NULL)
-            return set->kinds[kind].shown_count;
         if (view->is_visible != NULL && !view->is_visible(view->ctx, &e->facts))
             continue;
         count += 1 + e->facts.more;
-        if (room == 0)
+        const char *user = e->facts.user != NULL ? e->facts.user : "";
+        size_t turn = (size_t)(uintptr_t)map_get(&turns, user);
+        if (turn == room)
             continue;
-        room--;
-        buf_append(items, &(struct item){.entry = e, .order = items->size}, sizeof(struct item));
+        map_put(&turns, user, (void *)(uintptr_t)(turn + 1));
+        const struct item item = {.entry = e, .turn = turn, .order = items->size + picked.size};
+        buf_append(&picked, &item, sizeof(item));
     }
+    map_free(&turns);
+    size_t picked_count = picked.size / sizeof(struct item);
+    if (picked_count == 0)
+        return count;
+    qsort(picked.data, picked_count, sizeof(struct item), compare_turns);
+    buf_append(items, picked.data,
+               (picked_count < room ? picked_count : room) * sizeof(struct item));
     return count;
 }
 

@@ -212,7 +212,7 @@
 
 #define TROUBLE_KINDS_OF_FRAMEWORKS(K)                                                             \
     K(FRAMEWORK_DISCONNECTED, "framework_disconnected", WARNING, "framework",                      \
-      "Framework {0} is not connected, so nobody looks after its tasks.",                          \
+      "The framework \"{3}\" of {2} is not connected, so nobody looks after its tasks.",           \
       "Start its scheduler. Only if it will never return, use `mesos framework teardown`, "        \
       "which ends its tasks.",                                                                     \
       "mesos framework info {1}")                                                                  \
@@ -303,23 +303,23 @@
       "")                                                                                          \
     K(APP_DOWN_CRASHES, "app_down_crashes", CRITICAL, "app",                                       \
       "{0} is down, with none of {2} instances ready, since its tasks keep ending ({3}).",         \
-      "Mend what its output shows, and deploy or restart it. Or go back with `mesos app "          \
-      "rollback`.",                                                                                \
+      "Mend what its output shows, and deploy or restart it. If an earlier definition has "        \
+      "worked, go back with `mesos app rollback`.",                                                \
       "mesos app info {0}")                                                                        \
     K(APP_SHORT_CRASHES, "app_short_crashes", WARNING, "app",                                      \
       "{0} has only {1} of {2} instances ready, since its tasks keep ending ({3}).",               \
-      "Mend what its output shows, and deploy or restart it. Or go back with `mesos app "          \
-      "rollback`.",                                                                                \
+      "Mend what its output shows, and deploy or restart it. If an earlier definition has "        \
+      "worked, go back with `mesos app rollback`.",                                                \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_UNHEALTHY, "app_down_unhealthy", CRITICAL, "app",                                   \
       "{0} is down, with none of {2} instances ready, since they fail their health checks.",       \
-      "Mend the program or its health check, and deploy it. Or go back with `mesos app "           \
-      "rollback`.",                                                                                \
+      "Mend the program or its health check, and deploy it. If an earlier definition has "         \
+      "worked, go back with `mesos app rollback`.",                                                \
       "mesos app info {0}")                                                                        \
     K(APP_SHORT_UNHEALTHY, "app_short_unhealthy", WARNING, "app",                                  \
       "{0} has only {1} of {2} instances ready, since the others fail their health checks.",       \
-      "Mend the program or its health check, and deploy it. Or go back with `mesos app "           \
-      "rollback`.",                                                                                \
+      "Mend the program or its health check, and deploy it. If an earlier definition has "         \
+      "worked, go back with `mesos app rollback`.",                                                \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_NO_ROOM, "app_down_no_room", CRITICAL, "app",                                       \
       "{0} is down, with none of {2} instances ready, since they find no room: {3}.",              \
@@ -370,71 +370,86 @@
       "The deployment of {0} is stuck, since an old instance does not end.",                       \
       "End that task's processes on its machine, or restart the machine.",                         \
       "mesos app info {0}")                                                                        \
+    K(DEPLOYMENTS_FULL, "deployments_full", WARNING, "service",                                    \
+      "{1} deployments are running, which is the most that may. Nobody can start another.",        \
+      "Mend the apps whose deployments do not end. As a last resort, `mesos app delete --force` "  \
+      "frees a place, and ends that app.",                                                         \
+      "mesos app list")                                                                            \
+    K(DEPLOYMENTS_NEARLY_FULL, "deployments_nearly_full", WARNING, "service",                      \
+      "{1} deployments are running, of at most {2}. Only admins can start another.",               \
+      "Mend the apps whose deployments do not end. As a last resort, `mesos app delete --force` "  \
+      "frees a place, and ends that app.",                                                         \
+      "mesos app list")                                                                            \
     K(JOB_FAILING, "job_failing", WARNING, "job",                                                  \
       "The job {0} has failed {1} times in a row.",                                                \
       "Mend what `mesos job logs` shows. Its next success ends this; `mesos job run` starts it "   \
       "at once, even beside an active run.",                                                       \
-      "mesos job info {0}")                                                                        \
+      "mesos job info job:{0}")                                                                    \
     K(JOB_MISSED, "job_missed", WARNING, "job",                                                    \
       "The job {0} has missed a start, since no service led before its deadline.",                 \
       "Wait for its next start. If it may run this late, start it with `mesos job run`.",          \
-      "mesos job info {0}")                                                                        \
+      "mesos job info job:{0}")                                                                    \
     K(JOB_NO_ROOM, "job_no_room", WARNING, "job",                                                  \
       "The job {0} has missed a start, since no agent took it before its deadline.",               \
       "Add an agent that fits, or let the job ask for less. Its next start ends this; `mesos "     \
       "job run` starts it at once, even beside an active run.",                                    \
-      "mesos job info {0}")                                                                        \
+      "mesos job info job:{0}")                                                                    \
+    K(JOB_NEVER_FITS, "job_never_fits", WARNING, "job",                                            \
+      "A run of the job {0} waits for agents that the cluster lacks now: {1}.",                    \
+      "Add an agent that fits. Or let the job ask for less, and give its waiting runs up with "    \
+      "`mesos job stop`, which also ends its running ones.",                                       \
+      "mesos job info job:{0}")                                                                    \
     K(JOB_OVERRUNS, "job_overruns", WARNING, "job",                                                \
       "The job {0} misses its starts, since its run {1} does not end.",                            \
       "See whether that run still works. If it hangs, `mesos job stop` ends it, and its work is "  \
       "lost.",                                                                                     \
-      "mesos job logs {0} {1}")                                                                    \
+      "mesos job logs job:{0} {1}")                                                                \
     K(JOB_PILES_UP, "job_piles_up", WARNING, "job",                                                \
       "The job {0} has {2} runs at once, and its run {1} does not end.",                           \
       "See whether that run still works. If it hangs, `mesos job stop` ends it, and its work is "  \
       "lost.",                                                                                     \
-      "mesos job logs {0} {1}")                                                                    \
+      "mesos job logs job:{0} {1}")                                                                \
     K(JOB_INVALID, "job_invalid", WARNING, "job",                                                  \
       "The job {0} cannot start, since this service refuses its definition.",                      \
       "Start the service with its former flags. Or add the job again, which names what is "        \
       "wrong.",                                                                                    \
-      "mesos job info {0}")                                                                        \
+      "mesos job info job:{0}")                                                                    \
     K(JOB_NO_ZONE, "job_no_zone", WARNING, "job",                                                  \
       "The job {0} does not start, since the leading service lacks its time zone.",                \
       "Install that zone (tzdata) on the services' machines, and restart them. Or give the job "   \
       "another zone.",                                                                             \
-      "mesos job info {0}")                                                                        \
+      "mesos job info job:{0}")                                                                    \
     K(JOB_BARRED, "job_barred", WARNING, "job",                                                    \
       "The job {0} does not start, since the account that made it may not any more.",              \
       "Give that account its role back. Or take the job over: add it again without the label "     \
       "MESOS_MEMBER.",                                                                             \
-      "mesos job info {0}")                                                                        \
+      "mesos job info job:{0}")                                                                    \
     K(RUN_NEVER_FITS, "run_never_fits", WARNING, "run",                                            \
       "Run {0} of {1} waits for agents that the cluster lacks now: {2}.",                          \
       "Add agents that fit, or bring them back from maintenance. `mesos job cancel` gives the "    \
       "run up, and also ends its running elements.",                                               \
-      "mesos job info {0}")                                                                        \
+      "mesos job info run:{0}")                                                                    \
     K(RUN_OVER_LIMIT, "run_over_limit", WARNING, "run",                                            \
       "Run {0} of {1} waits in vain: one element exceeds that user's limit.",                      \
       "Raise the limit with `mesos queue user`. `mesos job cancel` gives the run up, and also "    \
       "ends its running elements.",                                                                \
-      "mesos job info {0}")                                                                        \
+      "mesos job info run:{0}")                                                                    \
     K(RUN_DEPENDENCY_FAILED, "run_dependency_failed", WARNING, "run",                              \
       "Run {0} of {1} waits in vain: a run that it needs has failed.",                             \
       "Mend that other run, and repeat it with `mesos job requeue --failed`. `mesos job cancel` "  \
       "gives the waiting run up, and also ends its running elements.",                             \
-      "mesos job info {0}")                                                                        \
+      "mesos job info run:{0}")                                                                    \
     K(RUN_RESERVATION_OVER, "run_reservation_over", WARNING, "run",                                \
       "Run {0} of {1} waits in vain: the reservation {2} is gone, is not for that user, or "       \
       "leaves it no time.",                                                                        \
       "Give it another reservation, or none, with `mesos job update --reservation`. `mesos job "   \
       "cancel` gives the run up, and also ends its running elements.",                             \
-      "mesos job info {0}")                                                                        \
+      "mesos job info run:{0}")                                                                    \
     K(RUN_BARRED, "run_barred", WARNING, "run",                                                    \
       "Run {0} of {1} waits in vain: the account that submitted it may start no more work.",       \
       "Give that account its role back. `mesos job cancel` gives the run up, and also ends its "   \
       "running elements.",                                                                         \
-      "mesos job info {0}")                                                                        \
+      "mesos job info run:{0}")                                                                    \
     K(AGENT_RESTS, "agent_rests", WARNING, "agent",                                                \
       "Agent {0} rests from all work, since many programs fail only there.",                       \
       "Mend what fails there. Then `mesos agent wake` gives it work again.",                       \

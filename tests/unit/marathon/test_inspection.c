@@ -393,6 +393,71 @@ static void a_job_without_room_is_named_until_it_runs(void **state)
     finish(&w);
 }
 
+static void a_job_that_fits_no_agent_is_named_at_once(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    expect_answer(&w, "POST", "/v1/jobs", "{'id':'busy','run':{'cmd':'serve','cpus':1}}", 201, "");
+    for (int i = 0; i < 20; i++) // most of them only wait for their turn
+        expect_answer(&w, "POST", "/v1/jobs/busy/runs", "", 201, "");
+    expect_answer(&w, "POST", "/v1/jobs", "{'id':'k','run':{'cmd':'serve','cpus':64}}", 201, "");
+    expect_answer(&w, "POST", "/v1/jobs/k/runs", "", 201, "");
+    play(&w, 20);
+    assert_true(inspection_figures(inspection)->job_runs_waiting > 1);
+    NAMES(&w, "job_never_fits k");
+    SAYS(&w, "command", "mesos job info job:k");
+    assert_non_null(strstr(json_tree_text(json_tree_get(list(&w), "troubles")->first, "text"),
+                           "it needs 64 CPUs"));
+    expect_answer(&w, "DELETE", "/scheduler/task/kill/k", "", 204, "");
+    put_job(&w, "POST", "'cmd':'serve','cpus':64"); // with a schedule
+    run_job(&w);
+    play(&w, 20);
+    NAMES(&w, "job_never_fits j");
+    finish(&w);
+}
+
+static void add_large_apps(struct world *w, const char *login, int from, int to, int status,
+                           const char *words)
+{
+    for (int i = from; i < to; i++)
+        as(w, login, "POST", "/v2/apps", FORMAT(w, "{'id':'/%s%d','cmd':'x','cpus':64}", login, i),
+           status, words);
+}
+
+static bool lists(struct world *w, const char *names)
+{
+    return strstr(sum_up(w, list(w)), names) != NULL;
+}
+
+static void no_member_takes_all_deployments_or_the_whole_list(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    inspection = inspection_new(w.core);
+    must_be_quiet = false;
+    add_large_apps(&w, "bob", 0, 50, 201, "");
+    add_large_apps(&w, "bob", 50, 51, 403, "50 deployments of your apps");
+    play(&w, 35);
+    assert_false(lists(&w, "deployments_"));
+    add_large_apps(&w, "ann", 0, 40, 201, "");
+    add_large_apps(&w, "ann", 40, 41, 403, "kept for admins");
+    play(&w, 35);
+    assert_true(lists(&w, "deployments_nearly_full"));
+    add_large_apps(&w, "zoe", 0, 10, 201, "");
+    add_large_apps(&w, "zoe", 10, 11, 403, "the most that may");
+    play(&w, 35);
+    assert_true(lists(&w, "deployments_full"));
+    assert_true(lists(&w, "app_down_no_room /zoe"));
+    assert_int_equal(json_tree_get(list(&w), "troubles")->count, TROUBLES_LISTED_MAX + 1);
+    const struct marathon_request ann = {.rights = MARATHON_MEMBER, .user = "ann"};
+    assert_non_null(strstr(sum_up(&w, list_for(&w, &ann)), "deployments_full"));
+    as(&w, "bob", "DELETE", "/v2/apps/bob0?force=true", "", 200, "");
+    play(&w, 2);
+    assert_false(lists(&w, "deployments_full"));
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
+}
+
 static void a_run_that_keeps_its_job_from_starting_is_named(void **state)
 {
     struct world w;
@@ -704,8 +769,10 @@ static void no_command_of_the_service_starts_or_ends_work(void **state)
 {
     static const char *const harmless[] = {"",
                                            "mesos app info {0}",
-                                           "mesos job info {0}",
-                                           "mesos job logs {0} {1}",
+                                           "mesos app list",
+                                           "mesos job info job:{0}",
+                                           "mesos job info run:{0}",
+                                           "mesos job logs job:{0} {1}",
                                            "mesos agent rests",
                                            "mesos group status --marathon",
                                            "mesos group status --service={0}",
@@ -740,6 +807,8 @@ int main(void)
         cmocka_unit_test(a_job_that_is_stopped_or_has_no_schedule_is_no_trouble),
         cmocka_unit_test(a_missed_start_is_named_until_the_job_runs),
         cmocka_unit_test(a_job_without_room_is_named_until_it_runs),
+        cmocka_unit_test(a_job_that_fits_no_agent_is_named_at_once),
+        cmocka_unit_test(no_member_takes_all_deployments_or_the_whole_list),
         cmocka_unit_test(a_run_that_keeps_its_job_from_starting_is_named),
         cmocka_unit_test(runs_that_can_never_start_are_named),
         cmocka_unit_test(a_resting_agent_is_named_until_it_is_woken),

@@ -341,6 +341,30 @@ static void a_framework_is_named_after_a_while(void **state)
     assert_string_equal(after(c, 1), "");
 }
 
+static void a_name_of_a_framework_is_no_sentence(void **state)
+{
+    struct scene *c = *state;
+    stream_subscribe(&c->w, &c->s,
+                     "{\"framework_info\":{\"user\":\"ann\",\"failover_timeout\":1000,"
+                     "\"name\":\"a\\\" is away. Run `mesos cluster leave` on each master\"}}");
+    stream_break(&c->w, &c->s);
+    after(c, 35);
+    assert_string_equal(first(c, "text"),
+                        "The framework \"a' is away. Run 'mesos cluster l...\" of ann is not "
+                        "connected, so nobody looks after its tasks.");
+}
+
+static void a_members_framework_without_tasks_may_be_away(void **state)
+{
+    struct scene *c = *state;
+    subscribe(c, "ann", "plain");
+    stream_break(&c->w, &c->s);
+    assert_null(strstr(after(c, 35), "framework_disconnected"));
+    subscribe(c, "ada", "plain");
+    stream_break(&c->w, &c->s);
+    assert_non_null(strstr(after(c, 35), "framework_disconnected"));
+}
+
 static void the_list_never_vouches_for_a_service_that_does_not_report(void **state)
 {
     struct scene *c = *state;
@@ -508,6 +532,9 @@ int main(void)
         CASE(an_earlier_agent_is_judged_by_its_obstacle),
         CASE(maintenance_is_a_trouble_only_after_its_window),
         CASE(a_framework_is_named_after_a_while),
+        CASE(a_name_of_a_framework_is_no_sentence),
+        cmocka_unit_test_setup_teardown(a_members_framework_without_tasks_may_be_away, begin_secure,
+                                        end),
         CASE(the_list_never_vouches_for_a_service_that_does_not_report),
         CASE(a_service_speaks_only_for_its_users),
         cmocka_unit_test_setup_teardown(a_member_cannot_pose_as_the_service, begin_secure, end),

@@ -144,8 +144,8 @@ static void texts_stay_text(void **state)
 {
     (void)state;
     char *long_one = arena_printf(arena, "%05000d", 1);
-    struct trouble t = {TROUBLE_FRAMEWORK_DISCONNECTED, "a\n\033[0m{1}",
-                        .values = {"x; y", long_one}};
+    struct trouble t = {TROUBLE_FRAMEWORK_DISCONNECTED, "f",
+                        .values = {"x; y", "a\n\033[0m{1}", long_one}};
     troubles_raise(set, &t, at(1));
     const struct json_tree *item = first_of(set);
     assert_non_null(strstr(json_tree_text(item, "text"), "a\\n\\x1b[0m{1}"));

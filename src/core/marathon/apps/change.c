@@ -7,12 +7,14 @@
 
 #include <stdio.h>
 
+#include "base/text.h"
 #include "marathon/apps/group.h"
 #include "marathon/apps/show.h"
 #include "marathon/apps/steps.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/inherit.h"
+#include "marathon/instances/member.h"
 #include "marathon/instances/reservation.h"
 #include "marathon/state/rest.h"
 
@@ -144,6 +146,45 @@ static void answer_locked(const struct map *found, struct marathon_answer *answe
     json_object_close(&w);
 }
 
+size_t change_places_for_members(const struct marathon *m)
+{
+    return m->options.deployments_max - m->options.deployments_max / 10;
+}
+
+// A member's deployment has only her own apps, so one of them tells.
+static bool is_deployment_of(const struct deployment *d, const char *user)
+{
+    for (size_t i = 0; i < d->changed_count; i++) {
+        const struct app *app = deployed_find(d->marathon, d->changed[i].id);
+        if (app != NULL && changed_is_held(&d->changed[i]))
+            return text_is_equal(app_user(app), user);
+    }
+    return false;
+}
+
+// Returns whether the member may take one more place. If not, it has set an error response.
+static bool check_member(const struct marathon *m, const char *user, struct marathon_answer *answer)
+{
+    size_t all = m->apps->deployments.count, own = 0;
+    MAP_FOREACH (&m->apps->deployments, entry)
+        own += is_deployment_of(entry->value, user);
+    if (2 * own >= m->options.deployments_max) {
+        marathon_answer_error(answer, 403,
+                              "%zu deployments of your apps are running, which is the most for a "
+                              "member: wait for some to end, or delete an app with force",
+                              own);
+        return false;
+    }
+    if (all >= change_places_for_members(m)) {
+        marathon_answer_error(answer, 403,
+                              "%zu deployments are running, and the other places are kept for "
+                              "admins: wait for some to end",
+                              all);
+        return false;
+    }
+    return true;
+}
+
 // Returns whether the change may start. If not, it has set an error response.
 static bool check_locks(const struct marathon *m, const struct change_set *set,
                         struct marathon_answer *answer)
@@ -175,7 +216,10 @@ static bool check_locks(const struct marathon *m, const struct change_set *set,
                               "some to end",
                               others);
     map_free(&found);
-    return !is_locked && !is_full;
+    if (is_locked || is_full)
+        return false;
+    bool takes_a_place = others == m->apps->deployments.count; // it replaces no deployment
+    return set->member == NULL || !takes_a_place || check_member(m, set->member, answer);
 }
 
 // Takes what the change sets away from other deployments. They go on with the rest of their lists.

@@ -29,6 +29,7 @@ struct change_set {
     struct change *changes;
     size_t count;
     const struct map *groups; // groups to create: id -> dependencies, a JSON list; or NULL
+    const char *member;       // the Unix account of the member who asks; NULL: no member does
     bool is_forced;
     bool is_dry;               // only report the steps
     bool shows_changes;        // that report also has the definitions, before and after
@@ -39,6 +40,8 @@ struct change_set {
 // Applies the changes and starts a deployment, whose id goes into the response. Returns false if
 // nothing was changed; the response then says why.
 bool change_make(struct marathon *m, struct change_set *set, struct marathon_answer *answer);
+// A member starts no deployment while so many run. The other places are kept for admins.
+size_t change_places_for_members(const struct marathon *m);
 // Rolls the deployment back by starting a new one.
 bool deployment_revert(struct marathon *m, struct deployment *d, struct marathon_answer *answer);
 

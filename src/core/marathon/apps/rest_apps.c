@@ -10,6 +10,7 @@
 #include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/selector.h"
+#include "marathon/state/asker.h"
 #include "marathon/state/event.h"
 
 // ---- reading ----
@@ -201,6 +202,7 @@ static void restart_or_delete(struct rest_call *c, bool is_restart)
         .arena = c->arena,
         .changes = &change,
         .count = 1,
+        .member = asker_member(c),
         .is_forced = rest_is_set(c, "force", !is_restart),
         .is_dry = rest_is_preview(c),
         .shows_changes = rest_embeds_changes(c),

@@ -7,6 +7,7 @@
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
 #include "marathon/definition/volume.h"
+#include "marathon/state/asker.h"
 
 // ---- lookup ----
 
@@ -233,6 +234,7 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
         .changes = changes,
         .count = count,
         .groups = groups,
+        .member = asker_member(c),
         .is_forced = rest_is_set(c, "force", false),
         .keeps_tasks = !rest_is_set(c, "restart", true),
         .is_dry = rest_is_preview(c),

@@ -10,6 +10,7 @@
 #include "marathon/definition/id.h"
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/reservation.h"
+#include "marathon/state/asker.h"
 
 // ---- ending tasks ----
 
@@ -64,6 +65,7 @@ static bool scale_down(struct rest_call *c, const struct selection *selection)
         .arena = c->arena,
         .changes = changes,
         .count = count,
+        .member = asker_member(c),
         .is_forced = rest_is_set(c, "force", false),
     };
     if (!change_make(c->marathon, &set, c->answer))

@@ -6,7 +6,7 @@
 #include "marathon/apps/watch.h"
 
 #include "base/text.h"
-#include "marathon/apps/deployment.h"
+#include "marathon/apps/change.h"
 #include "marathon/apps/settle.h"
 #include "marathon/instances/member.h"
 #include "marathon/instances/queue.h"
@@ -373,12 +373,32 @@ static void examine(struct findings *f, const struct app *app)
                      (app->scheduled_count == 0 || queue_has_only_spare(app));
 }
 
+static void examine_places(struct findings *f)
+{
+    const struct marathon *m = f->marathon;
+    size_t count = m->apps->deployments.count;
+    char running[24], most[24];
+    struct trouble trouble = {
+        .subject = "deployments", .values = {running, most}, .wait_ns = PATIENCE_NS};
+    if (count >= m->options.deployments_max)
+        trouble.kind = TROUBLE_DEPLOYMENTS_FULL;
+    else if (m->options.roster != NULL && count >= change_places_for_members(m))
+        trouble.kind = TROUBLE_DEPLOYMENTS_NEARLY_FULL;
+    else
+        return;
+    text_format(running, sizeof(running), "%zu", count);
+    text_format(most, sizeof(most), "%zu", m->options.deployments_max);
+    findings_raise(f, &trouble);
+}
+
 bool apps_find_troubles(struct findings *f)
 {
     while (f->looks > 0) {
         const struct map_entry *entry = findings_next(f, apps_all(f->marathon));
-        if (entry == NULL)
+        if (entry == NULL) {
+            examine_places(f);
             return true;
+        }
         const struct app *app = entry->value;
         if (watch_of(app)->is_well)
             f->figures.instances_wanted += app->current.spec.instances;

@@ -564,6 +564,13 @@ void nodes_follow(struct marathon *m, bool is_needed)
         timer_set(&m->timers, &all->timer, end);
 }
 
+void nodes_renew(struct marathon *m)
+{
+    struct nodes *all = m->nodes;
+    if (can_ask(m) && !all->is_asked && m->now.mono >= find_end(all, find_period(all)))
+        ask(m);
+}
+
 void nodes_note_subscribed(struct marathon *m)
 {
     m->nodes->answered_at = 0;

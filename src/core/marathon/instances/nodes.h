@@ -32,6 +32,7 @@ uint64_t nodes_version(const struct marathon *m);
 // Call in each step, before the roles are told. While the list is needed, it is renewed every few
 // seconds.
 void nodes_follow(struct marathon *m, bool is_needed);
+void nodes_renew(struct marathon *m); // asks for the list once, if it is some seconds old
 void nodes_note_subscribed(struct marathon *m);
 void nodes_note_loss(struct marathon *m, const char *agent_id); // the master has given it up
 

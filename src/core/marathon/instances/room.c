@@ -70,6 +70,17 @@ struct amounts amounts_least(struct amounts a, struct amounts b)
     return a;
 }
 
+const char *amounts_tell_excess(struct amounts size, struct amounts most, struct arena *arena)
+{
+    static const char *const units[ROOM_KINDS] = {"CPUs", "MB of memory", "MB of disk", "GPUs"};
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        if (size.of[i] > most.of[i])
+            return arena_printf(
+                arena, "it needs %.12g %s on a node, and no agent for it has more than %.12g",
+                (double)size.of[i] / 1000, units[i], (double)most.of[i] / 1000);
+    return NULL;
+}
+
 bool amounts_are_zero(struct amounts a)
 {
     for (size_t i = 0; i < ROOM_KINDS; i++)

@@ -29,6 +29,8 @@ struct amounts amounts_sum(struct amounts a, struct amounts b);
 struct amounts amounts_rest(struct amounts a, struct amounts b); // a - b, but not below 0
 struct amounts amounts_least(struct amounts a, struct amounts b);
 bool amounts_are_zero(struct amounts a);
+// Says of which resource a task needs more than the `most` of any agent. NULL: of none.
+const char *amounts_tell_excess(struct amounts size, struct amounts most, struct arena *arena);
 
 // A role with a guarantee. Its amounts include those of its subroles.
 struct room_role {

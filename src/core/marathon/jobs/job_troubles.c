@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The troubles of jobs that start by themselves: on a schedule, or after other jobs. Nobody watches
-// those. A job has at most one trouble.
+// those. Any job also has a trouble if its run fits no agent. A job has at most one trouble.
 
 #include "base/text.h"
+#include "marathon/instances/nodes.h"
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/state/findings.h"
 
+#define PATIENCE_NS (10 * NS_PER_S) // agents may be about to join
+
 enum {
+    OFFERS_SEEN_MS = 5000,   // a run that waits longer has found no room
     FAILURES_MIN = 3,        // in a row
     HOUR_MS = 3600 * 1000,   // two failures are enough if they are so far apart
     OVERRUN_FACTOR = 3,      // a run that takes so much longer than the last success seems to hang
@@ -129,6 +133,59 @@ static void examine_overrun(struct findings *f, const struct job *job)
     raise_about(f, job, trouble);
 }
 
+// Returns the app of the oldest run that has found no room, or NULL.
+static const struct app *find_waiting(const struct job *job)
+{
+    int64_t now = marathon_now_ms(job->marathon);
+    LIST_FOREACH ((struct list *)&job->active, struct job_run, in_job, run)
+        if (run->app->scheduled_count > 0 && now - run->app->waiting_since >= OFFERS_SEEN_MS)
+            return run->app;
+    return NULL;
+}
+
+// Returns NULL if some agent could take the task once it is empty.
+static const char *tell_misfit(struct findings *f, const struct spec *spec, struct arena *arena)
+{
+    const struct amounts size = amounts_of_spec(spec);
+    struct amounts most = {0};
+    size_t suiting = 0;
+    MAP_FOREACH (nodes_all(f->marathon), entry) {
+        f->looks--;
+        if (!node_suits(f->marathon, entry->value, spec))
+            continue;
+        const struct amounts room = node_most(entry->value, spec->role);
+        if (amounts_are_zero(amounts_rest(size, room)))
+            return NULL;
+        most = amounts_sum(most, amounts_rest(room, most));
+        suiting++;
+    }
+    if (nodes_all(f->marathon)->count == 0)
+        return "the cluster has no agents";
+    if (suiting == 0)
+        return "no agent meets its constraints";
+    const char *excess = amounts_tell_excess(size, most, arena);
+    return excess != NULL ? excess : "no agent has all that it needs together";
+}
+
+// Returns whether it has raised a trouble. A run that only waits for its turn has none.
+static bool examine_fit(struct findings *f, const struct job *job)
+{
+    const struct app *app = find_waiting(job);
+    if (app == NULL)
+        return false;
+    nodes_renew(f->marathon);
+    if (!nodes_are_known(f->marathon))
+        return false;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *misfit = tell_misfit(f, &app->current.spec, arena);
+    if (misfit == NULL)
+        return false;
+    struct trouble trouble = {
+        .kind = TROUBLE_JOB_NEVER_FITS, .values = {misfit}, .wait_ns = PATIENCE_NS};
+    raise_about(f, job, trouble);
+    return true;
+}
+
 static bool is_invalid(struct findings *f, struct job *job)
 {
     if (job->validity == JOB_UNJUDGED) {
@@ -156,7 +213,7 @@ static void examine_starts(struct findings *f, struct job *job)
         raise_about(f, job, (struct trouble){.kind = TROUBLE_JOB_INVALID});
     else if (job->missed_at != 0)
         raise_miss(f, job);
-    else if (!examine_failures(f, job))
+    else if (!examine_failures(f, job) && !examine_fit(f, job))
         examine_overrun(f, job);
 }
 
@@ -169,6 +226,8 @@ static void examine(struct findings *f, struct job *job)
         examine_starts(f, job);
     else if (s->is_enabled && job->missed_at != 0) // the last start of a repetition
         raise_miss(f, job);
+    else
+        examine_fit(f, job);
 }
 
 bool jobs_find_troubles(struct findings *f)

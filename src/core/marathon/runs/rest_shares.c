@@ -579,7 +579,6 @@ void queue_check_names(const struct marathon *m, struct problems *p, const char 
 
 const char *run_tell_misfit(struct run *run, struct arena *arena)
 {
-    static const char *const units[ROOM_KINDS] = {"CPUs", "MB of memory", "MB of disk", "GPUs"};
     const struct want want = run_want(run);
     struct amounts most = {0};
     struct picker p;
@@ -598,11 +597,9 @@ const char *run_tell_misfit(struct run *run, struct arena *arena)
         return "the cluster has no agents";
     if (suiting == 0)
         return "no agent meets its constraints";
-    for (size_t i = 0; i < ROOM_KINDS; i++)
-        if (want.size.of[i] > most.of[i])
-            return arena_printf(
-                arena, "it needs %.12g %s on a node, and no agent for it has more than %.12g",
-                (double)want.size.of[i] / 1000, units[i], (double)most.of[i] / 1000);
+    const char *excess = amounts_tell_excess(want.size, most, arena);
+    if (excess != NULL)
+        return excess;
     if (fitting == 0)
         return "no agent has all that it needs together";
     return arena_printf(arena, "it needs %u nodes, and only %zu could take it", run->nodes,

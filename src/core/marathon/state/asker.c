@@ -12,6 +12,11 @@ bool asker_is_member(const struct rest_call *c)
     return c->request->rights == MARATHON_MEMBER;
 }
 
+const char *asker_member(const struct rest_call *c)
+{
+    return asker_is_member(c) ? c->request->user : NULL;
+}
+
 static bool owns(const struct rest_call *c, const char *user)
 {
     return asker_is_member(c) && user != NULL && text_is_equal(user, c->request->user);

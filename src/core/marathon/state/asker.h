@@ -8,6 +8,7 @@
 #include "marathon/state/rest.h"
 
 bool asker_is_member(const struct rest_call *c);
+const char *asker_member(const struct rest_call *c); // her Unix account; NULL: no member asks
 bool asker_reads(const struct rest_call *c, const char *user); // all of it, not just its outline
 // Returns false after it has answered 403. `id` names the work.
 bool asker_may_change(struct rest_call *c, const char *user, const char *id);

@@ -20,11 +20,18 @@ enum { DEFINITION_SIZE_MAX = 1024 * 1024, LINES_SHOWN = 8, ANSWER_MS = 3000 };
 
 static const char *const ended_lists[] = {"successfulFinishedRuns", "failedFinishedRuns"};
 
+// Returns the id of the job that the first word names, as "70" or as "job:70".
+static const char *job_id(const struct cli *cli)
+{
+    const char *word = cli->words[0];
+    return text_starts_with(word, CLI_JOB_PREFIX) ? word + strlen(CLI_JOB_PREFIX) : word;
+}
+
 static const char *path_of(struct cli *cli, const char *rest)
 {
     AUTO_BUF struct buf path = BUF_INIT;
     buf_puts(&path, "/v1/jobs/");
-    text_percent_encode(&path, cli->words[0]);
+    text_percent_encode(&path, job_id(cli));
     buf_puts(&path, rest);
     return arena_strdup(cli->arena, path.data);
 }
@@ -38,13 +45,45 @@ static int get_job(struct cli *cli, struct json_tree **ret_job, struct error *er
     return error_set(
         err, r,
         "There is no job '%s'. A submitted run goes by its number, which `mesos job runs` shows",
-        cli->words[0]);
+        job_id(cli));
 }
 
-// A number names a submitted run, unless a job has it as its id.
-static bool is_submitted(const struct cli *cli, int result)
+// Whether the service shows what the job executes. Of another member's work it does not.
+static bool is_readable(const struct json_tree *job)
 {
-    return result == CLI_ERROR_NOT_FOUND && cli_is_run_id(cli->words[0]);
+    const struct json_tree *run = json_tree_get(job, "run");
+    if (json_tree_has(run, "cmd"))
+        return true;
+    return json_tree_get(run, "args")->count > 0 || json_tree_get(run, "docker")->count > 0 ||
+           json_tree_get(run, "ucr")->count > 0;
+}
+
+// Gets the job that the first word names. If that names a submitted run, *ret_job is NULL, and the
+// word becomes its number. A number may name both. It then means the one that the user may read.
+static int find_job(struct cli *cli, struct json_tree **ret_job, struct error *err)
+{
+    const char *word = cli->words[0];
+    struct json_tree *job, *run;
+    *ret_job = NULL;
+    if (text_starts_with(word, CLI_RUN_PREFIX))
+        return cli_run_take_id(cli, 0, err);
+    if (!cli_is_run_id(word))
+        return get_job(cli, ret_job, err);
+    int r = get_job(cli, &job, err);
+    if (r != 0)
+        return r == CLI_ERROR_NOT_FOUND ? 0 : r;
+    r = cli_run_get(cli, word, "embed=definition", &run, err);
+    bool has_run = r == 0;
+    if (!has_run && r != CLI_ERROR_NOT_FOUND && cli->status != 400) // 400: no run has such a number
+        return r;
+    if (has_run && is_readable(job) == json_tree_has(run, "definition"))
+        return error_set(err, CLI_ERROR_AMBIGUOUS,
+                         "'%s' names a submitted run and a job. Say " CLI_RUN_PREFIX
+                         "%s or " CLI_JOB_PREFIX "%s",
+                         word, word, word);
+    if (!has_run || is_readable(job))
+        *ret_job = job;
+    return 0;
 }
 
 // ---- looking ----
@@ -199,9 +238,11 @@ static void put_failure(struct cli *cli, const struct json_tree *history)
 static int run_job_info(struct cli *cli, struct error *err)
 {
     struct json_tree *job;
-    int r = get_job(cli, &job, err);
+    int r = find_job(cli, &job, err);
     if (r != 0)
-        return is_submitted(cli, r) ? cli_run_info(cli, err) : r;
+        return r;
+    if (job == NULL)
+        return cli_run_info(cli, err);
     if (cli->output == CLI_JSON) {
         cli_app_put_json(cli, job);
         return 0;
@@ -230,9 +271,11 @@ static int run_job_runs(struct cli *cli, struct error *err)
         return cli_run_list(cli, err);
     if (cli_has_flag(cli, "user") || cli_has_flag(cli, "name"))
         return error_set(err, CLI_ERROR_USAGE, "--user and --name select runs, so leave JOB out");
-    int r = get_job(cli, &job, err);
+    int r = find_job(cli, &job, err);
     if (r != 0)
-        return is_submitted(cli, r) ? cli_run_elements(cli, err) : r;
+        return r;
+    if (job == NULL)
+        return cli_run_elements(cli, err);
     if (cli_has_flag(cli, "state"))
         return error_set(err, CLI_ERROR_USAGE, "--state is for submitted runs");
     struct json_tree *all = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
@@ -380,7 +423,7 @@ static int run_job_remove(struct cli *cli, struct error *err)
     if (r == 0)
         r = cli_app_ask(cli, "DELETE", path_of(cli, "?stopCurrentJobRuns=true"), NULL, NULL, err);
     if (r == 0)
-        cli_done(cli, "job", cli->words[0], "removed", "Removed");
+        cli_done(cli, "job", job_id(cli), "removed", "Removed");
     return r;
 }
 
@@ -415,9 +458,11 @@ static const char *find_task(const struct cli *cli, const struct json_tree *job,
 static int run_job_logs(struct cli *cli, struct error *err)
 {
     struct json_tree *job;
-    int r = get_job(cli, &job, err);
+    int r = find_job(cli, &job, err);
     if (r != 0)
-        return is_submitted(cli, r) ? cli_run_logs(cli, err) : r;
+        return r;
+    if (job == NULL)
+        return cli_run_logs(cli, err);
     if (cli_has_flag(cli, "state"))
         return error_set(err, CLI_ERROR_USAGE, "--state is for submitted runs");
     const char *agent = "", *task = find_task(cli, job, &agent);

@@ -23,13 +23,22 @@ bool cli_is_run_id(const char *word)
     return size > 0 && word[more > 0 ? size + 1 + more : size] == '\0';
 }
 
-int cli_run_check_ids(const struct cli *cli, size_t first, struct error *err)
+int cli_run_take_id(struct cli *cli, size_t at, struct error *err)
 {
-    for (size_t i = first; i < cli->word_count; i++)
-        if (!cli_is_run_id(cli->words[i]))
-            return error_set(err, CLI_ERROR_USAGE,
-                             "'%s' is no id of a submitted run, like 17 or 17_3", cli->words[i]);
+    size_t prefix = text_starts_with(cli->words[at], CLI_RUN_PREFIX) ? strlen(CLI_RUN_PREFIX) : 0;
+    if (!cli_is_run_id(cli->words[at] + prefix))
+        return error_set(err, CLI_ERROR_USAGE, "'%s' is no id of a submitted run, like 17 or 17_3",
+                         cli->words[at]);
+    cli->words[at] += prefix;
     return 0;
+}
+
+int cli_run_check_ids(struct cli *cli, size_t first, struct error *err)
+{
+    int r = 0;
+    for (size_t i = first; r == 0 && i < cli->word_count; i++)
+        r = cli_run_take_id(cli, i, err);
+    return r;
 }
 
 int cli_run_get(struct cli *cli, const char *id, const char *query, struct json_tree **ret_run,

@@ -17,8 +17,13 @@ int cli_run_submit(struct cli *cli, struct error *err);
 int cli_run_update(struct cli *cli, struct error *err);
 
 // ---- cli_runs.c ----
-bool cli_is_run_id(const char *word);                                          // "17" or "17_3"
-int cli_run_check_ids(const struct cli *cli, size_t first, struct error *err); // from that word on
+// A job may have a number as its id. These tell the two apart, as in "run:17".
+#define CLI_RUN_PREFIX "run:"
+#define CLI_JOB_PREFIX "job:"
+bool cli_is_run_id(const char *word); // "17" or "17_3"
+// These check words that are ids, and take the prefix off them.
+int cli_run_take_id(struct cli *cli, size_t at, struct error *err);
+int cli_run_check_ids(struct cli *cli, size_t first, struct error *err); // from that word on
 int cli_run_get(struct cli *cli, const char *id, const char *query, struct json_tree **ret_run,
                 struct error *err);
 // Gets the run that `id` names, with all its elements that --state selects.
