@@ -8,16 +8,19 @@ groups:
       # One alert for each kind, with the kind's own severity. The daemons have waited already, so there is no `for`.
       # Each daemon counts, since no master may lead. The leader has the whole list, and thus the highest number.
       # A missed scrape ends all series of its target, so the last ones count for two more minutes then.
+      # They only keep an alert that fires, since some of them had ended before.
       - alert: MesetaTrouble
         expr: >-
           max by (cluster, severity, part, kind) (mesos_troubles_of_kind{severity!="unknown"}
-          or (last_over_time(mesos_troubles_of_kind{severity!="unknown"}[2m]) and on (job, instance) up == 0)) > 0
+          or (last_over_time(mesos_troubles_of_kind{severity!="unknown"}[2m]) and on (job, instance) up == 0
+          and on (cluster, severity, part, kind) ALERTS{alertname="MesetaTrouble"})) > 0
         annotations:
           summary: 'Cluster {{ $labels.cluster }} has the trouble {{ $labels.kind }}{{ if gt $value 1.0 }} {{ $value }} times{{ end }}.'
           description: >-
-            `mesos status` says what it concerns, and what helps. Among those that report it:
-            {{- range printf "topk(5, mesos_troubles_of_kind{cluster=%q,kind=%q})" $labels.cluster $labels.kind | query | sortByLabel "instance" }}
-            {{ .Labels.mesos_daemon }} {{ .Labels.instance }}.{{ end }}
+            `mesos status` says what it concerns, and what helps.
+            {{- with printf "topk(5, mesos_troubles_of_kind{cluster=%q,kind=%q})" $labels.cluster $labels.kind | query | sortByLabel "instance" }}
+            Among those that report it:{{ range . }}
+            {{ .Labels.mesos_daemon }} {{ .Labels.instance }}.{{ end }}{{ end }}
 
       # The alert above stays the same while its number rises, so a standing trouble would hide each later one of its kind.
       - alert: MesetaTroubleGrows

@@ -55,6 +55,21 @@ tests:
           - {labels: '{alertname="MesetaStatusUnknown"}', value: 1}
           - {labels: '{alertname="MesetaLeaderTooOld"}', value: 1}
 
+  - name: A daemon that stops keeps its troubles, but revives none that had ended.
+    interval: 30s
+    input_series:
+      - {series: 'up{cluster="a",instance="m1"}', values: 1x4 0x4}
+      - {series: 'mesos_troubles_of_kind{cluster="a",instance="m1",severity="warning",kind="service_down"}', values: 1x3 stale}
+      - {series: 'mesos_troubles_of_kind{cluster="a",instance="m1",severity="warning",kind="door_down"}', values: 1x4 stale}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: MesetaTrouble
+        exp_alerts:
+          - exp_labels: {cluster: a, severity: warning, kind: door_down}
+            exp_annotations:
+              summary: Cluster a has the trouble door_down.
+              description: '`mesos status` says what it concerns, and what helps.'
+
   - name: A failover raises nothing. The leader of one cluster does not hide that another has none.
     interval: 1m
     input_series:

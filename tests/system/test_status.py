@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`mesos status` on real clusters. The rules of the service's troubles are in tests/unit/marathon/test_inspection.c."""
 
+import contextlib
 import json
 import os
 import re
@@ -142,7 +143,9 @@ def test_it_speaks_while_members_are_down_and_none_leads(cluster):
     leading.kill()
     status.flags = ["--service=" + services.others(leading, standby)[0].address]
     status.wait(UNREACHABLE, "no_leader", "master_down", "service_no_leader")
-    assert "and none leads" in status.cli(["status", PATIENT], UNREACHABLE)
+    text = status.cli(["status", PATIENT], UNREACHABLE)
+    assert "and none leads" in text and re.search(r"On 127.0.0.1:\n +\$ sudo systemctl start mesos-master", text)
+    assert "cannot connect" not in next(one["text"] for one in status.last["troubles"] if one["kind"] == "no_leader")
     status.cli.fails("status --may-stop=127.0.0.1", UNREACHABLE, "stop nothing now")
 
 
@@ -204,6 +207,7 @@ def test_in_a_secure_cluster(secure):
     assert [one["answers"] for one in answer["masters"] + answer["services"]] == [True] * 4 and answer["unknown"] == []
     assert "HUSH" not in json.dumps(answer) and list_apps("ann") == []
     assert ask("ann", "--may-stop=S0")["may_stop"] == "no"
+    assert ask("admin", "--may-stop=a1")["agents"] == ask("ann", "--may-stop=m2")["agents"] != []  # all have one address
     standby = next(one["address"] for one in answer["services"] if one["address"] != secure.service.get("/v2/leader")["leader"])
     assert request("GET", standby, "/troubles/own").status == 200  # with a master's key
     secure.service.change("DELETE", "/v2/apps/bobs?force=true")
@@ -214,6 +218,14 @@ def test_in_a_secure_cluster(secure):
     assert not misses_a_service()
     secure.cluster.scheduler(secure.leader, **SERVICE)
     assert misses_a_service()
+
+    for name in "m1", "m2":
+        secure[name].master.kill()
+    done = secure.run("admin", "mesos", "status", PATIENT)
+    assert done.returncode == UNREACHABLE and "No leading master" in done.stdout
+    secure["m1"].door.kill()
+    done = secure.run("ann", "mesos", "status")
+    assert done.returncode == UNREACHABLE and "sudo mesos status" in done.stderr
 
 
 @pytest.mark.rest
@@ -306,6 +318,10 @@ def test_may_stop_looks_at_apps_volumes_jobs_and_other_tasks(cluster, master):
     text = status.cli(["status", PATIENT, "--may-stop=n2"], FAILED)
     assert text.startswith("No: n2") and "1 running job" in text and "mesos agent deactivate" in text
     assert "$ mesos agent drain" not in text  # it would end that job
+    assert "mesos agent reactivate" in text
+    status.cli("agent deactivate n2")
+    assert "note deactivated" in status.may_stop("n2")[1]
+    status.cli("agent reactivate n2")
     runs.act(service, run, "cancel")
     service.change("DELETE", "/v2/apps/db")
 
@@ -346,6 +362,48 @@ def test_may_stop_waits_for_a_task_that_is_ending_at_a_service_with_another_name
     wait_for(lambda: status.may_stop("n2") == (DONE, []), what="its end")
 
     assert Status(cluster, master).may_stop("n2") == (DOUBTFUL, ["unknown service"])
+
+
+def test_may_stop_counts_no_instance_on_a_silent_agent(cluster):
+    master = cluster.start_master(agent_ping_timeout="1secs", max_agent_ping_timeouts=300)
+    agents = [cluster.start_agent(master, ip="127.0.0.%d" % n, hostname="n%d" % n) for n in (2, 3)]
+    service = Marathon(cluster, master).start()
+    status = Status(cluster, master)
+    app = {"id": "/web", "cmd": "sleep 600", "cpus": 0.1, "mem": 16, "instances": 2, "constraints": [["hostname", "UNIQUE"]]}
+    service.change("POST", "/v2/apps", app, 201)
+    agents[0].process.send_signal(signal.SIGSTOP)
+    try:
+        status.wait(DOUBTFUL, "agent_disconnected")
+        assert status.may_stop("n3") == (FAILED, ["no only_instance"])
+    finally:
+        agents[0].process.send_signal(signal.SIGCONT)
+    service.kill()
+    assert "no tasks" in status.may_stop("n3")[1] and "apps or jobs" in str(status.last) and "deactivate" not in str(status.last)
+
+
+def test_may_stop_heeds_critical_troubles_of_what_stays(cluster, master):
+    cluster.start_agent(master, ip="127.0.0.2", hostname="n2")
+    service = cluster.scheduler(master, **{**SERVICE, "name": "lab"})
+    report = {"troubles": [{"kind": "certificate_lapsed", "subject": "n3:8080", "values": ["mesos-marathon", "noon"]}]}
+    assert master.post("/troubles/report?framework_id=" + service.framework_id, report,
+                       headers={"Mesos-Stream-Id": service.stream_id}).status == 202
+    assert "no certificate" in Status(cluster, master).may_stop("127.0.0.1")[1]
+    assert "no certificate" not in Status(cluster, master).may_stop("n2")[1]
+
+    # A group of services on n2, and on two other machines.
+    views, lists = [{} for _ in range(3)], [{"troubles": []} for _ in range(3)]
+    with contextlib.ExitStack() as stack:
+        leads = {"GET /v2/leader": [{"leader": "x:1"}]}
+        fakes = [stack.enter_context(FakeService({**leads, "GET /members": [view], "GET /v1/troubles": [one]}))
+                 for view, one in zip(views, lists, strict=True)]
+        names = [fake.flag.partition("=")[2] for fake in fakes]
+        names[0] = "127.0.0.2:%d" % find_port()
+        for view, name in zip(views, names, strict=True):
+            view.update(name=name, members=[{"name": one, "role": "voter", "reachable": True} for one in names])
+        status = Status(cluster, master, fakes[0].flag)
+        assert status.may_stop("n2") == (DONE, ["note quorum"])
+        lists[2]["troubles"] = [{"kind": "disk_full", "part": "machine", "severity": "critical", "subject": names[2]}]
+        assert status.may_stop("n2") == (FAILED, ["no quorum"])
 
 
 def test_only_the_active_marathon_gets_the_login(cluster, master):
@@ -407,6 +465,9 @@ def test_may_stop_with_odd_answers_of_services(cluster, master):
     leads = {"GET /v2/leader": [{"leader": "x:1"}]}
     with FakeService({**leads, "GET /members": [401], "GET /v1/troubles": [401]}) as locked:  # its group may have a member on n2
         assert Status(cluster, master, locked.flag).may_stop("n2") == (DOUBTFUL, ["unknown quorum"])
+    with FakeService({"GET " + path: [401] for path in ("/v2/leader", "/members", "/v1/troubles")}) as locked:
+        text = command_line.Cli(cluster, master)(["status", PATIENT, locked.flag], DOUBTFUL)
+        assert "not known without their login" in text and "none leads" not in text and "has named a leader" not in text
 
     app = {"id": "/web", "agentId": "-sx;true", "instances": 1, "readyElsewhere": 101, "readyOn": ["away"] * 100}
     listed = {"troubles": [{"kind": "job_failing", "id": "j", "subject": "j"}]}

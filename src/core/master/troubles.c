@@ -87,12 +87,13 @@ static int64_t window_end_ns(const struct machine *machine)
     return time_add(window->start->nanoseconds, window->duration->nanoseconds);
 }
 
-// A window that has ended has a trouble of its own.
+// A window that has ended has a trouble of its own. A deactivated agent that still has tasks was
+// meant to finish them.
 static bool is_absence_planned(struct master *m, const char *id, const char *hostname,
-                               const char *pid)
+                               const char *pid, bool has_tasks)
 {
     const struct deactivation *d = map_get(&m->deactivations, id);
-    if (d != NULL && d->now.is_deactivated)
+    if (d != NULL && d->now.is_deactivated && !has_tasks)
         return true;
     const struct machine *machine = master_find_machine(m, hostname, pid);
     if (machine == NULL)
@@ -103,7 +104,7 @@ static bool is_absence_planned(struct master *m, const char *id, const char *hos
 void master_troubles_lose_link(struct agent *a)
 {
     master_troubles_forget_agent(a);
-    if (is_absence_planned(a->master, a->id, a->info->hostname, a->pid))
+    if (is_absence_planned(a->master, a->id, a->info->hostname, a->pid, false))
         return;
     struct flaps *flaps = &a->flaps;
     int64_t now = a->master->now.mono;
@@ -114,11 +115,11 @@ void master_troubles_lose_link(struct agent *a)
 }
 
 static void raise_absence(struct master *m, struct trouble trouble, const char *hostname,
-                          const char *pid)
+                          const char *pid, bool has_tasks)
 {
     trouble.subject = hostname != NULL ? hostname : trouble.key;
     trouble.values[0] = trouble.key;
-    if (!is_absence_planned(m, trouble.key, hostname, pid))
+    if (!is_absence_planned(m, trouble.key, hostname, pid, has_tasks))
         troubles_raise(m->troubles, &trouble, m->now);
 }
 
@@ -127,11 +128,11 @@ static void judge_agent(struct master *m, struct master_survey *survey, void *re
     const struct agent *a = record;
     const char *host = a->info->hostname;
     if (a->flaps.count >= FLAPS_MIN && m->now.mono - a->flaps.last < calm_ns(&a->flaps))
-        raise_absence(m, (struct trouble){TROUBLE_AGENT_FLAPS, .key = a->id}, host, a->pid);
+        raise_absence(m, (struct trouble){TROUBLE_AGENT_FLAPS, .key = a->id}, host, a->pid, false);
     if (a->channel == NULL || a->silence_ns > 0) {
         const struct trouble trouble = {TROUBLE_AGENT_DISCONNECTED, .key = a->id,
                                         .wait_ns = AGENT_WAIT_NS};
-        raise_absence(m, trouble, host, a->pid);
+        raise_absence(m, trouble, host, a->pid, !list_is_empty(&a->tasks));
         return;
     }
     if (a->active)
@@ -150,7 +151,7 @@ static void judge_awaited(struct master *m, struct master_survey *survey, void *
     const struct trouble trouble = {TROUBLE_AGENT_DISCONNECTED, .key = r->id,
                                     .wait_ns = AGENT_WAIT_NS};
     if (!master_recovered_is_replaced(r))
-        raise_absence(m, trouble, r->info->hostname, NULL);
+        raise_absence(m, trouble, r->info->hostname, NULL, false);
 }
 
 // An agent may bring any id, and `mesos agent gone` takes a short one for another agent's name.
@@ -172,7 +173,7 @@ static void judge_unreachable(struct master *m, struct master_survey *survey, vo
     const struct trouble trouble = {TROUBLE_AGENT_UNREACHABLE, .key = u->id,
                                     .values = {u->id, id_for_remedy(u->id)},
                                     .since_ns = u->since_ns};
-    raise_absence(m, trouble, u->hostname, u->pid);
+    raise_absence(m, trouble, u->hostname, u->pid, !list_is_empty(&u->tasks));
 }
 
 static void judge_machine(struct master *m, struct master_survey *survey, void *record)

@@ -426,8 +426,8 @@
       "mesos job info job:{0}")                                                                    \
     K(RUN_NEVER_FITS, "run_never_fits", WARNING, "run",                                            \
       "Run {0} of {1} waits for agents that the cluster lacks now: {2}.",                          \
-      "Add agents that fit, or bring them back from maintenance. `mesos job cancel` gives the "    \
-      "run up, and also ends its running elements.",                                               \
+      "Add agents that fit, reactivate them, or bring them back from maintenance. `mesos job "     \
+      "cancel` gives the run up, and also ends its running elements.",                             \
       "mesos job info run:{0}")                                                                    \
     K(RUN_OVER_LIMIT, "run_over_limit", WARNING, "run",                                            \
       "Run {0} of {1} waits in vain: one element exceeds that user's limit.",                      \
@@ -473,11 +473,13 @@
       "")                                                                                          \
     K(MASTER_NOT_HEARD, "master_not_heard", UNKNOWN, "master",                                     \
       "The master {0} has not told its troubles: {1}.",                                            \
-      "If it should run, start it, and check the way to it from here.",                            \
+      "If it refuses you, set its login. If it does not answer, start it, or check the way to "    \
+      "it from here.",                                                                             \
       "")                                                                                          \
     K(SERVICE_NOT_HEARD, "service_not_heard", UNKNOWN, "service",                                  \
       "The service {0} has not told its troubles: {1}.",                                           \
-      "If it should run, start it, and check the way to it from here.",                            \
+      "If it refuses you, set its login. If it does not answer, start it, or check the way to "    \
+      "it from here.",                                                                             \
       "")                                                                                          \
     K(SERVICE_NOT_FOUND, "service_not_found", UNKNOWN, "service",                                  \
       "No master has said where mesos-marathon is, so apps and jobs were not looked at.",          \

@@ -644,6 +644,21 @@ static void runs_that_can_never_start_are_named(void **state)
     finish(&w);
 }
 
+static void a_run_that_needs_a_deactivated_agent_is_named(void **state)
+{
+    struct world w;
+    begin(&w, 0, state);
+    world_add_agent_as(&w, "cpus:4;mem:4096", NULL);
+    w.agents[0].is_deactivated = true;
+    submit(&w, "", "");
+    play(&w, 20);
+    NAMES(&w, "run_never_fits 1");
+    w.agents[0].is_deactivated = false;
+    play(&w, 10);
+    NAMES(&w, "");
+    finish(&w);
+}
+
 static void a_resting_agent_is_named_until_it_is_woken(void **state)
 {
     struct world w;
@@ -811,6 +826,7 @@ int main(void)
         cmocka_unit_test(no_member_takes_all_deployments_or_the_whole_list),
         cmocka_unit_test(a_run_that_keeps_its_job_from_starting_is_named),
         cmocka_unit_test(runs_that_can_never_start_are_named),
+        cmocka_unit_test(a_run_that_needs_a_deactivated_agent_is_named),
         cmocka_unit_test(a_resting_agent_is_named_until_it_is_woken),
         cmocka_unit_test(ordinary_work_raises_nothing),
         cmocka_unit_test(a_inspection_goes_in_slices_while_work_changes),

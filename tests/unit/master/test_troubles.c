@@ -221,6 +221,27 @@ static void a_deactivated_agent_may_be_off(void **state)
     assert_string_equal(after(c, 100), "");
 }
 
+static void a_deactivated_agent_is_missed_while_it_has_tasks(void **state)
+{
+    struct scene *c = *state;
+    subscribe(c, "ann", "x");
+    world_pass(&c->w, 2);
+    const Mesos__V1__Offer *offer = stream_offer(&c->s);
+    const char *id = arena_strdup(c->w.arena, offer->agent_id->value);
+    size_t at = strcmp(id, "M-S0") == 0 ? 0 : 1;
+    stream_call(&c->w, &c->s,
+                "\"type\":\"ACCEPT\",\"accept\":{\"offer_ids\":[{\"value\":\"%s\"}],\"operations\":"
+                "[{\"type\":\"LAUNCH\",\"launch\":{\"task_infos\":[{\"name\":\"n\",\"task_id\":"
+                "{\"value\":\"t\"},\"agent_id\":{\"value\":\"%s\"},\"resources\":%s,\"command\":"
+                "{\"value\":\"true\"}}]}}]}",
+                offer->id->value, id, amount(&c->w, "cpus:1;mem:32"));
+    master_deactivate_agent(c->w.master, id, &c->w, c->w.now, &c->w.err);
+    world_settle(&c->w);
+    c->e[at].mute = true;
+    assert_string_equal(after(c, 45), arena_printf(c->w.arena, "agent_disconnected:n%zu ", at));
+    assert_string_equal(after(c, 100), arena_printf(c->w.arena, "agent_unreachable:n%zu ", at));
+}
+
 static void a_new_leader_vouches_for_nothing_until_it_can_name_who_is_missing(void **state)
 {
     struct scene *c = *state;
@@ -524,6 +545,7 @@ int main(void)
         CASE(an_agent_that_stays_away_is_named_until_it_is_gone),
         CASE(a_silent_agent_is_named_before_it_is_unreachable),
         CASE(a_deactivated_agent_may_be_off),
+        CASE(a_deactivated_agent_is_missed_while_it_has_tasks),
         CASE(a_new_leader_vouches_for_nothing_until_it_can_name_who_is_missing),
         CASE(an_agent_flaps_until_it_stays),
         CASE(planned_restarts_are_no_flaps),

@@ -155,6 +155,7 @@ export default {
   'no agent meets its constraints': 'nenhum agente atende às restrições dela',
   'no agent has all that it needs together': 'nenhum agente tem tudo de que ela precisa ao mesmo tempo',
   'it needs {0} on a node, and no agent for it has more than {1}': 'ela precisa de {0} num nó, e nenhum agente que sirva tem mais de {1}',
+  'it needs agents that are deactivated, drained or blocked': 'ela precisa de agentes que estão desativados, drenados ou bloqueados',
   'it needs {0} nodes, and only {1} could take it': 'ela precisa de {0} nós, e só {1} poderiam recebê-la',
   'is full': 'está cheio',
   'can hold no more files': 'não comporta mais arquivos',

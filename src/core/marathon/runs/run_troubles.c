@@ -65,6 +65,9 @@ static bool find_trouble(struct findings *f, struct run *run, struct trouble *tr
     } else if (never_fits(f, run)) {
         trouble->kind = TROUBLE_RUN_NEVER_FITS;
         trouble->values[1] = tell_misfit(f, run);
+    } else if (run->line->kind->fit == FIT_CLOSED) {
+        trouble->kind = TROUBLE_RUN_NEVER_FITS;
+        trouble->values[1] = "it needs agents that are deactivated, drained or blocked";
     } else {
         return false;
     }

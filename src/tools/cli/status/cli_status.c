@@ -158,6 +158,7 @@ static bool has_critical(const struct report *report, const char *part)
 struct attendance {
     size_t count, answering;
     bool has_leader;
+    bool is_locked; // one has refused the login
 };
 
 static struct attendance count_daemons(const struct roll_call *roll, bool of_services)
@@ -168,6 +169,7 @@ static struct attendance count_daemons(const struct roll_call *roll, bool of_ser
         a.count++;
         a.answering += one->silence == NULL;
         a.has_leader |= one->leads;
+        a.is_locked |= one->refusal.code == CLI_ERROR_DENIED;
     }
     return a;
 }
@@ -202,7 +204,8 @@ static void find_gaps(const struct report *report, const struct roll_call *roll,
                                         .values = {report->cli->master_source}});
     if (!roll->knows_services)
         raise_own(own, (struct trouble){.kind = TROUBLE_SERVICE_NOT_FOUND, .subject = "marathon"});
-    else if (services.answering > 0 && !services.has_leader && !has_critical(report, "service"))
+    else if (services.answering > 0 && !services.has_leader && !services.is_locked &&
+             !has_critical(report, "service"))
         raise_own(
             own, (struct trouble){.kind = TROUBLE_SERVICE_NOT_SEEN_LEADING, .subject = "marathon"});
 }
@@ -303,8 +306,34 @@ void status_put_command(struct cli *cli, const char *command)
         cli_print("%*s$ %s\n", LABEL_WIDTH, "", cli_clean(cli->arena, command));
 }
 
-static void put_item(struct cli *cli, const struct json_tree *item, size_t omitted)
+// Says where a command of the system belongs. Pasted elsewhere, it does nothing, or misleads.
+static void put_place(const struct roll_call *roll, const struct json_tree *item)
 {
+    struct cli *cli = roll->cli;
+    const char *command = json_tree_text(item, "command"),
+               *subject = json_tree_text(item, "subject");
+    struct address address;
+    if (command[0] == '\0' || text_starts_with(command, "mesos "))
+        return;
+    bool names_framework = has(item, "part", "service") && strchr(subject, ':') == NULL;
+    if (names_framework || address_parse(subject, 1, &address, NULL) < 0) {
+        status_put_line(cli, "", NULL, "On its machine:");
+        return;
+    }
+    const struct json_tree *machine = roll_call_find_machine(roll, address.host);
+    const char *name = machine != NULL ? json_tree_text(machine, "name") : address.host;
+    if (machine != NULL && has(item, "part", "agent") && has(machine, "certificate", "expired"))
+        status_put_line(
+            cli, "", NULL,
+            "Its certificate has expired, so a master refuses it until mesos-door runs there.");
+    if (strcmp(name, address.host) != 0)
+        name = arena_printf(cli->arena, "%s (%s)", name, address.host);
+    status_put_line(cli, "", NULL, arena_printf(cli->arena, "On %s:", name));
+}
+
+static void put_item(const struct roll_call *roll, const struct json_tree *item, size_t omitted)
+{
+    struct cli *cli = roll->cli;
     static const char *const colours[] = {"1;31", "33", "33"};
     double since = json_tree_number(item, "since") / 1000;
     const char *age = since > 0 && cli_now() - since >= 1 ? cli_text_since(cli->arena, since) : "";
@@ -314,6 +343,7 @@ static void put_item(struct cli *cli, const struct json_tree *item, size_t omitt
                     colours[severity_of(item)], json_tree_text(item, "text"));
     if (!has(item, "remedy", ""))
         status_put_line(cli, "", NULL, json_tree_text(item, "remedy"));
+    put_place(roll, item);
     status_put_command(cli, json_tree_text(item, "command"));
     if (omitted > 0)
         status_put_line(cli, "", NULL,
@@ -343,7 +373,9 @@ static void put_attendance(const struct roll_call *roll, bool of_services)
     const char *leader = a.has_leader ? "one" : "none";
     if (!of_services && roll->leader != NULL)
         leader = roll->leader->name;
-    if (a.count > 0)
+    if (of_services && a.is_locked && !a.has_leader)
+        cli_field(roll->cli, "Services", "not known without their login");
+    else if (a.count > 0)
         cli_fieldf(roll->cli, of_services ? "Services" : "Masters",
                    "%zu of %zu answer%s, and %s leads", a.answering, a.count,
                    a.answering == 1 ? "s" : "", leader);
@@ -368,7 +400,7 @@ static void put_text(const struct report *report, const struct roll_call *roll)
         cli_field(cli, "Troubles",
                   count_items(report) > 0 ? tell_counts(report) : "none; all is well");
     for (size_t i = 0; i < count_items(report); i++)
-        put_item(cli, items_of(report)[i], count_omitted(report, i));
+        put_item(roll, items_of(report)[i], count_omitted(report, i));
 }
 
 // ---- for programs ----
@@ -452,6 +484,8 @@ int cli_status(struct cli *cli, struct error *err)
 {
     struct roll_call *roll;
     int r = roll_call_take(cli, &roll, err);
+    if (r == CLI_ERROR_UNREACHABLE)
+        return cli_wrap(err, r, "Run `sudo mesos status` on a master machine, which needs no pass");
     if (r != 0)
         return r;
     if (cli_has_flag(cli, "may-stop"))

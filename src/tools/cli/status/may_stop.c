@@ -6,17 +6,22 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/host.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_parts.h"
 #include "cli/status/roll_call.h"
+#include "model/framework.h"
 #include "model/task_state.h"
 #include "replica/zookeeper/zk.h"
 
 typedef Mesos__V1__Master__Response__GetAgents__Agent agent_record;
 
 enum { TARGET_SIZE_MAX = 6000 }; // of one question to the service; proxies take that
+
+#define LET_IT_EMPTY                                                                               \
+    "Let the agent take no more, and wait. It stays out until `mesos agent reactivate`."
 
 enum weight { WEIGHT_NOTE, WEIGHT_UNKNOWN, WEIGHT_NO };
 
@@ -164,42 +169,126 @@ static const char **list_zookeepers(const struct inquiry *q)
     return hosts;
 }
 
-// A host's name counts before a part of an agent's id.
-static int add_machine(struct inquiry *q, const char *word, struct error *err)
+// Returns whether anything runs on that host.
+static bool add_host(struct inquiry *q, const char *word)
 {
-    struct cli_match match = {.wanted = word, .what = "agent"};
     bool is_host = false;
     for (size_t i = 0; i < q->roll->count; i++)
         is_host |= add_names_with(q, name_daemon(q, &q->roll->daemons[i]), word);
     for (const char **host = list_zookeepers(q); *host != NULL; host++)
         is_host |= add_names_with(q, (struct names){{*host}}, word);
+    for (agent_record **agent = q->agents; *agent != NULL; agent++)
+        is_host |= add_names_with(q, name_agent(q, *agent), word);
+    return is_host;
+}
+
+// The first host is the machine's address. A further one may be a loopback, which all have.
+static bool add_hosts_of(struct inquiry *q, const struct json_tree *machine)
+{
+    const struct json_tree *hosts = json_tree_get(machine, "hosts");
+    bool is_host = false;
+    JSON_TREE_FOREACH (hosts, one)
+        if (one->text != NULL && (one == hosts->first || !host_is_loopback(one->text)))
+            is_host |= add_host(q, one->text);
+    return is_host;
+}
+
+// A host's name counts before a part of an agent's id.
+static int add_machine(struct inquiry *q, const char *word, struct error *err)
+{
+    struct cli_match match = {.wanted = word, .what = "agent"};
+    const struct json_tree *machine = roll_call_find_machine(q->roll, word);
+    bool is_host = add_host(q, word);
+    if (machine != NULL)
+        is_host |= add_hosts_of(q, machine);
     for (agent_record **agent = q->agents; *agent != NULL; agent++) {
         const char *id = (*agent)->agent_info->id->value;
-        is_host |= add_names_with(q, name_agent(q, *agent), word);
         cli_match_offer(&match, q->cli->arena, cli_match_rank(word, id, NULL), id, *agent);
     }
     if (is_host)
         return 0;
-    if (match.count == 0)
-        return error_set(err, CLI_ERROR_NOT_FOUND,
-                         "No master, service or agent is known on '%s'. `mesos agent list` and "
-                         "`mesos group status` have their names",
-                         word);
+    if (match.count == 0 || machine != NULL)
+        return error_set(
+            err, CLI_ERROR_NOT_FOUND,
+            "No master, service or agent is known on '%s'. `mesos agent list` and "
+            "`mesos group status` have their names. An unreachable agent does not count",
+            word);
     int r = cli_match_end(&match, err);
     if (r == 0)
         add_names(q, name_agent(q, match.value));
     return r;
 }
 
+static bool is_out(const agent_record *agent)
+{
+    return (agent->has_deactivated && agent->deactivated) || agent->drain_info != NULL;
+}
+
 static void sort_agents(struct inquiry *q)
 {
     for (agent_record **at = q->agents; *at != NULL; at++) {
         agent_record *agent = *at;
-        bool is_out = (agent->has_deactivated && agent->deactivated) || agent->drain_info != NULL;
         if (names_stop(q, name_agent(q, agent)))
             map_put(&q->stopping, agent->agent_info->id->value, agent);
-        else if (agent->active && !is_out)
+        else if (agent->active && !is_out(agent))
             map_put(&q->serving, agent->agent_info->id->value, agent);
+    }
+}
+
+// ---- what the daemons' troubles tell ----
+
+static const struct json_tree *troubles_of(const struct daemon *daemon)
+{
+    static const struct json_tree none = {.type = JSON_TREE_ARRAY};
+    return daemon->troubles != NULL ? json_tree_get(daemon->troubles, "troubles") : &none;
+}
+
+static bool has(const struct json_tree *trouble, const char *key, const char *value)
+{
+    return strcmp(json_tree_text(trouble, key), value) == 0;
+}
+
+// An agent that has lost its power stays active until the master gives it up.
+static void drop_silent_agents(struct inquiry *q)
+{
+    const struct daemon *leader = q->roll->leader;
+    int64_t listed = 0;
+    JSON_TREE_FOREACH (troubles_of(leader), one) {
+        const struct json_tree *id = json_tree_get(one, "values")->first;
+        if (!has(one, "kind", "agent_disconnected") || id == NULL || id->text == NULL)
+            continue;
+        map_remove(&q->serving, id->text);
+        listed++;
+    }
+    if (leader->troubles == NULL ||
+        listed < json_tree_integer(json_tree_get(leader->troubles, "counts"), "agent_disconnected"))
+        find(q, WEIGHT_UNKNOWN, "instances", "mesos status",
+             "The master has not named all agents that do not answer.");
+}
+
+// `name` is the daemon's in its group.
+static bool has_broken_machine(const struct daemon *daemon, const char *name)
+{
+    JSON_TREE_FOREACH (troubles_of(daemon), one)
+        if (has(one, "part", "machine") && has(one, "severity", "critical") &&
+            has(one, "subject", name))
+            return true;
+    return false;
+}
+
+// An open connection outlasts its certificate.
+static void check_certificates(struct inquiry *q)
+{
+    if (!names_stop(q, name_daemon(q, q->roll->leader)))
+        return;
+    JSON_TREE_FOREACH (troubles_of(q->roll->leader), one) {
+        const char *subject = json_tree_text(one, "subject");
+        bool has_ended =
+            has(one, "kind", "certificate_lapsed") || has(one, "kind", "certificate_ended");
+        if (has_ended && !is_stopping(q, host_of(q, subject)))
+            find(q, WEIGHT_NO, "certificate", "mesos status",
+                 "The certificate of %s has ended, so a new leader may refuse it. Renew it first.",
+                 subject);
     }
 }
 
@@ -248,7 +337,8 @@ static void check_group(struct inquiry *q, bool is_service, const struct json_tr
         if (is_here) {
             here++;
             has_leader_here |= strcmp(role, "leader") == 0;
-        } else if (json_tree_is_true(one, "reachable") && !json_tree_has(one, "problem")) {
+        } else if (json_tree_is_true(one, "reachable") && !json_tree_has(one, "problem") &&
+                   !has_broken_machine(daemon, name)) {
             left++;
         }
     }
@@ -347,6 +437,7 @@ static void check_quorums(struct inquiry *q)
             check_standbys(q, is_service);
     }
     check_zookeeper(q);
+    check_certificates(q);
     bool may_have_others = q->roll->frameworks == NULL && !cli_has_flag(q->cli, "service");
     if (!q->roll->knows_services || may_have_others)
         find(q, WEIGHT_UNKNOWN, "service", NULL,
@@ -427,8 +518,7 @@ static void check_jobs(struct inquiry *q)
             continue;
         q->has_other_work = true;
         find(q, WEIGHT_NO, "jobs", command_for(q, "deactivate", entry->key),
-             "%lld running job%s would be lost. Let the agent take no more, and wait.", count,
-             count == 1 ? "" : "s");
+             "%lld running job%s would be lost. " LET_IT_EMPTY, count, count == 1 ? "" : "s");
     }
 }
 
@@ -582,15 +672,27 @@ static int count_executors(struct task_count *c, struct error *err)
     return 0;
 }
 
-static const char *name_framework(const struct inquiry *q, const char *id)
+static void check_framework(struct inquiry *q, const char *id, const struct tally *tally)
 {
     const Mesos__V1__Master__Response__GetFrameworks *all = q->roll->frameworks;
+    const Mesos__V1__FrameworkInfo *found = NULL;
+    const char *plural = tally->count == 1 ? "" : "s";
     for (size_t i = 0; all != NULL && i < all->n_frameworks; i++) {
         const Mesos__V1__FrameworkInfo *info = all->frameworks[i]->framework_info;
         if (info->id != NULL && strcmp(info->id->value, id) == 0)
-            return info->name;
+            found = info;
     }
-    return id;
+    q->has_other_work = true;
+    if (found != NULL && framework_is_service(found))
+        find(q, WEIGHT_NO, "tasks", "mesos status",
+             "%zu task%s of the service %s would be lost, and it has not told whether they are "
+             "apps or jobs. Ask again when it answers you.",
+             tally->count, plural, found->name);
+    else
+        find(q, WEIGHT_NO, "tasks", command_for(q, "deactivate", tally->agent_id),
+             "%zu task%s of the framework %s would be lost. " LET_IT_EMPTY
+             " `mesos agent drain` would end all tasks there in good order.",
+             tally->count, plural, found != NULL ? found->name : id);
 }
 
 static void check_volumes(struct inquiry *q, const agent_record *agent)
@@ -612,6 +714,10 @@ static void check_agent(struct inquiry *q, const agent_record *agent, const stru
     const struct json_tree *told = map_get(&q->told, id);
     long long untold = told != NULL ? sight->instances - json_tree_integer(told, "instances") : 0;
     check_volumes(q, agent);
+    if (is_out(agent))
+        find(q, WEIGHT_NOTE, "deactivated", NULL,
+             "The agent on %s takes no tasks, even after a reboot, until `mesos agent reactivate`.",
+             host);
     if (untold > 0)
         find(q, WEIGHT_NO, "tasks", command_for(q, "info", id),
              "%lld of the service's tasks on %s %s still ending, or not in its state. Wait until "
@@ -636,14 +742,8 @@ static int check_tasks(struct inquiry *q, struct error *err)
     int r = cli_master_walk_tasks(q->cli, count_task, &c, err);
     if (r == 0)
         r = count_executors(&c, err);
-    MAP_FOREACH (&c.frameworks, entry) {
-        const struct tally *tally = entry->value;
-        q->has_other_work = true;
-        find(q, WEIGHT_NO, "tasks", command_for(q, "deactivate", tally->agent_id),
-             "%zu task%s of the framework %s would be lost. Let the agent take no more, and wait. "
-             "Or `mesos agent drain` ends all tasks there in good order.",
-             tally->count, tally->count == 1 ? "" : "s", name_framework(q, entry->key));
-    }
+    MAP_FOREACH (&c.frameworks, entry)
+        check_framework(q, entry->key, entry->value);
     MAP_FOREACH (&q->stopping, entry)
         check_agent(q, entry->value, map_get(&c.sights, entry->key));
     map_free(&c.frameworks);
@@ -713,6 +813,8 @@ static int inquire(struct inquiry *q, struct error *err)
     ask_service(q);
     check_jobs(q);
     r = check_tasks(q, err);
+    if (q->apps.count > 0)
+        drop_silent_agents(q);
     MAP_FOREACH (&q->apps, entry)
         check_app(q, entry->value);
     return r;

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_curl.h"
@@ -14,6 +15,7 @@
 #include "cli/cli_parts.h"
 #include "cli/cli_race.h"
 #include "model/framework.h"
+#include "net/membership.h"
 #include "net/membership_client.h"
 #include "net/tls.h"
 #include "replica/zookeeper/election.h"
@@ -292,6 +294,13 @@ static void take_frameworks(struct question *q, const struct cli_answer *answer)
     }
 }
 
+static void take_machines(struct question *q, const struct cli_answer *answer)
+{
+    const struct json_tree *json = read_object(q, answer);
+    if (json != NULL)
+        q->asking->roll->machines = json_tree_get(json, "machines");
+}
+
 static void note_leader(struct asking *a, struct daemon *master)
 {
     AUTO_BUF struct buf call = BUF_INIT;
@@ -299,6 +308,8 @@ static void note_leader(struct asking *a, struct daemon *master)
     if (a->roll->leader != NULL)
         return;
     a->roll->leader = master;
+    if (membership_is_used())
+        ask(a, master, "/meseta/machines", take_machines);
     if (a->has_services && !cli_has_flag(a->roll->cli, "may-stop"))
         return;
     wire_encode(&MASTER_CALL(GET_FRAMEWORKS)->base, &call);
@@ -397,6 +408,49 @@ static int find_given_services(struct cli *cli, struct master_list *ret_list, st
     return 0;
 }
 
+static struct json_tree *new_text(struct arena *arena, const char *text)
+{
+    return json_tree_new(arena, JSON_TREE_TEXT, arena_strdup(arena, text));
+}
+
+static const struct json_tree *list_rosters_machines(struct arena *arena)
+{
+    struct json_tree *all = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    AUTO_FREE char *folder = membership_is_used() ? membership_find(environ) : NULL;
+    struct roster *roster = NULL;
+    if (folder == NULL || membership_read_roster(folder, &roster, NULL) < 0 || roster == NULL)
+        return all;
+    for (size_t i = 0; i < roster_message(roster)->n_masters; i++) {
+        const Meseta__Roster__Roster__Master *master = roster_message(roster)->masters[i];
+        struct json_tree *one = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
+        struct json_tree *hosts = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+        struct address address;
+        if (address_parse(master->address, 1, &address, NULL) == 0)
+            json_tree_add(hosts, new_text(arena, address.host));
+        for (size_t k = 0; k < master->n_hosts; k++)
+            json_tree_add(hosts, new_text(arena, master->hosts[k]));
+        json_tree_set(one, "name", new_text(arena, master->name));
+        json_tree_set(one, "hosts", hosts);
+        json_tree_add(all, one);
+    }
+    roster_free(roster);
+    return all;
+}
+
+const struct json_tree *roll_call_find_machine(const struct roll_call *roll, const char *host)
+{
+    JSON_TREE_FOREACH (roll->machines, machine)
+        if (text_is_equal_nocase(json_tree_text(machine, "name"), host))
+            return machine;
+    if (host_is_loopback(host))
+        return NULL;
+    JSON_TREE_FOREACH (roll->machines, machine)
+        JSON_TREE_FOREACH (json_tree_get(machine, "hosts"), one)
+            if (one->text != NULL && text_is_equal_nocase(one->text, host))
+                return machine;
+    return NULL;
+}
+
 static void mark_aliases(struct roll_call *roll)
 {
     for (struct daemon *one = roll->daemons; one < roll->daemons + roll->count; one++)
@@ -422,7 +476,8 @@ static int read_limit(struct cli *cli, const char **ret_query, struct error *err
 {
     const char *text = cli_flag_value(cli, "limit");
     uint64_t limit;
-    *ret_query = "";
+    *ret_query =
+        cli_has_flag(cli, "may-stop") ? arena_printf(cli->arena, "?limit=%d", LIMIT_MAX) : "";
     if (text == NULL)
         return 0;
     if (cli_has_flag(cli, "may-stop"))
@@ -453,6 +508,7 @@ int roll_call_take(struct cli *cli, struct roll_call **ret_roll, struct error *e
         .roll = roll, .multi = curl_multi_init(), .has_services = services.count > 0};
     CHECK(a.multi != NULL);
     roll->knows_services = a.has_services;
+    roll->machines = list_rosters_machines(cli->arena);
     for (size_t i = 0; i < masters.count; i++)
         add_daemon(&a, &masters.items[i], false);
     for (size_t i = 0; i < services.count; i++)

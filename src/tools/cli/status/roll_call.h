@@ -39,6 +39,8 @@ struct roll_call {
     const char *other_service;   // the name of a further one, which was not asked; or NULL
     const char *limit_query;     // "?limit=N", or ""
     Mesos__V1__Master__Response__GetFrameworks *frameworks; // NULL: not known
+    // Of a secure cluster, each with its `name` and `hosts`. Only an admin gets those of agents.
+    const struct json_tree *machines;
 };
 
 // Fails only for the command's settings, or without a pass. Sets the leader of `cli`.
@@ -46,6 +48,9 @@ int roll_call_take(struct cli *cli, struct roll_call **ret_roll, struct error *e
 
 // Sets the login for a question to one of its services, which may be none.
 void roll_call_log_in(const struct roll_call *roll, struct cli_request *request);
+
+// Returns the one of `machines` with that name or address, or NULL.
+const struct json_tree *roll_call_find_machine(const struct roll_call *roll, const char *host);
 
 // Iterates over the masters or the services, each process once.
 #define DAEMONS_FOREACH(roll, of_services, one)                                                    \
