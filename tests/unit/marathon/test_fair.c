@@ -137,6 +137,30 @@ static void test_users_with_whole_clusters_share_the_time(void **state)
     world_close(&w);
 }
 
+// dan's agent would be empty of ann's tasks as soon as the third, but of use only in 20 hours.
+static void test_an_agent_with_a_long_run_is_no_stand_in(void **state)
+{
+    const char *anns = ",'user':'ann','cpus':1,'mem':900"; // too large for cid's agent
+    struct world w;
+    open_world(&w, 1, state);
+    job(&w, "dan", 1, 20 * HOUR, "");
+    submit(&w, anns, ",'array':'1-3'");
+    world_turn(&w, 3);
+    world_add_agent(&w);
+    submit(&w, ",'user':'cid','cpus':1,'mem':3500", "");
+    world_turn(&w, 3);
+    world_add_agent(&w);
+    submit(&w, anns, MANY);
+    world_turn(&w, 3);
+    unsigned bob = job(&w, "bob", 4, HOUR, "");
+    for (int i = 0; i < 100 && count_of(&w, "bob") == 0; i++) {
+        skip_time(&w, 1);
+        end_oldest(&w, "ann");
+    }
+    IS(&w, bob, "RUNNING");
+    world_close(&w);
+}
+
 // ---- the past ----
 
 static void use_for_weeks(struct world *w, const char *user)
@@ -674,6 +698,7 @@ int main(void)
         cmocka_unit_test(test_splitting_work_gives_no_advantage),
         TWICE(test_one_users_runs_keep_their_order),
         cmocka_unit_test(test_users_with_whole_clusters_share_the_time),
+        cmocka_unit_test(test_an_agent_with_a_long_run_is_no_stand_in),
         cmocka_unit_test(test_who_has_used_little_goes_first),
         cmocka_unit_test(test_a_heavy_past_still_gets_something),
         cmocka_unit_test(test_running_work_is_use_also_for_a_new_leader),

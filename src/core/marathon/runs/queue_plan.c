@@ -276,7 +276,7 @@ static bool make_draft(struct draft *d)
 
 // ---- adopting a draft ----
 
-// Returns when the run could start there if all runs without a limit ended now.
+// Returns when the run could start there if all runs without a limit ended now, or NO_END.
 static int64_t find_earliest(const struct draft *d, const struct candidate *c)
 {
     const struct survey *s = &d->round->survey;
@@ -286,8 +286,7 @@ static int64_t find_earliest(const struct draft *d, const struct candidate *c)
     struct amounts room = c->room;
     amounts_change(&room, &endless, -1);
     int64_t ready = site_ready_at(s, c->site, d->role, room, &d->line->want.size);
-    int64_t start = site_open_at(s, c->site, d->line, ready, NULL);
-    return start != NO_END ? start : s->now;
+    return site_open_at(s, c->site, d->line, ready, NULL);
 }
 
 // A task without a limit is expected to last as long again as it has run.
@@ -301,7 +300,7 @@ static struct plan find_horizon(const struct draft *d)
         int64_t expected = now + (c->is_stuck || c->age_ms < DAY_MS ? c->age_ms : DAY_MS);
         int64_t earliest = find_earliest(d, c);
         plan.horizon = expected > plan.horizon ? expected : plan.horizon;
-        plan.horizon = earliest > plan.horizon ? earliest : plan.horizon;
+        plan.horizon = earliest != NO_END && earliest > plan.horizon ? earliest : plan.horizon;
         if (c->is_own)
             plan.only_for = d->line->share; // or she could stop all others at no cost
     }
@@ -321,6 +320,12 @@ static int64_t find_wait(const struct draft *d)
 static bool turns_over(const struct candidate *c, int64_t wait_ms)
 {
     return c->ready == NO_END && !c->is_own && c->age_ms < wait_ms / 2;
+}
+
+// A site that has drained gives the plan its start. If that is late, the chosen sites are lost.
+static bool can_stand_in(const struct draft *d, const struct candidate *c, int64_t wait_ms)
+{
+    return turns_over(c, wait_ms) && find_earliest(d, c) <= d->round->survey.now + BRIEF_MS;
 }
 
 // The chosen sites stay held beside their stand-ins, or the run would lose what has drained there.
@@ -358,7 +363,7 @@ static void adopt(const struct draft *d)
             plan.slack += !c->is_chosen;
         } else if (c->is_chosen) {
             stake->is = STAKE_THIS;
-        } else if (stand_ins > 0 && turns_over(c, wait_ms)) {
+        } else if (stand_ins > 0 && can_stand_in(d, c, wait_ms)) {
             stake->is = STAKE_THIS;
             stand_ins--;
         } else if (extra > 0 && c->ready == NO_END) {
