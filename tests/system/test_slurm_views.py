@@ -334,3 +334,15 @@ def test_a_reservation_keeps_others_off_its_nodes(slurm):
             "Invalid node name specified: n9", "'Flags=maint' is not supported. These are: ReservationN",
             "Duration takes no -=: give its n", "Invalid Duration value: '-1'", "Invalid Duration value: '0:00'",
             "Give Users or Accounts, not both", "No reservations in the system"]
+
+
+def test_a_reservation_may_name_its_host_that_is_down(cluster):
+    slurm = SlurmCluster(cluster, count=2)
+    slurm.shell("scontrol create reservation ReservationName=rr StartTime=now Duration=60 Nodes=n1 Users=ann")
+    machines = [{"hostname": "n1", "ip": "127.0.0.2"}]
+    window = {"machine_ids": machines, "unavailability": {"start": {"nanoseconds": 0}}}
+    assert slurm.master.post("/maintenance/schedule", {"windows": [window]}).status == 200
+    assert slurm.master.post("/machine/down", machines).status == 200
+    assert lines(slurm.shell("""await '[ "$(sinfo -h -N -o %N | sort -u)" = n2 ]'
+        scontrol update res rr Nodes=n1,n2; scontrol update res rr Nodes=n1,n9 2>&1 | grep -o 'Invalid.*'""")) == [
+            "Reservation updated.", "Invalid node name specified: n9"]

@@ -148,10 +148,12 @@ static int put_list(struct slurm *s, const char *text, const struct json_tree *f
     return 0;
 }
 
-// Writes out ALL, and refuses names that no node has.
-static int check_hosts(struct slurm *s, const char **text, struct error *err)
+// Writes out ALL, and refuses new names that no node has. A former host may be down for
+// maintenance.
+static int check_hosts(struct slurm *s, const char **text, const struct json_tree *former,
+                       struct error *err)
 {
-    struct words all = {.arena = s->arena}, given;
+    struct words all = {.arena = s->arena}, before = words_of(s->arena, former, "hosts"), given;
     struct slurm_node *nodes;
     size_t count;
     if (*text == NULL || **text == '-')
@@ -166,7 +168,7 @@ static int check_hosts(struct slurm *s, const char **text, struct error *err)
         *text = words_join(&all, ",");
     r = slurm_hosts_parse(s->arena, *text + (**text == '+'), &given, err);
     for (size_t i = 0; r == 0 && i < given.count; i++)
-        if (!words_has(&all, given.items[i]))
+        if (!words_has(&all, given.items[i]) && !words_has(&before, given.items[i]))
             return error_set(err, -EINVAL, "Invalid node name specified: %s", given.items[i]);
     return r;
 }
@@ -230,7 +232,7 @@ static int make_body(struct slurm *s, const struct words *settings, const struct
     const char *hosts = words_get(settings, "Nodes");
     int r = put_times(s, settings, former, body, err);
     if (r == 0)
-        r = check_hosts(s, &hosts, err);
+        r = check_hosts(s, &hosts, former, err);
     if (r == 0)
         r = put_list(s, hosts, former, "hosts", body, err);
     if (r == 0)
