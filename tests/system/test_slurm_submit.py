@@ -409,3 +409,15 @@ def test_a_job_may_exclude_a_node_that_is_not_listed(slurm):
     """A machine that is down for maintenance is such a node."""
     assert lines(slurm.shell("""id=$(sbatch --parsable -H -x away --wrap=true 2>err); cat err; squeue -h -j $id -o %x; scancel $id""")) == [
         "sbatch: warning: --exclude names away, which sinfo does not list now", "away"]
+
+
+def test_only_salloc_and_guests_probe_their_peer_early(slurm):
+    """Each task counts the sockets of its node's process whose next probe is due in less than ten minutes."""
+    with open("/proc/sys/net/ipv4/tcp_keepalive_time", encoding="ascii") as file:
+        if int(file.read()) < 1200:
+            pytest.skip("this machine probes all connections early")
+    assert lines(slurm.shell("""
+        early='until s=$(ss -Htnop | grep "pid=$PPID,"); ! echo "$s" | grep -qv keepalive; do sleep 0.1; done
+               echo "$s" | grep -v "[0-9][0-9]min" | grep -c keepalive; true'
+        srun -Q sh -c "$early"; salloc -Q srun sh -c "$early"
+        """)) == ["0", "2"]

@@ -326,8 +326,10 @@ static int get_call(struct slurm *s, const char *id, struct target *t, struct sl
         if (r != 0)
             return r;
         poll(&(struct pollfd){.fd = listener, .events = POLLIN}, 1, pause_ms);
-        if (take_call(listener, words_get(&t->spec, "key"), context, link))
+        if (take_call(listener, words_get(&t->spec, "key"), context, link)) {
+            slurm_link_limit_silence(link);
             return 0;
+        }
         r = pause_ms >= LOOK_MS ? find_target(s, id, t, err) : 0; // it may have ended
         if (r != 0)
             return r;

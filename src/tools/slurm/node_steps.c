@@ -309,6 +309,8 @@ static void take_frame(struct node *node, struct node_step *step, const struct s
     bool is_new = step->spec.arena == NULL;
     if ((frame->type == SLURM_ASK || frame->type == SLURM_START) && is_new) {
         step->spec = words_unpack(step->arena, frame->data, frame->size);
+        if (step->role == NODE_GUEST || words_get(&step->spec, "holder") != NULL)
+            slurm_link_limit_silence(&step->link);
         if (frame->type == SLURM_ASK)
             take_wish(node, step, &step->spec);
         else

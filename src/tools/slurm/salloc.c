@@ -61,6 +61,8 @@ static int start_holder(struct allocation *a, struct words *environment, struct 
     struct words spec = slurm_task_spec(a->s, (const char *[]){"/bin/sh", "-c", HOLDER, NULL});
     words_put(&spec, "cwd=/");
     words_add(&spec, "tasks=1");
+    words_add(&spec, "holder=1"); // the node then limits the silence, too
+    slurm_link_limit_silence(&a->link);
     slurm_link_send_words(&a->link, SLURM_START, 0, &spec);
     AUTO_BUF struct buf told = BUF_INIT;
     while (told.size < 2 || memcmp(told.data + told.size - 2, "\0\0", 2) != 0) {

@@ -109,6 +109,9 @@ struct slurm_link {
 
 // Takes `fd` over. The strings are not copied.
 void slurm_link_open(struct slurm_link *link, int fd, const struct slurm_terms *terms);
+// Lets the link break if its peer's machine is silent for ten minutes, and not after the kernel's
+// two hours. Only for salloc and guests: the jobs and steps of earlier releases outlast that.
+void slurm_link_limit_silence(const struct slurm_link *link);
 void slurm_link_close(struct slurm_link *link);
 void slurm_link_send(struct slurm_link *link, enum slurm_frame_type type, uint32_t task,
                      const void *data, size_t size);

@@ -30,8 +30,7 @@
 #define TLS_MARK "TLS1.3"
 
 enum { HEAD_SIZE = 12, PROOF_SIZE = 32, READ_SIZE = 65536, CONNECT_S = 10 };
-// A machine that is silent for ten minutes is gone. That is longer than the service waits for a
-// node.
+// Ten minutes in all. That is longer than the service waits for a node.
 enum { PROBE_AFTER_S = 60, PROBE_PAUSE_S = 30, PROBE_COUNT = 18 };
 
 static void put_frame(struct buf *out, enum slurm_frame_type type, uint32_t task, const void *data,
@@ -44,12 +43,12 @@ static void put_frame(struct buf *out, enum slurm_frame_type type, uint32_t task
 }
 
 // TCP_USER_TIMEOUT would also break the link to an srun that is stopped, or waits for its pager.
-static void probe_peer(int fd)
+void slurm_link_limit_silence(const struct slurm_link *link)
 {
+    int fd = link->fd;
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &(int){PROBE_AFTER_S}, sizeof(int));
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &(int){PROBE_PAUSE_S}, sizeof(int));
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &(int){PROBE_COUNT}, sizeof(int));
-    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
 }
 
 void slurm_link_open(struct slurm_link *link, int fd, const struct slurm_terms *terms)
@@ -57,7 +56,7 @@ void slurm_link_open(struct slurm_link *link, int fd, const struct slurm_terms *
     *link = (struct slurm_link){.fd = fd, .terms = *terms};
     fcntl(fd, F_SETFL, O_NONBLOCK);
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
-    probe_peer(fd);
+    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
     unsigned char *nonce = link->nonces[terms->is_node];
     CHECK(getrandom(nonce, SLURM_NONCE_SIZE, 0) == SLURM_NONCE_SIZE);
     memcpy(nonce, TLS_MARK, sizeof(TLS_MARK) - 1);

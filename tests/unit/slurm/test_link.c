@@ -285,22 +285,26 @@ static int option_of(int fd, int level, int name)
     return value;
 }
 
-static void test_both_ends_give_a_silent_machine_ten_minutes(void **state)
+static void test_silence_has_the_kernels_span_unless_it_is_limited(void **state)
 {
     (void)state;
-    for (int side = SRUN; side <= NODE; side++) {
-        struct slurm_link link;
-        slurm_link_open(&link, socket(AF_INET, SOCK_STREAM, 0),
-                        &(struct slurm_terms){.is_node = side == NODE});
-        int idle = option_of(link.fd, IPPROTO_TCP, TCP_KEEPIDLE);
-        int pause = option_of(link.fd, IPPROTO_TCP, TCP_KEEPINTVL);
-        int count = option_of(link.fd, IPPROTO_TCP, TCP_KEEPCNT);
-        assert_int_equal(option_of(link.fd, SOL_SOCKET, SO_KEEPALIVE), 1);
-        assert_int_equal(idle + count * pause, 10 * 60);
-        assert_true((count - 1) * pause >= 8 * 60); // an outage that begins at the first probe
-        assert_int_equal(option_of(link.fd, IPPROTO_TCP, TCP_USER_TIMEOUT), 0);
-        slurm_link_close(&link);
-    }
+    static const int names[] = {TCP_KEEPIDLE, TCP_KEEPINTVL, TCP_KEEPCNT};
+    struct slurm_link link;
+    int plain = socket(AF_INET, SOCK_STREAM, 0);
+    slurm_link_open(&link, socket(AF_INET, SOCK_STREAM, 0), &(struct slurm_terms){0});
+    assert_int_equal(option_of(link.fd, SOL_SOCKET, SO_KEEPALIVE), 1);
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+        assert_int_equal(option_of(link.fd, IPPROTO_TCP, names[i]),
+                         option_of(plain, IPPROTO_TCP, names[i]));
+    slurm_link_limit_silence(&link);
+    int idle = option_of(link.fd, IPPROTO_TCP, TCP_KEEPIDLE);
+    int pause = option_of(link.fd, IPPROTO_TCP, TCP_KEEPINTVL);
+    int count = option_of(link.fd, IPPROTO_TCP, TCP_KEEPCNT);
+    assert_int_equal(idle + count * pause, 10 * 60);
+    assert_true((count - 1) * pause >= 8 * 60); // an outage that begins at the first probe
+    assert_int_equal(option_of(link.fd, IPPROTO_TCP, TCP_USER_TIMEOUT), 0);
+    slurm_link_close(&link);
+    close(plain);
 }
 
 int main(void)
@@ -313,7 +317,7 @@ int main(void)
         cmocka_unit_test(test_an_earlier_release_passes_only_outside_a_secure_cluster),
         cmocka_unit_test(test_a_plain_frame_behind_the_hello_is_not_taken),
         cmocka_unit_test(test_srun_tells_a_server_with_a_certificate_nothing),
-        cmocka_unit_test(test_both_ends_give_a_silent_machine_ten_minutes),
+        cmocka_unit_test(test_silence_has_the_kernels_span_unless_it_is_limited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
