@@ -12,6 +12,8 @@ from test_services import fill, press
 ASKED = "dialog[open]"
 IDLE = {"id": "/e", "cmd": "sleep 1001", "cpus": 0.1, "mem": 32, "instances": 0}
 JOB = {"id": "tick", "run": {"cmd": "sleep 600", "cpus": 0.01, "mem": 32, "disk": 0}, "schedules": [{"id": "n", "cron": "0 3 1 1 *"}]}
+POD = {"id": "/pair", "scaling": {"kind": "fixed", "instances": 0},
+       "containers": [{"name": "one", "exec": {"command": {"shell": "sleep 600"}}, "resources": {"cpus": 0.1, "mem": 16}}]}
 
 
 @pytest.fixture
@@ -64,9 +66,7 @@ def test_an_apps_editor_shows_a_newer_definition(marathon, pages):
 
 
 def test_the_editors_of_jobs_and_pods_show_a_newer_definition(marathon, pages):
-    pod = {"id": "/pair", "scaling": {"kind": "fixed", "instances": 0},
-           "containers": [{"name": "one", "exec": {"command": {"shell": "sleep 600"}}, "resources": {"cpus": 0.1, "mem": 16}}]}
-    cases = [("jobs/tick", "/v1/scheduled-jobs", "/v1/jobs/tick", JOB), ("pods/pair", "/v2/pods", "/v2/pods/pair", pod)]
+    cases = [("jobs/tick", "/v1/scheduled-jobs", "/v1/jobs/tick", JOB), ("pods/pair", "/v2/pods", "/v2/pods/pair", POD)]
     for view, kind, path, first in cases:
         def saying(command, first=first):
             return json.loads(json.dumps(first).replace("sleep 600", command))
@@ -84,7 +84,7 @@ def test_the_editors_of_jobs_and_pods_show_a_newer_definition(marathon, pages):
         page.wait("!document.querySelector('dialog[open]')")
         press(page, "Edit")
         page.wait("!!document.querySelector('dialog[open]')")
-        assert marathon.ask("PUT", path + "?force=true" if first is pod else kind + "/tick", saying("sleep 602")).status == 200
+        assert marathon.ask("PUT", path + "?force=true" if first is POD else kind + "/tick", saying("sleep 602")).status == 200
         save(page, "sleep 603")
         page.wait_text("sleep 602", "document.querySelector('#newer')")
         press(page, "Change it", ASKED)  # without the tick
@@ -109,3 +109,72 @@ def test_a_quota_is_not_replaced_unseen(master, pages):
     page.wait("!document.querySelector('dialog[open]')")
     quota, = post(master.address, "/api/v1", {"type": "GET_QUOTA"}).json()["get_quota"]["status"]["configs"]
     assert quota["limits"] == {**limits, "cpus": {"value": 2.0}}
+
+
+def test_a_quota_is_saved_under_a_corrected_name(master, pages):
+    config = {"role": "eng", "limits": {"mem": {"value": 512.0}}}
+    assert post(master.address, "/api/v1", {"type": "UPDATE_QUOTA", "update_quota": {"quota_configs": [config]}}).status == 200
+    page = pages(master, "/#/roles")
+    press(page, "Set a quota")
+    fill(page, ASKED + " input", "eng")
+    fill(page, "[aria-label='At most: CPUs']", "2")
+    press(page, "Save", ASKED)
+    page.wait_text("has other values")
+    fill(page, ASKED + " input", "eng2")
+    press(page, "Save", ASKED)
+    page.wait("!document.querySelector('dialog[open]')")
+    configs = post(master.address, "/api/v1", {"type": "GET_QUOTA"}).json()["get_quota"]["status"]["configs"]
+    assert {one["role"]: one["limits"] for one in configs} == {"eng": config["limits"], "eng2": config["limits"]}
+
+
+def test_a_group_goes_only_with_the_pods_that_were_named(marathon, pages):
+    marathon.change("POST", "/v2/apps", {**IDLE, "id": "/shop/web"}, status=201)
+    for name in "/shop/db", "/shopping":
+        assert marathon.ask("POST", "/v2/pods", {**POD, "id": name}).status == 201
+    page = pages(marathon, "/#/group/shop")
+    press(page, "Delete this group")
+    page.wait_text("/shop/db", "document.querySelector('#group-pods')")
+    assert "/shopping" not in page.text(ASKED)
+    assert marathon.ask("POST", "/v2/pods", {**POD, "id": "/shop/late"}).status == 201
+    wait_for(lambda: marathon.get("/v2/deployments") == [])
+    press(page, "Delete this group", ASKED)
+    page.wait_text("/shop/late", "document.querySelector('#group-pods')")
+    assert len(marathon.get("/v2/pods")) == 3
+    page.expected = ["404.*/shop/"]  # the page asks for what has changed
+    press(page, "Delete this group", ASKED)
+    wait_for(lambda: [pod["id"] for pod in marathon.get("/v2/pods")] == ["/shopping"])
+
+
+def test_an_editor_refuses_another_id(marathon, pages):
+    marathon.change("POST", "/v2/apps", IDLE, status=201)
+    page = pages(marathon, "/#/edit/e")
+    fill(page, "[data-json]", json.dumps({**IDLE, "id": "/copy"}))
+    press(page, "See what will change")
+    page.wait_text("The id must stay /e.")
+    assert page.text("#review") is None
+    assert marathon.ask("POST", "/v1/scheduled-jobs", JOB).status == 201
+    page = pages(marathon, "/#/jobs/tick")
+    press(page, "Edit")
+    fill(page, ASKED + " textarea", json.dumps({**JOB, "id": "copy", "run": {**JOB["run"], "cmd": "true"}}))
+    press(page, "Change it", ASKED)
+    page.wait_text("The id must stay tick.")
+    assert marathon.get("/v1/jobs/tick")["run"]["cmd"] == "sleep 600"
+
+
+def test_a_late_preview_of_an_earlier_text_is_not_shown(marathon, pages):
+    marathon.change("POST", "/v2/apps", IDLE, status=201)
+    page = pages(marathon, "/#/edit/e")
+    fill(page, "#field-instances", "1")
+    page.run("""(() => { // a slow link
+        const real = window.fetch;
+        const gate = new Promise((resolve) => { window.letPass = resolve; });
+        window.fetch = (url, ...rest) => (String(url).includes('plan=true') ? gate.then(() => real(url, ...rest)) : real(url, ...rest));
+    })()""")
+    press(page, "See what will change")
+    page.wait("document.querySelector('.edit [type=submit]').disabled")
+    fill(page, "#field-mem", "48")
+    page.run("window.letPass()")
+    page.wait("!document.querySelector('.edit [type=submit]').disabled")
+    assert page.text("#review") is None
+    press(page, "See what will change")
+    page.wait_text("48", "document.querySelector('#review .changes')")

@@ -93,9 +93,10 @@ void inspection_put_json(const struct inspection *inspection, const struct marat
                          size_t listed_max, struct buf *out)
 {
     struct marathon_request member = *asker;
-    const struct trouble_view view = {.is_visible =
-                                          asker->rights == MARATHON_MEMBER ? is_hers : NULL,
+    bool is_member = asker->rights == MARATHON_MEMBER;
+    const struct trouble_view view = {.is_visible = is_member ? is_hers : NULL,
                                       .ctx = &member,
-                                      .listed_max = listed_max};
+                                      .listed_max = listed_max,
+                                      .hides_work = is_member};
     troubles_put_json(inspection->findings.troubles, &view, out);
 }

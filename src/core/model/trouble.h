@@ -112,6 +112,7 @@ struct trouble_view {
     bool (*is_visible)(void *ctx, const struct trouble *trouble);
     void *ctx;
     size_t listed_max; // of one kind; 0: TROUBLES_LISTED_MAX
+    bool hides_work;   // the reader may not see all users' work; the answer then says so
 };
 
 // Appends the answer of /troubles: worst first, then oldest first. `view` may be NULL.

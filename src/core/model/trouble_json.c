@@ -176,6 +176,8 @@ void troubles_put_json(const struct troubles *set, const struct trouble_view *vi
     json_object_close(&w);
     JSON_KEY(&w, "unknown");
     put_items(&w, items, known, count);
+    if (view != NULL && view->hides_work)
+        JSON_KEY_BOOL(&w, "hides_work", true);
     json_object_close(&w);
 }
 

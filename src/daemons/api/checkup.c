@@ -274,10 +274,7 @@ void checkup_respond(struct http_request *r, const struct troubles *set)
         return;
     }
     AUTO_BUF struct buf out = BUF_INIT;
+    view.hides_work = who.acls != NULL && !sees_all_work(&who);
     troubles_put_json(set, &view, &out);
-    if (who.acls != NULL && !sees_all_work(&who)) {
-        out.size--; // the closing brace
-        buf_puts(&out, ",\"hides_work\":true}");
-    }
     api_respond_json(r, &out);
 }

@@ -88,7 +88,7 @@ int cli_pod_find(struct cli *cli, const char *id, struct json_tree **ret_pod,
                  struct error *err); // NULL if there is no such pod
 const char *cli_pod_state(const struct json_tree *status);
 void cli_pod_add_row(struct cli *cli, struct cli_table *table, const struct json_tree *status,
-                     const struct json_tree *queue);
+                     const struct map *delayed);
 int cli_pod_info(struct cli *cli, const char *id, struct error *err);
 void cli_pod_set_instances(struct cli *cli, struct json_tree *pod, uint64_t instances);
 

@@ -111,6 +111,8 @@ static void test_the_paths_id_counts(void **state)
     world_open(&w, 0);
     expect_no_warning(&w, "PUT", "/v2/apps/x/y", APP("x/y", ""));
     expect_no_warning(&w, "PUT", "/v2/apps/x/y?force=true", "{\"id\":\"y\",\"instances\":2}");
+    expect(&w, "PUT", "/v2/apps/x/y?plan=true", "{\"id\":\"/z\",\"instances\":3}", 200,
+           "/x/y: the path's id counts");
     expect(&w, "PUT", "/v2/apps/x/y?force=true", "{\"id\":\"/z\",\"instances\":3}", 200,
            "/x/y: the path's id counts");
     expect(&w, "GET", "/v2/apps/x/y", NULL, 200, "\"instances\":3");

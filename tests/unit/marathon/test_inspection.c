@@ -731,6 +731,8 @@ static void a_member_gets_only_her_own(void **state)
     play(&w, 35);
     const struct marathon_request ann = {.rights = MARATHON_MEMBER, .user = "ann"};
     assert_string_equal(sum_up(&w, list_for(&w, &ann)), "run_never_fits 1");
+    assert_true(json_tree_is_true(list_for(&w, &ann), "hides_work"));
+    assert_false(json_tree_has(list(&w), "hides_work"));
     NAMES(&w, "app_down_no_room /bobs, app_down_no_room /admins, run_never_fits 1");
     as(&w, "ann", "POST", "/v2/apps", "{'id':'/anns','cmd':'x','cpus':64}", 201, "");
     set_roster(&w, "viewer");

@@ -32,9 +32,10 @@ export function EditRole({ role, text, done }) {
   const send = async () => {
     const name = form.name.trim();
     const present = formOf((await getJson('/dashboard/roles')).roles.find((one) => one.name === name) ?? { name });
-    const setsQuota = !isSameQuota(form, before) && !isSameQuota(form, present);
-    const setsWeight = form.weight !== before.weight && form.weight !== present.weight;
-    if ((setsQuota && !isSameQuota(before, present)) || (setsWeight && before.weight !== present.weight)) {
+    const base = before.name === name ? before : formOf({ name }); // the name may have been corrected
+    const setsQuota = !isSameQuota(form, base) && !isSameQuota(form, present);
+    const setsWeight = form.weight !== base.weight && form.weight !== present.weight;
+    if ((setsQuota && !isSameQuota(base, present)) || (setsWeight && base.weight !== present.weight)) {
       begin(present);
       throw new Error(t('The role {0} has other values than this form began with. It shows them now, so make your change again.', name));
     }

@@ -149,12 +149,24 @@ export function ChangeButton({ id, isChanging, method = 'PUT', path, body, done,
   return html`<${AskButton} ...${rest} onOpen=${open} send=${send}>${children}${force.box}<//>`;
 }
 
+/** Refuses an edited definition with another id: the service would overwrite the one that was opened. */
+export function checkSameId(text, id) {
+  let given;
+  try {
+    given = JSON.parse(text).id;
+  } catch {
+    return; // the service says what is wrong with it
+  }
+  if (typeof given === 'string' && idOf(given) !== idOf(id)) throw new Error(t('The id must stay {0}. For a copy, make a new one with this definition.', id));
+}
+
 /** A change with a definition as JSON in it. `read()` fetches the present one, which is overwritten only after it was shown. */
 export function DefinitionButton({ value, read, ...rest }) {
   const field = useRef(null);
   const [{ first, seen }, setKnown] = useState({ first: value, seen: value });
   const body = async () => {
     const text = field.current.value;
+    if (read) checkSameId(text, first.id);
     const present = read ? await read() : seen;
     if (compare(seen, present).length === 0) return text;
     setKnown({ first, seen: present });

@@ -10,7 +10,7 @@ import { t } from '../words.js';
 import { useMay } from '../parts/ask.js';
 import { Empty, Failure, PageHead, Section, Skeleton } from '../parts/bits.js';
 import { pathOf } from './data.js';
-import { Leap, TooLarge, appHref, idOf, nameOf, trailOf, useForce } from './bits.js';
+import { Leap, TooLarge, appHref, checkSameId, idOf, nameOf, trailOf, useForce } from './bits.js';
 import { Changes, Newer, Warnings, compare, definitionOf } from './compare.js';
 import { Form, put, wrong } from './form.js';
 import { Steps } from './steps.js';
@@ -34,7 +34,8 @@ function Editor({ id, opened, first, isChanging }) {
   const [text, setText] = useState(pretty(first));
   const [trouble, setTrouble] = useState(''); // of the JSON
   const [error, setError] = useState(null);
-  const [plan, setPlan] = useState(null);
+  const [lastPlan, setPlan] = useState(null);
+  const plan = lastPlan?.text === text ? lastPlan : null; // an answer may come after the text has changed
   const [isSent, setSent] = useState(false);
   const force = useForce(isChanging);
   const draft = useDraft();
@@ -64,13 +65,14 @@ function Editor({ id, opened, first, isChanging }) {
     setSent(true);
     setError(null);
     try {
+      if (!isNew) checkSameId(text, id);
       const present = isNew ? before : definitionOf((await getJson(pathOf(id))).app);
       const isPlan = wantsPlan || compare(before, present).length > 0; // an outdated preview is made again
       const query = new URLSearchParams({ ...(isNew ? {} : { partialUpdate: 'false' }), ...(isPlan ? { plan: 'true' } : {}) });
       const answer = await force.call(isNew ? 'POST' : 'PUT', `${isNew ? '/v2/apps' : pathOf(id)}?${query}`, text);
       draft.current &&= isPlan;
       setBefore(present);
-      if (isPlan) setPlan(answer);
+      if (isPlan) setPlan({ ...answer, text });
       else go(appHref(isNew ? answer.id : id).slice(1));
     } catch (reason) {
       setError(reason);

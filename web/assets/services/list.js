@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Apps and groups: a folder at a time, or, once something is searched or filtered, all apps below it.
-import { html, useMemo, useStore } from '../lib.js';
+import { html, useMemo, useState, useStore } from '../lib.js';
+import { getJson } from '../data.js';
 import { reader } from '../live.js';
 import { href, setQuery } from '../router.js';
 import { amount, megabytes, number } from '../format.js';
@@ -116,11 +117,23 @@ function Filters({ apps, states, chosen, label }) {
 
 function GroupActions({ group, apps }) {
   const member = useStore(reader)?.member;
+  const [pods, setPods] = useState([]); // the ids that the question shows
   const count = apps.length;
+  const readPods = async () => (await getJson('/v2/pods')).map((pod) => pod.id).filter((id) => isBelow(id, group));
+  const open = () => {
+    setPods([]);
+    readPods().then(setPods, () => {}); // `checkPods` tells of a failure
+  };
+  const checkPods = async () => {
+    const present = await readPods();
+    setPods(present);
+    if (present.some((id) => !pods.includes(id))) throw new Error(t('It holds pods that this question did not name. It names them now.'));
+  };
   if (group === '/' || (member !== undefined && apps.some((app) => app.user !== member))) return null;
   return html`<${ChangeButton} id=${group} text=${t('Delete this group')} title=${t('Delete {0}?', group)} submit=${t('Delete this group')} method="DELETE"
-    path=${`/v2/groups${group}`} done=${() => { location.hash = groupHref(parentOf(group)); }}>
-    <p>${tn(count, '{0} app is in it: it ends, and its definition goes.', '{0} apps are in it: they end, and their definitions go.')}</p><//>`;
+    path=${`/v2/groups${group}`} onOpen=${open} body=${checkPods} done=${() => { location.hash = groupHref(parentOf(group)); }}>
+    <p>${tn(count, '{0} app is in it: it ends, and its definition goes.', '{0} apps are in it: they end, and their definitions go.')}</p>
+    ${pods.length > 0 && html`<p id="group-pods">${t('These pods end too, and their definitions go: {0}', pods.join(', '))}</p>`}<//>`;
 }
 
 /** What is going on besides, in a line each. */

@@ -136,14 +136,15 @@ static void update_one(struct rest_call *c)
         .place = &root,
     };
     update.given = rest_body(c);
-    if (update.given == NULL || !rest_read_app(c, &update, &change) ||
-        !rest_change(c, &change, 1, NULL))
+    if (update.given == NULL || !rest_read_app(c, &update, &change))
         return;
     const char *text = json_tree_text(update.given, "id"), *own;
     if (text[0] != '\0' &&
         (id_resolve(c->arena, "/", text, &own, NULL) < 0 || !text_ends_with(c->id, own)))
         rest_warn(c, "%s: the path's id counts, and the id '%.300s' in the body does not", c->id,
                   text);
+    if (!rest_change(c, &change, 1, NULL))
+        return;
     if (is_new) {
         c->answer->status = 201;
         c->answer->location = mem_printf("/v2/apps%s", c->id);

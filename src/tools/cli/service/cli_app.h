@@ -153,10 +153,10 @@ int cli_app_wait_watching(struct cli *cli, const char *deployment, const char *p
 
 // ---- states (cli_apps.c) ----
 
-// Returns the entries of /v2/queue, or an empty list if the service does not give them.
-const struct json_tree *cli_app_queue(struct cli *cli);
 // Returns "failing" if the app's or pod's next start is delayed, and otherwise `state`.
-const char *cli_app_failing_or(const struct json_tree *queue, const char *id, const char *state);
+const char *cli_app_failing_or(const struct map *delayed, const char *id, const char *state);
+// Prints the field State of one app or pod by that rule. It asks the service for its queue.
+void cli_app_put_state(struct cli *cli, const char *id, const char *state);
 // Ends a row of cli_app_task_table.
 void cli_app_add_condition(struct cli_table *table, const struct app_task *task);
 

@@ -323,25 +323,33 @@ const char *cli_app_state(const struct json_tree *app)
                                                                : "running";
 }
 
-const struct json_tree *cli_app_queue(struct cli *cli)
+// Returns the ids of the apps and pods whose next start is delayed. The caller frees the map.
+static struct map read_delayed(struct cli *cli)
 {
+    struct map delayed = MAP_INIT;
     struct json_tree *json;
     struct error ignored; // the states are then less exact
     if (cli_app_ask(cli, "GET", "/v2/queue", NULL, &json, &ignored) != 0)
-        return json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
-    return json_tree_get(json, "queue");
-}
-
-const char *cli_app_failing_or(const struct json_tree *queue, const char *id, const char *state)
-{
-    JSON_TREE_FOREACH (queue, item) {
+        return delayed;
+    JSON_TREE_FOREACH (json_tree_get(json, "queue"), item) {
         const struct json_tree *app =
             json_tree_get(item, json_tree_has(item, "pod") ? "pod" : "app");
-        if (strcmp(json_tree_text(app, "id"), id) == 0)
-            return json_tree_number(json_tree_get(item, "delay"), "timeLeftSeconds") > 0 ? "failing"
-                                                                                         : state;
+        if (json_tree_number(json_tree_get(item, "delay"), "timeLeftSeconds") > 0)
+            map_put(&delayed, json_tree_text(app, "id"), item);
     }
-    return state;
+    return delayed;
+}
+
+const char *cli_app_failing_or(const struct map *delayed, const char *id, const char *state)
+{
+    return map_has(delayed, id) ? "failing" : state;
+}
+
+void cli_app_put_state(struct cli *cli, const char *id, const char *state)
+{
+    struct map delayed = read_delayed(cli);
+    cli_field(cli, "State", cli_app_failing_or(&delayed, id, state));
+    map_free(&delayed);
 }
 
 const char *cli_json_text(struct cli *cli, const struct json_tree *json)
@@ -385,7 +393,7 @@ static void print_apps(struct cli *cli, const struct json_tree *apps, const stru
         {"APP", CLI_COLUMN_TEXT},      {"STATE", CLI_COLUMN_STATE}, {"RUNNING", CLI_COLUMN_NUMBER},
         {"WANTED", CLI_COLUMN_NUMBER}, {"CPUS", CLI_COLUMN_NUMBER}, {"MEM", CLI_COLUMN_NUMBER},
         {"HEALTHY", CLI_COLUMN_NUMBER}};
-    const struct json_tree *queue = cli_app_queue(cli);
+    struct map delayed = read_delayed(cli);
     bool has_health = false;
     JSON_TREE_FOREACH (apps, app)
         has_health = has_health || is_checked(app);
@@ -393,7 +401,7 @@ static void print_apps(struct cli *cli, const struct json_tree *apps, const stru
     JSON_TREE_FOREACH (apps, app) {
         const char *id = json_tree_text(app, "id");
         cli_table_add(table, cli_clean(cli->arena, id));
-        cli_table_add(table, cli_app_failing_or(queue, id, cli_app_state(app)));
+        cli_table_add(table, cli_app_failing_or(&delayed, id, cli_app_state(app)));
         cli_table_addf(table, "%.0f", json_tree_number(app, "tasksRunning"));
         cli_table_addf(table, "%.0f", json_tree_number(app, "instances"));
         cli_table_add(table, cli_text_amount(cli->arena, json_tree_number(app, "cpus")));
@@ -404,10 +412,11 @@ static void print_apps(struct cli *cli, const struct json_tree *apps, const stru
             cli_table_add(table, "-");
     }
     JSON_TREE_FOREACH (pods, pod) {
-        cli_pod_add_row(cli, table, pod, queue);
+        cli_pod_add_row(cli, table, pod, &delayed);
         if (has_health)
             cli_table_add(table, "-");
     }
+    map_free(&delayed);
     cli_table_print_or(table, "There are no apps");
 }
 
@@ -496,7 +505,7 @@ static int run_app_info(struct cli *cli, struct error *err)
     const struct json_tree *failure = json_tree_get(app, "lastTaskFailure");
     const struct app_view view = cli_app_view_of(cli, json);
     cli_field(cli, "App", id);
-    cli_field(cli, "State", cli_app_failing_or(cli_app_queue(cli), id, cli_app_state(app)));
+    cli_app_put_state(cli, id, cli_app_state(app));
     cli_fieldf(cli, "Instances", "%.0f of %.0f", json_tree_number(app, "tasksRunning"),
                json_tree_number(app, "instances"));
     if (view.outdated > 0)

@@ -71,11 +71,11 @@ static double sum_of(const struct json_tree *status, const char *name)
 }
 
 void cli_pod_add_row(struct cli *cli, struct cli_table *table, const struct json_tree *status,
-                     const struct json_tree *queue)
+                     const struct map *delayed)
 {
     cli_table_add(table, cli_clean(cli->arena, json_tree_text(status, "id")));
     cli_table_add(table,
-                  cli_app_failing_or(queue, json_tree_text(status, "id"), cli_pod_state(status)));
+                  cli_app_failing_or(delayed, json_tree_text(status, "id"), cli_pod_state(status)));
     cli_table_addf(table, "%zu", count_instances(status, "STABLE"));
     cli_table_addf(table, "%.0f", wanted(status));
     cli_table_add(table, cli_text_amount(cli->arena, sum_of(status, "cpus")));
@@ -115,9 +115,7 @@ int cli_pod_info(struct cli *cli, const char *id, struct error *err)
     }
     const struct json_tree *last = json_tree_get(status, "terminationHistory")->first;
     cli_field(cli, "Pod", json_tree_text(status, "id"));
-    cli_field(cli, "State",
-              cli_app_failing_or(cli_app_queue(cli), json_tree_text(status, "id"),
-                                 cli_pod_state(status)));
+    cli_app_put_state(cli, json_tree_text(status, "id"), cli_pod_state(status));
     cli_fieldf(cli, "Instances", "%zu of %.0f", count_instances(status, "STABLE"), wanted(status));
     cli_field(cli, "Version", json_tree_text(json_tree_get(status, "spec"), "version"));
     if (last != NULL)
