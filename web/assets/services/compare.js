@@ -22,7 +22,7 @@ export function flatten(value, path = '') {
 /** [{path, before, after}], the values as text or undefined. */
 export function compare(before, after) {
   const old = new Map(isTree(before) ? flatten(before) : []);
-  const now = new Map(flatten(after));
+  const now = new Map(isTree(after) ? flatten(after) : []);
   return [...new Set([...old.keys(), ...now.keys()])]
     .filter((path) => JSON.stringify(old.get(path)) !== JSON.stringify(now.get(path)))
     .map((path) => ({ path, before: old.get(path), after: now.get(path) }));
