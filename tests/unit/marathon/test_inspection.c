@@ -659,11 +659,25 @@ static void a_run_that_needs_a_deactivated_agent_is_named(void **state)
     finish(&w);
 }
 
+static void a_rest_that_chance_explains_is_not_named(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    expect_answer(&w, "POST", "/v1/runs", "{'array':'1-100','run':{'cmd':'picky','cpus':4}}", 201,
+                  "");
+    play(&w, 30);
+    expect_answer(&w, "GET", "/v2/rests", "", 200, "\"failures\":3");
+    NAMES(&w, "");
+    play(&w, 200);
+    NAMES(&w, "agent_rests_from a0");
+    finish(&w);
+}
+
 static void a_resting_agent_is_named_until_it_is_woken(void **state)
 {
     struct world w;
     begin(&w, 2, state);
-    expect_answer(&w, "POST", "/v1/runs", "{'array':'1-20','run':{'cmd':'picky','cpus':2}}", 201,
+    expect_answer(&w, "POST", "/v1/runs", "{'array':'1-20','run':{'cmd':'picky','cpus':0.5}}", 201,
                   "");
     play(&w, 15);
     NAMES(&w, "agent_rests_from a0");
@@ -829,6 +843,7 @@ int main(void)
         cmocka_unit_test(a_run_that_keeps_its_job_from_starting_is_named),
         cmocka_unit_test(runs_that_can_never_start_are_named),
         cmocka_unit_test(a_run_that_needs_a_deactivated_agent_is_named),
+        cmocka_unit_test(a_rest_that_chance_explains_is_not_named),
         cmocka_unit_test(a_resting_agent_is_named_until_it_is_woken),
         cmocka_unit_test(ordinary_work_raises_nothing),
         cmocka_unit_test(a_inspection_goes_in_slices_while_work_changes),

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Each rest of an agent is a trouble.
+// A rest of an agent is a trouble, unless chance explains it.
 
 #include "base/text.h"
 #include "marathon/instances/blame_parts.h"
 #include "marathon/state/findings.h"
+
+// A run of which each fifth element fails begins with three failures on one agent in 125.
+enum { TELLING_STREAK = 5 };
 
 // `work_id` is NULL for a rest from all work.
 static void raise_rest(struct findings *f, const char *agent_id, const char *work_id,
@@ -12,6 +15,8 @@ static void raise_rest(struct findings *f, const char *agent_id, const char *wor
 {
     f->looks--;
     if (streak->rests_since_ms == 0)
+        return;
+    if (work_id != NULL && streak->count < TELLING_STREAK)
         return;
     const struct known_agent *agent = map_get(&f->marathon->blame->agents, agent_id);
     AUTO_FREE char *key = mem_printf("%s%s", agent_id, work_id != NULL ? work_id : "");
