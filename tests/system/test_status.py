@@ -259,6 +259,17 @@ def test_the_manual_has_each_kind():
     assert len(kinds) > 30 and [kind for kind in kinds if "`%s`" % re.sub("^app_(down|short)_", "", kind) not in page] == []
 
 
+def test_remedies_name_only_flags_that_their_commands_have():
+    with open(ROOT + "/src/core/model/trouble_kinds.h", encoding="utf-8") as file:
+        table = re.sub(r'"\s*\\\n\s*"', "", file.read())
+    with open(ROOT + "/docs/cli.md", encoding="utf-8") as file:
+        sections = dict(re.findall(r"^#+ (mesos [a-z -]+)\n(.*?)(?=^#|\Z)", file.read(), re.M | re.S))
+    used = [(command, flag) for command, rest in re.findall(r'[`"](mesos(?: [a-z][a-z-]*){1,2})([^`"]*)', table)
+            for flag in re.findall(r" (--[a-z-]+)", rest)]
+    assert len(used) > 4
+    assert [(command, flag) for command, flag in used if not re.search(r"^\| `(-\w, )?%s[`=\[]" % flag, sections[command], re.M)] == []
+
+
 def test_what_it_cannot_ask_is_never_well(cluster, master, agent):
     nobody = "127.0.0.1:%d" % find_port()
     assert nobody in Status(cluster, nobody).wait(UNREACHABLE, "no_master_found")["no_master_found"]["text"]

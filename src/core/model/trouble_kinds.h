@@ -372,12 +372,12 @@
       "mesos app info {0}")                                                                        \
     K(DEPLOYMENTS_FULL, "deployments_full", WARNING, "service",                                    \
       "{1} deployments are running, which is the most that may. Nobody can start another.",        \
-      "Mend the apps whose deployments do not end. As a last resort, `mesos app delete --force` "  \
+      "Mend the apps whose deployments do not end. As a last resort, `mesos app delete` "          \
       "frees a place, and ends that app.",                                                         \
       "mesos app list")                                                                            \
     K(DEPLOYMENTS_NEARLY_FULL, "deployments_nearly_full", WARNING, "service",                      \
       "{1} deployments are running, of at most {2}. Only admins can start another.",               \
-      "Mend the apps whose deployments do not end. As a last resort, `mesos app delete --force` "  \
+      "Mend the apps whose deployments do not end. As a last resort, `mesos app delete` "          \
       "frees a place, and ends that app.",                                                         \
       "mesos app list")                                                                            \
     K(JOB_FAILING, "job_failing", WARNING, "job",                                                  \

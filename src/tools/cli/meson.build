@@ -33,6 +33,7 @@ command_lib = static_library('meseta-command', files(
   'move/cli_move.c', 'move/cli_move_flags.c', 'move/cli_move_look.c', 'move/cli_move_plan.c', 'move/cli_move_rights.c',
   'move/cli_move_settings.c', 'move/cli_move_tasks.c',
   'status/cli_status.c', 'status/may_stop.c', 'status/roll_call.c', 'status/service_list.c',
+  'status/inquiry_machines.c', 'status/inquiry_quorums.c', 'status/inquiry_service.c', 'status/inquiry_tasks.c',
   'packages/cli_package_changes.c', 'packages/cli_package_needs.c', 'packages/cli_package_remove.c',
   'packages/cli_package_update.c', 'packages/cli_packages.c',
   'cli_log.c', 'service/cli_app_change.c', 'service/cli_app_diff.c', 'service/cli_app_exec.c', 'service/cli_app_failure.c',

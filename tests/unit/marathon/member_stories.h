@@ -57,6 +57,15 @@ static inline void close_cluster(struct world *w)
     roster = roster_free(roster);
 }
 
+// No agent has room for them, so each keeps its deployment.
+static inline void add_large_apps(struct world *w, const char *login, int from, int to, int status,
+                                  const char *words)
+{
+    for (int i = from; i < to; i++)
+        as(w, login, "POST", "/v2/apps", FORMAT(w, "{'id':'/%s%d','cmd':'x','cpus':64}", login, i),
+           status, words);
+}
+
 static inline void fail_task(struct world *w, struct world_task *task)
 {
     task->message = "HUSH";

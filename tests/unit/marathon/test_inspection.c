@@ -4,6 +4,7 @@
 // ordinary work raises none. Also /v1/stakes.
 
 #include "marathon/inspection.h"
+#include "marathon/instances/node_list.h"
 #include "member_stories.h"
 
 #define HEALTH(failures)                                                                           \
@@ -416,12 +417,23 @@ static void a_job_that_fits_no_agent_is_named_at_once(void **state)
     finish(&w);
 }
 
-static void add_large_apps(struct world *w, const char *login, int from, int to, int status,
-                           const char *words)
+static void an_agent_of_unknown_size_may_fit_a_job(void **state)
 {
-    for (int i = from; i < to; i++)
-        as(w, login, "POST", "/v2/apps", FORMAT(w, "{'id':'/%s%d','cmd':'x','cpus':64}", login, i),
-           status, words);
+    struct world w;
+    begin(&w, 1, state);
+    put_job(&w, "POST",
+            "'cmd':'serve','cpus':0.1,'placement':{'constraints':"
+            "[{'attribute':'hostname','operator':'EQ','value':'a1'}]}");
+    run_job(&w);
+    play(&w, 20);
+    NAMES(&w, "job_never_fits j");
+    const char *text =
+        requote(&w, "{'slaves':[],'recovered_slaves':[{'id':'a1','hostname':'a1'}]}");
+    struct node_list *nodes = node_list_new();
+    assert_int_equal(node_list_read(nodes, text, strlen(text), NULL), 0);
+    marathon_take_nodes(w.core, nodes, w.now);
+    assert_null(strstr(sum_up(&w, list(&w)), "job_never_fits"));
+    finish(&w);
 }
 
 static bool lists(struct world *w, const char *names)
@@ -839,6 +851,7 @@ int main(void)
         cmocka_unit_test(a_missed_start_is_named_until_the_job_runs),
         cmocka_unit_test(a_job_without_room_is_named_until_it_runs),
         cmocka_unit_test(a_job_that_fits_no_agent_is_named_at_once),
+        cmocka_unit_test(an_agent_of_unknown_size_may_fit_a_job),
         cmocka_unit_test(no_member_takes_all_deployments_or_the_whole_list),
         cmocka_unit_test(a_run_that_keeps_its_job_from_starting_is_named),
         cmocka_unit_test(runs_that_can_never_start_are_named),

@@ -557,6 +557,41 @@ static void test_a_job_waits_for_a_forgotten_agent(void **state)
     close_cluster(&w);
 }
 
+static void test_a_member_without_a_place_can_give_resources_back(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/web','cmd':'x','cpus':0.1,'instances':3}", 201, "");
+    as(&w, "bob", "POST", "/v2/apps", "{'id':'/shop','cmd':'x','cpus':0.1}", 201, "");
+    world_turn(&w, 50);
+    add_large_apps(&w, "bob", 0, 50, 201, "");
+    add_large_apps(&w, "zoe", 0, 40, 201, "");
+    as(&w, "ann", "PUT", "/v2/apps/web", "{'instances':4}", 403, "kept for admins");
+    as(&w, "ann", "PUT", "/v2/apps/web", "{'instances':2,'cmd':'y'}", 403, "kept for admins");
+    as(&w, "ann", "PUT", "/v2/apps/web", "{'instances':2}", 200, "");
+    as(&w, "bob", "DELETE", "/v2/apps/shop", "", 200, ""); // beyond his half
+    world_turn(&w, 50);
+    add_large_apps(&w, "zoe", 40, 45, 201, "");
+    as(&w, "ann", "DELETE", "/v2/apps/web", "", 403, "kept for admins");
+    as(&w, "zoe", "DELETE", "/v2/apps/zoe0?force=true", "", 200, "");
+    world_turn(&w, 50);
+    as(&w, "ann", "DELETE", "/v2/apps/web", "", 200, "");
+    close_cluster(&w);
+}
+
+static void test_one_of_few_places_is_kept_for_admins(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    w.options.deployments_max = 8;
+    world_crash(&w);
+    add_large_apps(&w, "bob", 0, 4, 201, "");
+    add_large_apps(&w, "ann", 0, 3, 201, "");
+    add_large_apps(&w, "ann", 3, 4, 403, "kept for admins");
+    add_large_apps(&w, "zoe", 0, 1, 201, "");
+    close_cluster(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -575,6 +610,8 @@ int main(void)
         cmocka_unit_test(test_a_login_travels_as_a_secret),
         TWICE(test_nothing_starts_for_a_removed_member),
         cmocka_unit_test(test_a_job_waits_for_a_forgotten_agent),
+        cmocka_unit_test(test_a_member_without_a_place_can_give_resources_back),
+        cmocka_unit_test(test_one_of_few_places_is_kept_for_admins),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

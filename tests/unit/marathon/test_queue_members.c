@@ -222,6 +222,7 @@ static void test_warnings_about_reservations(void **state)
     reserve(&w, ",'users':['bob']", "2 waiting runs can no longer start");
     as(&w, "zoe", "DELETE", "/v1/queue/reservations/course", "", 204, "");
     expect_warning(&w, "1 waiting run can no longer start");
+    expect_warning(&w, "`mesos queue list` shows which");
     close_cluster(&w);
 }
 

@@ -80,7 +80,7 @@ export default {
   'There are active job runs. Override with stopCurrentJobRuns=true': 'Há execuções ativas deste job. Force com stopCurrentJobRuns=true',
   '\'{0}\' would have the same name in the DNS as \'{1}\', which is another user\'s. Choose another id': '\'{0}\' teria no DNS o mesmo nome que \'{1}\', que é de outro usuário. Escolha outro id',
   '{0} deployments are running, and the other places are kept for admins: wait for some to end': 'Há {0} implantações em andamento, e as outras vagas são dos administradores: espere algumas terminarem',
-  '{0} deployments of your apps are running, which is the most for a member: wait for some to end, or delete an app with force': 'Há {0} implantações dos seus apps em andamento, que é o máximo para um membro: espere algumas terminarem, ou exclua um app à força',
+  '{0} deployments of your apps are running, which is the most for a member: wait for some to end, roll one back, or delete its apps': 'Há {0} implantações dos seus apps em andamento, que é o máximo para um membro: espere algumas terminarem, reverta uma, ou exclua os apps dela',
   '{0} deployments are running, which is the most that may: wait for some to end': 'Há {0} implantações em andamento, que é o máximo: espere algumas terminarem',
   'Deployment \'{0}\' does not wait: it goes on by itself': 'A implantação \'{0}\' não está esperando: ela continua sozinha',
   'Run {0} may not start again: it has sbatch\'s --no-requeue, or is of srun or salloc. Submit it anew': 'A execução {0} não pode recomeçar: ela tem o --no-requeue do sbatch, ou veio de srun ou salloc. Envie-a de novo',

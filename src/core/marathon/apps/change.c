@@ -148,7 +148,24 @@ static void answer_locked(const struct map *found, struct marathon_answer *answe
 
 size_t change_places_for_members(const struct marathon *m)
 {
-    return m->options.deployments_max - m->options.deployments_max / 10;
+    size_t most = m->options.deployments_max;
+    return most > 1 ? most - (most + 9) / 10 : most;
+}
+
+// Returns whether the set does nothing but remove apps and scale them down.
+static bool only_shrinks(const struct marathon *m, const struct change_set *set)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        const struct change *change = &set->changes[i];
+        if (change->type == PLAN_NONE || change->definition == NULL)
+            continue;
+        const struct app *app = app_find(m, change->id);
+        if (change->type != PLAN_SCALE || app == NULL)
+            return false;
+        if (change->definition->instances >= app->current.definition->instances)
+            return false;
+    }
+    return true;
 }
 
 // A member's deployment has only her own apps, so one of them tells.
@@ -163,19 +180,23 @@ static bool is_deployment_of(const struct deployment *d, const char *user)
 }
 
 // Returns whether the member may take one more place. If not, it has set an error response.
-static bool check_member(const struct marathon *m, const char *user, struct marathon_answer *answer)
+static bool check_member(const struct marathon *m, const struct change_set *set,
+                         struct marathon_answer *answer)
 {
     size_t all = m->apps->deployments.count, own = 0;
+    size_t most = m->options.deployments_max, places = change_places_for_members(m);
+    // She must be able to give resources back. That can get stuck too, so admins keep some places.
+    size_t extra = only_shrinks(m, set) ? (most - places) / 2 : 0;
     MAP_FOREACH (&m->apps->deployments, entry)
-        own += is_deployment_of(entry->value, user);
-    if (2 * own >= m->options.deployments_max) {
+        own += is_deployment_of(entry->value, set->member);
+    if (2 * own >= most + 2 * extra) {
         marathon_answer_error(answer, 403,
                               "%zu deployments of your apps are running, which is the most for a "
-                              "member: wait for some to end, or delete an app with force",
+                              "member: wait for some to end, roll one back, or delete its apps",
                               own);
         return false;
     }
-    if (all >= change_places_for_members(m)) {
+    if (all >= places + extra) {
         marathon_answer_error(answer, 403,
                               "%zu deployments are running, and the other places are kept for "
                               "admins: wait for some to end",
@@ -219,7 +240,7 @@ static bool check_locks(const struct marathon *m, const struct change_set *set,
     if (is_locked || is_full)
         return false;
     bool takes_a_place = others == m->apps->deployments.count; // it replaces no deployment
-    return set->member == NULL || !takes_a_place || check_member(m, set->member, answer);
+    return set->member == NULL || !takes_a_place || check_member(m, set, answer);
 }
 
 // Takes what the change sets away from other deployments. They go on with the rest of their lists.

@@ -40,7 +40,7 @@ struct change_set {
 // Applies the changes and starts a deployment, whose id goes into the response. Returns false if
 // nothing was changed; the response then says why.
 bool change_make(struct marathon *m, struct change_set *set, struct marathon_answer *answer);
-// A member starts no deployment while so many run. The other places are kept for admins.
+// While so many run, a member can at most delete and scale down. The rest is kept for admins.
 size_t change_places_for_members(const struct marathon *m);
 // Rolls the deployment back by starting a new one.
 bool deployment_revert(struct marathon *m, struct deployment *d, struct marathon_answer *answer);

@@ -150,10 +150,15 @@ static const char *tell_misfit(struct findings *f, const struct spec *spec, stru
     struct amounts most = {0};
     size_t suiting = 0;
     MAP_FOREACH (nodes_all(f->marathon), entry) {
+        const struct node *node = entry->value;
         f->looks--;
-        if (!node_suits(f->marathon, entry->value, spec))
+        if (!node_suits(f->marathon, node, spec))
             continue;
-        const struct amounts room = node_most(entry->value, spec->role);
+        if (amounts_are_zero(node->total) && node->is_lost)
+            continue;
+        if (amounts_are_zero(node->total))
+            return NULL; // its size is not known, as after a failover
+        const struct amounts room = node_most(node, spec->role);
         if (amounts_are_zero(amounts_rest(size, room)))
             return NULL;
         most = amounts_sum(most, amounts_rest(room, most));

@@ -182,7 +182,7 @@ static void warn_of_stranded(struct rest_call *c, const struct run **booked)
     if (count > 0)
         rest_warn(c,
                   "%zu waiting %s can no longer start, for lack of a reservation. Change or cancel "
-                  "%s; `mesos queue list` shows the reason Reservation",
+                  "%s; `mesos queue list` shows which",
                   count, count == 1 ? "run" : "runs", count == 1 ? "it" : "them");
 }
 

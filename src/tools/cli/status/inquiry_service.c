@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the stop would cost the service's apps and jobs, by its own word.
+
+#include "base/text.h"
+#include "cli/cli_parts.h"
+#include "cli/status/inquiry.h"
+
+enum { TARGET_SIZE_MAX = 6000 }; // of one question to the service; proxies take that
+
+struct app_stake {
+    const struct json_tree *json; // of the first answer that names it
+    long long here;               // instances, by all answers
+};
+
+// The service hears of a disconnected agent only after a minute, so the master's word counts. It
+// names only the first agents. The others count if all of those serve.
+static int64_t count_left(const struct inquiry *q, const struct json_tree *app)
+{
+    const struct json_tree *named = json_tree_get(app, "readyOn");
+    size_t left = 0;
+    JSON_TREE_FOREACH (named, agent)
+        left += agent->text != NULL && map_has(&q->serving, agent->text);
+    return left > 0 && left == named->count ? json_tree_integer(app, "readyElsewhere")
+                                            : (int64_t)left;
+}
+
+static void check_app(struct inquiry *q, const struct app_stake *stake)
+{
+    const struct json_tree *app = stake->json;
+    const char *id = json_tree_text(app, "id");
+    const char *drain =
+        q->has_other_work ? NULL : inquiry_command(q, "drain", json_tree_text(app, "agentId"));
+    const char *but = q->has_other_work ? ", but ends the other work there" : "";
+    long long here = stake->here, left = count_left(q, app);
+    bool is_low = left < json_tree_integer(app, "readyNeeded");
+    const char *low = is_low ? ", which is below its minimumHealthCapacity" : "";
+    bool has_volumes = json_tree_is_true(app, "hasVolumes");
+    if (json_tree_is_true(app, "isDaemon"))
+        return;
+    if (left <= 0 && has_volumes)
+        inquiry_find(
+            q, WEIGHT_NO, "volume", NULL,
+            "%s has its volumes there, and no ready instance elsewhere. It would be down until "
+            "the machine is back.",
+            id);
+    else if (left <= 0)
+        inquiry_find(q, WEIGHT_NO, "only_instance", drain,
+                     "%s has no ready instance elsewhere. A drain moves it first%s.", id, but);
+    else if (has_volumes)
+        inquiry_find(
+            q, WEIGHT_NOTE, "volume", NULL,
+            "%s keeps %lld of %lld instances%s. The rest wait for the machine, since their "
+            "volumes are there.",
+            id, left, left + here, low);
+    else
+        inquiry_find(q, WEIGHT_NOTE, "instances", drain,
+                     "%s keeps %lld of %lld instances%s. A drain moves the rest first%s.", id, left,
+                     left + here, low, but);
+}
+
+void inquiry_check_apps(struct inquiry *q)
+{
+    if (q->apps.count > 0)
+        inquiry_drop_silent_agents(q);
+    MAP_FOREACH (&q->apps, entry)
+        check_app(q, entry->value);
+}
+
+void inquiry_check_jobs(struct inquiry *q)
+{
+    MAP_FOREACH (&q->told, entry) {
+        long long count = json_tree_integer(entry->value, "jobs");
+        if (count <= 0)
+            continue;
+        q->has_other_work = true;
+        inquiry_find(q, WEIGHT_NO, "jobs", inquiry_command(q, "deactivate", entry->key),
+                     "%lld running job%s would be lost. " LET_IT_EMPTY, count,
+                     count == 1 ? "" : "s");
+    }
+}
+
+static void take_stakes(struct inquiry *q, const struct json_tree *json)
+{
+    q->service_id = json_tree_text(json, "frameworkId");
+    JSON_TREE_FOREACH (json_tree_get(json, "agents"), agent)
+        map_put(&q->told, json_tree_text(agent, "id"), (void *)agent);
+    JSON_TREE_FOREACH (json_tree_get(json, "apps"), app) {
+        struct app_stake *stake = map_get(&q->apps, json_tree_text(app, "id"));
+        if (stake == NULL) {
+            stake = arena_zalloc(q->cli->arena, sizeof(*stake));
+            stake->json = app;
+            map_put(&q->apps, json_tree_text(app, "id"), stake);
+        }
+        stake->here += json_tree_integer(app, "instances");
+    }
+}
+
+// Any service that knows a leader passes the question on. Returns whether one has answered.
+static bool ask_for_stakes(struct inquiry *q, const char *target)
+{
+    struct cli *cli = q->cli;
+    DAEMONS_FOREACH(q->roll, true, one)
+    {
+        struct cli_request request = {.method = "GET",
+                                      .address = &one->address,
+                                      .target = target,
+                                      .timeout_ms = q->roll->timeout_ns / NS_PER_MS};
+        struct cli_answer answer;
+        struct json_tree *json;
+        roll_call_log_in(q->roll, &request);
+        if (!one->leads || cli_http_ask(cli, &request, &answer, NULL) != 0 || answer.status != 200)
+            continue;
+        if (json_tree_read(cli->arena, answer.body, answer.size, &json, NULL) != 0)
+            continue;
+        take_stakes(q, json);
+        return true;
+    }
+    return false;
+}
+
+// On an agent without an answer, the service's tasks count like those of any framework.
+void inquiry_ask_service(struct inquiry *q)
+{
+    AUTO_BUF struct buf target = BUF_INIT;
+    size_t left = q->stopping.count;
+    MAP_FOREACH (&q->stopping, entry) {
+        buf_puts(&target, target.size == 0 ? "/v1/stakes?agent=" : "&agent=");
+        text_percent_encode(&target, entry->key);
+        if (--left > 0 && target.size < TARGET_SIZE_MAX)
+            continue;
+        if (!ask_for_stakes(q, target.data))
+            return;
+        buf_clear(&target);
+    }
+}
