@@ -149,7 +149,10 @@ void troubles_put_json(const struct troubles *set, const struct trouble_view *vi
     }
     const struct trouble_entry *hidden = find_hidden(set, view);
     char id[] = "service_hidden:cluster";
-    struct trouble_entry stand_in = {.facts = {TROUBLE_SERVICE_HIDDEN, "cluster"}, .id = id};
+    struct trouble_entry stand_in = {
+        .facts = {.kind = TROUBLE_SERVICE_HIDDEN, .subject = "cluster"},
+        .id = id,
+    };
     if (hidden != NULL) {
         stand_in.facts.since_ns = hidden->facts.since_ns;
         buf_append(&gathered, &(struct item){.entry = &stand_in}, sizeof(struct item));
