@@ -161,6 +161,55 @@ static void test_an_agent_with_a_long_run_is_no_stand_in(void **state)
     world_close(&w);
 }
 
+// The first plan is for an agent that dan blocks. bob's run needs the two others, which drain one
+// after the other. So their offers do not come together.
+static void drain_for_a_second_plan(void **state, const char *first_user, int anns_limit_s)
+{
+    const char *pin = ",'placement':{'constraints':[{'attribute':'@hostname','operator':'IS',"
+                      "'value':'a0'}]}";
+    struct world w;
+    open_world(&w, 1, state);
+    job(&w, "dan", 3, 0, "");
+    world_turn(&w, 3);
+    world_add_agent(&w);
+    world_add_agent(&w);
+    job(&w, "ann", 2, anns_limit_s, MANY);
+    world_turn(&w, 3);
+    skip_time(&w, 5);
+    unsigned first = submit(
+        &w, FORMAT(&w, ",'user':'%s','cpus':4,'maxCompletionTime':300%s", first_user, pin), "");
+    unsigned bob = job(&w, "bob", 4, 5 * MINUTE, ",'nodes':2");
+    IS(&w, first, "Resources");
+    for (int i = 0; i < 3; i++) {
+        skip_time(&w, 3);
+        end_oldest(&w, "ann");
+    }
+    assert_int_equal(count_of(&w, "ann"), 1);
+    struct world_agent *drained = &w.agents[3 - w.tasks[w.task_count - 1].agent];
+    skip_time(&w, 3);
+    drained->is_offered = true; // its offer is on the way
+    end_oldest(&w, "ann");
+    assert_int_equal(count_of(&w, "ann"), 0);
+    drained->is_offered = false;
+    w.wants_offers = true;
+    world_turn(&w, 3);
+    IS(&w, bob, "RUNNING");
+    world_close(&w);
+}
+
+// bob's run is short enough to pass the first plan, but that must not cost it its own.
+static void test_a_later_plan_keeps_the_agents_that_have_drained(void **state)
+{
+    drain_for_a_second_plan(state, "cid", MINUTE);
+    drain_for_a_second_plan(state, "cid", 0);
+}
+
+static void test_her_second_run_gets_a_plan_though_no_offer_holds_it(void **state)
+{
+    drain_for_a_second_plan(state, "bob", MINUTE);
+    drain_for_a_second_plan(state, "bob", 0);
+}
+
 // ---- the past ----
 
 static void use_for_weeks(struct world *w, const char *user)
@@ -699,6 +748,8 @@ int main(void)
         TWICE(test_one_users_runs_keep_their_order),
         cmocka_unit_test(test_users_with_whole_clusters_share_the_time),
         cmocka_unit_test(test_an_agent_with_a_long_run_is_no_stand_in),
+        cmocka_unit_test(test_a_later_plan_keeps_the_agents_that_have_drained),
+        cmocka_unit_test(test_her_second_run_gets_a_plan_though_no_offer_holds_it),
         cmocka_unit_test(test_who_has_used_little_goes_first),
         cmocka_unit_test(test_a_heavy_past_still_gets_something),
         cmocka_unit_test(test_running_work_is_use_also_for_a_new_leader),

@@ -294,6 +294,10 @@ static bool fits_gap(struct round *r, struct line *line, bool is_sure)
             round_note_failure(r, line);
     }
     r->fills_gaps = false;
+    // If its nodes are free in turn, it needs no gap and lacks only their offers. It then needs its
+    // plan, or later runs would fill what has drained for it before those come.
+    if (fits && is_sure && line->want.nodes > 1)
+        return !has_free_sites(r, line);
     return fits;
 }
 
@@ -368,7 +372,9 @@ static struct line *serve(struct walk *w, struct line *line)
     if (share->passed_lines++ >= w->depth)
         return NULL;
     if (!round_has_room(r, &share->least)) {
-        if (share->plan_tries > 0 || r->waiting_count == PLAN_TRIES_MAX)
+        // None of her runs can start, but her second one may need a plan on other nodes.
+        bool has_tried = share->plan_tries > 0 && share->passed_lines >= TRIES_PER_USER_MAX;
+        if (has_tried || r->waiting_count == PLAN_TRIES_MAX)
             return NULL;
     }
     return line_at(line->in_share.next);
