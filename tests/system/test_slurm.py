@@ -219,7 +219,12 @@ def test_scontrol_goes_on_after_a_job_that_it_cannot_change(slurm):
 
 def test_a_script_succeeds_although_it_leaves_a_step_behind(slurm):
     assert slurm.shell("""id=$(submit -N2 -o out --wrap='srun sh -c "touch began.\\$SLURM_NODEID; exec sleep 1000" &
-        until [ -e began.0 -a -e began.1 ]; do sleep 0.1; done'); ended $id; states $id""") == "COMPLETED|0:0\n"
+        until [ -e began.0 -a -e began.1 ]; do sleep 0.1; done'); ended $id; states $id; cat out""") == "COMPLETED|0:0\n"
+
+
+def test_a_job_that_may_not_start_again_gets_no_advice_to_requeue(slurm):
+    assert slurm.shell("""id=$(submit --no-requeue --wrap=false); ended $id; $MESOS job info $id | grep '^To run'""",
+                       MESOS=MESOS) == "To run what failed again, submit it anew: this run cannot be requeued\n"
 
 
 def test_a_script_succeeds_although_its_user_has_terminated_a_step(slurm):
@@ -234,6 +239,21 @@ def test_a_script_does_not_succeed_after_its_first_node_has_cancelled_a_step(slu
         id=$(submit -N$NODES -o out --wrap='trap : TERM; srun sh step; exit 0'); await "ls began.0 began.$((NODES - 1))"
         $MESOS -q job signal $FLAGS TERM $id; ended $id; states $id; grep -c 'has not succeeded' out""",
                        MESOS=MESOS, NODES=str(nodes), FLAGS=flags) == "FAILED|0:15\n1\n"
+
+
+@pytest.mark.parametrize("nodes", [1, 2])
+def test_a_script_does_not_succeed_after_its_first_node_has_refused_a_step(slurm, nodes):
+    assert slurm.shell("""id=$(submit -N$NODES -o out --wrap='trap "" TERM; touch began; until grep -q CANCELLED out; do sleep 0.1; done
+        srun touch ran; exit 0'); await 'ls began'
+        $MESOS -q job signal TERM $id; ended $id; states $id; grep -c 'job is ending\\|has not succeeded' out; test ! -e ran""",
+                       MESOS=MESOS, NODES=str(nodes)) == "FAILED|0:15\n2\n"
+
+
+@pytest.mark.soak  # srun waits a minute for the node
+def test_a_script_does_not_succeed_after_another_node_has_refused_a_step(slurm):
+    assert slurm.shell("""echo '[ $SLURM_NODEID = 0 ] || echo $MESOS_SLURM_PID > pid' > step
+        id=$(submit -N2 -o out --wrap='srun sh step; kill $(cat pid); while kill -0 $(cat pid); do sleep 0.1; done
+        srun true; touch tried'); until [ -e tried ]; do sleep 1; done; ended $id; states $id""", 180) == "FAILED|0:15\n"
 
 
 def test_a_script_without_a_step_decides_how_it_ends_after_sigterm(slurm):

@@ -436,6 +436,7 @@ static void terminate(struct node *node, bool is_out_of_time)
         dprintf(node->notes, "slurmstepd-%s: error: *** JOB %s %s ***\n", node->name, node->job,
                 what);
     node_steps_tell(node, what);
+    node->is_ending = true;
     node->is_out_of_time |= is_out_of_time;
     if (!is_out_of_time)
         node_steps_break(node);
@@ -455,30 +456,26 @@ static void reap(struct node *node)
     }
 }
 
-// Returns true if the job was told to end. The executor queues SIGTERM at the time limit, and
-// kills all after the grace period.
-static bool take_signals(struct node *node, int fd, bool may_call)
+// The executor queues SIGTERM at the time limit, and kills all after the grace period.
+static void take_signals(struct node *node, int fd, bool may_call)
 {
-    bool is_ending = false;
     for (struct signalfd_siginfo info; read(fd, &info, sizeof(info)) == sizeof(info);) {
         if (info.ssi_signo == SIGCHLD) {
             reap(node);
         } else if (info.ssi_signo == SIGTERM) {
             terminate(node, info.ssi_code == SI_QUEUE);
-            is_ending = true;
         } else if (info.ssi_signo == SLURM_CARRIER) {
             send_signal(node, info.ssi_int / SLURM_TARGET_UNIT, info.ssi_int % SLURM_TARGET_UNIT);
         } else if (info.ssi_signo == SLURM_CALL_ADDRESS && info.ssi_code == SI_QUEUE) {
             node->call[0] = info.ssi_int;
         } else if (info.ssi_signo == SLURM_CALL_PORT && info.ssi_code == SI_QUEUE) {
             node->call[1] = info.ssi_int;
-            if (may_call && !is_ending)
+            if (may_call && !node->is_ending)
                 call_guest(node);
         } else if (info.ssi_signo != SIGPIPE) {
             send_signal(node, SLURM_TO_SCRIPT, (int)info.ssi_signo);
         }
     }
-    return is_ending;
 }
 
 static int64_t now_ms(void)
@@ -501,11 +498,11 @@ static void tell_of_memory(struct node *node)
 }
 
 // Steps get their grace period. When a script ends by itself, its steps end with it.
-static bool has_work(const struct node *node, bool is_ending)
+static bool has_work(const struct node *node)
 {
-    if (!node->is_over && !(is_ending && node->rank > 0))
+    if (!node->is_over && !(node->is_ending && node->rank > 0))
         return true;
-    return node_steps_are_busy(node, !is_ending);
+    return node_steps_are_busy(node, !node->is_ending);
 }
 
 // The seconds from the start to the signal before the time limit, which an update may have changed.
@@ -552,8 +549,8 @@ static void serve(struct node *node, int signals, int listener)
     int warning = (int)words_get_number(&node->spec, "signal");
     int64_t start_ms = now_ms();
     struct node_memory memory = node_memory_find(node->arena);
-    bool is_ending = false, is_young = memory.folder != NULL;
-    while (has_work(node, is_ending)) {
+    bool is_young = memory.folder != NULL;
+    while (has_work(node)) {
         const struct pollfd own[] = {
             {.fd = signals, .events = POLLIN}, {.fd = listener, .events = POLLIN}, memory.event};
         buf_clear(&polls);
@@ -566,14 +563,15 @@ static void serve(struct node *node, int signals, int listener)
         if (items[2].revents != 0 && node_memory_has_run_out(&memory, true))
             tell_of_memory(node);
         node_steps_run(node, items + ARRAY_COUNT(own));
-        is_ending |= take_signals(node, signals, accepts && !is_ending);
+        take_signals(node, signals, accepts);
         if (is_young && !node->is_over)
             node_memory_watch(&memory);
         if ((is_young || node->is_over) && node_memory_has_run_out(&memory, false))
             tell_of_memory(node);
         is_young = false;
         int fd = items[1].revents != 0 ? accept4(listener, NULL, NULL, SOCK_CLOEXEC) : -1;
-        if (fd >= 0 && is_ending)
+        // The first node refuses after the handshake, so that no stranger can fail the job.
+        if (fd >= 0 && node->is_ending && node->rank > 0)
             close(fd);
         else if (fd >= 0)
             node_steps_add(node, fd, NODE_STEP);
@@ -584,6 +582,9 @@ static void serve(struct node *node, int signals, int listener)
     }
     fd_close_at(&memory.event.fd);
     deny_success(node);
+    // The executor kills what is left, but an srun would first complain of its lost connection.
+    if (!node->is_ending && node->steps != NULL)
+        task_process_signal_all(SIGKILL, NULL);
 }
 
 // Ends as the script did, so that the service learns its exit code or signal.

@@ -34,7 +34,8 @@ struct node {
     pid_t script; // 0 once it has ended
     bool is_over; // the script has ended, with `status`
     int status;
-    bool has_broken_step; // a node was told to end while a step ran there
+    bool has_broken_step; // a node that was told to end has cancelled or refused a step
+    bool is_ending;       // this one was told so
     bool is_out_of_time;  // the job's time limit has ended it
     int notes;            // the script's standard error
 };

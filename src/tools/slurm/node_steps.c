@@ -146,6 +146,10 @@ static void take_wish(struct node *node, struct node_step *step, const struct wo
     for (size_t i = 0; i < node->count; i++)
         all[i] = node_whole_room(node);
     const char *refusal = find_refusal(node, step, all);
+    if (node->is_ending) {
+        refusal = "The job is ending";
+        node->has_broken_step = true;
+    }
     if (refusal != NULL) {
         step->wish.uses = NULL;
         slurm_link_send(&step->link, SLURM_REFUSAL, 0, refusal, strlen(refusal));

@@ -630,7 +630,9 @@ const struct cli_command cli_job_commands[] = {
      .run = cli_run_update},
     {.name = "job signal",
      .summary = "Send a signal to the tasks of submitted runs.",
-     .help = "The signal goes to the first process of each running task.",
+     .help = "The signal goes to the first process of each running task. In a job of sbatch, "
+             "TERM cancels all steps, also later ones, and the job then fails. `scancel -s TERM` "
+             "only signals their tasks.",
      .words = {ONE("SIGNAL", CLI_TEXT), MANY("RUN", CLI_TEXT, false)},
      .flags = {AT_SERVICE,
                INDICES,

@@ -174,6 +174,10 @@ static void put_limit_advice(struct cli *cli, const struct json_tree *run,
 // What has hit a limit is left out, since the report tells to submit that anew.
 static void put_requeue_advice(const struct json_tree *run, const char *id, struct buf *out)
 {
+    if (json_tree_text(json_tree_get(run, "labels"), "slurm.no-requeue")[0] != '\0') {
+        buf_puts(out, "To run what failed again, submit it anew: this run cannot be requeued\n");
+        return;
+    }
     const struct json_tree *summary = json_tree_get(run, "summary");
     const struct json_tree *counts = json_tree_get(run, "counts");
     bool has_others = json_tree_integer(summary, "withOtherCauses") > 0;
