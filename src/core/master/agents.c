@@ -507,6 +507,8 @@ void master_agent_remove(struct agent *a, enum agent_removal how, const char *me
             ? arena_printf(m->scratch, "Agent %s removed: %s", a->info->hostname, message)
             : message;
     remove_tasks(a, how, text, since_ns);
+    if (how == AGENT_LEFT || how == AGENT_DOWN)
+        master_note_removed(m, a->id);
     while (!list_is_empty(&a->executors))
         master_executor_remove(LIST_ENTRY(a->executors.next, struct executor, by_agent), true);
     CHECK(a->uses.count == 0);

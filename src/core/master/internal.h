@@ -308,6 +308,7 @@ enum agent_removal {
 // Removes and frees the agent. Frameworks without PARTITION_AWARE always get TASK_LOST.
 void master_agent_remove(struct agent *a, enum agent_removal how, const char *message,
                          int64_t since_ns);
+void master_note_removed(struct master *m, const char *agent_id); // for reconciliations
 void master_agent_rescind_offers(struct agent *a);
 // Rescinds the agent's offers and stops new ones.
 void master_agent_deactivate(struct agent *a);

@@ -258,6 +258,7 @@ static void free_absent_agents(struct master *m)
     map_free(&m->newcomers);
     map_free(&m->unreachable);
     master_map_free_all(&m->gone);
+    map_free(&m->removed);
 }
 
 struct master *master_free(struct master *m)

@@ -10,6 +10,16 @@
 
 #include "master/internal.h"
 #include "model/end_texts.h"
+#include "model/framework.h"
+
+enum { REMOVED_MAX = 100 * 1000 }; // without an agent's id, a service only waits longer
+
+void master_note_removed(struct master *m, const char *agent_id)
+{
+    if (m->removed.count >= REMOVED_MAX)
+        map_clear(&m->removed);
+    map_put(&m->removed, agent_id, m);
+}
 
 static void send_known(struct framework *f, const struct task *t)
 {
@@ -69,6 +79,8 @@ static void reconcile_task(struct framework *f, const char *task_id, const char 
     else if (agent_id != NULL && map_has(&m->gone, agent_id))
         send_unknown(f, task_id, agent_id, STATE(GONE_BY_OPERATOR), "Reconciliation: Task is gone",
                      0);
+    else if (agent_id != NULL && map_has(&m->removed, agent_id) && framework_is_service(f->info))
+        send_unknown(f, task_id, agent_id, STATE(UNKNOWN), END_REMOVED_TEXT, 0);
     else
         send_unknown(f, task_id, agent_id, STATE(UNKNOWN), "Reconciliation: Task is unknown", 0);
 }

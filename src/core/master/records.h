@@ -423,6 +423,7 @@ struct master {
     size_t unreachable_asked;           // the sum of all unreachable agents' `asked`
     struct map newcomers;     // "[machine ]hostname:port" of new agents, while some are recovered
     struct map gone;          // id -> int64_t *: since when, wall clock
+    struct map removed;       // ids of agents that this master has taken down or seen leave
     struct map marking_gone;  // ids of agents that are being marked gone
     struct map deactivations; // agent id -> struct deactivation
     struct map frameworks;    // id -> struct framework

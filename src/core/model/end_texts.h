@@ -9,4 +9,5 @@
 #define END_REBOOTED_TEXT END_UNKNOWN_TEXT END_AFTER_REBOOT
 #define END_LATEST_TEXT "Reconciliation: Latest task state" // the master knows the task
 #define END_UNDELIVERED_TEXT "Killed before delivery to the executor"
+#define END_REMOVED_TEXT "Its agent was removed" // with TASK_UNKNOWN, only to a mesos-marathon
 #define END_VANISHED_TEXT END_UNKNOWN_TEXT "; it vanished while the agent was down"

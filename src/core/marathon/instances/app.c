@@ -120,6 +120,18 @@ void app_reset_delay(struct app *app)
     app_touch(app);
 }
 
+void app_extend_delay(struct app *app, int64_t ms)
+{
+    struct marathon *m = app->marathon;
+    int64_t ns = time_from_ns((double)ms * NS_PER_MS), until = time_add(m->now.mono, ns);
+    if (app_is_delayed(app) && app->delayed_until >= until)
+        return;
+    app->delay_ns = ns;
+    app->delayed_until = until;
+    timer_set(&m->timers, &app->timer, until);
+    keep_delay(app);
+}
+
 void app_delay(struct app *app)
 {
     struct marathon *m = app->marathon;

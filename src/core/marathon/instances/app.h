@@ -102,7 +102,8 @@ void app_touch(struct app *app); // its owner settles it in this step
 void app_wake(struct app *app, int64_t deadline);
 // Adds as many instances as this step allows, and touches the app in the next step for the rest.
 void app_add_instances(struct app *app, size_t count);
-void app_delay(struct app *app); // backs off, after a task has ended unasked
+void app_extend_delay(struct app *app, int64_t ms); // nothing is launched for at least that long
+void app_delay(struct app *app);                    // backs off, after a task has ended unasked
 void app_reset_delay(struct app *app);
 bool app_is_delayed(const struct app *app);
 struct app_tally {

@@ -26,16 +26,14 @@ static int read_delay(struct marathon *m, const struct stored_record *record, st
     int64_t most_ns = app->current.spec.backoff_max_ns;
     if (!(-left_ms * NS_PER_MS <= (double)most_ns)) // the app has run well since
         return 0;
-    app->delay_ns = time_from_ns(delay_ms * NS_PER_MS);
-    if (app->delay_ns > most_ns)
-        app->delay_ns = most_ns;
+    int64_t whole_ns = time_from_ns(delay_ms * NS_PER_MS); // app_extend_delay may exceed the most
+    app->delay_ns = whole_ns < most_ns || left_ms > 0 ? whole_ns : most_ns;
     if (left_ms <= 0) {
         app->delayed_until = m->now.mono - time_from_ns(-left_ms * NS_PER_MS);
     } else {
         int64_t left_ns = time_from_ns(left_ms * NS_PER_MS);
         // This machine's clock may be behind the former leader's.
-        app->delayed_until =
-            time_add(m->now.mono, left_ns < app->delay_ns ? left_ns : app->delay_ns);
+        app->delayed_until = time_add(m->now.mono, left_ns < whole_ns ? left_ns : whole_ns);
         app_wake(app, app->delayed_until);
     }
     app->last_end = app->delayed_until < m->now.mono ? app->delayed_until : m->now.mono;

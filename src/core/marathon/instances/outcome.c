@@ -32,9 +32,16 @@ static bool was_drained_undelivered(const struct instance *i, const Mesos__V1__T
     return text_is_equal(status->message, END_UNDELIVERED_TEXT);
 }
 
+bool status_tells_of_removal(const Mesos__V1__TaskStatus *status)
+{
+    return status->state == TASK(UNKNOWN) && text_is_equal(status->message, END_REMOVED_TEXT);
+}
+
 static bool never_ran(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (may_be_lost_in_reboot(i, status))
+        return false;
+    if (status_tells_of_removal(status))
         return false;
     if (was_drained_undelivered(i, status))
         return true;
@@ -114,6 +121,30 @@ static bool is_lost(const Mesos__V1__TaskStatus *status)
     return status->state != TASK(FINISHED) && status->state != TASK(ERROR);
 }
 
+int64_t outcome_linger_ms(bool has_grace, int64_t grace_seconds)
+{
+    enum { MARGIN_MS = 3000 }; // an agent gives the executor two seconds more
+    return (has_grace ? grace_seconds * 1000 : TASK_DEFAULT_GRACE_NS / NS_PER_MS) + MARGIN_MS;
+}
+
+// The master ends the tasks of an agent in the step that removes it. The agent ends them later.
+static bool may_linger(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    const Marathon__App *app = i->app->current.definition;
+    if (i->state >= INSTANCE_UNREACHABLE || never_ran(i, status))
+        return false;
+    if (status->state == TASK(LOST))
+        return status_has_reason(status, REASON(AGENT_REMOVED));
+    if (status->state == TASK(GONE_BY_OPERATOR))
+        return status_has_reason(status, REASON(AGENT_REMOVED_BY_OPERATOR)) ||
+               status_has_reason(status, REASON(RECONCILIATION));
+    if (status->state != TASK(UNKNOWN))
+        return false;
+    return (i->marathon->now.mono - i->unknown_since) / NS_PER_MS <
+           outcome_linger_ms(app->has_task_kill_grace_period_seconds,
+                             app->task_kill_grace_period_seconds);
+}
+
 // Reads an executor's "Command exited with status 7".
 static void read_exit(struct outcome *outcome)
 {
@@ -163,6 +194,7 @@ struct outcome outcome_of(const struct instance *i, const Mesos__V1__TaskStatus 
     struct outcome outcome = {
         .kind = find_kind(i, status),
         .is_lost = is_lost(status),
+        .may_linger = may_linger(i, status),
         .is_unstartable = was_not_started(i, status) || was_refused(i, status),
         .message = status->message != NULL ? status->message : "",
     };

@@ -195,14 +195,16 @@ static bool may_be_forgotten(const struct marathon *m, const struct instance *i)
     return m->options.roster != NULL && i->app->owner->has_progress && !i->is_stopping;
 }
 
-// Handles TASK_UNKNOWN. A new master may not know the agent yet, so wait a while. A task that never
-// reported any state ends at once, unless it is a run's, which must not start twice.
+// Handles TASK_UNKNOWN. A new master may not know the agent yet, so wait a while, unless it has
+// removed the agent. A task that never reported any state ends at once, unless it is a run's, which
+// must not start twice.
 static void miss_task(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (i->unknown_since == 0)
         i->unknown_since = m->now.mono;
     int64_t patience_ns = may_be_forgotten(m, i) ? LATE_MAX_NS : UNKNOWN_MAX_NS;
-    bool is_overdue = m->now.mono - i->unknown_since >= patience_ns;
+    bool is_overdue =
+        m->now.mono - i->unknown_since >= patience_ns || status_tells_of_removal(status);
     if (is_overdue)
         blame_forget_agent(m, i->agent_id); // no work should wait for it
     if (is_overdue || (i->state == INSTANCE_PROVISIONED && !i->app->owner->is_planned))

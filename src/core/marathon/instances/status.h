@@ -43,6 +43,7 @@ struct outcome {
     bool is_lost; // the cluster ended it: neither the task itself nor a kill did
     // Its command has not run, for a cause that may last: a missing user, image, file or folder.
     bool is_unstartable;
+    bool may_linger; // its agent was only told to shut down, so it may be in its grace period
     enum { EXIT_UNKNOWN, EXIT_WITH_CODE, EXIT_BY_SIGNAL } exit;
     uint8_t number;      // that code or signal
     const char *message; // the status's; "": none
@@ -54,6 +55,10 @@ enum start_mark { MARK_OF_COMMAND, MARK_OF_CHECK };
 enum { START_MARK_BITS = 26 }; // both together are exact as a number of JSON
 // Returns how the line in the task's file begins. The caller frees it.
 char *outcome_mark(const struct instance *i, enum start_mark which);
+// Returns whether the master does not know the task because it has removed the agent.
+bool status_tells_of_removal(const Mesos__V1__TaskStatus *status);
+// Returns how long a task can outlast the order that its agent shall shut down.
+int64_t outcome_linger_ms(bool has_grace, int64_t grace_seconds);
 // Tells how the instance's task has ended. `status` is terminal, or TASK_UNKNOWN.
 struct outcome outcome_of(const struct instance *i, const Mesos__V1__TaskStatus *status);
 // Asks for all tasks now and then in the first minutes. Call it after a start with volumes.

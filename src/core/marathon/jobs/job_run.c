@@ -300,6 +300,13 @@ static void take_doubted_end(struct job_run *run, struct instance *i,
         fail(run, JOB_RESTORED "it is not known how the run has ended");
 }
 
+static void await_former_task(struct app *app)
+{
+    const Marathon__App *definition = app->current.definition;
+    app_extend_delay(app, outcome_linger_ms(definition->has_task_kill_grace_period_seconds,
+                                            definition->task_kill_grace_period_seconds));
+}
+
 static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     struct job_run *run = job_run_of(i->app);
@@ -330,6 +337,8 @@ static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     run->failures++;
     if (may_try_again(run)) {
         app_delay(i->app);
+        if (outcome.may_linger)
+            await_former_task(i->app);
         try_again(run, i, !outcome.is_lost || outcome.is_unstartable);
         return;
     }

@@ -77,8 +77,9 @@ struct element {
     uint32_t attempt;
     uint16_t failures; // since it was submitted or requeued
     uint8_t state;
-    uint8_t fate : 6;       // while COMPLETING: the state that follows
+    uint8_t fate : 5;       // while COMPLETING: the state that follows
     bool has_lost_node : 1; // while COMPLETING: one of its nodes was lost silently
+    bool may_linger : 1;    // a task of its last launch had that outcome, so the next launch waits
     // It is held whenever it is pending. That outlasts a cancel, so it is none of the flags.
     bool has_admins_hold : 1;
     uint8_t flags, exit_code, signal;
@@ -129,9 +130,11 @@ struct run {
     bool counts_tasks; // a constraint counts the run's own tasks
     struct indices indices;
     uint32_t nodes, max_running;
-    int64_t delay_ms; // before a retry
-    bool is_picky;    // it has several nodes, or constraints that count its own tasks
-    bool requeues;    // an element starts again after NODE_FAIL
+    int64_t delay_ms;      // before a retry
+    int64_t linger_ms;     // outcome_linger_ms of its tasks
+    int64_t lingers_until; // monotonic: for the last task that may linger; or 0. Not stored.
+    bool is_picky;         // it has several nodes, or constraints that count its own tasks
+    bool requeues;         // an element starts again after NODE_FAIL
     bool needs_any, is_singleton, waits_for_ever, yields, ends_with_first;
     size_t condition_count;
     struct condition *conditions; // the first `each_count` have `is_each`

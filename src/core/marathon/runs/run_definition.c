@@ -6,6 +6,7 @@
 #include "base/base64.h"
 #include "marathon/definition/job_app.h"
 #include "marathon/instances/node_list.h"
+#include "marathon/instances/status.h"
 #include "marathon/runs/run.h"
 #include "model/gpu_variables.h"
 #include "model/validate.h"
@@ -378,6 +379,8 @@ struct run *run_new(struct marathon *m, uint64_t number, const char *stored, siz
         .indices = indices,
         .nodes = (uint32_t)given->nodes,
         .delay_ms = (restart->has_delay_seconds ? restart->delay_seconds : 1) * 1000,
+        .linger_ms = outcome_linger_ms(given->run->has_task_kill_grace_period_seconds,
+                                       given->run->task_kill_grace_period_seconds),
         .waits_for_ever = strcmp(given->if_impossible, "wait") == 0,
         .yields = given->yields,
         .ends_with_first = strcmp(given->ends_with, "first") == 0,

@@ -94,6 +94,7 @@ void run_note_launch(struct instance *first)
     e->cpu_ms = e->max_mem_kib = 0;
     e->exit_code = e->signal = 0;
     e->flags &= ELEMENT_HAS_BEGUN;
+    e->may_linger = false;
 }
 
 void run_note_state(struct instance *i)
@@ -207,6 +208,16 @@ static bool starts_again(const struct run *run, const struct element *e)
     return element_state_is_failure(e->fate) && may_retry(run, e, (int64_t)e->failures + 1);
 }
 
+static void make_pending(struct run *run, uint32_t position, bool is_retry)
+{
+    struct element *e = run_change(run, position);
+    bool waits = is_retry || e->may_linger;
+    e->flags |= waits ? ELEMENT_IS_DELAYED : 0;
+    run_set_state(run, position, ELEMENT_PENDING);
+    if (waits && e->state == ELEMENT_PENDING)
+        run_delay(run, position);
+}
+
 static void conclude(struct run *run, uint32_t position)
 {
     struct element *e = run_change(run, position);
@@ -222,15 +233,12 @@ static void conclude(struct run *run, uint32_t position)
         e->exit_code = e->signal = 0;
     }
     run_app(run);
-    if (!has_failed || !may_retry(run, e, e->failures)) {
+    bool is_retry = has_failed && may_retry(run, e, e->failures);
+    e->attempt += is_retry;
+    if (is_retry || fate == ELEMENT_PENDING)
+        make_pending(run, position, is_retry);
+    else
         run_set_state(run, position, fate);
-        return;
-    }
-    e->attempt++;
-    e->flags |= ELEMENT_IS_DELAYED;
-    run_set_state(run, position, ELEMENT_PENDING);
-    if (e->state == ELEMENT_PENDING)
-        run_delay(run, position);
 }
 
 // Returns whether a task of the element has not reached its executor. Then none has been started.
@@ -420,6 +428,11 @@ void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     if (outcome.is_lost && outcome.kind != OUTCOME_KILLED)
         end = find_loss(i, end);
     bool is_first_failure = e->state == ELEMENT_RUNNING && outcome.kind != OUTCOME_FINISHED;
+    if (outcome.may_linger) {
+        e->may_linger = true;
+        run->lingers_until =
+            time_add(run->marathon->now.mono, time_from_ns((double)run->linger_ms * NS_PER_MS));
+    }
     take_use(e, i->used);
     take_end_time(e, i, end, is_first_failure);
     if (i->rank == 0)
@@ -631,7 +644,7 @@ bool run_requeue(struct run *run, uint32_t position, enum hold hold)
     e->flags = (e->flags & ELEMENT_HAS_BEGUN) | (hold != HOLD_NONE ? ELEMENT_IS_HELD : 0);
     e->has_admins_hold = hold == HOLD_ADMIN;
     if (element_has_ended(e))
-        run_set_state(run, position, ELEMENT_PENDING);
+        make_pending(run, position, false);
     else
         decide(run, position, ELEMENT_PENDING);
     return true;

@@ -335,11 +335,25 @@ static void on_delay_over(struct timer *timer, struct instant now)
     }
 }
 
+static int64_t find_delay_left_ms(const struct run *run, struct element *e)
+{
+    struct marathon *m = run->marathon;
+    int64_t age_ms = marathon_age_ms(m, &e->ended_at);
+    if (!e->may_linger)
+        return run->delay_ms - age_ms;
+    // A requeue has cleared the failures, and waits only for the former task.
+    bool is_longer = e->failures > 0 && run->delay_ms > run->linger_ms;
+    int64_t left_ms = (is_longer ? run->delay_ms : run->linger_ms) - age_ms;
+    // The element's end may be that of another rank, and earlier.
+    int64_t last_ms = run->lingers_until != 0 ? (run->lingers_until - m->now.mono) / NS_PER_MS : 0;
+    return left_ms > last_ms ? left_ms : last_ms;
+}
+
 void run_delay(struct run *run, uint32_t position)
 {
     struct marathon *m = run->marathon;
     struct element *e = run_change_unstored(run, position);
-    int64_t left_ms = run->delay_ms - marathon_age_ms(m, &e->ended_at);
+    int64_t left_ms = find_delay_left_ms(run, e);
     if (left_ms <= 0) { // the stored flag may stay, because a restart finds the same
         e->flags &= (uint8_t)~ELEMENT_IS_DELAYED;
         run_refresh(run, position);
