@@ -74,7 +74,7 @@ def test_a_question_goes_to_the_successor_of_a_silent_service(scene):
 
 def test_a_change_that_was_sent_is_not_repeated(scene):
     mesos, seen = scene
-    mesos.fails("job submit -- true", command_line.UNREACHABLE, "Cannot reach the service")
+    mesos.fails("job submit -- true", command_line.UNREACHABLE, "it is not known whether this was done")
     assert seen == ["lost POST"]
 
 

@@ -76,9 +76,11 @@ def test_running_all_again_kills_nothing(cluster, master, agent, pages):
     page = pages(service, "/#/runs/1")
     press(page, "Run all again")
     page.run("""const own = window.fetch;
-        window.fetch = (path, options) => (options?.method === 'POST' ? own(path, options) : new Promise(() => {})); 0""")
+        window.fetch = (path, options) => (path.includes('?') ? new Promise(() => {}) : own(path, options)); 0""")
     act(service, 1, "requeue")  # the page does not learn of it
     wait_for(lambda: elements(service, 1)[0]["state"] == "RUNNING", what="the second attempt")
+    press(page, "Run them again", "dialog[open]")
+    page.wait_text("It has been started again meanwhile.")
     press(page, "Run them again", "dialog[open]")
     page.wait("!document.querySelector('dialog[open]')")
     assert [(one["state"], one["attempt"]) for one in elements(service, 1)] == [("RUNNING", 1)]

@@ -24,7 +24,15 @@ export class ApiError extends Error {
     super(said(text));
     this.text = text;
     this.status = status;
+    this.isUnsure = false; // the change that it answers may have been made
   }
+}
+
+/** The error of a request that changes something. Without an answer, or after a failure on its way, the change may have been made. */
+export function errorOfChange(error) {
+  if (error.status === 0) return Object.assign(new ApiError(0, t('No answer came. Look before you try again.')), { isUnsure: true });
+  error.isUnsure = error.status >= 500 && !/Nothing was changed/.test(error.text);
+  return error;
 }
 
 export function withQuery(path, params = {}) {

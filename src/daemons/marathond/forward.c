@@ -122,7 +122,8 @@ struct http_client *forward_connect(const struct marathon_server *server)
 
 void forward_request(struct marathon_server *server, struct http_request *r)
 {
-    static const char *const passed[] = {"Accept", "Authorization", "Content-Type", "User-Agent"};
+    static const char *const passed[] = {"Accept", "Authorization", "Content-Type",
+                                         "Idempotency-Key", "User-Agent"};
     static const struct http_call_callbacks callbacks = {on_head, on_data, on_end};
     struct http_header headers[ARRAY_COUNT(passed) + 2];
     struct http_call_options options = {.method = http_method(r), .target = http_raw_target(r)};

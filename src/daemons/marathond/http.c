@@ -135,6 +135,7 @@ void http_put_off_answer(struct marathon_server *server, struct held_answer *hel
                        "made when it can, unless it is started anew before";
     if (run != 0) {
         marathon_confirm_run(server->core, run, false, env_now(server->env));
+        repeats_forget_run(server, run);
         server_touch(server);
         text = arena_printf(http_arena(held->request),
                             "The service cannot write its state, and its log says why. The run is "
@@ -250,7 +251,12 @@ void http_ask_core(struct marathon_server *server, struct http_request *r, int64
     struct held_answer *held = mem_zalloc(sizeof(*held));
     held->request = r;
     held->is_preview = is_preview(r, query);
-    marathon_request(server->core, &request, &held->answer, env_now(server->env));
+    const char *name = is_looking || held->is_preview ? NULL : repeats_name(r, request.login);
+    if (name == NULL || !repeats_find(server, name, &held->answer)) {
+        marathon_request(server->core, &request, &held->answer, env_now(server->env));
+        if (name != NULL)
+            repeats_keep(server, name, &held->answer);
+    }
     if (held->answer.is_provisional && again_later(server, r, waited_ns))
         free_answer(held);
     else if (is_looking)

@@ -53,6 +53,7 @@ struct marathon_server {
     struct list batches;            // struct batch: writes in flight, in order
     size_t unconfirmed_count;       // users' changes among them
     size_t held_size;               // bytes of the reads that wait for those
+    struct repeats *repeats;        // repeats.c; NULL: none yet
     struct pieces pieces;           // splits large writes for ZooKeeper
     struct list streams;            // struct event_listener
     struct timer beat;              // keeps the streams alive
@@ -150,6 +151,16 @@ size_t http_put_headers(struct marathon_server *server, struct http_request *r,
                         struct http_header headers[HTTP_OWN_HEADERS_MAX]);
 void http_respond_error(struct marathon_server *server, struct http_request *r, int status,
                         const char *message);
+
+// ---- repeats.c ----
+// Returns what a request has in common with its repeats. NULL: it has no Idempotency-Key.
+const char *repeats_name(struct http_request *r, const char *login);
+bool repeats_find(struct marathon_server *server, const char *name,
+                  struct marathon_answer *ret_answer);
+void repeats_keep(struct marathon_server *server, const char *name,
+                  const struct marathon_answer *answer);               // unless it is a refusal
+void repeats_forget_run(struct marathon_server *server, uint64_t run); // it was refused after all
+void repeats_free(struct marathon_server *server);
 
 // ---- events.c ----
 void events_subscribe(void *ctx, struct http_request *r);

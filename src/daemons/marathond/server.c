@@ -668,6 +668,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     former_free(server);
     probe_free(server);
     events_free(server);
+    repeats_free(server);
     callbacks_free(server);
     http_server_free(server->http);
     http_server_free(server->https);

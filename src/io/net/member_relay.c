@@ -261,9 +261,10 @@ bool member_relay_find_service(struct relay_map *map, struct address *ret_addres
 static size_t copy_request_headers(const struct http_request *r, struct http_header *headers)
 {
     static const char *const passed[] = {
-        "Accept",         "Accept-Encoding", "Authorization",        "Content-Type",
-        "If-None-Match",  "Last-Event-ID",   "Meseta-Cluster",       "Mesos-Stream-Id",
-        "Message-Accept", "Range",           "Message-Content-Type", "User-Agent",
+        "Accept",          "Accept-Encoding", "Authorization",        "Content-Type",
+        "If-None-Match",   "Last-Event-ID",   "Meseta-Cluster",       "Mesos-Stream-Id",
+        "Message-Accept",  "Range",           "Message-Content-Type", "User-Agent",
+        "Idempotency-Key",
     };
     _Static_assert(ARRAY_COUNT(passed) < HEADERS_MAX, "they fit, and one more");
     size_t count = 0;

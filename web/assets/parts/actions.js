@@ -12,7 +12,7 @@ import { t } from '../words.js';
 const ACTIONS = {
   DRAIN_AGENT: {
     title: t('Drain'), submit: t('Drain this agent'),
-    text: t('No more offers, and all its tasks are killed: frameworks start them elsewhere. It stays drained until it is reactivated.'),
+    text: t('No more offers, and all its tasks end. Apps move elsewhere. Jobs and other work may be lost. It stays drained until it is reactivated.'),
   },
   DEACTIVATE_AGENT: { title: t('Deactivate'), submit: t('Deactivate this agent'), text: t('No more offers; its tasks run on.') },
   REACTIVATE_AGENT: { title: t('Reactivate'), submit: t('Reactivate this agent'), text: t('It is offered to frameworks again.') },

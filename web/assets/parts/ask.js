@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Changes that people make: a question first, then a call of the operator API. What was refused is told in the question.
-import { html, useLayoutEffect, useRef, useState, useStore } from '../lib.js';
-import { ApiError, request } from '../data.js';
+import { html, useEffect, useLayoutEffect, useRef, useState, useStore } from '../lib.js';
+import { ApiError, errorOfChange, request } from '../data.js';
 import { reader } from '../live.js';
 import { mayLeave, useDraft } from '../router.js';
-import { t } from '../words.js';
-import { Failure } from './bits.js';
+import { said, t } from '../words.js';
+import { Failure, Skeleton } from './bits.js';
 
 /** A call that changes something; `path` is the master's API, or that of an agent through the master. */
 export function operatorCall(type, body, path = '/api/v1') {
@@ -15,7 +15,7 @@ export function operatorCall(type, body, path = '/api/v1') {
     body: JSON.stringify({ type, [type.toLowerCase()]: body }),
   }).catch((error) => {
     if (error.status === 401) throw new ApiError(401, t('This needs a login.'));
-    if (error.text !== '403 Forbidden.') throw error;
+    if (error.text !== '403 Forbidden.') throw errorOfChange(error);
     throw new ApiError(403, t('The access rules (--acls) do not allow you to do this.'));
   });
 }
@@ -26,10 +26,40 @@ export function useMay(...actions) {
   return !forbidden.includes('*') && (actions.length === 0 || actions.some((action) => !forbidden.includes(action)));
 }
 
-/** A dialog that is open as long as it is drawn. `send` does what it asks for; it stays open while that fails. */
-export function Ask({ title, submit, send, close, children }) {
+/**
+ * What a question says of things that may change. `read` fetches these facts, and `say` draws them.
+ * `known` has them as the page shows them; without it they are read when the question opens.
+ * @typedef {{read: () => Promise<any>, say: (facts: any) => unknown, known?: unknown}} Subject
+ */
+
+/**
+ * The facts that a question shows. They change only by `check`, which then throws, so that the reader is asked anew.
+ * @type {(subject: Subject | undefined, fail: (error: Error) => void) => {facts: unknown, check: () => Promise<void>}}
+ */
+function useFacts(subject, fail) {
+  const [facts, setFacts] = useState(subject?.known);
+  useEffect(() => {
+    if (subject && facts === undefined) subject.read().then(setFacts, fail);
+  }, []);
+  const check = async () => {
+    if (!subject) return;
+    const present = await subject.read();
+    if (JSON.stringify(present) === JSON.stringify(facts)) return;
+    setFacts(present);
+    throw new Error(t('Things have changed. The question is up to date now, so read it again.'));
+  };
+  return { facts, check };
+}
+
+/**
+ * A dialog that is open as long as it is drawn. `send` does what it asks for; it stays open while that fails.
+ * Its `subject` is read again before that. `title` may be a function of the subject's known facts.
+ */
+export function Ask({ title, subject, submit, send, close, children }) {
   const node = useRef(null);
   const [error, setError] = useState(null);
+  const { facts, check } = useFacts(subject, setError);
+  const isReading = Boolean(subject) && facts === undefined && !error;
   const [isSent, setSent] = useState(false);
   const draft = useDraft();
   useLayoutEffect(() => {
@@ -46,6 +76,8 @@ export function Ask({ title, submit, send, close, children }) {
     const wasDraft = draft.current;
     draft.current = false; // `send` may go to another page
     try {
+      await check();
+      if (!node.current?.open) return; // it was cancelled meanwhile
       await send();
       node.current?.close();
     } catch (reason) {
@@ -59,10 +91,12 @@ export function Ask({ title, submit, send, close, children }) {
   };
   return html`<dialog ref=${node} aria-labelledby="ask-title" onClose=${close} onCancel=${(event) => mayLeave() || event.preventDefault()}>
     <form class="dialog-body" onSubmit=${onSubmit} onInput=${onInput}>
-      <h2 id="ask-title">${title}</h2>
+      <h2 id="ask-title">${typeof title === 'function' ? title(facts) : title}</h2>
+      ${isReading && html`<${Skeleton} lines=${2} />`}${facts !== undefined && subject.say(facts)}
       ${children}
       ${error && html`<${Failure} error=${error} title=${t('This was not done')} />`}
-      <p class="buttons"><button type="submit" class="primary" disabled=${isSent}>${submit}</button>
+      ${error?.details?.map((one) => html`<p key=${one.path} class="problem"><code>${one.path}</code> ${one.errors.map((text) => said(text)).join('; ')}</p>`)}
+      <p class="buttons"><button type="submit" class="primary" disabled=${isSent || isReading}>${submit}</button>
         <button type="button" onClick=${() => node.current.close()}>${t('Cancel')}</button></p>
     </form>
   </dialog>`;

@@ -93,7 +93,7 @@ export const Empty = ({ title, children }) => html`<div class="empty">
 </div>`;
 
 export const Failure = ({ error, retry, title = t('This could not be read') }) => html`<div class="failure" role="alert">
-  <p><b>${error.status === 404 ? t('Not found') : title}</b> ${error.message}</p>
+  <p><b>${error.status === 404 ? t('Not found') : error.isUnsure ? t('It is not known whether this was done') : title}</b> ${error.message}</p>
   ${retry && html`<button type="button" onClick=${retry}>${t('Try again')}</button>`}
 </div>`;
 

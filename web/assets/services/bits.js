@@ -184,11 +184,26 @@ const LEAP = 10; // more than so many times the instances is likely a typing err
 export const Leap = ({ from, to }) => (to > LEAP * Math.max(from, 1) ? html`<label class="check" id="leap" key=${to}><input type="checkbox" required />${' '}
   ${t('Yes, really {0} instances instead of {1}', number(to), number(from))}</label>` : null);
 
-/** `body(count)` is what the call sends. */
-export function ScaleButton({ count, body, ...rest }) {
+/** @type {(definition: Record<string, any>) => string[]} the persistent volumes of an app or a pod */
+export const volumesOf = (definition) => (definition.container?.volumes ?? definition.volumes ?? [])
+  .filter((one) => one.persistent).map((one) => `${definition.id} (${one.name ?? one.containerPath})`);
+
+/** @type {(props: {of: string[]}) => unknown} */
+export const LostVolumes = ({ of }) => of.length > 0
+  && html`<p id="lost-volumes" class="problem"><b>${t('These volumes are destroyed, with their data: {0}', of.join(', '))}</b></p>`;
+
+/** @type {(definition: object, read: () => Promise<object>) => import('../parts/ask.js').Subject} for deleting an app or a pod */
+export const deletionOf = (definition, read) => ({
+  known: volumesOf(definition), read: () => read().then(volumesOf),
+  say: (volumes) => html`<p>${t('All its instances end, and its definition goes.')}</p><${LostVolumes} of=${volumes} />`,
+});
+
+/** `body(count)` is what the call sends, and `readCount()` fetches the present number. */
+export function ScaleButton({ count, readCount, body, ...rest }) {
   const [wanted, setWanted] = useState('');
+  const subject = { known: count, read: readCount, say: (present) => html`<p>${t('It is set to {0} now.', number(present))}</p>` };
   return html`<${ChangeButton} ...${rest} text=${t('Scale')} title=${t('Instances of {0}', rest.id)} submit=${t('Scale')}
-      onOpen=${() => setWanted(String(count))} body=${() => body(Number(wanted))}>
+      subject=${subject} onOpen=${() => setWanted(String(count))} body=${() => body(Number(wanted))}>
     <label class="field">${t('Instances')} <input type="number" min="0" step="1" required value=${wanted} onInput=${(event) => setWanted(event.target.value)} /></label>
     <${Leap} from=${count} to=${Number(wanted)} /><//>`;
 }
@@ -197,16 +212,18 @@ export function AppActions({ app }) {
   if (!useMayChange(app.user)) return null;
   const isChanging = app.deployments.length > 0;
   const { id } = app;
+  const read = async () => (await getJson(pathOf(id))).app;
   const isDaemon = app.scheduler === 'daemon'; // once on every agent: there is no number to set
   return html`<div class="agent-actions">
     <a class="button" href=${href(`/edit${encoded(id)}`)}>${t('Edit')}</a>
-    ${!isDaemon && html`<${ScaleButton} id=${id} isChanging=${isChanging} count=${app.instances} body=${(instances) => ({ instances })} />`}
+    ${!isDaemon && html`<${ScaleButton} id=${id} isChanging=${isChanging} count=${app.instances} readCount=${async () => (await read()).instances}
+      body=${(instances) => ({ instances })} />`}
     <${ChangeButton} id=${id} isChanging=${isChanging} text=${t('Restart')} title=${t('Restart {0}?', id)} submit=${t('Restart')} method="POST"
       path=${`${pathOf(id)}/restart`}><p>${t('Each instance is replaced by a new one, as its upgrade strategy allows.')}</p><//>
     ${app.instances > 0 && !isDaemon && html`<${ChangeButton} id=${id} isChanging=${isChanging} text=${t('Suspend')} title=${t('Suspend {0}?', id)}
       submit=${t('Suspend')} body=${() => ({ instances: 0 })}><p>${t('All its instances end. Its definition stays, and it can be scaled up again.')}</p><//>`}
-    <${ChangeButton} id=${id} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this app')} method="DELETE"
-      done=${() => go(parentOf(id) === '/' ? '/' : `/group${encoded(parentOf(id))}`)}><p>${t('All its instances end, and its definition goes.')}</p><//>
+    <${ChangeButton} id=${id} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this app')} method="DELETE" subject=${deletionOf(app, read)}
+      done=${() => go(parentOf(id) === '/' ? '/' : `/group${encoded(parentOf(id))}`)} />
   </div>`;
 }
 

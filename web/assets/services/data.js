@@ -4,7 +4,7 @@
 // depend on (useLive, ../data.js) are an app's id, "apps", "deployments" and "queue".
 import { createStore } from '../lib.js';
 import { carry } from '../away.js';
-import { ApiError, getJson, request } from '../data.js';
+import { ApiError, errorOfChange, getJson, request } from '../data.js';
 import { askToSignIn, findRelay, link, noteRelay, otherSite, overview, reader, warning } from '../live.js';
 import { said, t } from '../words.js';
 
@@ -38,29 +38,36 @@ class Refusal extends ApiError {
     const details = Array.isArray(json?.details) ? json.details : [];
     const rest = typeof json?.details === 'string' ? `\n${json.details}` : '';
     super(status, json?.message ? `${said(json.message)}${rest}` : text.trim() || t('The server answered with status {0}.', status));
+    this.text = json?.message ?? text;
     this.details = details;
     this.isLocked = status === 409 && json?.deployments?.length > 0;
     if (this.isLocked) this.message = t('Another change of it is under way. Wait for that one, or tick the box.');
   }
 }
 
+/** A browser sends a request again if its connection closes before the answer. The service knows the repeat by this key. */
+const makeKey = () => crypto.getRandomValues(new Uint32Array(4)).join('-');
+
 /** A call of Marathon's API; what it answers, or null. `body` is text or becomes JSON. */
 export async function call(method, path, body) {
   const text = body === undefined || typeof body === 'string' ? body : JSON.stringify(body);
+  const headers = { 'Content-Type': 'application/json', Accept: 'application/json', 'Idempotency-Key': makeKey() };
+  const judged = (error) => (path.includes('plan=true') ? error : errorOfChange(error)); // a preview changes nothing
   let answer;
+  let said;
   try {
-    answer = await fetch(path, { method, headers: { 'Content-Type': 'application/json', Accept: 'application/json' }, body: text });
+    answer = await fetch(path, { method, headers, body: text });
+    said = await answer.text();
   } catch {
-    throw new ApiError(0, t('The service was not reached. Nothing was changed, as far as is known.'));
+    throw judged(new ApiError(0, t('The service was not reached.')));
   }
-  const said = await answer.text();
   let json = null;
   try {
     json = JSON.parse(said);
   } catch {
     // an answer without a body
   }
-  if (!answer.ok) throw new Refusal(answer.status, json, said);
+  if (!answer.ok) throw judged(new Refusal(answer.status, json, said));
   return json;
 }
 

@@ -2,14 +2,14 @@
 //
 // Jobs: programs that run to their end, by a schedule or when somebody says so.
 import { html, useMemo } from '../lib.js';
-import { useLive } from '../data.js';
+import { getJson, useLive } from '../data.js';
 import { href, seg } from '../router.js';
 import { number } from '../format.js';
 import { t } from '../words.js';
 import { AskButton } from '../parts/ask.js';
 import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
-import { PageHead, Pill, Time } from '../parts/bits.js';
+import { Code, PageHead, Pill, Time } from '../parts/bits.js';
 import { call } from './data.js';
 import { DefinitionButton, ForOwner, seconds } from './bits.js';
 import { keyOfJob, sumOf, useSums } from './use.js';
@@ -19,8 +19,14 @@ const EXAMPLE = { id: 'report', run: { cmd: 'date', cpus: 0.1, mem: 32, disk: 0 
 export const jobHref = (id) => href(`/jobs/${seg(id)}`);
 export const jobPath = (id) => `/v1/jobs/${seg(id)}`;
 
-export const RunNow = ({ id, done }) => html`<${AskButton} text=${t('Run now')} label=${t('Run now: {0}', id)} title=${t('Run {0} now?', id)} submit=${t('Run it')}
-  send=${() => call('POST', `${jobPath(id)}/runs`).then(done)}><p>${t('It runs once, whatever its schedule says.')}</p><//>`;
+/** @type {(id: string, run: object) => import('../parts/ask.js').Subject} what a run of the job would start */
+const programOf = (id, run) => ({
+  known: run, read: async () => (await getJson(jobPath(id))).run,
+  say: ({ cmd, args, docker }) => html`<p><${Code}>${cmd ?? args?.join(' ') ?? docker?.image}<//></p>`,
+});
+
+export const RunNow = ({ job: { id, run }, done }) => html`<${AskButton} text=${t('Run now')} label=${t('Run now: {0}', id)} title=${t('Run {0} now?', id)} submit=${t('Run it')}
+  subject=${programOf(id, run)} send=${() => call('POST', `${jobPath(id)}/runs`).then(done)}><p>${t('It runs once, whatever its schedule says.')}</p><//>`;
 
 /** How it went last. */
 export function Last({ of }) {
@@ -44,7 +50,7 @@ const columns = (reload) => [
     cell: (job) => html`<${Last} of=${job.historySummary} />` },
   { key: 'active', title: t('Running'), width: '7rem', align: 'end', hide: 'phone', sort: (job) => job.activeRuns?.length ?? 0, cell: (job) => number(job.activeRuns?.length ?? 0) },
   ...measuredColumns(undefined, []),
-  { key: 'run', title: t('Run'), width: '8.5rem', cell: (job) => html`<span class="edit-cell"><${ForOwner} user=${job.run.user}><${RunNow} id=${job.id} done=${reload} /><//></span>` },
+  { key: 'run', title: t('Run'), width: '8.5rem', cell: (job) => html`<span class="edit-cell"><${ForOwner} user=${job.run.user}><${RunNow} job=${job} done=${reload} /><//></span>` },
 ];
 
 /** A moment to come, in the reader's time zone. */

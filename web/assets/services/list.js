@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Apps and groups: a folder at a time, or, once something is searched or filtered, all apps below it.
-import { html, useMemo, useState, useStore } from '../lib.js';
+import { html, useMemo, useStore } from '../lib.js';
 import { getJson } from '../data.js';
 import { reader } from '../live.js';
 import { href, setQuery } from '../router.js';
@@ -12,7 +12,7 @@ import { useMay } from '../parts/ask.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Failure, PageHead, Pill, Skeleton } from '../parts/bits.js';
 import { reload, store } from './data.js';
-import { AppState, ChangeButton, appHref, groupHref, idOf, nameOf, parentOf, stateOf, stateText, trailOf } from './bits.js';
+import { AppState, ChangeButton, LostVolumes, appHref, groupHref, idOf, nameOf, parentOf, stateOf, stateText, trailOf, volumesOf } from './bits.js';
 import { keyOf, sumOf, useSums } from './use.js';
 
 const LABELS_MAX = 100; // to choose from
@@ -115,25 +115,23 @@ function Filters({ apps, states, chosen, label }) {
       ${labels.map(([one, count]) => html`<option key=${one} value=${one}>${one} (${number(count)})</option>`)}</select>`}`;
 }
 
+/** @type {(group: string) => import('../parts/ask.js').Subject} all that goes with a group */
+const contentOf = (group) => ({
+  read: async () => {
+    const [{ apps: allApps }, allPods] = await Promise.all([getJson('/v2/apps', { id: group }), getJson('/v2/pods')]);
+    const [apps, pods] = [allApps, allPods].map((all) => all.filter((one) => isBelow(one.id, group)));
+    return { apps: apps.map((app) => app.id).sort(), pods: pods.map((pod) => pod.id).sort(), volumes: [...apps, ...pods].flatMap(volumesOf).sort() };
+  },
+  say: ({ apps, pods, volumes }) => html`<${LostVolumes} of=${volumes} />
+    <p id="group-apps">${apps.length > 0 ? t('These apps end, and their definitions go: {0}', apps.join(', ')) : t('No app is in it.')}</p>
+    ${pods.length > 0 && html`<p id="group-pods">${t('These pods end too, and their definitions go: {0}', pods.join(', '))}</p>`}`,
+});
+
 function GroupActions({ group, apps }) {
   const member = useStore(reader)?.member;
-  const [pods, setPods] = useState([]); // the ids that the question shows
-  const count = apps.length;
-  const readPods = async () => (await getJson('/v2/pods')).map((pod) => pod.id).filter((id) => isBelow(id, group));
-  const open = () => {
-    setPods([]);
-    readPods().then(setPods, () => {}); // `checkPods` tells of a failure
-  };
-  const checkPods = async () => {
-    const present = await readPods();
-    setPods(present);
-    if (present.some((id) => !pods.includes(id))) throw new Error(t('It holds pods that this question did not name. It names them now.'));
-  };
   if (group === '/' || (member !== undefined && apps.some((app) => app.user !== member))) return null;
   return html`<${ChangeButton} id=${group} text=${t('Delete this group')} title=${t('Delete {0}?', group)} submit=${t('Delete this group')} method="DELETE"
-    path=${`/v2/groups${group}`} onOpen=${open} body=${checkPods} done=${() => { location.hash = groupHref(parentOf(group)); }}>
-    <p>${tn(count, '{0} app is in it: it ends, and its definition goes.', '{0} apps are in it: they end, and their definitions go.')}</p>
-    ${pods.length > 0 && html`<p id="group-pods">${t('These pods end too, and their definitions go: {0}', pods.join(', '))}</p>`}<//>`;
+    path=${`/v2/groups${group}`} subject=${contentOf(group)} done=${() => { location.hash = groupHref(parentOf(group)); }} />`;
 }
 
 /** What is going on besides, in a line each. */

@@ -61,7 +61,7 @@ export default function OneJob({ params }) {
   const runs = [...data.activeRuns.map((run) => ({ ...run, measured: usedByRun(sums, id, run) })), ...data.history.successfulFinishedRuns.map((run) => ({ ...run, status: 'SUCCESS' })), ...data.history.failedFinishedRuns.map((run) => ({ ...run, status: 'FAILED' }))];
   return html`<${PageHead} title=${id} trail=${trail}>
       ${data.description && html`<p>${data.description}</p>`}
-      <div class="agent-actions"><${ForOwner} user=${data.run.user}><${RunNow} id=${id} done=${reload} />
+      <div class="agent-actions"><${ForOwner} user=${data.run.user}><${RunNow} job=${data} done=${reload} />
         <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${editableOf(data)}
           read=${() => getJson(path, { embed: 'schedules' }).then(editableOf)} path=${`/v1/scheduled-jobs/${seg(id)}`} done=${reload} />
         <${AskButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this job')} send=${() => call('DELETE', `${path}?stopCurrentJobRuns=true`).then(() => go('/jobs'))}>

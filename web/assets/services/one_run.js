@@ -2,7 +2,7 @@
 //
 // One submitted run: its command, its progress, what it has used, why elements have failed, and all of them as a picture and a table.
 import { html, useEffect, useRef, useState, useStore } from '../lib.js';
-import { useLive } from '../data.js';
+import { getJson, useLive } from '../data.js';
 import { href, seg } from '../router.js';
 import { date, duration, megabytes, number, percent } from '../format.js';
 import { said, t, tn } from '../words.js';
@@ -43,15 +43,24 @@ function Actions({ run, path, done }) {
   const mayRelease = useMayChange() || !run.firstWaiting?.heldByAdmin;
   const failed = countOf(run, 'FAILED');
   const hasHitLimit = Boolean(run.counts.TIMEOUT || run.counts.OUT_OF_MEMORY);
+  const failures = {
+    known: failed, read: async () => countOf(await getJson(path), 'FAILED'),
+    say: () => null, // the title has the number
+  };
+  const end = {
+    known: run.ended, read: async () => (await getJson(path)).ended ?? null,
+    say: (/** @type {number | null} */ at) => html`<p>${at ? t('It ended last at {0}.', date(at / 1000)) : t('It has been started again meanwhile.')}</p>`,
+  };
   return html`<div class="agent-actions">
-    ${failed > 0 && html`<${Action} run=${run} key="failed" text=${t('Run failed again')} title=${tn(failed, 'Run {0} failed element again?', 'Run {0} failed elements again?')}
+    ${failed > 0 && html`<${Action} run=${run} key="failed" text=${t('Run failed again')} subject=${failures}
+      title=${(/** @type {number} */ count) => tn(count, 'Run {0} failed element again?', 'Run {0} failed elements again?')}
       submit=${t('Run them again')} send=${send('requeue', { states: FAILED_STATES })}>
       <p>${t('They start with the same command and the same limits. The other elements stay as they are.')}</p>
       ${hasHitLimit && html`<p>${t('Some have hit a limit, and will probably hit it again.')}</p>`}<//>`}
     ${REASONS[run.firstWaiting?.reason] === REASONS.Held && mayRelease && html`<${Action} run=${run} key="release" text=${t('Release')} title=${t('Let the held elements start?')}
       submit=${t('Release')} send=${send('release')}>
       <p>${t('If a restore from a backup has held them, they may have run already, and would then run twice.')}</p><//>`}
-    ${run.ended ? html`<${Action} run=${run} key="all" text=${t('Run all again')} title=${tn(run.count, 'Run {0} element again?', 'Run all {0} elements again?')}
+    ${run.ended ? html`<${Action} run=${run} key="all" subject=${end} text=${t('Run all again')} title=${tn(run.count, 'Run {0} element again?', 'Run all {0} elements again?')}
       submit=${t('Run them again')} send=${send('requeue', { states: ENDED_STATES })}>
       <p>${t('Those that have completed start again too, and may overwrite their results.')}</p><//>`
     : html`<${Action} run=${run} key="cancel" text=${t('Cancel the run')} title=${t('Cancel this run?')} submit=${t('Cancel the run')} send=${send('cancel')}>

@@ -11,7 +11,7 @@ import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { call, store } from './data.js';
-import { AppState, ChangeButton, DefinitionButton, ForOwner, SandboxLinks, ScaleButton, Waiting, idOf, podHref, seconds, shortTask, stateOf, stateText, useQueueItem } from './bits.js';
+import { AppState, ChangeButton, DefinitionButton, ForOwner, SandboxLinks, ScaleButton, Waiting, deletionOf, idOf, podHref, seconds, shortTask, stateOf, stateText, useQueueItem } from './bits.js';
 import { Definition, Warnings, isPodOutline } from './compare.js';
 import { Failures } from './failures.js';
 import { instanceOf, keyOf, useInstances, useSums } from './use.js';
@@ -97,9 +97,10 @@ function OnePod({ id }) {
   return html`<${PageHead} title=${id} trail=${trail}><p class="under" id="state"><${AppState} state=${stateOfPod(data, item)} /> <span>${t('{0} of {1} run', number(stable(data)), number(count))}</span></p>
       <div class="agent-actions"><${ForOwner}>
         <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${spec} read=${read} isChanging=${isChanging} path=${path} done=${reload} />
-        <${ScaleButton} id=${id} count=${count} isChanging=${isChanging} path=${path} done=${reload} body=${async (instances) => ({ ...await read(), scaling: { kind: 'fixed', instances } })} />
-        <${ChangeButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this pod')} method="DELETE" path=${path} done=${() => go('/pods')}>
-          <p>${t('All its instances end, and its definition goes.')}</p><//><//></div><//>
+        <${ScaleButton} id=${id} count=${count} readCount=${async () => (await read()).scaling?.instances ?? 1} isChanging=${isChanging} path=${path} done=${reload}
+          body=${async (instances) => ({ ...await read(), scaling: { kind: 'fixed', instances } })} />
+        <${ChangeButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this pod')} method="DELETE" path=${path} done=${() => go('/pods')}
+          subject=${deletionOf(spec, read)} /><//></div><//>
     <${Warnings} of=${data.warnings} />
     <${Facts} of=${[[t('Changed'), html`<${Time} at=${seconds(version)} />`]]} />
     ${item && html`<${Section} id="waiting" title=${t('Waiting')} count=${item.count}><${Waiting} item=${item} /><//>`}

@@ -2,6 +2,7 @@
 //
 // A deployment: its steps, where it is, and what can be done about it.
 import { html, useStore } from '../lib.js';
+import { getJson } from '../data.js';
 import { reader } from '../live.js';
 import { t } from '../words.js';
 import { AskButton } from '../parts/ask.js';
@@ -37,6 +38,16 @@ export function Steps({ steps, at = null, current = [] }) {
   </li>`)}</ol>`;
 }
 
+/** @type {(deployment?: Record<string, any>) => {id: string, replaced: number, instances: number}[]} */
+const progressOf = (deployment) => (deployment?.currentActions ?? []).filter((action) => action.pause)
+  .map((action) => ({ id: subjectOf(action), replaced: action.pause.replaced, instances: action.pause.instances }));
+
+/** @type {(deployment: Record<string, any>) => import('../parts/ask.js').Subject} */
+const pauseOf = (deployment) => ({
+  known: progressOf(deployment), read: async () => progressOf((await getJson('/v2/deployments')).find((one) => one.id === deployment.id)),
+  say: (all) => all.map((one) => html`<p key=${one.id}>${one.id}: ${t('{0} of {1} instances are replaced.', one.replaced, one.instances)}</p>`),
+});
+
 /** A change in steps that waits for a time, or for somebody's word. */
 function Pause({ deployment }) {
   const pauses = (deployment.currentActions ?? []).filter((action) => action.pause);
@@ -44,15 +55,18 @@ function Pause({ deployment }) {
   return html`<div class="pause">${pauses.map(({ pause, ...action }) => html`<p key=${subjectOf(action)}><b>${t('{0} of {1} instances are replaced.', pause.replaced, pause.instances)}</b>${' '}
       ${pause.secondsLeft === undefined ? t('The rest waits until somebody says so.') : t('The rest follows in {0} s.', pause.secondsLeft)}</p>`)}
     <${ForOwners} deployment=${deployment}><${AskButton} key=${pauses.map(({ pause }) => pause.replaced).join()} text=${t('Continue')} title=${t('Go on with the change of {0}?', namesOf(deployment))}
-      submit=${t('Continue')} send=${() => call('POST', `/v2/deployments/${deployment.id}/continue`)}>
+      submit=${t('Continue')} subject=${pauseOf(deployment)} send=${() => call('POST', `/v2/deployments/${deployment.id}/continue`)}>
       <p>${t('The next part of the instances is replaced.')}</p><//><//></div>`;
 }
 
 export function TakeBack({ deployment }) {
   const what = namesOf(deployment);
+  const made = deployment.steps.flatMap((step) => step.actions).filter(({ action }) => ['StartApplication', 'StartPod'].includes(action)).map(subjectOf);
   return html`<${AskButton} text=${t('Roll back')} label=${t('Roll back the change of {0}', what)} title=${t('Roll back the change of {0}?', what)} submit=${t('Roll it back')}
       send=${() => call('DELETE', `/v2/deployments/${deployment.id}`)}>
-      <p>${t('The apps get their former definitions. What still runs from before stays.')}</p><//>
+      <p>${t('The apps get their former definitions. What still runs from before stays.')}</p>
+      ${made.length > 0 && html`<p id="made" class="problem"><b>${t('These are new, so they end and are deleted: {0}', made.join(', '))}</b></p>
+        <p>${t('One that has run on persistent volumes keeps them, and is only scaled to 0.')}</p>`}<//>
     <${AskButton} text=${t('Stop here')} label=${t('Stop here: the change of {0}', what)} title=${t('Stop the change of {0} here?', what)} submit=${t('Stop here')}
       send=${() => call('DELETE', `/v2/deployments/${deployment.id}?force=true`)}>
       <p>${t('Nothing is rolled back: the apps keep their new definitions, and instances of both may run.')}</p><//>`;

@@ -1,0 +1,146 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A question names all that it destroys, reads its subject again before it acts, and acts once."""
+
+import contextlib
+import select
+import socket
+import socketserver
+import threading
+
+import pytest
+
+from harness import wait_for
+from marathon_service import Marathon
+from test_newer import ASKED, IDLE, JOB, POD
+from test_services import fill, press
+
+CHANGED = "Things have changed."
+VOLUME = {"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}
+DB = {**IDLE, "id": "/shop/db", "container": {"type": "MESOS", "volumes": [VOLUME]}}
+
+
+@pytest.fixture
+def marathon(cluster, master, agent):
+    return Marathon(cluster, master, mesos_role="shop").start()
+
+
+def test_a_deletion_names_all_that_goes(marathon, pages):
+    marathon.change("POST", "/v2/apps", {**IDLE, "id": "/shop/web"}, status=201)
+    page = pages(marathon, "/#/group/shop")
+    press(page, "Delete this group")
+    page.wait_text("/shop/web", "document.querySelector('#group-apps')")
+    assert page.text("#lost-volumes") is None
+    marathon.change("POST", "/v2/apps", DB, status=201)
+    press(page, "Delete this group", ASKED)
+    page.wait_text(CHANGED)
+    assert "/shop/db" in page.text("#group-apps") and "/shop/db (data)" in page.text("#lost-volumes")
+    page.run("""const real = window.fetch; // nothing can be read
+        window.fetch = (url, options) => (options?.method ? real(url, options) : Promise.reject(new TypeError())); 0""")
+    press(page, "Delete this group", ASKED)
+    page.wait_text("not reached", "document.querySelector('dialog[open]')")
+    assert len(marathon.get("/v2/apps")["apps"]) == 2
+
+    mounted = {**POD["containers"][0], "volumeMounts": [{"name": "store", "mountPath": "store"}]}
+    pod = {**POD, "containers": [mounted], "volumes": [{"name": "store", "persistent": {"size": 10}}]}
+    assert marathon.ask("POST", "/v2/pods", pod).status == 201
+    for view, volume in ("apps/shop/db", "/shop/db (data)"), ("pods/pair", "/pair (store)"):
+        page = pages(marathon, "/#/" + view)
+        press(page, "Delete")
+        page.wait_text(volume, "document.querySelector('#lost-volumes')")
+
+    marathon.ask("POST", "/v2/apps", {**IDLE, "id": "/huge", "cpus": 999, "instances": 1})
+    page = pages(marathon, "/#/apps/huge")
+    press(page, "Roll back")
+    page.wait_text("are deleted: /huge", "document.querySelector('#made')")
+
+
+def test_a_question_is_asked_anew_after_a_change(marathon, pages):
+    marathon.change("POST", "/v2/apps", IDLE, status=201)
+    page = pages(marathon, "/#/apps/e")
+    press(page, "Scale")
+    fill(page, ASKED + " input", "1")
+    marathon.change("PUT", "/v2/apps/e", {"instances": 2})
+    press(page, "Scale", ASKED)
+    page.wait_text(CHANGED)
+    assert "set to 2 now" in page.text(ASKED) and marathon.get("/v2/apps/e")["app"]["instances"] == 2
+    press(page, "Scale", ASKED)
+    wait_for(lambda: marathon.get("/v2/apps/e")["app"]["instances"] == 1)
+
+    assert marathon.ask("POST", "/v1/scheduled-jobs", JOB).status == 201
+    page = pages(marathon, "/#/jobs/tick")
+    press(page, "Run now")
+    page.wait_text("sleep 600", "document.querySelector('dialog[open]')")
+    assert marathon.ask("PUT", "/v1/scheduled-jobs/tick", {**JOB, "run": {**JOB["run"], "cmd": "sleep 601"}}).status == 200
+    press(page, "Run it", ASKED)
+    page.wait_text(CHANGED)
+    assert "sleep 601" in page.text(ASKED) and marathon.get("/v1/jobs/tick/runs") == []
+
+    run = {"array": "1-2", "hold": True, "run": {"cmd": "false", "cpus": 0.1, "mem": 32}}
+    path = "/v1/runs/%d" % marathon.ask("POST", "/v1/runs", run).json()["number"]
+
+    def fail(index):
+        assert marathon.ask("POST", path + "/actions/release", {"indices": str(index)}).status == 200
+        wait_for(lambda: marathon.get(path)["counts"].get("FAILED") == index)
+
+    fail(1)
+    page = pages(marathon, "/#" + path.removeprefix("/v1"))
+    press(page, "Run failed again")
+    page.wait_text("Run 1 failed element again?")
+    fail(2)
+    press(page, "Run them again", ASKED)
+    page.wait_text(CHANGED)
+    assert page.text("#ask-title") == "Run 2 failed elements again?"
+
+
+class Relay(socketserver.ThreadingTCPServer):
+    """Passes requests on to the service. In place of the next `losses` answers to a POST, it closes the connection."""
+
+    daemon_threads = True
+
+    def __init__(self, service):
+        super().__init__(("127.0.0.1", 0), None)
+        host, port = service.address.rsplit(":", 1)
+        self.service = host, int(port)
+        self.address = "127.0.0.1:%d" % self.server_address[1]
+        self.losses = 0
+        self.posts = 0
+
+    def finish_request(self, client, _):
+        is_post = False
+        with contextlib.suppress(OSError), socket.create_connection(self.service) as service:
+            while True:
+                source = select.select([client, service], [], [])[0][0]
+                data = source.recv(65536)
+                if not data:
+                    return
+                if source is client and data.startswith((b"GET ", b"POST ")):
+                    is_post = data.startswith(b"POST ")
+                    self.posts += is_post
+                if source is service and is_post and self.losses > 0:
+                    self.losses -= 1
+                    return
+                (service if source is client else client).sendall(data)
+
+
+@pytest.fixture
+def relay(marathon):
+    with Relay(marathon) as one:
+        threading.Thread(target=one.serve_forever, daemon=True).start()
+        yield one
+        one.shutdown()
+
+
+def test_a_click_starts_one_run_though_answers_are_lost(marathon, relay, pages):
+    assert marathon.ask("POST", "/v1/scheduled-jobs", JOB).status == 201
+    page = pages(relay, "/#/jobs/tick")
+    page.expected = ["ERR_"]
+    press(page, "Run now")
+    relay.losses = 1
+    press(page, "Run it", ASKED)
+    page.wait("!document.querySelector('main dialog')")
+    assert relay.posts == 2 and len(marathon.get("/v1/jobs/tick/runs")) == 1
+    press(page, "Run now")
+    relay.losses = 100
+    press(page, "Run it", ASKED)
+    page.wait_text("It is not known whether this was done")
+    assert len(marathon.get("/v1/jobs/tick/runs")) == 2
