@@ -249,6 +249,13 @@ def test_a_script_does_not_succeed_after_its_first_node_has_refused_a_step(slurm
                        MESOS=MESOS, NODES=str(nodes)) == "FAILED|0:15\n2\n"
 
 
+def test_a_step_that_waits_for_room_does_not_start_in_an_ending_job(slurm):
+    assert slurm.shell("""id=$(submit -n1 -o out --wrap='trap "" TERM; srun sh -c "touch began; exec sleep 1000" &
+        until [ -e began ]; do sleep 0.1; done; srun touch ran; wait'); await 'grep -s temporarily out'
+        $MESOS -q job signal TERM $id; ended $id; states $id; grep -c 'job is ending' out; test ! -e ran""",
+                       MESOS=MESOS) == "FAILED|0:15\n1\n"
+
+
 @pytest.mark.soak  # srun waits a minute for the node
 def test_a_script_does_not_succeed_after_another_node_has_refused_a_step(slurm):
     assert slurm.shell("""echo '[ $SLURM_NODEID = 0 ] || echo $MESOS_SLURM_PID > pid' > step

@@ -438,6 +438,7 @@ static void terminate(struct node *node, bool is_out_of_time)
     node_steps_tell(node, what);
     node->is_ending = true;
     node->is_out_of_time |= is_out_of_time;
+    node_steps_refuse_waiting(node);
     if (!is_out_of_time)
         node_steps_break(node);
     task_process_signal_all(SIGTERM, NULL); // with SIGCONT

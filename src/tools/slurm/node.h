@@ -69,6 +69,8 @@ void node_steps_signal(struct node *node, int signal);
 void node_steps_tell(struct node *node, const char *what);
 // This node is ending. If a step has tasks here, the first node learns that it is broken.
 void node_steps_break(struct node *node);
+// This node is ending. The steps that wait for room get none, and count as broken.
+void node_steps_refuse_waiting(struct node *node);
 // Sends a line at once to each srun that does not write to the script's standard error.
 void node_steps_shout(struct node *node, const char *line);
 // Whether a task runs, or its output is still on the way.

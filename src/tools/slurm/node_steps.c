@@ -106,6 +106,25 @@ static bool grant(struct node *node, struct node_step *step, const struct slurm_
     return true;
 }
 
+// This node is ending, so the step does not start.
+static void refuse(struct node *node, struct node_step *step)
+{
+    const char *text = "The job is ending";
+    step->wish.uses = NULL;
+    node->has_broken_step = true;
+    if (node->rank > 0)
+        slurm_link_send(&step->link, SLURM_BROKEN, 0, NULL, 0);
+    slurm_link_send(&step->link, SLURM_REFUSAL, 0, text, strlen(text));
+    slurm_link_flush(&step->link);
+}
+
+void node_steps_refuse_waiting(struct node *node)
+{
+    for (struct node_step *step = node->steps; step != NULL; step = step->next)
+        if (step->wish.uses != NULL && step->held == NULL)
+            refuse(node, step);
+}
+
 static void grant_waiting(struct node *node)
 {
     for (struct node_step *step = node->steps; step != NULL; step = step->next)
@@ -146,10 +165,6 @@ static void take_wish(struct node *node, struct node_step *step, const struct wo
     for (size_t i = 0; i < node->count; i++)
         all[i] = node_whole_room(node);
     const char *refusal = find_refusal(node, step, all);
-    if (node->is_ending) {
-        refusal = "The job is ending";
-        node->has_broken_step = true;
-    }
     if (refusal != NULL) {
         step->wish.uses = NULL;
         slurm_link_send(&step->link, SLURM_REFUSAL, 0, refusal, strlen(refusal));
@@ -315,7 +330,9 @@ static void take_frame(struct node *node, struct node_step *step, const struct s
         step->spec = words_unpack(step->arena, frame->data, frame->size);
         if (step->role == NODE_GUEST || words_get(&step->spec, "holder") != NULL)
             slurm_link_limit_silence(&step->link);
-        if (frame->type == SLURM_ASK)
+        if (node->is_ending && step->role == NODE_STEP)
+            refuse(node, step);
+        else if (frame->type == SLURM_ASK)
             take_wish(node, step, &step->spec);
         else
             start_tasks(node, step, frame->task);

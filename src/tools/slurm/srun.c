@@ -60,10 +60,7 @@ static int greet_nodes(struct slurm_step *step, struct error *err)
             struct slurm_link *link = &step->parts[i].link;
             if (polls[i].revents != 0) {
                 bool is_open = slurm_link_pump(link);
-                int r = slurm_link_next(link, &(struct slurm_frame){0});
-                if (r >= 0 && !is_open) // a node that is ending hangs up
-                    slurm_tell_of_break(&step->room);
-                if (r < 0 || !is_open)
+                if (slurm_link_next(link, &(struct slurm_frame){0}) < 0 || !is_open)
                     return error_set(err, -EIO, "%s: %s", step->parts[i].name,
                                      slurm_link_explain(link, step->s->arena));
             }

@@ -28,7 +28,7 @@ int slurm_step_connect(struct slurm_step *step, size_t node, struct slurm_link *
     while ((fd = slurm_connect(step->addresses.items[node], err)) == -ECONNREFUSED &&
            cli_now() < deadline)
         usleep(RETRY_US);
-    if (fd == -ECONNREFUSED && node > 0) // it has ended
+    if (fd == -ECONNREFUSED && node > 0) // it has ended, or is very late
         slurm_tell_of_break(&step->room);
     if (fd < 0) {
         error_wrap(err, fd, "Job %s does not run on %s", step->job, step->hosts.items[node]);

@@ -210,6 +210,29 @@ static void test_her_second_run_gets_a_plan_though_no_offer_holds_it(void **stat
     drain_for_a_second_plan(state, "bob", 0);
 }
 
+// The plan holds a0 to a2. The two other agents are free, but another framework has their offers.
+static void test_a_run_takes_a_gap_while_other_offers_stay_away(void **state)
+{
+    const char *pin = ",'placement':{'constraints':[{'attribute':'@hostname',"
+                      "'operator':'LIKE','value':'a[012]'}]}";
+    struct world w;
+    open_world(&w, 1, state);
+    job(&w, "dan", 4, 60 * MINUTE, "");
+    world_turn(&w, 3);
+    for (int i = 0; i < 4; i++)
+        world_add_agent(&w);
+    unsigned wide = submit(&w, FORMAT(&w, ",'user':'cid','cpus':4,'maxCompletionTime':3600%s", pin),
+                           ",'nodes':3");
+    world_turn(&w, 3);
+    skip_time(&w, 5);
+    IS(&w, wide, "Resources");
+    w.agents[3].is_offered = w.agents[4].is_offered = true;
+    unsigned bob = job(&w, "bob", 4, 5 * MINUTE, ",'nodes':2");
+    world_turn(&w, 3);
+    IS(&w, bob, "RUNNING");
+    world_close(&w);
+}
+
 // ---- the past ----
 
 static void use_for_weeks(struct world *w, const char *user)
@@ -750,6 +773,7 @@ int main(void)
         cmocka_unit_test(test_an_agent_with_a_long_run_is_no_stand_in),
         cmocka_unit_test(test_a_later_plan_keeps_the_agents_that_have_drained),
         cmocka_unit_test(test_her_second_run_gets_a_plan_though_no_offer_holds_it),
+        cmocka_unit_test(test_a_run_takes_a_gap_while_other_offers_stay_away),
         cmocka_unit_test(test_who_has_used_little_goes_first),
         cmocka_unit_test(test_a_heavy_past_still_gets_something),
         cmocka_unit_test(test_running_work_is_use_also_for_a_new_leader),

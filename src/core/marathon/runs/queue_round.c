@@ -202,8 +202,9 @@ void round_note_failure(const struct round *r, const struct line *line)
         failure->length_ms = line->want.length_ms;
 }
 
-// Counts the free sites too whose offers are not here, since it may be worth asking for them.
-static bool has_free_sites(struct round *r, struct line *line)
+// Without `needs_offers`, it counts the free sites too whose offers are not here, since it may be
+// worth asking for them.
+static bool has_free_sites(struct round *r, struct line *line, bool needs_offers)
 {
     struct survey *s = &r->survey;
     struct run *run = line_head(line);
@@ -216,6 +217,8 @@ static bool has_free_sites(struct round *r, struct line *line)
         struct site *site = entry->value;
         if (count == run->nodes)
             break;
+        if (needs_offers && !amounts_hold(&site->offered, &line->want.size))
+            continue;
         struct amounts left =
             site_left_at(site, run->role, site_room(s, site, run->role, false), s->now);
         if (!site_is_free(site, run->role, left, &line->want.size))
@@ -239,7 +242,7 @@ static size_t try_line(struct round *r, struct line *line, size_t most, bool *re
     size_t count = 0;
     *ret_has_refused = false;
     // Offers are kept only for an element whose nodes are free, so that is checked for each.
-    if (run->nodes == 1 || has_free_sites(r, line))
+    if (run->nodes == 1 || has_free_sites(r, line, false))
         count = run_place(r, run, run->nodes == 1 ? most : 1, ret_has_refused);
     if (count == 0)
         r->looks -= (int64_t)r->spot_count + (!had_app && run->app != NULL ? LOOKS_PER_TRY : 0);
@@ -277,6 +280,18 @@ static bool may_get_plan(const struct round *r, const struct line *line)
     return true;
 }
 
+// Whether its nodes are free in turn, and the offers for a gap are not here either. It then needs
+// its plan, or later runs would fill what has drained for it before the offers come.
+static bool awaits_offers(struct round *r, struct line *line)
+{
+    if (!sieves_pass(r, line))
+        return false;
+    r->fills_gaps = true;
+    bool is_offered = has_free_sites(r, line, true);
+    r->fills_gaps = false;
+    return !is_offered && has_free_sites(r, line, false);
+}
+
 // `is_sure` also looks at the offers.
 static bool fits_gap(struct round *r, struct line *line, bool is_sure)
 {
@@ -289,15 +304,13 @@ static bool fits_gap(struct round *r, struct line *line, bool is_sure)
     bool fits = sieves_pass(r, line) && !round_knows_failure(r, line);
     if (fits && is_sure) {
         r->looks -= (int64_t)r->spot_count;
-        fits = line->want.nodes == 1 ? round_open_offers(r, line) : has_free_sites(r, line);
+        fits = line->want.nodes == 1 ? round_open_offers(r, line) : has_free_sites(r, line, false);
         if (!fits) // or each round of a sweep would spend its looks on the same lines
             round_note_failure(r, line);
     }
     r->fills_gaps = false;
-    // If its nodes are free in turn, it needs no gap and lacks only their offers. It then needs its
-    // plan, or later runs would fill what has drained for it before those come.
     if (fits && is_sure && line->want.nodes > 1)
-        return !has_free_sites(r, line);
+        return !awaits_offers(r, line);
     return fits;
 }
 

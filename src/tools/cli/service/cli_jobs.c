@@ -631,8 +631,8 @@ const struct cli_command cli_job_commands[] = {
     {.name = "job signal",
      .summary = "Send a signal to the tasks of submitted runs.",
      .help = "The signal goes to the first process of each running task. In a job of sbatch, "
-             "TERM cancels all steps, also later ones, and the job then fails. `scancel -s TERM` "
-             "only signals their tasks.",
+             "TERM cancels all steps, also later ones, and a job with such a step fails. "
+             "`scancel -s TERM` only signals their tasks.",
      .words = {ONE("SIGNAL", CLI_TEXT), MANY("RUN", CLI_TEXT, false)},
      .flags = {AT_SERVICE,
                INDICES,
