@@ -257,10 +257,10 @@ def test_a_step_that_waits_for_room_does_not_start_in_an_ending_job(slurm):
 
 
 @pytest.mark.soak  # srun waits a minute for the node
-def test_a_script_does_not_succeed_after_another_node_has_refused_a_step(slurm):
+def test_a_script_decides_about_a_step_whose_node_does_not_answer(slurm):
     assert slurm.shell("""echo '[ $SLURM_NODEID = 0 ] || echo $MESOS_SLURM_PID > pid' > step
         id=$(submit -N2 -o out --wrap='srun sh step; kill $(cat pid); while kill -0 $(cat pid); do sleep 0.1; done
-        srun true; touch tried'); until [ -e tried ]; do sleep 1; done; ended $id; states $id""", 180) == "FAILED|0:15\n"
+        srun true || touch tried'); until [ -e tried ]; do sleep 1; done; ended $id; states $id""", 180) == "COMPLETED|0:0\n"
 
 
 def test_a_script_without_a_step_decides_how_it_ends_after_sigterm(slurm):

@@ -13,14 +13,8 @@
 
 enum { CONNECT_S = 60, RETRY_US = 50000 };
 
-void slurm_tell_of_break(struct slurm_link *room)
-{
-    slurm_link_send(room, SLURM_BROKEN, 0, NULL, 0);
-    slurm_link_flush(room);
-}
-
 // The other nodes of a job may start a moment after the first.
-int slurm_step_connect(struct slurm_step *step, size_t node, struct slurm_link *link,
+int slurm_step_connect(const struct slurm_step *step, size_t node, struct slurm_link *link,
                        struct error *err)
 {
     int fd;
@@ -28,8 +22,6 @@ int slurm_step_connect(struct slurm_step *step, size_t node, struct slurm_link *
     while ((fd = slurm_connect(step->addresses.items[node], err)) == -ECONNREFUSED &&
            cli_now() < deadline)
         usleep(RETRY_US);
-    if (fd == -ECONNREFUSED && node > 0) // it has ended, or is very late
-        slurm_tell_of_break(&step->room);
     if (fd < 0) {
         error_wrap(err, fd, "Job %s does not run on %s", step->job, step->hosts.items[node]);
         return -ENOTCONN; // the cause's own code could pass for CLI_ERROR_UNREACHABLE

@@ -174,6 +174,15 @@ static void end_task(struct tasks *t, size_t index, int status)
         end_step(t, "");
 }
 
+// This cannot wait for the step's end, because the script may kill srun before that.
+static void pass_on_break(struct tasks *t)
+{
+    if (t->room == NULL)
+        return;
+    slurm_link_send(t->room, SLURM_BROKEN, 0, NULL, 0);
+    slurm_link_flush(t->room);
+}
+
 static int take_frames(struct tasks *t, struct slurm_part *part, struct error *err)
 {
     bool is_open = slurm_link_pump(&part->link);
@@ -185,9 +194,8 @@ static int take_frames(struct tasks *t, struct slurm_part *part, struct error *e
             return error_set(err, -EIO, "%.*s", (int)frame.size, frame.data);
         if (frame.type == SLURM_TAKEN)
             part->has_input = false;
-        // This cannot wait for the step's end, because the script may kill srun before that.
-        if (frame.type == SLURM_BROKEN && t->room != NULL)
-            slurm_tell_of_break(t->room);
+        if (frame.type == SLURM_BROKEN)
+            pass_on_break(t);
         if (frame.type == SLURM_NOTICE)
             write_all(STDERR_FILENO, frame.data, frame.size);
         if (task == NULL || task->has_ended)

@@ -72,7 +72,7 @@ enum slurm_frame_type {
     SLURM_EXIT,   // the status of waitpid, as a text
     SLURM_NOTICE, // a line for srun's own standard error
     // From a node that is told to end while tasks run there. srun passes it on to the first node.
-    // srun also sends it if a node refuses the step. An earlier release ignores it.
+    // An earlier release ignores it.
     SLURM_BROKEN,
 };
 

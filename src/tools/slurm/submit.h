@@ -130,9 +130,7 @@ struct slurm_step {
     bool has_gpus; // the parts' `gpus` are known
 };
 
-// Tells the first node that the script must not succeed.
-void slurm_tell_of_break(struct slurm_link *room);
-int slurm_step_connect(struct slurm_step *step, size_t node, struct slurm_link *link,
+int slurm_step_connect(const struct slurm_step *step, size_t node, struct slurm_link *link,
                        struct error *err);
 // Gets room from the job's first node, and fills in the step from `room` on.
 int slurm_step_get_room(struct slurm_step *step, struct error *err);
