@@ -13,9 +13,10 @@ from test_marathon_jobs import lines, make_job, post
 # The first attempt takes three seconds to save its place.
 SAVING = """test -e {0} && echo again >>{0} && exit
 trap 'sleep 3; echo saved >>{0}; exit 1' TERM; echo begun >{0}; while :; do sleep 0.1; done"""
+SOAKED = [pytest.param(*case, marks=pytest.mark.soak) for case in [("down", False), ("gone", True), ("leaves", True)]]
 
 
-@pytest.mark.parametrize("how, is_away", [("down", False), ("down", True), ("gone", False), ("gone", True), ("leaves", True)])
+@pytest.mark.parametrize("how, is_away", [("down", True), ("gone", False), *SOAKED])
 def test_a_new_attempt_follows_the_former_one(secure, how, is_away):
     secure.start(services=True, people=("ada",))
     service, agent, folder = secure.service, secure.agent, secure.cluster.path("work")

@@ -173,7 +173,8 @@ void master_unreachable_give_up(struct master *m, struct unreachable_agent *u, c
         return;
     log_info("Removing unreachable agent %s (%s): %s", u->id, u->hostname, reason);
     master_registry_forget_agent(m, u->id);
-    master_note_removed(m, u->id);
+    if (strcmp(reason, AGENT_REPLACED_TEXT) == 0) // any other may still run its tasks
+        master_note_removed(m, u->id);
     master_unreachable_end_tasks(
         m, u, AGENT_LEFT, arena_printf(m->scratch, "Agent %s removed: %s", u->hostname, reason));
     master_unreachable_remove(m, u->id);

@@ -298,6 +298,7 @@ struct agent *master_agent_add(struct master *m, const Meseta__Link__AgentDescri
     master_agent_describe(a, description);
     a->total = resources_share(total);
     CHECK(map_put(&m->agents, a->id, a) == NULL);
+    map_remove(&m->removed, a->id);
     return a;
 }
 
@@ -507,7 +508,9 @@ void master_agent_remove(struct agent *a, enum agent_removal how, const char *me
             ? arena_printf(m->scratch, "Agent %s removed: %s", a->info->hostname, message)
             : message;
     remove_tasks(a, how, text, since_ns);
-    if (how == AGENT_LEFT || how == AGENT_DOWN)
+    // An agent that cannot be told to shut down keeps its tasks running.
+    bool is_listening = a->channel != NULL && a->silence_ns == 0;
+    if (how == AGENT_LEFT || (how == AGENT_DOWN && is_listening))
         master_note_removed(m, a->id);
     while (!list_is_empty(&a->executors))
         master_executor_remove(LIST_ENTRY(a->executors.next, struct executor, by_agent), true);

@@ -3,6 +3,7 @@
 // The single rules by which elements of submitted runs wait and end.
 
 #include "marathon/runs/run.h"
+#include "model/end_texts.h"
 #include "run_stories.h"
 
 #define RETRY_ONCE ",'restart':{'policy':'ON_FAILURE','retries':1}"
@@ -23,6 +24,50 @@ static void end_as(struct world *w, struct world_task *task, Mesos__V1__TaskStat
 }
 
 // ---- retries ----
+
+static void test_each_element_waits_only_for_its_own_former_task(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    submit(&w, ",'taskKillGracePeriodSeconds':120", ",'requeue':true,'array':'1-2'");
+    turn(&w, 3);
+    for (unsigned number = 1; number <= 2; number++) {
+        end_as(&w, task_of(&w, number, 0), TASK(LOST), REASON(AGENT_REMOVED), NULL);
+        turn(&w, 3);
+        EXPECT(&w, 1, number == 1 ? "wR" : "ww");
+        skip_time(&w, 70);
+        turn(&w, 5);
+    }
+    EXPECT(&w, 1, "Rw");
+    skip_time(&w, 70);
+    turn(&w, 5);
+    EXPECT(&w, 1, "RR");
+    world_close(&w);
+}
+
+static void test_a_task_that_seemed_unreachable_gets_its_grace_after_a_removal(void **state)
+{
+    for (int is_gone = 0; is_gone < 2; is_gone++) {
+        struct world w;
+        open_world(&w, 2, state);
+        submit(&w, ",'taskKillGracePeriodSeconds':120", ",'requeue':true");
+        turn(&w, 3);
+        struct world_task *task = task_of(&w, 1, 0);
+        world_send_state(&w, task, TASK(UNREACHABLE));
+        turn(&w, 1);
+        skip_time(&w, 60);
+        end_as(&w, task, is_gone ? TASK(GONE_BY_OPERATOR) : TASK(UNKNOWN), REASON(RECONCILIATION),
+               is_gone ? NULL : END_REMOVED_TEXT);
+        turn(&w, 3);
+        skip_time(&w, 100);
+        turn(&w, 5);
+        EXPECT(&w, 1, "w");
+        skip_time(&w, 30);
+        turn(&w, 5);
+        EXPECT(&w, 1, "R");
+        world_close(&w);
+    }
+}
 
 static void test_which_ends_are_retried(void **state)
 {
@@ -742,6 +787,8 @@ int main(void)
         cmocka_unit_test(test_numbers_of_inherited_tasks_stay_used),
         cmocka_unit_test(test_an_inherited_task_is_not_taken_for_a_new_one),
         cmocka_unit_test(test_nothing_starts_while_launches_are_held),
+        TWICE(test_each_element_waits_only_for_its_own_former_task),
+        cmocka_unit_test(test_a_task_that_seemed_unreachable_gets_its_grace_after_a_removal),
         TWICE(test_a_launched_task_may_have_run),
         TWICE(test_the_first_failure_gives_the_exit_code),
         TWICE(test_elements_that_end_together_keep_their_exit_codes),

@@ -328,6 +328,27 @@ static void return_with_task(struct scene *c, struct end *end, double started, c
     world_settle(&c->w);
 }
 
+static void test_only_an_agent_that_was_told_counts_as_removed(void **state)
+{
+    (void)state;
+    enum { CONNECTED, SILENT, DISCONNECTED, UNREACHABLE };
+    for (int how = CONNECTED; how <= UNREACHABLE; how++) {
+        struct scene *c = scene_begin(NULL);
+        schedule(c, whole, 1);
+        c->e.mute = how == SILENT;
+        world_pass(&c->w, 40);
+        if (how >= DISCONNECTED)
+            end_break(&c->w, &c->e);
+        if (how == UNREACHABLE)
+            world_pass(&c->w, 700);
+        assert_int_equal(c->w.master->unreachable.count, how == UNREACHABLE);
+        assert_int_equal(down(c, true, whole), 200);
+        assert_int_equal(c->w.master->agents.count + c->w.master->unreachable.count, 0);
+        assert_int_equal(map_has(&c->w.master->removed, "M-S0"), how == CONNECTED);
+        scene_end(c);
+    }
+}
+
 static void test_down_in_an_older_copy(void **state)
 {
     (void)state;
@@ -405,6 +426,7 @@ int main(void)
         cmocka_unit_test(test_inverse_offers_of_a_framework_that_leaves),
         cmocka_unit_test(test_an_agent_that_comes_while_its_machine_goes_down),
         cmocka_unit_test(test_down_over_a_failover),
+        cmocka_unit_test(test_only_an_agent_that_was_told_counts_as_removed),
         cmocka_unit_test(test_down_in_an_older_copy),
         cmocka_unit_test(test_a_large_schedule),
     };

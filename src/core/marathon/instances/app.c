@@ -126,7 +126,8 @@ void app_extend_delay(struct app *app, int64_t ms)
     int64_t ns = time_from_ns((double)ms * NS_PER_MS), until = time_add(m->now.mono, ns);
     if (app_is_delayed(app) && app->delayed_until >= until)
         return;
-    app->delay_ns = ns;
+    if (app->delay_ns < NS_PER_MS) // 0 means no delay; the next back-off grows from this
+        app->delay_ns = NS_PER_MS;
     app->delayed_until = until;
     timer_set(&m->timers, &app->timer, until);
     keep_delay(app);

@@ -131,13 +131,18 @@ int64_t outcome_linger_ms(bool has_grace, int64_t grace_seconds)
 static bool may_linger(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     const Marathon__App *app = i->app->current.definition;
+    // We were away, so an agent that we hold for unreachable may have returned meanwhile.
+    if (status_tells_of_removal(status))
+        return true;
+    if (status->state == TASK(GONE_BY_OPERATOR) &&
+        status_has_reason(status, REASON(RECONCILIATION)))
+        return true;
     if (i->state >= INSTANCE_UNREACHABLE || never_ran(i, status))
         return false;
     if (status->state == TASK(LOST))
         return status_has_reason(status, REASON(AGENT_REMOVED));
     if (status->state == TASK(GONE_BY_OPERATOR))
-        return status_has_reason(status, REASON(AGENT_REMOVED_BY_OPERATOR)) ||
-               status_has_reason(status, REASON(RECONCILIATION));
+        return status_has_reason(status, REASON(AGENT_REMOVED_BY_OPERATOR));
     if (status->state != TASK(UNKNOWN))
         return false;
     return (i->marathon->now.mono - i->unknown_since) / NS_PER_MS <

@@ -130,11 +130,10 @@ struct run {
     bool counts_tasks; // a constraint counts the run's own tasks
     struct indices indices;
     uint32_t nodes, max_running;
-    int64_t delay_ms;      // before a retry
-    int64_t linger_ms;     // outcome_linger_ms of its tasks
-    int64_t lingers_until; // monotonic: for the last task that may linger; or 0. Not stored.
-    bool is_picky;         // it has several nodes, or constraints that count its own tasks
-    bool requeues;         // an element starts again after NODE_FAIL
+    int64_t delay_ms;  // before a retry
+    int64_t linger_ms; // outcome_linger_ms of its tasks
+    bool is_picky;     // it has several nodes, or constraints that count its own tasks
+    bool requeues;     // an element starts again after NODE_FAIL
     bool needs_any, is_singleton, waits_for_ever, yields, ends_with_first;
     size_t condition_count;
     struct condition *conditions; // the first `each_count` have `is_each`
@@ -152,6 +151,7 @@ struct run {
     uint64_t *let_down; // likewise, for each pending one whose parent's element has failed it
     uint32_t let_down_count;
     struct map cause_times;                     // run_fate.c; position -> int64_t
+    struct map linger_ends;                     // position -> monotonic int64_t; not stored
     struct buf delayed;                         // positions, as uint32_t
     int64_t submitted_at, started_at, ended_at; // ms; 0: not yet
     int64_t kept_until;                         // monotonic: it does not expire before this
@@ -304,7 +304,8 @@ const struct run *run_find_earlier_namesake(const struct run *run, const char *n
 void run_refresh(struct run *run, uint32_t position);        // decides whether the element is ready
 void run_tell_followers(struct run *run, uint32_t position); // that the element has changed
 void run_review(struct run *run); // decides its verdict, and its place in its queue
-void run_delay(struct run *run, uint32_t position); // the element has ELEMENT_IS_DELAYED
+void run_delay(struct run *run, uint32_t position);          // the element has ELEMENT_IS_DELAYED
+void run_note_lingering(struct run *run, uint32_t position); // one of its tasks, from now on
 void run_pause(struct run *run);
 // Returns the first ready element after that one, or UINT32_MAX.
 uint32_t run_ready_after(const struct run *run, uint32_t position);

@@ -430,8 +430,7 @@ void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     bool is_first_failure = e->state == ELEMENT_RUNNING && outcome.kind != OUTCOME_FINISHED;
     if (outcome.may_linger) {
         e->may_linger = true;
-        run->lingers_until =
-            time_add(run->marathon->now.mono, time_from_ns((double)run->linger_ms * NS_PER_MS));
+        run_note_lingering(run, i->position);
     }
     take_use(e, i->used);
     take_end_time(e, i, end, is_first_failure);

@@ -335,7 +335,28 @@ static void on_delay_over(struct timer *timer, struct instant now)
     }
 }
 
-static int64_t find_delay_left_ms(const struct run *run, struct element *e)
+void run_note_lingering(struct run *run, uint32_t position)
+{
+    char key[16];
+    text_format(key, sizeof(key), "%u", position);
+    int64_t *until = mem_zalloc(sizeof(*until));
+    *until = time_add(run->marathon->now.mono, time_from_ns((double)run->linger_ms * NS_PER_MS));
+    mem_free(map_put(&run->linger_ends, key, until));
+}
+
+// Forgets a time that has passed.
+static int64_t find_linger_left_ms(struct run *run, uint32_t position)
+{
+    char key[16];
+    text_format(key, sizeof(key), "%u", position);
+    const int64_t *until = map_get(&run->linger_ends, key);
+    int64_t left_ms = until != NULL ? (*until - run->marathon->now.mono) / NS_PER_MS : 0;
+    if (left_ms <= 0)
+        mem_free(map_remove(&run->linger_ends, key));
+    return left_ms;
+}
+
+static int64_t find_delay_left_ms(struct run *run, uint32_t position, struct element *e)
 {
     struct marathon *m = run->marathon;
     int64_t age_ms = marathon_age_ms(m, &e->ended_at);
@@ -345,7 +366,7 @@ static int64_t find_delay_left_ms(const struct run *run, struct element *e)
     bool is_longer = e->failures > 0 && run->delay_ms > run->linger_ms;
     int64_t left_ms = (is_longer ? run->delay_ms : run->linger_ms) - age_ms;
     // The element's end may be that of another rank, and earlier.
-    int64_t last_ms = run->lingers_until != 0 ? (run->lingers_until - m->now.mono) / NS_PER_MS : 0;
+    int64_t last_ms = find_linger_left_ms(run, position);
     return left_ms > last_ms ? left_ms : last_ms;
 }
 
@@ -353,7 +374,7 @@ void run_delay(struct run *run, uint32_t position)
 {
     struct marathon *m = run->marathon;
     struct element *e = run_change_unstored(run, position);
-    int64_t left_ms = find_delay_left_ms(run, e);
+    int64_t left_ms = find_delay_left_ms(run, position, e);
     if (left_ms <= 0) { // the stored flag may stay, because a restart finds the same
         e->flags &= (uint8_t)~ELEMENT_IS_DELAYED;
         run_refresh(run, position);
