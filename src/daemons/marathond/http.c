@@ -130,19 +130,26 @@ void http_drop_answer(struct held_answer *held)
 
 void http_put_off_answer(struct marathon_server *server, struct held_answer *held)
 {
-    unsigned long long run = held->answer.run;
     const char *text = "The service cannot write its state, and its log says why. This change is "
                        "made when it can, unless it is started anew before";
-    if (run != 0) {
-        marathon_confirm_run(server->core, run, false, env_now(server->env));
-        repeats_forget_run(server, run);
-        server_touch(server);
+    if (held->repeated_run != 0) // it may have been confirmed, or be cancelled yet
         text = arena_printf(http_arena(held->request),
-                            "The service cannot write its state, and its log says why. The run is "
-                            "refused. Only if the service restarts before it has stored that too, "
-                            "it may have been kept, as run %llu",
-                            run);
-    }
+                            "The service cannot write its state, and its log says why. This "
+                            "request came before, and made run %llu. Look at that run before you "
+                            "start another",
+                            (unsigned long long)held->repeated_run);
+    http_respond_error(server, held->request, 503, text);
+    free_answer(held);
+}
+
+void http_refuse_run(struct marathon_server *server, struct held_answer *held, uint64_t run)
+{
+    const char *text =
+        arena_printf(http_arena(held->request),
+                     "The service cannot write its state, and its log says why. The run is "
+                     "refused. Only if the service restarts before it has stored that too, "
+                     "it may have been kept, as run %llu",
+                     (unsigned long long)run);
     http_respond_error(server, held->request, 503, text);
     free_answer(held);
 }
@@ -196,6 +203,26 @@ static bool is_preview(struct http_request *r, const char *query)
     return false;
 }
 
+// Clients that do not read their responses must not use up all memory.
+static bool has_too_many_answers(const struct marathon_server *server)
+{
+    return transport_queued_by_all() + server->held_size > server->flags->max_answers_size;
+}
+
+// The first request has acted, so no answer here may say that nothing was changed.
+static void answer_repeat(struct marathon_server *server, struct held_answer *held)
+{
+    held->is_counted = true;
+    if (!server_can_write(server)) {
+        http_put_off_answer(server, held);
+    } else if (has_too_many_answers(server)) {
+        http_refuse_more(server, held->request);
+        free_answer(held);
+    } else {
+        server_answer_later(server, held);
+    }
+}
+
 void http_serve(void *ctx, struct http_request *r)
 {
     struct marathon_server *server = ctx;
@@ -220,16 +247,8 @@ void http_ask_core(struct marathon_server *server, struct http_request *r, int64
     }
     if (!http_is_ready(server, r))
         return;
-    // Clients that do not read their responses must not use up all memory.
-    if ((is_looking || is_preview(r, query)) &&
-        transport_queued_by_all() + server->held_size > server->flags->max_answers_size) {
+    if ((is_looking || is_preview(r, query)) && has_too_many_answers(server)) {
         http_refuse_more(server, r);
-        return;
-    }
-    if (!is_looking && !server_can_write(server)) {
-        http_respond_error(server, r, 503,
-                           "The service cannot write its state, and its log says why. Nothing was "
-                           "changed");
         return;
     }
     http_peer(r, peer);
@@ -250,13 +269,22 @@ void http_ask_core(struct marathon_server *server, struct http_request *r, int64
     request.body = http_body(r, &request.size);
     struct held_answer *held = mem_zalloc(sizeof(*held));
     held->request = r;
-    held->is_preview = is_preview(r, query);
-    const char *name = is_looking || held->is_preview ? NULL : repeats_name(r, request.login);
-    if (name == NULL || !repeats_find(server, name, &held->answer)) {
-        marathon_request(server->core, &request, &held->answer, env_now(server->env));
-        if (name != NULL)
-            repeats_keep(server, name, &held->answer);
+    held->is_counted = is_preview(r, query);
+    const char *name = is_looking || is_preview(r, query) ? NULL : repeats_name(r);
+    if (name != NULL && repeats_find(server, request.login, name, held)) {
+        answer_repeat(server, held);
+        return;
     }
+    if (!is_looking && !server_can_write(server)) {
+        http_respond_error(server, r, 503,
+                           "The service cannot write its state, and its log says why. Nothing was "
+                           "changed");
+        free_answer(held);
+        return;
+    }
+    marathon_request(server->core, &request, &held->answer, env_now(server->env));
+    if (name != NULL)
+        repeats_keep(server, request.login, name, &held->answer);
     if (held->answer.is_provisional && again_later(server, r, waited_ns))
         free_answer(held);
     else if (is_looking)

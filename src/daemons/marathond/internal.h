@@ -125,7 +125,8 @@ extern const struct api_route marathon_routes[];
 struct held_answer {
     struct http_request *request;
     struct marathon_answer answer;
-    bool is_preview; // it counts towards --max_answers_size, as a read does
+    bool is_counted; // a preview or a repeat: it counts towards --max_answers_size, as a read does
+    uint64_t repeated_run; // the run of the first request, which alone confirms or cancels it
 };
 // Returns false if the request has been answered, or forwarded to the leader.
 bool http_is_ready(struct marathon_server *server, struct http_request *r);
@@ -138,6 +139,7 @@ void http_ask_core(struct marathon_server *server, struct http_request *r, int64
 void http_send_answer(struct marathon_server *server, struct held_answer *held); // and frees it
 void http_drop_answer(struct held_answer *held); // 503: the service is ending
 void http_put_off_answer(struct marathon_server *server, struct held_answer *held); // 503, too
+void http_refuse_run(struct marathon_server *server, struct held_answer *held, uint64_t run);
 void server_answer_later(struct marathon_server *server, struct held_answer *held);
 // Sends the answer to a read, once the changes that it may show are durable.
 void server_answer_read(struct marathon_server *server, struct held_answer *held);
@@ -154,10 +156,10 @@ void http_respond_error(struct marathon_server *server, struct http_request *r, 
 
 // ---- repeats.c ----
 // Returns what a request has in common with its repeats. NULL: it has no Idempotency-Key.
-const char *repeats_name(struct http_request *r, const char *login);
-bool repeats_find(struct marathon_server *server, const char *name,
-                  struct marathon_answer *ret_answer);
-void repeats_keep(struct marathon_server *server, const char *name,
+const char *repeats_name(struct http_request *r);
+bool repeats_find(struct marathon_server *server, const char *login, const char *name,
+                  struct held_answer *held); // fills it
+void repeats_keep(struct marathon_server *server, const char *login, const char *name,
                   const struct marathon_answer *answer);               // unless it is a refusal
 void repeats_forget_run(struct marathon_server *server, uint64_t run); // it was refused after all
 void repeats_free(struct marathon_server *server);

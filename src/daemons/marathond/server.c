@@ -120,7 +120,7 @@ void server_answer_later(struct marathon_server *server, struct held_answer *hel
 {
     struct effect *e = add_effect(server, EFFECT_ANSWER);
     e->answer = held;
-    e->read_size = held->is_preview ? held->answer.body.size : 0;
+    e->read_size = held->is_counted ? held->answer.body.size : 0;
     server->held_size += e->read_size;
     server->unconfirmed_count++;
     server_touch(server);
@@ -197,6 +197,26 @@ static void on_durable(void *ctx, int result, const struct error *err)
     mem_free(batch);
 }
 
+static void refuse_repeats(struct marathon_server *server, struct list *effects, uint64_t run)
+{
+    LIST_FOREACH (effects, struct effect, link, e)
+        if (e->answer != NULL && e->answer->repeated_run == run)
+            http_refuse_run(server, TAKE_PTR(e->answer), run);
+}
+
+// Refuses the request that made a run, and its repeats, wherever they wait.
+static void cancel_late_run(struct marathon_server *server, struct held_answer *held)
+{
+    uint64_t run = held->answer.run;
+    marathon_confirm_run(server->core, run, false, env_now(server->env));
+    repeats_forget_run(server, run);
+    server_touch(server);
+    http_refuse_run(server, held, run);
+    LIST_FOREACH (&server->batches, struct batch, link, batch)
+        refuse_repeats(server, &batch->effects, run);
+    refuse_repeats(server, &server->effects, run);
+}
+
 // A write is slow: the disk may be full, or ZooKeeper down. The write goes on, but the clients that
 // wait for it get 503.
 static void on_late(struct timer *timer, struct instant now)
@@ -216,6 +236,8 @@ static void on_late(struct timer *timer, struct instant now)
             if (e->kind == EFFECT_READ) {
                 refuse_read(server, TAKE_PTR(e->answer));
                 free_effect(e);
+            } else if (e->answer != NULL && e->answer->answer.run != 0) {
+                cancel_late_run(server, TAKE_PTR(e->answer));
             } else if (e->answer != NULL) { // the change stays unconfirmed
                 http_put_off_answer(server, TAKE_PTR(e->answer));
             }

@@ -262,7 +262,9 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
     r = ask_leader(cli, &request, &answer, err);
     if (r < 0) {
         service = (struct address){0}; // it may have moved to another machine
-        bool is_change = !text_is_equal(method, "GET") && strstr(target, "plan=true") == NULL;
+        bool is_preview =
+            strstr(target, "plan=true") != NULL || strstr(target, "dryRun=true") != NULL;
+        bool is_change = !text_is_equal(method, "GET") && !is_preview;
         if (r == CLI_ERROR_UNREACHABLE && is_change && !answer.is_unsent)
             return cli_wrap(err, r,
                             "Cannot reach the service, and it is not known whether this was done");
