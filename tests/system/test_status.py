@@ -145,7 +145,6 @@ def test_it_speaks_while_members_are_down_and_none_leads(cluster):
     status.wait(UNREACHABLE, "no_leader", "master_down", "service_no_leader")
     text = status.cli(["status", PATIENT], UNREACHABLE)
     assert "and none leads" in text and re.search(r"On 127.0.0.1:\n +\$ sudo systemctl start mesos-master", text)
-    assert "cannot connect" not in next(one["text"] for one in status.last["troubles"] if one["kind"] == "no_leader")
     status.cli.fails("status --may-stop=127.0.0.1", UNREACHABLE, "stop nothing now")
 
 

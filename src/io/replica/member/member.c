@@ -530,13 +530,6 @@ static bool is_shut_out(const struct member *m, const struct group_status *statu
     return status->heard_count <= half && count > half;
 }
 
-// The table of members has the details.
-static bool repeats_absence(const char *text, const char *address, const char *problem)
-{
-    AUTO_FREE char *absence = mem_printf("; %s does not answer", address);
-    return strstr(text, absence) != NULL && text_starts_with(problem, "cannot connect to ");
-}
-
 void member_put_obstacle(const struct member *m, struct buf *out)
 {
     struct group_status status;
@@ -553,7 +546,7 @@ void member_put_obstacle(const struct member *m, struct buf *out)
         group_put_obstacle(m->group, out);
     for (size_t i = 0; i < status.member_count; i++) {
         const char *problem = member_links_problem(m->links, status.members[i].address);
-        if (problem != NULL && !repeats_absence(out->data, status.members[i].address, problem))
+        if (problem != NULL)
             buf_printf(out, " (%s: %s)", status.members[i].address, problem);
     }
 }
