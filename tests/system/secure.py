@@ -325,7 +325,7 @@ class Secure:
         elif who != "stranger":
             answer = machine.ask_pass(UIDS[who])
             assert answer.status == 200, answer.text
-            path = self.cluster.path("pass.pem")
+            path = self.cluster.path("pass-%d.pem" % threading.get_ident())
             with open(path, "w", encoding="ascii") as file:
                 file.write(answer.json()["key"] + answer.json()["certificate"])
             context.load_cert_chain(path)

@@ -340,7 +340,7 @@ def test_commands_tell_of_a_job_that_a_restore_holds(cluster):
     slurm.service.start()
     wait_for(lambda: slurm.shell("squeue -h -o %r -j " + number) == "JobHeldRestore\n", 30, "the reason")
     assert slurm.shell("squeue -h -o %r -j " + held) == "JobHeldUser\n"
-    assert [word for word in mesos.run(["queue", "list"]).stdout.split() if b"Held" in word] == [b"Held", b"HeldByRestore"]
+    assert [row["REASON"] for row in mesos.rows("queue list")] == ["is held", "is held by a restore"]
     done = mesos.run(["job", "release", number])
     assert done.returncode == 0 and b"first tasks may still return" in done.stderr
 
