@@ -256,6 +256,32 @@ def test_a_step_that_waits_for_room_does_not_start_in_an_ending_job(slurm):
                        MESOS=MESOS) == "FAILED|0:15\n1\n"
 
 
+CALLERS = {"sbatch": "sbatch -Q -o out -N2 --wrap='srun sh step; touch went-on'", "salloc": "salloc -N2 srun sh step", "srun": "srun -N2 sh step"}
+WAYS = {"drain of the first": ("drain 0", "NODE_FAIL"), "drain of the other": ("drain 1", "NODE_FAIL"),
+        "signal": ("$MESOS -q job signal TERM $id", "FAILED"), "cancel": ("scancel $id", "CANCELLED")}
+
+
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize("caller", CALLERS)
+def test_each_task_of_an_ending_job_gets_one_sigterm_and_time_to_save(slurm, caller, way):
+    """No task ends before both have their signal, and the one on the other node ends last."""
+    assert slurm.shell("""cat > step <<'END'
+trap 'echo TERM >> heard.$SLURM_NODEID' TERM; echo $SLURM_JOB_ID $SLURMD_NODENAME > began.$SLURM_NODEID
+until [ -e heard.0 -a -e heard.1 ]; do sleep 0.1; done; sleep $SLURM_NODEID; echo saved >> heard.$SLURM_NODEID
+END
+        drain() { read id node < began.$1; $MESOS agent drain $node; }
+        %s >log 2>&1 & await 'test -s began.0 -a -s began.1'; read id node < began.0
+        %s >/dev/null 2>&1; ended $id; wait; cat heard.0 heard.1; states $id | grep -o '^[A-Z_]*'; ls went-on 2>/dev/null
+        [ $WAY != drain ] || await "$MESOS agent reactivate $node"
+        """ % (CALLERS[caller], WAYS[way][0]), 90, MESOS=MESOS, WAY=way.split()[0]).split() == ["TERM", "saved"] * 2 + [WAYS[way][1]]
+
+
+def test_an_ending_first_node_waits_for_a_step_that_runs_only_elsewhere(slurm):
+    assert slurm.shell("""echo 'trap "sleep 0.5; echo saved; exit" TERM; touch began; sleep 1000 & wait' > step
+        id=$(submit -N2 -o out --wrap='echo $MESOS_SLURM_PID > pid; trap : TERM; srun -N1 -n1 -r1 sh step; exit 0'); await 'ls began'
+        kill $(cat pid); ended $id; states $id; grep -x saved out""") == "FAILED|0:15\nsaved\n"
+
+
 @pytest.mark.soak  # srun waits a minute for the node
 def test_a_script_decides_about_a_step_whose_node_does_not_answer(slurm):
     assert slurm.shell("""echo '[ $SLURM_NODEID = 0 ] || echo $MESOS_SLURM_PID > pid' > step
@@ -288,7 +314,7 @@ def test_a_shutdown_that_the_service_misses_lets_no_broken_job_succeed(cluster):
     slurm.shell("""cd %s; cat > step <<'END'
 trap 'exit 0' TERM; echo $SLURMD_NODENAME > began.$SLURM_JOB_ID; sleep 100 & wait
 END
-        submit -N2 -o /dev/null --wrap='srun -N1 -n1 -r1 sh step; touch over.$SLURM_JOB_ID'; await 'test -s began.1'""" % work)
+        submit -N2 -o /dev/null --wrap='trap : TERM; srun -N1 -n1 -r1 sh step; touch over.$SLURM_JOB_ID'; await 'test -s began.1'""" % work)
     other = slurm.agents[int(slurm.shell("cut -c2 %s/began.1" % work)) - 1]
     slurm.service.kill()
     other.send_signal(signal.SIGUSR2)

@@ -427,6 +427,13 @@ static void send_signal(struct node *node, enum slurm_target target, int signal)
         kill(node->script, signal);
 }
 
+static int64_t now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
 static void terminate(struct node *node, bool is_out_of_time)
 {
     const char *what = arena_printf(node->arena, "ON %s CANCELLED AT %s%s", node->name,
@@ -437,11 +444,30 @@ static void terminate(struct node *node, bool is_out_of_time)
                 what);
     node_steps_tell(node, what);
     node->is_ending = true;
-    node->is_out_of_time |= is_out_of_time;
     node_steps_refuse_waiting(node);
     if (!is_out_of_time)
         node_steps_break(node);
     task_process_signal_all(SIGTERM, NULL); // with SIGCONT
+    node_steps_spread_end(node);            // only now, or the script could go on after its step
+}
+
+// A job does not outlive one of its nodes, and the service may say so too late for the tasks.
+static void follow_other_node(struct node *node)
+{
+    if (!node->hears_of_end || node->is_ending)
+        return;
+    terminate(node, node->is_out_of_time);
+    node->echo_ends_ms = now_ms() + 1000 * (int64_t)SLURM_KILL_WAIT_S;
+}
+
+// A second SIGTERM for the same end could interrupt a program that saves its work.
+static void take_sigterm(struct node *node, bool is_out_of_time)
+{
+    bool is_echo = now_ms() < node->echo_ends_ms;
+    node->echo_ends_ms = 0;
+    node->is_out_of_time |= is_out_of_time;
+    if (!is_echo)
+        terminate(node, is_out_of_time);
 }
 
 static void reap(struct node *node)
@@ -464,7 +490,7 @@ static void take_signals(struct node *node, int fd, bool may_call)
         if (info.ssi_signo == SIGCHLD) {
             reap(node);
         } else if (info.ssi_signo == SIGTERM) {
-            terminate(node, info.ssi_code == SI_QUEUE);
+            take_sigterm(node, info.ssi_code == SI_QUEUE);
         } else if (info.ssi_signo == SLURM_CARRIER) {
             send_signal(node, info.ssi_int / SLURM_TARGET_UNIT, info.ssi_int % SLURM_TARGET_UNIT);
         } else if (info.ssi_signo == SLURM_CALL_ADDRESS && info.ssi_code == SI_QUEUE) {
@@ -479,13 +505,6 @@ static void take_signals(struct node *node, int fd, bool may_call)
     }
 }
 
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 static void tell_of_memory(struct node *node)
 {
     const char *line = arena_printf(node->arena,
@@ -498,7 +517,7 @@ static void tell_of_memory(struct node *node)
     node_steps_shout(node, line);
 }
 
-// Steps get their grace period. When a script ends by itself, its steps end with it.
+// Steps get their grace period, on all nodes. When a script ends by itself, its steps end with it.
 static bool has_work(const struct node *node)
 {
     if (!node->is_over && !(node->is_ending && node->rank > 0))
@@ -565,6 +584,7 @@ static void serve(struct node *node, int signals, int listener)
             tell_of_memory(node);
         node_steps_run(node, items + ARRAY_COUNT(own));
         take_signals(node, signals, accepts);
+        follow_other_node(node);
         if (is_young && !node->is_over)
             node_memory_watch(&memory);
         if ((is_young || node->is_over) && node_memory_has_run_out(&memory, false))

@@ -36,6 +36,8 @@ struct node {
     int status;
     bool has_broken_step; // a node that was told to end has cancelled or refused a step
     bool is_ending;       // this one was told so
+    bool hears_of_end;    // an srun has said that another one was
+    int64_t echo_ends_ms; // it has ended for that; until then, its own SIGTERM is no news
     bool is_out_of_time;  // the job's time limit has ended it
     int notes;            // the script's standard error
 };
@@ -71,9 +73,12 @@ void node_steps_tell(struct node *node, const char *what);
 void node_steps_break(struct node *node);
 // This node is ending. The steps that wait for room get none, and count as broken.
 void node_steps_refuse_waiting(struct node *node);
+// The first node is ending. The other nodes of its steps learn that they have to end, too.
+void node_steps_spread_end(struct node *node);
 // Sends a line at once to each srun that does not write to the script's standard error.
 void node_steps_shout(struct node *node, const char *line);
-// Whether a task runs, or its output is still on the way.
+// Whether a task runs, or its output is still on the way. The first node also counts the steps that
+// run elsewhere.
 bool node_steps_are_busy(const struct node *node, bool only_script);
 void node_steps_free(struct node *node);
 

@@ -351,6 +351,10 @@ static void take_frame(struct node *node, struct node_step *step, const struct s
         signal_tasks(step, (int)frame->task);
     } else if (frame->type == SLURM_BROKEN) {
         node->has_broken_step = true;
+        node->hears_of_end = true;
+    } else if (frame->type == SLURM_END) {
+        node->hears_of_end = true;
+        node->is_out_of_time |= frame->task == 1;
     } else if (frame->type == SLURM_RESIZE && frame->size == sizeof(struct winsize) &&
                step->task_count > 0) {
         ioctl(step->tasks[0].fds[1], TIOCSWINSZ, frame->data);
@@ -492,6 +496,13 @@ void node_steps_break(struct node *node)
     }
 }
 
+void node_steps_spread_end(struct node *node)
+{
+    for (struct node_step *step = node->steps; step != NULL; step = step->next)
+        if (step->held != NULL)
+            slurm_link_send(&step->link, SLURM_END, node->is_out_of_time, NULL, 0);
+}
+
 void node_steps_shout(struct node *node, const char *line)
 {
     for (struct node_step *step = node->steps; step != NULL; step = step->next) {
@@ -505,9 +516,12 @@ void node_steps_shout(struct node *node, const char *line)
 bool node_steps_are_busy(const struct node *node, bool only_script)
 {
     // srun closes the connection when it has read everything.
-    for (const struct node_step *step = node->steps; step != NULL; step = step->next)
-        if (step->task_count > 0 && (!only_script || step->role == NODE_SCRIPT))
+    for (const struct node_step *step = node->steps; step != NULL; step = step->next) {
+        if (only_script && step->role != NODE_SCRIPT)
+            continue;
+        if (step->task_count > 0 || step->held != NULL)
             return true;
+    }
     return false;
 }
 

@@ -19,7 +19,6 @@
 
 enum {
     SLURM_MIN_JOB_AGE_S = 300, // squeue and scontrol know an ended job for so long
-    SLURM_KILL_WAIT_S = 30,
     SLURM_MEM_PER_CPU_MB = 1024,
     SLURM_BAD_OPTION = 255, // the exit status of sbatch and srun
 };

@@ -183,6 +183,21 @@ static void pass_on_break(struct tasks *t)
     slurm_link_flush(t->room);
 }
 
+// The first node may say that it is ending. A step goes on without that connection.
+static void hear_first_node(struct tasks *t, bool is_ready)
+{
+    if (t->room == NULL || t->room->fd < 0)
+        return;
+    bool is_open = !is_ready || slurm_link_pump(t->room);
+    struct slurm_frame frame;
+    int r;
+    while ((r = slurm_link_next(t->room, &frame)) > 0)
+        for (size_t i = 0; i < t->part_count && frame.type == SLURM_END; i++)
+            slurm_link_send(&t->parts[i].link, SLURM_END, frame.task, NULL, 0);
+    if (r < 0 || !is_open)
+        slurm_link_close(t->room);
+}
+
 static int take_frames(struct tasks *t, struct slurm_part *part, struct error *err)
 {
     bool is_open = slurm_link_pump(&part->link);
@@ -281,9 +296,10 @@ static void take_signal(struct tasks *t, int signals)
 
 static int carry(struct tasks *t, int signals, struct error *err)
 {
-    struct pollfd *polls = arena_calloc(t->s->arena, t->part_count + 2, sizeof(*polls));
+    struct pollfd *polls = arena_calloc(t->s->arena, t->part_count + 3, sizeof(*polls));
     struct pollfd *own = polls + t->part_count;
     int r = 0;
+    hear_first_node(t, false); // what has come with the grant
     while (r == 0 && t->running > 0) {
         bool has_input = false;
         for (size_t i = 0; i < t->part_count; i++) {
@@ -293,11 +309,16 @@ static int carry(struct tasks *t, int signals, struct error *err)
         }
         own[0] = (struct pollfd){.fd = signals, .events = POLLIN};
         own[1] = (struct pollfd){.fd = has_input ? -1 : t->input, .events = POLLIN};
-        poll(polls, t->part_count + 2, t->deadline > 0 ? TICK_MS : -1);
+        own[2] = (struct pollfd){.fd = -1};
+        if (t->room != NULL)
+            own[2] = (struct pollfd){.fd = t->room->fd, .events = slurm_link_events(t->room)};
+        poll(polls, t->part_count + 3, t->deadline > 0 ? TICK_MS : -1);
         if (own[0].revents != 0)
             take_signal(t, signals);
         if (own[1].revents != 0)
             take_input(t);
+        if (own[2].revents != 0)
+            hear_first_node(t, true);
         for (size_t i = 0; i < t->part_count && r == 0; i++)
             r = polls[i].revents != 0 ? take_frames(t, &t->parts[i], err) : 0;
         if (t->deadline > 0 && cli_now() >= t->deadline) {

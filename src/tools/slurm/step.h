@@ -51,6 +51,8 @@ const char *slurm_call_unpack(struct arena *arena, const int32_t values[2]);
 // A job that could not be started ends with this signal, as in Slurm.
 enum { SLURM_LAUNCH_FAILURE = 53 };
 
+enum { SLURM_KILL_WAIT_S = 30 }; // the grace period of a job and of a step
+
 // ---- the connection (step_link.c) ----
 
 enum slurm_frame_type {
@@ -74,6 +76,9 @@ enum slurm_frame_type {
     // From a node that is told to end while tasks run there. srun passes it on to the first node.
     // An earlier release ignores it.
     SLURM_BROKEN,
+    // From a first node that is ending, to each srun that holds room. srun passes it on to the
+    // step's nodes, which end too. `task` is 1 at the time limit. An earlier release ignores it.
+    SLURM_END,
 };
 
 struct slurm_frame {
