@@ -131,6 +131,53 @@ def test_commands(cluster, marathon, master):
     cli("job info prod.report", NOT_FOUND)
 
 
+def test_a_job_that_fits_no_agent(cluster, marathon, master):
+    cli = Cli(cluster, master)
+    wait_for(lambda: marathon.get("/v2/queue") and marathon.get("/v1/queue/nodes")["nodes"], what="the agent")
+    why = "it needs 64 CPUs"
+
+    def errors(words, job=None):
+        result = cli.run(words, json.dumps(job).encode() if job else None)
+        assert result.returncode == 0, result.stderr
+        return result.stderr.decode()
+
+    assert "cannot start: " + why in errors("job add -", make_job("big", "true", cpus=64))
+    assert "cannot start: " + why in errors("job add -", {"name": "old", "command": "true", "cpus": 64, "schedule": "R/2099-01-01T00:00:00Z/P1D"})
+    assert "The run cannot start: " + why in errors("job run big")
+    [run] = marathon.get("/v1/jobs/big/runs")
+    assert run["status"] == "STARTING" and why in run["message"]
+    assert why in cli("job info job:big") and why in cli("job runs big")
+    listed = cli("job list")
+    assert listed.splitlines()[1].split()[:2] == ["big", "0"] and "big has 1 pending: " + why in listed
+
+    assert "former definition, and %s cannot start: %s" % (run["id"], why) in errors("job add -", make_job("big", "true"))
+    cli("job stop big " + run["id"])
+    assert errors("job add -", make_job("big", "true")) == ""
+    assert "Warning" not in errors("job run big --wait")
+
+
+def test_output_outlives_a_teardown(cluster, marathon, master):
+    cli = Cli(cluster, master)
+    old = wait_for(lambda: marathon.get("/v2/info")["frameworkId"])
+    post(marathon, "/v1/jobs", make_job("report", "echo defined"))
+    first = cli("job run report --wait").strip()
+    submit = ["job", "submit", "--sandbox", "--cpus=0.1", "--wait", "--", "sh", "-c"]
+    cli(submit + ["echo $((6 * 7))th; exit 1"], FAILED)
+    assert master.post("/teardown", "frameworkId=" + old).status == 200
+    wait_for(lambda: marathon.get("/v2/info")["frameworkId"] not in (None, old), 30, "another framework")
+    cli(submit + ["echo later"])
+    marathon.kill()
+    marathon.start()
+    wait_for(lambda: cli.run("job logs 2").stdout.endswith(b"later\n"), what="the service")
+    assert cli("job logs 1").endswith("42th\n") and "42th" in cli("job info 1")
+    assert cli("job logs report").endswith("defined\n")
+
+    run = marathon.get("/v1/jobs/report/runs/" + first)
+    target = "/agent/%s/files/read?offset=0&path=/frameworks/%%s/executors/%s/runs/latest/stdout" % (run["agentId"], run["tasks"][0]["id"])
+    wait_for(lambda: "defined" in marathon.ask("GET", target % run["frameworkId"]).text, what="the page's way")
+    assert marathon.ask("GET", target % (old + "0")).status == 403
+
+
 def test_a_long_wait(cluster):
     """It outlives a service that is away for a moment, and needs no more memory the longer it takes."""
     rounds = 12

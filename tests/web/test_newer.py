@@ -178,3 +178,18 @@ def test_a_late_preview_of_an_earlier_text_is_not_shown(marathon, pages):
     assert page.text("#review") is None
     press(page, "See what will change")
     page.wait_text("48", "document.querySelector('#review .changes')")
+
+
+def test_a_jobs_page_tells_why_and_finds_old_files(marathon, master, pages):
+    marathon.ask("POST", "/v1/jobs", {"id": "fit", "run": {"cmd": "true", "cpus": 0.1, "mem": 32}})
+    marathon.ask("POST", "/v1/jobs/fit/runs")
+    wait_for(lambda: marathon.get("/v1/jobs/fit?embed=history")["history"]["successCount"], what="the run")
+    old = marathon.get("/v2/info")["frameworkId"]
+    assert master.post("/teardown", "frameworkId=" + old).status == 200
+    wait_for(lambda: marathon.get("/v2/info")["frameworkId"] not in (None, old), 30, "another framework")
+    marathon.ask("PUT", "/v1/jobs/fit", {"id": "fit", "run": {"cmd": "true", "cpus": 999, "mem": 32}})
+    marathon.ask("POST", "/v1/jobs/fit/runs")
+    page = pages(marathon, "/#/jobs/fit")
+    page.wait_text("it needs 999 CPUs")
+    page.run("document.querySelector('button[aria-label^=\"Files of\"]').click()")
+    page.wait_text("stdout")

@@ -28,6 +28,7 @@
 #include "marathon/roles.h"
 #include "marathon/runs/runs.h"
 #include "marathon/state/event.h"
+#include "marathon/state/former.h"
 #include "marathon/store.h"
 
 void marathon_options_init(struct marathon_options *options)
@@ -96,6 +97,7 @@ struct marathon *marathon_free(struct marathon *m)
     instances_free(m);
     names_free(m);
     roles_free(m);
+    formers_free(m);
     map_free(&m->unwritten);
     timers_free(&m->timers);
     mem_free(m->framework_id);
@@ -264,9 +266,8 @@ void marathon_disconnected(struct marathon *m, struct instant now)
     event_close(&e);
 }
 
-void marathon_forget_framework(struct marathon *m, struct instant now)
+static void forget_framework(struct marathon *m)
 {
-    m->now = now;
     mem_free(m->framework_id);
     m->framework_id = mem_strdup("");
     inherit_forget_tasks(m);
@@ -274,9 +275,17 @@ void marathon_forget_framework(struct marathon *m, struct instant now)
     instances_forget_tasks(m);
 }
 
+void marathon_forget_framework(struct marathon *m, struct instant now)
+{
+    m->now = now;
+    formers_add_current(m);
+    forget_framework(m);
+}
+
 void marathon_take_over(struct marathon *m, const char *framework_id, struct instant now)
 {
-    marathon_forget_framework(m, now);
+    m->now = now;
+    forget_framework(m); // no task has run under that id
     mem_free(m->framework_id);
     m->framework_id = mem_strdup(framework_id);
     reservations_set_label(m, framework_id);

@@ -116,7 +116,9 @@ int marathon_recover(struct marathon *m, const struct marathon_item *items, size
 
 // ---- the master ----
 const char *marathon_framework_id(const struct marathon *m); // "": none yet
-const char *marathon_cluster_id(const struct marathon *m);   // "": none yet
+// Whether that is its framework id, or was until the master removed it.
+bool marathon_had_framework(const struct marathon *m, const char *id);
+const char *marathon_cluster_id(const struct marathon *m); // "": none yet
 // Stores the cluster that the service has subscribed in. "" changes nothing.
 void marathon_join_cluster(struct marathon *m, const char *cluster_id);
 void marathon_take_event(struct marathon *m, const Mesos__V1__Scheduler__Event *event,

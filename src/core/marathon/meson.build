@@ -27,7 +27,7 @@ marathon_sources += files('apps/apps.c', 'apps/autoscale.c', 'apps/change.c', 'a
   'apps/subscribers.c', 'apps/warnings.c')
 marathon_sources += files('apps/move.c', 'apps/move_order.c', 'apps/rest_drains.c', 'apps/rest_group_guards.c')
 marathon_sources += files('jobs/cron.c', 'jobs/job.c', 'jobs/job_chronos.c', 'jobs/job_definition.c', 'jobs/job_run.c', 'jobs/job_show.c',
-  'jobs/job_store.c', 'jobs/repetition.c', 'jobs/rest_chronos.c', 'jobs/rest_jobs.c', 'jobs/zone.c')
+  'jobs/job_store.c', 'jobs/job_wait.c', 'jobs/repetition.c', 'jobs/rest_chronos.c', 'jobs/rest_jobs.c', 'jobs/zone.c')
 marathon_sources += files('runs/indices.c', 'runs/rest_runs.c', 'runs/run.c', 'runs/run_definition.c', 'runs/run_element.c',
   'runs/run_owner.c', 'runs/run_place.c', 'runs/run_queue.c', 'runs/run_show.c', 'runs/run_store.c', 'runs/run_task.c', 'runs/run_wait.c')
 marathon_sources += files('runs/run_executors.c', 'runs/run_fate.c', 'runs/run_limits.c', 'runs/run_search.c', 'runs/run_summary.c', 'runs/run_update.c')
@@ -36,7 +36,7 @@ marathon_sources += files('runs/queue_arrival.c', 'runs/queue_booking.c', 'runs/
 marathon_sources += files('instances/age.c', 'apps/apps_restore.c', 'jobs/job_restore.c', 'runs/run_restore.c', 'restore.c')
 marathon_sources += files('definition/maker.c', 'state/asker.c', 'state/outline.c', 'instances/member.c', 'apps/rest_rights.c')
 marathon_sources += files('state/findings.c', 'instances/blame_troubles.c', 'apps/watch.c', 'jobs/job_troubles.c', 'runs/run_troubles.c',
-  'inspection.c', 'stakes.c')
+  'inspection.c', 'stakes.c', 'state/former.c')
 marathon_sources += files('adopt.c', 'marathon.c', 'principal.c', 'rest_query.c', 'roles.c', 'routes.c', 'store.c')
 marathon_sources += files('apps/rest_rollout.c', 'openapi.c', 'operations.c', 'schema.c')
 marathon_lib = static_library('meseta-marathon', marathon_sources, marathon_shapes[0], marathon_api_sources, include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])

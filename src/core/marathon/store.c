@@ -14,6 +14,7 @@
 #include "marathon/instances/instances.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/runs/runs.h"
+#include "marathon/state/former.h"
 #include "model/cluster_id.h"
 
 enum { FORMAT = 1 };
@@ -93,6 +94,7 @@ const struct stored_kind stored_cluster = {
 static const struct stored_kind *const kinds[] = {
     &stored_format,      // format
     &stored_framework,   // framework: its id
+    &stored_formers,     // former: its earlier ids
     &stored_cluster,     // cluster: the id of the cluster that the framework is in
     &stored_principal,   // principal: the framework's, in a secure cluster
     &stored_app,         // app/ID: an app or a pod

@@ -33,10 +33,14 @@ static const char *find_view(const struct http_request *r)
 
 static bool is_ours(const struct marathon_server *server, struct arena *arena, const char *path)
 {
-    const char *id = marathon_framework_id(server->core);
-    const char *begin = arena_printf(arena, "/frameworks/%s/executors/", id);
-    return id[0] != '\0' && path != NULL && text_starts_with(path, begin) &&
-           strstr(path, "/../") == NULL && !text_ends_with(path, "/..");
+    if (path == NULL || !text_starts_with(path, "/frameworks/"))
+        return false;
+    const char *id = path + strlen("/frameworks/");
+    size_t size = strcspn(id, "/");
+    if (!marathon_had_framework(server->core, arena_strndup(arena, id, size)))
+        return false;
+    return text_starts_with(id + size, "/executors/") && strstr(path, "/../") == NULL &&
+           !text_ends_with(path, "/..");
 }
 
 // Rebuilds the query, so that the agent sees exactly the path that was checked.

@@ -4,19 +4,25 @@
 
 #pragma once
 
+#include "marathon/definition/doc.h"
 #include "stories.h"
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR };
 
+// Why a run waits is left out, since it is not stored.
 static inline const char *show_jobs(struct world *w)
 {
-    AUTO_BUF struct buf all = BUF_INIT;
-    static const char *const paths[] = {"/v1/jobs?embed=activeRuns,history", "/scheduler/jobs"};
-    for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
-        world_get(w, paths[i]);
-        buf_puts(&all, w->answer.body.data);
+    const struct json_tree *jobs = world_get(w, "/v1/jobs?embed=activeRuns,history");
+    JSON_TREE_FOREACH (jobs, job) {
+        JSON_TREE_FOREACH (json_tree_get(job, "activeRuns"), run) {
+            const struct json_tree *last = json_tree_get(run, "tasks")->last;
+            if (last == NULL || json_tree_has(last, "completedAt"))
+                json_tree_remove((struct json_tree *)run, "message");
+        }
     }
-    return arena_strdup(w->arena, all.data);
+    AUTO_FREE char *text = doc_print(jobs);
+    world_get(w, "/scheduler/jobs");
+    return arena_printf(w->arena, "%s%s", text, w->answer.body.data);
 }
 
 // A restart sorts the jobs by their ids, so tests make them in that order.

@@ -51,34 +51,35 @@ function placeOf(task) {
   return !container || container === '_app' ? [task, ''] : [`${instance}.${launch}`, `/tasks/${task}`];
 }
 
-export function sandboxPath(task) {
+/** @type {(task: string, framework?: string) => string} `framework` is the former id that the task has run under */
+export function sandboxPath(task, framework) {
   const [executor, folder] = placeOf(task);
-  return `/frameworks/${info.get().frameworkId}/executors/${executor}/runs/latest${folder}`;
+  return `/frameworks/${framework ?? info.get().frameworkId}/executors/${executor}/runs/latest${folder}`;
 }
 
 /** The sandbox of a task, or a file in it; null where that is not known. */
-export function sandboxHref(agent, task, file) {
+export function sandboxHref(agent, task, file, framework) {
   if (!agent || !info.get()?.frameworkId) return null;
-  const path = `${sandboxPath(task)}${file ? `/${file}` : ''}`;
+  const path = `${sandboxPath(task, framework)}${file ? `/${file}` : ''}`;
   return href(`/agents/${seg(agent)}/${file ? 'file' : 'browse'}`, { path });
 }
 
-export function SandboxLinks({ agent, task }) {
+export function SandboxLinks({ agent, task, framework }) {
   useStore(info);
   if (!sandboxHref(agent, task)) return null;
-  return html`<span class="links"><a href=${sandboxHref(agent, task, 'stdout')} aria-label=${t('Output of {0}', task)}>${t('Output')}</a>
-    <a href=${sandboxHref(agent, task, 'stderr')} aria-label=${t('Errors of {0}', task)}>${t('Errors')}</a>
-    <a href=${sandboxHref(agent, task)} aria-label=${t('Files of {0}', task)}>${t('Files')}</a></span>`;
+  return html`<span class="links"><a href=${sandboxHref(agent, task, 'stdout', framework)} aria-label=${t('Output of {0}', task)}>${t('Output')}</a>
+    <a href=${sandboxHref(agent, task, 'stderr', framework)} aria-label=${t('Errors of {0}', task)}>${t('Errors')}</a>
+    <a href=${sandboxHref(agent, task, '', framework)} aria-label=${t('Files of {0}', task)}>${t('Files')}</a></span>`;
 }
 
-/** Output of a task whose agent is not known here: the master is asked when somebody wants it. */
-export function FindOutput({ task }) {
+/** Output of a task. If its agent is not known here, the master is asked when somebody wants it. */
+export function FindOutput({ task, agent, framework }) {
   const [trouble, setTrouble] = useState('');
   const find = async () => {
     try {
-      const { tasks } = await getJson('/agent', { task });
+      const { tasks } = agent ? { tasks: [{ slave_id: agent }] } : await getJson('/agent', { task });
       if (tasks.length === 0) throw new Error(t('The master does not know this task any more'));
-      location.hash = sandboxHref(tasks[0].slave_id, task);
+      location.hash = sandboxHref(tasks[0].slave_id, task, '', framework);
     } catch (error) {
       setTrouble(error.message);
     }

@@ -41,6 +41,9 @@ export const Schedule = ({ of }) => html`<code>${of.cron}</code> <span class="mu
 
 export const usedByRun = (sums, job, run) => sums.get(`${keyOfJob(job)}_${run.id}`);
 
+/** @type {(job: {activeRuns?: {status: string}[]}) => number} */
+const countRunning = (job) => job.activeRuns?.filter((run) => run.status === 'ACTIVE').length ?? 0;
+
 const columns = (reload) => [
   { key: 'id', title: t('Job'), sort: true, width: '20%', hint: (job) => job.description ?? job.id, cell: (job) => job.id },
   { key: 'cron', title: t('Schedule'), width: '20%', hide: 'phone', sort: (job) => job.schedules?.[0]?.cron ?? '',
@@ -48,7 +51,7 @@ const columns = (reload) => [
   { key: 'next', title: t('Next run'), width: '12.5rem', hide: 'phone', sort: (job) => seconds(job.schedules?.[0]?.nextRunAt), cell: (job) => html`<${Moment} at=${seconds(job.schedules?.[0]?.nextRunAt)} />` },
   { key: 'last', title: t('Last run'), width: '10rem', hide: 'phone', descends: true, sort: (job) => Math.max(seconds(job.historySummary?.lastSuccessAt), seconds(job.historySummary?.lastFailureAt)),
     cell: (job) => html`<${Last} of=${job.historySummary} />` },
-  { key: 'active', title: t('Running'), width: '7rem', align: 'end', hide: 'phone', sort: (job) => job.activeRuns?.length ?? 0, cell: (job) => number(job.activeRuns?.length ?? 0) },
+  { key: 'active', title: t('Running'), width: '7rem', align: 'end', hide: 'phone', sort: countRunning, cell: (job) => number(countRunning(job)) },
   ...measuredColumns(undefined, []),
   { key: 'run', title: t('Run'), width: '8.5rem', cell: (job) => html`<span class="edit-cell"><${ForOwner} user=${job.run.user}><${RunNow} job=${job} done=${reload} /><//></span>` },
 ];

@@ -29,10 +29,10 @@ const columns = (job, reload) => [
   { key: 'createdAt', title: t('Started'), width: '9rem', hide: 'phone', descends: true, sort: (run) => seconds(run.createdAt), cell: (run) => html`<${Time} at=${seconds(run.createdAt)} />` },
   { key: 'took', title: t('Took'), width: '7rem', hide: 'phone', cell: (run) => (run.finishedAt ? duration(seconds(run.finishedAt) - seconds(run.createdAt)) : '') },
   ...measuredColumns(undefined, []),
-  { key: 'message', title: t('Why'), width: '22%', hide: 'phone', cell: (run) => said(run.message ?? '') },
+  { key: 'message', title: t('Why'), width: '22%', hide: 'phone', hint: (run) => said(run.message ?? ''), cell: (run) => said(run.message ?? '') },
   { key: 'files', title: t('Files'), width: '6rem', cell: (run) => { // those of its last try
     const last = run.tasks?.at(-1);
-    return last && !isJobOutline(job) ? html`<${FindOutput} task=${last.id ?? last} />` : '';
+    return last && !isJobOutline(job) ? html`<${FindOutput} task=${last.id ?? last} agent=${run.agentId} framework=${run.frameworkId} />` : '';
   } },
   { key: 'stop', title: t('Stop'), width: '7rem', hide: 'phone', cell: (run) => (run.status === 'ACTIVE' || run.status === 'STARTING' ? html`<span class="edit-cell"><${ForOwner} user=${job.run.user}><${Stop} job=${job.id} run=${run} done=${reload} /><//></span>` : '') },
 ];

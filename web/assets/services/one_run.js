@@ -128,7 +128,7 @@ const columnsOf = (run, mayRead) => [
   { key: 'maxMem', title: t('Peak memory'), width: '9rem', align: 'end', hide: 'narrow', cell: (element) => (element.maxMem ? megabytes(element.maxMem) : '') },
   { key: 'why', title: t('Why'), hide: 'phone', cell: (element) => why(run, element) },
   { key: 'files', title: t('Files'), width: '6rem', cell: (element) => mayRead && element.taskId
-    && html`<a href=${sandboxHref(element.agentId, element.taskId)} aria-label=${t('Files of {0}', element.index)}>${t('Files')}</a>` },
+    && html`<a href=${sandboxHref(element.agentId, element.taskId, '', element.frameworkId)} aria-label=${t('Files of {0}', element.index)}>${t('Files')}</a>` },
 ];
 
 /** @type {(props: {run: Run, path: string, mayRead: boolean, query: Record<string, string>}) => unknown} */

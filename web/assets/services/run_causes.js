@@ -58,9 +58,9 @@ function lastLines(all) {
 }
 
 /** @type {(element: Element, signal: AbortSignal) => Promise<Tail>} Errors that name no error may be mere warnings. */
-async function readTail({ agentId, taskId }, signal) {
+async function readTail({ agentId, taskId, frameworkId }, signal) {
   /** @type {(file: string) => Promise<string[]>} */
-  const read = (file) => tailOf(agentId, `${sandboxPath(taskId)}/${file}`, signal, LINES_SEARCHED);
+  const read = (file) => tailOf(agentId, `${sandboxPath(taskId, frameworkId)}/${file}`, signal, LINES_SEARCHED);
   const errors = await read('stderr');
   if (errors.length === 0) return lastLines(await read('stdout'));
   if (errors.some(namesError)) return lastLines(errors);
@@ -111,7 +111,7 @@ function Ending({ run, group, tails, read, all }) {
   const id = idOf(run, first.index);
   let title = t('{0} ends with:', id);
   if (group.length > 1) title = read < all ? t('{0} of the {1} that were read end like {2}:', group.length, read, id) : t('{0} end like {1}:', group.length, id);
-  return html`<div class="ending"><p class="under"><span class="muted">${title}</span> <${SandboxLinks} agent=${first.agentId} task=${first.taskId} /></p>
+  return html`<div class="ending"><p class="under"><span class="muted">${title}</span> <${SandboxLinks} agent=${first.agentId} task=${first.taskId} framework=${first.frameworkId} /></p>
     ${lines.length > 0 ? html`<pre class="command last-lines" tabindex="0">${lines.join('\n')}</pre>` : html`<p class="muted">${t('The program wrote nothing.')}</p>`}
     ${other > 0 && html`<p class="muted failure-message">${t('{0} different texts; {1} has: {2}', new Set(texts).size, idOf(run, group[other].index), texts[other])}</p>`}</div>`;
 }

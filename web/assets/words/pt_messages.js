@@ -151,6 +151,8 @@ export default {
   'an agent of its instances is away': 'um agente das instâncias está ausente',
   'its new instances do not become ready': 'as novas instâncias não ficam prontas',
   'no agents fit it': 'nenhum agente serve para ela',
+  'it waits to be tried again': 'ela espera por uma nova tentativa',
+  'no agent has offered room for it yet': 'nenhum agente ofereceu espaço para ela ainda',
   'the cluster has no agents': 'o cluster não tem agentes',
   'no agent meets its constraints': 'nenhum agente atende às restrições dela',
   'no agent has all that it needs together': 'nenhum agente tem tudo de que ela precisa ao mesmo tempo',

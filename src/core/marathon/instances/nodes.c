@@ -577,14 +577,27 @@ void nodes_note_subscribed(struct marathon *m)
     timer_set(&m->timers, &m->nodes->timer, m->now.mono); // no offer may come without the list
 }
 
+// Whether the request brings work, whose answer warns if it fits no agent.
+static bool brings_work(const struct marathon_request *request)
+{
+    static const char *const of_jobs[] = {"/v1/jobs", "/v0/scheduled-jobs", "/v1/scheduled-jobs",
+                                          "/v1/scheduler/iso8601", "/v1/scheduler/dependency"};
+    bool is_post = strcmp(request->method, "POST") == 0;
+    if (strstr(request->path, "/actions/") != NULL)
+        return false;
+    for (size_t i = 0; i < ARRAY_COUNT(of_jobs); i++)
+        if (text_starts_with(request->path, of_jobs[i]))
+            return is_post || strcmp(request->method, "PUT") == 0;
+    return is_post && text_starts_with(request->path, "/v1/runs");
+}
+
 bool marathon_awaits_nodes(struct marathon *m, const struct marathon_request *request,
                            struct instant now)
 {
     struct nodes *all = m->nodes;
     int64_t lasts_ns = (int64_t)all->by_id.count * REQUEST_NS_PER_NODE;
     m->now = now;
-    if (text_starts_with(request->path, "/v1/runs") && strcmp(request->method, "POST") == 0 &&
-        strstr(request->path, "/actions/") == NULL)
+    if (brings_work(request))
         lasts_ns += SUBMISSION_NS;
     else if (!text_starts_with(request->path, "/v1/queue/"))
         return false;

@@ -82,6 +82,11 @@ struct job_run {
     size_t task_count;
     struct job_task *tasks; // the latest tasks that have ended
     struct timer timer;     // for its deadlines
+    struct {                // what job_run_misfit has found last; not stored
+        bool is_judged;
+        uint64_t nodes_version;
+        char *misfit;
+    } fit;
 };
 
 struct jobs {
@@ -154,10 +159,18 @@ bool chronos_is_disabled(const struct job *job);                         // or h
 enum { SHOW_RUNS = 1, SHOW_HISTORY = 2, SHOW_SUMMARY = 4 };
 void show_job(const struct job *job, unsigned what, struct json_writer *w);
 void show_schedule(const struct job *job, struct json_writer *w);
-void show_job_run(const struct job_run *run, struct json_writer *w);
+void show_job_run(struct job_run *run, struct json_writer *w);
+
+// ---- job_wait.c ----
+struct rest_call;
+bool job_run_lacks_room(const struct job_run *run); // it waits, though it has seen the offers
+// Returns why no agent could take a waiting run even if it were empty, or NULL.
+const char *job_run_misfit(struct job_run *run);
+const char *job_run_tell(struct job_run *run); // why it waits, or else its message; or NULL
+void job_warn_of_run(struct rest_call *c, struct job_run *run);
+void job_warn_of_definition(struct rest_call *c, struct job *job); // call after job_define
 
 // ---- rest_jobs.c ----
-struct rest_call;
 // These two return false after they have answered 403.
 // Call for a normalized definition that a request has. It becomes the asker's, if she is a member.
 bool job_take_definition(struct rest_call *c, Marathon__Job *definition);

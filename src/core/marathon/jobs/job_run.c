@@ -86,6 +86,7 @@ void job_run_free(struct job_run *run)
         mem_free(run->tasks[i].agent_id);
     }
     mem_free(run->tasks);
+    mem_free(run->fit.misfit);
     mem_free(run->message);
     mem_free(run->id);
     mem_free(run);

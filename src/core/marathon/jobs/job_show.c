@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "marathon/jobs/job.h"
+#include "marathon/state/former.h"
 #include "model/task_state.h"
 
 // Writes "2026-01-31T10:30:00.000+0000", or null.
@@ -39,13 +40,16 @@ static void put_task(const char *id, const char *state, int64_t started, int64_t
 static void put_agent(const struct job_run *run, struct json_writer *w)
 {
     const struct instance *i = job_run_instance(run);
-    if (i != NULL && i->state != INSTANCE_SCHEDULED)
+    if (i != NULL && i->state != INSTANCE_SCHEDULED) {
         JSON_KEY_STRING(w, "agentId", i->agent_id);
-    else if (run->task_count > 0)
-        DOC_KEY_OPTIONAL(w, "agentId", run->tasks[run->task_count - 1].agent_id);
+    } else if (run->task_count > 0) {
+        const struct job_task *last = &run->tasks[run->task_count - 1];
+        DOC_KEY_OPTIONAL(w, "agentId", last->agent_id);
+        formers_show(run->job->marathon, last->started_at, w);
+    }
 }
 
-void show_job_run(const struct job_run *run, struct json_writer *w)
+void show_job_run(struct job_run *run, struct json_writer *w)
 {
     static const char *const states[] = {"STARTING", "ACTIVE", "SUCCESS", "FAILED"};
     const struct instance *i = job_run_instance(run);
@@ -67,7 +71,8 @@ void show_job_run(const struct job_run *run, struct json_writer *w)
     }
     json_array_close(w);
     put_agent(run, w);
-    DOC_KEY_OPTIONAL(w, "message", run->message);
+    const char *message = job_run_tell(run);
+    DOC_KEY_OPTIONAL(w, "message", message);
     json_object_close(w);
 }
 

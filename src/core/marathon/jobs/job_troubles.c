@@ -12,7 +12,6 @@
 #define PATIENCE_NS (10 * NS_PER_S) // agents may be about to join
 
 enum {
-    OFFERS_SEEN_MS = 5000,   // a run that waits longer has found no room
     FAILURES_MIN = 3,        // in a row
     HOUR_MS = 3600 * 1000,   // two failures are enough if they are so far apart
     OVERRUN_FACTOR = 3,      // a run that takes so much longer than the last success seems to hang
@@ -133,56 +132,24 @@ static void examine_overrun(struct findings *f, const struct job *job)
     raise_about(f, job, trouble);
 }
 
-// Returns the app of the oldest run that has found no room, or NULL.
-static const struct app *find_waiting(const struct job *job)
+// Returns the oldest run that has found no room, or NULL.
+static struct job_run *find_waiting(const struct job *job)
 {
-    int64_t now = marathon_now_ms(job->marathon);
     LIST_FOREACH ((struct list *)&job->active, struct job_run, in_job, run)
-        if (run->app->scheduled_count > 0 && now - run->app->waiting_since >= OFFERS_SEEN_MS)
-            return run->app;
+        if (job_run_lacks_room(run))
+            return run;
     return NULL;
-}
-
-// Returns NULL if some agent could take the task once it is empty.
-static const char *tell_misfit(struct findings *f, const struct spec *spec, struct arena *arena)
-{
-    const struct amounts size = amounts_of_spec(spec);
-    struct amounts most = {0};
-    size_t suiting = 0;
-    MAP_FOREACH (nodes_all(f->marathon), entry) {
-        const struct node *node = entry->value;
-        f->looks--;
-        if (!node_suits(f->marathon, node, spec))
-            continue;
-        if (amounts_are_zero(node->total) && node->is_lost)
-            continue;
-        if (amounts_are_zero(node->total))
-            return NULL; // its size is not known, as after a failover
-        const struct amounts room = node_most(node, spec->role);
-        if (amounts_are_zero(amounts_rest(size, room)))
-            return NULL;
-        most = amounts_sum(most, amounts_rest(room, most));
-        suiting++;
-    }
-    if (nodes_all(f->marathon)->count == 0)
-        return "the cluster has no agents";
-    if (suiting == 0)
-        return "no agent meets its constraints";
-    const char *excess = amounts_tell_excess(size, most, arena);
-    return excess != NULL ? excess : "no agent has all that it needs together";
 }
 
 // Returns whether it has raised a trouble. A run that only waits for its turn has none.
 static bool examine_fit(struct findings *f, const struct job *job)
 {
-    const struct app *app = find_waiting(job);
-    if (app == NULL)
+    struct job_run *run = find_waiting(job);
+    if (run == NULL)
         return false;
-    nodes_renew(f->marathon);
-    if (!nodes_are_known(f->marathon))
-        return false;
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char *misfit = tell_misfit(f, &app->current.spec, arena);
+    if (!run->fit.is_judged || run->fit.nodes_version != nodes_version(f->marathon))
+        f->looks -= (int64_t)nodes_all(f->marathon)->count;
+    const char *misfit = job_run_misfit(run);
     if (misfit == NULL)
         return false;
     struct trouble trouble = {

@@ -32,7 +32,7 @@ static void answer_job(const struct jobs_call *c, const struct job *job, int sta
     c->rest->answer->status = status;
 }
 
-static void answer_run(const struct jobs_call *c, const struct job_run *run, int status)
+static void answer_run(const struct jobs_call *c, struct job_run *run, int status)
 {
     struct json_writer w;
     rest_open(c->rest, &w);
@@ -148,7 +148,11 @@ static struct job *take_job(const struct jobs_call *c, const struct job *former,
         marathon_answer_error(c->rest->answer, 409, "Job with this id already exists");
         return NULL;
     }
-    return job_take_definition(c->rest, definition) ? job_define(m, definition) : NULL;
+    if (!job_take_definition(c->rest, definition))
+        return NULL;
+    struct job *job = job_define(m, definition);
+    job_warn_of_definition(c->rest, job);
+    return job;
 }
 
 // Parses ?embed=. Returns false after it has set an error response.
@@ -251,9 +255,11 @@ static void handle_runs(const struct jobs_call *c, struct job *job)
         struct problems p = {.arena = c->rest->arena};
         if (!job_may_start(c->rest, job))
             return;
-        const struct job_run *run = job_run_start(job, NULL, 0, &p);
-        if (!rest_refuse(c->rest, &p))
-            answer_run(c, run, 201);
+        struct job_run *run = job_run_start(job, NULL, 0, &p);
+        if (rest_refuse(c->rest, &p))
+            return;
+        job_warn_of_run(c->rest, run);
+        answer_run(c, run, 201);
     } else if (rest_is_get(c->rest)) {
         rest_open(c->rest, &w);
         json_array_open(&w);

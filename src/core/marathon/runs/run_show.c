@@ -5,6 +5,7 @@
 #include <math.h>
 
 #include "marathon/runs/run_views.h"
+#include "marathon/state/former.h"
 
 const char *const element_state_names[ELEMENT_STATES] = {
     "PENDING",   "RUNNING", "COMPLETING",    "COMPLETED", "FAILED",
@@ -111,6 +112,7 @@ static void show_place(const struct run *run, uint32_t position, struct json_wri
     JSON_KEY_STRING(
         w, "taskId",
         arena_printf(arena, "%s._app.%u", run_instance_id(run, position, 0, arena), e->launches));
+    formers_show(run->marathon, e->started_at != 0 ? e->started_at : e->ended_at, w);
     if (e->state == ELEMENT_PENDING || e->started_at == 0)
         return;
     DOC_OPEN_ARRAY(w, "hosts");

@@ -56,6 +56,7 @@ struct marathon {
     struct history *history;           // apps/history.c
     struct jobs *jobs;                 // jobs/
     struct runs *runs;                 // runs/
+    struct formers *formers;           // state/former.c; NULL: there are none
     struct roles *roles;               // roles.c
 };
 

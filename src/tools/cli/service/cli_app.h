@@ -55,6 +55,7 @@ struct app_task {
     const char *container; // in a pod; else NULL
     const char *agent_id;  // "" if the service does not say
     const char *host;      // likewise
+    const char *framework; // NULL: the present one
     const char *state;     // "TASK_RUNNING"
     const char *health;    // for people; NULL: it has no checks, or is a failure
     bool is_current;       // it has the newest definition

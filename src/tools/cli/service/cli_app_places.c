@@ -153,7 +153,8 @@ int cli_app_find_place(struct cli *cli, struct app_places *places, const struct 
     if (r != 0)
         return r;
     place.path = arena_printf(cli->arena, "/frameworks/%s/executors/%s/runs/latest%s",
-                              places->framework_id, executor, inner);
+                              task->framework != NULL ? task->framework : places->framework_id,
+                              executor, inner);
     *ret_place = place;
     return 0;
 }

@@ -100,10 +100,18 @@ static const char *time_of(struct cli *cli, const struct json_tree *json, const 
     return time;
 }
 
-// Of a run that has not ended.
+// Of a run that has not ended. One between two tries is ACTIVE too.
+static bool is_running(const struct json_tree *run)
+{
+    const struct json_tree *last = json_tree_get(run, "tasks")->last;
+    if (last != NULL && json_tree_text(last, "completedAt")[0] != '\0')
+        return false;
+    return strcmp(json_tree_text(run, "status"), "ACTIVE") == 0;
+}
+
 static const char *state_of(const struct json_tree *run)
 {
-    return strcmp(json_tree_text(run, "status"), "ACTIVE") == 0 ? "running" : "pending";
+    return is_running(run) ? "running" : "pending";
 }
 
 // Appends the last lines of a run's last task. They are an extra, so a failure is only told.
@@ -119,10 +127,11 @@ static void put_last_lines(struct cli *cli, const struct json_tree *run, struct 
     const char *id = last->type == JSON_TREE_TEXT ? last->text : json_tree_text(last, "id");
     int r = cli_app_ask(cli, "GET", "/v2/info", NULL, &info, &err);
     if (r == 0)
-        r = cli_sandbox_open(cli,
-                             cli_run_make_task(cli, json_tree_text(info, "frameworkId"), id,
-                                               json_tree_text(run, "agentId")),
-                             &sandbox, &err);
+        r = cli_sandbox_open(
+            cli,
+            cli_run_make_task(cli, cli_run_framework(run, json_tree_text(info, "frameworkId")), id,
+                              json_tree_text(run, "agentId")),
+            &sandbox, &err);
     sandbox.timeout_ms = ANSWER_MS;
     if (r == 0)
         r = cli_log_put_tail(&sandbox, "stderr", LINES_SHOWN, "    ", out, NULL, &err);
@@ -145,6 +154,28 @@ static const char *schedule_of(struct cli *cli, const struct json_tree *job)
     JSON_TREE_FOREACH (json_tree_get(job, "dependencies"), one)
         buf_printf(&text, "%s%s", text.size > 0 ? ", " : "after ", json_tree_text(one, "id"));
     return text.size > 0 ? arena_strdup(cli->arena, text.data) : "";
+}
+
+static size_t count_running(const struct json_tree *job)
+{
+    size_t count = 0;
+    JSON_TREE_FOREACH (json_tree_get(job, "activeRuns"), run)
+        count += is_running(run);
+    return count;
+}
+
+// Prints a line if the job has pending runs, with why the oldest waits.
+static void put_pending(struct cli *cli, const struct json_tree *job)
+{
+    const struct json_tree *runs = json_tree_get(job, "activeRuns");
+    JSON_TREE_FOREACH (runs, run) {
+        if (is_running(run))
+            continue;
+        const char *why = cli_run_text(cli, run, "message");
+        cli_print("%s has %zu pending%s%s\n", cli_run_text(cli, job, "id"),
+                  runs->count - count_running(job), why[0] != '\0' ? ": " : "", why);
+        return;
+    }
 }
 
 static int run_job_list(struct cli *cli, struct error *err)
@@ -172,7 +203,7 @@ static int run_job_list(struct cli *cli, struct error *err)
             continue;
         }
         cli_table_add(table, id);
-        cli_table_addf(table, "%zu", json_tree_get(job, "activeRuns")->count);
+        cli_table_addf(table, "%zu", count_running(job));
         const char *good = json_tree_text(json_tree_get(job, "historySummary"), "lastSuccessAt");
         const char *bad = json_tree_text(json_tree_get(job, "historySummary"), "lastFailureAt");
         cli_table_add(table, strcmp(good, bad) < 0 ? "failed" : good[0] != '\0' ? "completed" : "");
@@ -183,6 +214,8 @@ static int run_job_list(struct cli *cli, struct error *err)
         return 0;
     if (jobs->count > 0)
         cli_table_print(table);
+    JSON_TREE_FOREACH (jobs, job)
+        put_pending(cli, job);
     if (!cli_run_put_active(cli, jobs->count > 0) && jobs->count == 0)
         cli_table_print_or(table,
                            "There are no jobs, and no run is pending or running. `mesos job runs` "
@@ -203,7 +236,7 @@ static void put_runs(struct cli *cli, const struct json_tree *job)
         cli_table_add(table, state_of(run));
         cli_table_add(table, time_of(cli, run, "createdAt"));
         cli_table_add(table, "");
-        cli_table_add(table, "");
+        cli_table_add(table, cli_run_text(cli, run, "message"));
     }
     const struct json_tree *history = json_tree_get(job, "history");
     for (size_t i = 0; i < ARRAY_COUNT(ended_lists); i++) {
@@ -355,8 +388,9 @@ static int look_at_run(struct cli *cli, void *ctx, bool *ret_is_over, struct err
     const char *status = json_tree_text(run, "status");
     bool has_failed = strcmp(status, "FAILED") == 0;
     *ret_is_over = has_failed || strcmp(status, "SUCCESS") == 0;
+    const char *why = is_running(run) ? "" : cli_run_text(cli, run, "message");
     if (!*ret_is_over)
-        cli_progress(cli, "%s", state_of(run));
+        cli_progress(cli, "%s%s%s", state_of(run), why[0] != '\0' ? ": " : "", why);
     if (!has_failed)
         return 0;
     AUTO_BUF struct buf lines = BUF_INIT;
@@ -429,10 +463,9 @@ static int run_job_remove(struct cli *cli, struct error *err)
 
 // ---- logs ----
 
-// Returns the last task of the run that the second word names, or else of the newest run. Its
-// agent is "" if the service does not name it.
+// Returns the last task of the run that the second word names, or else of the newest run.
 static const char *find_task(const struct cli *cli, const struct json_tree *job,
-                             const char **ret_agent)
+                             const struct json_tree **ret_run)
 {
     const struct json_tree *history = json_tree_get(job, "history");
     const char *newest = "", *task = NULL;
@@ -448,7 +481,7 @@ static const char *find_task(const struct cli *cli, const struct json_tree *job,
             if (!is_it || last == NULL)
                 continue;
             newest = id;
-            *ret_agent = json_tree_text(run, "agentId");
+            *ret_run = run;
             task = last->type == JSON_TREE_TEXT ? last->text : json_tree_text(last, "id");
         }
     }
@@ -465,9 +498,11 @@ static int run_job_logs(struct cli *cli, struct error *err)
         return cli_run_logs(cli, err);
     if (cli_has_flag(cli, "state"))
         return error_set(err, CLI_ERROR_USAGE, "--state is for submitted runs");
-    const char *agent = "", *task = find_task(cli, job, &agent);
+    const struct json_tree *run = NULL;
+    const char *task = find_task(cli, job, &run);
     if (task == NULL)
         return error_set(err, CLI_ERROR_NOT_FOUND, "It has no such run that was started");
+    const char *agent = json_tree_text(run, "agentId");
     if (agent[0] == '\0') {
         cli->words[0] = arena_strdup(cli->arena, task);
         return cli_task_logs(cli, err);
@@ -476,7 +511,7 @@ static int run_job_logs(struct cli *cli, struct error *err)
     r = cli_app_ask(cli, "GET", "/v2/info", NULL, &info, err);
     if (r != 0)
         return r;
-    const char *framework = json_tree_text(info, "frameworkId");
+    const char *framework = cli_run_framework(run, json_tree_text(info, "frameworkId"));
     return cli_task_logs_of(cli, cli_run_make_task(cli, framework, task, agent), NULL, err);
 }
 
@@ -643,8 +678,9 @@ const struct cli_command cli_job_commands[] = {
      .run = cli_run_act},
     {.name = "job list",
      .summary = "List the jobs.",
-     .help = "NEXT is the time of the job's next run. LAST is the result of its last run. A second "
-             "table has the submitted runs that have not ended.",
+     .help = "NEXT is the time of the job's next run. LAST is the result of its last run. A line "
+             "below tells of each job's pending runs, and why they wait. A second table has the "
+             "submitted runs that have not ended.",
      .flags = {AT_SERVICE},
      .examples = {{"job list", "all jobs"}, {"job list -o json", "the JSON from mesos-marathon"}},
      .has_output = true,

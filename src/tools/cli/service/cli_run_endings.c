@@ -118,7 +118,8 @@ static int ask_agent(struct reading *r, const struct json_tree *element, const c
                      struct buf *out, struct error *err)
 {
     struct app_task task = {.id = json_tree_text(element, "taskId"),
-                            .agent_id = json_tree_text(element, "agentId")};
+                            .agent_id = json_tree_text(element, "agentId"),
+                            .framework = cli_run_framework(element, NULL)};
     struct app_place place;
     int code = cli_app_find_place_soon(r->cli, r->places, &task, &place, err);
     if (code != 0)

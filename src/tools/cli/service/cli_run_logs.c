@@ -160,6 +160,11 @@ static int print_files(struct cli *cli, const struct json_tree *run,
 
 // ---- sandboxes ----
 
+const char *cli_run_framework(const struct json_tree *json, const char *present)
+{
+    return json_tree_has(json, "frameworkId") ? json_tree_text(json, "frameworkId") : present;
+}
+
 Mesos__V1__Task *cli_run_make_task(struct cli *cli, const char *framework, const char *id,
                                    const char *agent)
 {
@@ -177,8 +182,8 @@ Mesos__V1__Task *cli_run_make_task(struct cli *cli, const char *framework, const
 static Mesos__V1__Task *make_task(struct cli *cli, const char *framework,
                                   const struct json_tree *element)
 {
-    return cli_run_make_task(cli, framework, json_tree_text(element, "taskId"),
-                             json_tree_text(element, "agentId"));
+    return cli_run_make_task(cli, cli_run_framework(element, framework),
+                             json_tree_text(element, "taskId"), json_tree_text(element, "agentId"));
 }
 
 struct followed {

@@ -101,6 +101,8 @@ void cli_run_put_error_key(const struct json_tree *lines, struct buf *out);
 int cli_run_logs(struct cli *cli, struct error *err); // of the run that the first word names
 // Returns enough of a task to open its sandbox. The master keeps only the newest ended tasks, and a
 // new master keeps none.
+// Of an element or a job's run: the former id that it names, or else `present`.
+const char *cli_run_framework(const struct json_tree *json, const char *present);
 Mesos__V1__Task *cli_run_make_task(struct cli *cli, const char *framework, const char *id,
                                    const char *agent);
 // Returns the path of the file that gets the element's stream, or NULL if it is the sandbox's
