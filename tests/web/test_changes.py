@@ -23,7 +23,7 @@ def press_button(page, text, where="main"):
     """The button that begins so."""
     script = "[...document.querySelectorAll(%s)].find((b) => b.innerText.startsWith(%s))" % (
         json.dumps(where + " button"), json.dumps(text))
-    page.wait("!!" + script, "the button " + text)
+    page.wait("!!%s && !%s.disabled" % (script, script), "the button " + text)
     page.run(script + ".click()")
 
 

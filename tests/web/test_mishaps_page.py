@@ -25,6 +25,8 @@ def test_the_home_page_names_each_trouble(cluster, pages, names):
         for kind, trouble in troubles.items():
             shown = page.text("#troubles [data-kind=%s]" % kind)
             assert trouble["text"] in shown and trouble["remedy"].replace("`", "") in shown and trouble["command"] in shown
+            place = page.text("#troubles [data-kind=%s] .trouble-command .muted" % kind) or ""
+            assert place.startswith("On ") == (trouble["command"] != "" and not trouble["command"].startswith("mesos "))
         assert site.noise or (page.text("#trouble-badge") == "All is well") == (not troubles)
 
     watch = Watch(site, look_at_page=look)

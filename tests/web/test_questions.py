@@ -2,6 +2,7 @@
 """A question names all that it destroys, reads its subject again before it acts, and acts once."""
 
 import contextlib
+import pathlib
 import select
 import socket
 import socketserver
@@ -9,8 +10,9 @@ import threading
 
 import pytest
 
-from harness import wait_for
+from harness import get, wait_for
 from marathon_service import Marathon
+from runs import act, elements, submit, wait_ended
 from test_newer import ASKED, IDLE, JOB, POD
 from test_services import fill, press
 
@@ -85,11 +87,129 @@ def test_a_question_is_asked_anew_after_a_change(marathon, pages):
     fail(1)
     page = pages(marathon, "/#" + path.removeprefix("/v1"))
     press(page, "Run failed again")
-    page.wait_text("Run 1 failed element again?")
+    page.wait_text("1_1 (failed at")
     fail(2)
     press(page, "Run them again", ASKED)
     page.wait_text(CHANGED)
     assert page.text("#ask-title") == "Run 2 failed elements again?"
+
+
+def asks_anew(page, button):
+    press(page, button, ASKED)
+    page.wait_text(CHANGED)
+
+
+def test_a_deletion_spares_what_was_made_anew(marathon, pages):
+    assert marathon.ask("POST", "/v1/scheduled-jobs", JOB).status == 201
+    page = pages(marathon, "/#/jobs/tick")
+    page.expected = ["404"]
+    press(page, "Delete")
+    page.wait_text("No run is active.")
+    assert marathon.ask("DELETE", "/v1/jobs/tick").status == 200
+    assert marathon.ask("POST", "/v1/scheduled-jobs", {**JOB, "description": "another"}).status == 201
+    asks_anew(page, "Delete this job")
+    run = marathon.ask("POST", "/v1/jobs/tick/runs").json()["id"]
+    press(page, "Delete this job", ASKED)
+    page.wait_text(run, "document.querySelector('#active-runs')")
+    press(page, "Cancel", ASKED)
+    assert marathon.ask("POST", "/v1/jobs", {"id": "next", "run": JOB["run"], "dependencies": [{"id": "tick"}]}).status == 201
+    press(page, "Run now")
+    page.wait_text(run, "document.querySelector('#active-runs')")
+    assert "next" in page.text("#followers")
+
+    marathon.change("POST", "/v2/apps", DB, status=201)
+    questions = [("apps/shop/db", "Delete", "Delete this app"), ("apps/shop/db", "Restart", "Restart"),
+                 ("group/shop", "Delete this group", "Delete this group")]
+    for view, button, confirmation in questions:
+        page = pages(marathon, "/#/" + view)
+        page.expected = ["404"]
+        press(page, button)
+        page.wait_text("last changed at", "document.querySelector('dialog[open]')")
+        page.run("Object.defineProperty(document, 'hidden', {value: true}); 0")  # the page reads nothing by itself
+        marathon.change("DELETE", "/v2/apps/shop/db")
+        marathon.change("POST", "/v2/apps", DB, status=201)
+        asks_anew(page, confirmation)
+    assert len(marathon.get("/v2/apps")["apps"]) == 1
+
+
+def test_the_questions_about_a_deletion_under_way(cluster, marathon, pages):
+    gate = cluster.path("gate")
+    command = "test -e %s && exec sleep 1000; trap '' TERM; touch data/up; until test -e %s; do sleep 0.2; done" % (gate, gate)
+    slow = {**DB, "instances": 1, "cmd": command, "taskKillGracePeriodSeconds": 600,
+            "healthChecks": [{"protocol": "COMMAND", "command": {"value": "test -e data/up"}, "intervalSeconds": 1}]}
+    marathon.change("POST", "/v2/apps", slow, status=201)
+    assert marathon.ask("DELETE", "/v2/apps/shop/db").status == 200
+    page = pages(marathon, "/#/deployments")
+    page.wait_text("Delete /shop/db")
+    press(page, "Stop here")
+    page.wait_text("are destroyed, with their data: /shop/db", "document.querySelector('#deleted')")
+    assert "keep their new definitions" not in page.text(ASKED)
+    press(page, "Cancel", ASKED)
+    page.wait("!document.querySelector('main dialog')")
+    press(page, "Roll back")
+    page.wait_text("come back: /shop/db", "document.querySelector('#deleted')")
+    press(page, "Roll it back", ASKED)
+    wait_for(lambda: len(marathon.get("/v2/apps")["apps"]) == 1)
+    pathlib.Path(gate).touch()
+    wait_for(lambda: marathon.get("/v2/deployments") == [], timeout=60, what="a healthy instance, which needs the old data")
+
+
+def test_the_questions_of_a_run_name_elements_and_followers(marathon, pages):
+    first = submit(marathon, "true", array="0-1", begin=2**42)
+    act(marathon, first, "hold", indices="1")
+    second = submit(marathon, "true", name="second", after=[{"run": first}])
+    submit(marathon, "true", name="third", after=[{"run": second}])
+    page = pages(marathon, "/#/runs/%d" % first)
+    press(page, "Release")
+    page.wait_text("1_1 (Is held)", "document.querySelector('#asked-elements')")
+    act(marathon, first, "hold", indices="0")
+    asks_anew(page, "Release")
+    press(page, "Cancel", ASKED)
+    press(page, "Cancel the run")
+    page.wait_text("3 (second), 4 (third)", "document.querySelector('#lost-runs')")
+    submit(marathon, "true", name="tidy", after=[{"run": first, "on": "end"}])
+    asks_anew(page, "Cancel the run")
+    assert "5 (tidy)" in page.text("#freed-runs")
+    press(page, "Cancel the run", ASKED)
+    press(page, "Run all again")
+    page.wait_text("stay cancelled: 3 (second), 4 (third)")
+
+    failing = submit(marathon, "false")
+    wait_ended(marathon, failing)
+    page = pages(marathon, "/#/runs/%d" % failing)
+    press(page, "Run failed again")
+    page.wait_text("(failed at")
+    page.run("Object.defineProperty(document, 'hidden', {value: true}); 0")
+    act(marathon, failing, "requeue")
+    wait_ended(marathon, failing)
+    asks_anew(page, "Run them again")
+    assert elements(marathon, failing)[0]["attempt"] == 1
+
+
+def test_the_masters_questions_name_the_work_that_ends(master, marathon, pages):
+    containers = [{**POD["containers"][0], "name": name} for name in ("main", "side")]
+    assert marathon.ask("POST", "/v2/pods", {**POD, "scaling": {"kind": "fixed", "instances": 1}, "containers": containers}).status == 201
+
+    def running():
+        return get(master.address, "/dashboard/tasks?place=active&state=TASK_RUNNING").json()["rows"]
+
+    wait_for(lambda: len(running()) == 2)
+    side, = [task for task in running() if task["name"] == "side"]
+    page = pages(master, "/#/frameworks/%(framework_id)s/tasks/%(id)s" % side)
+    press(page, "Kill")
+    page.wait_text("main", "document.querySelector('#victims')")
+    assert page.text("#ask-title") == "Kill side of the pod /pair?"
+    page.run("location.hash = '#/frameworks/%(framework_id)s'" % side)
+    press(page, "Tear down")
+    page.wait_text("/pair", "document.querySelector('#victims')")
+    assert "takes a new id" in page.text("#of-service")
+    page.run("location.hash = '#/agents/%(agent_id)s'" % side)
+    press(page, "Drain")
+    page.wait_text("/pair", "document.querySelector('#victims')")
+    submit(marathon, "sleep 1000", name="late")
+    wait_for(lambda: len(running()) == 3)
+    asks_anew(page, "Drain this agent")
+    assert "Run 1 (late)" in page.text("#victims")
 
 
 class Relay(socketserver.ThreadingTCPServer):

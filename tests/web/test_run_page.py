@@ -75,8 +75,9 @@ def test_running_all_again_kills_nothing(cluster, master, agent, pages):
     wait_ended(service, submit(service, "test $MESOS_JOB_ATTEMPT = 0 || exec sleep 100"))
     page = pages(service, "/#/runs/1")
     press(page, "Run all again")
+    page.wait_text("It ended last at")
     page.run("""const own = window.fetch;
-        window.fetch = (path, options) => (path.includes('?') ? new Promise(() => {}) : own(path, options)); 0""")
+        window.fetch = (path, options) => (path.includes('embed=') ? new Promise(() => {}) : own(path, options)); 0""")
     act(service, 1, "requeue")  # the page does not learn of it
     wait_for(lambda: elements(service, 1)[0]["state"] == "RUNNING", what="the second attempt")
     press(page, "Run them again", "dialog[open]")

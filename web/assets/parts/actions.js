@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What an operator may do to agents, frameworks and tasks. Each asks first.
-import { html, useState } from '../lib.js';
+import { html, useState, useStore } from '../lib.js';
+import { overview } from '../live.js';
 import { href, seg } from '../router.js';
 import { AskButton, operatorCall } from './ask.js';
+import { othersIn, ownerOf, workIn } from './victims.js';
 import { taskName } from '../format.js';
 import { t } from '../words.js';
+
+const JOBS_FAIL = t('A job that loses a task fails, also on its other nodes. Unless it is retried, the runs that wait for it are cancelled or start.');
 
 // ---- agents: out of service, drained, back again ----
 
 const ACTIONS = {
   DRAIN_AGENT: {
     title: t('Drain'), submit: t('Drain this agent'),
-    text: t('No more offers, and all its tasks end. Apps move elsewhere. Jobs and other work may be lost. It stays drained until it is reactivated.'),
+    text: t('No more offers, and all its tasks end now, before any is replaced. It stays drained until it is reactivated.'),
   },
   DEACTIVATE_AGENT: { title: t('Deactivate'), submit: t('Deactivate this agent'), text: t('No more offers; its tasks run on.') },
   REACTIVATE_AGENT: { title: t('Reactivate'), submit: t('Reactivate this agent'), text: t('It is offered to frameworks again.') },
@@ -33,8 +37,11 @@ function AgentAction({ agent, type, done }) {
     await operatorCall(type, body);
     done();
   };
-  return html`<${AskButton} text=${title} title=${`${title} ${agent.host}?`} needs=${[type]} submit=${submit} send=${send}>
+  return html`<${AskButton} text=${title} title=${`${title} ${agent.host}?`} needs=${[type]} submit=${submit} send=${send}
+      subject=${type === 'DRAIN_AGENT' ? workIn({ agent: agent.id }) : undefined}>
     <p>${text}</p>
+    ${type === 'DRAIN_AGENT' && html`<p>${t('Apps and pods start again elsewhere, if there is room. An instance with persistent volumes stays down until the agent is reactivated, and keeps its data.')}</p>
+      <p>${JOBS_FAIL}</p><p>${t('To move the apps first, use {0}.', html`<code>mesos agent drain</code>`)}</p>`}
     ${type === 'DRAIN_AGENT' && html`<label class="field">${t('Longest grace period of a task, in seconds')}
       <input type="number" min="0" step="1" inputmode="numeric" value=${grace} placeholder=${t('as the tasks say')} onInput=${(event) => setGrace(event.target.value)} /></label>`}
   <//>`;
@@ -48,12 +55,15 @@ export const AgentActions = ({ agent, done }) => html`<div class="agent-actions"
 // ---- frameworks ----
 
 export function Teardown({ framework, done }) {
+  const isService = useStore(overview, (state) => state?.services?.some((one) => one.id === framework.id));
   const send = async () => {
     await operatorCall('TEARDOWN', { framework_id: { value: framework.id } });
     done();
   };
-  return html`<${AskButton} text=${t('Tear down')} needs=${['TEARDOWN_FRAMEWORK']} title=${t('Tear down {0}?', framework.name || framework.id)} submit=${t('End this framework')} send=${send}>
-    <p>${t('All its tasks are killed. The framework is told that it was removed, and cannot come back with its id.')}</p><//>`;
+  return html`<${AskButton} text=${t('Tear down')} needs=${['TEARDOWN_FRAMEWORK']} title=${t('Tear down {0}?', framework.name || framework.id)} submit=${t('End this framework')} send=${send}
+      subject=${workIn({ framework: framework.id })}>
+    <p>${t('All its tasks are killed. The framework is told that it was removed, and cannot come back with its id.')}</p>
+    ${isService && html`<p id="of-service"><b>${t('This does not stop mesos-marathon. It takes a new id, and starts all apps and pods again, with their volumes.')}</b></p><p>${JOBS_FAIL}</p>`}<//>`;
 }
 
 // ---- tasks ----
@@ -62,7 +72,15 @@ export function Teardown({ framework, done }) {
 export function KillTask({ task, container, isShared }) {
   const send = () => operatorCall('KILL_CONTAINER', { container_id: container }, `/agent/${seg(task.agent_id.value)}/api/v1`);
   const needs = [container.parent ? 'KILL_NESTED_CONTAINER' : 'KILL_STANDALONE_CONTAINER'];
-  return html`<${AskButton} text=${t('Kill')} needs=${needs} title=${t('Kill {0}?', taskName(task.task_id.value, task.name) || task.task_id.value)} submit=${t('Kill this task')} send=${send}>
+  const id = task.task_id.value;
+  const name = taskName(id, task.name) || id;
+  const pod = container.parent && ownerOf(id);
+  const executor = { agent: task.agent_id.value, framework: task.framework_id.value, executor: task.executor_id?.value || id };
+  return html`<${AskButton} text=${t('Kill')} needs=${needs} title=${pod ? t('Kill {0} of the pod {1}?', name, pod) : t('Kill {0}?', name)} submit=${t('Kill this task')} send=${send}
+      subject=${isShared || container.parent ? othersIn(executor, id) : undefined}>
     <p>${t('Its container is killed at once, without a grace period. The framework is told that the task failed, and may launch it again.')}</p>
+    ${pod && html`<p><b>${t('All containers of this instance end with it. The instance starts again, perhaps on another agent.')}</b></p>`}
+    ${!pod && container.parent && html`<p><b>${t('All tasks of its task group end with it.')}</b></p>`}
+    ${!pod && html`<p>${JOBS_FAIL}</p>`}
     ${isShared && html`<p><b>${t('All tasks of its executor end with it.')}</b></p>`}<//>`;
 }

@@ -28,6 +28,7 @@ export function useMay(...actions) {
 
 /**
  * What a question says of things that may change. `read` fetches these facts, and `say` draws them.
+ * All of them are compared, so they hold the ids and versions of what is acted on.
  * `known` has them as the page shows them; without it they are read when the question opens.
  * @typedef {{read: () => Promise<any>, say: (facts: any) => unknown, known?: unknown}} Subject
  */
@@ -53,7 +54,7 @@ function useFacts(subject, fail) {
 
 /**
  * A dialog that is open as long as it is drawn. `send` does what it asks for; it stays open while that fails.
- * Its `subject` is read again before that. `title` may be a function of the subject's known facts.
+ * Its `subject` is read again before that. `title` may be a function of the subject's facts, which are undefined until they are read.
  */
 export function Ask({ title, subject, submit, send, close, children }) {
   const node = useRef(null);

@@ -16,7 +16,7 @@ import { Code, Time } from './bits.js';
  *   `isPartial`: only a service's own; `hides_work`: without the work that the reader may not see
  */
 
-const FOLDED = 6; // so many are shown at first
+const FOLDED = 6; // so many are shown at first, and beyond them the first of each kind
 
 const troubles = createStore({ data: null, error: null });
 
@@ -65,6 +65,14 @@ export function TroubleBadge() {
 /** @type {(text: string) => unknown[]} what stands between backticks becomes code */
 const withCode = (text) => text.split(/`([^`]+)`/).map((piece, i) => (i % 2 ? html`<code>${piece}</code>` : piece));
 
+/** @type {(trouble: Trouble) => string} where a command of the system belongs, as `mesos status` says it */
+function machineOf({ command, part, subject }) {
+  if (command.startsWith('mesos ')) return '';
+  const host = subject.replace(/:\d+$/, '');
+  const isHost = part === 'agent' || (['master', 'service'].includes(part) && host !== subject);
+  return isHost ? t('On {0}:', host) : t('On its machine:');
+}
+
 /** @param {{trouble: Trouble}} props */
 function Item({ trouble }) {
   const [kind, name] = SEVERITIES[trouble.severity] ?? SEVERITIES.warning;
@@ -74,7 +82,7 @@ function Item({ trouble }) {
     <p class="trouble-when"><span class=${`pill ${kind}`}>${name}</span> <span class="muted"><${Time} at=${trouble.since / 1000} /></span></p>
     <div><p class="trouble-text">${to ? html`<a href=${to}>${text}</a>` : text}</p>
       <p class="muted">${withCode(remedy)}</p></div>
-    ${trouble.command && html`<p class="trouble-command"><${Code}>${trouble.command}<//></p>`}
+    ${trouble.command && html`<p class="trouble-command"><span class="muted">${machineOf(trouble)}</span> <${Code}>${trouble.command}<//></p>`}
   </li>`;
 }
 
@@ -85,15 +93,16 @@ export function Troubles({ isQuiet }) {
   const all = state?.list ? [...state.list.troubles, ...state.list.unknown] : [];
   if (isQuiet && all.length === 0) return null;
   if (!state) return html`<div class="card troubles"><p class="trouble-sum muted" role="status">${t('Loading')}</p></div>`;
-  const isFolded = !isOpen && all.length > FOLDED + 1;
+  const first = all.filter((one, i) => i < FOLDED || all.findIndex((other) => other.kind === one.kind) === i);
+  const isFolded = !isOpen && all.length > first.length + 1;
   const omitted = state.list?.omitted ?? 0;
   return html`<section id="troubles" class=${`card troubles ${state.kind}`} aria-labelledby="troubles-title">
     <header class="trouble-sum"><h2 id="troubles-title" class=${`pill ${state.kind}`} aria-live="polite">${state.text}</h2>
       <p class="muted">${state.error?.message ?? (state.kind === 'good' && t('No master, service, agent, app or job has a trouble.'))}
         ${state.list?.hides_work && t('This covers the cluster and your work. The troubles of other users’ work are not shown to you.')}</p>
       <p class="muted small">${t('The same in a terminal:')} <code>mesos status</code></p></header>
-    ${all.length > 0 && html`<ul class="plain">${all.slice(0, isFolded ? FOLDED : undefined).map((one) => html`<${Item} key=${one.id} trouble=${one} />`)}</ul>`}
-    ${isFolded && html`<p class="trouble-more"><button type="button" class="link" onClick=${() => setOpen(true)}>${t('Show {0} more', all.length - FOLDED)}</button></p>`}
+    ${all.length > 0 && html`<ul class="plain">${(isFolded ? first : all).map((one) => html`<${Item} key=${one.id} trouble=${one} />`)}</ul>`}
+    ${isFolded && html`<p class="trouble-more"><button type="button" class="link" onClick=${() => setOpen(true)}>${t('Show {0} more', all.length - first.length)}</button></p>`}
     ${!isFolded && omitted > 0 && html`<p class="trouble-more muted">${tn(omitted, '{0} more of these kinds is not listed.', '{0} more of these kinds are not listed.')}</p>`}
   </section>`;
 }

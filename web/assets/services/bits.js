@@ -5,7 +5,7 @@ import { html, useEffect, useRef, useState, useStore } from '../lib.js';
 import { getJson } from '../data.js';
 import { reader, warning } from '../live.js';
 import { go, href, seg } from '../router.js';
-import { amount, number } from '../format.js';
+import { amount, date, number } from '../format.js';
 import { t, tn } from '../words.js';
 import { AskButton, useMay } from '../parts/ask.js';
 import { Pill } from '../parts/bits.js';
@@ -162,7 +162,7 @@ export function checkSameId(text, id) {
 }
 
 /** A change with a definition as JSON in it. `read()` fetches the present one, which is overwritten only after it was shown. */
-export function DefinitionButton({ value, read, ...rest }) {
+export function DefinitionButton({ value, read, children, ...rest }) {
   const field = useRef(null);
   const [{ first, seen }, setKnown] = useState({ first: value, seen: value });
   const body = async () => {
@@ -176,7 +176,7 @@ export function DefinitionButton({ value, read, ...rest }) {
   return html`<${ChangeButton} ...${rest} onOpen=${() => setKnown({ first: value, seen: value })} body=${body}>
     <label class="field">${t('Definition, as JSON')}
       <textarea ref=${field} rows="20" spellcheck=${false} defaultValue=${JSON.stringify(first, null, 2)}></textarea></label>
-    <${Newer} key=${JSON.stringify(seen)} first=${first} present=${seen} /><//>`;
+    <${Newer} key=${JSON.stringify(seen)} first=${first} present=${seen} />${children}<//>`;
 }
 
 const LEAP = 10; // more than so many times the instances is likely a typing error
@@ -191,21 +191,31 @@ export const volumesOf = (definition) => (definition.container?.volumes ?? defin
 
 /** @type {(props: {of: string[]}) => unknown} */
 export const LostVolumes = ({ of }) => of.length > 0
-  && html`<p id="lost-volumes" class="problem"><b>${t('These volumes are destroyed, with their data: {0}', of.join(', '))}</b></p>`;
+  && html`<p id="lost-volumes" class="problem"><b>${t('These volumes are destroyed, with their data: {0}', of.join(', '))}</b>${' '}
+    ${t('That holds for those of every instance, also of one that has ended.')}</p>`;
 
-/** @type {(definition: object, read: () => Promise<object>) => import('../parts/ask.js').Subject} for deleting an app or a pod */
-export const deletionOf = (definition, read) => ({
-  known: volumesOf(definition), read: () => read().then(volumesOf),
-  say: (volumes) => html`<p>${t('All its instances end, and its definition goes.')}</p><${LostVolumes} of=${volumes} />`,
+/** @type {(one: Record<string, any>) => {version: string, instances: number, volumes: string[]}} of an app or a pod */
+const factsOf = (one) => ({ version: one.version, instances: one.instances ?? one.scaling?.instances ?? 1, volumes: volumesOf(one) });
+
+/** @type {(shown: object, read: () => Promise<object>) => import('../parts/ask.js').Subject} an app or a pod, in the version that the page shows */
+export const versionOf = (shown, read) => ({
+  known: factsOf(shown), read: () => read().then(factsOf),
+  say: ({ version, instances }) => html`<p id="asked-version">${t('Its number of instances is set to {0} now. It was last changed at {1}.', number(instances), date(seconds(version)))}</p>`,
 });
 
-/** `body(count)` is what the call sends, and `readCount()` fetches the present number. */
-export function ScaleButton({ count, readCount, body, ...rest }) {
+/** @type {(subject: import('../parts/ask.js').Subject) => import('../parts/ask.js').Subject} for deleting that version */
+export const deletionOf = (subject) => ({
+  ...subject,
+  say: (facts) => html`${subject.say(facts)}<p>${t('All its instances end, and its definition goes.')}</p><${LostVolumes} of=${facts.volumes} />`,
+});
+
+/** `body(count)` is what the call sends. */
+export function ScaleButton({ count, body, ...rest }) {
   const [wanted, setWanted] = useState('');
-  const subject = { known: count, read: readCount, say: (present) => html`<p>${t('It is set to {0} now.', number(present))}</p>` };
   return html`<${ChangeButton} ...${rest} text=${t('Scale')} title=${t('Instances of {0}', rest.id)} submit=${t('Scale')}
-      subject=${subject} onOpen=${() => setWanted(String(count))} body=${() => body(Number(wanted))}>
+      onOpen=${() => setWanted(String(count))} body=${() => body(Number(wanted))}>
     <label class="field">${t('Instances')} <input type="number" min="0" step="1" required value=${wanted} onInput=${(event) => setWanted(event.target.value)} /></label>
+    ${Number(wanted) < count && html`<p>${t('The surplus instances end. Their persistent volumes stay.')}</p>`}
     <${Leap} from=${count} to=${Number(wanted)} /><//>`;
 }
 
@@ -213,17 +223,17 @@ export function AppActions({ app }) {
   if (!useMayChange(app.user)) return null;
   const isChanging = app.deployments.length > 0;
   const { id } = app;
-  const read = async () => (await getJson(pathOf(id))).app;
+  const subject = versionOf(app, async () => (await getJson(pathOf(id))).app);
   const isDaemon = app.scheduler === 'daemon'; // once on every agent: there is no number to set
   return html`<div class="agent-actions">
     <a class="button" href=${href(`/edit${encoded(id)}`)}>${t('Edit')}</a>
-    ${!isDaemon && html`<${ScaleButton} id=${id} isChanging=${isChanging} count=${app.instances} readCount=${async () => (await read()).instances}
+    ${!isDaemon && html`<${ScaleButton} id=${id} isChanging=${isChanging} count=${app.instances} subject=${subject}
       body=${(instances) => ({ instances })} />`}
     <${ChangeButton} id=${id} isChanging=${isChanging} text=${t('Restart')} title=${t('Restart {0}?', id)} submit=${t('Restart')} method="POST"
-      path=${`${pathOf(id)}/restart`}><p>${t('Each instance is replaced by a new one, as its upgrade strategy allows.')}</p><//>
+      subject=${subject} path=${`${pathOf(id)}/restart`}><p>${t('Each instance is replaced by a new one, as its upgrade strategy allows.')}</p><//>
     ${app.instances > 0 && !isDaemon && html`<${ChangeButton} id=${id} isChanging=${isChanging} text=${t('Suspend')} title=${t('Suspend {0}?', id)}
-      submit=${t('Suspend')} body=${() => ({ instances: 0 })}><p>${t('All its instances end. Its definition stays, and it can be scaled up again.')}</p><//>`}
-    <${ChangeButton} id=${id} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this app')} method="DELETE" subject=${deletionOf(app, read)}
+      submit=${t('Suspend')} subject=${subject} body=${() => ({ instances: 0 })}><p>${t('All its instances end. Its definition stays, and it can be scaled up again.')}</p><//>`}
+    <${ChangeButton} id=${id} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this app')} method="DELETE" subject=${deletionOf(subject)}
       done=${() => go(parentOf(id) === '/' ? '/' : `/group${encoded(parentOf(id))}`)} />
   </div>`;
 }

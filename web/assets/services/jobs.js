@@ -19,14 +19,34 @@ const EXAMPLE = { id: 'report', run: { cmd: 'date', cpus: 0.1, mem: 32, disk: 0 
 export const jobHref = (id) => href(`/jobs/${seg(id)}`);
 export const jobPath = (id) => `/v1/jobs/${seg(id)}`;
 
-/** @type {(id: string, run: object) => import('../parts/ask.js').Subject} what a run of the job would start */
-const programOf = (id, run) => ({
-  known: run, read: async () => (await getJson(jobPath(id))).run,
-  say: ({ cmd, args, docker }) => html`<p><${Code}>${cmd ?? args?.join(' ') ?? docker?.image}<//></p>`,
+/** @type {(id: string) => Promise<{definition: Record<string, any>, runs: string[]}>} A job has no version, so all of its definition counts. */
+async function readJob(id) {
+  const { activeRuns, schedules, ...rest } = await getJson(jobPath(id), { embed: 'activeRuns' });
+  return { definition: { ...rest, schedules: schedules.map((one) => ({ ...one, nextRunAt: null })) }, runs: activeRuns.map((run) => run.id) };
+}
+
+const Program = ({ of: { cmd, args, docker } }) => html`<p><${Code}>${cmd ?? args?.join(' ') ?? docker?.image}<//></p>`;
+
+/** @type {(id: string) => import('../parts/ask.js').Subject} */
+export const deletionOfJob = (id) => ({
+  read: () => readJob(id),
+  say: ({ definition, runs }) => html`<${Program} of=${definition.run} /><p>${t('Its definition and its history go.')}</p>
+    ${runs.length > 0 ? html`<p id="active-runs" class="problem"><b>${t('These runs are stopped: {0}', runs.join(', '))}</b></p>` : html`<p>${t('No run is active.')}</p>`}`,
 });
 
-export const RunNow = ({ job: { id, run }, done }) => html`<${AskButton} text=${t('Run now')} label=${t('Run now: {0}', id)} title=${t('Run {0} now?', id)} submit=${t('Run it')}
-  subject=${programOf(id, run)} send=${() => call('POST', `${jobPath(id)}/runs`).then(done)}><p>${t('It runs once, whatever its schedule says.')}</p><//>`;
+/** @type {(id: string) => import('../parts/ask.js').Subject} what a run of the job would start */
+const startOf = (id) => ({
+  read: async () => {
+    const [job, all] = await Promise.all([readJob(id), getJson('/v1/jobs')]);
+    return { ...job, followers: all.filter((one) => one.dependencies?.some((parent) => parent.id === id)).map((one) => one.id).sort() };
+  },
+  say: ({ definition, runs, followers }) => html`<${Program} of=${definition.run} />
+    ${runs.length > 0 && html`<p id="active-runs" class="problem"><b>${t('It runs beside these active runs: {0}', runs.join(', '))}</b></p>`}
+    ${followers.length > 0 && html`<p id="followers">${t('These jobs follow it, and may start after it: {0}', followers.join(', '))}</p>`}`,
+});
+
+export const RunNow = ({ job: { id }, done }) => html`<${AskButton} text=${t('Run now')} label=${t('Run now: {0}', id)} title=${t('Run {0} now?', id)} submit=${t('Run it')}
+  subject=${startOf(id)} send=${() => call('POST', `${jobPath(id)}/runs`).then(done)}><p>${t('It runs once, whatever its schedule says.')}</p><//>`;
 
 /** How it went last. */
 export function Last({ of }) {

@@ -5,14 +5,14 @@ import { html, useMemo, useStore } from '../lib.js';
 import { getJson } from '../data.js';
 import { reader } from '../live.js';
 import { href, setQuery } from '../router.js';
-import { amount, megabytes, number } from '../format.js';
+import { amount, date, megabytes, number } from '../format.js';
 import { t, tn } from '../words.js';
 import { DataTable } from '../parts/table.js';
 import { useMay } from '../parts/ask.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Failure, PageHead, Pill, Skeleton } from '../parts/bits.js';
 import { reload, store } from './data.js';
-import { AppState, ChangeButton, LostVolumes, appHref, groupHref, idOf, nameOf, parentOf, stateOf, stateText, trailOf, volumesOf } from './bits.js';
+import { AppState, ChangeButton, LostVolumes, appHref, groupHref, idOf, nameOf, parentOf, seconds, stateOf, stateText, trailOf, volumesOf } from './bits.js';
 import { keyOf, sumOf, useSums } from './use.js';
 
 const LABELS_MAX = 100; // to choose from
@@ -120,9 +120,13 @@ const contentOf = (group) => ({
   read: async () => {
     const [{ apps: allApps }, allPods] = await Promise.all([getJson('/v2/apps', { id: group }), getJson('/v2/pods')]);
     const [apps, pods] = [allApps, allPods].map((all) => all.filter((one) => isBelow(one.id, group)));
-    return { apps: apps.map((app) => app.id).sort(), pods: pods.map((pod) => pod.id).sort(), volumes: [...apps, ...pods].flatMap(volumesOf).sort() };
+    return {
+      apps: apps.map((app) => app.id).sort(), pods: pods.map((pod) => pod.id).sort(), volumes: [...apps, ...pods].flatMap(volumesOf).sort(),
+      versions: [...apps, ...pods].map((one) => [one.id, one.version]).sort(),
+    };
   },
-  say: ({ apps, pods, volumes }) => html`<${LostVolumes} of=${volumes} />
+  say: ({ apps, pods, volumes, versions }) => html`<${LostVolumes} of=${volumes} />
+    ${versions.length > 0 && html`<p>${t('Its content was last changed at {0}.', date(seconds(versions.map(([, version]) => version).sort().at(-1))))}</p>`}
     <p id="group-apps">${apps.length > 0 ? t('These apps end, and their definitions go: {0}', apps.join(', ')) : t('No app is in it.')}</p>
     ${pods.length > 0 && html`<p id="group-pods">${t('These pods end too, and their definitions go: {0}', pods.join(', '))}</p>`}`,
 });

@@ -13,7 +13,7 @@ import { Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, Time } from '
 import { call } from './data.js';
 import { DefinitionButton, FindOutput, ForOwner, seconds } from './bits.js';
 import { Definition, isJobOutline } from './compare.js';
-import { Moment, RunNow, Schedule, jobPath, usedByRun } from './jobs.js';
+import { Moment, RunNow, Schedule, deletionOfJob, jobPath, usedByRun } from './jobs.js';
 import { useSums } from './use.js';
 
 const STATES = {
@@ -21,7 +21,7 @@ const STATES = {
 };
 
 const Stop = ({ job, run, done }) => html`<${AskButton} text=${t('Stop')} label=${t('Stop run {0}', run.id)} title=${t('Stop run {0} of {1}?', run.id, job)} submit=${t('Stop it')}
-  send=${() => call('POST', `${jobPath(job)}/runs/${seg(run.id)}/actions/stop`).then(done)} />`;
+  send=${() => call('POST', `${jobPath(job)}/runs/${seg(run.id)}/actions/stop`).then(done)}><p>${t('Its task is killed, and the run counts as failed. It starts no job that follows this one.')}</p><//>`;
 
 const columns = (job, reload) => [
   { key: 'id', title: t('Run'), width: '20%', sort: true, cell: (run) => run.id },
@@ -64,8 +64,8 @@ export default function OneJob({ params }) {
       <div class="agent-actions"><${ForOwner} user=${data.run.user}><${RunNow} job=${data} done=${reload} />
         <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${editableOf(data)}
           read=${() => getJson(path, { embed: 'schedules' }).then(editableOf)} path=${`/v1/scheduled-jobs/${seg(id)}`} done=${reload} />
-        <${AskButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this job')} send=${() => call('DELETE', `${path}?stopCurrentJobRuns=true`).then(() => go('/jobs'))}>
-          <p>${t('Its runs are stopped, and its definition goes.')}</p><//><//></div><//>
+        <${AskButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this job')} send=${() => call('DELETE', `${path}?stopCurrentJobRuns=true`).then(() => go('/jobs'))}
+          subject=${deletionOfJob(id)} /><//></div><//>
     <${Facts} of=${[
       [t('Schedule'), schedule && html`<${Schedule} of=${schedule} />`], [t('Next run'), nextRunAt && html`<${Moment} at=${seconds(nextRunAt)} />`],
       [t('Completed|runs'), number(data.history.successCount)], [t('Failed|tasks'), number(data.history.failureCount)],

@@ -2,7 +2,7 @@
 //
 // One submitted run: its command, its progress, what it has used, why elements have failed, and all of them as a picture and a table.
 import { html, useEffect, useRef, useState, useStore } from '../lib.js';
-import { getJson, useLive } from '../data.js';
+import { useLive } from '../data.js';
 import { href, seg } from '../router.js';
 import { date, duration, megabytes, number, percent } from '../format.js';
 import { said, t, tn } from '../words.js';
@@ -14,7 +14,8 @@ import { sandboxHref, useMayChange } from './bits.js';
 import { Warnings } from './compare.js';
 import { Causes } from './run_causes.js';
 import { Picture } from './run_picture.js';
-import { FAILED_STATES, REASONS, SEARCH_NAMES, STATES, State, countEnded, countOf, idOf, runHref, statesOf, took, why } from './run_words.js';
+import { HELD, cancelOf, endOf, failuresOf, holdsOf } from './run_subjects.js';
+import { FAILED_STATES, SEARCH_NAMES, STATES, State, countEnded, countOf, idOf, runHref, statesOf, took, why } from './run_words.js';
 
 /** @typedef {import('./run_words.js').Run} Run */
 /** @typedef {import('./run_words.js').Element} Element */
@@ -36,34 +37,28 @@ function Action({ run, text, children, ...rest }) {
     ${isOpen && html`<${Ask} ...${rest} close=${() => setOpen(false)}><p><b>${t('Run')} ${run.number} (${run.name})</b></p>${children}<//>`}`;
 }
 
-/** @type {(props: {run: Run, path: string, done: (answer: {warnings?: string[]} | null) => void}) => unknown} */
-function Actions({ run, path, done }) {
+/** @type {(props: {run: Run, path: string, every: number, done: (answer: {warnings?: string[]} | null) => void}) => unknown} */
+function Actions({ run, path, every, done }) {
+  const held = useLive(run.counts.PENDING ? `${path}/elements` : null, { ...HELD, limit: 1 }, { topics: ['link'], every });
+  const firstHeld = held.data?.rows[0];
   /** @type {(action: string, body?: object) => () => Promise<void>} */
-  const send = (action, body) => () => call('POST', `${path}/actions/${action}`, body).then(done);
-  const mayRelease = useMayChange() || !run.firstWaiting?.heldByAdmin;
+  const send = (action, body) => () => call('POST', `${path}/actions/${action}`, body).then(done).then(held.reload);
+  const mayRelease = useMayChange() || !firstHeld?.heldByAdmin;
   const failed = countOf(run, 'FAILED');
   const hasHitLimit = Boolean(run.counts.TIMEOUT || run.counts.OUT_OF_MEMORY);
-  const failures = {
-    known: failed, read: async () => countOf(await getJson(path), 'FAILED'),
-    say: () => null, // the title has the number
-  };
-  const end = {
-    known: run.ended, read: async () => (await getJson(path)).ended ?? null,
-    say: (/** @type {number | null} */ at) => html`<p>${at ? t('It ended last at {0}.', date(at / 1000)) : t('It has been started again meanwhile.')}</p>`,
-  };
   return html`<div class="agent-actions">
-    ${failed > 0 && html`<${Action} run=${run} key="failed" text=${t('Run failed again')} subject=${failures}
-      title=${(/** @type {number} */ count) => tn(count, 'Run {0} failed element again?', 'Run {0} failed elements again?')}
+    ${failed > 0 && html`<${Action} run=${run} key="failed" text=${t('Run failed again')} subject=${failuresOf(run, path)}
+      title=${({ count } = { count: failed }) => tn(count, 'Run {0} failed element again?', 'Run {0} failed elements again?')}
       submit=${t('Run them again')} send=${send('requeue', { states: FAILED_STATES })}>
       <p>${t('They start with the same command and the same limits. The other elements stay as they are.')}</p>
       ${hasHitLimit && html`<p>${t('Some have hit a limit, and will probably hit it again.')}</p>`}<//>`}
-    ${REASONS[run.firstWaiting?.reason] === REASONS.Held && mayRelease && html`<${Action} run=${run} key="release" text=${t('Release')} title=${t('Let the held elements start?')}
-      submit=${t('Release')} send=${send('release')}>
+    ${firstHeld && mayRelease && html`<${Action} run=${run} key="release" text=${t('Release')} title=${t('Let the held elements start?')}
+      submit=${t('Release')} subject=${holdsOf(run, path)} send=${send('release')}>
       <p>${t('If a restore from a backup has held them, they may have run already, and would then run twice.')}</p><//>`}
-    ${run.ended ? html`<${Action} run=${run} key="all" subject=${end} text=${t('Run all again')} title=${tn(run.count, 'Run {0} element again?', 'Run all {0} elements again?')}
+    ${run.ended ? html`<${Action} run=${run} key="all" subject=${endOf(run, path)} text=${t('Run all again')} title=${tn(run.count, 'Run {0} element again?', 'Run all {0} elements again?')}
       submit=${t('Run them again')} send=${send('requeue', { states: ENDED_STATES })}>
       <p>${t('Those that have completed start again too, and may overwrite their results.')}</p><//>`
-    : html`<${Action} run=${run} key="cancel" text=${t('Cancel the run')} title=${t('Cancel this run?')} submit=${t('Cancel the run')} send=${send('cancel')}>
+    : html`<${Action} run=${run} key="cancel" subject=${cancelOf(run)} text=${t('Cancel the run')} title=${t('Cancel this run?')} submit=${t('Cancel the run')} send=${send('cancel')}>
       <p>${t('Pending elements end at once, and running ones are killed.')}</p><//>`}
   </div>`;
 }
@@ -166,7 +161,7 @@ function LiveRun({ first, query, trail }) {
     reload();
   };
   return html`<${PageHead} title=${`${t('Run')} ${run.number} (${run.name})`} trail=${trail}>
-      ${first.definition && html`<${Actions} run=${run} path=${path} done=${done} />`}<//>
+      ${first.definition && html`<${Actions} run=${run} path=${path} every=${every} done=${done} />`}<//>
     <${Warnings} of=${warnings} />
     ${error && html`<${Failure} error=${error} retry=${reload} />`}
     <${Facts} of=${[

@@ -11,7 +11,7 @@ import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { call, store } from './data.js';
-import { AppState, ChangeButton, DefinitionButton, ForOwner, SandboxLinks, ScaleButton, Waiting, deletionOf, idOf, podHref, seconds, shortTask, stateOf, stateText, useQueueItem } from './bits.js';
+import { AppState, ChangeButton, DefinitionButton, ForOwner, SandboxLinks, ScaleButton, Waiting, deletionOf, idOf, podHref, seconds, shortTask, stateOf, stateText, useQueueItem, versionOf } from './bits.js';
 import { Definition, Warnings, isPodOutline } from './compare.js';
 import { Failures } from './failures.js';
 import { instanceOf, keyOf, useInstances, useSums } from './use.js';
@@ -71,7 +71,7 @@ function Instance({ of, pod, path, reload, use, isOutline }) {
       <${Time} at=${seconds(of.lastChanged)} />
       ${use && html`<span>${t('Uses {0} CPUs and {1}', amount('cpus', use.cpus), amount('mem', use.mem))}</span>`}
       <${ForOwner}><${AskButton} text=${t('End')} label=${t('End {0}', of.id)} title=${t('End the instance {0} of {1}?', shortTask(of.id), pod)} submit=${t('End it')} send=${() => call('DELETE', `${path}::instances/${seg(of.id)}`).then(reload)}>
-        <p>${t('Another one takes its place.')}</p><//><//></p>
+        <p>${t('All its containers end.')} ${t('Another one takes its place.')}</p><//><//></p>
     <ul class="plain stack">${of.containers.map((one) => html`<${Container} key=${one.name} of=${one} agent=${isOutline ? null : of.agentId} host=${of.agentHostname} />`)}</ul></div>`;
 }
 
@@ -94,13 +94,15 @@ function OnePod({ id }) {
   const count = spec.scaling?.instances ?? 1;
   const isOutline = isPodOutline(spec);
   const read = () => getJson(`${path}::status`).then(({ spec: { version: _, ...present } }) => present);
+  const subject = versionOf(data.spec, async () => (await getJson(`${path}::status`)).spec);
   return html`<${PageHead} title=${id} trail=${trail}><p class="under" id="state"><${AppState} state=${stateOfPod(data, item)} /> <span>${t('{0} of {1} run', number(stable(data)), number(count))}</span></p>
       <div class="agent-actions"><${ForOwner}>
-        <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${spec} read=${read} isChanging=${isChanging} path=${path} done=${reload} />
-        <${ScaleButton} id=${id} count=${count} readCount=${async () => (await read()).scaling?.instances ?? 1} isChanging=${isChanging} path=${path} done=${reload}
+        <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${spec} read=${read} isChanging=${isChanging} path=${path} done=${reload}>
+          <p>${t('Unless only their number changes, all instances are replaced.')}</p><//>
+        <${ScaleButton} id=${id} count=${count} subject=${subject} isChanging=${isChanging} path=${path} done=${reload}
           body=${async (instances) => ({ ...await read(), scaling: { kind: 'fixed', instances } })} />
         <${ChangeButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this pod')} method="DELETE" path=${path} done=${() => go('/pods')}
-          subject=${deletionOf(spec, read)} /><//></div><//>
+          subject=${deletionOf(subject)} /><//></div><//>
     <${Warnings} of=${data.warnings} />
     <${Facts} of=${[[t('Changed'), html`<${Time} at=${seconds(version)} />`]]} />
     ${item && html`<${Section} id="waiting" title=${t('Waiting')} count=${item.count}><${Waiting} item=${item} /><//>`}

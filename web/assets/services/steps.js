@@ -11,12 +11,13 @@ import { call, store } from './data.js';
 import { appHref, podHref, seconds } from './bits.js';
 
 const ACTIONS = {
-  StartApplication: t('Launch'), StopApplication: t('Stop'), ScaleApplication: t('Scale'), RestartApplication: t('Replace the instances of'),
-  StartPod: t('Launch'), StopPod: t('Stop'), ScalePod: t('Scale'), RestartPod: t('Replace the instances of'),
+  StartApplication: t('Launch'), StopApplication: t('Delete'), ScaleApplication: t('Scale'), RestartApplication: t('Replace the instances of'),
+  StartPod: t('Launch'), StopPod: t('Delete'), ScalePod: t('Scale'), RestartPod: t('Replace the instances of'),
 };
 
 const subjectOf = (action) => action.app ?? action.pod;
 const namesOf = (deployment) => [...deployment.affectedApps, ...deployment.affectedPods ?? []].join(', ');
+const readDeployment = async (id) => (await getJson('/v2/deployments')).find((one) => one.id === id);
 
 /** Its children, unless a member is known to be refused: the deployment has a pod, or another user's app. */
 function ForOwners({ deployment, children }) {
@@ -44,7 +45,7 @@ const progressOf = (deployment) => (deployment?.currentActions ?? []).filter((ac
 
 /** @type {(deployment: Record<string, any>) => import('../parts/ask.js').Subject} */
 const pauseOf = (deployment) => ({
-  known: progressOf(deployment), read: async () => progressOf((await getJson('/v2/deployments')).find((one) => one.id === deployment.id)),
+  known: progressOf(deployment), read: () => readDeployment(deployment.id).then(progressOf),
   say: (all) => all.map((one) => html`<p key=${one.id}>${one.id}: ${t('{0} of {1} instances are replaced.', one.replaced, one.instances)}</p>`),
 });
 
@@ -59,17 +60,34 @@ function Pause({ deployment }) {
       <p>${t('The next part of the instances is replaced.')}</p><//><//></div>`;
 }
 
+/** @type {(deployment?: Record<string, any>) => Record<string, string[]>} Its steps also name what a forced change has taken from it since. */
+function reachOf(deployment) {
+  const all = [...deployment?.affectedApps ?? [], ...deployment?.affectedPods ?? []];
+  const held = new Set(all);
+  const actions = (deployment?.steps ?? []).flatMap((step) => step.actions).filter((one) => held.has(subjectOf(one)));
+  const having = (pattern) => actions.filter(({ action }) => pattern.test(action)).map(subjectOf);
+  return { all, made: having(/^Start/), deleted: having(/^Stop/) };
+}
+
+const sayRollback = ({ all, made, deleted }) => html`
+  ${deleted.length < all.length && html`<p>${t('The apps get their former definitions, and the new instances end. What still runs from before stays.')}${' '}
+    ${t('An app that this change has made is deleted. If it has run on persistent volumes, it keeps them, and is only scaled to 0.')}</p>`}
+  ${made.length > 0 && html`<p id="made" class="problem"><b>${t('These are new, so they end and are deleted: {0}', made.join(', '))}</b></p>`}
+  ${deleted.length > 0 && html`<p id="deleted"><b>${t('These were deleted, and come back: {0}', deleted.join(', '))}</b>${' '}
+    ${t('They keep the persistent volumes that are not destroyed yet.')}</p>`}`;
+
+const sayStop = ({ all, deleted }) => html`
+  ${deleted.length < all.length && html`<p>${t('Nothing is rolled back: the apps keep their new definitions, and instances of both may run.')}</p>`}
+  ${deleted.length > 0 && html`<p id="deleted" class="problem"><b>${t('These stay deleted, and their persistent volumes are destroyed, with their data: {0}', deleted.join(', '))}</b></p>
+    <p>${t('To keep what is left of them, roll back instead, and do so at once.')}</p>`}`;
+
 export function TakeBack({ deployment }) {
   const what = namesOf(deployment);
-  const made = deployment.steps.flatMap((step) => step.actions).filter(({ action }) => ['StartApplication', 'StartPod'].includes(action)).map(subjectOf);
-  return html`<${AskButton} text=${t('Roll back')} label=${t('Roll back the change of {0}', what)} title=${t('Roll back the change of {0}?', what)} submit=${t('Roll it back')}
-      send=${() => call('DELETE', `/v2/deployments/${deployment.id}`)}>
-      <p>${t('The apps get their former definitions. What still runs from before stays.')}</p>
-      ${made.length > 0 && html`<p id="made" class="problem"><b>${t('These are new, so they end and are deleted: {0}', made.join(', '))}</b></p>
-        <p>${t('One that has run on persistent volumes keeps them, and is only scaled to 0.')}</p>`}<//>
-    <${AskButton} text=${t('Stop here')} label=${t('Stop here: the change of {0}', what)} title=${t('Stop the change of {0} here?', what)} submit=${t('Stop here')}
-      send=${() => call('DELETE', `/v2/deployments/${deployment.id}?force=true`)}>
-      <p>${t('Nothing is rolled back: the apps keep their new definitions, and instances of both may run.')}</p><//>`;
+  const reach = { known: reachOf(deployment), read: () => readDeployment(deployment.id).then(reachOf) };
+  return html`<${AskButton} text=${t('Roll back')} label=${t('Roll back the change of {0}', what)} title=${({ all }) => t('Roll back the change of {0}?', all.join(', ') || what)}
+      submit=${t('Roll it back')} subject=${{ ...reach, say: sayRollback }} send=${() => call('DELETE', `/v2/deployments/${deployment.id}`)} />
+    <${AskButton} text=${t('Stop here')} label=${t('Stop here: the change of {0}', what)} title=${({ all }) => t('Stop the change of {0} here?', all.join(', ') || what)}
+      submit=${t('Stop here')} subject=${{ ...reach, say: sayStop }} send=${() => call('DELETE', `/v2/deployments/${deployment.id}?force=true`)} />`;
 }
 
 export const Deployment = ({ deployment }) => html`<div class="card deployment" data-id=${deployment.id}>

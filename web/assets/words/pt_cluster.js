@@ -177,7 +177,6 @@ export default {
   'No master leads at the moment': 'Nenhum master lidera no momento',
   'No master, service, agent, app or job has a trouble.': 'Nenhum master, serviço, agente, app ou job tem problemas.',
   'No member leads.': 'Nenhum membro lidera.',
-  'No more offers, and all its tasks end. Apps move elsewhere. Jobs and other work may be lost. It stays drained until it is reactivated.': 'Ele deixa de ser oferecido, e todas as tarefas dele serão encerradas. Os apps vão para outro lugar. Jobs e outros trabalhos podem se perder. Ele fica vazio até ser reativado.',
   'No more offers; its tasks run on.': 'Ele deixa de ser oferecido; as tarefas continuam.',
   'No offer is open': 'Nenhuma oferta está em aberto',
   'No offer is open.': 'Nenhuma oferta está em aberto.',
