@@ -141,7 +141,8 @@ def test_a_job_that_fits_no_agent(cluster, marathon, master):
         assert result.returncode == 0, result.stderr
         return result.stderr.decode()
 
-    assert "cannot start: " + why in errors("job add -", make_job("big", "true", cpus=64))
+    warning = errors("job add -", make_job("big", "true", cpus=64))
+    assert "cannot start: " + why in warning and "each for at most 3600 s" in warning
     assert "cannot start: " + why in errors("job add -", {"name": "old", "command": "true", "cpus": 64, "schedule": "R/2099-01-01T00:00:00Z/P1D"})
     assert "The run cannot start: " + why in errors("job run big")
     [run] = marathon.get("/v1/jobs/big/runs")

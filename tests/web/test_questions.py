@@ -4,6 +4,7 @@
 import contextlib
 import pathlib
 import select
+import signal
 import socket
 import socketserver
 import threading
@@ -90,8 +91,8 @@ def test_a_question_is_asked_anew_after_a_change(marathon, pages):
     page.wait_text("1_1 (failed at")
     fail(2)
     press(page, "Run them again", ASKED)
-    page.wait_text(CHANGED)
-    assert page.text("#ask-title") == "Run 2 failed elements again?"
+    page.wait("!document.querySelector('main dialog')")
+    assert [one.get("attempt", 0) for one in elements(marathon, 1)] == [1, 0]
 
 
 def asks_anew(page, button):
@@ -163,13 +164,14 @@ def test_the_questions_of_a_run_name_elements_and_followers(marathon, pages):
     press(page, "Release")
     page.wait_text("1_1 (Is held)", "document.querySelector('#asked-elements')")
     act(marathon, first, "hold", indices="0")
-    asks_anew(page, "Release")
-    press(page, "Cancel", ASKED)
+    press(page, "Release", ASKED)
+    page.wait("!document.querySelector('main dialog')")
+    assert [one["reason"] == "Held" for one in elements(marathon, first)] == [True, False]
     press(page, "Cancel the run")
     page.wait_text("3 (second), 4 (third)", "document.querySelector('#lost-runs')")
-    submit(marathon, "true", name="tidy", after=[{"run": first, "on": "end"}])
+    submit(marathon, "true", name="tidy", afterAny=True, after=[{"run": first}, {"run": first, "on": "failure"}])
     asks_anew(page, "Cancel the run")
-    assert "5 (tidy)" in page.text("#freed-runs")
+    assert "5 (tidy)" in page.text("#freed-runs") and "tidy" not in page.text("#lost-runs")
     press(page, "Cancel the run", ASKED)
     press(page, "Run all again")
     page.wait_text("stay cancelled: 3 (second), 4 (third)")
@@ -206,10 +208,42 @@ def test_the_masters_questions_name_the_work_that_ends(master, marathon, pages):
     page.run("location.hash = '#/agents/%(agent_id)s'" % side)
     press(page, "Drain")
     page.wait_text("/pair", "document.querySelector('#victims')")
-    submit(marathon, "sleep 1000", name="late")
-    wait_for(lambda: len(running()) == 3)
+    submit(marathon, "sleep 1000", name="early")
+    marathon.change("POST", "/v2/apps", {**IDLE, "instances": 1}, status=201)
+    wait_for(lambda: len(running()) == 4)
     asks_anew(page, "Drain this agent")
-    assert "Run 1 (late)" in page.text("#victims")
+    assert "/e, /pair" in page.text("#victims") and "Run 1 (early)" in page.text("#victims")
+    act(marathon, 1, "cancel")
+    assert marathon.ask("POST", "/v1/scheduled-jobs", JOB).status == 201
+    assert marathon.ask("POST", "/v1/jobs/tick/runs").status == 201
+    wait_for(lambda: any(task["id"].startswith("tick") for task in running()))
+    press(page, "Drain this agent", ASKED)
+    wait_for(lambda: running() == [])
+
+
+def test_a_teardown_names_unreachable_work(cluster, pages):
+    master = cluster.start_master(agent_ping_timeout="1secs", max_agent_ping_timeouts=2)
+    agent = cluster.start_agent(master)
+    marathon = Marathon(cluster, master).start()
+    marathon.change("POST", "/v2/apps", {**IDLE, "instances": 1}, status=201)
+    agent.process.send_signal(signal.SIGSTOP)
+    try:
+        task, = wait_for(lambda: get(master.address, "/dashboard/tasks?place=unreachable").json()["rows"], 30)
+        page = pages(master, "/#/frameworks/%(framework_id)s" % task)
+        press(page, "Tear down")
+        page.wait_text("are hit: /e", "document.querySelector('#victims')")
+    finally:
+        agent.process.send_signal(signal.SIGCONT)
+
+
+def test_a_run_between_two_tries_is_not_running(marathon, pages):
+    run = {**JOB["run"], "cmd": "false", "restart": {"policy": "ON_FAILURE", "delaySeconds": 600}}
+    assert marathon.ask("POST", "/v1/jobs", {"id": "again", "run": run}).status == 201
+    marathon.ask("POST", "/v1/jobs/again/runs")
+    wait_for(lambda: any(task.get("completedAt") for task in marathon.get("/v1/jobs/again/runs")[0]["tasks"]))
+    page = pages(marathon, "/#/jobs")
+    page.wait_text("again")
+    assert "1" not in page.run("[...document.querySelectorAll('tbody td')].map((cell) => cell.innerText.trim())")
 
 
 class Relay(socketserver.ThreadingTCPServer):

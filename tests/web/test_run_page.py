@@ -140,10 +140,13 @@ def test_a_submitter_cancels_her_own_run(cluster, master, pages):
     assert [elements(service, number)[0]["state"] for number in (1, 2)] == ["CANCELLED", "PENDING"]
 
     assert request("POST", service.address, "/v1/runs", {"run": {"cmd": "true"}, "array": "0-1", "hold": True}, login="ann:b").status == 201
-    act(service, 3, "release", indices="1")
-    act(service, 3, "hold", indices="1")  # as the admin
+    act(service, 3, "release", indices="0")
+    act(service, 3, "hold", indices="0")  # as the admin
     page.run("location.hash = '#/runs/3'")
     press(page, "Release")
     page.wait_text("may have run already", "document.querySelector('dialog[open]')")
+    page.wait("document.querySelector('#asked-elements')?.textContent == '3_1 (Is held)'")
     press(page, "Release", "dialog[open]")
-    page.wait_text("1 element stays held", "document.querySelector('#warnings')")
+    page.wait("!document.querySelector('main dialog')")
+    first, second = elements(service, 3)
+    assert first["heldByAdmin"] and second["reason"] != "Held"

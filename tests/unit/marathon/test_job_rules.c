@@ -27,6 +27,38 @@ static void stop(struct world *w, const char *run)
     expect_answer(w, "POST", FORMAT(w, "%s/actions/stop", run), "", 200, "");
 }
 
+static size_t count_misfits(struct world *w)
+{
+    size_t count = 0;
+    const struct json_tree *jobs = world_get(w, "/v1/jobs?embed=activeRuns");
+    JSON_TREE_FOREACH (jobs, job) {
+        JSON_TREE_FOREACH (json_tree_get(job, "activeRuns"), run)
+            count += strstr(json_tree_text(run, "message"), "it needs") != NULL;
+    }
+    return count;
+}
+
+static void test_an_answer_judges_only_so_many_waiting_runs(void **state)
+{
+    const size_t jobs = 30, runs = 90;
+    struct world w;
+    open_world(&w, 8, state);
+    for (size_t i = 0; i < jobs; i++) {
+        const char *id = FORMAT(&w, "j%zu", i);
+        create(&w, id, ",'mem':999999", "");
+        for (size_t k = 0; k < runs; k++)
+            assert_int_equal(world_ask(&w, "POST", FORMAT(&w, "/v1/jobs/%s/runs", id), ""), 201);
+    }
+    turn(&w, 1);
+    world_crash(&w); // the verdicts are not stored
+    turn(&w, 1);
+    world_get(&w, "/v1/jobs/j0/runs"); // asks for the list of agents
+    turn(&w, 3);
+    assert_in_range(count_misfits(&w), 1, jobs * runs - 1);
+    assert_int_equal(count_misfits(&w), jobs * runs);
+    world_close(&w);
+}
+
 // ---- the end of a run ----
 
 static void test_a_stopped_run_is_not_retried(void **state)
@@ -708,6 +740,7 @@ int main(void)
         TWICE(test_which_ends_start_a_follower),
         TWICE(test_a_busy_follower_starts_again_when_it_has_ended),
         TWICE(test_only_the_present_parents_count),
+        cmocka_unit_test(test_an_answer_judges_only_so_many_waiting_runs),
         cmocka_unit_test(test_bad_definitions),
         cmocka_unit_test(test_wrong_paths_and_methods_change_nothing),
         cmocka_unit_test(test_damaged_records_are_refused),

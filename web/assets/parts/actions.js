@@ -77,7 +77,7 @@ export function KillTask({ task, container, isShared }) {
   const pod = container.parent && ownerOf(id);
   const executor = { agent: task.agent_id.value, framework: task.framework_id.value, executor: task.executor_id?.value || id };
   return html`<${AskButton} text=${t('Kill')} needs=${needs} title=${pod ? t('Kill {0} of the pod {1}?', name, pod) : t('Kill {0}?', name)} submit=${t('Kill this task')} send=${send}
-      subject=${isShared || container.parent ? othersIn(executor, id) : undefined}>
+      subject=${isShared || pod ? othersIn(executor, id) : undefined}>
     <p>${t('Its container is killed at once, without a grace period. The framework is told that the task failed, and may launch it again.')}</p>
     ${pod && html`<p><b>${t('All containers of this instance end with it. The instance starts again, perhaps on another agent.')}</b></p>`}
     ${!pod && container.parent && html`<p><b>${t('All tasks of its task group end with it.')}</b></p>`}

@@ -3,6 +3,7 @@
 // Changes that people make: a question first, then a call of the operator API. What was refused is told in the question.
 import { html, useEffect, useLayoutEffect, useRef, useState, useStore } from '../lib.js';
 import { ApiError, errorOfChange, request } from '../data.js';
+import { number } from '../format.js';
 import { reader } from '../live.js';
 import { mayLeave, useDraft } from '../router.js';
 import { said, t } from '../words.js';
@@ -28,10 +29,25 @@ export function useMay(...actions) {
 
 /**
  * What a question says of things that may change. `read` fetches these facts, and `say` draws them.
- * All of them are compared, so they hold the ids and versions of what is acted on.
+ * They hold the ids and versions of what is acted on. `covers` tells whether those shown name all that would be hit now; without it, they must be equal.
  * `known` has them as the page shows them; without it they are read when the question opens.
- * @typedef {{read: () => Promise<any>, say: (facts: any) => unknown, known?: unknown}} Subject
+ * @typedef {{read: () => Promise<any>, say: (facts: any) => unknown, covers?: (shown: any, present: any) => boolean, known?: unknown}} Subject
  */
+
+/** @type {(shown: unknown, present: unknown) => boolean} */
+export const isSame = (shown, present) => JSON.stringify(shown) === JSON.stringify(present);
+
+/** @type {(shown: string[], present: string[]) => boolean} */
+export function hasAll(shown, present) {
+  const names = new Set(shown);
+  return present.every((name) => names.has(name));
+}
+
+const NAMED_MAX = 10;
+
+/** @type {(names: string[], count?: number) => string} the first of `count` */
+export const listOf = (names, count = names.length) => (count > NAMED_MAX
+  ? t('{0} and {1} more', names.slice(0, NAMED_MAX).join(', '), number(count - NAMED_MAX)) : names.join(', '));
 
 /**
  * The facts that a question shows. They change only by `check`, which then throws, so that the reader is asked anew.
@@ -45,7 +61,7 @@ function useFacts(subject, fail) {
   const check = async () => {
     if (!subject) return;
     const present = await subject.read();
-    if (JSON.stringify(present) === JSON.stringify(facts)) return;
+    if (facts !== undefined && (subject.covers ?? isSame)(facts, present)) return;
     setFacts(present);
     throw new Error(t('Things have changed. The question is up to date now, so read it again.'));
   };
@@ -53,7 +69,7 @@ function useFacts(subject, fail) {
 }
 
 /**
- * A dialog that is open as long as it is drawn. `send` does what it asks for; it stays open while that fails.
+ * A dialog that is open as long as it is drawn. `send` does what it asks for, and gets the facts that were shown; it stays open while that fails.
  * Its `subject` is read again before that. `title` may be a function of the subject's facts, which are undefined until they are read.
  */
 export function Ask({ title, subject, submit, send, close, children }) {
@@ -79,7 +95,7 @@ export function Ask({ title, subject, submit, send, close, children }) {
     try {
       await check();
       if (!node.current?.open) return; // it was cancelled meanwhile
-      await send();
+      await send(facts);
       node.current?.close();
     } catch (reason) {
       draft.current = wasDraft;

@@ -6,7 +6,7 @@ import { getJson, useLive } from '../data.js';
 import { href, seg } from '../router.js';
 import { number } from '../format.js';
 import { t } from '../words.js';
-import { AskButton } from '../parts/ask.js';
+import { AskButton, hasAll, isSame } from '../parts/ask.js';
 import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Code, PageHead, Pill, Time } from '../parts/bits.js';
@@ -25,11 +25,14 @@ async function readJob(id) {
   return { definition: { ...rest, schedules: schedules.map((one) => ({ ...one, nextRunAt: null })) }, runs: activeRuns.map((run) => run.id) };
 }
 
+const coversJob = (shown, present) => isSame(shown.definition, present.definition) && hasAll(shown.runs, present.runs);
+
 const Program = ({ of: { cmd, args, docker } }) => html`<p><${Code}>${cmd ?? args?.join(' ') ?? docker?.image}<//></p>`;
 
 /** @type {(id: string) => import('../parts/ask.js').Subject} */
 export const deletionOfJob = (id) => ({
   read: () => readJob(id),
+  covers: coversJob,
   say: ({ definition, runs }) => html`<${Program} of=${definition.run} /><p>${t('Its definition and its history go.')}</p>
     ${runs.length > 0 ? html`<p id="active-runs" class="problem"><b>${t('These runs are stopped: {0}', runs.join(', '))}</b></p>` : html`<p>${t('No run is active.')}</p>`}`,
 });
@@ -40,6 +43,7 @@ const startOf = (id) => ({
     const [job, all] = await Promise.all([readJob(id), getJson('/v1/jobs')]);
     return { ...job, followers: all.filter((one) => one.dependencies?.some((parent) => parent.id === id)).map((one) => one.id).sort() };
   },
+  covers: (shown, present) => coversJob(shown, present) && hasAll(shown.followers, present.followers),
   say: ({ definition, runs, followers }) => html`<${Program} of=${definition.run} />
     ${runs.length > 0 && html`<p id="active-runs" class="problem"><b>${t('It runs beside these active runs: {0}', runs.join(', '))}</b></p>`}
     ${followers.length > 0 && html`<p id="followers">${t('These jobs follow it, and may start after it: {0}', followers.join(', '))}</p>`}`,
@@ -61,8 +65,8 @@ export const Schedule = ({ of }) => html`<code>${of.cron}</code> <span class="mu
 
 export const usedByRun = (sums, job, run) => sums.get(`${keyOfJob(job)}_${run.id}`);
 
-/** @type {(job: {activeRuns?: {status: string}[]}) => number} */
-const countRunning = (job) => job.activeRuns?.filter((run) => run.status === 'ACTIVE').length ?? 0;
+/** @type {(job: {activeRuns?: {status: string, tasks?: {completedAt?: string}[]}[]}) => number} */
+const countRunning = (job) => job.activeRuns?.filter((run) => run.status === 'ACTIVE' && !run.tasks?.at(-1)?.completedAt).length ?? 0;
 
 const columns = (reload) => [
   { key: 'id', title: t('Job'), sort: true, width: '20%', hint: (job) => job.description ?? job.id, cell: (job) => job.id },

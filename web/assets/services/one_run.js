@@ -14,7 +14,7 @@ import { sandboxHref, useMayChange } from './bits.js';
 import { Warnings } from './compare.js';
 import { Causes } from './run_causes.js';
 import { Picture } from './run_picture.js';
-import { HELD, cancelOf, endOf, failuresOf, holdsOf } from './run_subjects.js';
+import { cancelOf, endOf, failuresOf, heldFor, holdsOf, limitTo } from './run_subjects.js';
 import { FAILED_STATES, SEARCH_NAMES, STATES, State, countEnded, countOf, idOf, runHref, statesOf, took, why } from './run_words.js';
 
 /** @typedef {import('./run_words.js').Run} Run */
@@ -39,21 +39,23 @@ function Action({ run, text, children, ...rest }) {
 
 /** @type {(props: {run: Run, path: string, every: number, done: (answer: {warnings?: string[]} | null) => void}) => unknown} */
 function Actions({ run, path, every, done }) {
-  const held = useLive(run.counts.PENDING ? `${path}/elements` : null, { ...HELD, limit: 1 }, { topics: ['link'], every });
+  const isAdmin = useMayChange();
+  const held = useLive(run.counts.PENDING ? `${path}/elements` : null, { ...heldFor(isAdmin), limit: 1 }, { topics: ['link'], every });
   const firstHeld = held.data?.rows[0];
   /** @type {(action: string, body?: object) => () => Promise<void>} */
   const send = (action, body) => () => call('POST', `${path}/actions/${action}`, body).then(done).then(held.reload);
-  const mayRelease = useMayChange() || !firstHeld?.heldByAdmin;
+  /** @type {(action: string, body?: object) => (shown: import('./run_subjects.js').Chosen) => Promise<void> | false} */
+  const sendForShown = (action, body) => (shown) => shown.count > 0 && send(action, { ...body, ...limitTo(shown) })();
   const failed = countOf(run, 'FAILED');
   const hasHitLimit = Boolean(run.counts.TIMEOUT || run.counts.OUT_OF_MEMORY);
   return html`<div class="agent-actions">
     ${failed > 0 && html`<${Action} run=${run} key="failed" text=${t('Run failed again')} subject=${failuresOf(run, path)}
       title=${({ count } = { count: failed }) => tn(count, 'Run {0} failed element again?', 'Run {0} failed elements again?')}
-      submit=${t('Run them again')} send=${send('requeue', { states: FAILED_STATES })}>
+      submit=${t('Run them again')} send=${sendForShown('requeue', { states: FAILED_STATES })}>
       <p>${t('They start with the same command and the same limits. The other elements stay as they are.')}</p>
       ${hasHitLimit && html`<p>${t('Some have hit a limit, and will probably hit it again.')}</p>`}<//>`}
-    ${firstHeld && mayRelease && html`<${Action} run=${run} key="release" text=${t('Release')} title=${t('Let the held elements start?')}
-      submit=${t('Release')} subject=${holdsOf(run, path)} send=${send('release')}>
+    ${firstHeld && html`<${Action} run=${run} key="release" text=${t('Release')} title=${t('Let the held elements start?')}
+      submit=${t('Release')} subject=${holdsOf(run, path, isAdmin)} send=${sendForShown('release')}>
       <p>${t('If a restore from a backup has held them, they may have run already, and would then run twice.')}</p><//>`}
     ${run.ended ? html`<${Action} run=${run} key="all" subject=${endOf(run, path)} text=${t('Run all again')} title=${tn(run.count, 'Run {0} element again?', 'Run all {0} elements again?')}
       submit=${t('Run them again')} send=${send('requeue', { states: ENDED_STATES })}>

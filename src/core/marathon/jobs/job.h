@@ -157,16 +157,19 @@ bool chronos_is_disabled(const struct job *job);                         // or h
 
 // ---- job_show.c ----
 enum { SHOW_RUNS = 1, SHOW_HISTORY = 2, SHOW_SUMMARY = 4 };
-void show_job(const struct job *job, unsigned what, struct json_writer *w);
+// `looks` is that of job_run_tell.
+void show_job(const struct job *job, unsigned what, size_t *looks, struct json_writer *w);
 void show_schedule(const struct job *job, struct json_writer *w);
-void show_job_run(struct job_run *run, struct json_writer *w);
+void show_job_run(struct job_run *run, size_t *looks, struct json_writer *w);
 
 // ---- job_wait.c ----
 struct rest_call;
 bool job_run_lacks_room(const struct job_run *run); // it waits, though it has seen the offers
 // Returns why no agent could take a waiting run even if it were empty, or NULL.
 const char *job_run_misfit(struct job_run *run);
-const char *job_run_tell(struct job_run *run); // why it waits, or else its message; or NULL
+// Returns why it waits, or else its message, or NULL. `looks` counts the agents that one answer has
+// looked at, from 0. Beyond a limit, only misfits that are already known are told.
+const char *job_run_tell(struct job_run *run, size_t *looks);
 void job_warn_of_run(struct rest_call *c, struct job_run *run);
 void job_warn_of_definition(struct rest_call *c, struct job *job); // call after job_define
 

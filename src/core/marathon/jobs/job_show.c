@@ -49,7 +49,7 @@ static void put_agent(const struct job_run *run, struct json_writer *w)
     }
 }
 
-void show_job_run(struct job_run *run, struct json_writer *w)
+void show_job_run(struct job_run *run, size_t *looks, struct json_writer *w)
 {
     static const char *const states[] = {"STARTING", "ACTIVE", "SUCCESS", "FAILED"};
     const struct instance *i = job_run_instance(run);
@@ -71,7 +71,7 @@ void show_job_run(struct job_run *run, struct json_writer *w)
     }
     json_array_close(w);
     put_agent(run, w);
-    const char *message = job_run_tell(run);
+    const char *message = job_run_tell(run, looks);
     DOC_KEY_OPTIONAL(w, "message", message);
     json_object_close(w);
 }
@@ -127,7 +127,7 @@ static void put_history(const struct job *job, const char *key, bool with_runs,
     json_object_close(w);
 }
 
-void show_job(const struct job *job, unsigned what, struct json_writer *w)
+void show_job(const struct job *job, unsigned what, size_t *looks, struct json_writer *w)
 {
     json_object_open(w);
     // The schedule is shown with its next time, so the fields before and after it are written
@@ -149,7 +149,7 @@ void show_job(const struct job *job, unsigned what, struct json_writer *w)
     if (what & SHOW_RUNS) {
         DOC_OPEN_ARRAY(w, "activeRuns");
         LIST_FOREACH ((struct list *)&job->active, struct job_run, in_job, run)
-            show_job_run(run, w);
+            show_job_run(run, looks, w);
         json_array_close(w);
     }
     if (what & SHOW_HISTORY)

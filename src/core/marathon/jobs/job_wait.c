@@ -7,6 +7,8 @@
 #include "marathon/jobs/job.h"
 #include "marathon/state/rest.h"
 
+enum { ANSWER_LOOKS_MAX = 20000 };
+
 // Returns NULL if some agent could take the task once it is empty.
 static const char *tell_misfit(struct marathon *m, const struct spec *spec, struct arena *arena)
 {
@@ -35,6 +37,11 @@ static const char *tell_misfit(struct marathon *m, const struct spec *spec, stru
     return excess != NULL ? excess : "no agent has all that it needs together";
 }
 
+static bool is_fit_known(const struct job_run *run)
+{
+    return run->fit.is_judged && run->fit.nodes_version == nodes_version(run->job->marathon);
+}
+
 const char *job_run_misfit(struct job_run *run)
 {
     struct marathon *m = run->job->marathon;
@@ -43,7 +50,7 @@ const char *job_run_misfit(struct job_run *run)
     nodes_renew(m);
     if (!nodes_are_known(m))
         return NULL;
-    if (!run->fit.is_judged || run->fit.nodes_version != nodes_version(m)) {
+    if (!is_fit_known(run)) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         mem_free(run->fit.misfit);
         run->fit.misfit = mem_strdup(tell_misfit(m, &run->app->current.spec, arena));
@@ -61,11 +68,14 @@ bool job_run_lacks_room(const struct job_run *run)
     return marathon_now_ms(run->job->marathon) - run->app->waiting_since >= offers_seen_ms;
 }
 
-const char *job_run_tell(struct job_run *run)
+const char *job_run_tell(struct job_run *run, size_t *looks)
 {
     if (run->message != NULL || run->app == NULL || run->app->scheduled_count == 0)
         return run->message;
-    const char *misfit = job_run_misfit(run);
+    bool is_known = is_fit_known(run);
+    const char *misfit = is_known || *looks < ANSWER_LOOKS_MAX ? job_run_misfit(run) : NULL;
+    if (!is_known)
+        *looks += nodes_all(run->job->marathon)->count;
     if (misfit != NULL)
         return misfit;
     if (app_is_delayed(run->app))
@@ -104,7 +114,10 @@ void job_warn_of_definition(struct rest_call *c, struct job *job)
         return;
     const char *misfit = tell_definitions_misfit(job, c->arena);
     if (misfit != NULL) {
-        rest_warn(c, "The job's runs cannot start: %s. They wait until such agents join", misfit);
+        rest_warn(c,
+                  "The job's runs cannot start: %s. They wait until such agents join, each for at "
+                  "most %lld s",
+                  misfit, (long long)job->definition->run->max_launch_delay);
         return;
     }
     LIST_FOREACH (&job->active, struct job_run, in_job, run) {

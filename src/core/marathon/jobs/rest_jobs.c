@@ -28,7 +28,7 @@ static void answer_job(const struct jobs_call *c, const struct job *job, int sta
 {
     struct json_writer w;
     rest_open(c->rest, &w);
-    show_job(job, 0, &w);
+    show_job(job, 0, &(size_t){0}, &w);
     c->rest->answer->status = status;
 }
 
@@ -36,7 +36,7 @@ static void answer_run(const struct jobs_call *c, struct job_run *run, int statu
 {
     struct json_writer w;
     rest_open(c->rest, &w);
-    ASKER_SHOW(c->rest, job_user(run->job), show_job_run(run, &w));
+    ASKER_SHOW(c->rest, job_user(run->job), show_job_run(run, &(size_t){0}, &w));
     c->rest->answer->status = status;
 }
 
@@ -213,7 +213,7 @@ static void handle_job(const struct jobs_call *c, struct job *job)
         if (!read_embedded(c, &what))
             return;
         rest_open(c->rest, &w);
-        ASKER_SHOW(c->rest, job_user(job), show_job(job, what, &w));
+        ASKER_SHOW(c->rest, job_user(job), show_job(job, what, &(size_t){0}, &w));
     } else if (rest_is(c->rest, "PUT")) {
         if (take_job(c, job, rest_body(c->rest)) != NULL)
             answer_job(c, job, 200);
@@ -233,9 +233,11 @@ static void handle_jobs(const struct jobs_call *c)
             return;
         rest_open(c->rest, &w);
         json_array_open(&w);
+        size_t looks = 0;
         MAP_FOREACH (&c->rest->marathon->jobs->by_id, entry)
             if (!((struct job *)entry->value)->is_removed)
-                ASKER_SHOW(c->rest, job_user(entry->value), show_job(entry->value, what, &w));
+                ASKER_SHOW(c->rest, job_user(entry->value),
+                           show_job(entry->value, what, &looks, &w));
         json_array_close(&w);
     } else if (rest_is(c->rest, "POST")) {
         const struct job *job = take_job(c, NULL, rest_body(c->rest));
@@ -263,8 +265,9 @@ static void handle_runs(const struct jobs_call *c, struct job *job)
     } else if (rest_is_get(c->rest)) {
         rest_open(c->rest, &w);
         json_array_open(&w);
+        size_t looks = 0;
         LIST_FOREACH (&job->active, struct job_run, in_job, run)
-            ASKER_SHOW(c->rest, job_user(job), show_job_run(run, &w));
+            ASKER_SHOW(c->rest, job_user(job), show_job_run(run, &looks, &w));
         json_array_close(&w);
     } else {
         rest_refuse_method(c->rest, "GET, POST");
