@@ -11,6 +11,7 @@ import threading
 
 import pytest
 
+from bystander import Bystander
 from harness import get, wait_for
 from marathon_service import Marathon
 from runs import act, elements, submit, wait_ended
@@ -219,6 +220,27 @@ def test_the_masters_questions_name_the_work_that_ends(master, marathon, pages):
     wait_for(lambda: any(task["id"].startswith("tick") for task in running()))
     press(page, "Drain this agent", ASKED)
     wait_for(lambda: running() == [])
+
+
+def test_a_drain_names_each_framework_beside_many_runs(cluster, master, marathon, pages):
+    for _ in range(11):
+        submit(marathon, "sleep 1000")
+    wait_for(lambda: len(get(master.address, "/dashboard/tasks?place=active").json()["rows"]) == 11)
+    agent, = get(master.address, "/slaves").json()["slaves"]
+    page = pages(master, "/#/agents/%(id)s" % agent)
+    press(page, "Drain")
+    page.wait_text("and 1 more", "document.querySelector('#victims')")
+    bystander = Bystander(cluster, master)
+    asks_anew(page, "Drain this agent")
+    assert "frameworks are hit: bystander" in page.text("#victims")
+    page.run("""const real = window.fetch; // a thousand tasks more have come
+        window.fetch = async (url, ...rest) => {
+          const answer = await real(url, ...rest);
+          return String(url).includes('limit=1000') ? Response.json({...await answer.json(), matched: 1012}) : answer;
+        }; 0""")
+    press(page, "Drain this agent", ASKED)
+    page.wait_text("not listed are hit too", "document.querySelector('#victims')")
+    bystander.check()
 
 
 def test_a_teardown_names_unreachable_work(cluster, pages):

@@ -16,23 +16,23 @@ export function ownerOf(task) {
   return key && `/${key.replaceAll('_', '/')}`;
 }
 
-/** @type {(task: Task) => string} its app, pod or run, or else its framework */
+/** @type {(task: Task) => {kind: 'app' | 'run' | 'framework', name: string}} its app, pod or run, or else its framework */
 function workOf(task) {
   const [, run] = /^Run\.(\d+)\./.exec(task.id) ?? [];
-  return run ? `${t('Run')} ${run} (${task.name})` : ownerOf(task.id) ?? t('tasks of {0}', task.framework || task.framework_id);
+  if (run) return { kind: 'run', name: `${t('Run')} ${run} (${task.name})` };
+  const owner = ownerOf(task.id);
+  if (!owner) return { kind: 'framework', name: task.framework || task.framework_id };
+  return { kind: /\/\d{14}\w{5}$/.test(owner) ? 'run' : 'app', name: owner }; // a defined job's run ends with a time and five letters or digits
 }
 
-/** @type {(task: Task) => boolean} the path of a defined job's run ends with a time and five letters or digits */
-const isOfApp = (task) => !/^$|\/\d{14}\w{5}$/.test(ownerOf(task.id) ?? '');
-
-/** @type {(tasks: Task[]) => string[]} */
-const namesOf = (tasks) => [...new Set(tasks.map(workOf))].sort();
+/** @type {(tasks: Task[], kind: string) => string[]} */
+const namesOf = (tasks, kind) => [...new Set(tasks.map(workOf).filter((work) => work.kind === kind).map((work) => work.name))].sort();
 
 /** @type {(query: object, place?: string) => Promise<{rows: Task[], matched: number}>} */
 const readTasks = (query, place = 'active') => getJson('/dashboard/tasks', { ...query, place, sort: 'id', limit: TASKS_MAX });
 
 /**
- * The work on an agent, or of a framework. Runs and other tasks come and go, so the question names them as a whole.
+ * The work on an agent, or of a framework. Runs come and go, so the question names them as a whole.
  * @type {(query: {agent?: string, framework?: string}) => import('./ask.js').Subject}
  */
 export const workIn = (query) => ({
@@ -40,14 +40,16 @@ export const workIn = (query) => ({
     const places = query.framework ? ['active', 'unreachable'] : ['active'];
     const answers = await Promise.all(places.map((place) => readTasks(query, place)));
     const tasks = answers.flatMap((answer) => answer.rows);
-    return { apps: namesOf(tasks.filter(isOfApp)), others: namesOf(tasks.filter((task) => !isOfApp(task))), isCut: answers.some((answer) => answer.matched > TASKS_MAX) };
+    const isCut = answers.some((answer) => answer.matched > TASKS_MAX);
+    return { apps: namesOf(tasks, 'app'), frameworks: namesOf(tasks, 'framework'), runs: namesOf(tasks, 'run'), isCut };
   },
-  covers: (shown, present) => shown.isCut || hasAll(shown.apps, present.apps),
-  say: ({ apps, others, isCut }) => html`<div id="victims">
-    ${apps.length > 0 && html`<p class="problem">${t('These apps and pods are hit: {0}', listOf(apps))}</p>`}
-    <p class=${others.length > 0 ? 'problem' : ''}>${t('All runs and other tasks that it has when you confirm are hit.')}${' '}
-      ${others.length > 0 ? t('At present: {0}', listOf(others)) : t('At present you see none.')}</p>
-    ${isCut && html`<p><b>${t('There is more than can be listed here.')}</b></p>`}</div>`,
+  covers: (shown, present) => shown.isCut || (!present.isCut && hasAll(shown.apps, present.apps) && hasAll(shown.frameworks, present.frameworks)),
+  say: ({ apps, frameworks, runs, isCut }) => html`<div id="victims">
+    ${apps.length > 0 && html`<p class="problem">${t('These apps and pods are hit: {0}', apps.join(', '))}</p>`}
+    ${frameworks.length > 0 && html`<p class="problem">${t('Tasks of these frameworks are hit: {0}', frameworks.join(', '))}</p>`}
+    <p class=${runs.length > 0 ? 'problem' : ''}>${t('All runs and other tasks that it has when you confirm are hit.')}${' '}
+      ${runs.length > 0 && t('At present: {0}', listOf(runs))}</p>
+    ${isCut && html`<p><b>${t('There is more than can be listed here. Apps and pods that are not listed are hit too.')}</b></p>`}</div>`,
 });
 
 /** @type {(query: {agent: string, framework: string, executor: string}, own: string) => import('./ask.js').Subject} the executor's other tasks */

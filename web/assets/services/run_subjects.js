@@ -74,6 +74,9 @@ function freedBy(chain, others) {
 /** @type {(props: {isCut: boolean}) => unknown} */
 const Cut = ({ isCut }) => isCut && html`<p>${t('There are too many runs to search. Others may wait for it too.')}</p>`;
 
+/** @type {(shown: {isCut: boolean}, present: {isCut: boolean}) => boolean} */
+const isNewlyCut = (shown, present) => present.isCut && !shown.isCut;
+
 /** @type {(run: Run) => Subject} */
 export const cancelOf = (run) => ({
   read: async () => {
@@ -81,7 +84,7 @@ export const cancelOf = (run) => ({
     const chain = chainOf(run, runs);
     return { lost: [...chain.values()].slice(1).map(nameOf), freed: freedBy(chain, runs).map(nameOf), isCut };
   },
-  covers: (shown, present) => hasAll(shown.lost, present.lost) && hasAll(shown.freed, present.freed),
+  covers: (shown, present) => !isNewlyCut(shown, present) && hasAll(shown.lost, present.lost) && hasAll(shown.freed, present.freed),
   say: ({ lost, freed, isCut }) => html`
     ${lost.length > 0 && html`<p id="lost-runs" class="problem"><b>${t('These runs need its success, and may be cancelled with it: {0}', listOf(lost))}</b></p>`}
     ${freed.length > 0 && html`<p id="freed-runs" class="problem"><b>${t('These runs wait for it, and may start now: {0}', listOf(freed))}</b></p>`}
@@ -98,6 +101,9 @@ async function readFollowers(run) {
     cancelled: [...chainOf(run, cancelled.runs).values()].slice(1).map(nameOf), isCut: pending.isCut || cancelled.isCut,
   };
 }
+
+/** @type {(shown: Followers, present: Followers) => boolean} */
+const hasAllFollowers = (shown, present) => !isNewlyCut(shown, present) && hasAll(shown.waiting, present.waiting);
 
 /** @type {(followers: Followers) => unknown} */
 const sayFollowers = ({ waiting, cancelled, isCut }) => html`
@@ -133,7 +139,7 @@ export const failuresOf = (run, path) => ({
     const [failed, followers] = await Promise.all([readElements(path, { state: FAILED_STATES.join() }), readFollowers(run)]);
     return { ...failed, followers };
   },
-  covers: (shown, present) => areUnchanged(shown, present) && hasAll(shown.followers.waiting, present.followers.waiting),
+  covers: (shown, present) => areUnchanged(shown, present) && hasAllFollowers(shown.followers, present.followers),
   say: ({ count, elements, followers }) => html`
     <p id="asked-elements">${listOf(elements.map((/** @type {Element} */ one) => t('{0} (failed at {1})', idOf(run, one.index), date(one.ended / 1000))), count)}</p>
     ${sayUnlimited({ count, elements })}${sayFollowers(followers)}`,
@@ -154,7 +160,7 @@ export const endOf = (run, path) => ({
     const [{ ended }, followers] = await Promise.all([getJson(path), readFollowers(run)]);
     return { ended, followers };
   },
-  covers: (shown, present) => shown.ended === present.ended && hasAll(shown.followers.waiting, present.followers.waiting),
+  covers: (shown, present) => shown.ended === present.ended && hasAllFollowers(shown.followers, present.followers),
   say: ({ ended, followers }) => html`
     <p>${ended ? t('It ended last at {0}.', date(ended / 1000)) : t('It has been started again meanwhile.')}</p>${sayFollowers(followers)}`,
 });
