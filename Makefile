@@ -75,7 +75,8 @@ test: PARTS ?= quick
 test-all: PARTS ?= all
 test test-all: prepared
 	@$(MAKE) -s all
-	@$(if $(filter all rest system system-rest system-asan,$(PARTS)),$(MAKE) -s $(CLIENTS) $(NODE) $(JARS) $(SPARK) $(OFFICIAL) $(SLURM)/.ready $(OPENAPI) $(KUBERNETES))
+	@$(if $(filter all rest system system-rest system-asan,$(PARTS)),$(MAKE) -s $(CLIENTS) $(SPARK) \
+	  && $(MAKE) -s -j3 --output-sync $(SLURM)/.ready $(OFFICIAL) $(OPENAPI) $(KUBERNETES) $(JARS) $(NODE))
 	@$(if $(filter all rest web,$(PARTS)),$(MAKE) -s $(WEB))
 	@$(if $(filter all rest lint linters,$(PARTS)),$(MAKE) -s $(LINTERS))
 	@/usr/bin/python3 tests/run $(PARTS)

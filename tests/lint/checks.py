@@ -8,6 +8,7 @@ and `tidy` reads the commands in build-asan/: tests/run builds both first.
 import concurrent.futures
 import functools
 import glob
+import itertools
 import json
 import os
 import re
@@ -170,8 +171,11 @@ def check_plants():
 ANALYZER = ["--extra-arg=" + word for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=20000")]
 
 
-def tidy_one(path):
-    return run(["clang-tidy", "--quiet", "-p", "build-asan", *ANALYZER, path])
+TIDY_BATCH = 10  # files for one process, whose start costs a third of a file's check
+
+
+def tidy_some(paths):
+    return run(["clang-tidy", "--quiet", "-p", "build-asan", *ANALYZER, *paths])
 
 
 def check_tidy():
@@ -179,10 +183,12 @@ def check_tidy():
     with open(os.path.join(ROOT, "build-asan", "compile_commands.json"), encoding="utf-8") as file:
         compiled = {os.path.normpath(os.path.join(c["directory"], c["file"])) for c in json.load(file)}
     paths = [p for p in find_sources(ends=(".c",)) if os.path.join(ROOT, p) in compiled]
+    folders = [list(files) for _, files in itertools.groupby(sorted(paths), os.path.dirname)]  # each may have its own .clang-tidy
+    batches = [files[start:start + TIDY_BATCH] for files in folders for start in range(0, len(files), TIDY_BATCH)]
     found = []
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for number, output in enumerate(pool.map(tidy_one, paths)):
-            print("[%d/%d] %s" % (number + 1, len(paths), paths[number]), flush=True)
+        for number, output in enumerate(pool.map(tidy_some, batches)):
+            print("[%d/%d] %s" % (number + 1, len(batches), " ".join(batches[number])), flush=True)
             found += [output] if output else []
     return found
 

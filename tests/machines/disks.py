@@ -66,12 +66,14 @@ fstrim .
 
 # Runs $INSIDE in a writable copy of a disk, with Debian's mirror as its source. $OUT is at /out.
 # If $CLONE is set, that folder gets the checkout's sources. Only changed files get a new time, so a build there goes on from the last.
+# If $CACHE is set, that folder is the compiler's cache there.
 WITH_MIRROR = r"""
 mount -o loop,discard,nobarrier "$DISK" /mnt
 mkdir -p /mnt/out
 [ -z "$OUT" ] || mount --bind "$OUT" /mnt/out
 [ -z "$CLONE" ] || rsync -rlp --checksum --delete -og --chown=1000:1000 --exclude=/.git --exclude='/.venv*' --filter=':- .gitignore' \
     "$ROOT/" "/mnt$CLONE"
+[ -z "${CACHE-}" ] || mount --bind --mkdir "$CACHE" /mnt/root/.cache/ccache
 mount -t proc proc /mnt/proc
 mount --rbind /dev /mnt/dev
 for file in /etc/resolv.conf /etc/ssl/certs/ca-certificates.crt; do cp --remove-destination $file /mnt$file; done
@@ -141,14 +143,22 @@ def copy_disk(disk, target):
         run("cp", "--sparse=always", disk, target)
 
 
+def find_compiler_cache():
+    """The folder of this machine's ccache, or an empty text."""
+    folder = run("ccache", "--get-config", "cache_dir").strip() if shutil.which("ccache") else ""
+    return folder if os.path.isdir(folder) else ""
+
+
 @functools.cache
 def make_builder(release):
     """A disk on which ann has this checkout and its build, in CLONE. The build is not optimized, which saves two thirds of the time."""
     disk = make_disk(release)
     builder = keep(os.path.join(OWN, "builder-" + os.path.basename(disk)), lambda part: copy_disk(disk, part))
     with locked(builder):
-        run_apart(WITH_MIRROR, DISK=builder, RELEASE=release, OUT="", CLONE=CLONE, INSIDE="""
+        run_apart(WITH_MIRROR, DISK=builder, RELEASE=release, OUT="", CLONE=CLONE, CACHE=find_compiler_cache(), INSIDE="""
             cd "$CLONE"
+            export CCACHE_DIR=/root/.cache/ccache
+            [ -z "$CACHE" ] || command -v ccache >/dev/null || { apt-get -q update; apt-get -q install -y --no-install-recommends ccache; }
             ./dev installed OPTIONS=--buildtype=plain WERROR=true
             apt-get clean""")
     return builder
