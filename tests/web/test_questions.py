@@ -134,6 +134,24 @@ def test_a_deletion_spares_what_was_made_anew(marathon, pages):
     assert len(marathon.get("/v2/apps")["apps"]) == 1
 
 
+def test_run_now_asks_anew_after_a_run_that_has_ended(marathon, pages):
+    assert marathon.ask("POST", "/v1/jobs", {"id": "pay", "run": {**JOB["run"], "cmd": "true"}}).status == 201
+    page = pages(marathon, "/#/jobs/pay")
+    press(page, "Run now")
+    page.wait_text("true", "document.querySelector('dialog[open]')")
+
+    def read():
+        job = marathon.get("/v1/jobs/pay?embed=activeRuns&embed=historySummary")
+        return job["historySummary"]["successCount"], job["activeRuns"]
+
+    assert marathon.ask("POST", "/v1/jobs/pay/runs").status == 201
+    wait_for(lambda: read() == (1, []))
+    asks_anew(page, "Run it")
+    assert read() == (1, []) and page.text("#last-run time")
+    press(page, "Run it", ASKED)
+    wait_for(lambda: read() == (2, []))
+
+
 def test_the_questions_about_a_deletion_under_way(cluster, marathon, pages):
     gate = cluster.path("gate")
     command = "test -e %s && exec sleep 1000; trap '' TERM; touch data/up; until test -e %s; do sleep 0.2; done" % (gate, gate)

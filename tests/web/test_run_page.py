@@ -150,3 +150,13 @@ def test_a_submitter_cancels_her_own_run(cluster, master, pages):
     page.wait("!document.querySelector('main dialog')")
     first, second = elements(service, 3)
     assert first["heldByAdmin"] and second["reason"] != "Held"
+
+    number = request("POST", service.address, "/v1/runs", {"run": {"cmd": "true"}, "hold": True}, login="ann:b").json()["number"]
+    page.run("location.hash = '#/runs/%d'" % number)
+    page.wait_text("Run %d" % number)
+    press(page, "Release")
+    page.wait_text("Is held", "document.querySelector('#asked-elements')")
+    page.run("Object.defineProperty(document, 'hidden', {value: true}); 0")  # the page reads nothing by itself
+    act(service, number, "hold")
+    press(page, "Release", "dialog[open]")
+    page.wait_text("No element is held that you may release.")

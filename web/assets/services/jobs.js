@@ -19,10 +19,10 @@ const EXAMPLE = { id: 'report', run: { cmd: 'date', cpus: 0.1, mem: 32, disk: 0 
 export const jobHref = (id) => href(`/jobs/${seg(id)}`);
 export const jobPath = (id) => `/v1/jobs/${seg(id)}`;
 
-/** @type {(id: string) => Promise<{definition: Record<string, any>, runs: string[]}>} A job has no version, so all of its definition counts. */
+/** @type {(id: string) => Promise<{definition: Record<string, any>, runs: string[], history: object}>} A job has no version, so all of its definition counts. */
 async function readJob(id) {
-  const { activeRuns, schedules, ...rest } = await getJson(jobPath(id), { embed: 'activeRuns' });
-  return { definition: { ...rest, schedules: schedules.map((one) => ({ ...one, nextRunAt: null })) }, runs: activeRuns.map((run) => run.id) };
+  const { activeRuns, historySummary, schedules, ...rest } = await getJson(`${jobPath(id)}?embed=activeRuns&embed=historySummary`);
+  return { definition: { ...rest, schedules: schedules.map((one) => ({ ...one, nextRunAt: null })) }, runs: activeRuns.map((run) => run.id), history: historySummary };
 }
 
 const coversJob = (shown, present) => isSame(shown.definition, present.definition) && hasAll(shown.runs, present.runs);
@@ -43,8 +43,9 @@ const startOf = (id) => ({
     const [job, all] = await Promise.all([readJob(id), getJson('/v1/jobs')]);
     return { ...job, followers: all.filter((one) => one.dependencies?.some((parent) => parent.id === id)).map((one) => one.id).sort() };
   },
-  covers: (shown, present) => coversJob(shown, present) && hasAll(shown.followers, present.followers),
-  say: ({ definition, runs, followers }) => html`<${Program} of=${definition.run} />
+  covers: (shown, present) => coversJob(shown, present) && isSame(shown.history, present.history) && hasAll(shown.followers, present.followers),
+  say: ({ definition, runs, history, followers }) => html`<${Program} of=${definition.run} />
+    <p id="last-run">${t('Last run')}: <${Last} of=${history} /></p>
     ${runs.length > 0 && html`<p id="active-runs" class="problem"><b>${t('It runs beside these active runs: {0}', runs.join(', '))}</b></p>`}
     ${followers.length > 0 && html`<p id="followers">${t('These jobs follow it, and may start after it: {0}', followers.join(', '))}</p>`}`,
 });

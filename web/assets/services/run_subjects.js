@@ -148,9 +148,10 @@ export const failuresOf = (run, path) => ({
 /** @type {(run: Run, path: string, isAdmin: boolean) => Subject} */
 export const holdsOf = (run, path, isAdmin) => ({
   read: () => readElements(path, heldFor(isAdmin)),
-  covers: areUnchanged,
+  covers: (shown, present) => areUnchanged(shown, present) && (present.count > 0 || shown.count === 0),
   say: ({ count, elements }) => html`
     <p id="asked-elements">${listOf(elements.map((/** @type {Element} */ one) => `${idOf(run, one.index)} (${REASONS[one.reason]})`), count)}</p>
+    ${count === 0 && html`<p class="problem">${t('No element is held that you may release.')}</p>`}
     ${sayUnlimited({ count, elements })}`,
 });
 

@@ -231,6 +231,7 @@ export default {
   'On {0}:': 'Em {0}:',
   'Open a shell': 'Abrir um shell',
   'Open the row': 'Abrir a linha',
+  'No element is held that you may release.': 'Não há elemento retido que você possa liberar.',
   'Out of memory (asked for {0})': 'Sem memória (pediu {0})',
   'Output': 'Saída',
   'Output of {0}': 'Saída de {0}',
