@@ -134,6 +134,20 @@ static void test_a_task_that_never_ran_is_no_failure(void **state)
     world_close(&w);
 }
 
+static void test_a_kill_for_memory_names_what_was_asked(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    create(&w, "j", ",'mem':32", "");
+    const char *run = start(&w, "j");
+    turn(&w, 3);
+    task_of(&w, "j")->reason = REASON(CONTAINER_LIMITATION_MEMORY);
+    task_of(&w, "j")->message = "Memory limit exceeded: Requested: 64MB Maximum Used: 64MB\n\n";
+    end(&w, "j", TASK(FAILED));
+    expect_at(&w, run, "{'message':'Memory limit exceeded: it asked for 32 MB'}");
+    world_close(&w);
+}
+
 static void test_retries_are_counted(void **state)
 {
     struct world w;
@@ -720,6 +734,7 @@ int main(void)
         TWICE(test_a_run_that_finishes_while_it_is_stopped_has_succeeded),
         TWICE(test_a_stop_does_not_wait_for_a_lost_agent),
         cmocka_unit_test(test_a_task_that_never_ran_is_no_failure),
+        TWICE(test_a_kill_for_memory_names_what_was_asked),
         TWICE(test_retries_are_counted),
         TWICE(test_deadlines_of_a_run),
         TWICE(test_the_history_is_bounded),

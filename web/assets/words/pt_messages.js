@@ -132,6 +132,7 @@ export default {
   'service': 'serviço',
   'it could not be started': 'não foi possível iniciá-la',
   'out of memory': 'sem memória',
+  'Memory limit exceeded: it asked for {0} MB': 'Limite de memória excedido: pediu {0} MB',
   'no exit status': 'sem status de saída',
   'exit status {0}': 'status de saída {0}',
   'see its last failure': 'veja a última falha',

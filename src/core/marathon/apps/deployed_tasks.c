@@ -76,12 +76,10 @@ static bool is_apps_fault(const struct instance *i, const Mesos__V1__TaskStatus 
     return !status_has_reason(status, REASON(INVALID_OFFERS)); // the offer had merely expired
 }
 
-// The agent's message counts the executor's allowance as requested. Returns NULL for other ends.
+// Returns NULL for other ends than a kill for memory.
 static char *explain_memory(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (i->task_count > 0 || !status_has_reason(status, REASON(CONTAINER_LIMITATION_MEMORY)))
-        return NULL;
-    if (status->message == NULL || strstr(status->message, "Requested: ") == NULL)
         return NULL;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const struct kept_version *kept = app_version_find(i->app, i->version);
@@ -90,7 +88,7 @@ static char *explain_memory(const struct instance *i, const Mesos__V1__TaskStatu
                                           : i->app->current.definition;
     if (definition == NULL || definition->resource_limits != NULL)
         return NULL; // with a limit of its own, `mem` is not what it has exceeded
-    return mem_printf("Memory limit exceeded: it asked for %.12g MB", definition->mem);
+    return outcome_tell_memory(status->message, definition->mem);
 }
 
 static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status)

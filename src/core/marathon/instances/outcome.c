@@ -3,6 +3,7 @@
 // Reads from a final status how a task has ended. Its owner decides what follows from that.
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "marathon/instances/owner.h"
 #include "marathon/instances/status.h"
@@ -206,4 +207,11 @@ struct outcome outcome_of(const struct instance *i, const Mesos__V1__TaskStatus 
     read_exit(&outcome);
     read_mark(i, &outcome);
     return outcome;
+}
+
+char *outcome_tell_memory(const char *message, double mem)
+{
+    if (message == NULL || strstr(message, "Requested: ") == NULL)
+        return NULL;
+    return mem_printf("Memory limit exceeded: it asked for %.12g MB", mem);
 }

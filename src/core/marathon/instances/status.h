@@ -59,6 +59,9 @@ char *outcome_mark(const struct instance *i, enum start_mark which);
 bool status_tells_of_removal(const Mesos__V1__TaskStatus *status);
 // Returns how long a task can outlast the order that its agent shall shut down.
 int64_t outcome_linger_ms(bool has_grace, int64_t grace_seconds);
+// The agent's message of a kill for memory counts the executor's allowance as requested. Returns
+// one with `mem`, which the caller frees, or NULL for any other message.
+char *outcome_tell_memory(const char *message, double mem);
 // Tells how the instance's task has ended. `status` is terminal, or TASK_UNKNOWN.
 struct outcome outcome_of(const struct instance *i, const Mesos__V1__TaskStatus *status);
 // Asks for all tasks now and then in the first minutes. Call it after a start with volumes.

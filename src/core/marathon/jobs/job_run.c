@@ -308,6 +308,18 @@ static void await_former_task(struct app *app)
                                             definition->task_kill_grace_period_seconds));
 }
 
+static char *tell_failure(const struct instance *i, const Mesos__V1__TaskStatus *status,
+                          const struct outcome *outcome)
+{
+    char *memory = outcome->kind == OUTCOME_OUT_OF_MEMORY
+                       ? outcome_tell_memory(outcome->message, i->app->current.definition->mem)
+                       : NULL;
+    if (memory != NULL)
+        return memory;
+    return mem_strdup(outcome->message[0] != '\0' ? outcome->message
+                                                  : task_state_name(status->state));
+}
+
 static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     struct job_run *run = job_run_of(i->app);
@@ -343,8 +355,9 @@ static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
         try_again(run, i, !outcome.is_lost || outcome.is_unstartable);
         return;
     }
+    AUTO_FREE char *why = tell_failure(i, status, &outcome);
     instance_remove(i->marathon, i);
-    fail(run, outcome.message[0] != '\0' ? outcome.message : task_state_name(status->state));
+    fail(run, why);
 }
 
 static void give_task_up(struct marathon *m, struct job_run *run, struct instance *i)

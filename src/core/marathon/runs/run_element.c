@@ -295,16 +295,16 @@ static void take_exit(struct element *e, const struct outcome *outcome)
     e->flags |= ELEMENT_HAS_EXIT;
 }
 
-// The agent's message counts the executor's allowance as requested, and differs for each task.
+// The agent's message of a kill for memory differs for each task.
 static void take_message(struct run *run, struct element *e, const struct outcome *outcome)
 {
-    if (e->fate == ELEMENT_OUT_OF_MEMORY && strstr(outcome->message, "Requested: ") != NULL) {
-        AUTO_FREE char *text =
-            mem_printf("Memory limit exceeded: it asked for %.12g MB", (double)run->mem / 1000);
+    AUTO_FREE char *text = e->fate == ELEMENT_OUT_OF_MEMORY
+                               ? outcome_tell_memory(outcome->message, (double)run->mem / 1000)
+                               : NULL;
+    if (text != NULL)
         set_message(run, e, text);
-    } else if (outcome->message[0] != '\0' && !outcome->is_only_exit) {
+    else if (outcome->message[0] != '\0' && !outcome->is_only_exit)
         set_cause(run, e, outcome->message);
-    }
 }
 
 static void describe_end(struct run *run, struct element *e, const struct instance *i,
