@@ -272,3 +272,15 @@ def test_a_failed_run_of_a_job_shows_its_last_lines(mesos):
     assert b" ends with:\n    no light\nmesos: The run failed" in mesos.run("job run night --wait").stderr
     assert mesos("job info night").endswith(" ends with:\n    no light\n")
     mesos.fails("job stop 17", NOT_FOUND, "mesos job cancel 17")
+
+
+def test_each_rank_has_its_grace_period_at_a_drain(cluster, master, mesos):
+    cluster.start_agent(master, hostname="second")
+    script = "exec >rank.$MESOS_JOB_RANK; trap 'sleep 4; echo saved; exit 1' TERM; echo begun; while :; do sleep 0.1; done"
+    files = [pathlib.Path("rank.0"), pathlib.Path("rank.1")]
+    mesos.fails("job submit --grace=soon true", USAGE, "--grace: 'soon' is no duration")
+    mesos("job submit --nodes=2 --grace=2mins -- sh -c".split() + [script])
+    wait_for(lambda: all(file.exists() and file.read_text() for file in files), what="both ranks")
+    mesos("agent drain second --now")
+    assert b"1 failed" in mesos.run("job wait 1").stderr
+    assert [file.read_text() for file in files] == ["begun\nsaved\n"] * 2

@@ -544,6 +544,10 @@ const struct cli_command cli_job_commands[] = {
                {0, "gpu-type", "TYPE", "Take only GPUs of this type.", NULL, 0},
                {0, "nodes", "NUMBER", "Start each element on that many agents together.", NULL, 0},
                {'t', "time", "DURATION", "Kill an element after that time, such as 2hrs.", NULL, 0},
+               {0, "grace", "DURATION",
+                "The time from SIGTERM to SIGKILL at a cancel or a drain, but not at the time "
+                "limit. Default: 3secs.",
+                NULL, 0},
                {0, "retries", "NUMBER", "Retry an element that fails, at most that often.", NULL,
                 0},
                {0, "requeue", NULL, "Start an element again if its node is lost.", NULL, 0},

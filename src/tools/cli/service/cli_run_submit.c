@@ -87,6 +87,20 @@ static int set_time_limit(const struct order *o, struct json_tree *object, const
     return r;
 }
 
+// Rounds up to seconds. Zero stays zero.
+static int set_grace_period(const struct order *o, struct error *err)
+{
+    const char *text = cli_flag_value(o->cli, "grace");
+    int64_t ns;
+    if (text == NULL)
+        return 0;
+    int r = cli_read_duration("grace", text, &ns, err);
+    if (r == 0)
+        json_tree_set(o->run, "taskKillGracePeriodSeconds",
+                      json_tree_new_integer(o->cli->arena, ns / NS_PER_S + (ns % NS_PER_S > 0)));
+    return r;
+}
+
 // Sets what both commands take in the same way.
 static int set_queue_flags(const struct order *o, struct error *err)
 {
@@ -130,6 +144,8 @@ static int set_amounts(const struct order *o, struct error *err)
         r = set_number(o, numbers[i].flag, numbers[i].object, numbers[i].key, err);
     if (cli_has_flag(o->cli, "retries"))
         json_tree_set(restart, "policy", text_of(o, "ON_FAILURE"));
+    if (r == 0)
+        r = set_grace_period(o, err);
     return r != 0 ? r : set_time_limit(o, o->run, "maxCompletionTime", err);
 }
 
