@@ -73,7 +73,7 @@ mkdir -p /mnt/out
 [ -z "$OUT" ] || mount --bind "$OUT" /mnt/out
 [ -z "$CLONE" ] || rsync -rlp --checksum --delete -og --chown=1000:1000 --exclude=/.git --exclude='/.venv*' --filter=':- .gitignore' \
     "$ROOT/" "/mnt$CLONE"
-[ -z "${CACHE-}" ] || mount --bind --mkdir "$CACHE" /mnt/root/.cache/ccache
+[ -z "$CACHE" ] || mount --bind --mkdir "$CACHE" /mnt/root/.cache/ccache
 mount -t proc proc /mnt/proc
 mount --rbind /dev /mnt/dev
 for file in /etc/resolv.conf /etc/ssl/certs/ca-certificates.crt; do cp --remove-destination $file /mnt$file; done
@@ -94,7 +94,8 @@ def run(*command, **variables):
 
 def run_apart(script, **variables):
     """Runs a script whose mounts and processes end with it."""
-    run("unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", script, MIRROR=MIRROR, ROOT=ROOT, **variables)
+    run("unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", script, MIRROR=MIRROR, ROOT=ROOT,
+        **{"CACHE": "", **variables})
 
 
 def digest(*things):
@@ -157,7 +158,7 @@ def make_builder(release):
     with locked(builder):
         run_apart(WITH_MIRROR, DISK=builder, RELEASE=release, OUT="", CLONE=CLONE, CACHE=find_compiler_cache(), INSIDE="""
             cd "$CLONE"
-            export CCACHE_DIR=/root/.cache/ccache
+            export CCACHE_DIR=/root/.cache/ccache CCACHE_MAXSIZE=0 # the host trims it, by its own limit
             [ -z "$CACHE" ] || command -v ccache >/dev/null || { apt-get -q update; apt-get -q install -y --no-install-recommends ccache; }
             ./dev installed OPTIONS=--buildtype=plain WERROR=true
             apt-get clean""")

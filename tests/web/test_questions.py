@@ -147,7 +147,7 @@ def test_run_now_asks_anew_after_a_run_that_has_ended(marathon, pages):
     assert marathon.ask("POST", "/v1/jobs/pay/runs").status == 201
     wait_for(lambda: read() == (1, []))
     asks_anew(page, "Run it")
-    assert read() == (1, []) and page.text("#last-run time")
+    assert read() == (1, []) and page.text("#last-run time") and "A run has begun or ended" in page.text(ASKED)
     press(page, "Run it", ASKED)
     wait_for(lambda: read() == (2, []))
 

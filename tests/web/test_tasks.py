@@ -142,7 +142,7 @@ def test_a_drain_by_the_page(cluster, master, agent, scheduler, pages):
     page.wait("!!document.querySelector('dialog[open] input[type=number]')")
     page.run("""(() => { const field = document.querySelector('dialog[open] input[type=number]'); field.value = '1200';
         field.dispatchEvent(new Event('input', {bubbles: true})); })()""")
-    page.wait_text("At present: tasks of")
+    page.wait_text("frameworks are hit: ")
     page.click("dialog[open] button.primary")
     scheduler.wait_end("leaves")
     page.wait_text("Drained", "document.querySelector('main')", timeout=30)

@@ -30,8 +30,10 @@ export function useMay(...actions) {
 /**
  * What a question says of things that may change. `read` fetches these facts, and `say` draws them.
  * They hold the ids and versions of what is acted on. `covers` tells whether those shown name all that would be hit now; without it, they must be equal.
+ * `tellChange` may add a sentence when the reader is asked anew.
  * `known` has them as the page shows them; without it they are read when the question opens.
- * @typedef {{read: () => Promise<any>, say: (facts: any) => unknown, covers?: (shown: any, present: any) => boolean, known?: unknown}} Subject
+ * @typedef {{read: () => Promise<any>, say: (facts: any) => unknown, covers?: (shown: any, present: any) => boolean,
+ *   tellChange?: (shown: any, present: any) => string | false, known?: unknown}} Subject
  */
 
 /** @type {(shown: unknown, present: unknown) => boolean} */
@@ -63,7 +65,8 @@ function useFacts(subject, fail) {
     const present = await subject.read();
     if (facts !== undefined && (subject.covers ?? isSame)(facts, present)) return;
     setFacts(present);
-    throw new Error(t('Things have changed. The question is up to date now, so read it again.'));
+    const change = facts !== undefined && subject.tellChange?.(facts, present);
+    throw new Error([t('Things have changed. The question is up to date now, so read it again.'), change].filter(Boolean).join(' '));
   };
   return { facts, check };
 }

@@ -21,7 +21,7 @@ function workOf(task) {
   const [, run] = /^Run\.(\d+)\./.exec(task.id) ?? [];
   if (run) return { kind: 'run', name: `${t('Run')} ${run} (${task.name})` };
   const owner = ownerOf(task.id);
-  if (!owner) return { kind: 'framework', name: task.framework || task.framework_id };
+  if (!owner) return { kind: 'framework', name: `${task.framework} (${task.framework_id})` };
   return { kind: /\/\d{14}\w{5}$/.test(owner) ? 'run' : 'app', name: owner }; // a defined job's run ends with a time and five letters or digits
 }
 

@@ -301,7 +301,7 @@ export function Waiting({ item }) {
   const mayChange = useMayChange(item.app?.user);
   return html`<div class="card waiting" data-id=${id}>
     <p><b>${tn(item.count, '{0} instance waits.', '{0} instances wait.')}</b>${' '}
-      ${isDelayed ? t('The last one ended by itself; the next is started in {0} s.', delay.timeLeftSeconds)
+      ${isDelayed ? t('The last one has ended; the next is started in {0} s.', delay.timeLeftSeconds)
     : isAway ? t('Without a master, no agent is offered.') : reasons.length === 0 ? t('No agent has been offered yet.') : ''}</p>
     ${!isDelayed && reasons.length > 0 && html`<p>${last.length > 0 ? tn(total, 'Of the last offers {0} was of no use:', 'Of the last offers {0} were of no use:')
     : tn(total, '{0} offer was of no use so far:', '{0} offers were of no use so far:')}</p>

@@ -27,6 +27,8 @@ async function readJob(id) {
 
 const coversJob = (shown, present) => isSame(shown.definition, present.definition) && hasAll(shown.runs, present.runs);
 
+const hasRun = (shown, present) => !hasAll(shown.runs, present.runs) || !isSame(shown.history, present.history);
+
 const Program = ({ of: { cmd, args, docker } }) => html`<p><${Code}>${cmd ?? args?.join(' ') ?? docker?.image}<//></p>`;
 
 /** @type {(id: string) => import('../parts/ask.js').Subject} */
@@ -43,7 +45,8 @@ const startOf = (id) => ({
     const [job, all] = await Promise.all([readJob(id), getJson('/v1/jobs')]);
     return { ...job, followers: all.filter((one) => one.dependencies?.some((parent) => parent.id === id)).map((one) => one.id).sort() };
   },
-  covers: (shown, present) => coversJob(shown, present) && isSame(shown.history, present.history) && hasAll(shown.followers, present.followers),
+  covers: (shown, present) => coversJob(shown, present) && !hasRun(shown, present) && hasAll(shown.followers, present.followers),
+  tellChange: (shown, present) => hasRun(shown, present) && t('A run has begun or ended meanwhile, perhaps by an earlier click. Confirm only if you want one more.'),
   say: ({ definition, runs, history, followers }) => html`<${Program} of=${definition.run} />
     <p id="last-run">${t('Last run')}: <${Last} of=${history} /></p>
     ${runs.length > 0 && html`<p id="active-runs" class="problem"><b>${t('It runs beside these active runs: {0}', runs.join(', '))}</b></p>`}
