@@ -6,10 +6,13 @@
 //   until FILE        the same, once that file is there
 //   status RANK N     that rank ends with status N, after all have finished
 //   wait              tells each rank's process, and waits for a signal
+//   signals           each rank notes its signals in the file heard.RANK, and saves after SIGTERM
 //   input             rank 0 repeats its standard input
 //   work ROUNDS       computes, and sums over all each few milliseconds
 
+#include <fcntl.h>
 #include <mpi.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,6 +55,31 @@ static void work(long rounds)
         printf("rounds %ld of %g\n", rounds, total);
 }
 
+static int notes;
+static volatile sig_atomic_t is_told;
+
+static void note(int number)
+{
+    if (write(notes, number == SIGTERM ? "TERM\n" : "USR2\n", 5) != 5)
+        _exit(3);
+    is_told |= number == SIGTERM;
+}
+
+static void note_signals(void)
+{
+    char name[32];
+    snprintf(name, sizeof(name), "heard.%d", rank);
+    notes = open(name, O_WRONLY | O_CREAT | O_APPEND, 0666);
+    signal(SIGUSR2, note);
+    signal(SIGTERM, note);
+    dprintf(notes, "ready\n");
+    while (!is_told)
+        usleep(50000);
+    for (int i = 0; i < 50; i++) // longer than Open MPI's mpiexec would wait
+        usleep(50000);
+    dprintf(notes, "saved\n");
+}
+
 int main(int argc, char **argv)
 {
     const char *what = argc > 1 ? argv[1] : "sum";
@@ -70,6 +98,8 @@ int main(int argc, char **argv)
         fflush(stdout);
         for (;;)
             pause();
+    } else if (strcmp(what, "signals") == 0) {
+        note_signals();
     } else if (strcmp(what, "input") == 0) {
         for (int c; rank == 0 && (c = getchar()) != EOF;)
             putchar(c);

@@ -276,6 +276,37 @@ END
         """ % (CALLERS[caller], WAYS[way][0]), 90, MESOS=MESOS, WAY=way.split()[0]).split() == ["TERM", "saved"] * 2 + [WAYS[way][1]]
 
 
+# Task 0 does its part once the other is ready. That one counts its signals until half a second after the first.
+SAVER = """cat > step <<'END'
+if [ $SLURM_PROCID = 0 ]; then until [ -e began ]; do sleep 0.1; done; eval "$1"; fi
+trap 'echo TERM >> heard' TERM; touch began
+until [ -e heard ]; do [ ! -e talk ] || { echo word; touch said; }; sleep 0.1; done
+until [ ! -e stay ]; do sleep 0.1; done; sleep 0.5; echo saved >> heard
+END
+"""
+
+
+@pytest.mark.parametrize("first, then", [("""trap "sleep 0.2; exit 1" TERM; touch ready; sleep 1000 & wait""", "ls ready"), ("exit 1", "ls heard")],
+                         ids=["cancel first", "failure first"])
+def test_a_cancel_and_a_failed_task_bring_one_sigterm_together(slurm, first, then):
+    assert slurm.shell(SAVER + """touch stay; id=$(submit -N2 -o out --wrap='srun -K sh step "$FIRST"'); await "$THEN"
+        scancel $id; await 'grep Terminating out && grep CANCELLED out'; sleep 0.5; rm stay; ended $id; cat heard""",
+                       FIRST=first, THEN=then) == "TERM\nsaved\n"
+
+
+def test_a_task_has_time_to_save_when_its_step_loses_another_node(slurm):
+    assert slurm.shell(SAVER + """id=$(submit -N2 -o out --wrap='srun sh -c "
+        SLURM_PROCID=\\$((1 - SLURM_PROCID)) exec sh step \\"kill -9 \\$MESOS_SLURM_PID; exit\\""')
+        ended $id; cat heard; states $id | grep -c COMPLETED""") == "TERM\nsaved\n0\n"
+
+
+def test_a_task_has_time_to_save_when_its_connection_is_reset(slurm):
+    """A socket that is closed with unread data resets its connection, as a machine does after a power cut."""
+    assert slurm.shell(SAVER + """id=$(submit -N2 -o out --wrap='srun sh step exit & echo $! > srun; exec sleep 1000'); await 'ls began srun'
+        kill -STOP $(cat srun); touch talk; await 'rm said'; await 'rm said'; kill -9 $(cat srun)
+        await 'grep saved heard'; cat heard; scancel $id; ended $id""") == "TERM\nsaved\n"
+
+
 def test_an_ending_first_node_waits_for_a_step_that_runs_only_elsewhere(slurm):
     assert slurm.shell("""echo 'trap "sleep 0.5; echo saved; exit" TERM; touch began; sleep 1000 & wait' > step
         id=$(submit -N2 -o out --wrap='echo $MESOS_SLURM_PID > pid; trap : TERM; srun -N1 -n1 -r1 sh step; exit 0'); await 'ls began'
@@ -372,6 +403,10 @@ export OMPI_MCA_hwloc_base_binding_policy=none PRTE_MCA_hwloc_default_binding_po
 srun ./program sum | grep sum
 mpirun.%s sh -c 'hostname; exec ./program sum' | grep -v rank | sort | uniq -c
 srun -N2 -n2 ./program status 1 5 >/dev/null 2>&1; echo $?
+trap : TERM; srun -N2 -n2 ./program signals >/dev/null 2>&1
 END
-        sbatch -Q -W job.sh; cat job.out""" % (kind, HERE, 16, kind), 120)
-    assert [line.strip() for line in lines(output)] == ["sum 120 ring 120", "4 n1", "4 n2", "4 n3", "4 n4", "1 sum 120 ring 120", "5"]
+        id=$(submit job.sh); await 'grep ready heard.0 && grep ready heard.1'; cat job.out
+        scancel -s USR2 $id; await 'grep USR2 heard.0 && grep USR2 heard.1'
+        scancel $id; ended $id; xargs < heard.0; xargs < heard.1""" % (kind, HERE, 16, kind), 120)
+    assert [line.strip() for line in lines(output)] == ["sum 120 ring 120", "4 n1", "4 n2", "4 n3", "4 n4", "1 sum 120 ring 120", "5",
+                                                        *["ready USR2 TERM saved"] * 2]

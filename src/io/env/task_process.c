@@ -38,6 +38,7 @@ struct process {
     bool main_takes_term; // the main thread lives, and does not block SIGTERM
     bool is_timeout;      // the program of that name
     bool is_descendant;
+    bool is_spared;
     bool is_continued;
 };
 
@@ -47,7 +48,9 @@ struct processes {
     size_t capacity;
     struct process *living; // the descendants that are no zombies, each after its parent
     size_t living_count;
-    pid_t held; // it gets no more signals; 0: none
+    pid_t held;                  // it gets no more signals; 0: none
+    task_process_filter *spares; // those that it chooses do not count as living; may be NULL
+    const void *context;
 };
 
 int task_process_adopt_orphans(struct error *err)
@@ -115,6 +118,11 @@ static struct process *find_parent(const struct processes *all, const struct pro
     return bsearch(&key, all->items, all->count, sizeof(key), compare_pids);
 }
 
+static struct task_process_member as_member(const struct process *one)
+{
+    return (struct task_process_member){one->pid, one->parent, one->group};
+}
+
 static void mark_descendants(struct processes *all)
 {
     pid_t self = getpid();
@@ -130,7 +138,9 @@ static void mark_descendants(struct processes *all)
             if (one->parent == self || (parent != NULL && parent->is_descendant)) {
                 one->is_descendant = true;
                 changed = true;
-                if (is_living(one))
+                struct task_process_member member = as_member(one);
+                one->is_spared = all->spares != NULL && all->spares(all->context, &member);
+                if (is_living(one) && !one->is_spared)
                     all->living[all->living_count++] = *one;
             }
         }
@@ -165,7 +175,7 @@ static void processes_free(struct processes *all)
 {
     mem_free(all->items);
     mem_free(all->living);
-    *all = (struct processes){0};
+    *all = (struct processes){.spares = all->spares, .context = all->context};
 }
 
 // `key` begins with a newline, which the kernel escapes in a process's name.
@@ -350,7 +360,7 @@ static void let_wrappers_go_on(const struct processes *all)
     for (size_t i = 0; i < all->living_count; i++) {
         const struct process *child = &all->living[i];
         struct process *parent = find_parent(all, child);
-        if (parent == NULL || !parent->is_descendant || parent->is_continued)
+        if (parent == NULL || !parent->is_descendant || parent->is_spared || parent->is_continued)
             continue;
         if (!parent->handles_term || !child->handles_term)
             continue;
@@ -392,9 +402,9 @@ static void note_awaited(const struct processes *all, struct task_hold *hold)
             hold->awaited[hold->count++] = all->living[i].pid;
 }
 
-static unsigned signal_all(int signal, struct task_hold *hold, unsigned *ret_refused)
+static unsigned signal_all(struct processes all, int signal, struct task_hold *hold,
+                           unsigned *ret_refused)
 {
-    struct processes all = {0};
     scan(&all);
     // A process that runs could see another one end before its own signal comes. A script would
     // then go on to its next command.
@@ -415,7 +425,24 @@ static unsigned signal_all(int signal, struct task_hold *hold, unsigned *ret_ref
 
 unsigned task_process_signal_all(int signal, unsigned *ret_refused)
 {
-    return signal_all(signal, NULL, ret_refused);
+    return signal_all((struct processes){0}, signal, NULL, ret_refused);
+}
+
+void task_process_terminate_except(task_process_filter *spares, const void *context)
+{
+    signal_all((struct processes){.spares = spares, .context = context}, SIGTERM, NULL, NULL);
+}
+
+size_t task_process_list(struct task_process_member **ret_members)
+{
+    struct processes all = {0};
+    scan(&all);
+    size_t count = all.living_count;
+    *ret_members = mem_calloc(count + 1, sizeof(**ret_members));
+    for (size_t i = 0; i < count; i++)
+        (*ret_members)[i] = as_member(&all.living[i]);
+    processes_free(&all);
+    return count;
 }
 
 static bool comes_from_session(const struct processes *all, const struct process *one, pid_t leader)
@@ -445,7 +472,7 @@ bool task_process_terminate_holding(pid_t leader, struct task_hold *ret)
 {
     *ret = (struct task_hold){.leader = leader};
     bool holds = stop_and_judge(leader);
-    signal_all(SIGTERM, holds ? ret : NULL, NULL);
+    signal_all((struct processes){0}, SIGTERM, holds ? ret : NULL, NULL);
     return holds;
 }
 

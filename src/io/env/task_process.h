@@ -35,6 +35,17 @@ struct task_process_use task_process_measure(void);
 // (may be NULL) counts those that belong to other users, as with sudo.
 unsigned task_process_signal_all(int signal, unsigned *ret_refused);
 
+struct task_process_member {
+    pid_t pid, parent, group;
+};
+
+// Returns the number of living descendants. Each comes after its parent. The caller frees them.
+size_t task_process_list(struct task_process_member **ret_members);
+
+// Like task_process_signal_all with SIGTERM, but those that `spares` chooses get no signal at all.
+typedef bool task_process_filter(const void *context, const struct task_process_member *one);
+void task_process_terminate_except(task_process_filter *spares, const void *context);
+
 // Kills the processes of a session that a child leads, in whatever process group, and their
 // descendants.
 void task_process_kill_session(pid_t leader);

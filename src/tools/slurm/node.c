@@ -419,15 +419,19 @@ static void send_signal(struct node *node, enum slurm_target target, int signal)
         task_process_signal_all(SIGKILL, NULL);
         return;
     }
-    if (target != SLURM_TO_SCRIPT)
-        node_steps_signal(node, signal);
-    // A child that has not yet made its session is alone, and has its signals blocked.
-    if (target != SLURM_TO_STEPS && node->script > 0 &&
-        (target == SLURM_TO_SCRIPT || kill(-node->script, signal) < 0))
-        kill(node->script, signal);
+    if (target == SLURM_TO_SCRIPT) {
+        if (node->script > 0)
+            kill(node->script, signal);
+        return;
+    }
+    AUTO_BUF struct buf groups = BUF_INIT;
+    node_steps_list_tasks(node, &groups);
+    if (target != SLURM_TO_STEPS && node->script > 0)
+        buf_append(&groups, &node->script, sizeof(node->script));
+    node_signal_groups(&groups, true, signal);
 }
 
-static int64_t now_ms(void)
+int64_t node_now_ms(void)
 {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
@@ -447,8 +451,13 @@ static void terminate(struct node *node, bool is_out_of_time)
     node_steps_refuse_waiting(node);
     if (!is_out_of_time)
         node_steps_break(node);
-    task_process_signal_all(SIGTERM, NULL); // with SIGCONT
-    node_steps_spread_end(node);            // only now, or the script could go on after its step
+    // Open MPI starts this node's ranks without a step, but they count as one.
+    node->waits_for_mpi |= node->rank == 0 && node_has_ranks();
+    node->has_broken_step |= node->waits_for_mpi && !is_out_of_time;
+    AUTO_BUF struct buf warned = BUF_INIT;
+    node_steps_list_warned(node, &warned);
+    node_terminate_all(&warned);
+    node_steps_spread_end(node); // only now, or the script could go on after its step
 }
 
 // A job does not outlive one of its nodes, and the service may say so too late for the tasks.
@@ -457,13 +466,13 @@ static void follow_other_node(struct node *node)
     if (!node->hears_of_end || node->is_ending)
         return;
     terminate(node, node->is_out_of_time);
-    node->echo_ends_ms = now_ms() + 1000 * (int64_t)SLURM_KILL_WAIT_S;
+    node->echo_ends_ms = node_now_ms() + 1000 * (int64_t)SLURM_KILL_WAIT_S;
 }
 
 // A second SIGTERM for the same end could interrupt a program that saves its work.
 static void take_sigterm(struct node *node, bool is_out_of_time)
 {
-    bool is_echo = now_ms() < node->echo_ends_ms;
+    bool is_echo = node_now_ms() < node->echo_ends_ms;
     node->echo_ends_ms = 0;
     node->is_out_of_time |= is_out_of_time;
     if (!is_echo)
@@ -522,7 +531,9 @@ static bool has_work(const struct node *node)
 {
     if (!node->is_over && !(node->is_ending && node->rank > 0))
         return true;
-    return node_steps_are_busy(node, !node->is_ending);
+    if (node_steps_are_busy(node, !node->is_ending))
+        return true;
+    return node->waits_for_mpi && node_has_launchers();
 }
 
 // The seconds from the start to the signal before the time limit, which an update may have changed.
@@ -567,7 +578,7 @@ static void serve(struct node *node, int signals, int listener)
 {
     AUTO_BUF struct buf polls = BUF_INIT;
     int warning = (int)words_get_number(&node->spec, "signal");
-    int64_t start_ms = now_ms();
+    int64_t start_ms = node_now_ms();
     struct node_memory memory = node_memory_find(node->arena);
     bool is_young = memory.folder != NULL;
     while (has_work(node)) {
@@ -578,7 +589,7 @@ static void serve(struct node *node, int signals, int listener)
         bool accepts = node_steps_watch(node, &polls);
         struct pollfd *items = (struct pollfd *)(void *)polls.data;
         items[1].fd = accepts ? listener : -1;
-        int timeout_ms = warning != 0 || node->steps != NULL ? TICK_MS : -1;
+        int timeout_ms = warning != 0 || node->steps != NULL || node->is_ending ? TICK_MS : -1;
         poll(items, polls.size / sizeof(*items), is_young ? WATCH_AFTER_MS : timeout_ms);
         if (items[2].revents != 0 && node_memory_has_run_out(&memory, true))
             tell_of_memory(node);
@@ -596,7 +607,7 @@ static void serve(struct node *node, int signals, int listener)
             close(fd);
         else if (fd >= 0)
             node_steps_add(node, fd, NODE_STEP);
-        if (warning != 0 && now_ms() >= start_ms + 1000 * find_warning_time(node)) {
+        if (warning != 0 && node_now_ms() >= start_ms + 1000 * find_warning_time(node)) {
             send_signal(node, words_get_number(&node->spec, "signal_to"), warning);
             warning = 0;
         }

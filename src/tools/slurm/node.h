@@ -38,11 +38,13 @@ struct node {
     bool is_ending;       // this one was told so
     bool hears_of_end;    // an srun has said that another one was
     int64_t echo_ends_ms; // it has ended for that; until then, its own SIGTERM is no news
+    bool waits_for_mpi;   // ranks ran here when it was told to end
     bool is_out_of_time;  // the job's time limit has ended it
     int notes;            // the script's standard error
 };
 
 int slurm_node_main(void);
+int64_t node_now_ms(void);
 // Prepares a child for exec: signals, limits, a session of its own, and the work directory.
 void node_enter_child(const struct node *node, const struct words *spec, const int fds[3]);
 // Executes the spec's arguments after `program`, which may be NULL. It does not return.
@@ -66,7 +68,10 @@ struct slurm_room node_whole_room(const struct node *node);
 bool node_steps_watch(struct node *node, struct buf *polls);
 void node_steps_run(struct node *node, const struct pollfd *polls);
 void node_steps_note_exit(struct node *node, pid_t pid, int status);
-void node_steps_signal(struct node *node, int signal);
+// Append process groups, as pid_t: those of all tasks, and those that have had SIGTERM for the end
+// of their step.
+void node_steps_list_tasks(const struct node *node, struct buf *groups);
+void node_steps_list_warned(const struct node *node, struct buf *groups);
 // Writes "*** STEP 1.0 ON n1 <what> ***" to each step's standard error.
 void node_steps_tell(struct node *node, const char *what);
 // This node is ending. If a step has tasks here, the first node learns that it is broken.
@@ -81,6 +86,16 @@ void node_steps_shout(struct node *node, const char *line);
 // run elsewhere.
 bool node_steps_are_busy(const struct node *node, bool only_script);
 void node_steps_free(struct node *node);
+
+// ---- who gets a signal (node_signals.c) ----
+
+// Signals the process `groups`, and appends and signals those of MPI's ranks: all on this node, or
+// those that descend from the groups. MPI's launchers are left out.
+void node_signal_groups(struct buf *groups, bool with_all_ranks, int signal);
+// Sends SIGTERM and SIGCONT to all processes but MPI's launchers and the `warned` groups.
+void node_terminate_all(const struct buf *warned);
+bool node_has_ranks(void);
+bool node_has_launchers(void);
 
 // ---- kills for memory (node_memory.c) ----
 

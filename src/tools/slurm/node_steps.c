@@ -2,7 +2,7 @@
 //
 // A node's connections from srun. Each holds room for a step, or runs the step's tasks on this node
 // and carries their input and output. When the connection closes, the room is free and the tasks
-// are killed.
+// are killed. They get their grace period first if it was lost, or if they are ending anyway.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -53,6 +53,8 @@ struct node_step {
     uint32_t first; // the number of the first task
     struct buf input;
     bool is_terminal;
+    struct buf warned; // the process groups that have had SIGTERM for the step's end
+    int64_t kill_ms;   // when their grace period is over; 0: the step is not ending
 };
 
 static void close_stream(struct task *task, int stream)
@@ -61,11 +63,36 @@ static void close_stream(struct task *task, int stream)
     task->fds[stream] = -1;
 }
 
+static void list_tasks(const struct node_step *step, struct buf *groups)
+{
+    for (size_t i = 0; i < step->task_count; i++)
+        if (step->tasks[i].pid > 0)
+            buf_append(groups, &step->tasks[i].pid, sizeof(pid_t));
+}
+
+// This reaches MPI's daemons, too: their mpiexec may signal them through its srun.
 static void signal_tasks(const struct node_step *step, int signal)
 {
+    if (signal == SIGKILL && step->running > 0) { // a killed daemon would leave its ranks behind
+        AUTO_BUF struct buf groups = BUF_INIT;
+        list_tasks(step, &groups);
+        node_signal_groups(&groups, false, signal);
+    }
     for (size_t i = 0; i < step->task_count; i++)
         if (step->tasks[i].pid > 0 && kill(-step->tasks[i].pid, signal) < 0)
             kill(step->tasks[i].pid, signal); // it has yet to make its session
+}
+
+// The tasks get one SIGTERM, however many ends come together.
+static void warn_tasks(const struct node *node, struct node_step *step)
+{
+    if (step->kill_ms > 0)
+        return;
+    step->kill_ms = node_now_ms() + 1000 * (int64_t)SLURM_KILL_WAIT_S;
+    if (node->is_ending)
+        return;
+    list_tasks(step, &step->warned);
+    node_signal_groups(&step->warned, false, SIGTERM);
 }
 
 // ---- room ----
@@ -323,6 +350,20 @@ static void write_input(struct node_step *step)
     slurm_link_send(&step->link, SLURM_TAKEN, 0, NULL, 0);
 }
 
+static void take_signal(const struct node *node, struct node_step *step,
+                        const struct slurm_frame *frame)
+{
+    int signal = (int)frame->task;
+    if (signal == SIGTERM && frame->size > 0)
+        warn_tasks(node, step);
+    else if (signal == SIGTERM && node->is_ending) // the tasks have had theirs
+        return;
+    else if (step->role != NODE_STEP && step->running > 0)
+        sigqueue(step->tasks[0].pid, signal, (union sigval){0});
+    else
+        signal_tasks(step, signal);
+}
+
 static void take_frame(struct node *node, struct node_step *step, const struct slurm_frame *frame)
 {
     bool is_new = step->spec.arena == NULL;
@@ -345,10 +386,8 @@ static void take_frame(struct node *node, struct node_step *step, const struct s
                 continue;
             close_stream(&step->tasks[i], 0);
         }
-    } else if (frame->type == SLURM_SIGNAL && step->role != NODE_STEP && step->running > 0) {
-        sigqueue(step->tasks[0].pid, (int)frame->task, (union sigval){0});
     } else if (frame->type == SLURM_SIGNAL) {
-        signal_tasks(step, (int)frame->task);
+        take_signal(node, step, frame);
     } else if (frame->type == SLURM_BROKEN) {
         node->has_broken_step = true;
         node->hears_of_end = true;
@@ -397,7 +436,21 @@ static void remove_step(struct node *node, struct node_step **at)
     change_room(node, step, 1);
     slurm_link_close(&step->link);
     buf_free(&step->input);
+    buf_free(&step->warned);
     arena_free(step->arena);
+}
+
+// The step's connection is gone. Returns true while its tasks have time to save their work.
+static bool outlives_link(const struct node *node, struct node_step *step)
+{
+    if (step->role != NODE_STEP || step->running == 0)
+        return false;
+    // A killed srun takes its tasks along, since the next step may get their room.
+    if (!step->link.is_lost && !node->is_ending && step->kill_ms == 0)
+        return false;
+    slurm_link_close(&step->link);
+    warn_tasks(node, step);
+    return node_now_ms() < step->kill_ms;
 }
 
 void node_steps_add(struct node *node, int fd, enum node_role role)
@@ -444,13 +497,13 @@ void node_steps_run(struct node *node, const struct pollfd *polls)
         for (size_t i = 0; i < 3 * step->task_count; i++, polls++)
             if (i % 3 > 0 && polls->revents != 0)
                 read_output(step, i / 3, (int)(i % 3));
-        bool is_open = !is_ready || slurm_link_pump(&step->link);
+        bool is_open = step->link.fd >= 0 && (!is_ready || slurm_link_pump(&step->link));
         struct slurm_frame frame;
         int r;
         while ((r = slurm_link_next(&step->link, &frame)) > 0)
             take_frame(node, step, &frame);
-        if (is_open && r == 0 &&
-            (step->link.is_trusted || time(NULL) < step->opened + STRANGER_S)) {
+        bool is_welcome = step->link.is_trusted || time(NULL) < step->opened + STRANGER_S;
+        if ((is_open && r == 0 && is_welcome) || outlives_link(node, step)) {
             at = &step->next;
             continue;
         }
@@ -464,11 +517,18 @@ void node_steps_run(struct node *node, const struct pollfd *polls)
         grant_waiting(node);
 }
 
-void node_steps_signal(struct node *node, int signal)
+void node_steps_list_tasks(const struct node *node, struct buf *groups)
 {
-    for (struct node_step *step = node->steps; step != NULL; step = step->next)
+    for (const struct node_step *step = node->steps; step != NULL; step = step->next)
         if (step->role == NODE_STEP)
-            signal_tasks(step, signal);
+            list_tasks(step, groups);
+}
+
+void node_steps_list_warned(const struct node *node, struct buf *groups)
+{
+    for (const struct node_step *step = node->steps; step != NULL; step = step->next)
+        if (step->warned.size > 0)
+            buf_append(groups, step->warned.data, step->warned.size);
 }
 
 void node_steps_tell(struct node *node, const char *what)

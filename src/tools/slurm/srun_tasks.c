@@ -53,6 +53,7 @@ struct tasks {
     bool is_waiting;    // the deadline is that one
     double interrupted; // when Ctrl-C last came; 0: never
     bool is_aborted;    // by Ctrl-C
+    const char *loss;   // of the first connection that has broken; NULL: none has
     const struct slurm_binding *binding;
     int status;
 };
@@ -145,7 +146,8 @@ static void end_step(struct tasks *t, const char *why)
 {
     slurm_say(t->s, "Terminating StepId=%s.%s%s", words_get(&t->s->environment, "SLURM_JOB_ID"),
               t->step, why);
-    signal_tasks(t, SIGTERM);
+    for (size_t i = 0; i < t->part_count; i++)
+        slurm_link_send(&t->parts[i].link, SLURM_SIGNAL, SIGTERM, "end", 3);
     t->has_killed = true;
     t->deadline = cli_now() + SLURM_KILL_WAIT_S;
 }
@@ -198,6 +200,22 @@ static void hear_first_node(struct tasks *t, bool is_ready)
         slurm_link_close(t->room);
 }
 
+// The step fails, but the tasks on its other nodes get their grace period.
+static void lose_part(struct tasks *t, struct slurm_part *part)
+{
+    struct arena *arena = t->s->arena;
+    if (t->loss == NULL)
+        t->loss = arena_printf(arena, "%s: %s", part->name, slurm_link_explain(&part->link, arena));
+    t->running -= (size_t)part->tasks;
+    part->has_input = false;
+    slurm_link_close(&part->link);
+    // The job ends with a step of daemons. mpiexec may have ranks of its own, and may exit with 0.
+    if (t->step != NULL && slurm_is_mpi_daemon(t->s->options.words.items[0]))
+        pass_on_break(t);
+    if (t->running > 0 && !t->has_killed)
+        end_step(t, arena_printf(arena, ", because it has lost %s", part->name));
+}
+
 static int take_frames(struct tasks *t, struct slurm_part *part, struct error *err)
 {
     bool is_open = slurm_link_pump(&part->link);
@@ -229,8 +247,7 @@ static int take_frames(struct tasks *t, struct slurm_part *part, struct error *e
         part->has_input = false;
         slurm_link_close(&part->link);
     } else if (r < 0 || !is_open) {
-        return error_set(err, -EIO, "%s: %s", part->name,
-                         slurm_link_explain(&part->link, t->s->arena));
+        lose_part(t, part);
     }
     return 0;
 }
@@ -247,7 +264,7 @@ static void take_input(struct tasks *t)
     size_t count = slurm_has(&t->s->options, "pty") ? 1 : t->part_count;
     for (size_t i = 0; i < count; i++) {
         slurm_link_send(&t->parts[i].link, SLURM_INPUT, 0, data, size > 0 ? (size_t)size : 0);
-        t->parts[i].has_input = t->parts[i].tasks > 0;
+        t->parts[i].has_input = t->parts[i].link.fd >= 0;
     }
 }
 
@@ -322,6 +339,8 @@ static int carry(struct tasks *t, int signals, struct error *err)
         for (size_t i = 0; i < t->part_count && r == 0; i++)
             r = polls[i].revents != 0 ? take_frames(t, &t->parts[i], err) : 0;
         if (t->deadline > 0 && cli_now() >= t->deadline) {
+            if (t->loss != NULL) // further nodes may be dead; the others kill by themselves
+                break;
             if (t->has_killed)
                 signal_tasks(t, SIGKILL);
             else
@@ -329,7 +348,7 @@ static int carry(struct tasks *t, int signals, struct error *err)
                                           : " due to its time limit");
         }
     }
-    return r;
+    return r == 0 && t->loss != NULL ? error_set(err, -EIO, "%s", t->loss) : r;
 }
 
 // ---- the start ----

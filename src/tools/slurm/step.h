@@ -59,10 +59,12 @@ enum slurm_frame_type {
     SLURM_HELLO = 1, // a random number, which also says whether the sender has TLS
     SLURM_PROOF,     // that the sender knows the key; only without TLS
     // From srun.
-    SLURM_ASK,    // for room for a step, at the first node; it lasts while the connection does
-    SLURM_START,  // this node's tasks
-    SLURM_INPUT,  // for all of them; empty at the end of the input
-    SLURM_SIGNAL, // `task` is the signal; the node queues it if it goes to another srun
+    SLURM_ASK,   // for room for a step, at the first node; it lasts while the connection does
+    SLURM_START, // this node's tasks
+    SLURM_INPUT, // for all of them; empty at the end of the input
+    // `task` is the signal; the node queues it if it goes to another srun. A SIGTERM with data ends
+    // the step. An earlier release ignores the data.
+    SLURM_SIGNAL,
     SLURM_RESIZE, // a struct winsize
     // From the node.
     SLURM_WAIT,    // there is no room yet
@@ -103,6 +105,7 @@ struct slurm_link {
     int fd; // non-blocking
     struct slurm_terms terms;
     bool has_hello, is_trusted;
+    bool is_lost; // it was reset or has timed out, and was not closed by the peer
     unsigned char nonces[2][SLURM_NONCE_SIZE]; // srun's and the node's
     struct tls_session *tls;                   // NULL before the hello, and without TLS
     struct buf sealed;                         // received, and not yet decrypted

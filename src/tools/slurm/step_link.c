@@ -108,11 +108,19 @@ short slurm_link_events(const struct slurm_link *link)
     return link->out.size > 0 ? POLLIN | POLLOUT : POLLIN;
 }
 
+// EPIPE follows the peer's close.
+static void note_loss(struct slurm_link *link, ssize_t result)
+{
+    if (result < 0 && errno != EAGAIN && errno != EINTR && errno != EPIPE)
+        link->is_lost = true;
+}
+
 void slurm_link_flush(struct slurm_link *link)
 {
     if (link->out.size == 0)
         return;
     ssize_t sent = send(link->fd, link->out.data, link->out.size, MSG_NOSIGNAL);
+    note_loss(link, sent);
     if (sent > 0)
         buf_consume(&link->out, (size_t)sent);
 }
@@ -125,6 +133,7 @@ bool slurm_link_pump(struct slurm_link *link)
     link->taken = 0;
     char data[READ_SIZE];
     ssize_t size = recv(link->fd, data, sizeof(data), 0);
+    note_loss(link, size);
     if (size > 0)
         buf_append(link->tls != NULL ? &link->sealed : &link->in, data, (size_t)size);
     return size > 0 || (size < 0 && (errno == EAGAIN || errno == EINTR));
