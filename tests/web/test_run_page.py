@@ -156,7 +156,7 @@ def test_a_submitter_cancels_her_own_run(cluster, master, pages):
     page.wait_text("Run %d" % number)
     press(page, "Release")
     page.wait_text("Is held", "document.querySelector('#asked-elements')")
-    page.run("Object.defineProperty(document, 'hidden', {value: true}); 0")  # the page reads nothing by itself
     act(service, number, "hold")
+    page.wait("![...document.querySelectorAll('button')].some((one) => one.textContent === 'Release…')")
     press(page, "Release", "dialog[open]")
     page.wait_text("No element is held that you may release.")

@@ -29,11 +29,12 @@ const ELEMENTS_PER_MS = 100; // each look is a pass over all elements, so a larg
 
 /**
  * Not an AskButton, which is hidden from a submitter. She may change her own runs, and nothing else.
- * @param {{run: Run, text: string, children: unknown}} props
+ * Without `isOffered` the button goes, and an open question stays.
+ * @param {{run: Run, text: string, isOffered?: boolean, children: unknown}} props
  */
-function Action({ run, text, children, ...rest }) {
+function Action({ run, text, isOffered = true, children, ...rest }) {
   const [isOpen, setOpen] = useState(false);
-  return html`<button type="button" onClick=${() => setOpen(true)}>${text}…</button>
+  return html`${isOffered && html`<button type="button" onClick=${() => setOpen(true)}>${text}…</button>`}
     ${isOpen && html`<${Ask} ...${rest} close=${() => setOpen(false)}><p><b>${t('Run')} ${run.number} (${run.name})</b></p>${children}<//>`}`;
 }
 
@@ -54,9 +55,9 @@ function Actions({ run, path, every, done }) {
       submit=${t('Run them again')} send=${sendForShown('requeue', { states: FAILED_STATES })}>
       <p>${t('They start with the same command and the same limits. The other elements stay as they are.')}</p>
       ${hasHitLimit && html`<p>${t('Some have hit a limit, and will probably hit it again.')}</p>`}<//>`}
-    ${firstHeld && html`<${Action} run=${run} key="release" text=${t('Release')} title=${t('Let the held elements start?')}
+    <${Action} run=${run} key="release" isOffered=${Boolean(firstHeld)} text=${t('Release')} title=${t('Let the held elements start?')}
       submit=${t('Release')} subject=${holdsOf(run, path, isAdmin)} send=${sendForShown('release')}>
-      <p>${t('If a restore from a backup has held them, they may have run already, and would then run twice.')}</p><//>`}
+      <p>${t('If a restore from a backup has held them, they may have run already, and would then run twice.')}</p><//>
     ${run.ended ? html`<${Action} run=${run} key="all" subject=${endOf(run, path)} text=${t('Run all again')} title=${tn(run.count, 'Run {0} element again?', 'Run all {0} elements again?')}
       submit=${t('Run them again')} send=${send('requeue', { states: ENDED_STATES })}>
       <p>${t('Those that have completed start again too, and may overwrite their results.')}</p><//>`
