@@ -291,6 +291,40 @@ def test_a_failing_program_has_the_last_word(day, cluster, master):
     assert re.search("not healthy +current\n", day.cli("app info sick"))
 
 
+def test_old_instances_are_not_judged_by_the_check_of_a_stopped_update(day, agent):
+    old = "id: web\ncpus: 0.1\nmem: 16\nbackoffSeconds: 100\n"
+    day.deploy(old + "cmd: sleep 1000")
+    day.cli("app deploy " + day.write("bad.yaml", old + "cmd: exit 3\nhealthChecks: [{protocol: MESOS_TCP}]"))
+    wait_for(lambda: "Last failure" in day.cli("app info web"), what="the failure")
+    day.marathon.ask("DELETE", "/v2/deployments/%s?force=true" % day.marathon.get("/v2/deployments")[0]["id"])
+    text = day.cli("app info web")
+    assert re.search(" - +earlier\n", text) and "not healthy" not in text and "Each replacement gets it" in text
+    assert [row["HEALTHY"] for row in day.cli.rows("app list")] == ["-"]
+    day.cli("app rollback web --wait")
+    assert "Each replacement" not in day.cli("app info web")
+
+
+def test_words_for_a_lack_of_room_and_a_disabled_schedule(day, agent):
+    day.cli("app deploy " + day.write("far.yaml", "id: far\ncmd: x\ncpus: 0.1\nmem: 16\nconstraints: [[hostname, IS, nowhere]]"))
+    wait_for(lambda: "its constraints are not met on 1 agent (" in day.cli("app info far"), what="the reason")
+    for name, enabled in (("idle", False), ("yearly", True)):
+        job = {"id": name, "run": {"cmd": "true", "cpus": 0.1, "mem": 32, "disk": 0},
+               "schedules": [{"id": "s", "cron": "0 0 1 6 *", "enabled": enabled}]}
+        day.cli("job add " + day.write(name + ".json", json.dumps(job)))
+        assert ("-06-01" in day.cli("job info " + name)) == enabled
+    assert [line.split()[0] for line in day.cli("job list").splitlines() if "-06-01" in line] == ["yearly"]
+
+
+@pytest.mark.root
+@pytest.mark.cgroups
+def test_a_pods_kill_for_memory_is_told_without_the_counters(day, cluster, master):
+    cluster.start_agent(master, isolation="cgroups/cpu,cgroups/mem", resources="cpus:2;mem:1024;ports:[%s]" % find_task_ports())
+    day.cli("app deploy " + day.write("pod.yaml", POD.replace("echo writing >&2", "head -c 400M /dev/zero | tail")))
+    wait_for(lambda: "MEMORY STATISTICS" in str(day.cli.json("app info news").get("terminationHistory")), 30, "the kill")
+    text = day.cli("app info news")
+    assert "Memory limit exceeded" in text and "MEMORY STATISTICS" not in text
+
+
 def test_a_new_app_that_cannot_be_started_fails_the_wait(day, agent):
     small = "cpus: 0.1\nmem: 16\n"
     files = {"args": "id: h/args\nargs: [nosuch]\n" + small, "fetch": "id: fetch\ncmd: x\nfetch: [{uri: /nope.tgz}]\n" + small}

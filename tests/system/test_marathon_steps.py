@@ -175,7 +175,7 @@ def test_commands(cluster, marathon, master):
     write(instances=2, cpus=100, upgradeStrategy={"timeoutSeconds": 5})
     result = cli.run("app deploy %s --wait" % path)
     assert result.returncode == FAILED and "taken back" in result.stderr.decode()
-    assert "InsufficientCpus" in result.stderr.decode()
+    assert "find no place: too few CPUs are free on " in result.stderr.decode()
     write(instances=2, cmd="sleep 2000", env={"A": "b"}, labels={"a": "b"})
     before = {task["id"] for task in marathon.tasks("sleep")}
     cli("app deploy %s --wait --no-restart" % path)

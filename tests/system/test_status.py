@@ -331,6 +331,8 @@ def test_may_stop_looks_at_apps_volumes_jobs_and_other_tasks(cluster, master):
     assert "mesos agent reactivate" in text
     status.cli("agent deactivate n2")
     assert "note deactivated" in status.may_stop("n2")[1]
+    text = status.cli(["status", PATIENT, "--may-stop=n2"], FAILED)
+    assert "takes no more, so wait" in " ".join(text.split()) and "agent deactivate" not in text
     status.cli("agent reactivate n2")
     runs.act(service, run, "cancel")
     service.change("DELETE", "/v2/apps/db")

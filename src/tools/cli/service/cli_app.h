@@ -57,7 +57,7 @@ struct app_task {
     const char *host;      // likewise
     const char *framework; // NULL: the present one
     const char *state;     // "TASK_RUNNING"
-    const char *health;    // for people; NULL: it has no checks, or is a failure
+    const char *health;    // for people; NULL: it has no known checks, or is a failure
     bool is_current;       // it has the newest definition
     bool is_ready;         // it runs, and passes its health checks
     const char *message, *ended, *version; // of a failure; each may be ""
@@ -129,6 +129,10 @@ void cli_app_places_free(struct app_places *places);
 // For `mesos app info`: prints the last lines of the task that failed last, and of an unhealthy
 // one.
 void cli_app_put_last_lines(struct cli *cli, const struct app_view *view);
+// Shortens a text of several lines to its first line, and says so.
+const char *cli_app_first_line(struct cli *cli, const char *text);
+// Prints a field if earlier instances hide that the current definition fails.
+void cli_app_warn_of_replacements(struct cli *cli, const struct app_view *view);
 // Returns the first line of a failure's message, without the ids of containers, which differ each
 // time.
 const char *cli_app_gist(struct arena *arena, const char *message);
@@ -151,6 +155,11 @@ int cli_app_watch_new(struct cli *cli, struct app_watch *watch, struct error *er
 // cli_app_wait, or cli_pod_wait if `deployment` is NULL, with cli_app_watch_start (cli_app_wait.c).
 int cli_app_wait_watching(struct cli *cli, const char *deployment, const char *pod,
                           struct app_watch *watch, struct error *err);
+
+// ---- waiting (cli_app_wait.c) ----
+
+// Puts an entry of the queue's `rejectSummaryLastOffers` into words.
+const char *cli_app_name_lack(struct arena *arena, const struct json_tree *why);
 
 // ---- states (cli_apps.c) ----
 

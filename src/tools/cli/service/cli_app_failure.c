@@ -106,6 +106,28 @@ void cli_app_put_last_lines(struct cli *cli, const struct app_view *view)
     cli_write(out.data, out.size);
 }
 
+// ---- fields of `mesos app info` ----
+
+const char *cli_app_first_line(struct cli *cli, const char *text)
+{
+    size_t size = strcspn(text, "\n"), lines = 1;
+    for (const char *at = text; (at = strchr(at, '\n')) != NULL; at++)
+        lines += at[1] != '\0';
+    const char *first = cli_clean(cli->arena, arena_strndup(cli->arena, text, size));
+    return lines == 1
+               ? first
+               : arena_printf(cli->arena, "%s ... (%zu lines; -o json has them)", first, lines);
+}
+
+void cli_app_warn_of_replacements(struct cli *cli, const struct app_view *view)
+{
+    bool has_failed = view->failure_count > 0 && view->failures[0].is_current;
+    if (has_failed && view->ready == 0 && view->outdated > 0)
+        cli_field(cli, "Warning",
+                  "The current definition has failed, and no instance is ready with it. Each "
+                  "replacement gets it, until you deploy another or use `mesos app rollback`.");
+}
+
 // ---- during a wait ----
 
 const char *cli_app_gist(struct arena *arena, const char *message)

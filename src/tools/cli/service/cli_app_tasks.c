@@ -62,16 +62,19 @@ static bool is_healthy(const struct json_tree *app, const struct json_tree *task
     return passed >= json_tree_get(app, "healthChecks")->count;
 }
 
-// An outline lacks the checks, but has their results.
-static const char *name_health(const struct json_tree *app, const struct json_tree *task)
+// An outline lacks the checks, but has their results. The app's checks are those of its current
+// definition, so they say nothing of an earlier task.
+static const char *name_health(const struct json_tree *app, const struct json_tree *task,
+                               bool has_current_checks)
 {
     const struct json_tree *results = json_tree_get(task, "healthCheckResults");
-    if (results->count == 0 && json_tree_get(app, "healthChecks")->count == 0)
+    size_t wanted = has_current_checks ? json_tree_get(app, "healthChecks")->count : 0;
+    if (results->count == 0 && wanted == 0)
         return NULL;
     JSON_TREE_FOREACH (results, result)
         if (!json_tree_is_true(result, "alive"))
             return "not healthy";
-    return is_healthy(app, task) ? "healthy" : "not healthy";
+    return results->count >= wanted ? "healthy" : "not healthy";
 }
 
 // A task and a failure have the same fields, but for the id.
@@ -105,7 +108,7 @@ static void read_app(struct arena *arena, const struct json_tree *app, const str
     JSON_TREE_FOREACH (tasks, one) {
         struct app_task task = read_app_task(arena, app, one, "id");
         task.is_current = is_current(view, outdated, task.id, task.is_current);
-        task.health = name_health(app, one);
+        task.health = name_health(app, one, task.is_current);
         view->ready += task.is_current && task.is_ready;
         view->tasks[view->task_count++] = task;
     }

@@ -56,16 +56,40 @@ static void put_pause(const char *id, const struct json_tree *pause, struct buf 
         buf_puts(out, "the change goes on after a pause");
 }
 
+// The code stays beside the words, since the API and the manual use it.
+const char *cli_app_name_lack(struct arena *arena, const struct json_tree *why)
+{
+    static const char *const lacks[][2] = {
+        {"UnfulfilledRole", "the resources belong to another role"},
+        {"UnfulfilledConstraint", "its constraints are not met"},
+        {"NoCorrespondingReservationFound", "its volumes are not found"},
+        {"AgentMaintenance", "maintenance is near"},
+        {"InsufficientCpus", "too few CPUs are free"},
+        {"InsufficientMemory", "too little memory is free"},
+        {"InsufficientDisk", "too little disk is free"},
+        {"InsufficientGpus", "too few GPUs are free"},
+        {"InsufficientPorts", "a port that it needs is taken or not offered"},
+        {"DeclinedScarceResources", "the room is kept for what needs GPUs"},
+    };
+    const char *code = json_tree_text(why, "reason"), *words = "it does not fit";
+    double count = json_tree_number(why, "declined");
+    for (size_t i = 0; i < ARRAY_COUNT(lacks); i++)
+        if (strcmp(code, lacks[i][0]) == 0)
+            words = lacks[i][1];
+    return arena_printf(arena, "%s on %.0f agent%s (%s)", words, count, count == 1 ? "" : "s",
+                        cli_clean(arena, code));
+}
+
 static void put_reasons(const struct json_tree *item, struct buf *out)
 {
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const struct json_tree *summary = json_tree_get(item, "processedOffersSummary");
     const char *between = ": ";
     put_count(json_tree_number(item, "count"), "finds no place", "find no place", out);
     JSON_TREE_FOREACH (json_tree_get(summary, "rejectSummaryLastOffers"), why) {
         if (json_tree_number(why, "declined") == 0)
             continue;
-        buf_printf(out, "%s%s at %.0f agents", between, json_tree_text(why, "reason"),
-                   json_tree_number(why, "declined"));
+        buf_printf(out, "%s%s", between, cli_app_name_lack(arena, why));
         between = ", ";
     }
 }

@@ -20,6 +20,7 @@
 #include "net/tls.h"
 
 enum { PORT_DEFAULT = 8080, PORT_HTTPS = 8443 };
+enum { LIST_QUESTIONS_MAX = 20 }; // for single apps, in one `app list`
 
 // ---- the service ----
 
@@ -393,6 +394,23 @@ static bool is_checked(const struct json_tree *app)
            json_tree_number(app, "tasksHealthy") + json_tree_number(app, "tasksUnhealthy") > 0;
 }
 
+// Whether only instances of an earlier definition run, and no check has judged them. The list does
+// not tell, so this asks for the app, as long as `questions_left` allows.
+static bool runs_unchecked(struct cli *cli, const struct json_tree *app, unsigned *questions_left)
+{
+    struct app_view view;
+    struct error ignored; // the service's count is then shown
+    if (json_tree_number(app, "tasksHealthy") + json_tree_number(app, "tasksUnhealthy") > 0)
+        return false;
+    if (json_tree_number(app, "tasksRunning") == 0 || *questions_left == 0)
+        return false;
+    (*questions_left)--;
+    if (cli_app_view(cli, json_tree_text(app, "id"), &view, &ignored) == 0)
+        return view.outdated > 0 && view.outdated == view.task_count;
+    *questions_left = 0;
+    return false;
+}
+
 static void print_apps(struct cli *cli, const struct json_tree *apps, const struct json_tree *pods)
 {
     static const struct cli_column columns[] = {
@@ -401,6 +419,7 @@ static void print_apps(struct cli *cli, const struct json_tree *apps, const stru
         {"HEALTHY", CLI_COLUMN_NUMBER}};
     struct map delayed = read_delayed(cli);
     bool has_health = false;
+    unsigned questions_left = LIST_QUESTIONS_MAX;
     JSON_TREE_FOREACH (apps, app)
         has_health = has_health || is_checked(app);
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns) - !has_health);
@@ -412,7 +431,7 @@ static void print_apps(struct cli *cli, const struct json_tree *apps, const stru
         cli_table_addf(table, "%.0f", json_tree_number(app, "instances"));
         cli_table_add(table, cli_text_amount(cli->arena, json_tree_number(app, "cpus")));
         cli_table_add(table, cli_text_megabytes(cli->arena, json_tree_number(app, "mem")));
-        if (is_checked(app))
+        if (is_checked(app) && !runs_unchecked(cli, app, &questions_left))
             cli_table_addf(table, "%.0f", json_tree_number(app, "tasksHealthy"));
         else if (has_health)
             cli_table_add(table, "-");
@@ -471,23 +490,10 @@ int cli_app_put_waiting(struct cli *cli, const char *id, struct error *err)
         const struct json_tree *summary = json_tree_get(item, "processedOffersSummary");
         JSON_TREE_FOREACH (json_tree_get(summary, "rejectSummaryLastOffers"), why)
             if (json_tree_number(why, "declined") > 0)
-                cli_fieldf(cli, "Why", "%s, at %.0f agents", json_tree_text(why, "reason"),
-                           json_tree_number(why, "declined"));
+                cli_field(cli, "Why", cli_app_name_lack(cli->arena, why));
         cli_app_put_size(cli, json_tree_get(item, json_tree_has(item, "app") ? "app" : "pod"));
     }
     return 0;
-}
-
-// Shortens a text of several lines to its first line.
-static const char *first_line(struct cli *cli, const char *text)
-{
-    size_t size = strcspn(text, "\n"), lines = 1;
-    for (const char *at = text; (at = strchr(at, '\n')) != NULL; at++)
-        lines += at[1] != '\0';
-    const char *first = cli_clean(cli->arena, arena_strndup(cli->arena, text, size));
-    return lines == 1
-               ? first
-               : arena_printf(cli->arena, "%s ... (%zu lines; -o json has them)", first, lines);
 }
 
 static int run_app_info(struct cli *cli, struct error *err)
@@ -516,15 +522,16 @@ static int run_app_info(struct cli *cli, struct error *err)
                json_tree_number(app, "instances"));
     if (view.outdated > 0)
         cli_fieldf(cli, "Outdated", "%zu with an earlier definition", view.outdated);
-    cli_field(cli, "Command", cmd[0] != '\0' ? first_line(cli, cmd) : NULL);
+    cli_field(cli, "Command", cmd[0] != '\0' ? cli_app_first_line(cli, cmd) : NULL);
     cli_field(cli, "Version", json_tree_text(app, "version"));
     const char *message = json_tree_text(failure, "message");
     if (failure->type == JSON_TREE_OBJECT)
         cli_fieldf(cli, "Last failure", "%s%s%s", json_tree_text(failure, "state"),
-                   message[0] != '\0' ? ": " : "", first_line(cli, message));
+                   message[0] != '\0' ? ": " : "", cli_app_first_line(cli, message));
     JSON_TREE_FOREACH (json_tree_get(json, "warnings"), one)
         if (one->text != NULL)
             cli_field(cli, "Warning", cli_clean(cli->arena, one->text));
+    cli_app_warn_of_replacements(cli, &view);
     r = cli_app_put_change(cli, app, err);
     if (r == 0)
         r = cli_app_put_waiting(cli, id, err);

@@ -156,6 +156,15 @@ static const char *schedule_of(struct cli *cli, const struct json_tree *job)
     return text.size > 0 ? arena_strdup(cli->arena, text.data) : "";
 }
 
+// Returns NULL if no run is due. The API gives a time for a disabled schedule too.
+static const char *next_run_of(struct cli *cli, const struct json_tree *job)
+{
+    const struct json_tree *schedule = json_tree_get(job, "schedules")->first;
+    if (schedule == NULL || !json_tree_is_true(schedule, "enabled"))
+        return NULL;
+    return time_of(cli, schedule, "nextRunAt");
+}
+
 static size_t count_running(const struct json_tree *job)
 {
     size_t count = 0;
@@ -197,17 +206,17 @@ static int run_job_list(struct cli *cli, struct error *err)
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
     JSON_TREE_FOREACH (jobs, job) {
         const char *id = cli_clean(cli->arena, json_tree_text(job, "id"));
-        const struct json_tree *schedule = json_tree_get(job, "schedules")->first;
         if (cli->ids_only) {
             cli_print("%s\n", id);
             continue;
         }
         cli_table_add(table, id);
         cli_table_addf(table, "%zu", count_running(job));
+        const char *next = next_run_of(cli, job);
         const char *good = json_tree_text(json_tree_get(job, "historySummary"), "lastSuccessAt");
         const char *bad = json_tree_text(json_tree_get(job, "historySummary"), "lastFailureAt");
         cli_table_add(table, strcmp(good, bad) < 0 ? "failed" : good[0] != '\0' ? "completed" : "");
-        cli_table_add(table, schedule != NULL ? time_of(cli, schedule, "nextRunAt") : "");
+        cli_table_add(table, next != NULL ? next : "");
         cli_table_add(table, schedule_of(cli, job));
     }
     if (cli->ids_only)
@@ -281,13 +290,12 @@ static int run_job_info(struct cli *cli, struct error *err)
         return 0;
     }
     const struct json_tree *history = json_tree_get(job, "history");
-    const struct json_tree *schedule = json_tree_get(job, "schedules")->first;
     const char *cmd = json_tree_text(json_tree_get(job, "run"), "cmd");
     const char *when = schedule_of(cli, job);
     cli_field(cli, "Job", cli_clean(cli->arena, json_tree_text(job, "id")));
     cli_field(cli, "Command", cmd[0] != '\0' ? cli_clean(cli->arena, cmd) : NULL);
     cli_field(cli, "Schedule", when[0] != '\0' ? when : NULL);
-    cli_field(cli, "Next run", schedule != NULL ? time_of(cli, schedule, "nextRunAt") : NULL);
+    cli_field(cli, "Next run", next_run_of(cli, job));
     cli_fieldf(cli, "Runs", "%.0f completed, %.0f failed",
                json_tree_number(history, "successCount"),
                json_tree_number(history, "failureCount"));

@@ -120,15 +120,16 @@ int cli_pod_info(struct cli *cli, const char *id, struct error *err)
     cli_field(cli, "Version", json_tree_text(json_tree_get(status, "spec"), "version"));
     if (last != NULL)
         cli_fieldf(cli, "Last end", "%s: %s", json_tree_text(last, "terminatedAt"),
-                   cli_clean(cli->arena, json_tree_text(last, "message")));
+                   cli_app_first_line(cli, json_tree_text(last, "message")));
     JSON_TREE_FOREACH (json_tree_get(status, "warnings"), one)
         if (one->text != NULL)
             cli_field(cli, "Warning", cli_clean(cli->arena, one->text));
+    const struct app_view view = cli_app_view_of(cli, status);
+    cli_app_warn_of_replacements(cli, &view);
     r = cli_app_put_waiting(cli, json_tree_text(status, "id"), err);
     if (r != 0)
         return r;
     struct cli_table *table = cli_app_task_table(cli);
-    const struct app_view view = cli_app_view_of(cli, status);
     const struct app_task *task = view.tasks;
     JSON_TREE_FOREACH (json_tree_get(status, "instances"), one)
         task = add_containers(cli, table, one, task);

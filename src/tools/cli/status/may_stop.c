@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "cli/cli_parts.h"
 #include "cli/status/inquiry.h"
 
@@ -47,12 +48,38 @@ const char *inquiry_command(const struct inquiry *q, const char *verb, const cha
 
 // ---- the answer ----
 
+// Returns the agent that `command` would deactivate, if it takes no tasks already; or NULL.
+static const agent_record *find_out_already(const struct inquiry *q, const char *command)
+{
+    MAP_FOREACH (&q->stopping, entry)
+        if (agent_is_out(entry->value) &&
+            text_is_equal(command, inquiry_command(q, "deactivate", entry->key)))
+            return entry->value;
+    return NULL;
+}
+
+// People are not told to do what is done.
+static void put_finding(const struct inquiry *q, const struct json_tree *finding, int weight)
+{
+    static const char *const colours[] = {NULL, "33", "31"};
+    const char *text = json_tree_text(finding, "text"), *advice = strstr(text, LET_IT_EMPTY);
+    const char *command = json_tree_text(finding, "command");
+    const agent_record *out = advice != NULL ? find_out_already(q, command) : NULL;
+    if (out != NULL)
+        text = arena_printf(q->cli->arena, "%.*sThe agent on %s takes no more, so wait.%s",
+                            (int)(advice - text), text, out->agent_info->hostname,
+                            advice + strlen(LET_IT_EMPTY));
+    cli_print("\n");
+    status_put_line(q->cli, weight_names[weight], colours[weight], text);
+    if (out == NULL)
+        status_put_command(q->cli, command);
+}
+
 static void put_text(const struct inquiry *q)
 {
     static const char *const verdicts[] = {"Yes: %s may be stopped now.",
                                            "It is not known whether %s may be stopped now.",
                                            "No: %s should not be stopped now."};
-    static const char *const colours[] = {NULL, "33", "31"};
     struct cli *cli = q->cli;
     AUTO_BUF struct buf names = BUF_INIT;
     for (size_t i = 0; i < cli->many_count; i++)
@@ -61,12 +88,8 @@ static void put_text(const struct inquiry *q)
     cli_say(cli, "%.*s%s%s", (int)(gap - verdict), verdict, names.data, gap + 2);
     for (int weight = WEIGHT_NO; weight >= WEIGHT_NOTE; weight--) {
         JSON_TREE_FOREACH (q->findings, one) {
-            if (strcmp(json_tree_text(one, "weight"), weight_names[weight]) != 0)
-                continue;
-            cli_print("\n");
-            status_put_line(cli, weight_names[weight], colours[weight],
-                            json_tree_text(one, "text"));
-            status_put_command(cli, json_tree_text(one, "command"));
+            if (strcmp(json_tree_text(one, "weight"), weight_names[weight]) == 0)
+                put_finding(q, one, weight);
         }
     }
 }
