@@ -333,14 +333,21 @@ def test_commands_tell_of_a_job_that_a_restore_holds(cluster):
     number = slurm.shell(f"sbatch --parsable --dependency=afterok:{held} --wrap=true").strip()
     mesos = command_line.Cli(cluster, slurm.master)
     assert mesos.run(["queue", "reserve", "course", "--hosts=n1", "--start=1days", "--duration=1hrs", "--users=ann"]).returncode == 0
+    failed = mesos.run(["job", "submit", "--hold", "--time=5mins", "--", "sh", "-c", "echo once; exit 1"]).stdout.decode().strip()
     paste(cluster, slurm.master, "group backup --marathon /root", paths)
+    mesos(["job", "release", failed])
+    assert mesos.run(["job", "wait", failed]).returncode == 1
     slurm.service.kill()
     told = paste(cluster, slurm.master, "group restore --yes --marathon", paths)
     assert "reservations for volumes: 0, reservations of the queue: 1" in told
     slurm.service.start()
     wait_for(lambda: slurm.shell("squeue -h -o %r -j " + number) == "JobHeldRestore\n", 30, "the reason")
     assert slurm.shell("squeue -h -o %r -j " + held) == "JobHeldUser\n"
-    assert [row["REASON"] for row in mesos.rows("queue list")] == ["is held", "is held by a restore"]
+    assert [row["REASON"] for row in mesos.rows("queue list")] == ["is held", "is held by a restore", "is held"]
+    wait_for(lambda: "A task of it has failed on n1 after the backup" in mesos(["job", "info", failed]), 30, "the failure")
+    assert mesos(["job", "logs", failed]).strip() == "once"
+    assert b"No output of it is known: pending, is held by a restore, and may have run" in mesos.run(["job", "logs", number]).stderr
+    wait_for(lambda: b"$ mesos job info run:" + number.encode() in mesos.run(["status"]).stdout, 30, "the warning")
     done = mesos.run(["job", "release", number])
     assert done.returncode == 0 and b"first tasks may still return" in done.stderr
 

@@ -248,6 +248,17 @@ static enum inherited_kind reclaim(struct listing *l, const struct json_tree *ta
     return apps_reclaim(app, &newer);
 }
 
+static void note_end(struct listing *l, const struct json_tree *task)
+{
+    const char *agent_id = json_tree_text(task, "slave_id");
+    const struct json_tree *agent = map_get(&l->agents, agent_id);
+    const struct newer_end end = {.agent_id = agent_id,
+                                  .host =
+                                      agent != NULL ? json_tree_text(agent, "hostname") : agent_id,
+                                  .has_failed = doc_is(task, "state", "TASK_FAILED")};
+    runs_note_newer(l->m, json_tree_text(task, "id"), &end);
+}
+
 static void take_newer(struct listing *l, const struct json_tree *task)
 {
     struct marathon *m = l->m;
@@ -265,8 +276,10 @@ static void take_newer(struct listing *l, const struct json_tree *task)
         l->reclaimed += kind == INHERITED_NONE;
     } else if (doc_is(task, "state", "TASK_FINISHED") && reclaim_work(l, task)) {
         take_known(m, task);
+    } else if (doc_is(task, "state", "TASK_UNREACHABLE")) {
+        runs_note_newer(m, id, NULL);
     } else if (!is_live(task)) {
-        runs_note_newer(m, id, !doc_is(task, "state", "TASK_UNREACHABLE"));
+        note_end(l, task);
     }
 }
 
@@ -285,7 +298,7 @@ static void hold_element(struct marathon *m, const struct json_tree *task)
     if (!is_live(task) || !runs_is_newer(m, id))
         return;
     inherit_add_listed(m, id, json_tree_text(task, "slave_id"));
-    runs_note_newer(m, id, false);
+    runs_note_newer(m, id, NULL);
 }
 
 static void note_start(struct marathon *m, const struct json_tree *task)

@@ -332,12 +332,26 @@
     K(APP_DOWN_AGENT_AWAY, "app_down_agent_away", CRITICAL, "app",                                 \
       "{0} is down, with none of {2} instances ready, since an agent with its tasks or volumes "   \
       "is away.",                                                                                  \
-      "Start or reactivate that agent. If it will never return, use `mesos agent gone`.",          \
+      "Find that agent with `mesos agent list`, and start it. Only if it will never return, use "  \
+      "`mesos agent gone`. That cannot be undone, and its instances get new, empty volumes.",      \
       "mesos app info {0}")                                                                        \
     K(APP_SHORT_AGENT_AWAY, "app_short_agent_away", WARNING, "app",                                \
       "{0} has only {1} of {2} instances ready, since an agent with its tasks or volumes is "      \
       "away.",                                                                                     \
-      "Start or reactivate that agent. If it will never return, use `mesos agent gone`.",          \
+      "Find that agent with `mesos agent list`, and start it. Only if it will never return, use "  \
+      "`mesos agent gone`. That cannot be undone, and its instances get new, empty volumes.",      \
+      "mesos app info {0}")                                                                        \
+    K(APP_DOWN_AGENT_CLOSED, "app_down_agent_closed", CRITICAL, "app",                             \
+      "{0} is down, with none of {2} instances ready, since a volume of it is on {3}, which is "   \
+      "drained or deactivated.",                                                                   \
+      "When the work on that machine is done, give the agent's id ({4}) to `mesos agent "          \
+      "reactivate`. It then takes all kinds of work again.",                                       \
+      "mesos app info {0}")                                                                        \
+    K(APP_SHORT_AGENT_CLOSED, "app_short_agent_closed", WARNING, "app",                            \
+      "{0} has only {1} of {2} instances ready, since a volume of it is on {3}, which is "         \
+      "drained or deactivated.",                                                                   \
+      "When the work on that machine is done, give the agent's id ({4}) to `mesos agent "          \
+      "reactivate`. It then takes all kinds of work again.",                                       \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_NOT_READY, "app_down_not_ready", CRITICAL, "app",                                   \
       "{0} is down, with none of {2} instances ready, since they take long to become ready.",      \
@@ -382,8 +396,8 @@
       "mesos app list")                                                                            \
     K(JOB_FAILING, "job_failing", WARNING, "job",                                                  \
       "The job {0} has failed {1} times in a row.",                                                \
-      "Mend what `mesos job logs` shows. Its next success ends this; `mesos job run` starts it "   \
-      "at once, even beside an active run.",                                                       \
+      "Mend what `mesos job logs --stderr` or `mesos job logs` shows. Its next success ends "      \
+      "this; `mesos job run` starts it at once, even beside an active run.",                       \
       "mesos job info job:{0}")                                                                    \
     K(JOB_MISSED, "job_missed", WARNING, "job",                                                    \
       "The job {0} has missed a start, since no service led before its deadline.",                 \
@@ -449,6 +463,12 @@
       "Run {0} of {1} waits in vain: the account that submitted it may start no more work.",       \
       "Give that account its role back. `mesos job cancel` gives the run up, and also ends its "   \
       "running elements.",                                                                         \
+      "mesos job info run:{0}")                                                                    \
+    K(RUN_HELD_BY_RESTORE, "run_held_by_restore", WARNING, "run",                                  \
+      "Run {0} of {1} has elements that a restore holds. They may have run after the backup.",     \
+      "Find out whether they have. Once all agents are back, `mesos job release` starts them, "    \
+      "perhaps for the second time. `mesos job hold` keeps them held, without this warning. "      \
+      "`mesos job cancel` gives the run up, and also ends its running elements.",                  \
       "mesos job info run:{0}")                                                                    \
     K(AGENT_RESTS, "agent_rests", WARNING, "agent",                                                \
       "Agent {0} rests from all work, since many programs fail only there.",                       \

@@ -50,6 +50,11 @@ static void a_wait_is_told_in_words(void **state)
         {"{`reason`:`Held`}", "is held"},
         {"{`reason`:`Held`,`heldByAdmin`:true}", "is held by an admin"},
         {"{`reason`:`Held`,`heldByRestore`:true}", "is held by a restore"},
+        {"{`reason`:`Held`,`heldByRestore`:true,`message`:`The state was restored, and it may have "
+         "run after the backup`}",
+         "is held by a restore, and may have run after the backup"},
+        {"{`reason`:`Held`,`message`:`A task of it has failed on n2 after the backup`}",
+         "is held. A task of it has failed on n2 after the backup"},
         {"{`reason`:`NodeResting`,`message`:`Not started: cannot enter /x`}",
          "only a resting agent has room, after: Not started: cannot enter /x"},
         {"{`state`:`FAILED`,`notStarted`:true}", "not started"},

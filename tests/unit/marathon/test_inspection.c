@@ -216,6 +216,27 @@ static void an_app_whose_agent_is_away_is_named(void **state)
     finish(&w);
 }
 
+static void a_closed_agent_with_a_volume_is_named(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    w.options.role = "eng";
+    restart(&w);
+    put_app(&w, "db",
+            "'cmd':'serve','container':{'type':'MESOS','volumes':[{'containerPath':'d',"
+            "'mode':'RW','persistent':{'size':10}}]}");
+    play(&w, 5);
+    w.agents[0].is_deactivated = true;
+    world_end_task(&w, &w.tasks[0], TASK(KILLED));
+    play(&w, 35);
+    NAMES(&w, "app_down_agent_closed /db");
+    expect_json(&w, list(&w), "{'troubles':[{'values':['0','1','a0','a0']}]}");
+    w.agents[0].is_deactivated = false;
+    play(&w, 10);
+    NAMES(&w, "");
+    finish(&w);
+}
+
 static void a_slow_start_is_named_only_after_ten_minutes(void **state)
 {
     struct world w;
@@ -843,6 +864,7 @@ int main(void)
         cmocka_unit_test(an_app_without_room_is_named_until_an_agent_joins),
         cmocka_unit_test(an_unhealthy_app_is_named),
         cmocka_unit_test(an_app_whose_agent_is_away_is_named),
+        cmocka_unit_test(a_closed_agent_with_a_volume_is_named),
         cmocka_unit_test(a_slow_start_is_named_only_after_ten_minutes),
         cmocka_unit_test(a_stuck_deployment_is_named_until_it_is_taken_back),
         cmocka_unit_test(an_instance_that_does_not_end_is_named),

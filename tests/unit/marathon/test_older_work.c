@@ -3,6 +3,7 @@
 // An older copy of the state repeats no run or job, and gives no number twice.
 
 #include "auth/roster.h"
+#include "marathon/inspection.h"
 #include "older_stories.h"
 
 #define RETRIED "{'cmd':'x','cpus':0.1,'mem':32,'disk':0,'restart':{'policy':'ON_FAILURE'}}"
@@ -413,6 +414,63 @@ static void test_an_early_release_warns(void **state)
     story_end(&s);
 }
 
+static bool warns_of_hold(struct story *s)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct inspection *inspection = inspection_new(s->w.core);
+    inspection_begin(inspection);
+    while (!inspection_go_on(inspection, s->w.now))
+        continue;
+    inspection_put_json(inspection, &(struct marathon_request){0}, 0, &text);
+    inspection_free(inspection);
+    return strstr(text.data, "Run 1 of root has elements that a restore holds") != NULL;
+}
+
+static void test_a_restores_hold_is_a_trouble(void **state)
+{
+    static const char *const actions[] = {"/v1/runs/1/actions/release", "/v1/runs/1/actions/hold",
+                                          "/v1/runs/1/actions/cancel"};
+    for (size_t i = 0; i < ARRAY_COUNT(actions); i++) {
+        struct story s;
+        begin(&s, state, 1);
+        change(&s, "POST", "/v1/runs", ARRAY, 201);
+        assert_false(warns_of_hold(&s));
+        story_save(&s);
+        story_restore(&s);
+        assert_true(warns_of_hold(&s));
+        change(&s, "POST", actions[i], "{'indices':'1'}", 200);
+        story_restart(&s);
+        assert_true(warns_of_hold(&s));
+        change(&s, "POST", actions[i], NULL, 200);
+        assert_false(warns_of_hold(&s));
+        story_end(&s);
+    }
+}
+
+static void test_a_failure_after_the_backup_is_told(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", "{'hold':true,'run':{'cmd':'x','cpus':0.1}}", 201);
+    story_save(&s);
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    world_end_task(w, &w->tasks[0], TASK(FAILED));
+    story_pass(&s, 2);
+    story_restore(&s);
+    for (int round = 0; round < 2; round++) {
+        assert_string_equal(show_elements(&s), "H");
+        const char *shown = show(&s, "/v1/runs?embed=elements");
+        assert_non_null(strstr(shown, "A task of it has failed on a0 after the backup"));
+        assert_non_null(strstr(shown, w->tasks[0].id));
+        story_pass(&s, 2);
+        story_restart(&s);
+    }
+    story_save(&s);
+    story_restore(&s);
+    assert_non_null(strstr(show(&s, "/v1/runs?embed=elements"), "may have run after the backup"));
+    story_end(&s);
+}
+
 static void test_a_restore_hides_no_hold_of_a_user(void **state)
 {
     struct story s;
@@ -663,6 +721,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_BOTH(test_finished_elements_do_not_run_again),
         WITH(backup, test_what_the_master_has_forgotten_is_held),
+        WITH(backup, test_a_restores_hold_is_a_trouble),
+        WITH(backup, test_a_failure_after_the_backup_is_told),
         WITH_BOTH(test_no_number_is_given_twice),
         WITH(plain_copy, test_a_restart_is_no_restore),
         WITH_BOTH(test_a_retry_since_the_backup_goes_on),

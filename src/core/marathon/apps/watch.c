@@ -9,6 +9,7 @@
 #include "marathon/apps/change.h"
 #include "marathon/apps/settle.h"
 #include "marathon/instances/member.h"
+#include "marathon/instances/nodes.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation.h"
 #include "marathon/instances/status.h"
@@ -265,6 +266,21 @@ static int64_t follow_shortage(const struct app *app, const struct look *look)
     return renewed_ns < waited_ns ? renewed_ns : waited_ns;
 }
 
+// Returns a drained or deactivated agent with the volume of a waiting instance, or NULL.
+static const struct node *find_closed_agent(const struct app *app)
+{
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
+        const char *agent_id = reservation_agent_with_data(i);
+        if (i->state != INSTANCE_SCHEDULED || agent_id == NULL)
+            continue;
+        nodes_renew(app->marathon);
+        const struct node *node = nodes_find(app->marathon, agent_id);
+        if (node != NULL && node->is_closed && nodes_are_current(app->marathon))
+            return node;
+    }
+    return NULL;
+}
+
 static void examine_shortage(struct findings *f, const struct app *app, const struct look *look)
 {
     static const enum trouble_kind kinds[][2] = {
@@ -278,6 +294,7 @@ static void examine_shortage(struct findings *f, const struct app *app, const st
     int64_t waited_ns = follow_shortage(app, look);
     enum cause cause = find_cause(app, look, waited_ns);
     bool is_deployed = deployed(app)->change != NULL || deployed(app)->scaling != NULL;
+    const struct node *closed = look->away > 0 ? find_closed_agent(app) : NULL;
     bool may_be_slow = look->ready > 0 || (is_deployed && !watch->has_served);
     char ready[24], wanted[24];
     if (cause == CAUSE_NONE && !watch->is_known) // it may have been short under the former leader
@@ -292,6 +309,10 @@ static void examine_shortage(struct findings *f, const struct app *app, const st
     text_format(wanted, sizeof(wanted), "%zu", look->wanted);
     struct trouble trouble = {.kind = kinds[cause][look->ready > 0],
                               .values = {ready, wanted, tell_detail(app, cause)}};
+    if (cause == CAUSE_AWAY && closed != NULL)
+        trouble = (struct trouble){.kind = look->ready > 0 ? TROUBLE_APP_SHORT_AGENT_CLOSED
+                                                           : TROUBLE_APP_DOWN_AGENT_CLOSED,
+                                   .values = {ready, wanted, closed->host, closed->id}};
     raise_about(f, app, trouble, waited_ns);
 }
 

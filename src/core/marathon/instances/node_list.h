@@ -36,6 +36,7 @@ struct node {
     enum node_state state;     // by the master; node_state_of also knows the service's drains
     const char *reason;        // for that state; NULL while it is active
     int64_t since;             // ms: in that state; 0: not known
+    bool is_closed;            // an operator has drained or deactivated it
     bool is_lost;              // the master has given it up, so it may never come back
     bool is_busy;              // by the master: something runs there, even if no amount shows it
     bool is_unchecked;         // an offer has shown it since the master's last answer

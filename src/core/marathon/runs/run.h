@@ -145,6 +145,7 @@ struct run {
     uint32_t counts[ELEMENT_STATES], begun_count;
     bool meets_rest;     // when it was last tried, only a resting agent had room for it
     bool cannot_start;   // an element was given up for that, and no task has started since
+    bool has_doubts;     // an element may have ELEMENT_IS_DOUBTED; not stored
     uint32_t note_count; // messages that it has added
     uint64_t *ready;     // a bit for each element that may start; NULL once the run has ended
     uint32_t ready_count, ready_from;
@@ -396,6 +397,7 @@ bool run_fits_definition(struct rest_call *c, size_t size);
 
 // ---- run_restore.c ----
 bool element_is_held_by_restore(const struct element *e);
+const char *element_tell_doubt(const struct element *e); // the message of a doubted one that waits
 // If the master has refused the launch since it has a task of that id, takes the launch back and
 // returns true. The instance is then freed.
 bool run_undo_twin(struct instance *i, const Mesos__V1__TaskStatus *status);

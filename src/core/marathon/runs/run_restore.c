@@ -13,6 +13,8 @@
 // array, and moves on with the time, so that two restores of one backup give different numbers.
 enum { MS_PER_NUMBER = 10 };
 
+#define NEWER_END_TEXT "A task of it has " // begins each message of note_newer_end
+
 // ---- ids of tasks ----
 
 struct named_task {
@@ -99,9 +101,21 @@ bool element_is_held_by_restore(const struct element *e)
            (e->flags & ELEMENT_IS_HELD);
 }
 
+static bool has_newer_end(const struct element *e)
+{
+    return e->message != NULL && text_starts_with(e->message->text, NEWER_END_TEXT);
+}
+
+const char *element_tell_doubt(const struct element *e)
+{
+    return has_newer_end(e) ? e->message->text
+                            : "The state was restored, and it may have run after the backup";
+}
+
 static size_t doubt(struct run *run)
 {
     size_t held = 0;
+    run->has_doubts = true;
     for (uint32_t position = 0; position < run->indices.count; position++) {
         const struct element *now = run_element(run, position);
         if (element_has_ended(now))
@@ -110,6 +124,8 @@ static size_t doubt(struct run *run)
         if ((e->flags & ELEMENT_IS_HELD) && !(e->flags & ELEMENT_IS_DOUBTED))
             e->flags |= ELEMENT_WAS_HELD;
         e->flags |= ELEMENT_IS_DOUBTED;
+        if (has_newer_end(e)) // that was after an earlier backup
+            run_set_note(run, &e->message, NULL);
         if (e->state != ELEMENT_PENDING)
             continue;
         e->flags |= ELEMENT_IS_HELD;
@@ -208,6 +224,7 @@ static void reopen(struct run *run, uint32_t position)
     struct element *e = run_change(run, position);
     e->attempt += e->state != ELEMENT_PENDING && e->launches > 0;
     e->flags = (e->flags & ELEMENT_HAS_BEGUN) | ELEMENT_IS_DOUBTED;
+    run->has_doubts = true;
     run_set_note(run, &e->message, NULL);
     run_set_state(run, position, ELEMENT_PENDING);
 }
@@ -268,8 +285,21 @@ void runs_reclaim(struct marathon *m, const struct newer_task *newer)
     run_note_state(i);
 }
 
+// The place leads to the task's output. It names the agent of rank 0.
+static void note_newer_end(const struct named_task *task, const struct newer_end *end)
+{
+    AUTO_FREE char *place = mem_printf("%s %s", end->agent_id, end->host);
+    AUTO_FREE char *message =
+        end->has_failed ? mem_printf("A task of it has failed on %s after the backup", end->host)
+                        : mem_printf("A task of it has ended on %s after the backup", end->host);
+    struct element *e = run_change(task->run, task->position);
+    e->launches = (uint32_t)task->launch;
+    run_set_note(task->run, &e->place, task->rank == 0 ? place : NULL);
+    run_set_note(task->run, &e->message, message);
+}
+
 // A launch that is counted gives the next task another id. Its own tasks count as given up.
-void runs_note_newer(struct marathon *m, const char *task_id, bool is_over)
+void runs_note_newer(struct marathon *m, const char *task_id, const struct newer_end *end)
 {
     struct named_task task;
     if (!is_newer(m, task_id, &task))
@@ -282,6 +312,6 @@ void runs_note_newer(struct marathon *m, const char *task_id, bool is_over)
     bool is_unlisted = has_unlisted_rank(&task);
     if (is_unlisted || run_element(task.run, task.position)->state != ELEMENT_PENDING)
         reopen(task.run, task.position);
-    if (is_over && !is_unlisted)
-        run_change(task.run, task.position)->launches = (uint32_t)task.launch;
+    if (end != NULL && !is_unlisted)
+        note_newer_end(&task, end);
 }

@@ -141,8 +141,7 @@ void show_element(const struct run *run, uint32_t position, struct json_writer *
     if (e->state == ELEMENT_PENDING && run->in_queue.is_in)
         forecast_show(run, position, w);
     if (e->state == ELEMENT_PENDING && (e->flags & ELEMENT_IS_DOUBTED))
-        JSON_KEY_STRING(w, "message",
-                        "The state was restored, and it may have run after the backup");
+        JSON_KEY_STRING(w, "message", element_tell_doubt(e));
     else if (e->state == ELEMENT_PENDING && e->message != NULL)
         JSON_KEY_STRING(w, "message", e->message->text);
     if (e->place != NULL)

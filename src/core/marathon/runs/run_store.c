@@ -226,6 +226,7 @@ static void read_element(struct run *run, struct element *e, const int64_t row[C
     e->ended_at = unpack_time(row[COLUMN_ENDED], base_of_end(run, e));
     e->cpu_ms = element_limit_figure((double)row[COLUMN_CPU_MS]);
     e->max_mem_kib = element_limit_figure((double)row[COLUMN_MAX_MEM_KIB]);
+    run->has_doubts |= (row[COLUMN_FLAGS] & ELEMENT_IS_DOUBTED) != 0;
     run_set_note(run, &e->place, text_at(texts, row[COLUMN_PLACE]));
     run_set_note(run, &e->message, text_at(texts, row[COLUMN_MESSAGE]));
     run->begun_count += (e->flags & ELEMENT_HAS_BEGUN) != 0;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The troubles of submitted runs: those that can never start, as things are. A run that only waits
-// for its turn has none, however long that takes.
+// The troubles of submitted runs: those that can never start, as things are, and those that a
+// restore holds. A run that only waits for its turn has none, however long that takes.
 
 #include "base/text.h"
 #include "marathon/instances/nodes.h"
@@ -74,6 +74,24 @@ static bool find_trouble(struct findings *f, struct run *run, struct trouble *tr
     return true;
 }
 
+// A hold that a user has set or confirmed does not count.
+static bool is_held_by_restore(struct findings *f, struct run *run)
+{
+    bool has_doubts = false;
+    for (uint32_t at = 0; run->has_doubts && at < run_page_count(run); at++) {
+        const struct page *page = run->pages[at];
+        f->looks--;
+        for (uint32_t i = 0; page != NULL && i < page->count; i++) {
+            const struct element *e = &page->of[i];
+            if (element_is_held_by_restore(e) && !(e->flags & ELEMENT_WAS_HELD))
+                return true;
+            has_doubts |= (e->flags & ELEMENT_IS_DOUBTED) != 0;
+        }
+    }
+    run->has_doubts = has_doubts;
+    return false;
+}
+
 static void examine(struct findings *f, struct run *run)
 {
     struct work_figures *figures = &f->figures;
@@ -84,8 +102,14 @@ static void examine(struct findings *f, struct run *run)
     figures->elements_pending += run->counts[ELEMENT_PENDING];
     if (run->counts[ELEMENT_PENDING] == 0)
         return;
+    text_format(number, sizeof(number), "%llu", (unsigned long long)run->number);
+    if (is_held_by_restore(f, run)) {
+        struct trouble hold = trouble;
+        hold.kind = TROUBLE_RUN_HELD_BY_RESTORE;
+        hold.wait_ns = 0;
+        findings_raise(f, &hold);
+    }
     if (find_trouble(f, run, &trouble)) {
-        text_format(number, sizeof(number), "%llu", (unsigned long long)run->number);
         findings_raise(f, &trouble);
     } else if (run->line != NULL) {
         int64_t wait_ms = marathon_now_ms(f->marathon) - run_want(run).since;

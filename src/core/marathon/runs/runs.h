@@ -26,8 +26,13 @@ void runs_skip_numbers(struct marathon *m, const char *task_id);    // no new ru
 struct app *runs_find_newer(struct marathon *m, const char *task_id);
 void runs_reclaim(struct marathon *m, const struct newer_task *task); // after runs_find_newer
 bool runs_is_newer(const struct marathon *m, const char *task_id);    // than its element's state
-// For a task that is no instance. If it is newer, its element is held.
-void runs_note_newer(struct marathon *m, const char *task_id, bool is_over);
+struct newer_end {
+    const char *agent_id, *host;
+    bool has_failed;
+};
+// For a task that is no instance. If it is newer, its element is held. `end` is NULL if the task
+// may still run.
+void runs_note_newer(struct marathon *m, const char *task_id, const struct newer_end *end);
 void runs_note_running(struct instance *i); // the master has that very task
 
 // ---- a step ----

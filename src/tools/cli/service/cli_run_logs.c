@@ -272,6 +272,20 @@ static bool has_file_of_its_own(void)
     return S_ISREG(out.st_mode) && (out.st_dev != errors.st_dev || out.st_ino != errors.st_ino);
 }
 
+// It never says that the element has not run: a restored service may not know.
+static int refuse_without_output(struct cli *cli, const struct json_tree *run,
+                                 const struct json_tree *element, struct error *err)
+{
+    const char *why = cli_run_why(cli, run, element), *hint = "";
+    if (cli_run_is_doubted(element))
+        hint = pattern_of(run, false) != NULL
+                   ? ". Look for the file that the run names for its output"
+                   : ". An agent may still have its sandbox, whose name has `Run.` and the run's "
+                     "number";
+    return error_set(err, CLI_ERROR_NOT_FOUND, "No output of it is known: %s%s%s%s",
+                     cli_run_state(cli, element), why[0] != '\0' ? ", " : "", why, hint);
+}
+
 // One element's missing file does not hide the output of the others.
 static int print_logs(struct cli *cli, const struct json_tree *run, const char *framework,
                       struct map *seen, struct error *err)
@@ -303,9 +317,7 @@ static int print_logs(struct cli *cli, const struct json_tree *run, const char *
         return error_set(err, CLI_ERROR_FAILED, "The output of %zu elements is missing", failures);
     if (printed > 0)
         return 0;
-    const char *why = cli_run_why(cli, run, elements->first);
-    return error_set(err, CLI_ERROR_NOT_FOUND, "It has not been started: %s%s%s",
-                     cli_run_state(cli, elements->first), why[0] != '\0' ? ", " : "", why);
+    return refuse_without_output(cli, run, elements->first, err);
 }
 
 int cli_run_logs(struct cli *cli, struct error *err)

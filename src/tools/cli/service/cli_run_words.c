@@ -126,6 +126,11 @@ const char *cli_run_reason(struct cli *cli, const struct json_tree *element)
     return reason;
 }
 
+bool cli_run_is_doubted(const struct json_tree *element)
+{
+    return text_ends_with(json_tree_text(element, "message"), " after the backup");
+}
+
 static const char *tell_reason(struct cli *cli, const struct json_tree *element)
 {
     const char *text = cli_run_reason(cli, element);
@@ -134,7 +139,12 @@ static const char *tell_reason(struct cli *cli, const struct json_tree *element)
         text = "its condition could not come true"; // after a requeue of the parent, it can
     if (!json_tree_has(element, "message"))
         return text;
-    return arena_printf(cli->arena, "%s, after: %s", text, cli_run_text(cli, element, "message"));
+    const char *message = cli_run_text(cli, element, "message");
+    if (text_ends_with(message, "it may have run after the backup"))
+        return arena_printf(cli->arena, "%s, and may have run after the backup", text);
+    if (cli_run_is_doubted(element))
+        return arena_printf(cli->arena, "%s. %s", text, message);
+    return arena_printf(cli->arena, "%s, after: %s", text, message);
 }
 
 const char *cli_run_why(struct cli *cli, const struct json_tree *run,

@@ -58,6 +58,7 @@ const char *cli_run_counts(struct cli *cli,
 const char *cli_run_duration(struct cli *cli, const struct json_tree *json); // so far, if it runs
 // Why it waits, in words.
 const char *cli_run_reason(struct cli *cli, const struct json_tree *element);
+bool cli_run_is_doubted(const struct json_tree *element); // it may have run after a restored backup
 // Why the element waits, or has not completed.
 const char *cli_run_why(struct cli *cli, const struct json_tree *run,
                         const struct json_tree *element);
