@@ -307,6 +307,31 @@ def test_a_task_has_time_to_save_when_its_connection_is_reset(slurm):
         await 'grep saved heard'; cat heard; scancel $id; ended $id""") == "TERM\nsaved\n"
 
 
+@pytest.mark.parametrize("node", [0, 1])
+def test_a_new_step_ends_the_task_that_has_outlived_its_connection(slurm, node):
+    assert slurm.shell("""echo 'trap "touch heard" TERM; echo $$ > task; while :; do [ ! -e talk ] || { echo word; touch said; }; sleep 0.1; done' > step
+        echo 'for i in $(seq 100); do kill -0 $(cat task) 2>/dev/null || exec echo alone; sleep 0.1; done' > next
+        id=$(submit -N2 -o out --wrap='srun -N1 -n1 -r$NODE sh step & echo $! > srun; until [ -e heard ]; do sleep 0.1; done
+        srun -N1 -n1 -r$NODE sh next > seen'); await 'ls task srun'
+        kill -STOP $(cat srun); touch talk; await 'rm said'; await 'rm said'; kill -9 $(cat srun); ended $id; cat seen""", NODE=str(node)) == "alone\n"
+
+
+def test_the_end_of_a_step_and_a_later_cancel_each_wake_a_stopped_task(slurm):
+    assert slurm.shell("""cat > step <<'END'
+if [ $SLURM_PROCID = 0 ]; then until grep -qs stopped /proc/$(cat task)/status; do sleep 0.1; done; exit 1; fi
+trap 'echo TERM >> heard' TERM; echo $$ > task; kill -STOP $$; touch woken; kill -STOP $$; echo saved >> heard
+END
+        id=$(submit -N2 -o out --wrap='srun -K sh step'); await 'ls woken && grep stopped /proc/$(cat task)/status'
+        scancel $id; ended $id; cat heard""") == "TERM\nsaved\n"
+
+
+@pytest.mark.soak  # it waits for the grace period
+def test_srun_passes_sigterm_on_again_after_the_grace_period(slurm):
+    assert slurm.shell("""echo 'trap "[ ! -e heard ] || exit 7; touch heard" TERM; touch began; while :; do sleep 0.1; done' > step
+        id=$(submit -o out --wrap='echo $MESOS_SLURM_PID > pid; trap : TERM; srun sh step & echo $! > srun; wait; wait $!'); await 'ls began srun'
+        kill $(cat pid); await 'ls heard'; sleep 31; kill $(cat srun); ended $id; states $id""", 90) == "FAILED|7:0\n"
+
+
 def test_an_ending_first_node_waits_for_a_step_that_runs_only_elsewhere(slurm):
     assert slurm.shell("""echo 'trap "sleep 0.5; echo saved; exit" TERM; touch began; sleep 1000 & wait' > step
         id=$(submit -N2 -o out --wrap='echo $MESOS_SLURM_PID > pid; trap : TERM; srun -N1 -n1 -r1 sh step; exit 0'); await 'ls began'
@@ -410,3 +435,16 @@ END
         scancel $id; ended $id; xargs < heard.0; xargs < heard.1""" % (kind, HERE, 16, kind), 120)
     assert [line.strip() for line in lines(output)] == ["sum 120 ring 120", "4 n1", "4 n2", "4 n3", "4 n4", "1 sum 120 ring 120", "5",
                                                         *["ready USR2 TERM saved"] * 2]
+
+
+@pytest.mark.root
+@pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")
+@pytest.mark.soak  # it waits for the grace period
+def test_ranks_hear_of_their_outer_steps_end_and_a_lost_daemon_ends_a_stubborn_script(cluster):
+    with netns.Network():
+        output = SlurmCluster(cluster, 2, are_apart=True).shell("""mpicc.mpich -o program %s/mpi_program.c; export UCX_TLS=self,sm
+        echo '[ $SLURM_PROCID = 1 ] || exec mpirun.mpich -n 2 ./program signals; until grep -q ready heard.0 && grep -q ready heard.1; do sleep 0.1; done; exit 1' > step
+        ended $(submit -N2 -o out --wrap='srun -K sh step'); xargs < heard.0; xargs < heard.1; rm heard.*
+        id=$(submit -N2 -o out --wrap='echo ${MESOS_SLURM_NODES#*,} > last; trap : TERM; while :; do srun ./program signals; sleep 1; done')
+        await 'grep ready heard.0 && grep ready heard.1'; ss -K -tn dst $(tr ' ' : < last) > /dev/null; ended $id; states $id""" % HERE, 120)
+    assert lines(output) == ["ready TERM saved"] * 2 + ["FAILED|0:9"]

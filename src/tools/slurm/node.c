@@ -438,6 +438,11 @@ int64_t node_now_ms(void)
     return now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
+bool node_is_in_grace(const struct node *node)
+{
+    return node_now_ms() < node->grace_ends_ms;
+}
+
 static void terminate(struct node *node, bool is_out_of_time)
 {
     const char *what = arena_printf(node->arena, "ON %s CANCELLED AT %s%s", node->name,
@@ -448,6 +453,7 @@ static void terminate(struct node *node, bool is_out_of_time)
                 what);
     node_steps_tell(node, what);
     node->is_ending = true;
+    node->grace_ends_ms = node_now_ms() + 1000 * (int64_t)SLURM_KILL_WAIT_S;
     node_steps_refuse_waiting(node);
     if (!is_out_of_time)
         node_steps_break(node);
@@ -466,7 +472,8 @@ static void follow_other_node(struct node *node)
     if (!node->hears_of_end || node->is_ending)
         return;
     terminate(node, node->is_out_of_time);
-    node->echo_ends_ms = node_now_ms() + 1000 * (int64_t)SLURM_KILL_WAIT_S;
+    node->echo_ends_ms = node->grace_ends_ms;
+    node->kills_after_grace = node->has_lost_daemon;
 }
 
 // A second SIGTERM for the same end could interrupt a program that saves its work.
@@ -596,6 +603,8 @@ static void serve(struct node *node, int signals, int listener)
         node_steps_run(node, items + ARRAY_COUNT(own));
         take_signals(node, signals, accepts);
         follow_other_node(node);
+        if (node->kills_after_grace && !node_is_in_grace(node))
+            task_process_signal_all(SIGKILL, NULL);
         if (is_young && !node->is_over)
             node_memory_watch(&memory);
         if ((is_young || node->is_over) && node_memory_has_run_out(&memory, false))

@@ -34,17 +34,21 @@ struct node {
     pid_t script; // 0 once it has ended
     bool is_over; // the script has ended, with `status`
     int status;
-    bool has_broken_step; // a node that was told to end has cancelled or refused a step
-    bool is_ending;       // this one was told so
-    bool hears_of_end;    // an srun has said that another one was
-    int64_t echo_ends_ms; // it has ended for that; until then, its own SIGTERM is no news
-    bool waits_for_mpi;   // ranks ran here when it was told to end
-    bool is_out_of_time;  // the job's time limit has ended it
-    int notes;            // the script's standard error
+    bool has_broken_step;   // a node that was told to end has cancelled or refused a step
+    bool is_ending;         // this one was told so
+    bool hears_of_end;      // an srun has said that another one was
+    int64_t echo_ends_ms;   // it has ended for that; until then, its own SIGTERM is no news
+    int64_t grace_ends_ms;  // of its last SIGTERM to all
+    bool has_lost_daemon;   // an srun has said that of MPI
+    bool kills_after_grace; // it has ended for that, of which its executor knows nothing
+    bool waits_for_mpi;     // ranks ran here when it was told to end
+    bool is_out_of_time;    // the job's time limit has ended it
+    int notes;              // the script's standard error
 };
 
 int slurm_node_main(void);
 int64_t node_now_ms(void);
+bool node_is_in_grace(const struct node *node); // all have just had SIGTERM for the job's end
 // Prepares a child for exec: signals, limits, a session of its own, and the work directory.
 void node_enter_child(const struct node *node, const struct words *spec, const int fds[3]);
 // Executes the spec's arguments after `program`, which may be NULL. It does not return.
@@ -92,7 +96,10 @@ void node_steps_free(struct node *node);
 // Signals the process `groups`, and appends and signals those of MPI's ranks: all on this node, or
 // those that descend from the groups. MPI's launchers are left out.
 void node_signal_groups(struct buf *groups, bool with_all_ranks, int signal);
-// Sends SIGTERM and SIGCONT to all processes but MPI's launchers and the `warned` groups.
+// The same with SIGTERM and SIGCONT, for the end of a step. An mpiexec among them gets SIGTERM if
+// it has ranks in another step.
+void node_terminate_groups(struct buf *groups);
+// Sends SIGCONT to all processes, and SIGTERM to all but MPI's launchers and the `warned` groups.
 void node_terminate_all(const struct buf *warned);
 bool node_has_ranks(void);
 bool node_has_launchers(void);

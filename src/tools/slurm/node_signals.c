@@ -25,14 +25,20 @@ struct tree {
     size_t count;
 };
 
-static bool runs_one_of(pid_t pid, const char *const *names)
+// Returns the name of the process's executable, within `path`. It is empty if that is unknown.
+static const char *read_name(pid_t pid, char path[PATH_MAX])
 {
-    char link[64], path[PATH_MAX] = "";
+    char link[64];
     snprintf(link, sizeof(link), "/proc/%d/exe", (int)pid);
-    if (readlink(link, path, sizeof(path) - 1) < 0)
-        return false;
+    ssize_t size = readlink(link, path, PATH_MAX - 1);
+    path[size > 0 ? size : 0] = '\0';
     char *name = basename(path);
     name[strcspn(name, " ")] = '\0'; // " (deleted)" follows after an upgrade
+    return name;
+}
+
+static bool is_one_of(const char *name, const char *const *names)
+{
     while (*names != NULL && strcmp(*names, name) != 0)
         names++;
     return *names != NULL;
@@ -40,13 +46,17 @@ static bool runs_one_of(pid_t pid, const char *const *names)
 
 static bool is_launcher(pid_t pid)
 {
-    return runs_one_of(pid, (const char *[]){"mpiexec.hydra", "hydra_pmi_proxy", "orterun", "orted",
-                                             "prterun", "prte", "prted", NULL});
+    char path[PATH_MAX];
+    const char *name = read_name(pid, path);
+    return slurm_is_mpi_daemon(name) ||
+           is_one_of(name, (const char *[]){"mpiexec.hydra", "orterun", "prterun", "prte", NULL});
 }
 
 static bool is_helper(pid_t pid)
 {
-    return runs_one_of(pid, (const char *[]){"mesos-slurm", "mesos-mpirun", "ssh", NULL});
+    char path[PATH_MAX];
+    return is_one_of(read_name(pid, path),
+                     (const char *[]){"mesos-slurm", "mesos-mpirun", "ssh", NULL});
 }
 
 // Returns the place of the parent, or `index` for a child of the node.
@@ -148,6 +158,28 @@ void node_signal_groups(struct buf *groups, bool with_all_ranks, int signal)
     free_tree(&tree);
 }
 
+static bool has_helper(const struct tree *tree, size_t index)
+{
+    for (size_t i = index + 1; i < tree->count; i++)
+        if (tree->kinds[i] == HELPER && tree->items[i].parent == tree->items[index].pid)
+            return true;
+    return false;
+}
+
+void node_terminate_groups(struct buf *groups)
+{
+    node_signal_groups(groups, false, SIGTERM);
+    struct tree tree = read_tree();
+    for (size_t i = 0; i < tree.count; i++) {
+        if (!has_group(groups, tree.items[i].group))
+            continue;
+        if (has_helper(&tree, i)) // only this launcher can reach the ranks under its daemons
+            kill(tree.items[i].pid, SIGTERM);
+        kill(tree.items[i].pid, SIGCONT);
+    }
+    free_tree(&tree);
+}
+
 static bool is_spared(const void *warned, const struct task_process_member *one)
 {
     return has_group(warned, one->group) || is_launcher(one->pid);
@@ -156,4 +188,9 @@ static bool is_spared(const void *warned, const struct task_process_member *one)
 void node_terminate_all(const struct buf *warned)
 {
     task_process_terminate_except(is_spared, warned);
+    struct tree tree = read_tree();
+    for (size_t i = 0; i < tree.count; i++)
+        if (is_spared(warned, &tree.items[i]))
+            kill(tree.items[i].pid, SIGCONT);
+    free_tree(&tree);
 }

@@ -89,10 +89,18 @@ static void warn_tasks(const struct node *node, struct node_step *step)
     if (step->kill_ms > 0)
         return;
     step->kill_ms = node_now_ms() + 1000 * (int64_t)SLURM_KILL_WAIT_S;
-    if (node->is_ending)
+    if (node_is_in_grace(node))
         return;
     list_tasks(step, &step->warned);
-    node_signal_groups(&step->warned, false, SIGTERM);
+    node_terminate_groups(&step->warned);
+}
+
+// A new step may have the room of the tasks that have outlived their connection.
+static void kill_unlinked(const struct node *node)
+{
+    for (const struct node_step *step = node->steps; step != NULL; step = step->next)
+        if (step->link.fd < 0)
+            signal_tasks(step, SIGKILL);
 }
 
 // ---- room ----
@@ -117,6 +125,8 @@ static bool grant(struct node *node, struct node_step *step, const struct slurm_
     AUTO_FREE int64_t *tasks = mem_calloc(node->count, sizeof(*tasks));
     if (!slurm_place(&step->wish, free, node->count, tasks))
         return false;
+    if (tasks[0] > 0) // Open MPI starts this node's ranks by itself
+        kill_unlinked(node);
     struct words answer = {.arena = step->arena};
     step->held = arena_calloc(step->arena, node->count, sizeof(*step->held));
     for (size_t i = 0; i < node->count; i++) {
@@ -281,6 +291,8 @@ static void become_task(const struct node *node, const struct node_step *step, s
 static void start_tasks(struct node *node, struct node_step *step, uint32_t first)
 {
     int64_t count = words_get_number(&step->spec, "tasks");
+    if (step->role == NODE_STEP)
+        kill_unlinked(node);
     step->first = first;
     step->is_terminal = words_get(&step->spec, "rows") != NULL;
     errno = E2BIG;
@@ -356,7 +368,7 @@ static void take_signal(const struct node *node, struct node_step *step,
     int signal = (int)frame->task;
     if (signal == SIGTERM && frame->size > 0)
         warn_tasks(node, step);
-    else if (signal == SIGTERM && node->is_ending) // the tasks have had theirs
+    else if (signal == SIGTERM && node_is_in_grace(node)) // the tasks have had theirs
         return;
     else if (step->role != NODE_STEP && step->running > 0)
         sigqueue(step->tasks[0].pid, signal, (union sigval){0});
@@ -391,6 +403,7 @@ static void take_frame(struct node *node, struct node_step *step, const struct s
     } else if (frame->type == SLURM_BROKEN) {
         node->has_broken_step = true;
         node->hears_of_end = true;
+        node->has_lost_daemon |= frame->task == 1;
     } else if (frame->type == SLURM_END) {
         node->hears_of_end = true;
         node->is_out_of_time |= frame->task == 1;
@@ -445,7 +458,7 @@ static bool outlives_link(const struct node *node, struct node_step *step)
 {
     if (step->role != NODE_STEP || step->running == 0)
         return false;
-    // A killed srun takes its tasks along, since the next step may get their room.
+    // A killed srun takes its tasks along, unless its end looks like a loss.
     if (!step->link.is_lost && !node->is_ending && step->kill_ms == 0)
         return false;
     slurm_link_close(&step->link);

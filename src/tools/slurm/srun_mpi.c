@@ -14,13 +14,6 @@
 #include "mpirun/mpirun.h"
 #include "slurm/submit.h"
 
-bool slurm_is_mpi_daemon(const char *program)
-{
-    const char *name = basename(program);
-    return strcmp(name, "hydra_pmi_proxy") == 0 || strcmp(name, "orted") == 0 ||
-           strcmp(name, "prted") == 0;
-}
-
 int slurm_find_mpi(const struct slurm *s, const char *program, struct mpirun_mpi *ret_mpi,
                    struct error *err)
 {

@@ -177,11 +177,11 @@ static void end_task(struct tasks *t, size_t index, int status)
 }
 
 // This cannot wait for the step's end, because the script may kill srun before that.
-static void pass_on_break(struct tasks *t)
+static void pass_on_break(struct tasks *t, bool has_lost_daemon)
 {
     if (t->room == NULL)
         return;
-    slurm_link_send(t->room, SLURM_BROKEN, 0, NULL, 0);
+    slurm_link_send(t->room, SLURM_BROKEN, has_lost_daemon, NULL, 0);
     slurm_link_flush(t->room);
 }
 
@@ -211,7 +211,7 @@ static void lose_part(struct tasks *t, struct slurm_part *part)
     slurm_link_close(&part->link);
     // The job ends with a step of daemons. mpiexec may have ranks of its own, and may exit with 0.
     if (t->step != NULL && slurm_is_mpi_daemon(t->s->options.words.items[0]))
-        pass_on_break(t);
+        pass_on_break(t, true);
     if (t->running > 0 && !t->has_killed)
         end_step(t, arena_printf(arena, ", because it has lost %s", part->name));
 }
@@ -228,7 +228,7 @@ static int take_frames(struct tasks *t, struct slurm_part *part, struct error *e
         if (frame.type == SLURM_TAKEN)
             part->has_input = false;
         if (frame.type == SLURM_BROKEN)
-            pass_on_break(t);
+            pass_on_break(t, false);
         if (frame.type == SLURM_NOTICE)
             write_all(STDERR_FILENO, frame.data, frame.size);
         if (task == NULL || task->has_ended)

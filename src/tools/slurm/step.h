@@ -76,7 +76,8 @@ enum slurm_frame_type {
     SLURM_EXIT,   // the status of waitpid, as a text
     SLURM_NOTICE, // a line for srun's own standard error
     // From a node that is told to end while tasks run there. srun passes it on to the first node.
-    // An earlier release ignores it.
+    // srun also sends it, with `task` 1, when it loses a daemon of MPI. An earlier release ignores
+    // it.
     SLURM_BROKEN,
     // From a first node that is ending, to each srun that holds room. srun passes it on to the
     // step's nodes, which end too. `task` is 1 at the time limit. An earlier release ignores it.
@@ -153,6 +154,8 @@ void slurm_set_limits(const struct words *spec);             // as far as the ha
 void slurm_put_devices(const struct words *of_job, const char *list, struct words *environment);
 // Like open, but a file that is to be created gets its folders, too. Returns -errno.
 int slurm_open(const char *path, int flags);
+// Whether this is a daemon of mpiexec. Its step needs all of its job, whatever the variables say.
+bool slurm_is_mpi_daemon(const char *program);
 
 // ---- placement (step_place.c) ----
 

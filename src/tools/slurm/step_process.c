@@ -105,3 +105,10 @@ int slurm_open(const char *path, int flags)
     fd = open(path, flags, 0666);
     return fd >= 0 ? fd : -errno;
 }
+
+bool slurm_is_mpi_daemon(const char *program)
+{
+    const char *name = basename(program);
+    return strcmp(name, "hydra_pmi_proxy") == 0 || strcmp(name, "orted") == 0 ||
+           strcmp(name, "prted") == 0;
+}

@@ -136,8 +136,6 @@ int slurm_step_connect(const struct slurm_step *step, size_t node, struct slurm_
 int slurm_step_get_room(struct slurm_step *step, struct error *err);
 struct words slurm_step_variables(const struct slurm_step *step); // of its tasks
 
-// Whether mpiexec is starting its daemon. That needs all of its job, whatever the variables say.
-bool slurm_is_mpi_daemon(const char *program);
 struct mpirun_mpi;
 // Returns 1 if `program` is an MPI program.
 int slurm_find_mpi(const struct slurm *s, const char *program, struct mpirun_mpi *ret_mpi,
