@@ -348,6 +348,8 @@ def test_commands_tell_of_a_job_that_a_restore_holds(cluster):
     assert mesos(["job", "logs", failed]).strip() == "once"
     assert b"No output of it is known: pending, is held by a restore, and may have run" in mesos.run(["job", "logs", number]).stderr
     wait_for(lambda: b"$ mesos job info run:" + number.encode() in mesos.run(["status"]).stdout, 30, "the warning")
+    remedy = b" ".join(mesos.run(["status"]).stdout.split())
+    assert b"also those that a user holds" in remedy and b"only an admin can release" in remedy
     done = mesos.run(["job", "release", number])
     assert done.returncode == 0 and b"first tasks may still return" in done.stderr
 

@@ -296,6 +296,7 @@ def test_old_instances_are_not_judged_by_the_check_of_a_stopped_update(day, agen
     day.deploy(old + "cmd: sleep 1000")
     day.cli("app deploy " + day.write("bad.yaml", old + "cmd: exit 3\nhealthChecks: [{protocol: MESOS_TCP}]"))
     wait_for(lambda: "Last failure" in day.cli("app info web"), what="the failure")
+    assert "both need --force" in day.cli("app info web")
     day.marathon.ask("DELETE", "/v2/deployments/%s?force=true" % day.marathon.get("/v2/deployments")[0]["id"])
     text = day.cli("app info web")
     assert re.search(" - +earlier\n", text) and "not healthy" not in text and "Each replacement gets it" in text

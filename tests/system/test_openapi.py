@@ -74,6 +74,8 @@ def test_schemas_are_served_and_printed(marathon):
 
 CONTAINER = {"name": "c", "exec": {"command": {"shell": "x"}}}
 SCHEDULE = {"id": "a", "cron": "1 1 1 1 *"}
+# That warning is about the cluster, and not about the definition.
+NO_AGENTS = re.compile(r'299 - "The job.s runs cannot start: the cluster has no agents\. [^.]* s"')
 BASES = {
     "app": ("/v2/apps?dryRun=true", {"id": "/a", "cmd": "x"}),
     "pod": ("/v2/pods?dryRun=true", {"id": "/p", "containers": [CONTAINER]}),
@@ -131,7 +133,7 @@ def test_schemas_and_service_agree(marathon):
     wrong = []
     for (name, value, is_good), complaint in zip(rows, complaints, strict=True):
         answer = marathon.ask("POST", BASES[name][0], value)
-        is_taken = answer.status < 300 and answer.headers.get("Warning") is None
+        is_taken = answer.status < 300 and NO_AGENTS.sub("", answer.headers.get("Warning", "")) == ""
         if not is_good == is_taken == (complaint is None):
             wrong.append((value, answer.text, complaint))
     assert not wrong, "\n".join(map(str, wrong))

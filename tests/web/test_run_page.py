@@ -3,6 +3,7 @@
 
 import os
 
+import cli as command_line
 import looks
 from harness import request, wait_for
 from marathon_service import Marathon
@@ -160,3 +161,19 @@ def test_a_submitter_cancels_her_own_run(cluster, master, pages):
     page.wait("![...document.querySelectorAll('button')].some((one) => one.textContent === 'Release…')")
     press(page, "Release", "dialog[open]")
     page.wait_text("No element is held that you may release.")
+
+
+def test_release_tells_of_a_failure_after_the_backup(cluster, master, agent, pages):
+    service = Marathon(cluster, master).start()
+    mesos, backup = command_line.Cli(cluster, master), cluster.path("backup.db")
+    number = submit(service, "exit 1", hold=True)
+    mesos(["group", "backup", "--service=" + service.address, backup])
+    act(service, number, "release")
+    wait_ended(service, number)
+    service.kill()
+    mesos(["group", "restore", "--yes", "--marathon", "--work-dir=" + service.flags["work_dir"], backup])
+    service.start()
+    wait_for(lambda: "has failed" in elements(service, number)[0].get("message", ""), 30, "the failure")
+    page = pages(service, "/#/runs/%d" % number)
+    press(page, "Release")
+    page.wait_text("(Is held: A task of it has failed on", "document.querySelector('#asked-elements')")

@@ -255,7 +255,9 @@ static void note_end(struct listing *l, const struct json_tree *task)
     const struct newer_end end = {.agent_id = agent_id,
                                   .host =
                                       agent != NULL ? json_tree_text(agent, "hostname") : agent_id,
-                                  .has_failed = doc_is(task, "state", "TASK_FAILED")};
+                                  .has_failed = doc_is(task, "state", "TASK_FAILED"),
+                                  .has_never_run = doc_is(task, "state", "TASK_ERROR") ||
+                                                   doc_is(task, "state", "TASK_DROPPED")};
     runs_note_newer(l->m, json_tree_text(task, "id"), &end);
 }
 

@@ -332,14 +332,16 @@
     K(APP_DOWN_AGENT_AWAY, "app_down_agent_away", CRITICAL, "app",                                 \
       "{0} is down, with none of {2} instances ready, since an agent with its tasks or volumes "   \
       "is away.",                                                                                  \
-      "Find that agent with `mesos agent list`, and start it. Only if it will never return, use "  \
-      "`mesos agent gone`. That cannot be undone, and its instances get new, empty volumes.",      \
+      "Find that agent with `mesos agent list`, and start or reactivate it. Only if it will "      \
+      "never return, use `mesos agent gone`. That cannot be undone, and its instances get new, "   \
+      "empty volumes.",                                                                            \
       "mesos app info {0}")                                                                        \
     K(APP_SHORT_AGENT_AWAY, "app_short_agent_away", WARNING, "app",                                \
       "{0} has only {1} of {2} instances ready, since an agent with its tasks or volumes is "      \
       "away.",                                                                                     \
-      "Find that agent with `mesos agent list`, and start it. Only if it will never return, use "  \
-      "`mesos agent gone`. That cannot be undone, and its instances get new, empty volumes.",      \
+      "Find that agent with `mesos agent list`, and start or reactivate it. Only if it will "      \
+      "never return, use `mesos agent gone`. That cannot be undone, and its instances get new, "   \
+      "empty volumes.",                                                                            \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_AGENT_CLOSED, "app_down_agent_closed", CRITICAL, "app",                             \
       "{0} is down, with none of {2} instances ready, since a volume of it is on {3}, which is "   \
@@ -467,7 +469,9 @@
     K(RUN_HELD_BY_RESTORE, "run_held_by_restore", WARNING, "run",                                  \
       "Run {0} of {1} has elements that a restore holds. They may have run after the backup.",     \
       "Find out whether they have. Once all agents are back, `mesos job release` starts them, "    \
-      "perhaps for the second time. `mesos job hold` keeps them held, without this warning. "      \
+      "perhaps for the second time. It starts all held elements of the run, also those that a "    \
+      "user holds. `mesos job hold` holds all that wait, without this warning; only an admin can " \
+      "release an admin's hold. "                                                                  \
       "`mesos job cancel` gives the run up, and also ends its running elements.",                  \
       "mesos job info run:{0}")                                                                    \
     K(AGENT_RESTS, "agent_rests", WARNING, "agent",                                                \
@@ -475,9 +479,9 @@
       "Mend what fails there. Then `mesos agent wake` gives it work again.",                       \
       "mesos agent rests")                                                                         \
     K(AGENT_RESTS_FROM, "agent_rests_from", WARNING, "agent",                                      \
-      "Agent {0} rests from {2}, whose tasks fail or cannot start there.", \
-      "Mend what fails there, or a wrong path of that work. Then `mesos agent wake` gives the " \
-      "agent work again.",                       \
+      "Agent {0} rests from {2}, whose tasks fail or cannot start there.",                         \
+      "Mend what fails there, or a wrong path of that work. Then `mesos agent wake` gives the "    \
+      "agent work again.",                                                                         \
       "mesos agent rests")
 
 // What `mesos status` finds while it asks.

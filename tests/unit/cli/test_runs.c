@@ -13,6 +13,7 @@
 
 #include "base/text.h"
 #include "cli/cli_lines.h"
+#include "cli/service/cli_app.h"
 #include "cli/service/cli_runs.h"
 
 static struct cli cli;
@@ -135,6 +136,29 @@ static void paths_are_those_of_the_service(void **state)
     assert_null(cli_run_output_path(&cli, parse("{`stderr`:`e`}"), element, false));
 }
 
+static void a_pending_element_gets_no_wrong_file(void **state)
+{
+    (void)state;
+    struct error err = {0};
+    const struct json_tree *element = parse("{`state`:`PENDING`}");
+    const struct json_tree *run = parse("{`user`:`root`,`submitted`:9e12,`stdout`:`/no/out-%N`}");
+    assert_true(cli_run_open_output(run, element, "/etc/passwd", &err) < 0);
+    assert_non_null(strstr(err.text, "older than the run"));
+    const char *path = cli_run_output_path(&cli, run, element, false);
+    assert_true(cli_run_open_output(run, element, path, &err) < 0);
+    assert_non_null(strstr(err.text, "/no/out-%N, with its host in place of %N"));
+}
+
+static void a_drain_is_not_told_as_a_loss(void **state)
+{
+    (void)state;
+    assert_string_equal(
+        cli_app_name_lack(cli.arena, parse("{`reason`:`AgentMaintenance`,`declined`:1}")),
+        "a drain or maintenance keeps it out on 1 agent (AgentMaintenance)");
+    const struct json_tree *why = parse("{`reason`:`NoCorrespondingReservationFound`}");
+    assert_non_null(strstr(cli_app_name_lack(cli.arena, why), "there is no reservation for it"));
+}
+
 static void output_becomes_lines_of_json(void **state)
 {
     (void)state;
@@ -181,6 +205,8 @@ int main(void)
         cmocka_unit_test(errors_are_told_apart),
         cmocka_unit_test(a_sample_is_called_one),
         cmocka_unit_test(paths_are_those_of_the_service),
+        cmocka_unit_test(a_pending_element_gets_no_wrong_file),
+        cmocka_unit_test(a_drain_is_not_told_as_a_loss),
         cmocka_unit_test(output_becomes_lines_of_json),
         cmocka_unit_test(every_command_takes_json),
         cmocka_unit_test(the_setting_reaches_no_further_command),

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The troubles of apps, jobs, runs and resting agents: each is named, its remedy ends it, and
-// ordinary work raises none. Also /v1/stakes.
+// The troubles of apps, jobs, runs and resting agents, their remedies, quiet work, and /v1/stakes.
 
 #include "marathon/inspection.h"
 #include "marathon/instances/node_list.h"
@@ -229,6 +228,7 @@ static void a_closed_agent_with_a_volume_is_named(void **state)
     w.agents[0].is_deactivated = true;
     world_end_task(&w, &w.tasks[0], TASK(KILLED));
     play(&w, 35);
+    world_turn(&w, 100); // a long pause between two inspections
     NAMES(&w, "app_down_agent_closed /db");
     expect_json(&w, list(&w), "{'troubles':[{'values':['0','1','a0','a0']}]}");
     w.agents[0].is_deactivated = false;

@@ -471,6 +471,24 @@ static void test_a_failure_after_the_backup_is_told(void **state)
     story_end(&s);
 }
 
+static void test_a_task_that_never_ran_has_no_end(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v1/runs", "{'hold':true,'run':{'cmd':'x','cpus':0.1}}", 201);
+    story_save(&s);
+    w->holds_tasks = true;
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    world_end_task(w, &w->tasks[0], TASK(ERROR));
+    story_pass(&s, 2);
+    story_restore(&s);
+    assert_string_equal(show_elements(&s), "H");
+    assert_null(strstr(show(&s, "/v1/runs?embed=elements"), "A task of it"));
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    assert_string_not_equal(w->tasks[w->task_count - 1].id, w->tasks[0].id);
+    story_end(&s);
+}
+
 static void test_a_restore_hides_no_hold_of_a_user(void **state)
 {
     struct story s;
@@ -723,6 +741,7 @@ int main(void)
         WITH(backup, test_what_the_master_has_forgotten_is_held),
         WITH(backup, test_a_restores_hold_is_a_trouble),
         WITH(backup, test_a_failure_after_the_backup_is_told),
+        WITH(backup, test_a_task_that_never_ran_has_no_end),
         WITH_BOTH(test_no_number_is_given_twice),
         WITH(plain_copy, test_a_restart_is_no_restore),
         WITH_BOTH(test_a_retry_since_the_backup_goes_on),

@@ -4,7 +4,7 @@
 import { html } from '../lib.js';
 import { getJson } from '../data.js';
 import { date } from '../format.js';
-import { t } from '../words.js';
+import { said, t } from '../words.js';
 import { hasAll, isSame, listOf } from '../parts/ask.js';
 import { FAILED_STATES, REASONS, idOf, reasonOf } from './run_words.js';
 
@@ -118,7 +118,8 @@ const sayFollowers = ({ waiting, cancelled, isCut }) => html`
 /** @type {(path: string, query: object) => Promise<Chosen>} */
 async function readElements(path, query) {
   const { matched, rows } = await getJson(`${path}/elements`, { ...query, limit: ELEMENTS_MAX });
-  return { count: matched, elements: rows.map((/** @type {Element} */ one) => ({ index: one.index, attempt: one.attempt, ended: one.ended, reason: reasonOf(one) })) };
+  const elements = rows.map((/** @type {Element} */ one) => ({ index: one.index, attempt: one.attempt, ended: one.ended, reason: reasonOf(one), message: one.message }));
+  return { count: matched, elements };
 }
 
 /** @type {(shown: Chosen) => {indices?: string}} what limits an action to the elements that were read, if those are all */
@@ -145,12 +146,15 @@ export const failuresOf = (run, path) => ({
     ${sayUnlimited({ count, elements })}${sayFollowers(followers)}`,
 });
 
+/** @type {(one: Element) => string} after a restore, only the message may tell that it has run */
+const tellHold = ({ reason, message }) => (message ? `${REASONS[reason]}: ${said(message)}` : REASONS[reason]);
+
 /** @type {(run: Run, path: string, isAdmin: boolean) => Subject} */
 export const holdsOf = (run, path, isAdmin) => ({
   read: () => readElements(path, heldFor(isAdmin)),
   covers: (shown, present) => areUnchanged(shown, present) && (present.count > 0 || shown.count === 0),
   say: ({ count, elements }) => html`
-    <p id="asked-elements">${listOf(elements.map((/** @type {Element} */ one) => `${idOf(run, one.index)} (${REASONS[one.reason]})`), count)}</p>
+    <p id="asked-elements">${listOf(elements.map((/** @type {Element} */ one) => `${idOf(run, one.index)} (${tellHold(one)})`), count)}</p>
     ${count === 0 && html`<p class="problem">${t('No element is held that you may release.')}</p>`}
     ${sayUnlimited({ count, elements })}`,
 });

@@ -275,7 +275,7 @@ static const struct node *find_closed_agent(const struct app *app)
             continue;
         nodes_renew(app->marathon);
         const struct node *node = nodes_find(app->marathon, agent_id);
-        if (node != NULL && node->is_closed && nodes_are_current(app->marathon))
+        if (node != NULL && node->is_closed && nodes_are_known(app->marathon))
             return node;
     }
     return NULL;

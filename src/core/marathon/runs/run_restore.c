@@ -294,8 +294,9 @@ static void note_newer_end(const struct named_task *task, const struct newer_end
                         : mem_printf("A task of it has ended on %s after the backup", end->host);
     struct element *e = run_change(task->run, task->position);
     e->launches = (uint32_t)task->launch;
-    run_set_note(task->run, &e->place, task->rank == 0 ? place : NULL);
-    run_set_note(task->run, &e->message, message);
+    run_set_note(task->run, &e->place, task->rank == 0 && !end->has_never_run ? place : NULL);
+    if (!end->has_never_run)
+        run_set_note(task->run, &e->message, message);
 }
 
 // A launch that is counted gives the next task another id. Its own tasks count as given up.

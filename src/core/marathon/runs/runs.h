@@ -29,6 +29,7 @@ bool runs_is_newer(const struct marathon *m, const char *task_id);    // than it
 struct newer_end {
     const char *agent_id, *host;
     bool has_failed;
+    bool has_never_run;
 };
 // For a task that is no instance. If it is newer, its element is held. `end` is NULL if the task
 // may still run.

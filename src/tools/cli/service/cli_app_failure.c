@@ -125,7 +125,8 @@ void cli_app_warn_of_replacements(struct cli *cli, const struct app_view *view)
     if (has_failed && view->ready == 0 && view->outdated > 0)
         cli_field(cli, "Warning",
                   "The current definition has failed, and no instance is ready with it. Each "
-                  "replacement gets it, until you deploy another or use `mesos app rollback`.");
+                  "replacement gets it, until you deploy another or use `mesos app rollback`. "
+                  "While a deployment runs, both need --force.");
 }
 
 // ---- during a wait ----

@@ -62,8 +62,8 @@ const char *cli_app_name_lack(struct arena *arena, const struct json_tree *why)
     static const char *const lacks[][2] = {
         {"UnfulfilledRole", "the resources belong to another role"},
         {"UnfulfilledConstraint", "its constraints are not met"},
-        {"NoCorrespondingReservationFound", "its volumes are not found"},
-        {"AgentMaintenance", "maintenance is near"},
+        {"NoCorrespondingReservationFound", "there is no reservation for it"},
+        {"AgentMaintenance", "a drain or maintenance keeps it out"},
         {"InsufficientCpus", "too few CPUs are free"},
         {"InsufficientMemory", "too little memory is free"},
         {"InsufficientDisk", "too little disk is free"},

@@ -55,7 +55,7 @@ static void put_letter(const struct json_tree *run, const struct json_tree *elem
     if (letter == 'x' || letter == 'u')
         buf_puts(out, json_tree_text(run, letter == 'x' ? "name" : "user"));
     else if (letter == 'N')
-        buf_puts(out, host != NULL && host->text != NULL ? host->text : "");
+        buf_puts(out, host != NULL && host->text != NULL ? host->text : "%N");
     else if (letter == 'A')
         buf_printf(out, "%0*lld", width, (long long)json_tree_integer(run, "number"));
     else if (letter == 'j' || letter == 'a')
@@ -98,12 +98,17 @@ const char *cli_run_output_path(struct cli *cli, const struct json_tree *run,
 }
 
 // A run may name any path. So a file counts only if the run's user owns it, and it is not older
-// than the element.
+// than the element. A pending element has neither a start nor hosts.
 int cli_run_open_output(const struct json_tree *run, const struct json_tree *element,
                         const char *path, struct error *err)
 {
     const struct passwd *user = getpwnam(json_tree_text(run, "user"));
+    double since_ms = json_tree_has(element, "started") ? json_tree_number(element, "started")
+                                                        : json_tree_number(run, "submitted");
     struct stat file;
+    if (!json_tree_has(element, "hosts") && strstr(path, "%N") != NULL)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "look for the file %s, with its host in place of %%N", path);
     if (stat(path, &file) < 0)
         return error_set(err, CLI_ERROR_FAILED, "it is in the file %s, which this machine lacks",
                          path);
@@ -115,7 +120,7 @@ int cli_run_open_output(const struct json_tree *run, const struct json_tree *ele
         return error_set(err, CLI_ERROR_FAILED,
                          "it is in the file %s, and that of this machine is not the run's user's",
                          path);
-    if ((double)file.st_mtime + CLOCKS_APART_S < json_tree_number(element, "started") / 1000)
+    if ((double)file.st_mtime + CLOCKS_APART_S < since_ms / 1000)
         return error_set(err, CLI_ERROR_FAILED,
                          "it is in the file %s, and that of this machine is older than the run",
                          path);
