@@ -436,7 +436,10 @@ static void take_message(struct one_task *t, const ProtobufCBinaryData *data)
         start(t);
     if (task_message_read(data->data, data->len, TASK_MESSAGE_USE, NULL, 0))
         report_use(t);
-    if (t->phase != TASK_RUNS || !task_signal_read(data->data, data->len, &signal))
+    if (!task_signal_read(data->data, data->len, &signal))
+        return;
+    // Other processes may outlive the first for the grace period.
+    if (t->phase != TASK_RUNS && !(t->phase == TASK_SWEEPS && signal.is_for_all))
         return;
     log_info("Sending signal %d to %s %d", signal.number,
              signal.is_for_all ? "process tree at pid" : "pid", (int)e->pid);

@@ -69,6 +69,17 @@ def test_signal_requeue_cancel(cluster):
     assert [(one["state"], one["cancelledBy"]) for one in wait_ended(service, number)] == [("CANCELLED", "ann")]
 
 
+def test_a_signal_reaches_what_outlives_the_first_process(cluster):
+    service, folder = start(cluster)
+    command = "(trap '' TERM; echo begun; while kill -0 $$; do sleep 0.1; done; echo alone; sleep 1000); true"
+    number = submit(service, command, {"taskKillGracePeriodSeconds": 600}, workDir=str(folder), stdout="out")
+    wait_for_text(folder / "out", "begun")
+    act(service, number, "cancel")
+    wait_for_text(folder / "out", "alone")
+    assert act(service, number, "signal", signal="KILL", to="all") == 1
+    assert [one["state"] for one in wait_ended(service, number)] == ["CANCELLED"]
+
+
 def test_several_nodes(cluster):
     """Each run needs two of three agents whole. Its ranks wait for each other, so a run with one place would never end."""
     service, folder = start(cluster, agents=3)
