@@ -489,6 +489,24 @@ static void test_a_task_that_never_ran_has_no_end(void **state)
     story_end(&s);
 }
 
+static void test_a_rank_that_never_ran_hides_no_other(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 2);
+    change(&s, "POST", "/v1/runs", "{'hold':true,'nodes':2,'run':{'cmd':'x','cpus':0.1}}", 201);
+    story_save(&s);
+    w->holds_tasks = true;
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    assert_int_equal(w->task_count, 2);
+    world_end_task(w, &w->tasks[0], TASK(ERROR));
+    world_end_task(w, &w->tasks[1], TASK(FAILED));
+    story_pass(&s, 2);
+    story_restore(&s);
+    assert_string_equal(show_elements(&s), "H");
+    assert_non_null(strstr(show(&s, "/v1/runs?embed=elements"), "A task of it has"));
+    story_end(&s);
+}
+
 static void test_a_restore_hides_no_hold_of_a_user(void **state)
 {
     struct story s;
@@ -742,6 +760,7 @@ int main(void)
         WITH(backup, test_a_restores_hold_is_a_trouble),
         WITH(backup, test_a_failure_after_the_backup_is_told),
         WITH(backup, test_a_task_that_never_ran_has_no_end),
+        WITH(backup, test_a_rank_that_never_ran_hides_no_other),
         WITH_BOTH(test_no_number_is_given_twice),
         WITH(plain_copy, test_a_restart_is_no_restore),
         WITH_BOTH(test_a_retry_since_the_backup_goes_on),

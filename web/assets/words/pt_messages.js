@@ -120,6 +120,7 @@ export default {
   'The state was restored, and it may have run after the backup': 'O estado foi restaurado, e pode ter rodado depois do backup',
   'A task of it has failed on {0} after the backup': 'Uma tarefa sua falhou em {0} depois do backup',
   'A task of it has ended on {0} after the backup': 'Uma tarefa sua terminou em {0} depois do backup',
+  'A task of it has been launched after the backup': 'Uma tarefa sua foi lançada depois do backup',
   'The run cannot start: one element exceeds its user\'s limit. It waits until an admin raises that limit': 'A execução não pode começar: um elemento excede o limite do usuário. Ela espera até que um administrador aumente esse limite',
   'The run cannot start: it begins after the end of its reservation. It waits until one of them is changed': 'A execução não pode começar: o início dela fica depois do fim da reserva. Ela espera até que um dos dois seja alterado',
   'The run cannot start: its time limit goes beyond the end of its reservation. It waits until one of them is changed': 'A execução não pode começar: o limite de tempo dela passa do fim da reserva. Ela espera até que um dos dois seja alterado',
