@@ -498,12 +498,12 @@ static void test_a_rank_that_never_ran_hides_no_other(void **state)
     w->holds_tasks = true;
     change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
     assert_int_equal(w->task_count, 2);
-    world_end_task(w, &w->tasks[0], TASK(ERROR));
-    world_end_task(w, &w->tasks[1], TASK(FAILED));
+    world_end_task(w, &w->tasks[1], TASK(ERROR));
+    world_end_task(w, &w->tasks[0], TASK(FAILED));
     story_pass(&s, 2);
     story_restore(&s);
     assert_string_equal(show_elements(&s), "H");
-    assert_non_null(strstr(show(&s, "/v1/runs?embed=elements"), "A task of it has"));
+    assert_non_null(strstr(show(&s, "/v1/runs?embed=elements"), "A task of it has been launched"));
     story_end(&s);
 }
 

@@ -289,8 +289,9 @@ void runs_reclaim(struct marathon *m, const struct newer_task *newer)
 static void note_newer_end(const struct named_task *task, const struct newer_end *end)
 {
     AUTO_FREE char *place = mem_printf("%s %s", end->agent_id, end->host);
-    AUTO_FREE char *message = mem_printf("A task of it has %s on %s after the backup",
-                                         end->has_failed ? "failed" : "ended", end->host);
+    AUTO_FREE char *message =
+        end->has_failed ? mem_printf("A task of it has failed on %s after the backup", end->host)
+                        : mem_printf("A task of it has ended on %s after the backup", end->host);
     struct element *e = run_change(task->run, task->position);
     bool is_only_task = task->run->nodes == 1 && task->launch == e->launches + 1;
     e->launches = (uint32_t)task->launch;
