@@ -233,6 +233,13 @@ def test_a_script_succeeds_although_its_user_has_terminated_a_step(slurm):
         scancel -s TERM $id; ended $id; states $id""") == "COMPLETED|0:0\n"
 
 
+def test_srun_passes_on_a_signal_for_the_script_that_it_has_replaced(slurm):
+    assert slurm.shell("""echo 'for s in USR1 USR2 HUP; do trap "echo $s >> heard" $s; done; touch began; until [ -e stop ]; do sleep 0.1; done' > step
+        id=$(submit -o out --wrap='exec srun sh step'); await 'ls began'
+        scancel -b -s USR1 $id; await 'grep USR1 heard'; scancel -f -s HUP $id; await 'grep HUP heard'
+        $MESOS -q job signal USR2 $id; await 'grep USR2 heard'; touch stop; ended $id; xargs < heard""", MESOS=MESOS) == "USR1 HUP USR2\n"
+
+
 @pytest.mark.parametrize("nodes, flags", [(1, ""), (2, ""), (2, "--all")])
 def test_a_script_does_not_succeed_after_its_first_node_has_cancelled_a_step(slurm, nodes, flags):
     assert slurm.shell("""echo 'trap "touch stop; exit 0" TERM; touch began.$SLURM_NODEID; until [ -e stop ]; do sleep 0.1; done' > step
@@ -428,7 +435,7 @@ export OMPI_MCA_hwloc_base_binding_policy=none PRTE_MCA_hwloc_default_binding_po
 srun ./program sum | grep sum
 mpirun.%s sh -c 'hostname; exec ./program sum' | grep -v rank | sort | uniq -c
 srun -N2 -n2 ./program status 1 5 >/dev/null 2>&1; echo $?
-trap : TERM; srun -N2 -n2 ./program signals >/dev/null 2>&1
+trap : TERM; timeout 1h srun -N2 -n2 ./program signals >/dev/null 2>&1
 END
         id=$(submit job.sh); await 'grep ready heard.0 && grep ready heard.1'; cat job.out
         scancel -s USR2 $id; await 'grep USR2 heard.0 && grep USR2 heard.1'
@@ -440,11 +447,22 @@ END
 @pytest.mark.root
 @pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")
 @pytest.mark.soak  # it waits for the grace period
-def test_ranks_hear_of_their_outer_steps_end_and_a_lost_daemon_ends_a_stubborn_script(cluster):
+def test_an_mpirun_that_its_steps_end_cuts_off_does_not_succeed(cluster):
+    """MPICH's mpirun exits with 0 if its ranks die of a signal that it has passed on."""
     with netns.Network():
-        output = SlurmCluster(cluster, 2, are_apart=True).shell("""mpicc.mpich -o program %s/mpi_program.c; export UCX_TLS=self,sm
-        echo '[ $SLURM_PROCID = 1 ] || exec mpirun.mpich -n 2 ./program signals; until grep -q ready heard.0 && grep -q ready heard.1; do sleep 0.1; done; exit 1' > step
-        ended $(submit -N2 -o out --wrap='srun -K sh step'); xargs < heard.0; xargs < heard.1; rm heard.*
-        id=$(submit -N2 -o out --wrap='echo ${MESOS_SLURM_NODES#*,} > last; trap : TERM; while :; do srun ./program signals; sleep 1; done')
-        await 'grep ready heard.0 && grep ready heard.1'; ss -K -tn dst $(tr ' ' : < last) > /dev/null; ended $id; states $id""" % HERE, 120)
-    assert lines(output) == ["ready TERM saved"] * 2 + ["FAILED|0:9"]
+        assert SlurmCluster(cluster, 2, are_apart=True).shell("""mpicc.mpich -o program %s/mpi_program.c; export UCX_TLS=self,sm
+        echo '[ $SLURM_PROCID = 1 ] || exec mpirun.mpich -n 2 ./program wait; until [ $(grep -c process out) = 2 ]; do sleep 0.1; done' > step
+        id=$(submit -N2 -o out --wrap='srun --wait=1 sh step'); ended $id; states $id""" % HERE, 120) == "FAILED|137:0\n"
+
+
+@pytest.mark.root
+@pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")
+@pytest.mark.soak  # it waits for the grace period
+@pytest.mark.parametrize("before", [":", "kill $(cat pid); await 'ls heard'"], ids=["running", "told to end"])
+def test_a_lost_daemon_ends_a_stubborn_script(cluster, before):
+    with netns.Network():
+        assert SlurmCluster(cluster, 2, are_apart=True).shell("""
+        echo 'trap "touch heard" TERM; touch began.$SLURM_PROCID; while :; do sleep 0.1; done' > step
+        id=$(submit -N2 -o out --wrap='echo $MESOS_SLURM_PID > pid; echo ${MESOS_SLURM_NODES#*,} > last; trap : TERM
+        while :; do srun --mpi=pmi2 sh step; sleep 1; done'); await 'ls began.0 began.1'; %s
+        ss -K -tn dst $(tr ' ' : < last) > /dev/null; ended $id; states $id""" % before, 60) == "FAILED|0:9\n"

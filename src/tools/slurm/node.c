@@ -420,8 +420,9 @@ static void send_signal(struct node *node, enum slurm_target target, int signal)
         return;
     }
     if (target == SLURM_TO_SCRIPT) {
+        // The script may have become srun, which passes on only what its node has queued.
         if (node->script > 0)
-            kill(node->script, signal);
+            sigqueue(node->script, signal, (union sigval){0});
         return;
     }
     AUTO_BUF struct buf groups = BUF_INIT;
@@ -473,7 +474,6 @@ static void follow_other_node(struct node *node)
         return;
     terminate(node, node->is_out_of_time);
     node->echo_ends_ms = node->grace_ends_ms;
-    node->kills_after_grace = node->has_lost_daemon;
 }
 
 // A second SIGTERM for the same end could interrupt a program that saves its work.
@@ -603,7 +603,7 @@ static void serve(struct node *node, int signals, int listener)
         node_steps_run(node, items + ARRAY_COUNT(own));
         take_signals(node, signals, accepts);
         follow_other_node(node);
-        if (node->kills_after_grace && !node_is_in_grace(node))
+        if (node->kill_ms > 0 && node_now_ms() >= node->kill_ms)
             task_process_signal_all(SIGKILL, NULL);
         if (is_young && !node->is_over)
             node_memory_watch(&memory);

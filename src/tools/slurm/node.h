@@ -34,16 +34,15 @@ struct node {
     pid_t script; // 0 once it has ended
     bool is_over; // the script has ended, with `status`
     int status;
-    bool has_broken_step;   // a node that was told to end has cancelled or refused a step
-    bool is_ending;         // this one was told so
-    bool hears_of_end;      // an srun has said that another one was
-    int64_t echo_ends_ms;   // it has ended for that; until then, its own SIGTERM is no news
-    int64_t grace_ends_ms;  // of its last SIGTERM to all
-    bool has_lost_daemon;   // an srun has said that of MPI
-    bool kills_after_grace; // it has ended for that, of which its executor knows nothing
-    bool waits_for_mpi;     // ranks ran here when it was told to end
-    bool is_out_of_time;    // the job's time limit has ended it
-    int notes;              // the script's standard error
+    bool has_broken_step;  // a node that was told to end has cancelled or refused a step
+    bool is_ending;        // this one was told so
+    bool hears_of_end;     // an srun has said that another one was
+    int64_t echo_ends_ms;  // it has ended for that; until then, its own SIGTERM is no news
+    int64_t grace_ends_ms; // of its last SIGTERM to all
+    int64_t kill_ms;       // when it kills all, since an srun has lost a daemon of MPI; 0: none has
+    bool waits_for_mpi;    // ranks ran here when it was told to end
+    bool is_out_of_time;   // the job's time limit has ended it
+    int notes;             // the script's standard error
 };
 
 int slurm_node_main(void);
@@ -96,10 +95,10 @@ void node_steps_free(struct node *node);
 // Signals the process `groups`, and appends and signals those of MPI's ranks: all on this node, or
 // those that descend from the groups. MPI's launchers are left out.
 void node_signal_groups(struct buf *groups, bool with_all_ranks, int signal);
-// The same with SIGTERM and SIGCONT, for the end of a step. An mpiexec among them gets SIGTERM if
-// it has ranks in another step.
+// The same with SIGTERM and SIGCONT, for the end of a step.
 void node_terminate_groups(struct buf *groups);
-// Sends SIGCONT to all processes, and SIGTERM to all but MPI's launchers and the `warned` groups.
+// Sends SIGCONT to all processes, and SIGTERM to all but MPI's launchers, a `timeout` that has
+// started one, and the `warned` groups.
 void node_terminate_all(const struct buf *warned);
 bool node_has_ranks(void);
 bool node_has_launchers(void);

@@ -158,39 +158,44 @@ void node_signal_groups(struct buf *groups, bool with_all_ranks, int signal)
     free_tree(&tree);
 }
 
-static bool has_helper(const struct tree *tree, size_t index)
-{
-    for (size_t i = index + 1; i < tree->count; i++)
-        if (tree->kinds[i] == HELPER && tree->items[i].parent == tree->items[index].pid)
-            return true;
-    return false;
-}
-
 void node_terminate_groups(struct buf *groups)
 {
     node_signal_groups(groups, false, SIGTERM);
     struct tree tree = read_tree();
-    for (size_t i = 0; i < tree.count; i++) {
-        if (!has_group(groups, tree.items[i].group))
-            continue;
-        if (has_helper(&tree, i)) // only this launcher can reach the ranks under its daemons
-            kill(tree.items[i].pid, SIGTERM);
-        kill(tree.items[i].pid, SIGCONT);
-    }
+    for (size_t i = 0; i < tree.count; i++)
+        if (has_group(groups, tree.items[i].group))
+            kill(tree.items[i].pid, SIGCONT);
     free_tree(&tree);
 }
 
-static bool is_spared(const void *warned, const struct task_process_member *one)
+// `timeout` would hand its SIGTERM to the launcher.
+static bool is_timeout_of_launcher(const struct tree *tree, pid_t pid)
 {
-    return has_group(warned, one->group) || is_launcher(one->pid);
+    char path[PATH_MAX];
+    for (size_t i = 0; i < tree->count; i++)
+        if (tree->kinds[i] == LAUNCHER && tree->items[i].parent == pid)
+            return strcmp(read_name(pid, path), "timeout") == 0;
+    return false;
+}
+
+struct ending {
+    struct tree tree;
+    const struct buf *warned;
+};
+
+static bool is_spared(const void *context, const struct task_process_member *one)
+{
+    const struct ending *ending = context;
+    return has_group(ending->warned, one->group) || is_launcher(one->pid) ||
+           is_timeout_of_launcher(&ending->tree, one->pid);
 }
 
 void node_terminate_all(const struct buf *warned)
 {
-    task_process_terminate_except(is_spared, warned);
-    struct tree tree = read_tree();
-    for (size_t i = 0; i < tree.count; i++)
-        if (is_spared(warned, &tree.items[i]))
-            kill(tree.items[i].pid, SIGCONT);
-    free_tree(&tree);
+    struct ending ending = {read_tree(), warned};
+    task_process_terminate_except(is_spared, &ending);
+    for (size_t i = 0; i < ending.tree.count; i++)
+        if (is_spared(&ending, &ending.tree.items[i]))
+            kill(ending.tree.items[i].pid, SIGCONT);
+    free_tree(&ending.tree);
 }

@@ -403,7 +403,8 @@ static void take_frame(struct node *node, struct node_step *step, const struct s
     } else if (frame->type == SLURM_BROKEN) {
         node->has_broken_step = true;
         node->hears_of_end = true;
-        node->has_lost_daemon |= frame->task == 1;
+        if (frame->task == 1 && node->kill_ms == 0) // the executor knows nothing of this end
+            node->kill_ms = node_now_ms() + 1000 * (int64_t)SLURM_KILL_WAIT_S;
     } else if (frame->type == SLURM_END) {
         node->hears_of_end = true;
         node->is_out_of_time |= frame->task == 1;

@@ -306,7 +306,7 @@ static void take_signal(struct tasks *t, int signals)
         take_ctrl_c(t);
     } else if (info.ssi_code != SI_USER || t->step == NULL ||
                info.ssi_pid != words_get_number(&t->s->environment, SLURM_PARENT)) {
-        // What the node sends has already reached the tasks.
+        // What the node sends without queueing it has already reached the tasks.
         signal_tasks(t, (int)info.ssi_signo);
     }
 }
