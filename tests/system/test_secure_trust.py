@@ -10,6 +10,7 @@ import re
 import signal
 import ssl
 import subprocess
+import time
 
 import pytest
 
@@ -213,12 +214,22 @@ def test_a_forgotten_agent_joins_again_with_its_job(secure, has_new_authority):
     assert ask_to_join(secure, used, "other").status == 200
     assert "used up" in join(used, "--again").stderr
     assert secure.mesos("admin", "agent", "list", "-q") == ""
+
+    def find_forgotten():
+        time.sleep(0.5)
+        done = secure.run("admin", "mesos", "status", "--timeout=20secs", "-o", "json")
+        return [(done.returncode, one) for one in json.loads(done.stdout)["troubles"] if one["kind"] == "agent_forgotten"]
+    if not has_new_authority:
+        (code, trouble), = wait_for(find_forgotten, 60, "the trouble")
+        assert code != 0 and trouble["subject"] == "127.0.0.1" and trouble["values"] == agents.split()
+        assert "cluster join --again" in trouble["remedy"]
     for _ in range(2):
         done = join(secure.token("agent"), "--again")
         assert done.returncode == 0, done.stderr
     wait_for(lambda: secure.mesos("admin", "agent", "list", "-q") == agents, 60, a1.door.read_log)
     open(secure.home("ann") + "/go", "w", encoding="utf-8").close()
     wait_for(lambda: secure.request("ann", "GET", "/v1/runs/1", to=secure.service).json()["state"] == "COMPLETED", 30, "its end")
+    wait_for(lambda: not find_forgotten(), 30, "the end of the trouble")
 
 
 def test_a_machine_that_a_restore_has_forgotten(secure, connect):

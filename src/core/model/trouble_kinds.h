@@ -331,17 +331,15 @@
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_AGENT_AWAY, "app_down_agent_away", CRITICAL, "app",                                 \
       "{0} is down, with none of {2} instances ready, since an agent with its tasks or volumes "   \
-      "is away.",                                                                                  \
-      "Find that agent with `mesos agent list`, and start or reactivate it. Only if it will "      \
-      "never return, use `mesos agent gone`. That cannot be undone, and its instances get new, "   \
-      "empty volumes.",                                                                            \
+      "is away: {3}.",                                                                             \
+      "Start or reactivate that agent. Only if it will never return, give its id ({4}) to "        \
+      "`mesos agent gone`. That cannot be undone, and its instances get new, empty volumes.",      \
       "mesos app info {0}")                                                                        \
     K(APP_SHORT_AGENT_AWAY, "app_short_agent_away", WARNING, "app",                                \
       "{0} has only {1} of {2} instances ready, since an agent with its tasks or volumes is "      \
-      "away.",                                                                                     \
-      "Find that agent with `mesos agent list`, and start or reactivate it. Only if it will "      \
-      "never return, use `mesos agent gone`. That cannot be undone, and its instances get new, "   \
-      "empty volumes.",                                                                            \
+      "away: {3}.",                                                                                \
+      "Start or reactivate that agent. Only if it will never return, give its id ({4}) to "        \
+      "`mesos agent gone`. That cannot be undone, and its instances get new, empty volumes.",      \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_AGENT_CLOSED, "app_down_agent_closed", CRITICAL, "app",                             \
       "{0} is down, with none of {2} instances ready, since a volume of it is on {3}, which is "   \
@@ -474,6 +472,14 @@
       "release an admin's hold. "                                                                  \
       "`mesos job cancel` gives the run up, and also ends its running elements.",                  \
       "mesos job info run:{0}")                                                                    \
+    K(AGENT_FORGOTTEN, "agent_forgotten", CRITICAL, "agent",                                       \
+      "The leading master does not know agent {0}, where the service has tasks. They count as "    \
+      "lost a minute after this began, or jobs in a secure cluster after 15 minutes. Jobs then "   \
+      "fail, and apps without volumes start elsewhere.",                                           \
+      "Start that machine and its agent. After a restore of a secure cluster's registry, run "     \
+      "`mesos cluster join --again` there as root, with a new token for agents; its tasks go "     \
+      "on. If you have removed the machine on purpose, this ends with its tasks.",                 \
+      "mesos agent list")                                                                          \
     K(AGENT_RESTS, "agent_rests", WARNING, "agent",                                                \
       "Agent {0} rests from all work, since many programs fail only there.",                       \
       "Mend what fails there. Then `mesos agent wake` gives it work again.",                       \

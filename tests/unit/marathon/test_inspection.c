@@ -106,8 +106,27 @@ static void an_app_whose_agent_is_away_is_named(void **state)
     world_lose_agent(&w, 0);
     play(&w, 35);
     NAMES(&w, "app_down_agent_away /web");
+    expect_json(&w, list(&w), "{'troubles':[{'values':['0','1','a0','a0']}]}");
     world_return_agent(&w, 0);
     play(&w, 1);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void an_agent_that_the_master_does_not_know_is_named(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web", "'cmd':'serve','instances':2");
+    play(&w, 5);
+    w.agents[0].is_forgotten = true;
+    restart(&w);
+    play(&w, 10);
+    NAMES(&w, "");
+    play(&w, 10);
+    NAMES(&w, "agent_forgotten a0");
+    w.agents[0].is_forgotten = false;
+    play(&w, 11);
     NAMES(&w, "");
     finish(&w);
 }
@@ -475,6 +494,7 @@ static void no_command_of_the_service_starts_or_ends_work(void **state)
                                            "mesos job info run:{0}",
                                            "mesos job logs job:{0} {1}",
                                            "mesos agent rests",
+                                           "mesos agent list",
                                            "mesos group status --marathon",
                                            "mesos group status --service={0}",
                                            "sudo systemctl start mesos-marathon"};
@@ -501,6 +521,7 @@ int main(void)
         cmocka_unit_test(an_app_without_room_is_named_until_an_agent_joins),
         cmocka_unit_test(an_unhealthy_app_is_named),
         cmocka_unit_test(an_app_whose_agent_is_away_is_named),
+        cmocka_unit_test(an_agent_that_the_master_does_not_know_is_named),
         cmocka_unit_test(a_closed_agent_with_a_volume_is_named),
         cmocka_unit_test(a_slow_start_is_named_only_after_ten_minutes),
         cmocka_unit_test(a_stuck_deployment_is_named_until_it_is_taken_back),

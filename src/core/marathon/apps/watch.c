@@ -102,6 +102,7 @@ struct look {
     size_t unproven; // those, and all of the current definition that are not ready
     size_t fresh_ready, old;
     size_t sick, away;
+    const struct instance *first_away;
     bool waits_by_design; // for a grace period or a trial to end
     bool is_looping;
 };
@@ -117,6 +118,8 @@ static void look_at_instance(const struct instance *i, int64_t proof, struct loo
     look->sick += i->state == INSTANCE_RUNNING && i->health == HEALTH_BAD;
     look->away += i->state == INSTANCE_UNREACHABLE;
     look->away += i->state == INSTANCE_SCHEDULED && reservation_agent_with_data(i) != NULL;
+    if (look->away > 0 && look->first_away == NULL)
+        look->first_away = i;
     bool is_young = !is_old && now - i->started_at < proof && now >= i->started_at;
     bool is_ready = instance_seems_ready(i);
     look->unproven += !is_old && (!is_ready || is_young);
@@ -281,6 +284,17 @@ static const struct node *find_closed_agent(const struct app *app)
     return NULL;
 }
 
+// Adds the host and the id of the agent that `i` waits for. The id stands for an unknown host.
+static void name_away_agent(const struct instance *i, struct trouble *trouble)
+{
+    bool has_task = i->state != INSTANCE_SCHEDULED;
+    const char *id = has_task ? i->agent_id : reservation_agent_with_data(i);
+    const struct node *node = nodes_find(i->marathon, id);
+    const char *host = node != NULL ? node->host : i->host;
+    trouble->values[2] = host != NULL ? host : id;
+    trouble->values[3] = id;
+}
+
 static void examine_shortage(struct findings *f, const struct app *app, const struct look *look)
 {
     static const enum trouble_kind kinds[][2] = {
@@ -309,6 +323,8 @@ static void examine_shortage(struct findings *f, const struct app *app, const st
     text_format(wanted, sizeof(wanted), "%zu", look->wanted);
     struct trouble trouble = {.kind = kinds[cause][look->ready > 0],
                               .values = {ready, wanted, tell_detail(app, cause)}};
+    if (cause == CAUSE_AWAY)
+        name_away_agent(look->first_away, &trouble);
     if (cause == CAUSE_AWAY && closed != NULL)
         trouble = (struct trouble){.kind = look->ready > 0 ? TROUBLE_APP_SHORT_AGENT_CLOSED
                                                            : TROUBLE_APP_DOWN_AGENT_CLOSED,

@@ -12,6 +12,7 @@
 #include "marathon/instances/freed.h"
 #include "marathon/instances/pod_tasks.h"
 #include "marathon/instances/reservation.h"
+#include "marathon/state/findings.h"
 #include "model/task_state.h"
 
 #define ASK_AGAIN_NS (10 * NS_PER_S) // reconcile again this soon after TASK_UNKNOWN
@@ -19,6 +20,7 @@
 #define ASK_PAUSE_MAX_NS (30 * NS_PER_S)
 #define UNKNOWN_MAX_NS (60 * NS_PER_S) // time for its agent to reach a new master
 #define LATE_MAX_NS (900 * NS_PER_S)   // agents may return to a new master for this long
+#define FORGOTTEN_NS (15 * NS_PER_S)   // an unknown agent is a trouble: it was asked for twice
 
 enum { ASKED_MAX = 50000 }; // tasks in one call, so that the master takes its size
 
@@ -29,6 +31,7 @@ struct reconciler {
     int64_t ask_pause_ns;
     struct timer late_timer; // asks for the tasks of agents that have returned since the start
     int64_t late_ns;         // for how long it has done that
+    int64_t missed_at;       // monotonic: the last TASK_UNKNOWN; 0: there was none
 };
 
 static void ask_later(struct marathon *m, int64_t pause_ns);
@@ -202,6 +205,7 @@ static void miss_task(struct marathon *m, struct instance *i, const Mesos__V1__T
 {
     if (i->unknown_since == 0)
         i->unknown_since = m->now.mono;
+    m->reconciler->missed_at = m->now.mono;
     int64_t patience_ns = may_be_forgotten(m, i) ? LATE_MAX_NS : UNKNOWN_MAX_NS;
     bool is_overdue =
         m->now.mono - i->unknown_since >= patience_ns || status_tells_of_removal(status);
@@ -314,6 +318,40 @@ void status_take_update(struct marathon *m, const Mesos__V1__Scheduler__Event__U
     if (i != NULL && i->incarnation == incarnation)
         i->used = task_use_make(update->used_cpu_seconds, update->used_mem_mb);
     status_take(m, update->status);
+}
+
+// ---- agents that the master does not know ----
+
+static void raise_forgotten(struct findings *f, const struct instance *i)
+{
+    struct instant now = f->marathon->now;
+    if (i->unknown_since == 0 || now.mono - i->unknown_since < FORGOTTEN_NS)
+        return;
+    if (i->agent_id == NULL || map_has(&f->texts, i->agent_id))
+        return;
+    map_put(&f->texts, i->agent_id, mem_strdup(""));
+    findings_raise(f, &(struct trouble){.kind = TROUBLE_AGENT_FORGOTTEN,
+                                        .subject = i->host != NULL ? i->host : i->agent_id,
+                                        .key = i->agent_id,
+                                        .values = {i->agent_id},
+                                        .since_ns = now.wall - (now.mono - i->unknown_since)});
+}
+
+// The master says TASK_UNKNOWN only if it lists the agent in no way, so it has no trouble of it.
+// Such tasks are asked for again and again. Without a recent answer, no instance needs a look.
+bool status_find_troubles(struct findings *f)
+{
+    const struct marathon *m = f->marathon;
+    int64_t missed_at = m->reconciler->missed_at;
+    if (missed_at == 0 || m->now.mono - missed_at > UNKNOWN_MAX_NS)
+        return true;
+    while (f->looks > 0) {
+        const struct map_entry *entry = findings_next(f, &m->fleet->instances);
+        if (entry == NULL)
+            return true;
+        raise_forgotten(f, entry->value);
+    }
+    return false;
 }
 
 // ---- reconciliation ----

@@ -15,6 +15,8 @@ void status_take_update(struct marathon *m, const Mesos__V1__Scheduler__Event__U
 void status_reconcile(struct marathon *m); // now, and then at intervals
 void status_ask_unanswered(struct marathon *m);
 void status_stop_reconciling(struct marathon *m);
+struct findings;
+bool status_find_troubles(struct findings *f); // agents with tasks that the master does not know
 // Counts the end of the task, and publishes it.
 void status_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status);
 
