@@ -60,7 +60,17 @@ def test_an_unreachable_agent_by_its_whole_id(cluster):
     agent_id = agent.state()["id"]
     agent.kill()
     wait_for(lambda: state_of(master, agent_id) is None, 20, "it to be unreachable")
-    cli.fails("agent gone S0 --yes", NOT_FOUND, "There is no agent 'S0'")
+    note = "Agent %s (127.0.0.1) is unreachable" % agent_id
+    for word in "S0", "127.0.0.1":
+        cli.fails(["agent", "gone", word, "--yes"], NOT_FOUND, note + ". If you mean it, give its full id")
+    for word in "S0", "127.0.0.1", agent_id:
+        cli.fails(["agent", "info", word], NOT_FOUND, note)
+    cli.fails("agent info S1", NOT_FOUND, "There is no agent 'S1'")
+    for words in "agent list", "agent list -o json":
+        listed = cli.run(words)
+        assert (listed.returncode, listed.stderr.decode()) == (0, note + "\n") and agent_id.encode() not in listed.stdout
+    quiet = cli.run("agent list -q")
+    assert quiet.stdout + quiet.stderr == b""
     assert cli(["agent", "gone", agent_id, "--yes"]) == "Agent %s is gone for good\n" % agent_id
     text = cli.fails(["agent", "gone", agent_id[:-1] + "7", "--yes"], NOT_FOUND, "The master: ")
     assert "(status 404)" in text

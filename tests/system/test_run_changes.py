@@ -239,8 +239,15 @@ def test_an_unreachable_agent_brings_the_exit_code(cluster):
     open(cluster.path("work") + "/stop", "w").close()
     wait_for(lambda: not is_running(pid), what="the job's end")
     wait_for(lambda: master.get("/tasks").json()["tasks"][0]["state"] == "TASK_UNREACHABLE", 30, "the agent's loss")
+
+    def element():
+        return service.ask("GET", "/v1/runs/%s?embed=elements" % number).json()["elements"][0]
+
+    wait_for(lambda: "message" in element(), 30, "the service to tell of it")
+    assert (element()["state"], element()["message"]) == ("RUNNING", "Its node 127.0.0.1 is unreachable")
     agent.restart()
     assert [(one["state"], one["exitCode"]) for one in wait_ended(service, number, 60)] == [("FAILED", 3)]
+    assert "unreachable" not in element().get("message", "")
 
 
 @pytest.mark.root

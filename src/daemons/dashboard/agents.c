@@ -57,7 +57,9 @@ static const char *host_of(const struct any_agent *a)
 {
     if (a->here != NULL)
         return a->here->info->hostname;
-    return a->awaited != NULL ? a->awaited->info->hostname : "";
+    if (a->awaited != NULL)
+        return a->awaited->info->hostname;
+    return a->unreachable->hostname != NULL ? a->unreachable->hostname : "";
 }
 
 static const char *deactivation_state(const struct master *m, const char *id)

@@ -321,6 +321,13 @@ int cli_find_framework(struct cli *cli, const char *wanted,
 int cli_find_framework_id(struct cli *cli, const char **ret_id, struct error *err);
 // The task that the first word names, within --framework if that is given.
 int cli_find_task(struct cli *cli, Mesos__V1__Task **ret_task, struct error *err);
+struct cli_unreachable {
+    const char *id, *host; // the host is "" if the master does not know it
+    const char *title;     // both, fit for a terminal
+};
+// Returns how many agents are unreachable, or 0 if the master does not tell. It finds 1,000 at
+// most.
+size_t cli_unreachable_agents(struct cli *cli, struct cli_unreachable **ret_agents);
 // Finds the agent with exactly this id. CLI_ERROR_UNREACHABLE if the master doesn't list it.
 int cli_agent_of(struct cli *cli, const char *agent_id,
                  Mesos__V1__Master__Response__GetAgents__Agent **ret_agent, struct error *err);

@@ -3,6 +3,7 @@
 // The `mesos agent` commands.
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/map.h"
@@ -125,6 +126,16 @@ static void add_awaited(struct cli_table *table, const agent_message *agent, siz
         cli_table_add(table, i < ARRAY_COUNT(cells) ? cells[i] : "-");
 }
 
+// They get no rows: a script would take those for working agents.
+static void note_unreachable(struct cli *cli)
+{
+    struct cli_unreachable *agents;
+    size_t count = cli_unreachable_agents(cli, &agents);
+    cli_flush();
+    for (size_t i = 0; i < count; i++)
+        fprintf(stderr, "Agent %s is unreachable\n", agents[i].title);
+}
+
 static int run_agent_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {
@@ -159,6 +170,8 @@ static int run_agent_list(struct cli *cli, struct error *err)
     map_free(&counts);
     if (r == 0)
         cli_list_close(&list, "There are no agents.");
+    if (r == 0 && !cli->ids_only)
+        note_unreachable(cli);
     return r;
 }
 
@@ -349,7 +362,9 @@ const struct cli_command cli_agent_commands[] = {
     {.name = "agent list",
      .summary = "List the agents.",
      .help = "Shows each agent's total and allocated resources, and whether the agent is active. "
-             "The table also has the agents that a new leader still awaits.",
+             "The table also has the agents that a new leader still awaits. Unreachable agents "
+             "have no row. Without -q, standard error names up to 1,000 of them, each with its "
+             "full id, and its host if the master knows that.",
      .examples = {{"agent list", "all agents"},
                   {"agent list -q", "only the agents' ids"},
                   {"agent list -o json", "all details, one agent per line"}},
@@ -358,7 +373,8 @@ const struct cli_command cli_agent_commands[] = {
      .run = run_agent_list},
     {.name = "agent info",
      .summary = "Show one agent, and the tasks on it.",
-     .help = "AGENT is an id, a prefix of an id, the last part of an id (S3), or a hostname.",
+     .help = "AGENT is an id, a prefix of an id, the last part of an id (S3), or a hostname. For "
+             "an unreachable agent, the command fails, and gives its full id.",
      .words = {ONE("AGENT", CLI_AGENT)},
      .examples = {{"agent info S3", "by the last part of its id"},
                   {"agent info node7.example.org -o json", "by its hostname, for a script"}},

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli.h"
+#include "wire/json_tree.h"
 
 // Better matches rank higher. The steps are 2, so that callers can add 1 for a live object.
 enum { RANK_PART = 2, RANK_NAME = 4, RANK_ID = 6 };
@@ -140,6 +141,52 @@ int cli_match_end(const struct cli_match *match, struct error *err)
 
 // ---- agents ----
 
+size_t cli_unreachable_agents(struct cli *cli, struct cli_unreachable **ret_agents)
+{
+    struct cli_answer answer;
+    struct json_tree *page;
+    struct error ignored;
+    const char *target = "/dashboard/agents?search=unreachable&sort=host&limit=1000";
+    *ret_agents = NULL;
+    if (cli_master_get(cli, target, &answer, &ignored) != 0 ||
+        json_tree_read(cli->arena, answer.body, answer.size, &page, &ignored) < 0)
+        return 0;
+    const struct json_tree *rows = json_tree_get(page, "rows");
+    struct cli_unreachable *agents = arena_calloc(cli->arena, rows->count + 1, sizeof(*agents));
+    size_t count = 0;
+    JSON_TREE_FOREACH (rows, row) {
+        if (strcmp(json_tree_text(row, "state"), "unreachable") != 0)
+            continue; // the search also looks at names and attributes
+        const char *id = json_tree_text(row, "id"), *host = json_tree_text(row, "host");
+        const char *title = host[0] != '\0' ? arena_printf(cli->arena, "%s (%s)", id, host) : id;
+        agents[count++] = (struct cli_unreachable){id, host, cli_clean(cli->arena, title)};
+    }
+    *ret_agents = agents;
+    return count;
+}
+
+// For a word that names no listed agent. Returns CLI_ERROR_NOT_FOUND, whatever it finds.
+static int refuse_unlisted(struct cli *cli, const struct cli_match *listed, struct error *err)
+{
+    struct cli_unreachable *agents;
+    size_t count = cli_unreachable_agents(cli, &agents);
+    struct cli_match match = {.wanted = listed->wanted, .what = "unreachable agent"};
+    for (size_t i = 0; i < count; i++) {
+        int rank = cli_match_rank(match.wanted, agents[i].id, NULL);
+        if (agents[i].host[0] != '\0' && text_is_equal_nocase(match.wanted, agents[i].host))
+            rank = RANK_NAME;
+        cli_match_offer(&match, cli->arena, rank, agents[i].title, NULL);
+    }
+    if (match.count == 0)
+        return cli_match_end(listed, err);
+    struct error several;
+    if (cli_match_end(&match, &several) != 0)
+        return error_set(err, CLI_ERROR_NOT_FOUND, "%s", several.text);
+    bool needs_id = changes_something(cli) && text_starts_with(cli->command->name, "agent ");
+    return error_set(err, CLI_ERROR_NOT_FOUND, "Agent %s is unreachable%s", match.ids[0],
+                     needs_id ? ". If you mean it, give its full id" : "");
+}
+
 static int find_agent(struct cli *cli, const char *wanted, bool takes_awaited,
                       Mesos__V1__Master__Response__GetAgents__Agent **ret_agent, struct error *err)
 {
@@ -162,7 +209,7 @@ static int find_agent(struct cli *cli, const char *wanted, bool takes_awaited,
         cli_match_offer(&match, cli->arena, rank,
                         arena_printf(cli->arena, "%s (%s)", id, info->hostname), agents[i]);
     }
-    r = cli_match_end(&match, err);
+    r = match.count == 0 ? refuse_unlisted(cli, &match, err) : cli_match_end(&match, err);
     if (r != 0)
         return r;
     Mesos__V1__Master__Response__GetAgents__Agent *agent = match.value;

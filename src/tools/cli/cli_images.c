@@ -206,7 +206,9 @@ static int run_image_prune(struct cli *cli, struct error *err)
 const struct cli_command cli_image_commands[] = {
     {.name = "image list",
      .summary = "List images, and how many containers use each.",
-     .help = "SIZE is the download size of the image's layers. Images can share layers.",
+     .help = "SIZE is the download size of the image's layers. Images can share layers. With -o "
+             "json, an agent's answer is one object. A local store gives one object per image and "
+             "no array, so an empty store gives nothing.",
      .flags = IMAGE_FLAGS,
      .examples = {{"image list --agent=S3", "on one agent"},
                   {"image list --store=/var/lib/mesos/images", "in a local store"}},

@@ -114,6 +114,7 @@ export default {
   'cannot write {0}': 'não foi possível escrever em {0}',
   'Its node {0} was shut down or drained': 'O nó {0} foi desligado ou esvaziado',
   'Its node {0} became unreachable': 'O nó {0} ficou inalcançável',
+  'Its node {0} is unreachable': 'O nó {0} está inalcançável',
   'One of its nodes was lost': 'Um dos nós foi perdido',
   'Its agent was away for too long': 'O agente ficou ausente por tempo demais',
   // why a run cannot start

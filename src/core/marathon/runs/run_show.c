@@ -124,6 +124,18 @@ static void show_place(const struct run *run, uint32_t position, struct json_wri
     JSON_KEY_I64(w, "started", e->started_at);
 }
 
+static void show_absence(const struct run *run, uint32_t position, struct json_writer *w)
+{
+    struct instance *first = run_instance(run, position);
+    RANKS_FOREACH (first, i) {
+        if (i->state < INSTANCE_UNREACHABLE)
+            continue;
+        AUTO_FREE char *why = mem_printf("Its node %s is unreachable", i->host);
+        JSON_KEY_STRING(w, "message", why);
+        return;
+    }
+}
+
 void show_element(const struct run *run, uint32_t position, struct json_writer *w)
 {
     const struct element *e = run_element(run, position);
@@ -144,6 +156,8 @@ void show_element(const struct run *run, uint32_t position, struct json_writer *
         JSON_KEY_STRING(w, "message", element_tell_doubt(e));
     else if (e->state == ELEMENT_PENDING && e->message != NULL)
         JSON_KEY_STRING(w, "message", e->message->text);
+    else if (e->state == ELEMENT_RUNNING || e->state == ELEMENT_COMPLETING)
+        show_absence(run, position, w);
     if (e->place != NULL)
         show_place(run, position, w);
     if (element_has_ended(e)) {
