@@ -447,12 +447,13 @@ END
 @pytest.mark.root
 @pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")
 @pytest.mark.soak  # it waits for the grace period
-def test_an_mpirun_that_its_steps_end_cuts_off_does_not_succeed(cluster):
+@pytest.mark.parametrize("wrapper", ["", "timeout 1h"])
+def test_an_mpirun_that_its_steps_end_cuts_off_does_not_succeed(cluster, wrapper):
     """MPICH's mpirun exits with 0 if its ranks die of a signal that it has passed on."""
     with netns.Network():
         assert SlurmCluster(cluster, 2, are_apart=True).shell("""mpicc.mpich -o program %s/mpi_program.c; export UCX_TLS=self,sm
-        echo '[ $SLURM_PROCID = 1 ] || exec mpirun.mpich -n 2 ./program wait; until [ $(grep -c process out) = 2 ]; do sleep 0.1; done' > step
-        id=$(submit -N2 -o out --wrap='srun --wait=1 sh step'); ended $id; states $id""" % HERE, 120) == "FAILED|137:0\n"
+        echo '[ $SLURM_PROCID = 1 ] || exec %s mpirun.mpich -n 2 ./program wait; until [ $(grep -c process out) = 2 ]; do sleep 0.1; done' > step
+        id=$(submit -N2 -o out --wrap='srun --wait=1 sh step'); ended $id; states $id""" % (HERE, wrapper), 120) == "FAILED|137:0\n"
 
 
 @pytest.mark.root

@@ -120,7 +120,7 @@ static struct process *find_parent(const struct processes *all, const struct pro
 
 static struct task_process_member as_member(const struct process *one)
 {
-    return (struct task_process_member){one->pid, one->parent, one->group};
+    return (struct task_process_member){one->pid, one->parent, one->group, one->is_timeout};
 }
 
 static void mark_descendants(struct processes *all)

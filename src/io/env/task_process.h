@@ -37,6 +37,7 @@ unsigned task_process_signal_all(int signal, unsigned *ret_refused);
 
 struct task_process_member {
     pid_t pid, parent, group;
+    bool is_timeout; // the program of that name
 };
 
 // Returns the number of living descendants. Each comes after its parent. The caller frees them.

@@ -17,6 +17,7 @@ enum kind {
     LAUNCHER, // mpiexec, or one of its daemons
     HELPER,   // by which a launcher starts a daemon
     RANK,     // any other child of a launcher
+    TIMER,    // a `timeout` around a launcher, to which it would hand a signal
 };
 
 struct tree {
@@ -73,11 +74,16 @@ static struct tree read_tree(void)
     struct tree tree = {0};
     tree.count = task_process_list(&tree.items);
     tree.kinds = mem_calloc(tree.count + 1, sizeof(*tree.kinds));
-    for (size_t i = 0; i < tree.count; i++)
+    for (size_t i = 0; i < tree.count; i++) {
+        size_t parent = find_parent(&tree, i);
         if (is_launcher(tree.items[i].pid))
             tree.kinds[i] = LAUNCHER;
-        else if (tree.kinds[find_parent(&tree, i)] == LAUNCHER)
+        else if (tree.kinds[parent] == LAUNCHER)
             tree.kinds[i] = is_helper(tree.items[i].pid) ? HELPER : RANK;
+        if (tree.kinds[i] == LAUNCHER && tree.kinds[parent] == PLAIN &&
+            tree.items[parent].is_timeout)
+            tree.kinds[parent] = TIMER;
+    }
     return tree;
 }
 
@@ -126,7 +132,7 @@ static bool descends_from(const struct tree *tree, size_t index, const struct bu
 
 static bool serves_mpi(enum kind kind)
 {
-    return kind == LAUNCHER || kind == HELPER;
+    return kind == LAUNCHER || kind == HELPER || kind == TIMER;
 }
 
 static void signal_group(const struct tree *tree, pid_t group, int signal)
@@ -168,13 +174,11 @@ void node_terminate_groups(struct buf *groups)
     free_tree(&tree);
 }
 
-// `timeout` would hand its SIGTERM to the launcher.
-static bool is_timeout_of_launcher(const struct tree *tree, pid_t pid)
+static bool is_timer(const struct tree *tree, pid_t pid)
 {
-    char path[PATH_MAX];
     for (size_t i = 0; i < tree->count; i++)
-        if (tree->kinds[i] == LAUNCHER && tree->items[i].parent == pid)
-            return strcmp(read_name(pid, path), "timeout") == 0;
+        if (tree->items[i].pid == pid)
+            return tree->kinds[i] == TIMER;
     return false;
 }
 
@@ -187,7 +191,7 @@ static bool is_spared(const void *context, const struct task_process_member *one
 {
     const struct ending *ending = context;
     return has_group(ending->warned, one->group) || is_launcher(one->pid) ||
-           is_timeout_of_launcher(&ending->tree, one->pid);
+           is_timer(&ending->tree, one->pid);
 }
 
 void node_terminate_all(const struct buf *warned)
