@@ -332,13 +332,15 @@
     K(APP_DOWN_AGENT_AWAY, "app_down_agent_away", CRITICAL, "app",                                 \
       "{0} is down, with none of {2} instances ready, since an agent with its tasks or volumes "   \
       "is away: {3}.",                                                                             \
-      "Start or reactivate that agent. Only if it will never return, give its id ({4}) to "        \
+      "Start or reactivate that agent. If a restore of the registry has locked it out, run "       \
+      "`mesos cluster join --again` there. Only if it will never return, give its id ({4}) to "    \
       "`mesos agent gone`. That cannot be undone, and its instances get new, empty volumes.",      \
       "mesos app info {0}")                                                                        \
     K(APP_SHORT_AGENT_AWAY, "app_short_agent_away", WARNING, "app",                                \
       "{0} has only {1} of {2} instances ready, since an agent with its tasks or volumes is "      \
       "away: {3}.",                                                                                \
-      "Start or reactivate that agent. Only if it will never return, give its id ({4}) to "        \
+      "Start or reactivate that agent. If a restore of the registry has locked it out, run "       \
+      "`mesos cluster join --again` there. Only if it will never return, give its id ({4}) to "    \
       "`mesos agent gone`. That cannot be undone, and its instances get new, empty volumes.",      \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_AGENT_CLOSED, "app_down_agent_closed", CRITICAL, "app",                             \
@@ -475,7 +477,7 @@
     K(AGENT_FORGOTTEN, "agent_forgotten", CRITICAL, "agent",                                       \
       "The leading master does not know agent {0}, where the service has tasks. They count as "    \
       "lost a minute after this began, or jobs in a secure cluster after 15 minutes. Jobs then "   \
-      "fail, and apps without volumes start elsewhere.",                                           \
+      "fail or start again, and apps without volumes start elsewhere. The old tasks may run on.",  \
       "Start that machine and its agent. After a restore of a secure cluster's registry, run "     \
       "`mesos cluster join --again` there as root, with a new token for agents; its tasks go "     \
       "on. If you have removed the machine on purpose, this ends with its tasks.",                 \

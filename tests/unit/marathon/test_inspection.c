@@ -153,6 +153,23 @@ static void a_closed_agent_with_a_volume_is_named(void **state)
     finish(&w);
 }
 
+static void a_working_agent_with_a_volume_is_not_called_away(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    w.options.role = "eng";
+    restart(&w);
+    put_app(&w, "db",
+            "'cmd':'serve','container':{'type':'MESOS','volumes':[{'containerPath':'d',"
+            "'mode':'RW','persistent':{'size':10}}]}");
+    play(&w, 5);
+    w.agents[0].is_offered = true; // to another framework
+    world_end_task(&w, &w.tasks[0], TASK(KILLED));
+    play(&w, 60);
+    NAMES(&w, "app_down_no_room /db");
+    finish(&w);
+}
+
 static void a_slow_start_is_named_only_after_ten_minutes(void **state)
 {
     struct world w;
@@ -523,6 +540,7 @@ int main(void)
         cmocka_unit_test(an_app_whose_agent_is_away_is_named),
         cmocka_unit_test(an_agent_that_the_master_does_not_know_is_named),
         cmocka_unit_test(a_closed_agent_with_a_volume_is_named),
+        cmocka_unit_test(a_working_agent_with_a_volume_is_not_called_away),
         cmocka_unit_test(a_slow_start_is_named_only_after_ten_minutes),
         cmocka_unit_test(a_stuck_deployment_is_named_until_it_is_taken_back),
         cmocka_unit_test(an_instance_that_does_not_end_is_named),

@@ -102,10 +102,23 @@ struct look {
     size_t unproven; // those, and all of the current definition that are not ready
     size_t fresh_ready, old;
     size_t sick, away;
-    const struct instance *first_away;
-    bool waits_by_design; // for a grace period or a trial to end
+    const struct instance *named_away; // one of those
+    bool waits_by_design;              // for a grace period or a trial to end
     bool is_looping;
 };
+
+// An agent that the master lists as working is not away, whatever else keeps the instance off it.
+static bool awaits_its_agent(const struct instance *i)
+{
+    const char *agent_id = reservation_agent_with_data(i);
+    if (i->state != INSTANCE_SCHEDULED || agent_id == NULL)
+        return false;
+    nodes_renew(i->marathon);
+    const struct node *node = nodes_find(i->marathon, agent_id);
+    if (node == NULL || !nodes_are_known(i->marathon))
+        return true;
+    return node->is_closed || node->state == NODE_UNREACHABLE;
+}
 
 static void look_at_instance(const struct instance *i, int64_t proof, struct look *look)
 {
@@ -116,10 +129,12 @@ static void look_at_instance(const struct instance *i, int64_t proof, struct loo
     if (!instance_is_alive(i))
         return;
     look->sick += i->state == INSTANCE_RUNNING && i->health == HEALTH_BAD;
-    look->away += i->state == INSTANCE_UNREACHABLE;
-    look->away += i->state == INSTANCE_SCHEDULED && reservation_agent_with_data(i) != NULL;
-    if (look->away > 0 && look->first_away == NULL)
-        look->first_away = i;
+    bool is_unreachable = i->state == INSTANCE_UNREACHABLE;
+    if (is_unreachable || awaits_its_agent(i)) {
+        look->away++;
+        if (look->named_away == NULL || is_unreachable)
+            look->named_away = i;
+    }
     bool is_young = !is_old && now - i->started_at < proof && now >= i->started_at;
     bool is_ready = instance_seems_ready(i);
     look->unproven += !is_old && (!is_ready || is_young);
@@ -324,7 +339,7 @@ static void examine_shortage(struct findings *f, const struct app *app, const st
     struct trouble trouble = {.kind = kinds[cause][look->ready > 0],
                               .values = {ready, wanted, tell_detail(app, cause)}};
     if (cause == CAUSE_AWAY)
-        name_away_agent(look->first_away, &trouble);
+        name_away_agent(look->named_away, &trouble);
     if (cause == CAUSE_AWAY && closed != NULL)
         trouble = (struct trouble){.kind = look->ready > 0 ? TROUBLE_APP_SHORT_AGENT_CLOSED
                                                            : TROUBLE_APP_DOWN_AGENT_CLOSED,
