@@ -331,28 +331,28 @@
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_AGENT_AWAY, "app_down_agent_away", CRITICAL, "app",                                 \
       "{0} is down, with none of {2} instances ready, since an agent with its tasks or volumes "   \
-      "is away: {3}.",                                                                             \
+      "is away: {3} ({4}).",                                                                       \
       "Start or reactivate that agent. If a restore of the registry has locked it out, run "       \
-      "`mesos cluster join --again` there. Only if it will never return, give its id ({4}) to "    \
+      "`mesos cluster join --again` there. Only if it will never return, give its id to "          \
       "`mesos agent gone`. That cannot be undone, and its instances get new, empty volumes.",      \
       "mesos app info {0}")                                                                        \
     K(APP_SHORT_AGENT_AWAY, "app_short_agent_away", WARNING, "app",                                \
       "{0} has only {1} of {2} instances ready, since an agent with its tasks or volumes is "      \
-      "away: {3}.",                                                                                \
+      "away: {3} ({4}).",                                                                          \
       "Start or reactivate that agent. If a restore of the registry has locked it out, run "       \
-      "`mesos cluster join --again` there. Only if it will never return, give its id ({4}) to "    \
+      "`mesos cluster join --again` there. Only if it will never return, give its id to "          \
       "`mesos agent gone`. That cannot be undone, and its instances get new, empty volumes.",      \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_AGENT_CLOSED, "app_down_agent_closed", CRITICAL, "app",                             \
-      "{0} is down, with none of {2} instances ready, since a volume of it is on {3}, which is "   \
-      "drained or deactivated.",                                                                   \
-      "When the work on that machine is done, give the agent's id ({4}) to `mesos agent "          \
+      "{0} is down, with none of {2} instances ready, since a volume of it is on {3} ({4}), "      \
+      "which is drained or deactivated.",                                                          \
+      "When the work on that machine is done, give the agent's id to `mesos agent "                \
       "reactivate`. It then takes all kinds of work again.",                                       \
       "mesos app info {0}")                                                                        \
     K(APP_SHORT_AGENT_CLOSED, "app_short_agent_closed", WARNING, "app",                            \
-      "{0} has only {1} of {2} instances ready, since a volume of it is on {3}, which is "         \
-      "drained or deactivated.",                                                                   \
-      "When the work on that machine is done, give the agent's id ({4}) to `mesos agent "          \
+      "{0} has only {1} of {2} instances ready, since a volume of it is on {3} ({4}), "            \
+      "which is drained or deactivated.",                                                          \
+      "When the work on that machine is done, give the agent's id to `mesos agent "                \
       "reactivate`. It then takes all kinds of work again.",                                       \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_NOT_READY, "app_down_not_ready", CRITICAL, "app",                                   \
