@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // mesos-gpus lists this machine's NVIDIA GPUs and the driver's files for the agent, as lines "gpu
-// INDEX MINOR" and "file NAME PATH". It asks the driver's library; without that it prints why and
-// fails.
+// INDEX MINOR", "lost INDEX WHY" and "file NAME PATH". It asks the driver's library; without that
+// it prints why and fails.
 
 #include <dirent.h>
 #include <dlfcn.h>
@@ -44,14 +44,18 @@ static void check(const struct nvml *nvml, int code, const char *what)
 
 static int list_gpus(const struct nvml *nvml)
 {
-    unsigned count, minor;
+    unsigned count, minor = 0;
     void *device;
     check(nvml, nvml->init(), "The driver does not start");
     check(nvml, nvml->count(&count), "The driver does not count its devices");
     for (unsigned i = 0; i < count; i++) {
-        check(nvml, nvml->find(i, &device), "The driver does not show a device");
-        check(nvml, nvml->minor(device, &minor), "The driver does not tell the number of a device");
-        printf("gpu %u %u\n", i, minor);
+        int code = nvml->find(i, &device);
+        if (code == 0)
+            code = nvml->minor(device, &minor);
+        if (code == 0)
+            printf("gpu %u %u\n", i, minor);
+        else
+            printf("lost %u %s\n", i, nvml->error(code));
     }
     return 0;
 }

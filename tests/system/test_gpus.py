@@ -18,9 +18,14 @@ from test_container_info import output, start
 pytestmark = [pytest.mark.root, pytest.mark.cgroups]
 
 LIBRARY = """
+#include <stdlib.h>
 int nvmlInit_v2(void) { return 0; }
 int nvmlDeviceGetCount_v2(unsigned *count) { *count = 2; return 0; }
-int nvmlDeviceGetHandleByIndex_v2(unsigned index, void **device) { *device = (char *)0 + index; return 0; }
+int nvmlDeviceGetHandleByIndex_v2(unsigned index, void **device)
+{
+    *device = (char *)0 + index;
+    return index == 0 && getenv("FIRST_IS_LOST") != NULL ? 15 : 0;
+}
 int nvmlDeviceGetMinorNumber(void *device, unsigned *minor) { *minor = (unsigned)((char *)device - (char *)0); return 0; }
 const char *nvmlErrorString(int code) { return code == 0 ? "" : "broken"; }
 """
@@ -91,6 +96,19 @@ def test_a_gpu_for_each_container(cluster, master, start_agent):
     scheduler.teardown()
     wait_for(lambda: agent.get("/containers").json() == [], what="the containers to go")
     assert os.listdir(os.path.join(agent.flags["runtime_dir"], "gpus")) == []
+
+
+LOSE_FIRST = "export FIRST_IS_LOST=1"
+
+
+def test_a_lost_gpu_that_is_left_out(cluster, master, start_agent):
+    agent = start_agent(LOSE_FIRST, nvidia_gpu_devices="1", resources="gpus:1")
+    scheduler = cluster.scheduler(master, capabilities=[{"type": "GPU_RESOURCES"}])
+    one, _ = start(scheduler, LOOK, **take_gpus(1))
+    assert seen(cluster, agent, scheduler, one) == [MAY_NOT, MAY, MAY]
+    none, _ = start(scheduler, LOOK)
+    assert seen(cluster, agent, scheduler, none) == [MAY_NOT, MAY_NOT, MAY_NOT]
+    scheduler.teardown()
 
 
 TELL = "echo $MESOS_GPUS/$CUDA_VISIBLE_DEVICES/$CUDA_DEVICE_ORDER/$GPU_DEVICE_ORDINAL; sleep 1000"
@@ -203,6 +221,8 @@ def test_cuda_images_of_today(cluster, master, start_agent):
 @pytest.mark.parametrize("flags, why", [
     ({"nvidia_gpu_devices": "0,7"}, "names GPUs that this machine has not"),
     ({"nvidia_gpu_devices": "0,0"}, "must be a list of different numbers"),
+    ({"change": LOSE_FIRST}, "GPU 0 does not answer: broken. Repair it, or name only the others in --nvidia_gpu_devices"),
+    ({"change": LOSE_FIRST, "nvidia_gpu_devices": "0"}, "GPU 0 does not answer"),
     ({"resources": "gpus:3"}, "there are only 2 gpus"),
 ])
 def test_gpus_that_are_not_there(start_agent, flags, why):

@@ -36,11 +36,16 @@ struct driver_file {
 
 // ---- finding the GPUs ----
 
-// "gpu INDEX MINOR" or "file NAME PATH".
+static bool is_wanted(unsigned index, const bool *is_chosen)
+{
+    return index < GPUS_MAX && (is_chosen == NULL || is_chosen[index]);
+}
+
+// "gpu INDEX MINOR", "lost INDEX WHY" or "file NAME PATH".
 static int take_line(struct gpus *gpus, char *line, const bool *is_chosen, struct error *err)
 {
     unsigned index, minor;
-    char name[256], path[1024];
+    char name[256], path[1024], why[128] = "";
     if (sscanf(line, "file %255s %1023s", name, path) == 2) {
         if (gpus->file_count < FILES_MAX) {
             gpus->files[gpus->file_count++] = (struct driver_file){
@@ -48,8 +53,15 @@ static int take_line(struct gpus *gpus, char *line, const bool *is_chosen, struc
         }
         return 0;
     }
-    if (sscanf(line, "gpu %u %u", &index, &minor) != 2 || index >= GPUS_MAX ||
-        (is_chosen != NULL && !is_chosen[index]) || gpus->count == GPUS_MAX)
+    if (sscanf(line, "lost %u %127[^\n]", &index, why) >= 1 && is_wanted(index, is_chosen)) {
+        return error_set(err, -EIO,
+                         "GPU %u does not answer: %s. Repair it, or name only the others in "
+                         "--nvidia_gpu_devices and count only those in --resources. "
+                         "With fewer GPUs it must start as a new agent, which ends its tasks",
+                         index, why);
+    }
+    if (sscanf(line, "gpu %u %u", &index, &minor) != 2 || !is_wanted(index, is_chosen) ||
+        gpus->count == GPUS_MAX)
         return 0;
     const char *device = arena_printf(gpus->arena, "/dev/nvidia%u", minor);
     gpus->numbers[gpus->count] = index;
