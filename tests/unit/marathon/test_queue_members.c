@@ -226,6 +226,39 @@ static void test_warnings_about_reservations(void **state)
     close_cluster(&w);
 }
 
+static void reserve_for_ann(struct world *w, const char *name, int in_s, int length_s,
+                            const char *host)
+{
+    long long start = now_ms(w) + 1000LL * in_s;
+    put(w, FORMAT(w, "reservations/%s", name),
+        FORMAT(w, "{'start':%lld,'end':%lld,'hosts':['%s'],'users':['ann']}", start,
+               start + 1000LL * length_s, host));
+}
+
+static void test_a_run_without_a_limit_is_told_of_a_later_reservation(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    reserve_for_ann(&w, "mon", 0, 4 * HOUR, "a0");
+    reserve_for_ann(&w, "elsewhere", 5 * HOUR, HOUR, "a1");
+    reserve_for_ann(&w, "tue", 23 * HOUR, HOUR, "a0");
+    unsigned endless = job(&w, "ann", 1, 0, ",'reservation':'mon'");
+    assert_non_null(strstr(json_tree_text(w.json, "warning"), "'tue' has later"));
+    unsigned brief = job(&w, "ann", 1, MINUTE, ",'reservation':'mon'");
+    assert_false(json_tree_has(w.json, "warning"));
+    job(&w, "ann", 1, 0, ",'reservation':'tue'");
+    assert_false(json_tree_has(w.json, "warning"));
+    world_turn(&w, 3);
+    IS(&w, endless, "Reservation");
+    IS(&w, brief, "RUNNING");
+    reserve_for_ann(&w, "tue", 25 * HOUR, HOUR, "a0");
+    job(&w, "ann", 1, 0, ",'reservation':'mon'");
+    assert_false(json_tree_has(w.json, "warning"));
+    world_turn(&w, 3);
+    IS(&w, endless, "RUNNING");
+    world_close(&w);
+}
+
 static void test_a_reservation_keeps_a_host_that_has_left(void **state)
 {
     struct world w;
@@ -253,6 +286,7 @@ int main(void)
         cmocka_unit_test(test_members_can_be_kept_to_the_queue),
         cmocka_unit_test(test_a_mistyped_user_is_warned_of_and_forgotten),
         cmocka_unit_test(test_warnings_about_reservations),
+        cmocka_unit_test(test_a_run_without_a_limit_is_told_of_a_later_reservation),
         cmocka_unit_test(test_a_reservation_keeps_a_host_that_has_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -126,6 +126,7 @@ export default {
   'The run cannot start: it begins after the end of its reservation. It waits until one of them is changed': 'A execução não pode começar: o início dela fica depois do fim da reserva. Ela espera até que um dos dois seja alterado',
   'The run cannot start: its time limit goes beyond the end of its reservation. It waits until one of them is changed': 'A execução não pode começar: o limite de tempo dela passa do fim da reserva. Ela espera até que um dos dois seja alterado',
   'The run cannot start in its reservation \'{0}\': {1}. It waits until that has such hosts': 'A execução não pode começar na reserva \'{0}\': {1}. Ela espera até que a reserva tenha hosts assim',
+  'The run cannot start on hosts that the reservation \'{0}\' has later: without a time limit, it counts as lasting a day. Give it a limit that ends within its own reservation': 'A execução não pode começar nos hosts que a reserva \'{0}\' terá depois: sem limite de tempo, ela conta como se durasse um dia. Dê a ela um limite que termine dentro da própria reserva',
   'The run cannot start: {0}. It waits until such agents join': 'A execução não pode começar: {0}. Ela espera até que entrem agentes assim',
   // why a node rests
   'Rests from {0}: {1}': 'Afastado de {0}: {1}',

@@ -618,6 +618,35 @@ static const char *tell_lost_booking(const struct run *run, const struct booking
     return NULL;
 }
 
+// A run without a limit may outlast its reservation, but must not reach into a later one.
+static const char *tell_later_booking(const struct run *run, const struct booking *own,
+                                      struct arena *arena)
+{
+    const struct want want = run_want(run);
+    const struct booking *first = NULL;
+    int64_t at = marathon_now_ms(run->marathon);
+    at = own->given->start > at ? own->given->start : at;
+    at = run->begin_at > at ? run->begin_at : at;
+    int64_t until = time_add(at, want_length_for_closures(&want));
+    WIRE_FOREACH (own->given, hosts, host) {
+        size_t count;
+        struct booking *const *list = bookings_of_host(order_of(run->marathon), host, &count);
+        for (size_t i = 0; i < count; i++) {
+            if (list[i]->given->start < own->given->end || list[i]->given->start >= until)
+                continue;
+            first = list[i];
+            until = first->given->start;
+        }
+    }
+    if (first == NULL)
+        return NULL;
+    return arena_printf(arena,
+                        "The run cannot start on hosts that the reservation '%s' has later: "
+                        "without a time limit, it counts as lasting a day. Give it a limit that "
+                        "ends within its own reservation",
+                        first->name);
+}
+
 const char *queue_find_warning(struct run *run, struct arena *arena)
 {
     struct marathon *m = run->marathon;
@@ -644,7 +673,7 @@ const char *queue_find_warning(struct run *run, struct arena *arena)
         return "The run cannot start: its time limit goes beyond the end of its reservation. It "
                "waits until one of them is changed";
     if (!nodes_are_current(m) || run_find_fit(run) != FIT_NEVER)
-        return NULL;
+        return booking != NULL ? tell_later_booking(run, booking, arena) : NULL;
     if (booking != NULL)
         return arena_printf(
             arena,
