@@ -56,6 +56,11 @@ def test_each_parameter_that_a_handler_reads_is_described():
     assert read - described == set()
 
 
+def test_an_empty_text_has_its_type(marathon):
+    answer = marathon.ask("GET", "/v1/scheduler/graph/csv")
+    assert (answer.status, answer.text) == (200, "") and answer.headers["Content-Type"].startswith("text/plain")
+
+
 def test_schemas_are_served_and_printed(marathon):
     paths = marathon.get("/v1/schemas")
     assert "/v1/schemas/app.json" in paths

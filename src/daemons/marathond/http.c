@@ -115,8 +115,9 @@ void http_send_answer(struct marathon_server *server, struct held_answer *held)
     if (answer->run != 0)
         marathon_confirm_run(server->core, answer->run, true, env_now(server->env));
     const char *type = answer->is_text ? TEXT_TYPE : JSON_TYPE;
-    http_respond_buf(held->request, answer->status, answer->body.size > 0 ? type : NULL,
-                     &answer->body, headers, count);
+    bool has_type = answer->body.size > 0 || (answer->is_text && answer->status == 200);
+    http_respond_buf(held->request, answer->status, has_type ? type : NULL, &answer->body, headers,
+                     count);
     free_answer(held);
 }
 

@@ -57,7 +57,8 @@ static int take_line(struct gpus *gpus, char *line, const bool *is_chosen, struc
         return error_set(err, -EIO,
                          "GPU %u does not answer: %s. Repair it, or name only the others in "
                          "--nvidia_gpu_devices and count only those in --resources. "
-                         "With fewer GPUs it must start as a new agent, which ends its tasks",
+                         "If it then offers fewer GPUs than before, it must start as a new "
+                         "agent, which ends its tasks",
                          index, why);
     }
     if (sscanf(line, "gpu %u %u", &index, &minor) != 2 || !is_wanted(index, is_chosen) ||
