@@ -161,7 +161,7 @@
 #define TROUBLE_KINDS_OF_AGENTS(K)                                                                 \
     K(NO_AGENTS, "no_agents", CRITICAL, "cluster",                                                 \
       "No agent takes tasks.",                                                                     \
-      "Start an agent, or reactivate one.",                                                        \
+      "Start an agent, or reactivate one. If agents run, their logs say why they stay away.",      \
       "mesos agent list")                                                                          \
     K(AGENTS_UNREPORTED, "agents_unreported", UNKNOWN, "cluster",                                  \
       "Agents of an earlier release or of Apache Mesos tell nothing of their disks, "              \
@@ -482,6 +482,13 @@
       "`mesos cluster join --again` there as root, with a new token for agents; its tasks go "     \
       "on. If you have removed the machine on purpose, this ends with its tasks.",                 \
       "mesos agent list")                                                                          \
+    K(TASKS_UNDEFINED, "tasks_undefined", WARNING, "cluster",                                      \
+      "The service has taken over tasks for which it has no definition. If they end, nothing "     \
+      "starts them again.",                                                                        \
+      "Restore the definitions of their apps, or deploy them again. Tasks of jobs may run to "     \
+      "their end. `mesos app list` names the first tasks to an admin, and says how to end those "  \
+      "that nobody needs.",                                                                        \
+      "mesos app list")                                                                            \
     K(AGENT_RESTS, "agent_rests", WARNING, "agent",                                                \
       "Agent {0} rests from all work, since many programs fail only there.",                       \
       "Mend what fails there. Then `mesos agent wake` gives it work again.",                       \

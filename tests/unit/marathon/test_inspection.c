@@ -131,6 +131,29 @@ static void an_agent_that_the_master_does_not_know_is_named(void **state)
     finish(&w);
 }
 
+static void tasks_without_a_definition_are_a_trouble(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web", "'cmd':'serve','instances':2");
+    play(&w, 5);
+    map_clear(&w.stored);
+    world_crash(&w);
+    marathon_take_over(w.core, "F", w.now);
+    world_store(&w);
+    restart(&w);
+    play(&w, 15);
+    NAMES(&w, "tasks_undefined tasks");
+    put_app(&w, "web", "'cmd':'serve','instances':2");
+    play(&w, 1);
+    NAMES(&w, "");
+    must_be_quiet = true;
+    expect_answer(&w, "DELETE", "/v2/apps/web?force=true", "", 200, "");
+    play(&w, 30);
+    NAMES(&w, "");
+    finish(&w);
+}
+
 static void a_closed_agent_with_a_volume_is_named(void **state)
 {
     struct world w;
@@ -539,6 +562,7 @@ int main(void)
         cmocka_unit_test(an_unhealthy_app_is_named),
         cmocka_unit_test(an_app_whose_agent_is_away_is_named),
         cmocka_unit_test(an_agent_that_the_master_does_not_know_is_named),
+        cmocka_unit_test(tasks_without_a_definition_are_a_trouble),
         cmocka_unit_test(a_closed_agent_with_a_volume_is_named),
         cmocka_unit_test(a_working_agent_with_a_volume_is_not_called_away),
         cmocka_unit_test(a_slow_start_is_named_only_after_ten_minutes),

@@ -11,11 +11,13 @@
 #include "marathon/instances/member.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation_parts.h"
+#include "marathon/state/findings.h"
 #include "model/task_state.h"
 
 #define RETURN_NS (900 * NS_PER_S) // agents may return with more tasks for this long
 #define ANSWER_NS (2 * NS_PER_S)   // launches wait this long for the first reconciliation
 #define VOLUME_NS (30 * NS_PER_S)  // an app waits this long for offers of its former volumes
+#define ORPHAN_NS (10 * NS_PER_S)  // tasks without a definition are a trouble after this long
 
 enum {
     MISSED_MAX = 6, // a task is gone after this many reconciliations without it
@@ -501,20 +503,45 @@ void inherit_put_foreign(const struct app *app, struct buf *out)
     }
 }
 
+static bool is_orphan(const struct inherited_task *task, bool has_app)
+{
+    if (has_app && task->kind != INHERITED_FOREIGN)
+        return false;
+    return !task->is_killed && task->kind != INHERITED_NEW;
+}
+
 size_t inherit_put_orphans(const struct marathon *m, struct buf *out)
 {
     size_t count = 0;
     MAP_FOREACH (&m->unlisted->apps, app) {
         bool has_app = fleet_find_app(m, app->key) != NULL;
         MAP_FOREACH ((struct map *)app->value, entry) {
-            const struct inherited_task *task = entry->value;
-            if (has_app && task->kind != INHERITED_FOREIGN)
-                continue;
-            if (!task->is_killed && task->kind != INHERITED_NEW && ++count <= NAMED_MAX)
+            if (is_orphan(entry->value, has_app) && ++count <= NAMED_MAX)
                 buf_printf(out, "%s%s", count > 1 ? ", " : "", entry->key);
         }
     }
     return count;
+}
+
+// The trouble names no task and no app, since every member sees it.
+bool inherit_find_troubles(struct findings *f)
+{
+    while (f->looks > 0) {
+        const struct map_entry *app = findings_next(f, &f->marathon->unlisted->apps);
+        if (app == NULL)
+            return true;
+        bool has_app = fleet_find_app(f->marathon, app->key) != NULL;
+        MAP_FOREACH ((struct map *)app->value, entry) {
+            f->looks--;
+            if (!is_orphan(entry->value, has_app))
+                continue;
+            findings_raise(f, &(struct trouble){.kind = TROUBLE_TASKS_UNDEFINED,
+                                                .subject = "tasks",
+                                                .wait_ns = ORPHAN_NS});
+            return true;
+        }
+    }
+    return false;
 }
 
 // Only the list tells whose a task is.

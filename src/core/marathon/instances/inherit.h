@@ -64,6 +64,8 @@ void inherit_put_spared(const struct app *app, struct buf *out);
 bool inherit_has_unknown_user(const struct app *app); // one of those: no change replaces it
 // Appends the first few tasks that have no app, or another user's. Returns how many there are.
 size_t inherit_put_orphans(const struct marathon *m, struct buf *out);
+struct findings;
+bool inherit_find_troubles(struct findings *f); // one for all of those tasks
 // Counts the tasks on that agent that are not being killed: an app's id -> their number.
 void inherit_count_on(const struct marathon *m, const char *agent_id, struct map *counts);
 // Marks the app's spared tasks as outdated if a deployment has changed it since. Has them looked up
