@@ -469,7 +469,10 @@ def test_a_second_service_has_commands_only_if_it_is_named(cluster, master):
     assert len(commands) > 4
     for command in commands:  # nothing listens now, so one that has understood its words says that it cannot reach it
         done = command_line.Cli(cluster, master).run(split_command(command))
-        assert done.returncode == UNREACHABLE and address in done.stderr.decode(), (command, done.stderr)
+        if command in ("mesos agent list", "mesos framework list", "mesos task list"):  # these ask only the master
+            assert done.returncode == DONE, (command, done.stderr)
+        else:
+            assert done.returncode == UNREACHABLE and address in done.stderr.decode(), (command, done.stderr)
 
 
 def test_may_stop_with_odd_answers_of_services(cluster, master):
