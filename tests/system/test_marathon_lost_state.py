@@ -9,8 +9,10 @@ import subprocess
 import pytest
 
 import zookeeper
+from cli import DONE, FAILED
 from harness import ROOT, wait_for
 from marathon_service import Marathon
+from test_status import Status
 
 SLEEP = {"cmd": "sleep 1000", "cpus": 0.1, "mem": 16}
 
@@ -159,6 +161,29 @@ def test_the_state_moves(cluster, master, agent):
     wait_taken_over(second.start(), master, framework)
     second.change("PUT", "/v2/groups", groups)
     wait_for(lambda: starts() == 2, 20, "a start on the former volume")
+
+
+def test_the_status_leads_from_a_lost_state_to_an_app_that_has_died(cluster, master, agent):
+    first = Marathon(cluster, master, "first").start()
+    first.change("PUT", "/v2/apps", [{**SLEEP, "id": "/dies"}, {**SLEEP, "id": "/lives"}])
+    framework, task = first.get("/v2/info")["frameworkId"], first.tasks("dies")[0]["id"]
+    first.kill()
+
+    second, status = Marathon(cluster, master, "second").start(), Status(cluster, master)
+    trouble = status.wait(FAILED, "service_not_taken_over")["service_not_taken_over"]
+    assert framework in trouble["text"] and "--take_over_framework" in trouble["remedy"]
+    status.apply(trouble)
+    status.cli(["task", "kill", "--yes", task])
+    wait_for(lambda: task not in running(master))
+    assert second.ask("POST", "/v2/tasks/delete", {"ids": []}).status == 200  # waits until its framework's id is stored
+    second.kill()
+
+    second.flags["take_over_framework"] = framework
+    wait_taken_over(second.start(), master, framework)
+    assert status.wait(FAILED, "undefined_app_down")["undefined_app_down"]["subject"] == "/dies"
+    assert "no undefined" in status.may_stop(master.state()["slaves"][0]["id"])[1]
+    second.change("PUT", "/v2/apps", [{**SLEEP, "id": "/dies", "instances": 0}, {**SLEEP, "id": "/lives"}])
+    status.wait(DONE)
 
 
 def test_the_state_moves_after_the_tasks_have_ended(cluster, master, agent, tmp_path):

@@ -10,12 +10,13 @@
 #include "marathon/instances/status.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/runs/runs.h"
+#include "model/trouble_machine.h"
 
 enum { LOOKS_PER_SLICE = 2000 };
 
-static findings_fn *const parts[] = {apps_find_troubles,   jobs_find_troubles,
-                                     runs_find_troubles,   blame_find_troubles,
-                                     status_find_troubles, inherit_find_troubles};
+static findings_fn *const parts[] = {
+    apps_find_troubles,   jobs_find_troubles,    runs_find_troubles,    blame_find_troubles,
+    status_find_troubles, inherit_find_troubles, inherit_find_down_apps};
 
 struct inspection {
     struct findings findings;
@@ -89,7 +90,9 @@ bool inspection_go_on(struct inspection *inspection, struct instant now)
 static bool is_hers(void *ctx, const struct trouble *trouble)
 {
     const struct marathon_request *asker = ctx;
-    return trouble->user == NULL || text_is_equal(trouble->user, asker->user);
+    if (trouble->user != NULL)
+        return text_is_equal(trouble->user, asker->user);
+    return !trouble_is_of_any_work(trouble->kind);
 }
 
 void inspection_put_json(const struct inspection *inspection, const struct marathon_request *asker,

@@ -343,11 +343,28 @@ int master_take_report(struct master *m, const char *framework_id, const char *s
     return 202;
 }
 
+static bool has_connected_namesake(const struct framework *f)
+{
+    MAP_FOREACH (&f->master->frameworks, entry) {
+        const struct framework *other = entry->value;
+        if (other->subscriber != NULL && strcmp(other->info->name, f->info->name) == 0 &&
+            is_clusters_service(other))
+            return true;
+    }
+    return false;
+}
+
 static void judge_service(struct master *m, struct framework *f)
 {
     if (f->subscriber == NULL) {
-        raise_for_service(f, TROUBLE_SERVICE_DISCONNECTED, SERVICE_WAIT_NS);
-        if (troubles_is_shown(m->troubles, TROUBLE_SERVICE_DISCONNECTED, f->id))
+        bool is_replaced = has_connected_namesake(f);
+        enum trouble_kind kind =
+            is_replaced ? TROUBLE_SERVICE_REPLACED : TROUBLE_SERVICE_DISCONNECTED;
+        // One follows the other without a gap.
+        bool is_known = troubles_is_shown(m->troubles, TROUBLE_SERVICE_REPLACED, f->id) ||
+                        troubles_is_shown(m->troubles, TROUBLE_SERVICE_DISCONNECTED, f->id);
+        raise_for_service(f, kind, is_known ? 0 : SERVICE_WAIT_NS);
+        if (troubles_is_shown(m->troubles, kind, f->id))
             return;
     }
     if (!f->has_reported) {

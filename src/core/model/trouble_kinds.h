@@ -218,9 +218,17 @@
       "mesos framework info {1}")                                                                  \
     K(SERVICE_DISCONNECTED, "service_disconnected", CRITICAL, "service",                           \
       "The service {0} is not connected. No app is repaired, and no job starts.",                  \
-      "Start mesos-marathon. Only if this service is retired, find its id with `mesos "            \
-      "framework list`, and use `mesos framework teardown`, which ends its tasks.",                \
+      "Start mesos-marathon. If it runs, its log says why it stays away. Only if this service "    \
+      "is retired, find its id with `mesos framework list`, and use `mesos framework "             \
+      "teardown`, which ends all its apps, jobs and runs.",                                        \
       "sudo systemctl start mesos-marathon")                                                       \
+    K(SERVICE_REPLACED, "service_replaced", CRITICAL, "service",                                   \
+      "A service {0} is connected, but not as the framework {1} of that name. Nobody looks "       \
+      "after the work of that framework.",                                                         \
+      "If the service has lost its state, restart it with `--take_over_framework` and that id, "   \
+      "before you define apps. Only if nobody needs that work, use `mesos framework teardown`, "   \
+      "which ends all apps, jobs and runs of that framework.",                                     \
+      "mesos framework info {1}")                                                                  \
     K(SERVICE_MISSING, "service_missing", CRITICAL, "service",                                     \
       "No mesos-marathon has connected to the leading master. No app is repaired, and no job "     \
       "starts.",                                                                                   \
@@ -288,6 +296,13 @@
       "Another service has subscribed with the framework id of {0}.",                              \
       "Stop one of the two. If {0} is to stay, restart it then.",                                  \
       "")                                                                                          \
+    K(SERVICE_NOT_TAKEN_OVER, "service_not_taken_over", CRITICAL, "service",                       \
+      "The service {0} has not taken over the framework {1}, which has its name and has tasks, "   \
+      "but no service.",                                                                           \
+      "If the state was lost, restart all services with `--take_over_framework` and that id, "     \
+      "before you define apps. Otherwise those would run twice, and get new, empty volumes. If "   \
+      "the flag has no effect, the log of the leading service says why.",                          \
+      "mesos framework list")                                                                      \
     K(SERVICE_CANNOT_WRITE, "service_cannot_write", CRITICAL, "service",                           \
       "The service {0} cannot write its state to {1}, so it takes no change and starts nothing.",  \
       "Free space there, or bring that store back. The service's log has the cause.",              \
@@ -483,12 +498,16 @@
       "on. If you have removed the machine on purpose, this ends with its tasks.",                 \
       "mesos agent list")                                                                          \
     K(TASKS_UNDEFINED, "tasks_undefined", WARNING, "cluster",                                      \
-      "The service has taken over tasks for which it has no definition. If they end, nothing "     \
-      "starts them again.",                                                                        \
-      "Restore the definitions of their apps, or deploy them again. Tasks of jobs may run to "     \
-      "their end. `mesos app list` names the first tasks to an admin, and says how to end those "  \
-      "that nobody needs.",                                                                        \
-      "mesos app list")                                                                            \
+      "{0} has tasks from a lost state, but no definition. If they end, nothing starts them "      \
+      "again.",                                                                                    \
+      "An admin can restore its definition, or deploy it again. A member first ends her tasks "    \
+      "with `mesos task kill`, so the app is down until she has deployed it.",                     \
+      "mesos task list")                                                                           \
+    K(UNDEFINED_APP_DOWN, "undefined_app_down", CRITICAL, "cluster",                               \
+      "{0} is down: its last task from a lost state has ended or is unreachable, and it has no "   \
+      "definition.",                                                                               \
+      "Deploy it again. If nobody needs it, deploy it with 0 instances, which starts nothing.",    \
+      "mesos task list")                                                                           \
     K(AGENT_RESTS, "agent_rests", WARNING, "agent",                                                \
       "Agent {0} rests from all work, since many programs fail only there.",                       \
       "Mend what fails there. Then `mesos agent wake` gives it work again.",                       \

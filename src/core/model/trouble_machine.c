@@ -219,6 +219,12 @@ bool trouble_is_of_service(enum trouble_kind kind)
     return kind >= first && kind < first TROUBLE_KINDS_OF_SERVICE(ONE_MORE);
 }
 
+bool trouble_is_of_any_work(enum trouble_kind kind)
+{
+    return trouble_is_of_service(kind) && kind != TROUBLE_AGENT_RESTS &&
+           strcmp(trouble_row(kind)->part, "service") != 0;
+}
+
 bool trouble_asks_subject(enum trouble_kind kind)
 {
     return strstr(trouble_row(kind)->command, "--service={0}") != NULL;

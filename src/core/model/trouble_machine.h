@@ -60,6 +60,9 @@ void trouble_confine(struct trouble *trouble, const char *daemon, const char *pr
                      const char *unit);
 // Whether only the service finds this kind.
 bool trouble_is_of_service(enum trouble_kind kind);
+// Whether the service's trouble may concern anybody's work if it names no user. Masters and
+// services then show it only to those who see all work.
+bool trouble_is_of_any_work(enum trouble_kind kind);
 // Whether its command takes the subject as an address, and so sends a login there.
 bool trouble_asks_subject(enum trouble_kind kind);
 

@@ -240,12 +240,12 @@ static bool is_visible(void *ctx, const struct trouble *trouble)
     if (trouble->kind == TROUBLE_MAINTENANCE_OVERDUE || trouble->kind == TROUBLE_MAINTENANCE_MISSED)
         return principal_sees(who, ACTION_GET_MAINTENANCE_SCHEDULE, NULL);
     if (trouble->kind == TROUBLE_SERVICE_DISCONNECTED || trouble->kind == TROUBLE_SERVICE_SILENT ||
-        trouble->kind == TROUBLE_SERVICE_UNREPORTED)
+        trouble->kind == TROUBLE_SERVICE_UNREPORTED || trouble->kind == TROUBLE_SERVICE_REPLACED)
         return principal_sees(who, ACTION_VIEW_FRAMEWORK, trouble->values[1]);
     if (strcmp(part, "service") == 0 || trouble->kind == TROUBLE_AGENT_RESTS)
         return acls_allow_all(who->acls, who->name, ACTION_VIEW_FRAMEWORK);
     // Work without an owner may run as anybody. A kind of a later release may be about work.
-    if (trouble_is_of_service(trouble->kind) || strcmp(part, "other") == 0)
+    if (trouble_is_of_any_work(trouble->kind) || strcmp(part, "other") == 0)
         return sees_all_work(who);
     if (strcmp(part, "backup") == 0) // it names the files that hold the cluster's secrets
         return principal_sees(who, ACTION_VIEW_FLAGS, NULL);

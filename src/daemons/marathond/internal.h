@@ -208,6 +208,8 @@ void predecessor_ask(struct marathon_server *server);   // call after each subsc
 // Call when the master has removed the framework. Returns false if there is none to take over.
 bool predecessor_take_over(struct marathon_server *server);
 void predecessor_repeat_teardown(struct marathon_server *server); // if the master has refused it
+// While the search lasts: the id of a namesake with tasks that is not taken over. Otherwise NULL.
+const char *predecessor_find_stranded(const struct marathon_server *server);
 void predecessor_free(struct marathon_server *server);
 
 // ---- packages.c ----

@@ -40,6 +40,7 @@ struct search {
     struct http_answer answer;
     struct map warned;    // ids of the frameworks that were logged; "" for a failed request
     const char *obstacle; // to --take_over_framework, as last logged; NULL: none
+    char *stranded;       // one with tasks that is not taken over, by the last answer; NULL: none
     char *found;          // the predecessor's id; NULL: none yet
 };
 
@@ -117,6 +118,8 @@ static void warn_of_framework(struct search *s,
 {
     const char *id = one->framework_info->id->value;
     marathon_note_predecessor(s->server->core, id);
+    if (s->stranded == NULL && one->n_allocated_resources > 0)
+        s->stranded = mem_strdup(id);
     if (map_put(&s->warned, id, s) != NULL)
         return;
     log_warning("Framework %s is also called '%s' and %s, but has no service. If its state was "
@@ -136,6 +139,7 @@ static void look_at(struct search *s, const Mesos__V1__Master__Response__GetFram
         arena_calloc(arena, list->n_frameworks + 1, sizeof(void *));
     size_t count = 0;
     marathon_note_predecessor(server->core, NULL);
+    mem_free(TAKE_PTR(s->stranded));
     for (size_t i = 0; i < list->n_frameworks; i++) {
         const Mesos__V1__Master__Response__GetFrameworks__Framework *one = list->frameworks[i];
         const Mesos__V1__FrameworkInfo *info = one->framework_info;
@@ -291,6 +295,11 @@ void predecessor_repeat_teardown(struct marathon_server *server)
         tear_down(server->search);
 }
 
+const char *predecessor_find_stranded(const struct marathon_server *server)
+{
+    return server->search != NULL ? server->search->stranded : NULL;
+}
+
 bool predecessor_take_over(struct marathon_server *server)
 {
     const char *id = server->search != NULL ? server->search->found : NULL;
@@ -314,6 +323,7 @@ void predecessor_free(struct marathon_server *server)
     http_client_free(s->client);
     buf_free(&s->answer.body);
     map_free(&s->warned);
+    mem_free(s->stranded);
     mem_free(s->found);
     mem_free(s);
 }

@@ -3,6 +3,7 @@
 // The troubles of apps, runs and resting agents: each is named, its remedy ends it, and ordinary
 // work raises none. Also /v1/stakes.
 
+#include "marathon/instances/inherit.h"
 #include "trouble_stories.h"
 
 // ---- apps ----
@@ -125,10 +126,21 @@ static void an_agent_that_the_master_does_not_know_is_named(void **state)
     NAMES(&w, "");
     play(&w, 10);
     NAMES(&w, "agent_forgotten a0");
+    const struct marathon_request ann = {.rights = MARATHON_MEMBER, .user = "ann"};
+    assert_string_equal(sum_up(&w, list_for(&w, &ann)), ""); // as at the master
     w.agents[0].is_forgotten = false;
     play(&w, 11);
     NAMES(&w, "");
     finish(&w);
+}
+
+static void lose_state(struct world *w)
+{
+    map_clear(&w->stored);
+    world_crash(w);
+    marathon_take_over(w->core, "F", w->now);
+    world_store(w);
+    restart(w);
 }
 
 static void tasks_without_a_definition_are_a_trouble(void **state)
@@ -137,13 +149,10 @@ static void tasks_without_a_definition_are_a_trouble(void **state)
     begin(&w, 1, state);
     put_app(&w, "web", "'cmd':'serve','instances':2");
     play(&w, 5);
-    map_clear(&w.stored);
-    world_crash(&w);
-    marathon_take_over(w.core, "F", w.now);
-    world_store(&w);
-    restart(&w);
+    lose_state(&w);
     play(&w, 15);
-    NAMES(&w, "tasks_undefined tasks");
+    NAMES(&w, "tasks_undefined /web");
+    expect_at(&w, "/v1/stakes?agent=a0", "{'apps':[{'id':'/web','isUndefined':true}]}");
     put_app(&w, "web", "'cmd':'serve','instances':2");
     play(&w, 1);
     NAMES(&w, "");
@@ -152,6 +161,81 @@ static void tasks_without_a_definition_are_a_trouble(void **state)
     play(&w, 30);
     NAMES(&w, "");
     finish(&w);
+}
+
+static void an_app_without_a_definition_stays_a_trouble_when_it_dies(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web", "'cmd':'serve','instances':2");
+    play(&w, 5);
+    lose_state(&w);
+    play(&w, 15);
+    exit_task(&w, &w.tasks[0], 1);
+    play(&w, 1);
+    NAMES(&w, "tasks_undefined /web");
+    exit_task(&w, &w.tasks[1], 1);
+    play(&w, 1);
+    NAMES(&w, "undefined_app_down /web");
+    put_app(&w, "web", "'cmd':'serve','instances':0");
+    must_be_quiet = true;
+    play(&w, 1);
+    expect_answer(&w, "DELETE", "/v2/apps/web?force=true", "", 200, "");
+    play(&w, 15);
+    finish(&w);
+}
+
+static void an_order_or_the_end_of_a_job_leaves_no_trouble(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web", "'cmd':'serve','instances':2");
+    play(&w, 5);
+    submit(&w, "", "");
+    expect_answer(&w, "POST", "/v1/jobs",
+                  requote(&w, "{'id':'j','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0}}"), 201,
+                  "");
+    expect_answer(&w, "POST", "/v1/jobs/j/runs", "", 201, "");
+    play(&w, 5);
+    assert_int_equal(w.task_count, 4);
+    lose_state(&w);
+    play(&w, 15);
+    NAMES(&w, "tasks_undefined /web");
+    exit_task(&w, &w.tasks[0], 1);
+    play(&w, 1);
+    expect_answer(&w, "POST", "/v2/tasks/delete",
+                  FORMAT(&w, "{\"ids\":[\"%s\"]}", w.tasks[1].info->task_id->value), 200, "");
+    must_be_quiet = true;
+    play(&w, 15);
+    exit_task(&w, &w.tasks[2], 1);
+    exit_task(&w, &w.tasks[3], 1);
+    play(&w, 15);
+    finish(&w);
+}
+
+static void only_its_owner_hears_of_an_app_without_a_definition(void **state)
+{
+    const struct marathon_request ann = {.rights = MARATHON_MEMBER, .user = "ann"};
+    const struct marathon_request bob = {.rights = MARATHON_MEMBER, .user = "bob"};
+    struct world w;
+    open_cluster(&w, state);
+    inspection = inspection_new(w.core);
+    must_be_quiet = false;
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/anns','cmd':'serve'}", 201, "");
+    play(&w, 5);
+    lose_state(&w);
+    play(&w, 15);
+    NAMES(&w, "tasks_undefined /anns");
+    assert_string_equal(sum_up(&w, list_for(&w, &ann)), ""); // until the master's list has told
+    inherit_note_start(w.core, w.tasks[w.task_count - 1].info->task_id->value, 1, "ann");
+    assert_string_equal(sum_up(&w, list_for(&w, &ann)), "tasks_undefined /anns");
+    assert_string_equal(sum_up(&w, list_for(&w, &bob)), "");
+    exit_task(&w, &w.tasks[w.task_count - 1], 1);
+    play(&w, 1);
+    assert_string_equal(sum_up(&w, list_for(&w, &ann)), "undefined_app_down /anns");
+    assert_string_equal(sum_up(&w, list_for(&w, &bob)), "");
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
 }
 
 static void a_closed_agent_with_a_volume_is_named(void **state)
@@ -530,6 +614,8 @@ static void no_command_of_the_service_starts_or_ends_work(void **state)
     static const char *const harmless[] = {"",
                                            "mesos app info {0}",
                                            "mesos app list",
+                                           "mesos task list",
+                                           "mesos framework list",
                                            "mesos job info job:{0}",
                                            "mesos job info run:{0}",
                                            "mesos job logs job:{0} {1}",
@@ -563,6 +649,9 @@ int main(void)
         cmocka_unit_test(an_app_whose_agent_is_away_is_named),
         cmocka_unit_test(an_agent_that_the_master_does_not_know_is_named),
         cmocka_unit_test(tasks_without_a_definition_are_a_trouble),
+        cmocka_unit_test(an_app_without_a_definition_stays_a_trouble_when_it_dies),
+        cmocka_unit_test(an_order_or_the_end_of_a_job_leaves_no_trouble),
+        cmocka_unit_test(only_its_owner_hears_of_an_app_without_a_definition),
         cmocka_unit_test(a_closed_agent_with_a_volume_is_named),
         cmocka_unit_test(a_working_agent_with_a_volume_is_not_called_away),
         cmocka_unit_test(a_slow_start_is_named_only_after_ten_minutes),

@@ -233,6 +233,14 @@ static void a_value_is_one_word_and_never_a_flag(void **state)
     assert_string_equal(with("mesos job info {0}", "WORK_DIR"), "mesos job info WORK_DIR");
 }
 
+static void a_list_of_the_master_names_no_service(void **state)
+{
+    (void)state;
+    const struct trouble t = {TROUBLE_TASKS_UNDEFINED, .service = "lab", .service_address = "m:1"};
+    assert_string_equal(command_of("mesos task list", t), "mesos task list");
+    assert_string_equal(command_of("mesos app list", t), "mesos app list --service=m:1");
+}
+
 static void a_value_that_is_not_whole_gives_no_command(void **state)
 {
     (void)state;
@@ -367,6 +375,7 @@ int main(void)
         CASE(each_kind_has_its_own_name_and_a_remedy),
         CASE(a_value_is_one_word_and_never_a_flag),
         CASE(a_value_that_is_not_whole_gives_no_command),
+        CASE(a_list_of_the_master_names_no_service),
         CASE(no_command_ends_or_starts_work),
         CASE(a_command_within_a_remedy_has_no_values),
         CASE(a_list_says_that_it_hides_a_trouble_of_the_service),

@@ -407,6 +407,7 @@ static size_t count_needed_inherited(const struct app *app)
 
 static void replace_inherited(struct app *app)
 {
+    inherit_note_defined(app);
     if (!inherit_has_tasks(app->marathon, app->id))
         return;
     inherit_review(app, deployed(app)->change != NULL || deployed(app)->scaling != NULL);

@@ -2,6 +2,8 @@
 
 #include "marathon/instances/inherit.h"
 
+#include <string.h>
+
 #include "base/log.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/age.h"
@@ -30,6 +32,7 @@ struct inherited_task {
     enum inherited_kind kind;
     int64_t version;    // of its app, when its kind was found; -1: the app was removed
     int64_t started_at; // ms; 0: not known
+    int64_t found_at;   // monotonic
     char *user;         // NULL: the framework's
     bool has_user;      // a list has shown it, so `user` is known
     bool is_killed;
@@ -46,6 +49,7 @@ struct unlisted {
     struct marathon *marathon;
     int64_t subscribed_at; // monotonic
     struct map apps;       // see find_key -> a map: task id -> struct inherited_task
+    struct map down;       // id of an app without a definition -> its user, or ""; see note_down
     struct timer timer;    // asks for offers when a wait is over
 };
 
@@ -127,7 +131,44 @@ static void free_task(struct inherited_task *task)
     mem_free(task);
 }
 
-void inherit_free(struct marathon *m)
+// ---- apps without a definition ----
+
+// The keys of jobs' runs and of submitted runs have a capital letter, which no app's id has.
+static bool is_undefined_app(const struct marathon *m, const char *key)
+{
+    return strpbrk(key, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") == NULL && fleet_find_app(m, key) == NULL;
+}
+
+static bool is_orphan(const struct inherited_task *task, bool has_app)
+{
+    if (has_app && task->kind != INHERITED_FOREIGN)
+        return false;
+    return !task->is_killed && task->kind != INHERITED_NEW;
+}
+
+// A task has ended without an order. Only the troubles read this, and it is not stored.
+static void note_down(struct marathon *m, const char *key, const char *user)
+{
+    if (is_undefined_app(m, key))
+        mem_free(map_put(&m->unlisted->down, key, mem_strdup(user != NULL ? user : "")));
+}
+
+static void note_gone(struct marathon *m, const char *key, const struct inherited_task *task)
+{
+    if (task->kind == INHERITED_UNSEEN && m->now.mono - task->found_at < ORPHAN_NS)
+        return; // an agent may have repeated an old update
+    if (is_orphan(task, false))
+        note_down(m, key, task->user);
+}
+
+void inherit_note_defined(const struct app *app)
+{
+    mem_free(map_remove(&app->marathon->unlisted->down, app->id));
+}
+
+// ---- the framework ----
+
+static void free_tasks(struct marathon *m)
 {
     MAP_FOREACH (&m->unlisted->apps, app) {
         MAP_FOREACH ((struct map *)app->value, task)
@@ -139,9 +180,20 @@ void inherit_free(struct marathon *m)
     timer_cancel(&m->timers, &m->unlisted->timer);
 }
 
+void inherit_free(struct marathon *m)
+{
+    free_tasks(m);
+    MAP_FOREACH (&m->unlisted->down, app)
+        mem_free(app->value);
+    map_free(&m->unlisted->down);
+}
+
 void inherit_forget_tasks(struct marathon *m)
 {
-    inherit_free(m);
+    MAP_FOREACH (&m->unlisted->apps, app)
+        MAP_FOREACH ((struct map *)app->value, task)
+            note_gone(m, app->key, task->value);
+    free_tasks(m);
     if (m->inheritance == NULL)
         return;
     begin(m, false);
@@ -241,6 +293,7 @@ static void forget(struct marathon *m, const char *app_id, const char *task_id)
     struct inherited_task *task = tasks != NULL ? map_remove(tasks, task_id) : NULL;
     if (task == NULL)
         return;
+    note_gone(m, app_id, task);
     free_task(task);
     struct app *app = fleet_find_app(m, app_id);
     if (app == NULL)
@@ -300,6 +353,7 @@ static struct inherited_task *add_task(struct marathon *m, const char *key, cons
     }
     struct inherited_task *task = mem_zalloc(sizeof(*task));
     task->agent_id = mem_strdup(agent_id);
+    task->found_at = m->now.mono;
     task->kind = is_taking_over(m) ? INHERITED_OUTDATED : INHERITED_NEW;
     map_put(tasks, task_id, task);
     touch(m, key);
@@ -333,6 +387,15 @@ static bool lacks_user(const struct marathon *m, const struct inherited_task *ta
     return task->kind == INHERITED_OUTDATED && !task->has_user;
 }
 
+// Whether an agent tells of a task that has ended before the takeover.
+static bool is_missed_end(const struct marathon *m, const char *key,
+                          const Mesos__V1__TaskStatus *status)
+{
+    if (!is_taking_over(m) || !inherit_is_early(m) || map_has(&m->unlisted->apps, key))
+        return false;
+    return status->has_uuid && task_state_is_terminal(status->state);
+}
+
 bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -349,6 +412,8 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
     if (task_state_is_terminal(status->state) && owner != NULL && find_task(m, task_id) != NULL &&
         !is_taking_over(m))
         age_want_list(m, true); // a held element learns of that end from the list
+    if (is_missed_end(m, app_id, status))
+        note_down(m, app_id, NULL);
     if (status->agent_id == NULL || (status->state != MESOS__V1__TASK_STATE__TASK_STAGING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_STARTING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_RUNNING &&
@@ -374,6 +439,8 @@ void inherit_kill(struct marathon *m, const char *task_id)
     struct inherited_task *task = find_task(m, task_id);
     if (task == NULL)
         return;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    mem_free(map_remove(&m->unlisted->down, find_key(m, task_id, arena)));
     end_task(m, task_id, task);
     if (find_own(m, task_id) != NULL)
         queue_want_offers(m); // it may have held its app's launches
@@ -503,13 +570,6 @@ void inherit_put_foreign(const struct app *app, struct buf *out)
     }
 }
 
-static bool is_orphan(const struct inherited_task *task, bool has_app)
-{
-    if (has_app && task->kind != INHERITED_FOREIGN)
-        return false;
-    return !task->is_killed && task->kind != INHERITED_NEW;
-}
-
 size_t inherit_put_orphans(const struct marathon *m, struct buf *out)
 {
     size_t count = 0;
@@ -523,23 +583,50 @@ size_t inherit_put_orphans(const struct marathon *m, struct buf *out)
     return count;
 }
 
-// The trouble names no task and no app, since every member sees it.
+// Returns a task that keeps an app without a definition up, or NULL. It passes only those that are
+// being looked up or killed.
+static const struct inherited_task *find_orphan(struct findings *f, const char *app_id)
+{
+    const struct map *tasks = tasks_of(f->marathon, app_id);
+    if (tasks == NULL)
+        return NULL;
+    MAP_FOREACH (tasks, entry) {
+        f->looks--;
+        if (is_orphan(entry->value, false))
+            return entry->value;
+    }
+    return NULL;
+}
+
 bool inherit_find_troubles(struct findings *f)
 {
     while (f->looks > 0) {
         const struct map_entry *app = findings_next(f, &f->marathon->unlisted->apps);
         if (app == NULL)
             return true;
-        bool has_app = fleet_find_app(f->marathon, app->key) != NULL;
-        MAP_FOREACH ((struct map *)app->value, entry) {
-            f->looks--;
-            if (!is_orphan(entry->value, has_app))
-                continue;
+        const struct inherited_task *task =
+            is_undefined_app(f->marathon, app->key) ? find_orphan(f, app->key) : NULL;
+        if (task != NULL)
             findings_raise(f, &(struct trouble){.kind = TROUBLE_TASKS_UNDEFINED,
-                                                .subject = "tasks",
+                                                .subject = app->key,
+                                                .user = findings_user(f, task->user),
                                                 .wait_ns = ORPHAN_NS});
+    }
+    return false;
+}
+
+bool inherit_find_down_apps(struct findings *f)
+{
+    while (f->looks > 0) {
+        const struct map_entry *app = findings_next(f, &f->marathon->unlisted->down);
+        if (app == NULL)
             return true;
-        }
+        const char *user = app->value;
+        if (is_undefined_app(f->marathon, app->key) && find_orphan(f, app->key) == NULL)
+            findings_raise(
+                f, &(struct trouble){.kind = TROUBLE_UNDEFINED_APP_DOWN,
+                                     .subject = app->key,
+                                     .user = findings_user(f, *user != '\0' ? user : NULL)});
     }
     return false;
 }

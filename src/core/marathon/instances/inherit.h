@@ -65,7 +65,9 @@ bool inherit_has_unknown_user(const struct app *app); // one of those: no change
 // Appends the first few tasks that have no app, or another user's. Returns how many there are.
 size_t inherit_put_orphans(const struct marathon *m, struct buf *out);
 struct findings;
-bool inherit_find_troubles(struct findings *f); // one for all of those tasks
+bool inherit_find_troubles(struct findings *f);  // apps that have tasks, but no definition
+bool inherit_find_down_apps(struct findings *f); // those whose last task has ended without an order
+void inherit_note_defined(const struct app *app); // ends the latter trouble for good
 // Counts the tasks on that agent that are not being killed: an app's id -> their number.
 void inherit_count_on(const struct marathon *m, const char *agent_id, struct map *counts);
 // Marks the app's spared tasks as outdated if a deployment has changed it since. Has them looked up

@@ -38,7 +38,13 @@ static void check_app(struct inquiry *q, const struct app_stake *stake)
     bool has_volumes = json_tree_is_true(app, "hasVolumes");
     if (json_tree_is_true(app, "isDaemon"))
         return;
-    if (left <= 0 && has_volumes)
+    if (json_tree_is_true(app, "isUndefined"))
+        inquiry_find(
+            q, WEIGHT_NO, "undefined", NULL,
+            "%s has tasks there, but no definition. No drain moves them, and nothing would "
+            "start them again. Restore an app's definition first, or wait for a job's end.",
+            id);
+    else if (left <= 0 && has_volumes)
         inquiry_find(
             q, WEIGHT_NO, "volume", NULL,
             "%s has its volumes there, and no ready instance elsewhere. It would be down until "
