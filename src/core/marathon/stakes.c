@@ -61,8 +61,12 @@ static void count_inherited(struct stakes *s)
         struct map counts = MAP_INIT;
         inherit_count_on(s->call->marathon, agent->key, &counts);
         MAP_FOREACH (&counts, entry) {
-            add_stake(s, entry->key, agent->key, (uintptr_t)entry->value);
-            ((struct load *)agent->value)->instances += (uintptr_t)entry->value;
+            struct load *load = agent->value;
+            load->instances += (uintptr_t)entry->value;
+            if (inherit_is_app_key(entry->key))
+                add_stake(s, entry->key, agent->key, (uintptr_t)entry->value);
+            else
+                load->jobs += (uintptr_t)entry->value;
         }
         map_free(&counts);
     }

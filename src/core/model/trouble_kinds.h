@@ -225,6 +225,7 @@
     K(SERVICE_REPLACED, "service_replaced", CRITICAL, "service",                                   \
       "A service {0} is connected, but not as the framework {1} of that name. Nobody looks "       \
       "after the work of that framework.",                                                         \
+      "If that framework has a service of its own, start that. "                                   \
       "If the service has lost its state, restart it with `--take_over_framework` and that id, "   \
       "before you define apps. Only if nobody needs that work, use `mesos framework teardown`, "   \
       "which ends all apps, jobs and runs of that framework.",                                     \
@@ -299,6 +300,7 @@
     K(SERVICE_NOT_TAKEN_OVER, "service_not_taken_over", CRITICAL, "service",                       \
       "The service {0} has not taken over the framework {1}, which has its name and has tasks, "   \
       "but no service.",                                                                           \
+      "If that framework has a service of its own, start that. "                                   \
       "If the state was lost, restart all services with `--take_over_framework` and that id, "     \
       "before you define apps. Otherwise those would run twice, and get new, empty volumes. If "   \
       "the flag has no effect, the log of the leading service says why.",                          \
@@ -506,7 +508,9 @@
     K(UNDEFINED_APP_DOWN, "undefined_app_down", CRITICAL, "cluster",                               \
       "{0} is down: its last task from a lost state has ended or is unreachable, and it has no "   \
       "definition.",                                                                               \
-      "Deploy it again. If nobody needs it, deploy it with 0 instances, which starts nothing.",    \
+      "If its agent is away, bring that back first: its task may still run, and its volumes "      \
+      "are there. Otherwise deploy it again. If nobody needs it, deploy it with 0 instances, "     \
+      "which starts nothing.",                                                                     \
       "mesos task list")                                                                           \
     K(AGENT_RESTS, "agent_rests", WARNING, "agent",                                                \
       "Agent {0} rests from all work, since many programs fail only there.",                       \

@@ -52,8 +52,9 @@ static void examine_leader(struct service_troubles *t)
         raise_own(t, (struct trouble){.kind = TROUBLE_SERVICE_NO_MASTER, .wait_ns = ELECTION_NS});
     const char *stranded = predecessor_find_stranded(server);
     if (stranded != NULL)
-        raise_own(t,
-                  (struct trouble){.kind = TROUBLE_SERVICE_NOT_TAKEN_OVER, .values = {stranded}});
+        raise_own(t, (struct trouble){.kind = TROUBLE_SERVICE_NOT_TAKEN_OVER,
+                                      .values = {stranded},
+                                      .wait_ns = ELECTION_NS});
     if (!server_can_write(server))
         raise_own(t, (struct trouble){.kind = TROUBLE_SERVICE_CANNOT_WRITE,
                                       .values = {replica_place_name(server->replica)}});

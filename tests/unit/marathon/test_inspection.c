@@ -201,6 +201,7 @@ static void an_order_or_the_end_of_a_job_leaves_no_trouble(void **state)
     lose_state(&w);
     play(&w, 15);
     NAMES(&w, "tasks_undefined /web");
+    expect_at(&w, "/v1/stakes?agent=a0", "{'agents':[{'jobs':1}],'apps':[{'id':'/web'}]}");
     exit_task(&w, &w.tasks[0], 1);
     play(&w, 1);
     expect_answer(&w, "POST", "/v2/tasks/delete",

@@ -2,55 +2,26 @@
 
 #include "marathon/instances/inherit.h"
 
-#include <string.h>
-
 #include "base/log.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/age.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
+#include "marathon/instances/inherit_parts.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/member.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation_parts.h"
-#include "marathon/state/findings.h"
 #include "model/task_state.h"
 
 #define RETURN_NS (900 * NS_PER_S) // agents may return with more tasks for this long
 #define ANSWER_NS (2 * NS_PER_S)   // launches wait this long for the first reconciliation
 #define VOLUME_NS (30 * NS_PER_S)  // an app waits this long for offers of its former volumes
-#define ORPHAN_NS (10 * NS_PER_S)  // tasks without a definition are a trouble after this long
 
-enum {
-    MISSED_MAX = 6, // a task is gone after this many reconciliations without it
-    NAMED_MAX = 5,  // tasks in one warning
-};
-
-struct inherited_task {
-    char *agent_id;
-    unsigned missed;
-    enum inherited_kind kind;
-    int64_t version;    // of its app, when its kind was found; -1: the app was removed
-    int64_t started_at; // ms; 0: not known
-    int64_t found_at;   // monotonic
-    char *user;         // NULL: the framework's
-    bool has_user;      // a list has shown it, so `user` is known
-    bool is_killed;
-    bool is_released;  // it was spared, and a user has changed its app since
-    bool awaits_list;  // the master is asked which volumes it uses
-    int64_t asked_for; // the version of its app at that question
-};
+enum { MISSED_MAX = 6 }; // a task is gone after this many reconciliations without it
 
 struct inheritance {
     bool has_tasks; // unknown tasks are from before the loss
-};
-
-struct unlisted {
-    struct marathon *marathon;
-    int64_t subscribed_at; // monotonic
-    struct map apps;       // see find_key -> a map: task id -> struct inherited_task
-    struct map down;       // id of an app without a definition -> its user, or ""; see note_down
-    struct timer timer;    // asks for offers when a wait is over
 };
 
 // ---- life cycle ----
@@ -131,41 +102,6 @@ static void free_task(struct inherited_task *task)
     mem_free(task);
 }
 
-// ---- apps without a definition ----
-
-// The keys of jobs' runs and of submitted runs have a capital letter, which no app's id has.
-static bool is_undefined_app(const struct marathon *m, const char *key)
-{
-    return strpbrk(key, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") == NULL && fleet_find_app(m, key) == NULL;
-}
-
-static bool is_orphan(const struct inherited_task *task, bool has_app)
-{
-    if (has_app && task->kind != INHERITED_FOREIGN)
-        return false;
-    return !task->is_killed && task->kind != INHERITED_NEW;
-}
-
-// A task has ended without an order. Only the troubles read this, and it is not stored.
-static void note_down(struct marathon *m, const char *key, const char *user)
-{
-    if (is_undefined_app(m, key))
-        mem_free(map_put(&m->unlisted->down, key, mem_strdup(user != NULL ? user : "")));
-}
-
-static void note_gone(struct marathon *m, const char *key, const struct inherited_task *task)
-{
-    if (task->kind == INHERITED_UNSEEN && m->now.mono - task->found_at < ORPHAN_NS)
-        return; // an agent may have repeated an old update
-    if (is_orphan(task, false))
-        note_down(m, key, task->user);
-}
-
-void inherit_note_defined(const struct app *app)
-{
-    mem_free(map_remove(&app->marathon->unlisted->down, app->id));
-}
-
 // ---- the framework ----
 
 static void free_tasks(struct marathon *m)
@@ -192,7 +128,7 @@ void inherit_forget_tasks(struct marathon *m)
 {
     MAP_FOREACH (&m->unlisted->apps, app)
         MAP_FOREACH ((struct map *)app->value, task)
-            note_gone(m, app->key, task->value);
+            orphans_note_gone(m, app->key, task->value);
     free_tasks(m);
     if (m->inheritance == NULL)
         return;
@@ -293,7 +229,7 @@ static void forget(struct marathon *m, const char *app_id, const char *task_id)
     struct inherited_task *task = tasks != NULL ? map_remove(tasks, task_id) : NULL;
     if (task == NULL)
         return;
-    note_gone(m, app_id, task);
+    orphans_note_gone(m, app_id, task);
     free_task(task);
     struct app *app = fleet_find_app(m, app_id);
     if (app == NULL)
@@ -413,7 +349,7 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
         !is_taking_over(m))
         age_want_list(m, true); // a held element learns of that end from the list
     if (is_missed_end(m, app_id, status))
-        note_down(m, app_id, NULL);
+        orphans_note_down(m, app_id, NULL);
     if (status->agent_id == NULL || (status->state != MESOS__V1__TASK_STATE__TASK_STAGING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_STARTING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_RUNNING &&
@@ -568,67 +504,6 @@ void inherit_put_foreign(const struct app *app, struct buf *out)
         if (task->kind == INHERITED_FOREIGN && !task->is_killed)
             buf_printf(out, "%s%s", out->size > 0 ? ", " : "", entry->key);
     }
-}
-
-size_t inherit_put_orphans(const struct marathon *m, struct buf *out)
-{
-    size_t count = 0;
-    MAP_FOREACH (&m->unlisted->apps, app) {
-        bool has_app = fleet_find_app(m, app->key) != NULL;
-        MAP_FOREACH ((struct map *)app->value, entry) {
-            if (is_orphan(entry->value, has_app) && ++count <= NAMED_MAX)
-                buf_printf(out, "%s%s", count > 1 ? ", " : "", entry->key);
-        }
-    }
-    return count;
-}
-
-// Returns a task that keeps an app without a definition up, or NULL. It passes only those that are
-// being looked up or killed.
-static const struct inherited_task *find_orphan(struct findings *f, const char *app_id)
-{
-    const struct map *tasks = tasks_of(f->marathon, app_id);
-    if (tasks == NULL)
-        return NULL;
-    MAP_FOREACH (tasks, entry) {
-        f->looks--;
-        if (is_orphan(entry->value, false))
-            return entry->value;
-    }
-    return NULL;
-}
-
-bool inherit_find_troubles(struct findings *f)
-{
-    while (f->looks > 0) {
-        const struct map_entry *app = findings_next(f, &f->marathon->unlisted->apps);
-        if (app == NULL)
-            return true;
-        const struct inherited_task *task =
-            is_undefined_app(f->marathon, app->key) ? find_orphan(f, app->key) : NULL;
-        if (task != NULL)
-            findings_raise(f, &(struct trouble){.kind = TROUBLE_TASKS_UNDEFINED,
-                                                .subject = app->key,
-                                                .user = findings_user(f, task->user),
-                                                .wait_ns = ORPHAN_NS});
-    }
-    return false;
-}
-
-bool inherit_find_down_apps(struct findings *f)
-{
-    while (f->looks > 0) {
-        const struct map_entry *app = findings_next(f, &f->marathon->unlisted->down);
-        if (app == NULL)
-            return true;
-        const char *user = app->value;
-        if (is_undefined_app(f->marathon, app->key) && find_orphan(f, app->key) == NULL)
-            findings_raise(
-                f, &(struct trouble){.kind = TROUBLE_UNDEFINED_APP_DOWN,
-                                     .subject = app->key,
-                                     .user = findings_user(f, *user != '\0' ? user : NULL)});
-    }
-    return false;
 }
 
 // Only the list tells whose a task is.

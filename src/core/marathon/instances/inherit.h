@@ -68,6 +68,7 @@ struct findings;
 bool inherit_find_troubles(struct findings *f);  // apps that have tasks, but no definition
 bool inherit_find_down_apps(struct findings *f); // those whose last task has ended without an order
 void inherit_note_defined(const struct app *app); // ends the latter trouble for good
+bool inherit_is_app_key(const char *key); // and not that of a job's run, or of submitted runs
 // Counts the tasks on that agent that are not being killed: an app's id -> their number.
 void inherit_count_on(const struct marathon *m, const char *agent_id, struct map *counts);
 // Marks the app's spared tasks as outdated if a deployment has changed it since. Has them looked up

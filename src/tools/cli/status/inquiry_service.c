@@ -25,12 +25,12 @@ static int64_t count_left(const struct inquiry *q, const struct json_tree *app)
                                             : (int64_t)left;
 }
 
-static void check_app(struct inquiry *q, const struct app_stake *stake)
+static void check_app(struct inquiry *q, const struct app_stake *stake, bool can_drain)
 {
     const struct json_tree *app = stake->json;
     const char *id = json_tree_text(app, "id");
     const char *drain =
-        q->has_other_work ? NULL : inquiry_command(q, "drain", json_tree_text(app, "agentId"));
+        can_drain ? inquiry_command(q, "drain", json_tree_text(app, "agentId")) : NULL;
     const char *but = q->has_other_work ? ", but ends the other work there" : "";
     long long here = stake->here, left = count_left(q, app);
     bool is_low = left < json_tree_integer(app, "readyNeeded");
@@ -42,7 +42,7 @@ static void check_app(struct inquiry *q, const struct app_stake *stake)
         inquiry_find(
             q, WEIGHT_NO, "undefined", NULL,
             "%s has tasks there, but no definition. No drain moves them, and nothing would "
-            "start them again. Restore an app's definition first, or wait for a job's end.",
+            "start them again. Restore its definition first.",
             id);
     else if (left <= 0 && has_volumes)
         inquiry_find(
@@ -69,8 +69,13 @@ void inquiry_check_apps(struct inquiry *q)
 {
     if (q->apps.count > 0)
         inquiry_drop_silent_agents(q);
+    bool can_drain = !q->has_other_work;
+    MAP_FOREACH (&q->apps, entry) {
+        const struct app_stake *stake = entry->value;
+        can_drain = can_drain && !json_tree_is_true(stake->json, "isUndefined");
+    }
     MAP_FOREACH (&q->apps, entry)
-        check_app(q, entry->value);
+        check_app(q, entry->value, can_drain);
 }
 
 void inquiry_check_jobs(struct inquiry *q)

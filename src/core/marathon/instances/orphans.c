@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An orphan is an inherited task that no app looks after. This file names orphans in warnings and
+// troubles. It decides no task's fate.
+
+#include <string.h>
+
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/inherit_parts.h"
+#include "marathon/instances/instances.h"
+#include "marathon/state/findings.h"
+
+#define ORPHAN_NS (10 * NS_PER_S) // tasks without a definition are a trouble after this long
+
+enum { NAMED_MAX = 5 }; // tasks in one warning
+
+// The keys of jobs' runs and of submitted runs have a capital letter, which no app's id has.
+bool inherit_is_app_key(const char *key)
+{
+    return strpbrk(key, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") == NULL;
+}
+
+static bool is_undefined_app(const struct marathon *m, const char *key)
+{
+    return inherit_is_app_key(key) && fleet_find_app(m, key) == NULL;
+}
+
+static bool is_orphan(const struct inherited_task *task, bool has_app)
+{
+    if (has_app && task->kind != INHERITED_FOREIGN)
+        return false;
+    return !task->is_killed && task->kind != INHERITED_NEW;
+}
+
+void orphans_note_down(struct marathon *m, const char *key, const char *user)
+{
+    if (is_undefined_app(m, key))
+        mem_free(map_put(&m->unlisted->down, key, mem_strdup(user != NULL ? user : "")));
+}
+
+void orphans_note_gone(struct marathon *m, const char *key, const struct inherited_task *task)
+{
+    if (task->kind == INHERITED_UNSEEN && m->now.mono - task->found_at < ORPHAN_NS)
+        return; // an agent may have repeated an old update
+    if (is_orphan(task, false))
+        orphans_note_down(m, key, task->user);
+}
+
+void inherit_note_defined(const struct app *app)
+{
+    mem_free(map_remove(&app->marathon->unlisted->down, app->id));
+}
+
+size_t inherit_put_orphans(const struct marathon *m, struct buf *out)
+{
+    size_t count = 0;
+    MAP_FOREACH (&m->unlisted->apps, app) {
+        bool has_app = fleet_find_app(m, app->key) != NULL;
+        MAP_FOREACH ((struct map *)app->value, entry) {
+            if (is_orphan(entry->value, has_app) && ++count <= NAMED_MAX)
+                buf_printf(out, "%s%s", count > 1 ? ", " : "", entry->key);
+        }
+    }
+    return count;
+}
+
+// Returns a task that keeps an app without a definition up, or NULL. It passes only those that are
+// being looked up or killed.
+static const struct inherited_task *find_orphan(struct findings *f, const char *app_id)
+{
+    const struct map *tasks = inherit_get_tasks(f->marathon, app_id);
+    if (tasks == NULL)
+        return NULL;
+    MAP_FOREACH (tasks, entry) {
+        f->looks--;
+        if (is_orphan(entry->value, false))
+            return entry->value;
+    }
+    return NULL;
+}
+
+bool inherit_find_troubles(struct findings *f)
+{
+    while (f->looks > 0) {
+        const struct map_entry *app = findings_next(f, &f->marathon->unlisted->apps);
+        if (app == NULL)
+            return true;
+        const struct inherited_task *task =
+            is_undefined_app(f->marathon, app->key) ? find_orphan(f, app->key) : NULL;
+        if (task != NULL)
+            findings_raise(f, &(struct trouble){.kind = TROUBLE_TASKS_UNDEFINED,
+                                                .subject = app->key,
+                                                .user = findings_user(f, task->user),
+                                                .wait_ns = ORPHAN_NS});
+    }
+    return false;
+}
+
+bool inherit_find_down_apps(struct findings *f)
+{
+    while (f->looks > 0) {
+        const struct map_entry *app = findings_next(f, &f->marathon->unlisted->down);
+        if (app == NULL)
+            return true;
+        const char *user = app->value;
+        if (is_undefined_app(f->marathon, app->key) && find_orphan(f, app->key) == NULL)
+            findings_raise(
+                f, &(struct trouble){.kind = TROUBLE_UNDEFINED_APP_DOWN,
+                                     .subject = app->key,
+                                     .user = findings_user(f, *user != '\0' ? user : NULL)});
+    }
+    return false;
+}
