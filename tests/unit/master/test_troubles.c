@@ -402,7 +402,7 @@ static void the_list_never_vouches_for_a_service_that_does_not_report(void **sta
     assert_string_equal(listed(c), "service_unreported:f ");
     assert_string_equal(after(c, 11), "service_disconnected:f ");
 
-    static struct stream successor; // it has lost its state, so nobody is told to start it
+    static struct stream successor; // it may have lost its state
     subscribe_service(c, &successor, "ada", "f", "http://m1:8080");
     assert_string_equal(after(c, 1), "service_replaced:f service_unreported:f ");
     assert_true(text_starts_with(first(c, "command"), "mesos framework info "));

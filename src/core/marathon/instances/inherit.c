@@ -102,8 +102,6 @@ static void free_task(struct inherited_task *task)
     mem_free(task);
 }
 
-// ---- the framework ----
-
 static void free_tasks(struct marathon *m)
 {
     MAP_FOREACH (&m->unlisted->apps, app) {
@@ -123,6 +121,8 @@ void inherit_free(struct marathon *m)
         mem_free(app->value);
     map_free(&m->unlisted->down);
 }
+
+// ---- the framework ----
 
 void inherit_forget_tasks(struct marathon *m)
 {

@@ -31,7 +31,9 @@ static void check_app(struct inquiry *q, const struct app_stake *stake, bool can
     const char *id = json_tree_text(app, "id");
     const char *drain =
         can_drain ? inquiry_command(q, "drain", json_tree_text(app, "agentId")) : NULL;
-    const char *but = q->has_other_work ? ", but ends the other work there" : "";
+    const char *but = can_drain ? "" : ", but cannot finish yet";
+    if (q->has_other_work)
+        but = ", but ends the other work there";
     long long here = stake->here, left = count_left(q, app);
     bool is_low = left < json_tree_integer(app, "readyNeeded");
     const char *low = is_low ? ", which is below its minimumHealthCapacity" : "";
