@@ -305,6 +305,23 @@ def test_an_outline_is_not_taken_for_the_whole(secure):
         assert done.returncode == 6 and re.search(REFUSED, done.stderr), done.stderr
 
 
+def test_the_output_of_another_user_is_called_so(secure):
+    add_app(secure, "bob", "/logged")
+    failing = {"cmd": "exit 3", "cpus": 0.01, "mem": 32}
+    assert ask(secure, "bob", "POST", "/v1/jobs", {"id": "logged", "run": failing}).status == 201
+    assert secure.run("bob", "mesos", "job", "run", "logged", "--wait").returncode == 1
+    number = str(ask(secure, "bob", "POST", "/v1/runs", {"run": failing}).json()["number"])
+    own = secure.run("bob", "mesos", "job", "wait", number)
+    assert "mesos job requeue" in own.stdout + own.stderr and "another user" not in own.stdout + own.stderr
+    for status, command in (6, "app logs logged"), (1, "job wait " + number), (0, "job info " + number), (0, "job info logged"):
+        done = secure.run("ann", "mesos", *command.split())
+        said = done.stdout + done.stderr
+        assert done.returncode == status and "is another user's, so you may not read its output" in said, said
+        assert not re.search("403 Forbidden|mesos job (logs|requeue)", said), said
+    assert ask(secure, "bob", "DELETE", "/v2/apps/logged?force=true").status == 200
+    assert ask(secure, "bob", "DELETE", "/v1/jobs/logged").status == 200
+
+
 # ---- jobs ----
 
 def shell(secure, who, script, **environment):

@@ -115,7 +115,10 @@ struct trouble_view {
     bool hides_work;   // the reader may not see all users' work; the answer then says so
 };
 
-// Appends the answer of /troubles: worst first, then oldest first. `view` may be NULL.
+// Without masters or services nothing else can be mended, so their ranks are the lowest.
+int trouble_rank_part(const char *part);
+// Appends the answer of /troubles: worst first, then by that rank, then oldest first. `view` may be
+// NULL.
 //   {"troubles": [...], "omitted": N, "counts": {"KIND": N}, "unknown": [...]}
 // The items of "unknown" have the same fields as those of "troubles".
 void troubles_put_json(const struct troubles *set, const struct trouble_view *view,

@@ -64,10 +64,22 @@ static int compare_numbers(int64_t a, int64_t b)
 
 // ---- the list ----
 
+int trouble_rank_part(const char *part)
+{
+    return strcmp(part, "master") == 0 ? 0 : strcmp(part, "service") == 0 ? 1 : 2;
+}
+
+static int rank_of(const struct item *item)
+{
+    return trouble_rank_part(trouble_row(item->entry->facts.kind)->part);
+}
+
 static int compare_for_list(const void *x, const void *y)
 {
     const struct item *a = x, *b = y;
     int r = compare_numbers(severity_of(a), severity_of(b));
+    if (r == 0)
+        r = compare_numbers(rank_of(a), rank_of(b));
     if (r == 0)
         r = compare_numbers(a->entry->facts.since_ns, b->entry->facts.since_ns);
     return r != 0 ? r : compare_numbers((int64_t)a->order, (int64_t)b->order);

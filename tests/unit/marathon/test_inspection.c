@@ -278,6 +278,29 @@ static void a_working_agent_with_a_volume_is_not_called_away(void **state)
     finish(&w);
 }
 
+static void a_reservation_that_was_given_up_is_no_cause(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    w.options.role = "eng";
+    restart(&w);
+    put_app(&w, "db",
+            "'cmd':'serve','constraints':[['hostname','IS','a0']],'container':{'type':'MESOS',"
+            "'volumes':[{'containerPath':'d','mode':'RW','persistent':{'size':10}}]}");
+    play(&w, 5);
+    world_lose_agent(&w, 0);
+    world_end_task(&w, &w.tasks[0], TASK(LOST));
+    play(&w, 40);
+    assert_int_equal(
+        world_ask(&w, "DELETE", FORMAT(&w, "/v2/apps/db/tasks/%s?wipe=true", w.tasks[0].id), NULL),
+        200);
+    play(&w, 60);
+    NAMES(&w, "app_down_no_room /db");
+    expect_json(&w, list(&w),
+                "{'troubles':[{'values':['0','1','no agent with room meets its constraints']}]}");
+    finish(&w);
+}
+
 static void a_slow_start_is_named_only_after_ten_minutes(void **state)
 {
     struct world w;
@@ -655,6 +678,7 @@ int main(void)
         cmocka_unit_test(only_its_owner_hears_of_an_app_without_a_definition),
         cmocka_unit_test(a_closed_agent_with_a_volume_is_named),
         cmocka_unit_test(a_working_agent_with_a_volume_is_not_called_away),
+        cmocka_unit_test(a_reservation_that_was_given_up_is_no_cause),
         cmocka_unit_test(a_slow_start_is_named_only_after_ten_minutes),
         cmocka_unit_test(a_stuck_deployment_is_named_until_it_is_taken_back),
         cmocka_unit_test(an_instance_that_does_not_end_is_named),

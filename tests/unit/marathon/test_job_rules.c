@@ -148,6 +148,20 @@ static void test_a_kill_for_memory_names_what_was_asked(void **state)
     world_close(&w);
 }
 
+static void test_a_teardown_is_not_blamed_on_the_agent(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    create(&w, "j", "", "");
+    const char *run = start(&w, "j");
+    turn(&w, 3);
+    marathon_forget_framework(w.core, w.now);
+    turn(&w, 1);
+    expect_at(&w, run,
+              "{'status':'FAILED','message':'the service lost its framework, as by a teardown'}");
+    world_close(&w);
+}
+
 static void test_retries_are_counted(void **state)
 {
     struct world w;
@@ -735,6 +749,7 @@ int main(void)
         TWICE(test_a_stop_does_not_wait_for_a_lost_agent),
         cmocka_unit_test(test_a_task_that_never_ran_is_no_failure),
         TWICE(test_a_kill_for_memory_names_what_was_asked),
+        TWICE(test_a_teardown_is_not_blamed_on_the_agent),
         TWICE(test_retries_are_counted),
         TWICE(test_deadlines_of_a_run),
         TWICE(test_the_history_is_bounded),

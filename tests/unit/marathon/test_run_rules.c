@@ -287,6 +287,16 @@ static void test_a_requeued_task_is_killed_when_it_returns(void **state)
     turn(&w, 1);
     skip_time(&w, 310);
     expect_element(&w, 1, "{'state':'NODE_FAIL','message':'Its agent was away for too long'}");
+    world_return_agent(&w, 0);
+    turn(&w, 5);
+    act(&w, "1", "requeue", "");
+    turn(&w, 5);
+    expect_element(&w, 1, "{'state':'RUNNING'}");
+    marathon_forget_framework(w.core, w.now);
+    turn(&w, 1);
+    expect_element(
+        &w, 1,
+        "{'state':'NODE_FAIL','message':'The service lost its framework, as by a teardown'}");
     world_close(&w);
 }
 

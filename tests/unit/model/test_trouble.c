@@ -140,6 +140,14 @@ static void many_of_a_kind_are_counted_behind_the_worst(void **state)
     assert_int_equal(starts, TROUBLES_LOGGED_MAX + 2);
 }
 
+static void a_master_goes_before_an_older_app(void **state)
+{
+    (void)state;
+    raise_one(TROUBLE_APP_DOWN_NO_ROOM, "/web", NULL, 1);
+    raise_one(TROUBLE_NO_MASTER_FOUND, "m1", NULL, 2);
+    assert_string_equal(json_tree_text(first_of(set), "subject"), "m1");
+}
+
 static void texts_stay_text(void **state)
 {
     (void)state;
@@ -369,6 +377,7 @@ int main(void)
         CASE(a_trouble_is_shown_after_its_wait_and_logged_once),
         CASE(a_survey_clears_what_it_did_not_raise),
         CASE(many_of_a_kind_are_counted_behind_the_worst),
+        CASE(a_master_goes_before_an_older_app),
         CASE(texts_stay_text),
         CASE(a_report_keeps_the_counts_and_each_user),
         CASE(a_report_brings_no_command_of_its_own),

@@ -117,6 +117,7 @@ export default {
   'Its node {0} is unreachable': 'O nó {0} está inalcançável',
   'One of its nodes was lost': 'Um dos nós foi perdido',
   'Its agent was away for too long': 'O agente ficou ausente por tempo demais',
+  'The service lost its framework, as by a teardown': 'O serviço perdeu seu framework, como ao ser encerrado de vez',
   // why a run cannot start
   'The state was restored, and it may have run after the backup': 'O estado foi restaurado, e pode ter rodado depois do backup',
   'A task of it has failed on {0} after the backup': 'Uma tarefa sua falhou em {0} depois do backup',

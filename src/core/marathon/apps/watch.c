@@ -238,9 +238,12 @@ static const char *tell_lack(const struct app *app)
         [WHY_SCARCE] = "only agents with GPUs are free",
     };
     // The checks have an order. The offers that got furthest are the nearest to a fit.
-    for (int why = WHY_PORTS; why > WHY_NOT; why--)
-        if (app->offers[why] > 0)
+    for (int why = WHY_PORTS; why > WHY_NOT; why--) {
+        // An app may have given its reservation up, so only the last round tells of that.
+        const uint64_t *offers = why == WHY_RESERVATION ? app->last_offers : app->offers;
+        if (offers[why] > 0)
             return texts[why];
+    }
     return texts[app->offers[WHY_SCARCE] > 0 ? WHY_SCARCE : WHY_NOT];
 }
 

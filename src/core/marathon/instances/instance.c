@@ -95,7 +95,7 @@ void instance_clear_task(struct instance *i)
 {
     freed_add_tasks(i);
     nodes_release(i);
-    i->has_ended = false;
+    i->has_ended = i->is_torn_down = false;
     doc_free_texts(i->values, i->value_count);
     doc_free_texts(i->addresses, i->address_count);
     pod_free_tasks(i);

@@ -46,6 +46,7 @@ struct instance {
     bool is_stopping;   // it is removed when its task has ended
     bool is_killing;    // the master was asked to end the task
     bool has_ended;     // its task has, and cannot come back
+    bool is_torn_down;  // its task went with our framework. Not stored: it only words the cause
     bool is_condemned;  // the kill is for failing one of our health checks
     bool is_reclaimed;  // its task is newer than a restored state, so its definition is not known
     int64_t killed_at;  // ms since 1970: when the master was first asked

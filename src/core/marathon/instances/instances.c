@@ -112,8 +112,11 @@ void instances_hold_launches(struct marathon *m, bool is_held, bool others_wait)
 
 void instances_forget_tasks(struct marathon *m)
 {
-    MAP_FOREACH (&m->fleet->instances, entry)
-        instance_forget_task(m, entry->value);
+    MAP_FOREACH (&m->fleet->instances, entry) {
+        struct instance *i = entry->value;
+        i->is_torn_down = i->state != INSTANCE_SCHEDULED;
+        instance_forget_task(m, i);
+    }
 }
 
 void instances_take_probe(struct marathon *m, const char *id, int status, const char *type,

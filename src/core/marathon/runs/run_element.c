@@ -513,7 +513,9 @@ static void take_absence(struct run *run, const struct element *now, const struc
     struct cause cause = fate_cause_of_absence(away);
     if (now->state == ELEMENT_RUNNING) {
         struct element *e = take_first_cause(run, away->position, ELEMENT_NODE_FAIL, &cause);
-        set_message(run, e, "Its agent was away for too long");
+        set_message(run, e,
+                    away->is_torn_down ? "The service lost its framework, as by a teardown"
+                                       : "Its agent was away for too long");
         take_end_time(e, away, find_loss(away, marathon_now_ms(run->marathon)), true);
     } else if (fate_is_open(now) && take_later_cause(run, away->position, &cause)) {
         AUTO_FREE char *why = mem_printf("Its node %s became unreachable", away->host);

@@ -434,6 +434,9 @@ int cli_app_logs(struct cli *cli, struct error *err)
     int code = cli_app_view_named(cli, &view, err);
     if (code != 0)
         return code;
+    if (view.is_outline)
+        return error_set(err, CLI_ERROR_DENIED,
+                         "%s is another user's, so you may not read its output", view.id);
     r.id = view.id;
     r.places.timeout_ms = r.follows ? TIMEOUT_MS : 0;
     code = add_first(&r, &view, lines, err);

@@ -114,6 +114,13 @@ static const char *state_of(const struct json_tree *run)
     return is_running(run) ? "running" : "pending";
 }
 
+static bool is_another_users(struct cli *cli)
+{
+    struct json_tree *job;
+    struct error ignored;
+    return get_job(cli, &job, &ignored) == 0 && !is_readable(job);
+}
+
 // Appends the last lines of a run's last task. They are an extra, so a failure is only told.
 static void put_last_lines(struct cli *cli, const struct json_tree *run, struct buf *out)
 {
@@ -137,7 +144,9 @@ static void put_last_lines(struct cli *cli, const struct json_tree *run, struct 
         r = cli_log_put_tail(&sandbox, "stderr", LINES_SHOWN, "    ", out, NULL, &err);
     if (r == 0 && out->size == before)
         r = cli_log_put_tail(&sandbox, "stdout", LINES_SHOWN, "    ", out, NULL, &err);
-    if (r != 0)
+    if (r == CLI_ERROR_DENIED && is_another_users(cli))
+        buf_puts(out, "    (the job is another user's, so you may not read its output)\n");
+    else if (r != 0)
         buf_printf(out, "    (its output cannot be read: %s)\n", cli_clean(cli->arena, err.text));
     else if (out->size == before)
         buf_puts(out, "    (the program wrote nothing)\n");

@@ -39,6 +39,8 @@ static void put_dependent(struct cli *cli, int64_t number, struct buf *out)
         return;
     buf_printf(out, "Run %s has %zu element%s that its condition (%s) has cancelled.\n", id, count,
                count == 1 ? "" : "s", cli_run_conditions(cli, run));
+    if (cli_run_is_outline(cli, id))
+        return;
     if (count == cancelled->count)
         buf_printf(
             out, "  Once what it waits for was requeued: mesos job requeue %s --state=cancelled\n",

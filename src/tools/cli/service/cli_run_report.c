@@ -60,6 +60,15 @@ int cli_run_get_summary(struct cli *cli, const char *id, const char *query,
     return json_tree_has(*ret_run, "summary") ? 0 : make_summary(cli, id, *ret_run, err);
 }
 
+bool cli_run_is_outline(struct cli *cli, const char *id)
+{
+    struct json_tree *run;
+    struct error ignored; // it then counts as one's own
+    if (cli_run_get(cli, id, "embed=definition", &run, &ignored) != 0)
+        return false;
+    return json_tree_get(run, "definition")->count == 0;
+}
+
 // ---- causes ----
 
 // Cuts a list of indices behind a comma.
@@ -212,19 +221,23 @@ void cli_run_put_causes(struct cli *cli, const struct json_tree *run, const char
 {
     const struct json_tree *summary = json_tree_get(run, "summary");
     int64_t others = json_tree_integer(summary, "withOtherCauses");
-    bool has_hope = false;
+    bool has_hope = false, is_outline = json_tree_is_true(summary, "outline");
     JSON_TREE_FOREACH (json_tree_get(summary, "causes"), cause) {
         if (json_tree_get(cause, "examples")->first == NULL)
             continue;
         put_heading(cli, run, cause, out);
         put_endings(cli, run, cause, out);
-        put_limit_advice(cli, run, cause, out);
+        if (!is_outline)
+            put_limit_advice(cli, run, cause, out);
         has_hope = has_hope || may_pass(cause);
     }
     if (others > 0)
         buf_printf(out, "%lld more have other causes: mesos job runs %s --state=failed,cancelled\n",
                    (long long)others, id);
-    if (!has_hope)
+    if (is_outline)
+        buf_printf(out, "Run %s is another user's, so you may not read its output or requeue it\n",
+                   cli_run_text(cli, run, "number"));
+    if (!has_hope || is_outline)
         return;
     bool is_shared = json_tree_has(run, "stdout") || json_tree_has(run, "stderr");
     is_shared = is_shared && cli_run_shares_output(run, true);

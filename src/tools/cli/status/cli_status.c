@@ -5,7 +5,6 @@
 
 #include "cli/status/cli_status.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -62,12 +61,27 @@ static bool is_same(const struct json_tree *a, const struct json_tree *b)
            (is_reported_as(x, y) || is_reported_as(y, x));
 }
 
+// The order is that of a daemon's list. Equal ones stay as they have come.
+static bool goes_before(const struct json_tree *a, const struct json_tree *b)
+{
+    int x = trouble_rank_part(json_tree_text(a, "part"));
+    int y = trouble_rank_part(json_tree_text(b, "part"));
+    if (severity_of(a) != severity_of(b))
+        return severity_of(a) < severity_of(b);
+    return x != y ? x < y : json_tree_integer(a, "since") < json_tree_integer(b, "since");
+}
+
 static void add_item(struct report *report, const struct json_tree *item)
 {
     for (size_t i = 0; i < count_items(report); i++)
         if (is_same(items_of(report)[i], item))
             return;
     buf_append(&report->items, (const void *)&item, sizeof(struct json_tree *));
+    const struct json_tree **items = items_of(report);
+    size_t at = count_items(report) - 1;
+    for (; at > 0 && goes_before(item, items[at - 1]); at--)
+        items[at] = items[at - 1];
+    items[at] = item;
 }
 
 static void add_list(struct report *report, const struct json_tree *list)
@@ -114,26 +128,6 @@ static size_t count_of(const struct report *report, enum trouble_severity severi
         if (severity_of(items_of(report)[i]) == severity)
             count += 1 + count_omitted(report, i);
     return count;
-}
-
-// Without masters or services nothing else can be mended, so they go first.
-static int rank_part(const struct json_tree *item)
-{
-    return has(item, "part", "master") ? 0 : has(item, "part", "service") ? 1 : 2;
-}
-
-static int compare_items(const void *left, const void *right)
-{
-    const struct json_tree *a = *(const struct json_tree *const *)left;
-    const struct json_tree *b = *(const struct json_tree *const *)right;
-    int64_t x = json_tree_integer(a, "since"), y = json_tree_integer(b, "since");
-    if (severity_of(a) != severity_of(b))
-        return severity_of(a) < severity_of(b) ? -1 : 1;
-    if (rank_part(a) != rank_part(b))
-        return rank_part(a) - rank_part(b);
-    if (x != y)
-        return x < y ? -1 : 1;
-    return strcmp(json_tree_text(a, "id"), json_tree_text(b, "id"));
 }
 
 // ---- what only the command sees ----
@@ -269,9 +263,6 @@ static void join_lists(struct report *report, const struct roll_call *roll)
             add_list(report, one->troubles);
     }
     add_gaps(report, roll);
-    if (count_items(report) > 1)
-        qsort((void *)items_of(report), count_items(report), sizeof(struct json_tree *),
-              compare_items);
 }
 
 // ---- for people ----
