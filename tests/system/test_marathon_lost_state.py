@@ -184,6 +184,7 @@ def test_the_status_leads_from_a_lost_state_to_an_app_that_has_died(cluster, mas
     second.change("PUT", "/v2/apps", [{**SLEEP, "id": "/dies"}])
     assert {"no undefined", "no only_instance"} <= set(status.may_stop(master.state()["slaves"][0]["id"])[1])
     assert "agent drain" not in str(status.last["findings"])  # /lives would block it
+    assert "but cannot finish" in str(status.last["findings"])
     second.change("PUT", "/v2/apps", [{**SLEEP, "id": "/lives"}])
     status.wait(DONE)
 

@@ -125,6 +125,7 @@ def test_who_may_submit(cluster):
     assert ["definition" in run for run in ask("bob:c", "/v1/runs?embed=definition").json()["runs"]] == [False, True]
     assert [ask("bob:c", "/v1/runs/%d/actions/cancel" % number, {}).status for number in (1, 2)] == [403, 200]
     assert elements(service, 2)[0]["cancelledBy"] == "bob"
+    assert "outline" not in ask("eve:d", "/v1/runs/2?embed=summary").json()["summary"]  # she may read it
     for login in ("ann:b", "eve:d"):  # a submitter and a reader see rests and drains, and change neither
         assert ask(login, "/v2/rests").json() == {"rests": []}
         assert "not being drained" in ask(login, "/v2/drains/S0").text

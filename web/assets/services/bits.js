@@ -93,7 +93,6 @@ export function FindOutput({ task, agent, framework }) {
 const STATES = {
   delayed: ['bad', t('Failing')], deploying: ['busy', t('Changing')], suspended: ['quiet', t('Stopped')],
   unhealthy: ['bad', t('Unhealthy')], running: ['good', t('Running')], starting: ['warn', t('Starting')],
-  unreachable: ['bad', t('Unreachable')],
 };
 export const stateText = (state) => STATES[state][1];
 
@@ -103,7 +102,6 @@ export function stateOf(app, item) {
   if (app.isChanging) return 'deploying';
   if (app.unhealthy > 0) return 'unhealthy';
   if (app.instances === 0) return 'suspended';
-  if (app.isUnreachable) return 'unreachable';
   return app.running >= app.instances ? 'running' : 'starting';
 }
 

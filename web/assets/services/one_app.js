@@ -65,8 +65,7 @@ function App({ app, warnings }) {
   const deployment = useStore(store, ({ deployments }) => deployments.find((one) => one.affectedApps.includes(app.id)));
   const use = useInstances(app.id, app.tasksRunning > 0);
   const rows = useMemo(() => app.tasks.map((task) => ({ ...task, measured: use.get(instanceOf(task.id)) })), [app.tasks, use]);
-  const isUnreachable = app.tasks.length > 0 && app.tasks.every((task) => task.state === 'TASK_UNREACHABLE');
-  const state = stateOf({ isUnreachable, isChanging: app.deployments.length > 0, instances: app.instances, running: app.tasksRunning, unhealthy: app.tasksUnhealthy }, item);
+  const state = stateOf({ isChanging: app.deployments.length > 0, instances: app.instances, running: app.tasksRunning, unhealthy: app.tasksUnhealthy }, item);
   return html`<${PageHead} title=${app.id} trail=${trailOf(app.id)}>
       <p class="under" id="state"><${AppState} state=${state} /> <span>${t('{0} of {1} run', number(app.tasksRunning), number(app.instances))}</span></p>
       <${AppActions} app=${app} />

@@ -243,6 +243,8 @@ void show_summary(const struct span *span, bool with_messages, struct json_write
     show_use(run, &use, w);
     const char *obstacle = run->counts[ELEMENT_PENDING] > 0 ? queue_find_warning(run, arena) : NULL;
     DOC_KEY_OPTIONAL(w, "obstacle", obstacle);
+    if (!with_messages)
+        JSON_KEY_BOOL(w, "outline", true);
     json_object_close(w);
 }
 

@@ -19,7 +19,7 @@ static const char fields[] =
     "signal cancelledBy heldByAdmin heldByRestore notStarted next after on each afterAny singleton "
     "account priority begin requeue "
     "reservation gpuType place expectedStart firstWaiting "
-    "summary causes indices hasMoreIndices examples withOtherCauses picture step cells "
+    "summary causes indices hasMoreIndices examples withOtherCauses outline picture step cells "
     // Tasks.
     "tasks appId slaveId host ports servicePorts ipAddresses ipAddress protocol stagedAt startedAt "
     "endsBy region zone healthCheckResults alive consecutiveFailures firstSuccess lastSuccess "

@@ -320,22 +320,12 @@ static const char *path_of(struct cli *cli, const char *id, const char *rest)
 
 // ---- looking ----
 
-// Returns false if the answer has no tasks.
-static bool is_unreachable(const struct json_tree *app)
-{
-    JSON_TREE_FOREACH (json_tree_get(app, "tasks"), task)
-        if (strcmp(json_tree_text(task, "state"), "TASK_UNREACHABLE") != 0)
-            return false;
-    return json_tree_get(app, "tasks")->count > 0;
-}
-
 const char *cli_app_state(const struct json_tree *app)
 {
     double instances = json_tree_number(app, "instances");
     return json_tree_get(app, "deployments")->count > 0        ? "changing"
            : json_tree_number(app, "tasksUnhealthy") > 0       ? "unhealthy"
            : instances == 0                                    ? "stopped"
-           : is_unreachable(app)                               ? "unreachable"
            : json_tree_number(app, "tasksRunning") < instances ? "starting"
                                                                : "running";
 }
@@ -421,24 +411,6 @@ static bool runs_unchecked(struct cli *cli, const struct json_tree *app, unsigne
     return false;
 }
 
-// The list has no tasks, so this asks for an app of which none runs or is staged.
-static const char *find_state(struct cli *cli, const struct json_tree *app,
-                              unsigned *questions_left)
-{
-    const char *state = cli_app_state(app);
-    double active = json_tree_number(app, "tasksRunning") + json_tree_number(app, "tasksStaged");
-    struct json_tree *json;
-    struct error ignored; // the state is then less exact
-    if (strcmp(state, "starting") != 0 || active > 0 || *questions_left == 0)
-        return state;
-    (*questions_left)--;
-    if (cli_app_ask(cli, "GET", path_of(cli, json_tree_text(app, "id"), ""), NULL, &json,
-                    &ignored) == 0)
-        return cli_app_state(json_tree_get(json, "app"));
-    *questions_left = 0;
-    return state;
-}
-
 static void print_apps(struct cli *cli, const struct json_tree *apps, const struct json_tree *pods)
 {
     static const struct cli_column columns[] = {
@@ -447,14 +419,14 @@ static void print_apps(struct cli *cli, const struct json_tree *apps, const stru
         {"HEALTHY", CLI_COLUMN_NUMBER}};
     struct map delayed = read_delayed(cli);
     bool has_health = false;
-    unsigned questions_left = LIST_QUESTIONS_MAX, states_left = LIST_QUESTIONS_MAX;
+    unsigned questions_left = LIST_QUESTIONS_MAX;
     JSON_TREE_FOREACH (apps, app)
         has_health = has_health || is_checked(app);
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns) - !has_health);
     JSON_TREE_FOREACH (apps, app) {
         const char *id = json_tree_text(app, "id");
         cli_table_add(table, cli_clean(cli->arena, id));
-        cli_table_add(table, cli_app_failing_or(&delayed, id, find_state(cli, app, &states_left)));
+        cli_table_add(table, cli_app_failing_or(&delayed, id, cli_app_state(app)));
         cli_table_addf(table, "%.0f", json_tree_number(app, "tasksRunning"));
         cli_table_addf(table, "%.0f", json_tree_number(app, "instances"));
         cli_table_add(table, cli_text_amount(cli->arena, json_tree_number(app, "cpus")));
@@ -701,8 +673,7 @@ const struct cli_command cli_app_commands[] = {
      .summary = "List the apps and pods.",
      .help = "RUNNING is the number of running instances. WANTED is the target number. "
              "HEALTHY appears if an app has health checks. An app is `failing` while it waits to "
-             "start again after its program has ended, and `unreachable` if all its tasks are. "
-             "`mesos status` judges over a longer time.",
+             "start again after its program has ended. `mesos status` judges over a longer time.",
      .flags = {AT_SERVICE},
      .examples = {{"app list", "all apps"}, {"app list -o json", "the JSON from mesos-marathon"}},
      .has_output = true,

@@ -39,7 +39,7 @@ static void put_dependent(struct cli *cli, int64_t number, struct buf *out)
         return;
     buf_printf(out, "Run %s has %zu element%s that its condition (%s) has cancelled.\n", id, count,
                count == 1 ? "" : "s", cli_run_conditions(cli, run));
-    if (cli_run_is_outline(cli, id))
+    if (cli_run_is_anothers(cli, id))
         return;
     if (count == cancelled->count)
         buf_printf(

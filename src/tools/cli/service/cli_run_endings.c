@@ -358,11 +358,8 @@ void cli_run_read_endings(struct cli *cli, struct app_places *places, struct jso
     const struct json_tree *causes = json_tree_get(json_tree_get(run, "summary"), "causes");
     struct reading r = {
         .cli = cli, .run = run, .places = places, .deadline = cli_now() + PATIENCE_S};
-    if (causes->count > 0 && cli_run_is_outline(cli, cli_run_text(cli, run, "number"))) {
-        json_tree_set(json_tree_find(run, "summary"), "outline",
-                      json_tree_new_bool(cli->arena, true));
+    if (json_tree_is_true(json_tree_get(run, "summary"), "outline"))
         return;
-    }
     places->timeout_ms = ANSWER_MS;
     JSON_TREE_FOREACH (causes, cause) {
         const char *state = json_tree_text(cause, "state");

@@ -60,7 +60,7 @@ int cli_run_get_summary(struct cli *cli, const char *id, const char *query,
     return json_tree_has(*ret_run, "summary") ? 0 : make_summary(cli, id, *ret_run, err);
 }
 
-bool cli_run_is_outline(struct cli *cli, const char *id)
+bool cli_run_is_anothers(struct cli *cli, const char *id)
 {
     struct json_tree *run;
     struct error ignored; // it then counts as one's own
@@ -234,7 +234,7 @@ void cli_run_put_causes(struct cli *cli, const struct json_tree *run, const char
     if (others > 0)
         buf_printf(out, "%lld more have other causes: mesos job runs %s --state=failed,cancelled\n",
                    (long long)others, id);
-    if (is_outline)
+    if (is_outline && json_tree_get(summary, "causes")->count > 0)
         buf_printf(out, "Run %s is another user's, so you may not read its output or requeue it\n",
                    cli_run_text(cli, run, "number"));
     if (!has_hope || is_outline)

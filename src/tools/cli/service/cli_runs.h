@@ -90,8 +90,8 @@ const char *cli_run_tell_longest(struct cli *cli, const struct json_tree *run);
 // Appends which of this run and its user's later dependents have elements that a failure has
 // cancelled, and how to bring them back. It appends nothing if the service does not answer.
 void cli_run_put_dependents(struct cli *cli, const struct json_tree *run, struct buf *out);
-// Asks the service whether it hides the run's definition, as it does with another user's.
-bool cli_run_is_outline(struct cli *cli, const char *id);
+// Asks the service whether it hides the run's definition, as it does if one may not change it.
+bool cli_run_is_anothers(struct cli *cli, const char *id);
 
 // ---- cli_run_endings.c ----
 // Reads the last lines of some examples, and adds them to each cause of the summary. They become

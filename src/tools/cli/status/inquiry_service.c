@@ -31,7 +31,7 @@ static void check_app(struct inquiry *q, const struct app_stake *stake, bool can
     const char *id = json_tree_text(app, "id");
     const char *drain =
         can_drain ? inquiry_command(q, "drain", json_tree_text(app, "agentId")) : NULL;
-    const char *but = can_drain ? "" : ", but cannot finish yet";
+    const char *but = can_drain ? "" : ", but cannot finish while an app there has no definition";
     if (q->has_other_work)
         but = ", but ends the other work there";
     long long here = stake->here, left = count_left(q, app);
