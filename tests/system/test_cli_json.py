@@ -85,7 +85,7 @@ ROWS = [
     ("cluster start", "", "membership"),
     ("machine vouch", "newcomer --off", {}), ("machine remove", "newcomer --yes", {"done": "removed"}),
     ("agent info", "{agent}", {}), ("agent deactivate", "{agent}", {}), ("agent reactivate", "{agent}", {}),
-    ("agent wake", "{agent}", "rest"),
+    ("agent wake", "{agent}", "rest"), ("group accept-loss", "", "no loss to accept"),
     ("framework info", "marathon", {}), ("framework why", "marathon", None),
     ("agent drain", "{agent} --now", {}), ("agent gone", "{agent} --yes", {}),
     ("framework teardown", "marathon --yes", {}),

@@ -9,12 +9,14 @@ import subprocess
 import pytest
 
 import zookeeper
-from cli import DONE, FAILED
+from cli import DENIED, DONE, FAILED, NOT_FOUND
+from group import Services
 from harness import ROOT, wait_for
 from marathon_service import Marathon
-from test_status import Status
+from test_status import Status, read_metrics
 
 SLEEP = {"cmd": "sleep 1000", "cpus": 0.1, "mem": 16}
+YEARLY = {"id": "report", "run": SLEEP, "schedules": [{"id": "yearly", "cron": "0 0 1 1 *"}]}
 
 
 def running(master):
@@ -186,7 +188,72 @@ def test_the_status_leads_from_a_lost_state_to_an_app_that_has_died(cluster, mas
     assert "agent drain" not in str(status.last["findings"])  # /lives would block it
     assert "but cannot finish" in str(status.last["findings"])
     second.change("PUT", "/v2/apps", [{**SLEEP, "id": "/lives"}])
+    status.apply(status.wait(FAILED, "state_lost")["state_lost"])
+    [last_step] = [line for line in pathlib.Path(ROOT, "docs/backup.md").read_text("utf-8").splitlines() if line.startswith("    mesos group acc")]
+    status.cli(last_step.split()[1:])
     status.wait(DONE)
+    status.cli("group accept-loss", NOT_FOUND)
+
+
+def test_a_lost_state_of_jobs_outlasts_a_failover_and_ends_with_an_earlier_backup(cluster, master):
+    services, status = Services(cluster, master, election_timeout="2secs"), Status(cluster, master)
+    earlier, later = cluster.path("earlier.db"), cluster.path("later.db")
+
+    def save(path):
+        status.cli(["group", "backup", "--service=" + services.wait_leader().address, path])
+
+    def restart(backup=None):
+        for one in services.members:
+            one.kill()
+        for one in services.members:
+            if backup is None:
+                shutil.rmtree(one.flags["work_dir"])
+            else:
+                status.cli(["group", "restore", "--yes", "--marathon", "--work-dir=" + one.flags["work_dir"], backup])
+        for one in services.members:
+            one.launch()
+        services.wait_whole()
+        return services.wait_leader()
+
+    def wait_lost(service):
+        return wait_for(lambda: [one["text"] for one in service.get("/v1/troubles")["troubles"] if one["kind"] == "state_lost"], 30, "the trouble")
+
+    services.wait_whole()
+    wait_for(lambda: services.wait_leader().get("/v2/info")["frameworkId"], what="the subscription")
+    assert services.ask("POST", "/v1/scheduled-jobs", YEARLY).status == 201
+    save(earlier)
+    leader = restart()
+    text = wait_lost(leader)
+    assert "jobs, schedules" in status.wait(FAILED, "state_lost")["state_lost"]["text"]
+    assert [value for name, value in read_metrics(leader).items() if "state_lost" in name] == [1]
+    save(later)
+    leader.kill()
+    assert wait_lost(services.wait_leader(services.others(leader))) == text
+    assert wait_lost(restart(later)) == text
+    assert [job["id"] for job in restart(earlier).get("/v1/jobs")] == ["report"]
+    status.wait(DONE)
+
+
+def test_a_member_sees_a_lost_state_and_only_an_admin_accepts_it(secure):
+    secure.start(agents=0, services=True)
+
+    def is_told(who, *words):
+        return "has lost its state" in secure.run(who, "mesos", *words).stdout
+
+    wait_for(lambda: secure.service.get("/v2/info")["frameworkId"], what="the subscription")
+    assert secure.request("ann", "POST", "/v1/scheduled-jobs", YEARLY, to=secure.service).status == 201
+    secure.service.kill()
+    shutil.rmtree(secure.service.flags["work_dir"])
+    secure.service.start()
+    wait_for(lambda: is_told("ann", "status"), 30, "the trouble")
+    wait_for(lambda: is_told("ann", "state"), 30, "the master's list")
+    assert secure.run("ann", "mesos", "group", "accept-loss").returncode == DENIED
+    assert secure.run("ann", "mesos", "status").returncode == FAILED
+    secure.mesos("admin", "group", "accept-loss")
+    secure.service.kill()  # the answer has waited for the store
+    secure.service.start()
+    assert secure.service.ask("DELETE", "/v2/loss").status == 404
+    wait_for(lambda: not is_told("ann", "state"), 30, "the end of the trouble")
 
 
 def test_the_state_moves_after_the_tasks_have_ended(cluster, master, agent, tmp_path):

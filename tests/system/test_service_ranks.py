@@ -97,6 +97,7 @@ def make_routes(task, output):
         ("POST", "/v2/eventSubscriptions", None, ADMIN),
         ("PUT", "/v2/drains/x", {"wrong": 1}, ADMIN),
         ("DELETE", "/v2/rests/x", None, ADMIN),
+        ("DELETE", "/v2/loss", None, ADMIN),
         *[("PUT", "/v1/queue/%s/x" % name, {"wrong": 1}, ADMIN) for name in ("users", "accounts", "reservations")],
         ("POST", "/v2/pods?dryRun=true", {"id": "/pod", "containers": [{"name": "c", "exec": {"command": {"shell": "x"}}}]}, ADMIN),
         ("POST", "/v2/apps?dryRun=true", {"id": "/new", "cmd": "x"}, MEMBERS),

@@ -7,6 +7,7 @@
 #include "marathon/apps/apps.h"
 #include "marathon/instances/blame.h"
 #include "marathon/instances/inherit.h"
+#include "marathon/instances/loss.h"
 #include "marathon/instances/status.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/runs/runs.h"
@@ -15,8 +16,8 @@
 enum { LOOKS_PER_SLICE = 2000 };
 
 static findings_fn *const parts[] = {
-    apps_find_troubles,   jobs_find_troubles,    runs_find_troubles,    blame_find_troubles,
-    status_find_troubles, inherit_find_troubles, inherit_find_down_apps};
+    apps_find_troubles,   jobs_find_troubles,    runs_find_troubles,     blame_find_troubles,
+    status_find_troubles, inherit_find_troubles, inherit_find_down_apps, loss_find_trouble};
 
 struct inspection {
     struct findings findings;

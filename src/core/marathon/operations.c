@@ -145,6 +145,8 @@ const struct operation marathon_operations[] = {
      ANSWER(texts)},
     {"getGroupVersion", "GET", "/v2/groups/{groupId}/versions/{version}",
      "Shows a version of a group.", ANSWER(group_version), .errors = "422"},
+    {"acceptLoss", "DELETE", "/v2/loss", "Ends the troubles of a lost state. It changes no work.",
+     STATUS(204), .errors = "404"},
 
     {.name = "deployments"},
     {"listDeployments", "GET", "/v2/deployments", "Lists the changes that are under way.",

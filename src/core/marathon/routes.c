@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "marathon/apps/apps.h"
 #include "marathon/instances/blame.h"
+#include "marathon/instances/loss.h"
 #include "marathon/instances/nodes.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/rest_query.h"
@@ -35,6 +36,7 @@ static const struct route {
     {"/v2/tasks", rest_tasks, " ", FOR_OWNERS},
     {"/v2/queue", rest_queue, " delay ", FOR_OWNERS},
     {"/v2/rests", rest_rests, NULL, FOR_READERS},
+    {"/v2/loss", rest_loss, NULL, FOR_ADMINS},
     {"/v2/deployments", rest_deployments, " continue ", FOR_OWNERS},
     {"/v2/drains", rest_drains, NULL, FOR_READERS},
     {"/v2/eventSubscriptions", rest_subscribers, " ", FOR_ADMINS},

@@ -305,6 +305,13 @@
       "before you define apps. Otherwise those would run twice, and get new, empty volumes. If "   \
       "the flag has no effect, the log of the leading service says why.",                          \
       "mesos framework list")                                                                      \
+    K(STATE_LOST, "state_lost", CRITICAL, "service",                                               \
+      "{0} has lost its state, and began anew at {1}. Its earlier apps, jobs, schedules and "      \
+      "waiting runs are gone. Their tasks may run on.",                                            \
+      "An admin restores a backup from before the loss with `mesos group restore --marathon`, "    \
+      "which ends this. Or she restores the definitions from JSON, as docs/backup.md shows. "      \
+      "Once all that is needed is back, `mesos group accept-loss` ends this.",                     \
+      "mesos task list")                                                                           \
     K(SERVICE_CANNOT_WRITE, "service_cannot_write", CRITICAL, "service",                           \
       "The service {0} cannot write its state to {1}, so it takes no change and starts nothing.",  \
       "Free space there, or bring that store back. The service's log has the cause.",              \

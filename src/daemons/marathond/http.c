@@ -638,6 +638,8 @@ const struct api_route marathon_routes[] = {
     {"/v2/queue", ACTION_ANY_PRINCIPAL, NULL, http_serve, "What waits for resources, and why."},
     {"/v2/rests", ACTION_ANY_PRINCIPAL, NULL, http_serve,
      "Not in Marathon. Agents that rest, because tasks keep failing there."},
+    {"/v2/loss", ACTION_ANY_PRINCIPAL, NULL, http_serve,
+     "Not in Marathon. DELETE accepts a lost state, and so ends its troubles."},
     {"/v2/deployments", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Changes that are under way."},
     {"/v2/drains", ACTION_ANY_PRINCIPAL, NULL, http_serve,
      "Not in Marathon. PUT /v2/drains/AGENT moves the instances off that agent."},

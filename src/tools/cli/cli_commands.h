@@ -42,6 +42,7 @@ extern const struct cli_command cli_agent_commands[], cli_framework_commands[], 
 // Commands whose function is not in the same file as their row.
 int cli_agent_rests(struct cli *cli, struct error *err);
 int cli_agent_wake(struct cli *cli, struct error *err);
+int cli_group_accept_loss(struct cli *cli, struct error *err);
 int cli_task_logs(struct cli *cli, struct error *err);
 int cli_task_files(struct cli *cli, struct error *err);
 int cli_task_exec(struct cli *cli, struct error *err);

@@ -430,5 +430,14 @@ const struct cli_command cli_group_commands[] = {
      .has_output = true,
      .needs_no_master = true,
      .run = cli_group_restore},
+    {.name = "group accept-loss",
+     .summary = "Say that all is back that you need of a lost state (mesos-marathon).",
+     .help = "The service cannot know what is missing after it has lost its state. This command "
+             "ends the troubles state_lost and undefined_app_down. It starts, ends and deletes "
+             "nothing. Restore your apps and jobs first, as docs/backup.md shows.",
+     .flags = {AT_SERVICE},
+     .examples = {{"group accept-loss", "the apps and jobs are defined again"}},
+     .has_output = true,
+     .run = cli_group_accept_loss},
     {0},
 };

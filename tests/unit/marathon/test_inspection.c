@@ -4,6 +4,7 @@
 // work raises none. Also /v1/stakes.
 
 #include "marathon/instances/inherit.h"
+#include "marathon/instances/loss.h"
 #include "trouble_stories.h"
 
 // ---- apps ----
@@ -237,6 +238,72 @@ static void only_its_owner_hears_of_an_app_without_a_definition(void **state)
     assert_string_equal(sum_up(&w, list_for(&w, &bob)), "");
     inspection = inspection_free(inspection);
     close_cluster(&w);
+}
+
+// As the service does after a takeover that is no adoption.
+static void note_loss(struct world *w)
+{
+    loss_note(w->core);
+    restart(w);
+}
+
+static void a_lost_state_is_a_trouble_until_it_is_accepted(void **state)
+{
+    const struct marathon_request ann = {.rights = MARATHON_MEMBER, .user = "ann"};
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web", "'cmd':'serve'");
+    play(&w, 5);
+    world_lose_agent(&w, 0);
+    lose_state(&w);
+    note_loss(&w);
+    play(&w, 1000); // longer than the service waits for agents
+    restart(&w);
+    NAMES(&w, "state_lost mesos-marathon");
+    assert_string_equal(sum_up(&w, list_for(&w, &ann)), "state_lost mesos-marathon");
+    expect_answer(&w, "GET", "/v2/loss", "", 405, "");
+    expect_answer(&w, "DELETE", "/v2/loss/web", "", 404, "");
+    expect_answer(&w, "DELETE", "/v2/loss?dryRun=true", "", 400, "Nothing was changed");
+    NAMES(&w, "state_lost mesos-marathon");
+    expect_answer(&w, "DELETE", "/v2/loss", "", 204, "");
+    restart(&w);
+    NAMES(&w, "");
+    expect_answer(&w, "DELETE", "/v2/loss", "", 404, "no loss to accept");
+    finish(&w);
+}
+
+static void accepting_a_loss_forgets_dead_apps_and_ends_no_task(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "dies", "'cmd':'serve'");
+    play(&w, 5);
+    put_app(&w, "lives", "'cmd':'serve'");
+    play(&w, 5);
+    lose_state(&w);
+    note_loss(&w);
+    play(&w, 15);
+    exit_task(&w, &w.tasks[0], 1);
+    play(&w, 1);
+    NAMES(&w, "state_lost mesos-marathon, undefined_app_down /dies, tasks_undefined /lives");
+    expect_answer(&w, "DELETE", "/v2/loss", "", 204, "");
+    play(&w, 30);
+    NAMES(&w, "tasks_undefined /lives");
+    assert_int_equal(w.task_count, 2);
+    assert_int_equal(w.tasks[1].state, TASK(RUNNING));
+    finish(&w);
+}
+
+static void a_takeover_of_an_earlier_release_is_no_trouble(void **state)
+{
+    static char record[] = "{\"tasks\":true}";
+    struct world w;
+    begin(&w, 1, state);
+    lose_state(&w);
+    map_put(&w.stored, "inheritance", record);
+    restart(&w);
+    NAMES(&w, "");
+    finish(&w);
 }
 
 static void a_closed_agent_with_a_volume_is_named(void **state)
@@ -676,6 +743,9 @@ int main(void)
         cmocka_unit_test(an_app_without_a_definition_stays_a_trouble_when_it_dies),
         cmocka_unit_test(an_order_or_the_end_of_a_job_leaves_no_trouble),
         cmocka_unit_test(only_its_owner_hears_of_an_app_without_a_definition),
+        cmocka_unit_test(a_lost_state_is_a_trouble_until_it_is_accepted),
+        cmocka_unit_test(accepting_a_loss_forgets_dead_apps_and_ends_no_task),
+        cmocka_unit_test(a_takeover_of_an_earlier_release_is_no_trouble),
         cmocka_unit_test(a_closed_agent_with_a_volume_is_named),
         cmocka_unit_test(a_working_agent_with_a_volume_is_not_called_away),
         cmocka_unit_test(a_reservation_that_was_given_up_is_no_cause),

@@ -137,6 +137,7 @@ static void test_others_work_stays(void **state)
         {"DELETE", "/v2/pods/pod::instances", "[]"},
         {"PUT", "/v2/drains/a0", ""},
         {"DELETE", "/v2/rests/a0", ""},
+        {"DELETE", "/v2/loss", ""},
         {"POST", "/v2/eventSubscriptions?callbackUrl=http://b", ""},
         {"PUT", "/v1/jobs/bobs", "{'run':{'cmd':'x'}}"},
         {"PUT", "/v0/scheduled-jobs/bobs", "{'run':{'cmd':'x'}}"},

@@ -96,6 +96,7 @@ static const struct row {
     {"GET", "/v1/stakes?agent=a0&agent=a1", .who = PEOPLE},
     {"GET", "/v2/rests", .who = PEOPLE},
     {"DELETE", "/v2/rests/a0", .who = ADMIN, NULL, 404},
+    {"DELETE", "/v2/loss", .who = ADMIN, NULL, 404},
     {"GET", "/v2/deployments", .who = PEOPLE},
     {"DELETE", "/v2/deployments/$DEPLOYMENT", .who = OWNER},
     {"POST", "/v2/deployments/$DEPLOYMENT/continue", .who = OWNER, NULL, 409},

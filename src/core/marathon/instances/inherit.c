@@ -20,10 +20,6 @@
 
 enum { MISSED_MAX = 6 }; // a task is gone after this many reconciliations without it
 
-struct inheritance {
-    bool has_tasks; // unknown tasks are from before the loss
-};
-
 // ---- life cycle ----
 
 static void on_timer(struct timer *timer, struct instant now)
@@ -77,7 +73,9 @@ static char *write_inheritance(const struct marathon *m, const char *id)
     (void)id;
     if (m->inheritance == NULL)
         return NULL;
-    return mem_printf("{\"tasks\":%s}", m->inheritance->has_tasks ? "true" : "false");
+    return mem_printf("{\"tasks\":%s,\"lostAt\":%lld}",
+                      m->inheritance->has_tasks ? "true" : "false",
+                      (long long)m->inheritance->lost_at);
 }
 
 static int read_inheritance(struct marathon *m, const struct stored_record *record,
@@ -85,6 +83,7 @@ static int read_inheritance(struct marathon *m, const struct stored_record *reco
 {
     (void)err;
     begin(m, json_tree_is_true(record->json, "tasks"));
+    m->inheritance->lost_at = json_tree_integer(record->json, "lostAt");
     return 0;
 }
 

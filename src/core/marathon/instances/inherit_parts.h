@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room: the record of an inherited task, and what inherit.c tells orphans.c.
+// Private to this room: what is known of inherited tasks, and what inherit.c tells orphans.c.
 
 #pragma once
 
 #include "marathon/instances/inherit.h"
+
+struct inheritance {
+    bool has_tasks;  // unknown tasks are from before the loss
+    int64_t lost_at; // ms, of the takeover; 0: nothing was lost, or an admin has accepted it
+};
 
 struct inherited_task {
     char *agent_id;
