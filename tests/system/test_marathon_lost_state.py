@@ -13,10 +13,13 @@ from cli import DENIED, DONE, FAILED, NOT_FOUND
 from group import Services
 from harness import ROOT, wait_for
 from marathon_service import Marathon
+from secure import run_secure
 from test_status import Status, read_metrics
 
 SLEEP = {"cmd": "sleep 1000", "cpus": 0.1, "mem": 16}
 YEARLY = {"id": "report", "run": SLEEP, "schedules": [{"id": "yearly", "cron": "0 0 1 1 *"}]}
+
+secure = pytest.fixture(run_secure, name="secure")
 
 
 def running(master):
@@ -175,6 +178,7 @@ def test_the_status_leads_from_a_lost_state_to_an_app_that_has_died(cluster, mas
     trouble = status.wait(FAILED, "service_not_taken_over")["service_not_taken_over"]
     assert framework in trouble["text"] and "--take_over_framework" in trouble["remedy"]
     status.apply(trouble)
+    assert "it runs twice" in str(second.change("PUT", "/v2/apps", [{**SLEEP, "id": "/idle", "instances": 0}])["warnings"])
     status.cli(["task", "kill", "--yes", task])
     wait_for(lambda: task not in running(master))
     assert second.ask("POST", "/v2/tasks/delete", {"ids": []}).status == 200  # waits until its framework's id is stored
@@ -299,3 +303,28 @@ def test_the_state_moves_after_the_tasks_have_ended(cluster, master, agent, tmp_
     second.kill()
     assert second.start().get("/v2/info")["frameworkId"] == framework
     assert second.read_log().count(flag + " has no effect") == 1
+
+
+def test_a_members_app_comes_back_only_as_hers(secure, tmp_path):
+    secure.start(services=True, master_flags={"allocation_interval": "50ms"})
+    service, file = secure.service, tmp_path / "lone.json"
+    file.write_text(json.dumps({**SLEEP, "id": "/lone"}))
+
+    def tasks():
+        return {task["id"]: task["user"] for task in secure.leader.get("/tasks").json()["tasks"]
+                if task["state"] == "TASK_RUNNING" and task["name"] == "lone"}
+
+    assert secure.request("ann", "POST", "/v2/apps", json.loads(file.read_text()), to=service).status == 201
+    service.change("PUT", "/v2/apps", [{**SLEEP, "id": "/admins"}])
+    before, groups = wait_for(tasks, 30, "ann's task"), service.get("/v2/groups")
+    service.kill()
+    shutil.rmtree(service.flags["work_dir"])
+    service.start()
+
+    wait_for(lambda: "of the user 'ann'" in service.ask("PUT", "/v2/apps?plan=true", [{**SLEEP, "id": "/lone"}]).text, 30, "her name")
+    for flags in ["--dry-run"], []:
+        done = secure.run("admin", "mesos", "app", "deploy", str(file), *flags)
+        assert done.returncode == FAILED and "Put `user: ann` into the definition" in done.stderr, done.stderr
+    wait_for(lambda: service.ask("PUT", "/v2/groups?plan=true", groups).status == 200, 30, "the users of all tasks")
+    service.change("PUT", "/v2/groups", groups)
+    wait_for(lambda: tasks() != before and list(tasks().values()) == ["ann"], 30, "her next task")

@@ -314,7 +314,8 @@ def test_the_output_of_another_user_is_called_so(secure):
     number = str(ask(secure, "bob", "POST", "/v1/runs", {"run": failing}).json()["number"])
     own = secure.run("bob", "mesos", "job", "wait", number)
     assert "mesos job requeue" in own.stdout + own.stderr and "another user" not in own.stdout + own.stderr
-    for status, command in (6, "app logs logged"), (1, "job wait " + number), (0, "job info " + number), (0, "job info logged"):
+    for status, command in [(6, "app logs logged"), (6, "job logs logged"), (6, "job logs " + number), (1, "job wait " + number),
+                            (0, "job info " + number), (0, "job info logged")]:
         done = secure.run("ann", "mesos", *command.split())
         said = done.stdout + done.stderr
         assert done.returncode == status and "is another user's, so you may not read its output" in said, said

@@ -555,8 +555,9 @@ void marathon_restore_framework(struct marathon *m, const char *framework_id)
     age_resume(m); // it had no framework to ask about
 }
 
-void marathon_note_predecessor(struct marathon *m, const char *framework_id)
+void marathon_note_predecessor(struct marathon *m, const char *framework_id, bool has_tasks)
 {
+    m->predecessor_has_tasks = has_tasks;
     mem_free(m->predecessor_id);
     m->predecessor_id = framework_id != NULL ? mem_strdup(framework_id) : NULL;
 }

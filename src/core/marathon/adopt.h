@@ -32,8 +32,8 @@ bool marathon_lacks_framework(const struct marathon *m);
 // Puts that id back. Call after marathon_recover, and before the first step.
 void marathon_restore_framework(struct marathon *m, const char *framework_id);
 // Names a former framework that was not taken over, and may have volumes. A new app with volumes
-// then gets a warning. NULL: there is none.
-void marathon_note_predecessor(struct marathon *m, const char *framework_id);
+// then gets a warning, and so does every new app if it has tasks. NULL: there is none.
+void marathon_note_predecessor(struct marathon *m, const char *framework_id, bool has_tasks);
 
 // Whether the service has apps, jobs or runs, or has made or taken over reservations.
 bool marathon_has_content(const struct marathon *m);

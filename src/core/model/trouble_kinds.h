@@ -225,10 +225,11 @@
     K(SERVICE_REPLACED, "service_replaced", CRITICAL, "service",                                   \
       "A service {0} is connected, but not as the framework {1} of that name. Nobody looks "       \
       "after the work of that framework.",                                                         \
-      "If that framework has a service of its own, start that. "                                   \
-      "If the service has lost its state, restart it with `--take_over_framework` and that id, "   \
-      "before you define apps. Only if nobody needs that work, use `mesos framework teardown`, "   \
-      "which ends all apps, jobs and runs of that framework.",                                     \
+      "If that framework has a service of its own, start that. If the service has lost its "       \
+      "state, restart it with `--take_over_framework` and that id, before you define apps. With "  \
+      "the packages, write the id into /etc/mesos-marathon/take_over_framework. If the flag has "  \
+      "no effect, the log of the leading service says why. Only if nobody needs that work, use "   \
+      "`mesos framework teardown`, which ends all apps, jobs and runs of that framework.",         \
       "mesos framework info {1}")                                                                  \
     K(SERVICE_MISSING, "service_missing", CRITICAL, "service",                                     \
       "No mesos-marathon has connected to the leading master. No app is repaired, and no job "     \
@@ -259,7 +260,8 @@
 #define TROUBLE_KINDS_OF_SERVICE(K)                                                                \
     K(SERVICE_NO_LEADER, "service_no_leader", CRITICAL, "service",                                 \
       "No service leads, so no app, job or run starts: {1}.",                                      \
-      "Start mesos-marathon on a majority of its machines, and mend the network between them.",    \
+      "Start mesos-marathon on a majority of its machines, and mend the network between them. "    \
+      "If a majority runs and a machine was removed, restart the running ones.",                   \
       "mesos group status --service={0}")                                                          \
     K(SERVICE_DOWN, "service_down", WARNING, "service",                                            \
       "The service {0} does not answer.",                                                          \
@@ -300,10 +302,11 @@
     K(SERVICE_NOT_TAKEN_OVER, "service_not_taken_over", CRITICAL, "service",                       \
       "The service {0} has not taken over the framework {1}, which has its name and has tasks, "   \
       "but no service.",                                                                           \
-      "If that framework has a service of its own, start that. "                                   \
-      "If the state was lost, restart all services with `--take_over_framework` and that id, "     \
-      "before you define apps. Otherwise those would run twice, and get new, empty volumes. If "   \
-      "the flag has no effect, the log of the leading service says why.",                          \
+      "If that framework has a service of its own, start that. If the state was lost, restart "    \
+      "all services with `--take_over_framework` and that id, before you define apps. Otherwise "  \
+      "those would run twice, and get new, empty volumes. With the packages, write the id into "   \
+      "/etc/mesos-marathon/take_over_framework. If the flag has no effect, the log of the "        \
+      "leading service says why.",                                                                 \
       "mesos framework list")                                                                      \
     K(STATE_LOST, "state_lost", CRITICAL, "service",                                               \
       "{0} has lost its state, and began anew at {1}. Its earlier apps, jobs, schedules and "      \
@@ -509,15 +512,17 @@
     K(TASKS_UNDEFINED, "tasks_undefined", WARNING, "cluster",                                      \
       "{0} has tasks from a lost state, but no definition. If they end, nothing starts them "      \
       "again.",                                                                                    \
-      "An admin can restore its definition, or deploy it again. A member first ends her tasks "    \
-      "with `mesos task kill`, so the app is down until she has deployed it.",                     \
+      "An admin can restore its definition, or deploy it again. The admin must give its owner "    \
+      "as `user`; otherwise it runs as the service's user. A member first ends her tasks with "    \
+      "`mesos task kill`, so the app is down until she has deployed it.",                          \
       "mesos task list")                                                                           \
     K(UNDEFINED_APP_DOWN, "undefined_app_down", CRITICAL, "cluster",                               \
       "{0} is down: its last task from a lost state has ended or is unreachable, and it has no "   \
       "definition.",                                                                               \
-      "If its agent is away, bring that back first: its task may still run, and its volumes "      \
-      "are there. Otherwise deploy it again. If nobody needs it, deploy it with 0 instances, "     \
-      "which starts nothing.",                                                                     \
+      "If its agent is away, bring that back first: its task may still run, and its volumes are "  \
+      "there. Otherwise deploy it again. An admin must give its owner as `user`; otherwise it "    \
+      "runs as the service's user. If nobody needs it, deploy it with 0 instances, which starts "  \
+      "nothing.",                                                                                  \
       "mesos task list")                                                                           \
     K(AGENT_RESTS, "agent_rests", WARNING, "agent",                                                \
       "Agent {0} rests from all work, since many programs fail only there.",                       \

@@ -118,7 +118,8 @@ static void warn_of_framework(struct search *s,
                               const Mesos__V1__Master__Response__GetFrameworks__Framework *one)
 {
     const char *id = one->framework_info->id->value;
-    marathon_note_predecessor(s->server->core, id);
+    if (s->stranded == NULL)
+        marathon_note_predecessor(s->server->core, id, one->n_allocated_resources > 0);
     if (s->stranded == NULL && one->n_allocated_resources > 0)
         s->stranded = mem_strdup(id);
     if (map_put(&s->warned, id, s) != NULL)
@@ -139,7 +140,7 @@ static void look_at(struct search *s, const Mesos__V1__Master__Response__GetFram
     const Mesos__V1__Master__Response__GetFrameworks__Framework **others =
         arena_calloc(arena, list->n_frameworks + 1, sizeof(void *));
     size_t count = 0;
-    marathon_note_predecessor(server->core, NULL);
+    marathon_note_predecessor(server->core, NULL, false);
     mem_free(TAKE_PTR(s->stranded));
     for (size_t i = 0; i < list->n_frameworks; i++) {
         const Mesos__V1__Master__Response__GetFrameworks__Framework *one = list->frameworks[i];

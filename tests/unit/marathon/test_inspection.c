@@ -306,6 +306,60 @@ static void a_takeover_of_an_earlier_release_is_no_trouble(void **state)
     finish(&w);
 }
 
+#define ANNS "{'id':'/anns','cmd':'serve'"
+
+// Returns the task of ann's app, whose user the service does not know yet.
+static const char *lose_anns_app(struct world *w, void **state)
+{
+    open_cluster(w, state);
+    inspection = inspection_new(w->core);
+    must_be_quiet = false;
+    as(w, "ann", "POST", "/v2/apps", ANNS "}", 201, "");
+    play(w, 5);
+    lose_state(w);
+    play(w, 15);
+    return w->tasks[w->task_count - 1].info->task_id->value;
+}
+
+static void an_admin_gives_a_lost_app_to_another_user_only_by_force(void **state)
+{
+    struct world w;
+    const char *task_id = lose_anns_app(&w, state), *way_out = "Put `user: ann` into";
+    as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409, "has not told yet");
+    inherit_note_start(w.core, task_id, 1, "ann");
+    as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409, way_out);
+    as(&w, "zoe", "PUT", "/v2/apps/anns", ANNS ",'user':'bob'}", 409, "would run as 'bob'");
+    as(&w, "zoe", "PUT", "/v2/apps?plan=true", "[" ANNS "}]", 409, way_out);
+    as(&w, "zoe", "PUT", "/v2/groups", "{'apps':[" ANNS "}]}", 409, way_out);
+    as(&w, "zoe", "POST", "/v2/groups", "{'id':'/','apps':[" ANNS "}]}", 409, "");
+    as(&w, "bob", "POST", "/v2/apps?force=true", ANNS "}", 403, "tasks of a lost state");
+    as(&w, "zoe", "PUT", "/v2/apps?plan=true", "[" ANNS ",'user':'ann'}]", 200, "");
+    as(&w, "zoe", "POST", "/v2/apps?force=true", ANNS "}", 201, "does not replace them");
+    assert_null(strstr(w.answer.body.data, "until they are replaced"));
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
+}
+
+static void a_lost_app_that_is_down_stays_with_its_user(void **state)
+{
+    for (int is_known = 0; is_known < 2; is_known++) {
+        struct world w;
+        const char *task_id = lose_anns_app(&w, state);
+        if (is_known)
+            inherit_note_start(w.core, task_id, 1, "ann");
+        exit_task(&w, &w.tasks[w.task_count - 1], 1);
+        play(&w, 1);
+        as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409,
+           is_known ? "was an app of the user 'ann'" : "whose user is not known");
+        as(&w, "zoe", "PUT", "/v2/apps?plan=true", "[" ANNS ",'user':'ann'}]", 200, "");
+        if (is_known)
+            as(&w, "bob", "POST", "/v2/apps?force=true", ANNS "}", 403, "was another user's");
+        as(&w, "ann", "POST", "/v2/apps", ANNS "}", 201, "");
+        inspection = inspection_free(inspection);
+        close_cluster(&w);
+    }
+}
+
 static void a_closed_agent_with_a_volume_is_named(void **state)
 {
     struct world w;
@@ -746,6 +800,8 @@ int main(void)
         cmocka_unit_test(a_lost_state_is_a_trouble_until_it_is_accepted),
         cmocka_unit_test(accepting_a_loss_forgets_dead_apps_and_ends_no_task),
         cmocka_unit_test(a_takeover_of_an_earlier_release_is_no_trouble),
+        cmocka_unit_test(an_admin_gives_a_lost_app_to_another_user_only_by_force),
+        cmocka_unit_test(a_lost_app_that_is_down_stays_with_its_user),
         cmocka_unit_test(a_closed_agent_with_a_volume_is_named),
         cmocka_unit_test(a_working_agent_with_a_volume_is_not_called_away),
         cmocka_unit_test(a_reservation_that_was_given_up_is_no_cause),

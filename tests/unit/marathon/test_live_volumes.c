@@ -503,7 +503,7 @@ static void test_the_way_to_a_former_framework_names_its_price(void **state)
     (void)state;
     struct story s;
     struct world *w = story_begin(&s, true, 1);
-    marathon_note_predecessor(w->core, "former");
+    marathon_note_predecessor(w->core, "former", false);
     change(&s, "POST", "/v2/apps", DB, 201);
     assert_non_null(strstr(w->answer.body.data, "pods, which destroys their volumes"));
     story_end(&s);

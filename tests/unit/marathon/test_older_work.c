@@ -568,7 +568,7 @@ static struct roster *make_roster(void)
 static void define_both(struct story *s, const char *user)
 {
     const char *member = user != NULL ? arena_printf(s->w.arena, ",'user':'%s'", user) : "";
-    change(s, "POST", "/v2/apps",
+    change(s, "POST", "/v2/apps?force=true",
            arena_printf(s->w.arena, "{'id':'x','cmd':'x','cpus':0.1%s}", member), 201);
     change(s, "POST", "/v1/jobs",
            arena_printf(s->w.arena, "{'id':'j','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0%s}}",

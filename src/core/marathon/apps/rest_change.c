@@ -210,6 +210,12 @@ static void warn_of_predecessor(struct rest_call *c, const struct change *change
     const char *id = c->marathon->predecessor_id;
     if (id == NULL || change->definition == NULL || app_find(c->marathon, change->id) != NULL)
         return;
+    if (c->marathon->predecessor_has_tasks)
+        rest_warn(c,
+                  "%s: the former framework %s had tasks, and was not taken over. If this app "
+                  "still runs there, it runs twice. A service with instances takes nothing over. "
+                  "`mesos status` tells an admin what to do",
+                  change->id, id);
     if (volumes_have_persistent(change->definition))
         rest_warn(c,
                   "%s: it gets new, empty volumes, and none of the former framework %s. If you "

@@ -92,11 +92,6 @@ static bool check_new_id(struct rest_call *c, struct taken *taken, const struct 
     const char *id = change->id;
     if (map_put(&taken->tops, top_of(c->arena, id), taken) == NULL && !rights_check_group(c, id))
         return false;
-    if (asker_is_member(c) && inherit_has_tasks(c->marathon, id))
-        return asker_refuse(c,
-                            "use the id '%s', under which tasks of a lost state run, until their "
-                            "user has ended them with `mesos task kill`",
-                            id);
     const struct app *other = find_namesake(c, taken, id);
     if (other == NULL || text_is_equal(app_user(other), definition_user(change->definition)))
         return true;
@@ -105,6 +100,53 @@ static bool check_new_id(struct rest_call *c, struct taken *taken, const struct 
                           "user's. Choose another id",
                           id, other->id);
     return false;
+}
+
+static bool refuse_former_user(struct rest_call *c, const char *id, const char *user,
+                               const struct former_user *former)
+{
+    const char *account = user != NULL ? user : c->marathon->options.user;
+    const char *way_out = "Put its owner into the definition as `user`";
+    const char *fact = "was an app of a lost state, whose user is not known";
+    if (former->kind == FORMER_NOT_TOLD_YET) {
+        fact = "has tasks of a lost state, whose user the master has not told yet";
+        way_out = "Try again in a moment";
+    } else if (former->kind == FORMER_OTHER) {
+        fact = arena_printf(c->arena, "%s of the user '%s' from a lost state",
+                            former->is_down ? "was an app" : "has tasks", former->name);
+        way_out = arena_printf(c->arena, "Put `user: %s` into the definition", former->name);
+    }
+    marathon_answer_error(c->answer, 409,
+                          "'%s' %s. This definition would run as '%s'. %s%s, or force the change "
+                          "(--force, ?force=true)%s",
+                          id, fact, account, way_out,
+                          former->is_down ? "" : ", end those tasks with `mesos task kill`",
+                          former->is_down ? "" : ". Tasks of another user then run on beside it");
+    return false;
+}
+
+// An id of a lost state stays with its user. A member's file has no `user`, so from an admin's
+// hands it would run as the service's user, beside her tasks. `ending` is a deleted app, or NULL.
+static bool check_lost_id(struct rest_call *c, const struct change *change,
+                          const struct app *ending)
+{
+    const char *id = change->id;
+    if (asker_is_member(c) && ending == NULL && inherit_has_tasks(c->marathon, id))
+        return asker_refuse(c,
+                            "use the id '%s', under which tasks of a lost state run, until their "
+                            "user has ended them with `mesos task kill`",
+                            id);
+    const char *user = asker_is_member(c) ? c->request->user : definition_user(change->definition);
+    struct former_user former = inherit_find_former_user(c->marathon, id, user);
+    if (former.kind == FORMER_NONE)
+        return true;
+    if (former.kind == FORMER_NEVER_TOLD && (user != NULL || change->is_copy))
+        return true; // nothing will tell more than this definition
+    if (asker_is_member(c))
+        return asker_refuse(c, "use the id '%s', which was another user's in a lost state", id);
+    if (definition_is_pod(change->definition))
+        return true; // each container may have another user
+    return rest_is_set(c, "force", false) || refuse_former_user(c, id, user, &former);
 }
 
 // ---- changes ----
@@ -188,6 +230,8 @@ static bool check_change(struct rest_call *c, struct taken *taken, const struct 
     if (change->definition == NULL)
         return true;
     if (app == NULL && !check_new_id(c, taken, change))
+        return false;
+    if (app_find(c->marathon, change->id) == NULL && !check_lost_id(c, change, app))
         return false;
     if (!check_definition(c, change->id, change->definition))
         return false;

@@ -313,6 +313,14 @@ void warn_of_orphans(struct rest_call *c)
     warn_of_strays(c, NULL);
 }
 
+static bool awaits_user(const struct app *app)
+{
+    if (app->marathon->options.roster == NULL || app->current.spec.is_pod)
+        return false;
+    return inherit_find_former_user(app->marathon, app->id, app_user(app)).kind ==
+           FORMER_NOT_TOLD_YET;
+}
+
 static void warn_of_past(struct rest_call *c, const struct app *app)
 {
     if (deployed(app)->undone != NULL)
@@ -340,8 +348,8 @@ static void warn_of_past(struct rest_call *c, const struct app *app)
     inherit_put_foreign(app, &foreign);
     if (foreign.size > 0)
         rest_warn(c,
-                  "%s: tasks of another user have had this id since the restored state, and run "
-                  "unlisted: %.500s. "
+                  "%s: tasks of another user run unlisted under this id, and the app does not "
+                  "replace them: %.500s. "
                   "That user or an admin ends them with `mesos task kill`",
                   app->id, foreign.data);
     inherit_put_spared(app, &spared);
@@ -364,6 +372,12 @@ static void warn_of_past(struct rest_call *c, const struct app *app)
                   "or a restart of the app replaces them%s",
                   app->id, spared.data,
                   app->scheduled_count > 0 ? ". As many of its instances wait until then" : "");
+    else if (inherit_has_outdated(app) && awaits_user(app))
+        rest_warn(c,
+                  "%s: tasks that the stored state lacks run unlisted, and the master has not told "
+                  "their user. Only those of the app's user will be replaced. `mesos task list` "
+                  "shows them, and POST /v2/tasks/delete ends them",
+                  app->id);
     else if (inherit_has_outdated(app))
         rest_warn(c,
                   "%s: tasks that the stored state lacks run unlisted until they are replaced. If "

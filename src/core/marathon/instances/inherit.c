@@ -493,6 +493,16 @@ bool inherit_is_foreign(const struct app *app, const struct newer_task *task)
     return !text_is_equal(own != NULL ? own : usual, task->user != NULL ? task->user : usual);
 }
 
+// Whether a list has shown that the app would replace a task of another user.
+static bool has_turned_foreign(const struct app *app, const struct inherited_task *task)
+{
+    if (task->is_killed || !task->has_user)
+        return false;
+    if (task->kind == INHERITED_FOREIGN || task->kind == INHERITED_NEW)
+        return false;
+    return inherit_is_foreign(app, &(struct newer_task){.user = task->user});
+}
+
 void inherit_put_foreign(const struct app *app, struct buf *out)
 {
     const struct map *tasks = tasks_of(app->marathon, app->id);
@@ -500,7 +510,7 @@ void inherit_put_foreign(const struct app *app, struct buf *out)
         return;
     MAP_FOREACH (tasks, entry) {
         const struct inherited_task *task = entry->value;
-        if (task->kind == INHERITED_FOREIGN && !task->is_killed)
+        if ((task->kind == INHERITED_FOREIGN && !task->is_killed) || has_turned_foreign(app, task))
             buf_printf(out, "%s%s", out->size > 0 ? ", " : "", entry->key);
     }
 }
@@ -529,7 +539,7 @@ void inherit_put_spared(const struct app *app, struct buf *out)
     if (tasks == NULL)
         return;
     MAP_FOREACH (tasks, entry)
-        if (is_spared(entry->value))
+        if (is_spared(entry->value) && !has_turned_foreign(app, entry->value))
             buf_printf(out, "%s%s", out->size > 0 ? ", " : "", entry->key);
 }
 
@@ -544,16 +554,6 @@ void inherit_count_on(const struct marathon *m, const char *agent_id, struct map
         if (count > 0 && find_by_prefix(m, app->key) == NULL)
             map_put(counts, app->key, (void *)count);
     }
-}
-
-// Whether a list has shown that the app would replace a task of another user.
-static bool has_turned_foreign(const struct app *app, const struct inherited_task *task)
-{
-    if (task->is_killed || !task->has_user)
-        return false;
-    if (task->kind == INHERITED_FOREIGN || task->kind == INHERITED_NEW)
-        return false;
-    return inherit_is_foreign(app, &(struct newer_task){.user = task->user});
 }
 
 void inherit_review(struct app *app, bool is_changing)
@@ -596,7 +596,7 @@ bool inherit_has_outdated(const struct app *app)
         return false;
     MAP_FOREACH (tasks, entry) {
         const struct inherited_task *task = entry->value;
-        if (task->kind == INHERITED_OUTDATED && !task->is_killed)
+        if (task->kind == INHERITED_OUTDATED && !task->is_killed && !has_turned_foreign(app, task))
             return true;
     }
     return false;

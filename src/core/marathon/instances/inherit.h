@@ -64,6 +64,15 @@ void inherit_put_spared(const struct app *app, struct buf *out);
 bool inherit_has_unknown_user(const struct app *app); // one of those: no change replaces it
 // Appends the first few tasks that have no app, or another user's. Returns how many there are.
 size_t inherit_put_orphans(const struct marathon *m, struct buf *out);
+// Who else than `user` has live tasks under an app's id, or had them if the app is down.
+// A `user` of NULL is the framework's.
+struct former_user {
+    enum { FORMER_NONE, FORMER_OTHER, FORMER_NOT_TOLD_YET, FORMER_NEVER_TOLD } kind;
+    const char *name; // for FORMER_OTHER
+    bool is_down;
+};
+struct former_user inherit_find_former_user(const struct marathon *m, const char *app_id,
+                                            const char *user);
 struct findings;
 bool inherit_find_troubles(struct findings *f);  // apps that have tasks, but no definition
 bool inherit_find_down_apps(struct findings *f); // those whose last task has ended without an order

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // An orphan is an inherited task that no app looks after. This file names orphans in warnings and
-// troubles. It decides no task's fate.
+// troubles, and tells whose they are. It decides no task's fate.
 
 #include <string.h>
 
@@ -38,17 +38,51 @@ void orphans_note_down(struct marathon *m, const char *key, const char *user)
         mem_free(map_put(&m->unlisted->down, key, mem_strdup(user != NULL ? user : "")));
 }
 
+static const char *or_usual(const struct marathon *m, const char *user)
+{
+    return user != NULL ? user : m->options.user;
+}
+
 void orphans_note_gone(struct marathon *m, const char *key, const struct inherited_task *task)
 {
     if (task->kind == INHERITED_UNSEEN && m->now.mono - task->found_at < ORPHAN_NS)
         return; // an agent may have repeated an old update
     if (is_orphan(task, false))
-        orphans_note_down(m, key, task->user);
+        orphans_note_down(m, key, task->has_user ? or_usual(m, task->user) : NULL);
 }
 
 void inherit_note_defined(const struct app *app)
 {
     mem_free(map_remove(&app->marathon->unlisted->down, app->id));
+}
+
+static struct former_user find_user_of_tasks(const struct marathon *m, const struct map *tasks,
+                                             const char *user)
+{
+    struct former_user found = {FORMER_NONE};
+    MAP_FOREACH (tasks, entry) {
+        const struct inherited_task *task = entry->value;
+        if (task->is_killed)
+            continue;
+        if (!task->has_user)
+            found.kind = FORMER_NOT_TOLD_YET;
+        else if (!text_is_equal(or_usual(m, task->user), or_usual(m, user)))
+            return (struct former_user){.kind = FORMER_OTHER, .name = or_usual(m, task->user)};
+    }
+    return found;
+}
+
+struct former_user inherit_find_former_user(const struct marathon *m, const char *app_id,
+                                            const char *user)
+{
+    const struct map *tasks = inherit_get_tasks(m, app_id);
+    if (tasks != NULL)
+        return find_user_of_tasks(m, tasks, user);
+    const char *last = map_get(&m->unlisted->down, app_id);
+    if (last == NULL || text_is_equal(last, or_usual(m, user)))
+        return (struct former_user){FORMER_NONE};
+    return (struct former_user){
+        .kind = *last != '\0' ? FORMER_OTHER : FORMER_NEVER_TOLD, .name = last, .is_down = true};
 }
 
 size_t inherit_put_orphans(const struct marathon *m, struct buf *out)

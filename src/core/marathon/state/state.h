@@ -34,6 +34,7 @@ struct marathon {
     char *cluster_id;     // of the cluster that it subscribes in; NULL: none yet
     char *region;         // the master's; NULL: it has none
     char *predecessor_id; // a former framework that was not taken over; NULL: none is known
+    bool predecessor_has_tasks;
     bool is_subscribed;
     bool may_have_other_roles;
     // The parts.

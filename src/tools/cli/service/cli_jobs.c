@@ -529,7 +529,10 @@ static int run_job_logs(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     const char *framework = cli_run_framework(run, json_tree_text(info, "frameworkId"));
-    return cli_task_logs_of(cli, cli_run_make_task(cli, framework, task, agent), NULL, err);
+    r = cli_task_logs_of(cli, cli_run_make_task(cli, framework, task, agent), NULL, err);
+    if (r == CLI_ERROR_DENIED && is_another_users(cli))
+        return error_set(err, r, "The job is another user's, so you may not read its output");
+    return r;
 }
 
 // ---- the commands ----

@@ -18,6 +18,7 @@
 #include "cli/cli_parts.h"
 #include "cli/cli_progress.h"
 #include "cli/service/cli_runs.h"
+#include "net/membership_client.h"
 
 enum {
     TROUBLES_SHOWN = 10,
@@ -350,5 +351,8 @@ int cli_run_logs(struct cli *cli, struct error *err)
     if (r == 0)
         r = print_logs(cli, run, f.framework, &seen, err);
     map_free(&seen);
+    if (r == CLI_ERROR_DENIED && membership_is_used() && cli_run_is_anothers(cli, f.id))
+        return error_set(err, r, "Run %s is another user's, so you may not read its output",
+                         cli_run_text(cli, run, "number"));
     return r;
 }
