@@ -543,7 +543,8 @@ def test_a_registry_of_which_somebody_removed_a_part(cluster, zk):
 def test_three_nodes_of_which_one_is_killed(cluster):
     ensemble = zookeeper.ZooKeeper(3)
     try:
-        masters = [start_master(cluster, ensemble, zk_session_timeout="5secs") for _ in range(3)]
+        # The session must outlast ZooKeeper's own election, which can take five seconds on a busy machine.
+        masters = [start_master(cluster, ensemble, zk_session_timeout="10secs") for _ in range(3)]
         leader = wait_leader(masters)
         agents = [start_agent(cluster, ensemble, leader) for _ in range(2)]
         ids = {cluster.find_registration(agent, leader)["id"] for agent in agents}

@@ -647,7 +647,7 @@ static struct world *lose_bobs_app(struct story *s, struct roster *roster, bool 
 
 static void test_a_new_app_ends_no_task_of_another_user(void **state)
 {
-    static const char *const users[] = {"ann", NULL, "bob"};
+    static const char *const users[] = {"ann", "root", "bob"};
     struct roster *roster = make_roster();
     for (size_t i = 0; i < ARRAY_COUNT(users); i++) {
         struct story s;

@@ -213,7 +213,8 @@ static void warn_of_predecessor(struct rest_call *c, const struct change *change
     if (c->marathon->predecessor_has_tasks)
         rest_warn(c,
                   "%s: the former framework %s had tasks, and was not taken over. If this app "
-                  "still runs there, it runs twice. A service with instances takes nothing over. "
+                  "still runs there, it runs twice. Once the service has instances, a restart "
+                  "with --take_over_framework has no effect. "
                   "`mesos status` tells an admin what to do",
                   change->id, id);
     if (volumes_have_persistent(change->definition))

@@ -7,6 +7,7 @@
 
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
+#include "marathon/instances/loss.h"
 #include "marathon/instances/reservation.h"
 #include "marathon/names/names.h"
 
@@ -117,11 +118,26 @@ static bool refuse_former_user(struct rest_call *c, const char *id, const char *
         way_out = arena_printf(c->arena, "Put `user: %s` into the definition", former->name);
     }
     marathon_answer_error(c->answer, 409,
-                          "'%s' %s. This definition would run as '%s'. %s%s, or force the change "
-                          "(--force, ?force=true)%s",
+                          "'%s' %s. This definition would run as '%s'. %s. To give the id to "
+                          "another user, name that `user` and force the change (--force, "
+                          "?force=true)%s",
                           id, fact, account, way_out,
-                          former->is_down ? "" : ", end those tasks with `mesos task kill`",
-                          former->is_down ? "" : ". Tasks of another user then run on beside it");
+                          former->is_down ? "" : ". Those tasks then run on beside the app");
+    return false;
+}
+
+// Nothing tells of an app whose agents were away at the takeover.
+static bool check_unheard_id(struct rest_call *c, const char *id)
+{
+    if (!loss_is_open(c->marathon) || inherit_has_tasks(c->marathon, id))
+        return true;
+    if (rest_is_set(c, "force", false))
+        return true;
+    marathon_answer_error(c->answer, 409,
+                          "The state was lost, so '%s' may have been a member's app. This "
+                          "definition would run as '%s'. Put its owner into it as `user`, or "
+                          "first end the trouble with `mesos group accept-loss`",
+                          id, c->marathon->options.user);
     return false;
 }
 
@@ -138,15 +154,21 @@ static bool check_lost_id(struct rest_call *c, const struct change *change,
                             id);
     const char *user = asker_is_member(c) ? c->request->user : definition_user(change->definition);
     struct former_user former = inherit_find_former_user(c->marathon, id, user);
+    bool names_user = user != NULL || change->is_copy;
+    bool is_pod = definition_is_pod(change->definition); // each container may have another user
     if (former.kind == FORMER_NONE)
-        return true;
-    if (former.kind == FORMER_NEVER_TOLD && (user != NULL || change->is_copy))
+        return names_user || is_pod || check_unheard_id(c, id);
+    if (former.kind == FORMER_NEVER_TOLD && names_user)
         return true; // nothing will tell more than this definition
     if (asker_is_member(c))
         return asker_refuse(c, "use the id '%s', which was another user's in a lost state", id);
-    if (definition_is_pod(change->definition))
-        return true; // each container may have another user
-    return rest_is_set(c, "force", false) || refuse_former_user(c, id, user, &former);
+    if (is_pod)
+        return true;
+    if (former.kind == FORMER_NOT_TOLD_YET && change->is_copy)
+        return true; // it replaces no task before the user is known
+    if (names_user && rest_is_set(c, "force", false))
+        return true;
+    return refuse_former_user(c, id, user, &former);
 }
 
 // ---- changes ----

@@ -3,6 +3,7 @@
 #include "marathon/instances/loss.h"
 
 #include "base/log.h"
+#include "marathon/instances/age.h"
 #include "marathon/instances/inherit_parts.h"
 #include "marathon/instances/instances.h"
 #include "marathon/state/asker.h"
@@ -11,20 +12,22 @@
 
 #define PATH "/v2/loss"
 
-static bool has_loss(const struct marathon *m)
+bool loss_is_open(const struct marathon *m)
 {
     return m->inheritance != NULL && m->inheritance->lost_at > 0;
 }
 
 void loss_note(struct marathon *m)
 {
+    if (m->age->restored_at != 0)
+        return; // a backup has met the framework that the service had meanwhile
     m->inheritance->lost_at = marathon_now_ms(m);
     marathon_keep(m, &stored_inheritance, "");
 }
 
 bool loss_find_trouble(struct findings *f)
 {
-    if (!has_loss(f->marathon))
+    if (!loss_is_open(f->marathon))
         return true;
     char time[TROUBLE_TIME_SIZE];
     int64_t seconds = f->marathon->inheritance->lost_at / 1000;
@@ -40,7 +43,7 @@ static void accept_loss(struct marathon *m)
     MAP_FOREACH (&m->unlisted->down, app)
         mem_free(app->value);
     map_clear(&m->unlisted->down);
-    if (!has_loss(m))
+    if (!loss_is_open(m))
         return;
     m->inheritance->lost_at = 0;
     marathon_keep(m, &stored_inheritance, "");
@@ -52,7 +55,7 @@ void rest_loss(struct rest_call *c)
         rest_refuse_path(c);
     } else if (!rest_is(c, "DELETE")) {
         rest_refuse_method(c, "DELETE");
-    } else if (!has_loss(c->marathon) && c->marathon->unlisted->down.count == 0) {
+    } else if (!loss_is_open(c->marathon) && c->marathon->unlisted->down.count == 0) {
         marathon_answer_error(c->answer, 404, "This service has no loss to accept");
     } else {
         accept_loss(c->marathon);

@@ -11,6 +11,7 @@ struct findings;
 struct marathon;
 struct rest_call;
 
-void loss_note(struct marathon *m);         // call it after marathon_take_over
-bool loss_find_trouble(struct findings *f); // a findings_fn
-void rest_loss(struct rest_call *c);        // /v2/loss
+void loss_note(struct marathon *m);          // call it after marathon_take_over
+bool loss_is_open(const struct marathon *m); // it is not accepted yet
+bool loss_find_trouble(struct findings *f);  // a findings_fn
+void rest_loss(struct rest_call *c);         // /v2/loss

@@ -1,0 +1,278 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// After a lost state: the troubles that tell of it, and who may use the ids of the lost apps.
+
+#include "marathon/instances/age.h"
+#include "marathon/instances/inherit.h"
+#include "marathon/instances/loss.h"
+#include "trouble_stories.h"
+
+static void lose_state(struct world *w)
+{
+    map_clear(&w->stored);
+    world_crash(w);
+    marathon_take_over(w->core, "F", w->now);
+    world_store(w);
+    restart(w);
+}
+
+static void tasks_without_a_definition_are_a_trouble(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web", "'cmd':'serve','instances':2");
+    play(&w, 5);
+    lose_state(&w);
+    play(&w, 15);
+    NAMES(&w, "tasks_undefined /web");
+    expect_at(&w, "/v1/stakes?agent=a0", "{'apps':[{'id':'/web','isUndefined':true}]}");
+    put_app(&w, "web", "'cmd':'serve','instances':2");
+    play(&w, 1);
+    NAMES(&w, "");
+    must_be_quiet = true;
+    expect_answer(&w, "DELETE", "/v2/apps/web?force=true", "", 200, "");
+    play(&w, 30);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void an_app_without_a_definition_stays_a_trouble_when_it_dies(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web", "'cmd':'serve','instances':2");
+    play(&w, 5);
+    lose_state(&w);
+    play(&w, 15);
+    exit_task(&w, &w.tasks[0], 1);
+    play(&w, 1);
+    NAMES(&w, "tasks_undefined /web");
+    exit_task(&w, &w.tasks[1], 1);
+    play(&w, 1);
+    NAMES(&w, "undefined_app_down /web");
+    put_app(&w, "web", "'cmd':'serve','instances':0");
+    must_be_quiet = true;
+    play(&w, 1);
+    expect_answer(&w, "DELETE", "/v2/apps/web?force=true", "", 200, "");
+    play(&w, 15);
+    finish(&w);
+}
+
+static void an_order_or_the_end_of_a_job_leaves_no_trouble(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web", "'cmd':'serve','instances':2");
+    play(&w, 5);
+    submit(&w, "", "");
+    expect_answer(&w, "POST", "/v1/jobs",
+                  requote(&w, "{'id':'j','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0}}"), 201,
+                  "");
+    expect_answer(&w, "POST", "/v1/jobs/j/runs", "", 201, "");
+    play(&w, 5);
+    assert_int_equal(w.task_count, 4);
+    lose_state(&w);
+    play(&w, 15);
+    NAMES(&w, "tasks_undefined /web");
+    expect_at(&w, "/v1/stakes?agent=a0", "{'agents':[{'jobs':1}],'apps':[{'id':'/web'}]}");
+    exit_task(&w, &w.tasks[0], 1);
+    play(&w, 1);
+    expect_answer(&w, "POST", "/v2/tasks/delete",
+                  FORMAT(&w, "{\"ids\":[\"%s\"]}", w.tasks[1].info->task_id->value), 200, "");
+    must_be_quiet = true;
+    play(&w, 15);
+    exit_task(&w, &w.tasks[2], 1);
+    exit_task(&w, &w.tasks[3], 1);
+    play(&w, 15);
+    finish(&w);
+}
+
+static void only_its_owner_hears_of_an_app_without_a_definition(void **state)
+{
+    const struct marathon_request ann = {.rights = MARATHON_MEMBER, .user = "ann"};
+    const struct marathon_request bob = {.rights = MARATHON_MEMBER, .user = "bob"};
+    struct world w;
+    open_cluster(&w, state);
+    inspection = inspection_new(w.core);
+    must_be_quiet = false;
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/anns','cmd':'serve'}", 201, "");
+    play(&w, 5);
+    lose_state(&w);
+    play(&w, 15);
+    NAMES(&w, "tasks_undefined /anns");
+    assert_string_equal(sum_up(&w, list_for(&w, &ann)), ""); // until the master's list has told
+    inherit_note_start(w.core, w.tasks[w.task_count - 1].info->task_id->value, 1, "ann");
+    assert_string_equal(sum_up(&w, list_for(&w, &ann)), "tasks_undefined /anns");
+    assert_string_equal(sum_up(&w, list_for(&w, &bob)), "");
+    exit_task(&w, &w.tasks[w.task_count - 1], 1);
+    play(&w, 1);
+    assert_string_equal(sum_up(&w, list_for(&w, &ann)), "undefined_app_down /anns");
+    assert_string_equal(sum_up(&w, list_for(&w, &bob)), "");
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
+}
+
+// As the service does after a takeover that is no adoption.
+static void note_loss(struct world *w)
+{
+    loss_note(w->core);
+    restart(w);
+}
+
+static void a_lost_state_is_a_trouble_until_it_is_accepted(void **state)
+{
+    const struct marathon_request ann = {.rights = MARATHON_MEMBER, .user = "ann"};
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web", "'cmd':'serve'");
+    play(&w, 5);
+    world_lose_agent(&w, 0);
+    lose_state(&w);
+    note_loss(&w);
+    play(&w, 1000); // longer than the service waits for agents
+    restart(&w);
+    NAMES(&w, "state_lost mesos-marathon");
+    assert_string_equal(sum_up(&w, list_for(&w, &ann)), "state_lost mesos-marathon");
+    expect_answer(&w, "GET", "/v2/loss", "", 405, "");
+    expect_answer(&w, "DELETE", "/v2/loss/web", "", 404, "");
+    expect_answer(&w, "DELETE", "/v2/loss?dryRun=true", "", 400, "Nothing was changed");
+    NAMES(&w, "state_lost mesos-marathon");
+    expect_answer(&w, "DELETE", "/v2/loss", "", 204, "");
+    restart(&w);
+    NAMES(&w, "");
+    expect_answer(&w, "DELETE", "/v2/loss", "", 404, "no loss to accept");
+    finish(&w);
+}
+
+static void accepting_a_loss_forgets_dead_apps_and_ends_no_task(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "dies", "'cmd':'serve'");
+    play(&w, 5);
+    put_app(&w, "lives", "'cmd':'serve'");
+    play(&w, 5);
+    lose_state(&w);
+    note_loss(&w);
+    play(&w, 15);
+    exit_task(&w, &w.tasks[0], 1);
+    play(&w, 1);
+    NAMES(&w, "state_lost mesos-marathon, undefined_app_down /dies, tasks_undefined /lives");
+    expect_answer(&w, "DELETE", "/v2/loss", "", 204, "");
+    play(&w, 30);
+    NAMES(&w, "tasks_undefined /lives");
+    assert_int_equal(w.task_count, 2);
+    assert_int_equal(w.tasks[1].state, TASK(RUNNING));
+    finish(&w);
+}
+
+static void a_takeover_of_an_earlier_release_is_no_trouble(void **state)
+{
+    static char record[] = "{\"tasks\":true}";
+    struct world w;
+    begin(&w, 1, state);
+    lose_state(&w);
+    map_put(&w.stored, "inheritance", record);
+    restart(&w);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+#define ANNS "{'id':'/anns','cmd':'serve'"
+
+// Returns the task of ann's app, whose user the service does not know yet.
+static const char *lose_anns_app(struct world *w, void **state)
+{
+    open_cluster(w, state);
+    inspection = inspection_new(w->core);
+    must_be_quiet = false;
+    as(w, "ann", "POST", "/v2/apps", ANNS "}", 201, "");
+    play(w, 5);
+    lose_state(w);
+    play(w, 15);
+    return w->tasks[w->task_count - 1].info->task_id->value;
+}
+
+static void an_admin_gives_a_lost_app_to_another_user_only_by_force(void **state)
+{
+    struct world w;
+    const char *task_id = lose_anns_app(&w, state), *way_out = "Put `user: ann` into";
+    as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409, "has not told yet");
+    inherit_note_start(w.core, task_id, 1, "ann");
+    as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409, way_out);
+    as(&w, "zoe", "PUT", "/v2/apps/anns", ANNS ",'user':'bob'}", 409, "would run as 'bob'");
+    as(&w, "zoe", "PUT", "/v2/apps?plan=true", "[" ANNS "}]", 409, way_out);
+    as(&w, "zoe", "PUT", "/v2/groups", "{'apps':[" ANNS "}]}", 409, way_out);
+    as(&w, "zoe", "POST", "/v2/groups", "{'id':'/','apps':[" ANNS "}]}", 409, "");
+    as(&w, "bob", "POST", "/v2/apps?force=true", ANNS "}", 403, "tasks of a lost state");
+    as(&w, "zoe", "PUT", "/v2/apps?plan=true", "[" ANNS ",'user':'ann'}]", 200, "");
+    as(&w, "zoe", "POST", "/v2/apps?force=true", ANNS "}", 409, way_out);
+    as(&w, "zoe", "POST", "/v2/apps?force=true", ANNS ",'user':'bob'}", 201,
+       "does not replace them");
+    assert_null(strstr(w.answer.body.data, "until they are replaced"));
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
+}
+
+static void an_app_that_nothing_tells_of_needs_a_user_until_the_loss_is_accepted(void **state)
+{
+    struct world w;
+    const char *other = "[{'id':'/other','cmd':'serve'}]";
+    lose_anns_app(&w, state);
+    note_loss(&w);
+    as(&w, "zoe", "PUT", "/v2/apps?plan=true", other, 409, "may have been a member's app");
+    as(&w, "bob", "PUT", "/v2/apps?plan=true", other, 200, "");
+    as(&w, "zoe", "DELETE", "/v2/loss", "", 204, "");
+    as(&w, "zoe", "PUT", "/v2/apps?plan=true", other, 200, "");
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
+}
+
+static void a_takeover_by_a_restored_state_is_no_loss(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    lose_state(&w);
+    w.core->age->restored_at = 1;
+    note_loss(&w);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void a_lost_app_that_is_down_stays_with_its_user(void **state)
+{
+    for (int is_known = 0; is_known < 2; is_known++) {
+        struct world w;
+        const char *task_id = lose_anns_app(&w, state);
+        if (is_known)
+            inherit_note_start(w.core, task_id, 1, "ann");
+        exit_task(&w, &w.tasks[w.task_count - 1], 1);
+        play(&w, 1);
+        as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409,
+           is_known ? "was an app of the user 'ann'" : "whose user is not known");
+        as(&w, "zoe", "PUT", "/v2/apps?plan=true", "[" ANNS ",'user':'ann'}]", 200, "");
+        if (is_known)
+            as(&w, "bob", "POST", "/v2/apps?force=true", ANNS "}", 403, "was another user's");
+        as(&w, "ann", "POST", "/v2/apps", ANNS "}", 201, "");
+        inspection = inspection_free(inspection);
+        close_cluster(&w);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(tasks_without_a_definition_are_a_trouble),
+        cmocka_unit_test(an_app_without_a_definition_stays_a_trouble_when_it_dies),
+        cmocka_unit_test(an_order_or_the_end_of_a_job_leaves_no_trouble),
+        cmocka_unit_test(only_its_owner_hears_of_an_app_without_a_definition),
+        cmocka_unit_test(a_lost_state_is_a_trouble_until_it_is_accepted),
+        cmocka_unit_test(accepting_a_loss_forgets_dead_apps_and_ends_no_task),
+        cmocka_unit_test(a_takeover_of_an_earlier_release_is_no_trouble),
+        cmocka_unit_test(an_admin_gives_a_lost_app_to_another_user_only_by_force),
+        cmocka_unit_test(an_app_that_nothing_tells_of_needs_a_user_until_the_loss_is_accepted),
+        cmocka_unit_test(a_takeover_by_a_restored_state_is_no_loss),
+        cmocka_unit_test(a_lost_app_that_is_down_stays_with_its_user),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
