@@ -238,6 +238,27 @@ def test_a_lost_state_of_jobs_outlasts_a_failover_and_ends_with_an_earlier_backu
     status.wait(DONE)
 
 
+def test_a_backup_after_a_loss_displaces_none_from_before_it(cluster, master, tmp_path):
+    service, cli, file = Marathon(cluster, master).start(), Status(cluster, master).cli, tmp_path / "one.db"
+    (tmp_path / "all").mkdir()
+
+    def save():
+        assert service.ask("POST", "/v1/scheduled-jobs", YEARLY).status in (201, 409)
+        for target in [str(file)], ["--keep=1", str(tmp_path / "all")]:
+            cli(["group", "backup", "--service=" + service.address, *target])
+        return sorted((tmp_path / "all").iterdir())
+
+    framework = wait_for(lambda: service.get("/v2/info")["frameworkId"], what="the subscription")
+    [good], content = save(), file.read_bytes()
+    service.kill()
+    shutil.rmtree(service.flags["work_dir"])
+    wait_taken_over(service.start(), master, framework)
+    for _ in range(2):
+        kept, newest = save()
+    assert kept == good and [one.read_bytes() for one in tmp_path.glob("one.db.before-*")] == [content]
+    assert ["after a loss" in cli(["group", "restore", "--check", "--marathon", str(one)]) for one in (good, newest)] == [False, True]
+
+
 def test_a_member_sees_a_lost_state_and_only_an_admin_accepts_it(secure):
     secure.start(agents=0, services=True)
 

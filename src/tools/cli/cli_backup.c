@@ -49,14 +49,30 @@ static const char *name_now(struct cli *cli)
     return arena_printf(cli->arena, "%s.%03dZ", text, (int)(ms % 1000));
 }
 
-// A daemon that has lost its state goes on, and its empty backups must not displace the good ones.
-static bool is_loss(size_t parts_before, size_t parts_after)
+// Several services may share a cluster, and each has its own framework.
+static uint32_t tell_service(const struct backup *backup)
 {
-    return 2 * parts_after < parts_before;
+    const struct store_item *framework = backup_find(backup, "framework");
+    return framework != NULL ? (uint32_t)sqlite_sum_of(framework) : 0;
+}
+
+// A daemon that has lost its state goes on, and its backups must not displace the good ones.
+// Returns why `former` stays, as said of `next`, or NULL.
+static const char *tell_loss(const struct backup *former, const struct backup *next)
+{
+    int64_t lost_at = cli_backup_find_loss(next);
+    if (lost_at != 0 && lost_at != cli_backup_find_loss(former))
+        return "is from after a loss of the state";
+    if (2 * cli_backup_count_parts(next) < cli_backup_count_parts(former))
+        return "holds less than half as much";
+    if (tell_service(former) != 0 && tell_service(former) != tell_service(next))
+        return "is of another framework";
+    return NULL;
 }
 
 // It is a copy, so that a failed save leaves the former file under its name.
-static int keep_beside(struct cli *cli, const char *path, size_t size, struct error *err)
+static int keep_beside(struct cli *cli, const char *path, size_t size, const char *why,
+                       struct error *err)
 {
     const char *kept = arena_printf(cli->arena, "%s.before-%s", path, name_now(cli));
     AUTO_FREE char *data = NULL;
@@ -64,8 +80,8 @@ static int keep_beside(struct cli *cli, const char *path, size_t size, struct er
         file_replace(kept, data, size, 0600, err) < 0)
         return cli_wrap(err, CLI_ERROR_FAILED,
                         "Cannot keep the former backup, so %s is not replaced", path);
-    cli_done(cli, "file", kept, "kept",
-             "Kept the former backup as %s, since the new one holds less than half as much", kept);
+    cli_done(cli, "file", kept, "kept", "Kept the former backup as %s, since the new one %s", kept,
+             why);
     return 0;
 }
 
@@ -87,23 +103,15 @@ static int prepare_replacing(struct cli *cli, const char *path, const struct bac
         return error_set(err, CLI_ERROR_USAGE, "%s holds %s. Save the backup under another name",
                          path, backup_kind_text(former.kind));
     if (backup_is_foreign(&former, &backup->cluster))
-        return error_set(
-            err, CLI_ERROR_USAGE,
-            "%s is a backup of the cluster %s, and this is %s. Save the backup under another name",
-            path, former.cluster.id, backup->cluster.id);
-    return is_loss(cli_backup_count_parts(&former), cli_backup_count_parts(backup))
-               ? keep_beside(cli, path, (size_t)file.st_size, err)
-               : 0;
+        return error_set(err, CLI_ERROR_USAGE,
+                         "%s is a backup of the cluster %s, and this is %s. Save the backup "
+                         "under another name",
+                         path, former.cluster.id, backup->cluster.id);
+    const char *loss = tell_loss(&former, backup);
+    return loss != NULL ? keep_beside(cli, path, (size_t)file.st_size, loss, err) : 0;
 }
 
 // ---- a folder ----
-
-// Several services may share a cluster, and each has its own framework.
-static uint32_t tell_service(const struct backup *backup)
-{
-    const struct store_item *framework = backup_find(backup, "framework");
-    return framework != NULL ? (uint32_t)sqlite_sum_of(framework) : 0;
-}
 
 // "registry-0a1b2c3d-every3600s-keep48-". A schedule removes only files with its own prefix.
 static const char *name_prefix(struct cli *cli, const struct plan *plan,
@@ -128,18 +136,17 @@ static const char *name_file(struct cli *cli, const struct plan *plan, const str
                         name_now(cli));
 }
 
-// A file that cannot be read holds nothing.
-static size_t count_parts(const char *path)
+// As tell_loss, for a file and the next one. A file that cannot be read holds nothing.
+static const char *tell_loss_after(const glob_t *found, size_t at)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct backup backup;
-    return backup_read_file(path, arena, &backup, NULL) == 0 ? cli_backup_count_parts(&backup) : 0;
-}
-
-static bool is_last_before_loss(const glob_t *found, size_t at)
-{
-    return at + 1 < found->gl_pathc &&
-           is_loss(count_parts(found->gl_pathv[at]), count_parts(found->gl_pathv[at + 1]));
+    struct backup former, next;
+    if (at + 1 == found->gl_pathc ||
+        backup_read_file(found->gl_pathv[at], arena, &former, NULL) != 0)
+        return NULL;
+    if (backup_read_file(found->gl_pathv[at + 1], arena, &next, NULL) != 0)
+        return "cannot be read";
+    return tell_loss(&former, &next);
 }
 
 // The file that was just saved stays, even if the clock was set back.
@@ -164,9 +171,9 @@ static int remove_old(struct cli *cli, const struct plan *plan, const struct bac
         const char *path = found.gl_pathv[i];
         if (strcmp(strrchr(path, '/'), strrchr(saved, '/')) == 0)
             continue;
-        if (is_last_before_loss(&found, i))
-            cli_done(cli, "file", path, "kept",
-                     "Kept %s, since the next backup holds less than half as much", path);
+        const char *loss = tell_loss_after(&found, i);
+        if (loss != NULL)
+            cli_done(cli, "file", path, "kept", "Kept %s, since the next backup %s", path, loss);
         else if (unlink(path) != 0)
             r = error_set(err, CLI_ERROR_FAILED, "Cannot remove %s: %s", path, strerror(errno));
         else
@@ -199,6 +206,9 @@ static int save(struct cli *cli, const struct plan *plan, struct error *err)
         return cli_wrap(err, CLI_ERROR_FAILED, "Cannot save the backup");
     cli_done(cli, "file", path, "saved", "Saved %s to %s", cli_text_bytes(cli->arena, bytes.size),
              path);
+    if (cli_backup_find_loss(&backup) != 0)
+        fputs("Warning: this backup is from after a loss of the state. See `mesos status`\n",
+              stderr);
     if (cli->output != CLI_JSON && backup_find(&backup, ACCESS_KEY_PREFIX "cluster") != NULL)
         cli_say(cli, "A restore also needs a copy of one master's " MEMBERSHIP_OF_PACKAGE
                      ". Keep both secret: they hold the cluster's keys.");

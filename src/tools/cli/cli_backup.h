@@ -14,6 +14,8 @@ int cli_group_fetch_backup(struct cli *cli, struct buf *ret_bytes, struct error 
 
 struct backup;
 size_t cli_backup_count_parts(const struct backup *backup); // its agents, apps, jobs and the like
+// When its service noticed a loss that was still open at the backup, in ms; 0: there was none.
+int64_t cli_backup_find_loss(const struct backup *backup);
 
 int cli_group_backup(struct cli *cli, struct error *err);
 int cli_group_restore(struct cli *cli, struct error *err);

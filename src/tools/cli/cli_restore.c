@@ -77,6 +77,16 @@ size_t cli_backup_count_parts(const struct backup *backup)
     return count;
 }
 
+int64_t cli_backup_find_loss(const struct backup *backup)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct store_item *item = backup_find(backup, "inheritance");
+    struct json_tree *record;
+    if (item == NULL || json_tree_read(arena, item->value, item->size, &record, NULL) < 0)
+        return 0;
+    return json_tree_integer(record, "lostAt");
+}
+
 static bool has_time(const struct backup *backup)
 {
     return backup->content.taken_at > BACKUP_TIME_UNKNOWN;
@@ -95,6 +105,8 @@ static void describe(struct cli *cli, const struct backup *backup)
               has_time(backup) ? cli_text_time(cli->arena, (double)backup->content.taken_at / 1000)
                                : "not known");
     cli_field(cli, "Holds", holds.data);
+    if (cli_backup_find_loss(backup) != 0)
+        cli_field(cli, "Warning", "it was taken after a loss of the state, and may lack work");
     cli_field(cli, "Checked",
               has_time(backup) ? "every record is as it was saved"
                                : "SQLite's pages are sound; the file has no checksum of the whole");
@@ -116,6 +128,8 @@ static void put_json(const struct backup *backup, bool is_restored, const char *
     for (size_t i = 0; i < ARRAY_COUNT(parts); i++)
         if (parts[i].kind == backup->kind)
             json_key_u64(&w, parts[i].key, count_keys(backup, parts[i].prefix));
+    if (cli_backup_find_loss(backup) != 0)
+        json_key_double(&w, "lost", (double)cli_backup_find_loss(backup) / 1000);
     json_key_bool(&w, "restored", is_restored);
     if (kept != NULL)
         json_key_string(&w, "kept", kept);
