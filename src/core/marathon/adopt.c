@@ -12,8 +12,10 @@
 #include "marathon/apps/apps.h"
 #include "marathon/instances/age.h"
 #include "marathon/instances/instances.h"
+#include "marathon/instances/loss.h"
 #include "marathon/instances/reservation.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/runs/runs.h"
 #include "marathon/store.h"
 #include "model/value.h"
 
@@ -553,6 +555,14 @@ void marathon_restore_framework(struct marathon *m, const char *framework_id)
     m->framework_id = mem_strdup(framework_id);
     marathon_keep(m, &stored_framework, "");
     age_resume(m); // it had no framework to ask about
+}
+
+void marathon_note_loss(struct marathon *m)
+{
+    if (m->age->restored_at != 0)
+        return; // a backup has met the framework that the service had meanwhile
+    loss_note(m);
+    runs_skip_lost_numbers(m);
 }
 
 void marathon_note_predecessor(struct marathon *m, const char *framework_id, bool has_tasks)

@@ -31,6 +31,8 @@ const struct json_tree *adopt_describe(struct app *app, const struct json_tree *
 bool marathon_lacks_framework(const struct marathon *m);
 // Puts that id back. Call after marathon_recover, and before the first step.
 void marathon_restore_framework(struct marathon *m, const char *framework_id);
+// Call after marathon_take_over, unless Marathon's work is adopted.
+void marathon_note_loss(struct marathon *m);
 // Names a former framework that was not taken over, and may have volumes. A new app with volumes
 // then gets a warning, and so does every new app if it has tasks. NULL: there is none.
 void marathon_note_predecessor(struct marathon *m, const char *framework_id, bool has_tasks);

@@ -9,6 +9,7 @@
 #include "marathon/instances/age.h"
 #include "marathon/instances/closing.h"
 #include "marathon/instances/instances.h"
+#include "marathon/instances/loss.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation.h"
 #include "marathon/instances/status.h"
@@ -306,6 +307,8 @@ static void hold_element(struct marathon *m, const struct json_tree *task)
 static void note_start(struct marathon *m, const struct json_tree *task)
 {
     reservations_take_task(m, json_tree_text(task, "id"), find_start(m, task));
+    if (doc_is(task, "state", "TASK_UNREACHABLE"))
+        loss_note_unreachable(m, json_tree_text(task, "id"), find_user(task));
     if (!is_live(task))
         return;
     inherit_note_start(m, json_tree_text(task, "id"), find_start(m, task), find_user(task));

@@ -309,11 +309,12 @@
       "leading service says why.",                                                                 \
       "mesos framework list")                                                                      \
     K(STATE_LOST, "state_lost", CRITICAL, "service",                                               \
-      "{0} has lost its state, and began anew at {1}. Its earlier apps, jobs, schedules and "      \
+      "{0} has lost its state, and noticed that at {1}. Its earlier apps, jobs, schedules and "    \
       "waiting runs are gone. Their tasks may run on.",                                            \
-      "An admin restores a backup from before the loss with `mesos group restore --marathon`, "    \
-      "which ends this. Or she restores the definitions from JSON, as docs/backup.md shows. "      \
-      "Once all that is needed is back, `mesos group accept-loss` ends this.",                     \
+      "An admin restores a backup from before the loss with `mesos group restore --marathon`. "    \
+      "That ends this, and drops all that was defined or submitted since. Or she restores the "    \
+      "definitions from JSON, as docs/backup.md shows. Once all that is needed is back, `mesos "   \
+      "group accept-loss` ends this.",                                                             \
       "mesos task list")                                                                           \
     K(SERVICE_CANNOT_WRITE, "service_cannot_write", CRITICAL, "service",                           \
       "The service {0} cannot write its state to {1}, so it takes no change and starts nothing.",  \
@@ -512,17 +513,21 @@
     K(TASKS_UNDEFINED, "tasks_undefined", WARNING, "cluster",                                      \
       "{0} has tasks from a lost state, but no definition. If they end, nothing starts them "      \
       "again.",                                                                                    \
-      "An admin can restore its definition, or deploy it again. The admin must give its owner "    \
-      "as `user`; otherwise it runs as the service's user. A member first ends her tasks with "    \
-      "`mesos task kill`, so the app is down until she has deployed it.",                          \
+      "An admin can restore its definition, or deploy it again, with its owner as `user`. A "      \
+      "member first ends her tasks with `mesos task kill`, so the app is down until she has "      \
+      "deployed it.",                                                                              \
+      "mesos task list")                                                                           \
+    K(TASKS_UNLISTED, "tasks_unlisted", WARNING, "cluster",                                        \
+      "{0} has tasks that the service's state lacks, and they run on beside its instances.",       \
+      "`mesos app info` names them, and says why. Their user or an admin ends them with `mesos "   \
+      "task kill`. Check first that the app runs as the right user.",                              \
       "mesos task list")                                                                           \
     K(UNDEFINED_APP_DOWN, "undefined_app_down", CRITICAL, "cluster",                               \
       "{0} is down: its last task from a lost state has ended or is unreachable, and it has no "   \
       "definition.",                                                                               \
       "If its agent is away, bring that back first: its task may still run, and its volumes are "  \
-      "there. Otherwise deploy it again. An admin must give its owner as `user`; otherwise it "    \
-      "runs as the service's user. If nobody needs it, deploy it with 0 instances, which starts "  \
-      "nothing.",                                                                                  \
+      "there. Otherwise deploy it again. An admin must give its owner as `user`. If nobody needs " \
+      "it, deploy it with 0 instances, which starts nothing.",                                     \
       "mesos task list")                                                                           \
     K(AGENT_RESTS, "agent_rests", WARNING, "agent",                                                \
       "Agent {0} rests from all work, since many programs fail only there.",                       \

@@ -17,7 +17,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/adopt.h"
-#include "marathon/instances/loss.h"
 #include "marathon/principal.h"
 #include "marathond/internal.h"
 #include "model/framework.h"
@@ -311,7 +310,7 @@ bool predecessor_take_over(struct marathon_server *server)
                 "leaves its tasks running: restore the apps from a backup",
                 id);
     marathon_take_over(server->core, id, env_now(server->env));
-    loss_note(server->core);
+    marathon_note_loss(server->core);
     marathon_hold_launches(server->core, false);
     predecessor_free(server);
     return true;

@@ -2,9 +2,9 @@
 //
 // After a lost state: the troubles that tell of it, and who may use the ids of the lost apps.
 
+#include "marathon/adopt.h"
 #include "marathon/instances/age.h"
 #include "marathon/instances/inherit.h"
-#include "marathon/instances/loss.h"
 #include "trouble_stories.h"
 
 static void lose_state(struct world *w)
@@ -115,7 +115,7 @@ static void only_its_owner_hears_of_an_app_without_a_definition(void **state)
 // As the service does after a takeover that is no adoption.
 static void note_loss(struct world *w)
 {
-    loss_note(w->core);
+    marathon_note_loss(w->core);
     restart(w);
 }
 
@@ -210,6 +210,11 @@ static void an_admin_gives_a_lost_app_to_another_user_only_by_force(void **state
     as(&w, "zoe", "POST", "/v2/apps?force=true", ANNS ",'user':'bob'}", 201,
        "does not replace them");
     assert_null(strstr(w.answer.body.data, "until they are replaced"));
+    play(&w, 15);
+    NAMES(&w, "tasks_unlisted /anns");
+    as(&w, "zoe", "POST", "/v2/tasks/delete", FORMAT(&w, "{'ids':['%s']}", task_id), 200, "");
+    play(&w, 5);
+    NAMES(&w, "");
     inspection = inspection_free(inspection);
     close_cluster(&w);
 }
@@ -220,12 +225,92 @@ static void an_app_that_nothing_tells_of_needs_a_user_until_the_loss_is_accepted
     const char *other = "[{'id':'/other','cmd':'serve'}]";
     lose_anns_app(&w, state);
     note_loss(&w);
-    as(&w, "zoe", "PUT", "/v2/apps?plan=true", other, 409, "may have been a member's app");
+    as(&w, "zoe", "PUT", "/v2/apps?plan=true", other, 409, "may have been a member's");
+    assert_null(strstr(w.answer.body.data, "accept-loss"));
     as(&w, "bob", "PUT", "/v2/apps?plan=true", other, 200, "");
     as(&w, "zoe", "DELETE", "/v2/loss", "", 204, "");
     as(&w, "zoe", "PUT", "/v2/apps?plan=true", other, 200, "");
     inspection = inspection_free(inspection);
     close_cluster(&w);
+}
+
+#define JOB(more) "{'id':'who','run':{'cmd':'id','cpus':0.1,'mem':32" more "}}"
+
+static void new_work_of_an_admin_needs_a_user_before_and_after_the_takeover(void **state)
+{
+    for (int is_taken_over = 0; is_taken_over < 2; is_taken_over++) {
+        struct world w;
+        const char *refusal = "Put its owner into it as `user`";
+        open_cluster(&w, state);
+        as(&w, "zoe", "POST", "/v1/jobs", JOB(""), 201, "");
+        const char *saved = arena_strdup(w.arena, w.answer.body.data);
+        as(&w, "zoe", "DELETE", "/v1/jobs/who", "", 200, "");
+        world_turn(&w, 1);
+        if (is_taken_over) {
+            marathon_take_over(w.core, "F", w.now);
+            marathon_note_loss(w.core);
+        } else {
+            marathon_note_predecessor(w.core, "former", true);
+        }
+        as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409, refusal);
+        as(&w, "zoe", "POST", "/v1/jobs", JOB(""), 409, refusal);
+        as(&w, "zoe", "POST", "/v1/scheduler/iso8601",
+           "{'name':'who','command':'id','schedule':'R/2100-01-01T00:00:00Z/PT1H'}", 409, refusal);
+        as(&w, "zoe", "POST", "/v1/jobs", saved, 201, "");
+        as(&w, "zoe", "PUT", "/v1/jobs/who", JOB(""), 200, "");
+        as(&w, "zoe", "POST", "/v1/jobs",
+           "{'id':'a','run':{'cmd':'id','cpus':0.1,'mem':32,'user':'ann'}}", 201, "");
+        as(&w, "bob", "POST", "/v1/jobs", "{'id':'b','run':{'cmd':'id','cpus':0.1,'mem':32}}", 201,
+           "");
+        close_cluster(&w);
+    }
+}
+
+static void an_app_that_was_unreachable_before_the_takeover_is_named(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    inspection = inspection_new(w.core);
+    must_be_quiet = false;
+    as(&w, "ann", "POST", "/v2/apps", ANNS "}", 201, "");
+    play(&w, 5);
+    const char *tasks =
+        FORMAT(&w, "[{\"id\":\"%s\",\"state\":\"TASK_UNREACHABLE\",\"user\":\"ann\"}]",
+               w.tasks[w.task_count - 1].info->task_id->value);
+    world_lose_agent(&w, w.tasks[w.task_count - 1].agent);
+    lose_state(&w);
+    note_loss(&w);
+    marathon_take_tasks(w.core, doc_parse(w.arena, tasks), doc_list(w.arena), w.now);
+    NAMES(&w, "state_lost mesos-marathon, undefined_app_down /anns");
+    as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409, "Put `user: ann` into");
+    as(&w, "zoe", "DELETE", "/v2/loss", "", 204, "");
+    marathon_take_tasks(w.core, doc_parse(w.arena, tasks), doc_list(w.arena), w.now);
+    NAMES(&w, "");
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
+}
+
+// A backup would bring the low numbers back.
+static void a_run_after_a_loss_gets_a_distant_number_and_a_warning(void **state)
+{
+    for (int is_taken_over = 0; is_taken_over < 2; is_taken_over++) {
+        struct world w;
+        const char *run = "{\"run\":{\"cmd\":\"x\",\"cpus\":0.1,\"mem\":32}}";
+        begin(&w, 1, state);
+        if (is_taken_over) {
+            lose_state(&w);
+            note_loss(&w);
+        } else {
+            marathon_note_predecessor(w.core, "former", true);
+        }
+        expect_answer(&w, "POST", "/v1/runs", run, 201, "this run is forgotten");
+        int64_t first = json_tree_integer(doc_parse(w.arena, w.answer.body.data), "number");
+        assert_in_range(first, 100000000, INT32_MAX);
+        play(&w, 5);
+        expect_answer(&w, "POST", "/v1/runs", run, 201,
+                      FORMAT(&w, "\"number\":%lld,", (long long)first + 1));
+        finish(&w);
+    }
 }
 
 static void a_takeover_by_a_restored_state_is_no_loss(void **state)
@@ -271,6 +356,9 @@ int main(void)
         cmocka_unit_test(a_takeover_of_an_earlier_release_is_no_trouble),
         cmocka_unit_test(an_admin_gives_a_lost_app_to_another_user_only_by_force),
         cmocka_unit_test(an_app_that_nothing_tells_of_needs_a_user_until_the_loss_is_accepted),
+        cmocka_unit_test(new_work_of_an_admin_needs_a_user_before_and_after_the_takeover),
+        cmocka_unit_test(an_app_that_was_unreachable_before_the_takeover_is_named),
+        cmocka_unit_test(a_run_after_a_loss_gets_a_distant_number_and_a_warning),
         cmocka_unit_test(a_takeover_by_a_restored_state_is_no_loss),
         cmocka_unit_test(a_lost_app_that_is_down_stays_with_its_user),
     };

@@ -126,21 +126,6 @@ static bool refuse_former_user(struct rest_call *c, const char *id, const char *
     return false;
 }
 
-// Nothing tells of an app whose agents were away at the takeover.
-static bool check_unheard_id(struct rest_call *c, const char *id)
-{
-    if (!loss_is_open(c->marathon) || inherit_has_tasks(c->marathon, id))
-        return true;
-    if (rest_is_set(c, "force", false))
-        return true;
-    marathon_answer_error(c->answer, 409,
-                          "The state was lost, so '%s' may have been a member's app. This "
-                          "definition would run as '%s'. Put its owner into it as `user`, or "
-                          "first end the trouble with `mesos group accept-loss`",
-                          id, c->marathon->options.user);
-    return false;
-}
-
 // An id of a lost state stays with its user. A member's file has no `user`, so from an admin's
 // hands it would run as the service's user, beside her tasks. `ending` is a deleted app, or NULL.
 static bool check_lost_id(struct rest_call *c, const struct change *change,
@@ -156,8 +141,10 @@ static bool check_lost_id(struct rest_call *c, const struct change *change,
     struct former_user former = inherit_find_former_user(c->marathon, id, user);
     bool names_user = user != NULL || change->is_copy;
     bool is_pod = definition_is_pod(change->definition); // each container may have another user
-    if (former.kind == FORMER_NONE)
-        return names_user || is_pod || check_unheard_id(c, id);
+    if (former.kind == FORMER_NONE && inherit_has_tasks(c->marathon, id))
+        return true;
+    if (former.kind == FORMER_NONE) // nothing may tell of an app whose tasks have ended
+        return names_user || is_pod || loss_check_unowned(c, id);
     if (former.kind == FORMER_NEVER_TOLD && names_user)
         return true; // nothing will tell more than this definition
     if (asker_is_member(c))

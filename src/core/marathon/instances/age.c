@@ -4,6 +4,7 @@
 
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
+#include "marathon/instances/loss.h"
 
 #define PAUSE_NS (250 * NS_PER_MS) // between an answer and the next question
 
@@ -88,7 +89,7 @@ void age_resume(struct marathon *m)
     m->age->awaits_list = m->effects.list_tasks != NULL && m->framework_id[0] != '\0';
     if (!m->age->awaits_list)
         return;
-    age_want_list(m, false);
+    age_want_list(m, loss_is_open(m));
     if (m->age->known_until == 0)
         note_known(m);
 }

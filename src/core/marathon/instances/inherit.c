@@ -477,7 +477,7 @@ void inherit_note_answered(struct marathon *m)
     }
 }
 
-static bool is_spared(const struct inherited_task *task)
+bool inherit_is_spared(const struct inherited_task *task)
 {
     if (task->is_killed || task->kind == INHERITED_FOREIGN)
         return false;
@@ -528,7 +528,7 @@ bool inherit_has_unknown_user(const struct app *app)
     if (tasks == NULL)
         return false;
     MAP_FOREACH (tasks, entry)
-        if (is_spared(entry->value) && is_of_unknown_user(app, entry->value))
+        if (inherit_is_spared(entry->value) && is_of_unknown_user(app, entry->value))
             return true;
     return false;
 }
@@ -539,7 +539,7 @@ void inherit_put_spared(const struct app *app, struct buf *out)
     if (tasks == NULL)
         return;
     MAP_FOREACH (tasks, entry)
-        if (is_spared(entry->value) && !has_turned_foreign(app, entry->value))
+        if (inherit_is_spared(entry->value) && !has_turned_foreign(app, entry->value))
             buf_printf(out, "%s%s", out->size > 0 ? ", " : "", entry->key);
 }
 
@@ -572,7 +572,7 @@ void inherit_review(struct app *app, bool is_changing)
             task->version = version_of(app);
             queue_want_offers(app->marathon);
         }
-        if (!is_spared(task))
+        if (!inherit_is_spared(task))
             continue;
         if (is_of_unknown_user(app, task))
             continue;

@@ -74,7 +74,7 @@ struct former_user {
 struct former_user inherit_find_former_user(const struct marathon *m, const char *app_id,
                                             const char *user);
 struct findings;
-bool inherit_find_troubles(struct findings *f);  // apps that have tasks, but no definition
+bool inherit_find_troubles(struct findings *f);  // apps with tasks that nothing looks after
 bool inherit_find_down_apps(struct findings *f); // those whose last task has ended without an order
 void inherit_note_defined(const struct app *app); // ends the latter trouble for good
 bool inherit_is_app_key(const char *key); // and not that of a job's run, or of submitted runs

@@ -34,6 +34,8 @@ struct unlisted {
     struct timer timer;    // asks for offers when a wait is over
 };
 
+bool inherit_is_spared(const struct inherited_task *task); // it stays until a user acts
+
 // A task has ended without an order. Only the troubles read this, and it is not stored.
 void orphans_note_down(struct marathon *m, const char *key, const char *user);
 // The same for a task that was known, if it was an orphan.

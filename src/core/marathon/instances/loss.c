@@ -3,6 +3,7 @@
 #include "marathon/instances/loss.h"
 
 #include "base/log.h"
+#include "marathon/definition/id.h"
 #include "marathon/instances/age.h"
 #include "marathon/instances/inherit_parts.h"
 #include "marathon/instances/instances.h"
@@ -17,12 +18,40 @@ bool loss_is_open(const struct marathon *m)
     return m->inheritance != NULL && m->inheritance->lost_at > 0;
 }
 
+bool loss_is_likely(const struct marathon *m)
+{
+    return loss_is_open(m) || m->predecessor_has_tasks;
+}
+
 void loss_note(struct marathon *m)
 {
-    if (m->age->restored_at != 0)
-        return; // a backup has met the framework that the service had meanwhile
     m->inheritance->lost_at = marathon_now_ms(m);
     marathon_keep(m, &stored_inheritance, "");
+    age_want_list(m, true); // only the list has unreachable tasks
+}
+
+void loss_note_unreachable(struct marathon *m, const char *task_id, const char *user)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *instance_id, *app_id = id_of_task(arena, task_id, &instance_id);
+    if (loss_is_open(m) && app_id != NULL)
+        orphans_note_down(m, app_id, user != NULL ? user : m->options.user);
+}
+
+// A member's file has no `user`, so from an admin's hands it would run as the service's user.
+bool loss_check_unowned(struct rest_call *c, const char *id)
+{
+    const char *usual = c->marathon->options.user;
+    if (c->marathon->options.roster == NULL || !loss_is_likely(c->marathon))
+        return true;
+    if (rest_is_set(c, "force", false))
+        return true;
+    marathon_answer_error(
+        c->answer, 409,
+        "After a lost state, '%s' may have been a member's. This definition "
+        "would run as '%s'. Put its owner into it as `user`, even if that is '%s'",
+        id, usual, usual);
+    return false;
 }
 
 bool loss_find_trouble(struct findings *f)

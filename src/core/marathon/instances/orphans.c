@@ -98,16 +98,26 @@ size_t inherit_put_orphans(const struct marathon *m, struct buf *out)
     return count;
 }
 
-// Returns a task that keeps an app without a definition up, or NULL. It passes only those that are
-// being looked up or killed.
-static const struct inherited_task *find_orphan(struct findings *f, const char *app_id)
+static bool keeps_app_up(const struct inherited_task *task)
+{
+    return is_orphan(task, false);
+}
+
+static bool stays_beside_app(const struct inherited_task *task)
+{
+    return is_orphan(task, true) || inherit_is_spared(task);
+}
+
+// Returns NULL if the app has no such task.
+static const struct inherited_task *find_task(struct findings *f, const char *app_id,
+                                              bool (*is_wanted)(const struct inherited_task *))
 {
     const struct map *tasks = inherit_get_tasks(f->marathon, app_id);
     if (tasks == NULL)
         return NULL;
     MAP_FOREACH (tasks, entry) {
         f->looks--;
-        if (is_orphan(entry->value, false))
+        if (is_wanted(entry->value))
             return entry->value;
     }
     return NULL;
@@ -119,10 +129,14 @@ bool inherit_find_troubles(struct findings *f)
         const struct map_entry *app = findings_next(f, &f->marathon->unlisted->apps);
         if (app == NULL)
             return true;
+        if (!inherit_is_app_key(app->key))
+            continue;
+        bool has_app = fleet_find_app(f->marathon, app->key) != NULL;
         const struct inherited_task *task =
-            is_undefined_app(f->marathon, app->key) ? find_orphan(f, app->key) : NULL;
+            find_task(f, app->key, has_app ? stays_beside_app : keeps_app_up);
         if (task != NULL)
-            findings_raise(f, &(struct trouble){.kind = TROUBLE_TASKS_UNDEFINED,
+            findings_raise(f, &(struct trouble){.kind = has_app ? TROUBLE_TASKS_UNLISTED
+                                                                : TROUBLE_TASKS_UNDEFINED,
                                                 .subject = app->key,
                                                 .user = findings_user(f, task->user),
                                                 .wait_ns = ORPHAN_NS});
@@ -137,7 +151,7 @@ bool inherit_find_down_apps(struct findings *f)
         if (app == NULL)
             return true;
         const char *user = app->value;
-        if (is_undefined_app(f->marathon, app->key) && find_orphan(f, app->key) == NULL)
+        if (is_undefined_app(f->marathon, app->key) && find_task(f, app->key, keeps_app_up) == NULL)
             findings_raise(
                 f, &(struct trouble){.kind = TROUBLE_UNDEFINED_APP_DOWN,
                                      .subject = app->key,

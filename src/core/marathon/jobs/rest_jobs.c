@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "marathon/definition/maker.h"
+#include "marathon/instances/loss.h"
 #include "marathon/instances/member.h"
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
@@ -124,6 +125,21 @@ bool job_may_start(struct rest_call *c, const struct job *job)
 
 // ---- jobs ----
 
+// Whether it has the fields that the service always shows. Then it also has its `user`, if any.
+static bool is_saved(const struct json_tree *given)
+{
+    const struct json_tree *run = json_tree_get(given, "run");
+    return json_tree_has(given, "dependencies") && json_tree_has(run, "maxLaunchDelay") &&
+           json_tree_has(run, "artifacts") && json_tree_has(run, "networks");
+}
+
+bool job_check_unowned(struct rest_call *c, const Marathon__Job *definition)
+{
+    if (asker_is_member(c) || doc_filled(definition->run->user) != NULL)
+        return true;
+    return job_find(c->marathon, definition->id) != NULL || loss_check_unowned(c, definition->id);
+}
+
 // Creates a job, or replaces `former`. Returns NULL after it has set an error response.
 static struct job *take_job(const struct jobs_call *c, const struct job *former,
                             struct json_tree *given)
@@ -149,6 +165,8 @@ static struct job *take_job(const struct jobs_call *c, const struct job *former,
         return NULL;
     }
     if (!job_take_definition(c->rest, definition))
+        return NULL;
+    if (!is_saved(given) && !job_check_unowned(c->rest, definition))
         return NULL;
     struct job *job = job_define(m, definition);
     job_warn_of_definition(c->rest, job);

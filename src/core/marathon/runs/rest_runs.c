@@ -5,11 +5,15 @@
 #include <stdlib.h>
 
 #include "marathon/definition/maker.h"
+#include "marathon/instances/loss.h"
 #include "marathon/instances/member.h"
 #include "marathon/runs/run_views.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/rest.h"
 #include "model/task_message.h"
+
+#define LOSS_WARNING                                                                               \
+    "The service may have lost its state. If an admin restores it, this run is forgotten"
 
 enum {
     DEFINITION_SIZE_MAX = 768 * 1024,
@@ -197,6 +201,8 @@ static void submit(struct rest_call *c)
         .priority_max = c->request->rights == MARATHON_ADMIN ? (int32_t)given->priority : 0,
     };
     AUTO_FREE char *text = run_store(&origin, given);
+    if (loss_is_likely(m))
+        runs_skip_lost_numbers(m);
     struct run *run =
         run_new(m, m->runs->last_number + 1, text, strlen(text), doc_parse(c->arena, text));
     if (!runs_have_room(c, run->user, run->indices.count)) {
@@ -214,6 +220,9 @@ static void submit(struct rest_call *c)
     answer_open(c->answer, 201, &w);
     show_run(run, false, &w);
     const char *warning = queue_find_warning(run, c->arena);
+    if (loss_is_likely(m))
+        warning = arena_printf(c->arena, "%s%s" LOSS_WARNING, warning != NULL ? warning : "",
+                               warning != NULL ? ". " : "");
     DOC_KEY_OPTIONAL(&w, "warning", warning);
     json_object_close(&w);
     c->answer->location = mem_printf("/v1/runs/%llu", (unsigned long long)run->number);

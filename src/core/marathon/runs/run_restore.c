@@ -13,6 +13,10 @@
 // array, and moves on with the time, so that two restores of one backup give different numbers.
 enum { MS_PER_NUMBER = 10 };
 
+// After a loss, nothing is known of the numbers, and a backup may bring them back. The next one is
+// the seconds since 2020: far from those of ordinary use, new at each loss, and within 31 bits.
+enum { SECONDS_TO_2020 = 1577836800, LOST_NUMBER_MIN = 100000000 };
+
 #define NEWER_END_TEXT "A task of it has " // begins each message of note_newer_end
 
 // ---- ids of tasks ----
@@ -79,6 +83,13 @@ static void skip_to(struct marathon *m, uint64_t last)
         return;
     m->runs->last_number = last;
     marathon_keep(m, &stored_last_number, "");
+}
+
+void runs_skip_lost_numbers(struct marathon *m)
+{
+    int64_t seconds = marathon_now_ms(m) / 1000 - SECONDS_TO_2020;
+    if (m->runs->last_number < LOST_NUMBER_MIN)
+        skip_to(m, seconds > LOST_NUMBER_MIN ? (uint64_t)seconds : LOST_NUMBER_MIN);
 }
 
 void runs_skip_numbers(struct marathon *m, const char *task_id)

@@ -10,6 +10,7 @@ int cli_group_accept_loss(struct cli *cli, struct error *err)
     int r = cli_app_ask(cli, "DELETE", "/v2/loss", NULL, NULL, err);
     if (r == 0)
         cli_done(cli, "kind", "state_lost", "accepted",
-                 "The loss is accepted. No work was started or ended");
+                 "The loss is accepted. No work was started or ended. An admin's definition "
+                 "without `user` runs as the service's user again, even if it was a member's");
     return r;
 }
