@@ -254,7 +254,7 @@ void service_restore_resume(struct service_host *host)
 {
     struct services *s = host->all;
     if (service_has_come_back(s) && marathon_framework_id(host->core)[0] == '\0')
-        marathon_take_over(host->core, s->framework_id, s->sim->now); // as predecessor.c does
+        marathon_take_over(host->core, s->framework_id, s->sim->now); // the loss is not noted
 }
 
 bool services_come_back(struct sim *sim)

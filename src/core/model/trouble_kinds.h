@@ -518,9 +518,9 @@
       "deployed it.",                                                                              \
       "mesos task list")                                                                           \
     K(TASKS_UNLISTED, "tasks_unlisted", WARNING, "cluster",                                        \
-      "{0} has tasks that the service's state lacks, and they run on beside its instances.",       \
-      "`mesos app info` names them, and says why. Their user or an admin ends them with `mesos "   \
-      "task kill`. Check first that the app runs as the right user.",                              \
+      "{0} has tasks that the service's state lacks. They run on, but are none of its instances.", \
+      "`mesos app info` names them, and says what to do. A restart replaces those of the app's "   \
+      "own user. Those of another user are ended with `mesos task kill`, by her or an admin.",     \
       "mesos task list")                                                                           \
     K(UNDEFINED_APP_DOWN, "undefined_app_down", CRITICAL, "cluster",                               \
       "{0} is down: its last task from a lost state has ended or is unreachable, and it has no "   \

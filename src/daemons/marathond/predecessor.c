@@ -3,7 +3,7 @@
 // Looks for the framework that this service had before its state was lost. A label on the framework
 // says where its state is kept. A service without instances asks the master for a disconnected
 // framework with its own name and label. It keeps asking for a while, because a new master learns
-// of frameworks only as their agents return.
+// of frameworks only as their agents return. It goes on while one with tasks is not taken over.
 //
 // If there is one, the service tears down the framework that it has just subscribed. The master
 // then refuses that id, and framework.c subscribes with the predecessor's.
@@ -203,7 +203,7 @@ static void finish(struct search *s, const char *why)
     server_touch(server);
     if (s->found != NULL) {
         tear_down(s);
-    } else if (env_now(server->env).mono >= s->end) {
+    } else if (env_now(server->env).mono >= s->end && s->stranded == NULL) {
         predecessor_free(server);
     } else {
         env_timer_set(server->env, &s->timer, s->pause_ns);

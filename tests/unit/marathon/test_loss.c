@@ -253,6 +253,7 @@ static void new_work_of_an_admin_needs_a_user_before_and_after_the_takeover(void
             marathon_note_predecessor(w.core, "former", true);
         }
         as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409, refusal);
+        as(&w, "zoe", "POST", "/v2/apps?force=true", ANNS "}", 409, refusal);
         as(&w, "zoe", "POST", "/v1/jobs", JOB(""), 409, refusal);
         as(&w, "zoe", "POST", "/v1/scheduler/iso8601",
            "{'name':'who','command':'id','schedule':'R/2100-01-01T00:00:00Z/PT1H'}", 409, refusal);
@@ -309,6 +310,14 @@ static void a_run_after_a_loss_gets_a_distant_number_and_a_warning(void **state)
         play(&w, 5);
         expect_answer(&w, "POST", "/v1/runs", run, 201,
                       FORMAT(&w, "\"number\":%lld,", (long long)first + 1));
+        map_clear(&w.stored);
+        world_crash(&w);
+        marathon_take_over(w.core, "F", w.now);
+        note_loss(&w);
+        play(&w, 5); // it hears of the lost tasks
+        expect_answer(&w, "POST", "/v1/runs", run, 201, "");
+        int64_t next = json_tree_integer(doc_parse(w.arena, w.answer.body.data), "number");
+        assert_true(next < first || next > first + 1000000);
         finish(&w);
     }
 }

@@ -34,7 +34,9 @@ void loss_note_unreachable(struct marathon *m, const char *task_id, const char *
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const char *instance_id, *app_id = id_of_task(arena, task_id, &instance_id);
-    if (loss_is_open(m) && app_id != NULL)
+    if (!loss_is_open(m) || app_id == NULL)
+        return;
+    if (doc_filled(map_get(&m->unlisted->down, app_id)) == NULL) // the newest task comes first
         orphans_note_down(m, app_id, user != NULL ? user : m->options.user);
 }
 
@@ -43,8 +45,6 @@ bool loss_check_unowned(struct rest_call *c, const char *id)
 {
     const char *usual = c->marathon->options.user;
     if (c->marathon->options.roster == NULL || !loss_is_likely(c->marathon))
-        return true;
-    if (rest_is_set(c, "force", false))
         return true;
     marathon_answer_error(
         c->answer, 409,

@@ -12,9 +12,6 @@
 #include "marathon/state/rest.h"
 #include "model/task_message.h"
 
-#define LOSS_WARNING                                                                               \
-    "The service may have lost its state. If an admin restores it, this run is forgotten"
-
 enum {
     DEFINITION_SIZE_MAX = 768 * 1024,
     ROWS_DEFAULT = 1000,
@@ -220,11 +217,12 @@ static void submit(struct rest_call *c)
     answer_open(c->answer, 201, &w);
     show_run(run, false, &w);
     const char *warning = queue_find_warning(run, c->arena);
-    if (loss_is_likely(m))
-        warning = arena_printf(c->arena, "%s%s" LOSS_WARNING, warning != NULL ? warning : "",
-                               warning != NULL ? ". " : "");
     DOC_KEY_OPTIONAL(&w, "warning", warning);
     json_object_close(&w);
+    if (loss_is_likely(m))
+        rest_warn(
+            c,
+            "The service may have lost its state. If an admin restores it, this run is forgotten");
     c->answer->location = mem_printf("/v1/runs/%llu", (unsigned long long)run->number);
 }
 

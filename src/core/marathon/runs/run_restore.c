@@ -7,15 +7,17 @@
 
 #include "base/log.h"
 #include "marathon/instances/age.h"
+#include "marathon/instances/loss.h"
 #include "marathon/runs/run.h"
 
 // Nobody knows how many numbers were given after the backup. The next one lies beyond the largest
 // array, and moves on with the time, so that two restores of one backup give different numbers.
 enum { MS_PER_NUMBER = 10 };
 
-// After a loss, nothing is known of the numbers, and a backup may bring them back. The next one is
-// the seconds since 2020: far from those of ordinary use, new at each loss, and within 31 bits.
-enum { SECONDS_TO_2020 = 1577836800, LOST_NUMBER_MIN = 100000000 };
+// After a loss, nothing is known of the numbers, and a backup may bring them back. The next one has
+// nine digits. Each second moves it by the golden part of that range, so two losses lie far apart.
+enum { LOST_NUMBER_MIN = 100000000, LOST_NUMBER_RANGE = 900000000, LOST_NUMBER_STEP = 556230589 };
+enum { LOST_NUMBER_GAP = 10000000 }; // behind a lost task of such a run, for those that waited
 
 #define NEWER_END_TEXT "A task of it has " // begins each message of note_newer_end
 
@@ -87,9 +89,9 @@ static void skip_to(struct marathon *m, uint64_t last)
 
 void runs_skip_lost_numbers(struct marathon *m)
 {
-    int64_t seconds = marathon_now_ms(m) / 1000 - SECONDS_TO_2020;
+    uint64_t seconds = (uint64_t)marathon_now_ms(m) / 1000;
     if (m->runs->last_number < LOST_NUMBER_MIN)
-        skip_to(m, seconds > LOST_NUMBER_MIN ? (uint64_t)seconds : LOST_NUMBER_MIN);
+        skip_to(m, LOST_NUMBER_MIN + seconds * LOST_NUMBER_STEP % LOST_NUMBER_RANGE);
 }
 
 void runs_skip_numbers(struct marathon *m, const char *task_id)
@@ -100,6 +102,8 @@ void runs_skip_numbers(struct marathon *m, const char *task_id)
     // An older run that has expired leaves the numbers as they are.
     if (task.number <= m->runs->last_number && m->inheritance == NULL)
         return;
+    if (loss_is_open(m) && task.number > m->runs->last_number)
+        skip_to(m, task.number + LOST_NUMBER_GAP);
     // An element's position in its array is at most its index.
     skip_to(m, task.number + (task.index < INDICES_COUNT_MAX ? task.index : INDICES_COUNT_MAX));
 }
