@@ -129,6 +129,8 @@ def test_the_page_restores_all_jobs_and_repeats_none(cluster, master, agent, tmp
     (tmp_path / "jobs.json").write_text(saved.replace("R1/2020", "R1/never"))
     _, refusal, last = paste(restore).splitlines()
     assert refusal.startswith("once: ") and "cron" in refusal and last == 'missing jobs: ["once"]'
+    (tmp_path / "jobs.json").write_text(json.dumps([{**job, "run": {**job["run"], "user": "ann"}} for job in json.loads(saved) if job["id"] == "paused"]))
+    assert paste(restore).endswith('missing jobs: ["paused"]\n')
     (tmp_path / "jobs.json").write_text(saved)
     assert paste(restore).endswith("missing jobs: []\n")
     once = marathon.get("/v1/jobs/once?embed=history&embed=activeRuns")

@@ -287,6 +287,8 @@ static void an_app_that_was_unreachable_before_the_takeover_is_named(void **stat
     as(&w, "zoe", "DELETE", "/v2/loss", "", 204, "");
     marathon_take_tasks(w.core, doc_parse(w.arena, tasks), doc_list(w.arena), w.now);
     NAMES(&w, "");
+    as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409, "Put `user: ann` into");
+    as(&w, "ann", "POST", "/v2/apps", ANNS "}", 201, "");
     inspection = inspection_free(inspection);
     close_cluster(&w);
 }

@@ -119,6 +119,9 @@ void inherit_free(struct marathon *m)
     MAP_FOREACH (&m->unlisted->down, app)
         mem_free(app->value);
     map_free(&m->unlisted->down);
+    MAP_FOREACH (&m->unlisted->accepted, app)
+        mem_free(app->value);
+    map_free(&m->unlisted->accepted);
 }
 
 // ---- the framework ----

@@ -69,8 +69,10 @@ bool loss_find_trouble(struct findings *f)
 static void accept_loss(struct marathon *m)
 {
     log_info("An admin has accepted the loss of the state");
-    MAP_FOREACH (&m->unlisted->down, app)
-        mem_free(app->value);
+    MAP_FOREACH (&m->unlisted->down, app) {
+        bool has_user = doc_filled(app->value) != NULL;
+        mem_free(has_user ? map_put(&m->unlisted->accepted, app->key, app->value) : app->value);
+    }
     map_clear(&m->unlisted->down);
     if (!loss_is_open(m))
         return;

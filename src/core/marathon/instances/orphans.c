@@ -54,6 +54,7 @@ void orphans_note_gone(struct marathon *m, const char *key, const struct inherit
 void inherit_note_defined(const struct app *app)
 {
     mem_free(map_remove(&app->marathon->unlisted->down, app->id));
+    mem_free(map_remove(&app->marathon->unlisted->accepted, app->id));
 }
 
 static struct former_user find_user_of_tasks(const struct marathon *m, const struct map *tasks,
@@ -79,6 +80,8 @@ struct former_user inherit_find_former_user(const struct marathon *m, const char
     if (tasks != NULL)
         return find_user_of_tasks(m, tasks, user);
     const char *last = map_get(&m->unlisted->down, app_id);
+    if (last == NULL)
+        last = map_get(&m->unlisted->accepted, app_id);
     if (last == NULL || text_is_equal(last, or_usual(m, user)))
         return (struct former_user){FORMER_NONE};
     return (struct former_user){

@@ -10,7 +10,7 @@ int cli_group_accept_loss(struct cli *cli, struct error *err)
     int r = cli_app_ask(cli, "DELETE", "/v2/loss", NULL, NULL, err);
     if (r == 0)
         cli_done(cli, "kind", "state_lost", "accepted",
-                 "The loss is accepted. No work was started or ended. An admin's definition "
-                 "without `user` runs as the service's user again, even if it was a member's");
+                 "The loss is accepted. No work was started or ended. Give a member's definitions "
+                 "her `user`: an admin's may run as the service's user again");
     return r;
 }
