@@ -201,9 +201,11 @@ static void finish(struct search *s, const char *why)
         log_warning("Cannot ask the master whether tasks of an earlier state still run: %s", why);
     marathon_hold_launches(server->core, s->found != NULL);
     server_touch(server);
+    if (s->stranded != NULL)
+        s->end = env_now(server->env).mono + SEARCH_NS;
     if (s->found != NULL) {
         tear_down(s);
-    } else if (env_now(server->env).mono >= s->end && s->stranded == NULL) {
+    } else if (env_now(server->env).mono >= s->end) {
         predecessor_free(server);
     } else {
         env_timer_set(server->env, &s->timer, s->pause_ns);

@@ -17,7 +17,7 @@ enum { MS_PER_NUMBER = 10 };
 // After a loss, nothing is known of the numbers, and a backup may bring them back. The next one has
 // nine digits. Each second moves it by the golden part of that range, so two losses lie far apart.
 enum { LOST_NUMBER_MIN = 100000000, LOST_NUMBER_RANGE = 900000000, LOST_NUMBER_STEP = 556230589 };
-enum { LOST_NUMBER_GAP = 10000000 }; // behind a lost task of such a run, for those that waited
+enum { LOST_NUMBER_GAP = 10000000 }; // at least, behind a lost task, for the runs that waited
 
 #define NEWER_END_TEXT "A task of it has " // begins each message of note_newer_end
 
@@ -87,11 +87,15 @@ static void skip_to(struct marathon *m, uint64_t last)
     marathon_keep(m, &stored_last_number, "");
 }
 
+static uint64_t spread_by_time(const struct marathon *m)
+{
+    return (uint64_t)marathon_now_ms(m) / 1000 * LOST_NUMBER_STEP % LOST_NUMBER_RANGE;
+}
+
 void runs_skip_lost_numbers(struct marathon *m)
 {
-    uint64_t seconds = (uint64_t)marathon_now_ms(m) / 1000;
     if (m->runs->last_number < LOST_NUMBER_MIN)
-        skip_to(m, LOST_NUMBER_MIN + seconds * LOST_NUMBER_STEP % LOST_NUMBER_RANGE);
+        skip_to(m, LOST_NUMBER_MIN + spread_by_time(m));
 }
 
 void runs_skip_numbers(struct marathon *m, const char *task_id)
@@ -103,7 +107,7 @@ void runs_skip_numbers(struct marathon *m, const char *task_id)
     if (task.number <= m->runs->last_number && m->inheritance == NULL)
         return;
     if (loss_is_open(m) && task.number > m->runs->last_number)
-        skip_to(m, task.number + LOST_NUMBER_GAP);
+        skip_to(m, task.number + LOST_NUMBER_GAP + spread_by_time(m) / 20);
     // An element's position in its array is at most its index.
     skip_to(m, task.number + (task.index < INDICES_COUNT_MAX ? task.index : INDICES_COUNT_MAX));
 }
