@@ -5,6 +5,7 @@
 #include "marathon/adopt.h"
 #include "marathon/instances/age.h"
 #include "marathon/instances/inherit.h"
+#include "marathon/runs/run.h"
 #include "trouble_stories.h"
 
 static void lose_state(struct world *w)
@@ -287,8 +288,14 @@ static void an_app_that_was_unreachable_before_the_takeover_is_named(void **stat
     as(&w, "zoe", "DELETE", "/v2/loss", "", 204, "");
     marathon_take_tasks(w.core, doc_parse(w.arena, tasks), doc_list(w.arena), w.now);
     NAMES(&w, "");
+    restart(&w);
     as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409, "Put `user: ann` into");
-    as(&w, "ann", "POST", "/v2/apps", ANNS "}", 201, "");
+    as(&w, "ann", "POST", "/v2/apps", ANNS ",'instances':0}", 201, "");
+    play(&w, 5);
+    as(&w, "ann", "DELETE", "/v2/apps/anns", "", 200, "");
+    play(&w, 5);
+    restart(&w);
+    as(&w, "bob", "POST", "/v2/apps", ANNS "}", 201, "");
     inspection = inspection_free(inspection);
     close_cluster(&w);
 }
@@ -322,6 +329,23 @@ static void a_run_after_a_loss_gets_a_distant_number_and_a_warning(void **state)
         assert_true(next < first || next > first + 1000000);
         finish(&w);
     }
+}
+
+static void two_losses_behind_one_lost_task_give_different_numbers(void **state)
+{
+    uint64_t numbers[2];
+    struct world w;
+    begin(&w, 1, state);
+    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++) {
+        play(&w, 5);
+        lose_state(&w);
+        note_loss(&w);
+        runs_skip_numbers(w.core, RUN_TASK_PREFIX "999999999.0.0.0.x.1");
+        numbers[i] = w.core->runs->last_number;
+        assert_in_range(numbers[i], 1009999999, INT32_MAX);
+    }
+    assert_int_not_equal(numbers[0], numbers[1]);
+    finish(&w);
 }
 
 static void a_takeover_by_a_restored_state_is_no_loss(void **state)
@@ -370,6 +394,7 @@ int main(void)
         cmocka_unit_test(new_work_of_an_admin_needs_a_user_before_and_after_the_takeover),
         cmocka_unit_test(an_app_that_was_unreachable_before_the_takeover_is_named),
         cmocka_unit_test(a_run_after_a_loss_gets_a_distant_number_and_a_warning),
+        cmocka_unit_test(two_losses_behind_one_lost_task_give_different_numbers),
         cmocka_unit_test(a_takeover_by_a_restored_state_is_no_loss),
         cmocka_unit_test(a_lost_app_that_is_down_stays_with_its_user),
     };

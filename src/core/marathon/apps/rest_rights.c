@@ -148,10 +148,7 @@ static bool check_lost_id(struct rest_call *c, const struct change *change,
     if (former.kind == FORMER_NEVER_TOLD && names_user)
         return true; // nothing will tell more than this definition
     if (asker_is_member(c))
-        return asker_refuse(c,
-                            "use the id '%s', which was another user's in a lost state. Choose "
-                            "another id, or ask an admin",
-                            id);
+        return asker_refuse(c, "use the id '%s', which was another user's in a lost state", id);
     if (is_pod)
         return true;
     if (former.kind == FORMER_NOT_TOLD_YET && change->is_copy)

@@ -73,9 +73,17 @@ static char *write_inheritance(const struct marathon *m, const char *id)
     (void)id;
     if (m->inheritance == NULL)
         return NULL;
-    return mem_printf("{\"tasks\":%s,\"lostAt\":%lld}",
-                      m->inheritance->has_tasks ? "true" : "false",
-                      (long long)m->inheritance->lost_at);
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    doc_begin(&w, &text);
+    JSON_KEY_BOOL(&w, "tasks", m->inheritance->has_tasks);
+    JSON_KEY_I64(&w, "lostAt", m->inheritance->lost_at);
+    DOC_OPEN_OBJECT(&w, "users");
+    MAP_FOREACH (&m->unlisted->accepted, app)
+        json_key_string(&w, app->key, app->value);
+    json_object_close(&w);
+    json_object_close(&w);
+    return buf_take(&text);
 }
 
 static int read_inheritance(struct marathon *m, const struct stored_record *record,
@@ -84,6 +92,9 @@ static int read_inheritance(struct marathon *m, const struct stored_record *reco
     (void)err;
     begin(m, json_tree_is_true(record->json, "tasks"));
     m->inheritance->lost_at = json_tree_integer(record->json, "lostAt");
+    JSON_TREE_FOREACH (json_tree_get(record->json, "users"), app)
+        if (app->key != NULL && app->text != NULL)
+            mem_free(map_put(&m->unlisted->accepted, app->key, mem_strdup(app->text)));
     return 0;
 }
 

@@ -31,7 +31,7 @@ struct unlisted {
     int64_t subscribed_at; // monotonic
     struct map apps;       // see find_key -> a map: task id -> struct inherited_task
     struct map down;       // id of an app without a definition -> its user, or ""
-    struct map accepted;   // the same, once their loss is accepted: no trouble, but still guarded
+    struct map accepted;   // the same, once their loss is accepted: stored, and no trouble
     struct timer timer;    // asks for offers when a wait is over
 };
 

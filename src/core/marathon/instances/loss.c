@@ -74,7 +74,7 @@ static void accept_loss(struct marathon *m)
         mem_free(has_user ? map_put(&m->unlisted->accepted, app->key, app->value) : app->value);
     }
     map_clear(&m->unlisted->down);
-    if (!loss_is_open(m))
+    if (m->inheritance == NULL)
         return;
     m->inheritance->lost_at = 0;
     marathon_keep(m, &stored_inheritance, "");

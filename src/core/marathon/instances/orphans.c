@@ -54,7 +54,9 @@ void orphans_note_gone(struct marathon *m, const char *key, const struct inherit
 void inherit_note_defined(const struct app *app)
 {
     mem_free(map_remove(&app->marathon->unlisted->down, app->id));
-    mem_free(map_remove(&app->marathon->unlisted->accepted, app->id));
+    AUTO_FREE char *user = map_remove(&app->marathon->unlisted->accepted, app->id);
+    if (user != NULL && app->marathon->inheritance != NULL)
+        marathon_keep(app->marathon, &stored_inheritance, "");
 }
 
 static struct former_user find_user_of_tasks(const struct marathon *m, const struct map *tasks,
