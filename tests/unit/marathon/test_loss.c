@@ -4,7 +4,7 @@
 
 #include "marathon/adopt.h"
 #include "marathon/instances/age.h"
-#include "marathon/instances/inherit.h"
+#include "marathon/instances/inherit_parts.h"
 #include "marathon/runs/run.h"
 #include "trouble_stories.h"
 
@@ -289,6 +289,7 @@ static void an_app_that_was_unreachable_before_the_takeover_is_named(void **stat
     marathon_take_tasks(w.core, doc_parse(w.arena, tasks), doc_list(w.arena), w.now);
     NAMES(&w, "");
     restart(&w);
+    orphans_note_down(w.core, "/anns", NULL); // an agent tells of an end, without the user
     as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409, "Put `user: ann` into");
     as(&w, "ann", "POST", "/v2/apps", ANNS ",'instances':0}", 201, "");
     play(&w, 5);

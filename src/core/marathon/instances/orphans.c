@@ -34,6 +34,8 @@ static bool is_orphan(const struct inherited_task *task, bool has_app)
 
 void orphans_note_down(struct marathon *m, const char *key, const char *user)
 {
+    if (user == NULL)
+        user = map_get(&m->unlisted->accepted, key);
     if (is_undefined_app(m, key))
         mem_free(map_put(&m->unlisted->down, key, mem_strdup(user != NULL ? user : "")));
 }
