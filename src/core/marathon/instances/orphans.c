@@ -64,7 +64,7 @@ void inherit_note_defined(const struct app *app)
 static struct former_user find_user_of_tasks(const struct marathon *m, const struct map *tasks,
                                              const char *user)
 {
-    struct former_user found = {FORMER_NONE};
+    struct former_user found = {.kind = FORMER_NONE};
     MAP_FOREACH (tasks, entry) {
         const struct inherited_task *task = entry->value;
         if (task->is_killed)
@@ -87,7 +87,7 @@ struct former_user inherit_find_former_user(const struct marathon *m, const char
     if (last == NULL)
         last = map_get(&m->unlisted->accepted, app_id);
     if (last == NULL || text_is_equal(last, or_usual(m, user)))
-        return (struct former_user){FORMER_NONE};
+        return (struct former_user){.kind = FORMER_NONE};
     return (struct former_user){
         .kind = *last != '\0' ? FORMER_OTHER : FORMER_NEVER_TOLD, .name = last, .is_down = true};
 }
