@@ -230,6 +230,9 @@ def test_options_that_are_wrong(cluster, catalogue, words, text):
     (PACKAGE, {"apps": [{"cmd": "${PORT0}"}]}, "there is no option for ${PORT0}"),
     (PACKAGE, {"apps": [{"cmd": "${file:no.sh}"}]}, "cannot read no.sh"),
     (PACKAGE, {"apps": [{"cmd": "${file:../shop/run.sh}"}]}, "is no file of the package"),
+    (PACKAGE, {"apps": ["${json:no.json}"]}, "cannot read no.json"),
+    (PACKAGE, {"apps": ["${json:../shop/group.json}"]}, "is no file of the package"),
+    (PACKAGE, {"apps": ["${json:group.json}"]}, "lies more than 2 files deep"),
     (PACKAGE, {"apps": [{"cmd": "${greeting"}]}, "a '${' has no '}'"),
 ])
 def test_packages_that_are_broken(cluster, catalogue, package, group, text):
@@ -237,6 +240,17 @@ def test_packages_that_are_broken(cluster, catalogue, package, group, text):
         package = {**package, "name": "broken"}
     write(catalogue, "broken", package, group)
     cli.Cli(cluster).fails(["package", "install", "broken", "--dry-run", "--catalogue=" + catalogue], cli.USAGE, text)
+
+
+def test_an_app_in_a_file_of_its_own(cluster, catalogue):
+    write(catalogue, "split", {**PACKAGE, "name": "split"}, {"apps": ["${json:app.json}"]})
+    words = ["package", "install", "split", "--dry-run", "--set=greeting=ola", "--catalogue=" + catalogue]
+    with open(catalogue + "/split/app.json", "w", encoding="ascii") as file:
+        file.write('{"id": "web", "cmd": "echo ${greeting}"')
+        file.flush()
+        cli.Cli(cluster).fails(words, cli.USAGE, "split/app.json")
+        file.write("}")
+    assert '"echo ola"' in cli.Cli(cluster)(words)
 
 
 def test_a_name_that_is_nearly_right(cluster, catalogue):

@@ -360,10 +360,63 @@ int package_add_random(struct arena *arena, const struct package *package, struc
 
 // ---- substitution of ${...} ----
 
+static int read_named_file(struct arena *arena, const struct package *package, const char *user,
+                           const char *name, bool is_common, const char **ret_text,
+                           struct error *err)
+{
+    if (package->folder == NULL || name[0] == '\0' || name[0] == '/' || strstr(name, "..") != NULL)
+        return error_set(err, -EINVAL, "%s/%s: '%s' is no file of the package", package->name, user,
+                         name);
+    const char *path = is_common ? arena_printf(arena, "../%s", name) : name;
+    return read_file(arena, package->name, package->folder, path, ret_text, err) < 0 ? -EINVAL : 0;
+}
+
+// Appends `text`, which is that of `file`, with the named file in place of each "${json:FILE}".
+static int splice_files(struct arena *arena, const struct package *package, const char *file,
+                        const char *text, int depth, struct buf *out, struct error *err)
+{
+    static const char mark[] = "\"${json:";
+    const char *begin, *end;
+    while ((begin = strstr(text, mark)) != NULL && (end = strstr(begin, "}\"")) != NULL) {
+        const char *name = begin + strlen(mark), *part = "";
+        struct json_tree *json;
+        name = arena_strndup(arena, name, (size_t)(end - name));
+        if (depth == PACKAGE_FILE_DEPTH_MAX)
+            return error_set(err, -EINVAL, "%s/%s: ${json:%s} lies more than %d files deep",
+                             package->name, file, name, PACKAGE_FILE_DEPTH_MAX);
+        int r = read_named_file(arena, package, file, name, false, &part, err);
+        if (r < 0)
+            return r;
+        if (json_tree_read(arena, part, strlen(part), &json, err) < 0)
+            return error_wrap(err, -EINVAL, "%s/%s", package->name, name);
+        buf_append(out, text, (size_t)(begin - text));
+        r = splice_files(arena, package, name, part, depth + 1, out, err);
+        if (r < 0)
+            return r;
+        text = end + 2;
+    }
+    buf_puts(out, text);
+    if (out->size > PACKAGE_GROUP_SIZE_MAX)
+        return error_set(err, -EFBIG, "%s/group.json: it becomes larger than 8 MB", package->name);
+    return 0;
+}
+
+static int read_group_text(struct arena *arena, const struct package *package,
+                           const char **ret_text, struct error *err)
+{
+    AUTO_BUF struct buf whole = BUF_INIT;
+    const char *text = "";
+    int r = read_file(arena, package->name, package->folder, "group.json", &text, err);
+    if (r == 0)
+        r = splice_files(arena, package, "group.json", text, 0, &whole, err);
+    *ret_text = arena_strdup(arena, whole.size > 0 ? whole.data : "");
+    return r;
+}
+
 bool package_uses(struct arena *arena, const struct package *package, const char *name)
 {
     const char *text = NULL;
-    return read_file(arena, package->name, package->folder, "group.json", &text, NULL) == 0 &&
+    return read_group_text(arena, package, &text, NULL) == 0 &&
            strstr(text, arena_printf(arena, "${%s}", name)) != NULL;
 }
 
@@ -371,7 +424,7 @@ int package_read_group(struct arena *arena, const struct package *package,
                        struct json_tree **ret_json, struct error *err)
 {
     const char *text = "";
-    int r = read_file(arena, package->name, package->folder, "group.json", &text, err);
+    int r = read_group_text(arena, package, &text, err);
     return r < 0 ? r : json_tree_read(arena, text, strlen(text), ret_json, err);
 }
 
@@ -409,19 +462,14 @@ static int find_value(const struct filling *f, const char *name, const struct js
 // Resolves the name between "${" and "}". The text of a file is not expanded further.
 static int find_part(const struct filling *f, const char *name, const struct json_tree **ret_value)
 {
-    const char *text;
+    const char *text = "";
     bool is_common = text_starts_with(name, "common:");
     if (!is_common && !text_starts_with(name, "file:"))
         return find_value(f, name, ret_value);
-    name = strchr(name, ':') + 1;
-    if (f->package->folder == NULL || name[0] == '\0' || name[0] == '/' ||
-        strstr(name, "..") != NULL)
-        return error_set(f->err, -EINVAL, "%s/%s: '%s' is no file of the package", f->package->name,
-                         f->file, name);
-    if (is_common)
-        name = arena_printf(f->arena, "../%s", name);
-    if (read_file(f->arena, f->package->name, f->package->folder, name, &text, f->err) < 0)
-        return -EINVAL;
+    int r = read_named_file(f->arena, f->package, f->file, strchr(name, ':') + 1, is_common, &text,
+                            f->err);
+    if (r < 0)
+        return r;
     *ret_value = json_tree_new(f->arena, JSON_TREE_TEXT, text);
     return 0;
 }
@@ -687,7 +735,7 @@ int package_make_group(struct arena *arena, const struct package *package,
     const struct json_tree *id = &nothing, *role = &nothing;
     int r = check_given(package, given, err);
     if (r == 0 && text == NULL)
-        r = read_file(arena, package->name, package->folder, f.file, &text, err);
+        r = read_group_text(arena, package, &text, err);
     if (r < 0)
         return r;
     if (json_tree_read(arena, text, strlen(text), &json, err) < 0)

@@ -12,6 +12,7 @@
 #include "wire/json_tree.h"
 
 enum { PACKAGE_FILE_SIZE_MAX = 1024 * 1024, PACKAGE_GROUP_SIZE_MAX = 8 * 1024 * 1024 };
+enum { PACKAGE_FILE_DEPTH_MAX = 2 }; // of files within files
 
 // The labels that identify a package's apps.
 #define PACKAGE_LABEL "MESOS_PACKAGE"
