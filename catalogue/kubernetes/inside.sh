@@ -71,8 +71,7 @@ cat >node/kubelet.json <<END_OF_FILE
   "kind": "KubeletConfiguration",
   "address": "$LISTEN",
   "port": $PORT_KUBELET,
-  "healthzBindAddress": "$LISTEN",
-  "healthzPort": $PORT_HEALTH,
+  "healthzPort": 0,
   "tlsCertFile": "$PWD/keys/node.crt",
   "tlsPrivateKeyFile": "$PWD/keys/node.key",
   "authentication": {
@@ -133,7 +132,7 @@ keep_running() {
     [ -S /run/containerd/containerd.sock ] || return 0
     if ! is_alive "$kubelet"; then
         restart kubelet "$kubelet" "$KUBELET" --config=node/kubelet.json --kubeconfig=node.conf --root-dir=/var/lib/kubelet \
-            --hostname-override="$NAME" --node-ip="$IP"
+            --hostname-override="$NAME" --node-ip="$IP" --node-labels="meseta/$KIND=true"
         kubelet=$!
     fi
     if ! is_alive "$proxy"; then # conntrack is the whole machine's: it stays as it is
@@ -185,8 +184,8 @@ remove_host_ports() {
     } | iptables-restore -w --noflush || true
 }
 
-# "NAME RANGE ADDRESS", or less while a node has no range.
-NODE_LINE='{{.metadata.name}}{{if .spec.podCIDR}} {{.spec.podCIDR}}{{range .status.addresses}}{{if eq .type "InternalIP"}} {{.address}}{{end}}{{end}}{{end}}{{"\n"}}'
+# "READY NAME RANGE ADDRESS", or less while a node has no range.
+NODE_LINE='ready={{range .status.conditions}}{{if eq .type "Ready"}}{{.status}}{{end}}{{end}} {{.metadata.name}}{{if .spec.podCIDR}} {{.spec.podCIDR}}{{range .status.addresses}}{{if eq .type "InternalIP"}} {{.address}}{{end}}{{end}}{{end}}{{"\n"}}'
 
 # A kubelet does not register a second time.
 on_deleted() {
@@ -195,9 +194,10 @@ on_deleted() {
 
 # Keeps the routes to the pods of other nodes; 99 marks them as ours. A pod of a new node gets requests within seconds.
 apply_events() {
-    while read -r event other range at _; do
+    while read -r event ready other range at _; do
         if [ "$other" = "$NAME" ]; then
             : >node/registered
+            if [ "$ready" = ready=True ]; then : >node/ready; else rm -f node/ready; fi
             [ "$event" != DELETED ] || on_deleted
         elif [ -n "$at" ] && [ "$event" = DELETED ]; then
             ip route delete "$range" via "$at" proto 99 || true
@@ -212,9 +212,9 @@ keep_watching() {
     ! is_alive "$watcher" || return 0
     [ $((round % 3)) -eq 0 ] || return 0
     ask get nodes --request-timeout=10s -o go-template="{{range .items}}$NODE_LINE{{end}}" >node/nodes || return 0
-    cut -d ' ' -f 1 node/nodes | grep -qFx "$NAME" || on_deleted
+    cut -d ' ' -f 2 node/nodes | grep -qFx "$NAME" || on_deleted
     ip route show proto 99 | while read -r range _ at _; do
-        cut -d ' ' -f 2,3 node/nodes | grep -qFx "$range $at" || ip route delete "$range" proto 99 || true
+        cut -d ' ' -f 3,4 node/nodes | grep -qFx "$range $at" || ip route delete "$range" proto 99 || true
     done
     rm -f node/events
     mkfifo node/events

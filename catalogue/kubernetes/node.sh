@@ -89,7 +89,9 @@ await_app apiserver
 put_all_access
 delete_earlier_node
 rm -f moved
-export KUBELET PROXY KUBECTL GROUP="$group" NAME="$name" IP="$ip" LISTEN="$bind"
+KIND=steady
+[ "${MARATHON_APP_ID##*/}" != spare ] || KIND=spare
+export KIND KUBELET PROXY KUBECTL GROUP="$group" NAME="$name" IP="$ip" LISTEN="$bind"
 unshare --mount --pid --fork --kill-child --mount-proc sh -c "$INSIDE" 8<&- 9>&- &
 inside=$!
 round=0
