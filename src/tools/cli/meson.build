@@ -5,7 +5,8 @@ toml_dep = declare_dependency(link_with: toml_lib, include_directories: inc, dep
 config_lib = static_library('meseta-config', files('cli_config.c'), include_directories: inc, dependencies: [toml_dep])
 config_dep = declare_dependency(link_with: config_lib, include_directories: inc, dependencies: [toml_dep])
 # So is what reads the catalogue.
-package_lib = static_library('meseta-package', files('packages/package.c'), include_directories: inc, dependencies: [wire_dep])
+package_lib = static_library('meseta-package', files('packages/package.c', 'packages/package_group.c', 'packages/package_options.c'),
+  include_directories: inc, dependencies: [wire_dep])
 package_dep = declare_dependency(link_with: package_lib, include_directories: inc, dependencies: [wire_dep])
 # So are what reads definitions, and what finds the executors' notes. marathon_dep has the shapes of the fields.
 document_deps = [dependency('yaml-0.1'), marathon_dep]

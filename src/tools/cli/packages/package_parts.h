@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the files behind package.h share.
+
+#pragma once
+
+#include "cli/packages/package.h"
+
+// Reads a file of the package `name` into the arena. Returns -ENOENT if it does not exist.
+int package_read_file(struct arena *arena, const char *name, const char *folder, const char *file,
+                      const char **ret_text, struct error *err);
+
+// Returns "text", "number", "boolean", "list" or "object".
+const char *package_option_type(const struct json_tree *option);
+// Checks a value's type, and that it is one of the option's choices.
+int package_check_value(const struct json_tree *option, const struct json_tree *value,
+                        struct error *err);
+// Checks all values in `given`, and the bounds of all options.
+int package_check_given(const struct package *package, const struct json_tree *given,
+                        struct error *err);
+
+// Returns an option's value: the given one, or else its default.
+const struct json_tree *package_value(const struct json_tree *given,
+                                      const struct json_tree *option);
+double package_number(const struct json_tree *value); // 0 if it is no number
+// Null, false, 0, an empty text and an empty list are off.
+bool package_is_on(const struct json_tree *value);
