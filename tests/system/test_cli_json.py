@@ -14,7 +14,7 @@ from test_packages import write
 
 PACKAGE = {"name": "tiny", "title": "Tiny", "description": "One app.", "options": {"count": {"default": 0, "help": "How many."}},
            "scale": {"app": "one", "option": "count"}, "notes": "Hello"}
-GROUP = {"apps": [{"id": "one", "cmd": "exec sleep 1000", "instances": "${count}", "cpus": 0.1, "mem": 32}]}
+GROUP = {"apps": [{"id": "one", "cmd": "echo [7] >file; exec sleep 1000", "instances": "${count}", "cpus": 0.1, "mem": 32}]}
 JOB = {"id": "night", "run": {"cmd": "echo dark", "cpus": 0.1, "mem": 32}}
 
 # These run first, without words. No command runs unless it is listed, since its defaults may reach beyond the test.
@@ -56,6 +56,7 @@ ROWS = [
     ("package install", "tiny --catalogue={folder}", {"id": "/tiny"}),
     ("package update", "tiny --catalogue={folder}", {}),
     ("package scale", "tiny 1 --catalogue={folder}", {"id": "/tiny/one", "done": "scaled"}),
+    ("package get", "tiny one file", [7]),
     ("package uninstall", "tiny --yes", {"id": "/tiny", "done": "removed"}),
     ("image list", "--agent={agent}", {}),
     ("image pull", "--agent={agent} none", "image_providers"),

@@ -51,6 +51,7 @@ int cli_app_exec(struct cli *cli, struct error *err);
 int cli_app_continue(struct cli *cli, struct error *err);
 int cli_package_install(struct cli *cli, struct error *err);
 int cli_package_update(struct cli *cli, struct error *err);
+int cli_package_get(struct cli *cli, struct error *err);
 int cli_package_scale(struct cli *cli, struct error *err);
 int cli_package_uninstall(struct cli *cli, struct error *err);
 int cli_state(struct cli *cli, struct error *err);

@@ -412,6 +412,18 @@ const struct cli_command cli_package_commands[] = {
                   {"package scale /test/kubernetes 1 --no-wait", "one of several installations"}},
      .has_output = true,
      .run = cli_package_scale},
+    {.name = "package get",
+     .summary = "Print a file that an app of an installed package has made.",
+     .help = "FILE is a path in the sandbox of APP. The command writes it unchanged to standard "
+             "output, also with -o json. It asks healthy instances first. If an agent does not "
+             "answer or lacks the file, it asks the next instance. PACKAGE is the package's name "
+             "or its group.",
+     .words = {ONE("PACKAGE", CLI_TEXT), ONE("APP", CLI_TEXT), ONE("FILE", CLI_TEXT)},
+     .flags = {AT_SERVICE},
+     .examples = {{"package get kubernetes apiserver kubeconfig", "the settings for kubectl"},
+                  {"package get /kafka/zookeeper server stderr", "one of several installations"}},
+     .has_output = true,
+     .run = cli_package_get},
     {.name = "package uninstall",
      .summary = "Stop a package and remove its apps.",
      .help = "Apps with persistent volumes are scaled to 0 and kept, so no data is lost. "
