@@ -38,7 +38,7 @@ def test_a_restore_gives_no_volume_of_another_user(secure):
     service.kill()
     shutil.copytree(work_dir, copy)
     service.start()
-    service.change("PUT", "/v2/apps/db", {"user": "bob"}, 422)
+    service.change("PUT", "/v2/apps/db?force=true", {"user": "bob"}, 422)
     service.change("DELETE", "/v2/apps/db")
     wait_for(lambda: not reserved(), 30, "the end of ann's reservation")
     service.change("POST", "/v2/apps", {**APP, "user": "bob"}, 201)

@@ -297,7 +297,57 @@ static void test_what_an_admin_has_made(void **state)
     as(&w, "zoe", "PUT", "/v2/apps/c?force=true", "{'instances':2}", 200, "");
     as(&w, "zoe", "PUT", "/v2/apps/c?force=true", "{'user':'ann','labels':{'a':'b'}}", 200, "");
     expect_at(&w, "/v2/apps/c", "{'app':{'labels':{'MESOS_MEMBER':'ann','a':'b'}}}");
-    as(&w, "zoe", "PUT", "/v2/apps/c?force=true&partialUpdate=false", "{'cmd':'y'}", 200, "");
+    close_cluster(&w);
+}
+
+// Her file has no `user`, so from an admin's hands it would run as root.
+static void test_her_app_keeps_its_user(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/g/a','cmd':'x'}", 201, "");
+    world_pass(&w, 5);
+    const char *const refused[][2] = {
+        {"/v2/apps/g/a?partialUpdate=false&force=true", "{'cmd':'x'}"},
+        {"/v2/apps/g/a?partialUpdate=false", "{'cmd':'x','user':'bob'}"},
+        {"/v2/apps?partialUpdate=false&force=true", "[{'id':'/g/a','cmd':'x'}]"},
+        {"/v2/groups?force=true", "{'id':'/g','apps':[{'id':'a','cmd':'x'}]}"},
+        {"/v2/groups?dryRun=true", "{'id':'/g','apps':[{'id':'a','cmd':'x'}]}"},
+    };
+    for (int has_label = 1; has_label >= 0; has_label--) {
+        for (size_t i = 0; i < ARRAY_COUNT(refused); i++)
+            as(&w, "zoe", "PUT", refused[i][0], refused[i][1], 409, "`user: ann`");
+        as(&w, "zoe", "PUT", refused[1][0], "{'cmd':'y','user':'ann'}", 200, "");
+        world_pass(&w, 30);
+    }
+    as(&w, "zoe", "PUT", refused[0][0], "{'cmd':'y','user':'www'}", 200, "");
+    world_pass(&w, 30);
+    as(&w, "zoe", "PUT", refused[1][0], "{'cmd':'y'}", 200, ""); // www is no member
+    close_cluster(&w);
+}
+
+static void test_her_job_keeps_its_user(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "ann", "POST", "/v1/jobs", "{'id':'j','run':{'cmd':'x'}}", 201, "");
+    const char *const refused[][3] = {
+        {"PUT", "/v1/jobs/j", "{'run':{'cmd':'x'}}"},
+        {"PUT", "/v1/scheduled-jobs/j", "{'run':{'cmd':'x','user':'bob'}}"},
+        {"POST", "/v1/scheduler/iso8601", "{'name':'j','command':'x','schedule':'R//PT1H'}"},
+    };
+    for (int has_label = 1; has_label >= 0; has_label--) {
+        for (size_t i = 0; i < ARRAY_COUNT(refused); i++)
+            as(&w, "zoe", refused[i][0], refused[i][1], refused[i][2], 409,
+               "belongs to the member 'ann'");
+        for (size_t i = 0; i < ARRAY_COUNT(refused); i++)
+            as(&w, "bob", refused[i][0], refused[i][1], refused[i][2], 403, "'j'");
+        as(&w, "zoe", "PUT", "/v1/jobs/j", "{'run':{'cmd':'y','user':'ann'}}", 200, "");
+    }
+    as(&w, "zoe", "DELETE", "/v1/jobs/j", "", 200, "");
+    world_pass(&w, 5);
+    as(&w, "zoe", "POST", "/v1/jobs", "{'id':'j','run':{'cmd':'x','user':'www'}}", 201, "");
+    as(&w, "zoe", "PUT", "/v1/jobs/j", "{'run':{'cmd':'x'}}", 200, "");
     close_cluster(&w);
 }
 
@@ -602,6 +652,8 @@ int main(void)
         cmocka_unit_test(test_members_work_runs_as_her),
         cmocka_unit_test(test_nothing_gives_her_more),
         cmocka_unit_test(test_what_an_admin_has_made),
+        cmocka_unit_test(test_her_app_keeps_its_user),
+        cmocka_unit_test(test_her_job_keeps_its_user),
         cmocka_unit_test(test_what_she_starts_again_is_hers),
         cmocka_unit_test(test_only_a_change_makes_an_admins_app_hers),
         cmocka_unit_test(test_she_stops_and_starts_what_an_admin_gave),

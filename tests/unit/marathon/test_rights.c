@@ -23,13 +23,13 @@ static const char *const logins[] = {"zoe", "bob", "ann", "eve"};
     {"GET", path, .who = PEOPLE},                                                                  \
         {"POST", path, .who = MEMBERS, "{'id':'new','run':{'cmd':'x'}}"},                          \
         {"GET", path "/bobs", .who = PEOPLE},                                                      \
-        {"PUT", path "/bobs", .who = OWNER, "{'run':{'cmd':'x'}}"},                                \
+        {"PUT", path "/bobs", .who = OWNER, "{'run':{'cmd':'x','user':'bob'}}"},                   \
     {                                                                                              \
         "DELETE", path "/bobs?stopCurrentJobRuns=true", .who = OWNER                               \
     }
 
 #define NEW_TIMED "{'name':'new','command':'x','schedule':'R//PT1H'}"
-#define OLD_TIMED "{'name':'bobs','command':'x','schedule':'R//PT1H'}"
+#define OLD_TIMED "{'name':'bobs','command':'x','runAsUser':'bob','schedule':'R//PT1H'}"
 #define FOLLOWER "{'name':'new','command':'x','parents':['bobs']}"
 #define CHRONOS(path)                                                                              \
     {"GET", path "/jobs", .who = PEOPLE}, {"GET", path "/jobs/search?name=bobs", .who = PEOPLE},   \

@@ -36,8 +36,8 @@ bool rights_take_definition(struct rest_call *c, Marathon__App *definition,
     // her commands and variables would get the admin's privileges.
     marathon_answer_error(c->answer, 409,
                           "The member '%s' has made '%s'. To change her app, add \"user\": "
-                          "\"%s\". To replace it, send the whole definition with PUT and "
-                          "?partialUpdate=false",
+                          "\"%s\". To replace it, send the whole definition, with its `user`, by "
+                          "PUT and ?partialUpdate=false&force=true",
                           definition_maker(former), definition->id, user);
     return false;
 }
@@ -158,6 +158,26 @@ static bool check_lost_id(struct rest_call *c, const struct change *change,
     return refuse_former_user(c, id, user, &former);
 }
 
+// Her file usually has no `user` either, and the admin may take the id for unused.
+static bool check_same_user(struct rest_call *c, const struct change *change, const struct app *app)
+{
+    const char *user = app_user(app), *next = definition_user(change->definition);
+    if (asker_is_member(c))
+        return true; // member_check keeps her to her own user
+    if (!member_would_lose(c->marathon, definition_maker(app->current.definition), user, next))
+        return true;
+    bool names_user = next != NULL || change->is_copy;
+    if (names_user && rest_is_set(c, "force", false))
+        return true;
+    marathon_answer_error(c->answer, 409,
+                          "'%s' belongs to the member '%s'. This definition would replace it, and "
+                          "run as '%s'. To change it, put `user: %s` into the definition. To "
+                          "give the id to another user, name that `user` and force the change "
+                          "(--force, ?force=true)",
+                          change->id, user, next != NULL ? next : c->marathon->options.user, user);
+    return false;
+}
+
 // ---- changes ----
 
 // Whether `next` is the member's app as it stands, but for the number and the maker's label.
@@ -240,7 +260,10 @@ static bool check_change(struct rest_call *c, struct taken *taken, const struct 
         return true;
     if (app == NULL && !check_new_id(c, taken, change))
         return false;
-    if (app_find(c->marathon, change->id) == NULL && !check_lost_id(c, change, app))
+    bool exists = app_find(c->marathon, change->id) != NULL;
+    if (!exists && !check_lost_id(c, change, app))
+        return false;
+    if (exists && !check_same_user(c, change, app))
         return false;
     if (!check_definition(c, change->id, change->definition))
         return false;

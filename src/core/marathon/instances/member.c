@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "auth/privileges.h"
+#include "auth/roster.h"
 #include "marathon/definition/check.h"
 #include "marathon/definition/maker.h"
 #include "marathon/instances/owner.h"
@@ -24,6 +25,14 @@ bool app_is_barred(const struct app *app)
     const struct marathon *m = app->marathon;
     return m->options.roster != NULL &&
            account_is_barred(m, definition_maker(app->current.definition), app_user(app));
+}
+
+bool member_would_lose(const struct marathon *m, const char *maker, const char *user,
+                       const char *next)
+{
+    if (m->options.roster == NULL || user == NULL || text_is_equal(user, next))
+        return false;
+    return maker != NULL || roster_find_member_by_user(m->options.roster, user) != NULL;
 }
 
 void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***labels,

@@ -10,6 +10,10 @@
 
 const char *app_user(const struct app *app); // as definition_user
 bool app_is_barred(const struct app *app);   // its maker's account may start no work any more
+// Whether `next` would take work from a member, or from one who was. `maker` and `user` are those
+// of the present definition. All may be NULL.
+bool member_would_lose(const struct marathon *m, const char *maker, const char *user,
+                       const char *next);
 
 // These do nothing unless a member asks.
 // Makes her the user of a definition that names none, and names her in its labels.

@@ -118,12 +118,14 @@ const char *job_user(const struct job *job)
     return doc_filled(job->definition->run->user);
 }
 
+const char *job_maker(const struct job *job)
+{
+    return definition_find_text(job->definition->labels, job->definition->n_labels, MAKER_LABEL);
+}
+
 bool job_is_barred(const struct job *job)
 {
-    const Marathon__Job *own = job->definition;
-    return account_is_barred(job->marathon,
-                             definition_find_text(own->labels, own->n_labels, MAKER_LABEL),
-                             job_user(job));
+    return account_is_barred(job->marathon, job_maker(job), job_user(job));
 }
 
 // ---- schedules ----

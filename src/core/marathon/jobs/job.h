@@ -106,9 +106,10 @@ void job_continue_schedule(struct job *job, const struct job *former);
 void job_remove(struct job *job); // and stops its runs
 void job_free(struct job *job);
 bool job_follows(const struct job *job, const char *id);
-const char *job_user(const struct job *job); // NULL: it names none
-bool job_is_barred(const struct job *job);   // its maker's account may start no work any more
-bool job_is_alone(const struct job *job);    // whether concurrent runs are forbidden
+const char *job_user(const struct job *job);  // NULL: it names none
+const char *job_maker(const struct job *job); // as definition_maker
+bool job_is_barred(const struct job *job);    // its maker's account may start no work any more
+bool job_is_alone(const struct job *job);     // whether concurrent runs are forbidden
 int64_t job_next(const struct job *job, int64_t after_ms);
 void job_set_timer(struct job *job);
 // Records the end of a run. That may start dependent jobs, or this job again.

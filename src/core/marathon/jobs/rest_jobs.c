@@ -95,10 +95,28 @@ static bool check_member(struct rest_call *c, const Marathon__Job *definition)
     return !rest_refuse(c, &p) && member_may_pass_queue(c) && member_check(c, app);
 }
 
+// Her file usually has no `user`, and the admin may take the id for unused.
+static bool check_same_user(struct rest_call *c, const struct job *former,
+                            const Marathon__Job *definition)
+{
+    const char *user = job_user(former), *next = doc_filled(definition->run->user);
+    if (asker_is_member(c) || !member_would_lose(c->marathon, job_maker(former), user, next))
+        return true;
+    marathon_answer_error(
+        c->answer, 409,
+        "The job '%s' belongs to the member '%s'. This definition would replace "
+        "it, and run as '%s'. To change it, put `user: %s` into `run` "
+        "(Chronos: `runAsUser`). Otherwise choose another id, or remove the job first",
+        former->id, user, next != NULL ? next : c->marathon->options.user, user);
+    return false;
+}
+
 bool job_take_definition(struct rest_call *c, Marathon__Job *definition)
 {
     const struct job *former = map_get(&c->marathon->jobs->by_id, definition->id);
     if (former != NULL && !asker_may_change(c, job_user(former), former->id))
+        return false;
+    if (former != NULL && !former->is_removed && !check_same_user(c, former, definition))
         return false;
     // A job cannot be deleted while another follows it.
     WIRE_FOREACH (definition, dependencies, one) {
