@@ -215,6 +215,93 @@ static void test_waiting_instances_go(void **state)
     world_close(&w);
 }
 
+// One instance on each of three agents, and none while there is no load.
+static void open_nodes(struct world *w)
+{
+    world_open(w, 3);
+    w->probe_status = 200;
+    assert_int_equal(world_ask(w, "POST", "/v2/apps", queue), 201);
+    assert_int_equal(
+        world_ask(w, "POST", "/v2/apps",
+                  "{\"id\":\"/shop/work\",\"cmd\":\"one\",\"cpus\":3,\"mem\":32,\"instances\":0,"
+                  "\"upgradeStrategy\":{\"maximumOverCapacity\":0,\"minimumHealthCapacity\":0.5},"
+                  "\"autoscale\":{\"app\":\"queue\",\"values\":[\"all\"],\"waiting\":[\"new\"],"
+                  "\"loadByHost\":\"by.host\",\"minInstances\":0,\"maxInstances\":3,"
+                  "\"intervalSeconds\":5,\"idleSeconds\":20}}"),
+        201);
+    expect(w, "{\"all\":0,\"new\":0,\"by\":{\"host\":{}}}", 10, 0);
+}
+
+static void test_from_none_to_none(void **state)
+{
+    (void)state;
+    struct world w;
+    open_nodes(&w);
+    expect(&w, "{\"all\":0,\"new\":1,\"by\":{\"host\":{}}}", 7, 1);
+    expect(&w, "{\"all\":0,\"new\":0,\"by\":{\"host\":{}}}", 15, 1);
+    expect(&w, w.probe_body, 20, 0);
+    world_close(&w);
+}
+
+static void test_least_load_goes(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *hosts;
+        unsigned kept;
+    } cases[] = {
+        {"\"a2\":0.25,\"a1\":0.5,\"a0\":0.75", 0},
+        {"\"a0\":9,\"A1\":10,\"a2\":-1,\"other\":99", 1},
+        {"\"a2\":0.1", 2}, // the others have none
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct world w;
+        open_nodes(&w);
+        expect(&w, "{\"all\":3,\"new\":0,\"by\":{\"host\":{\"a0\":7,\"a1\":5}}}", 10, 3);
+        world_crash(&w);
+        AUTO_FREE char *body =
+            mem_printf("{\"all\":1,\"new\":0,\"by\":{\"host\":{%s}}}", cases[i].hosts);
+        expect(&w, body, 40, 1);
+        assert_int_equal(world_task(&w, "/shop/work", 0)->agent, cases[i].kept);
+        world_close(&w);
+    }
+}
+
+static void test_bad_loads(void **state)
+{
+    (void)state;
+    static const char *const cases[] = {
+        "{\"all\":0,\"new\":0}",
+        "{\"all\":0,\"new\":0,\"by\":{\"host\":[1]}}",
+        "{\"all\":0,\"new\":0,\"by\":{\"host\":{\"a0\":1,\"a1\":\"2\"}}}",
+    };
+    struct world w;
+    open_nodes(&w);
+    expect(&w, "{\"all\":2,\"new\":0,\"by\":{\"host\":{}}}", 10, 2);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        expect(&w, cases[i], 40, 2);
+        assert_string_equal(json_tree_text(state_of(&w), "lastFailureCause"),
+                            "The answer has no object of numbers 'by.host'");
+    }
+    world_close(&w);
+}
+
+// An instance may take long to hand over its work. New load does not wait for that.
+static void test_grows_while_one_ends(void **state)
+{
+    (void)state;
+    struct world w;
+    open_nodes(&w);
+    w.ends_slowly = true;
+    expect(&w, "{\"all\":1,\"new\":0,\"by\":{\"host\":{}}}", 10, 1);
+    expect(&w, "{\"all\":0,\"new\":0,\"by\":{\"host\":{}}}", 40, 1);
+    assert_true(world_task(&w, "/shop/work", 0)->is_killed);
+    expect(&w, "{\"all\":1,\"new\":0,\"by\":{\"host\":{}}}", 10, 2);
+    world_add_agent(&w);
+    expect(&w, "{\"all\":3,\"new\":0,\"by\":{\"host\":{}}}", 10, 3); // never above the maximum
+    world_close(&w);
+}
+
 static void test_refuses(void **state)
 {
     (void)state;
@@ -223,6 +310,7 @@ static void test_refuses(void **state)
         "{\"id\":\"/a\",\"cmd\":\"one\",\"autoscale\":{\"minInstances\":3,\"maxInstances\":2}}",
         "{\"id\":\"/a\",\"cmd\":\"one\",\"autoscale\":{\"maxInstances\":2,\"perInstance\":0}}",
         "{\"id\":\"/a\",\"cmd\":\"one\",\"autoscale\":{\"maxInstances\":2,\"app\":\"A B\"}}",
+        "{\"id\":\"/a\",\"cmd\":\"one\",\"autoscale\":{\"maxInstances\":2,\"loadByHost\":\"h\"}}",
         "{\"id\":\"/a\",\"cmd\":\"o\",\"scheduler\":\"daemon\",\"autoscale\":{\"maxInstances\":2}}",
     };
     struct world w;
@@ -235,10 +323,17 @@ static void test_refuses(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_grows_and_shrinks), cmocka_unit_test(test_does_not_know),
-        cmocka_unit_test(test_changes),           cmocka_unit_test(test_no_room),
-        cmocka_unit_test(test_refuses),           cmocka_unit_test(test_waiting_instances_go),
+        cmocka_unit_test(test_grows_and_shrinks),
+        cmocka_unit_test(test_does_not_know),
+        cmocka_unit_test(test_changes),
+        cmocka_unit_test(test_no_room),
+        cmocka_unit_test(test_refuses),
+        cmocka_unit_test(test_waiting_instances_go),
         cmocka_unit_test(test_port_that_goes),
+        cmocka_unit_test(test_from_none_to_none),
+        cmocka_unit_test(test_least_load_goes),
+        cmocka_unit_test(test_bad_loads),
+        cmocka_unit_test(test_grows_while_one_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -195,6 +195,55 @@ static void test_hurries(void **state)
     world_close(&w);
 }
 
+// The hosts' loads decide among agents that serve the other role equally well. All may go.
+static void test_least_load_goes(void **state)
+{
+    (void)state;
+    static const char nodes[] =
+        "{\"id\":\"/work\",\"cmd\":\"one\",\"cpus\":3,\"mem\":256,\"instances\":0,\"autoscale\":{"
+        "\"app\":\"gauge\",\"values\":[\"all\"],\"loadByHost\":\"hosts\",\"minInstances\":0,"
+        "\"maxInstances\":3,\"intervalSeconds\":5}}";
+    static const struct {
+        const char *hosts;
+        int64_t cpus;
+        bool is_a1_taken; // somebody else has the rest of it
+        unsigned first;
+    } cases[] = {
+        {"\"a0\":2,\"a1\":1,\"a2\":3", 3, false, 1},
+        {"\"a0\":2,\"a1\":3,\"a2\":1", 3, false, 2},
+        {"\"a0\":3,\"a1\":1,\"a2\":2", 3, true, 1},
+        {"\"a0\":3,\"a1\":1,\"a2\":2", 4, true, 2},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct world w;
+        world_open(&w, 3);
+        w.probe_status = 200;
+        AUTO_FREE char *body = mem_printf("{\"all\":3,\"hosts\":{%s}}", cases[i].hosts);
+        w.probe_body = body;
+        assert_int_equal(world_ask(&w, "POST", "/v2/apps", nodes), 201);
+        world_add_agent_as(&w, "cpus:0.1;mem:32;ports:[31000-31099]", "for:gauge");
+        assert_int_equal(world_ask(&w, "POST", "/v2/apps",
+                                   "{\"id\":\"/gauge\",\"cmd\":\"one\",\"cpus\":0.1,\"mem\":32,"
+                                   "\"constraints\":[[\"for\",\"IS\",\"gauge\"]]}"),
+                         201);
+        world_pass(&w, 15);
+        assert_int_equal(world_count(&w, "/work"), 3);
+        if (cases[i].is_a1_taken)
+            world_use(&w, 1, "cpus:1", false);
+        promise(&w, "web", cases[i].cpus, 0);
+        world_pass(&w, 60);
+        assert_int_equal(world_count(&w, "/work"), 2);
+        assert_int_equal(count_on(&w, cases[i].first), 0);
+        promise(&w, "shop", 100, 0);
+        world_pass(&w, 60);
+        assert_int_equal(world_count(&w, "/work"), 0);
+        w.role_claims = 0;
+        world_pass(&w, 60);
+        assert_int_equal(world_count(&w, "/work"), 3);
+        world_close(&w);
+    }
+}
+
 // ---- what the master says ----
 
 static const char roles[] =
@@ -265,9 +314,10 @@ static void test_reads_answers(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_gives_back), cmocka_unit_test(test_no_reason),
-        cmocka_unit_test(test_own_apps),   cmocka_unit_test(test_pieces),
-        cmocka_unit_test(test_hurries),    cmocka_unit_test(test_reads_answers),
+        cmocka_unit_test(test_gives_back),      cmocka_unit_test(test_no_reason),
+        cmocka_unit_test(test_own_apps),        cmocka_unit_test(test_pieces),
+        cmocka_unit_test(test_hurries),         cmocka_unit_test(test_reads_answers),
+        cmocka_unit_test(test_least_load_goes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

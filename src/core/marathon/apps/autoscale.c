@@ -3,17 +3,25 @@
 // Autoscaling (`autoscale`). The service reads a load figure from a task by HTTP, and divides it by
 // the load that one instance can take. It scales up at once. It scales down only after the load has
 // stayed low for a while. A stopped task has its grace period to hand over its work.
+// The response may also give each host's load. Instances on the hosts with the least end first.
 
 #include "marathon/apps/autoscale.h"
 
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "marathon/apps/change.h"
 #include "marathon/apps/settle.h"
 
 #define TIMEOUT_NS (10 * NS_PER_S)
+
+struct host_load {
+    const char *host;
+    double load;
+};
 
 struct autoscale {
     struct app *app;
@@ -24,6 +32,10 @@ struct autoscale {
     uint32_t low_most;  // the most instances wanted since then
     char *failure;      // why the last request failed; NULL: it succeeded
     char *claimant;     // a role whose guarantee comes first (yield.c); NULL: none does
+    // The hosts of the last valid response, sorted by name. Not stored: the next one has them all.
+    struct arena *hosts_arena; // NULL: there are none
+    size_t host_count;
+    struct host_load *hosts;
 };
 
 void autoscale_keep_number(const struct app *app, struct change *change)
@@ -96,8 +108,8 @@ static void on_timer(struct timer *timer, struct instant now)
 
 // ---- responses ----
 
-// Finds the number at a path such as "clusterMetrics.pendingMB". Returns false if there is none.
-static bool find_value(const struct json_tree *json, const char *path, double *ret_value)
+// Finds what is at a path such as "clusterMetrics.pendingMB". Returns NULL if nothing is.
+static const struct json_tree *find_member(const struct json_tree *json, const char *path)
 {
     for (const char *at = path; *at != '\0';) {
         size_t size = strcspn(at, ".");
@@ -106,11 +118,59 @@ static bool find_value(const struct json_tree *json, const char *path, double *r
             if (one->key != NULL && strlen(one->key) == size && memcmp(one->key, at, size) == 0)
                 next = one;
         if (next == NULL)
-            return false;
+            return NULL;
         json = next;
         at += size + (at[size] == '.');
     }
-    return json->type == JSON_TREE_NUMBER && text_parse_double(json->text, ret_value, NULL) == 0;
+    return json;
+}
+
+// Returns false if there is no number at that path.
+static bool find_value(const struct json_tree *json, const char *path, double *ret_value)
+{
+    json = find_member(json, path);
+    return json != NULL && json->type == JSON_TREE_NUMBER &&
+           text_parse_double(json->text, ret_value, NULL) == 0;
+}
+
+static int compare_hosts(const void *left, const void *right)
+{
+    const struct host_load *a = left, *b = right;
+    return strcasecmp(a->host, b->host);
+}
+
+// Replaces the hosts' loads. Returns false, and keeps them, unless `object` has only numbers.
+static bool take_hosts(struct autoscale *a, const struct json_tree *object)
+{
+    if (object == NULL || object->type != JSON_TREE_OBJECT)
+        return false;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct host_load *hosts = arena_calloc(arena, object->count + 1, sizeof(*hosts));
+    size_t count = 0;
+    JSON_TREE_FOREACH (object, one) {
+        if (!find_value(one, "", &hosts[count].load))
+            return false;
+        hosts[count++].host = arena_strdup(arena, one->key);
+    }
+    qsort(hosts, count, sizeof(*hosts), compare_hosts);
+    arena_free(a->hosts_arena);
+    a->hosts_arena = TAKE_PTR(arena);
+    a->hosts = hosts;
+    a->host_count = count;
+    return true;
+}
+
+double autoscale_load_of(const struct instance *i)
+{
+    const struct autoscale *a = deployed(i->app)->autoscale;
+    if (a == NULL || a->host_count == 0 || i->host == NULL)
+        return 0;
+    if (i->app->current.definition->autoscale->load_by_host == NULL)
+        return 0; // the loads are from before a change
+    const struct host_load key = {.host = i->host};
+    const struct host_load *found =
+        bsearch(&key, a->hosts, a->host_count, sizeof(key), compare_hosts);
+    return found != NULL ? found->load : 0;
 }
 
 // Adds up the numbers at `paths`.
@@ -143,6 +203,10 @@ static bool read_answer(struct autoscale *a, const char *body, double *ret_amoun
     if (!add_up(a, json, rules->values, rules->n_values, ret_amount) ||
         !add_up(a, json, rules->waiting, rules->n_waiting, ret_waiting))
         return false;
+    if (rules->load_by_host != NULL && !take_hosts(a, find_member(json, rules->load_by_host))) {
+        note_failure(a, "The answer has no object of numbers '%s'", rules->load_by_host);
+        return false;
+    }
     return rules->n_values > 0 || find_value(json, "", ret_amount);
 }
 
@@ -268,6 +332,7 @@ const struct yielder autoscale_yielder = {
     .list_elastic = list_elastic,
     .is_leaving = is_leaving,
     .may_give = may_give,
+    .load_of = autoscale_load_of,
     .give = give,
     .set_number = set_number,
     .wait_for = wait_for,
@@ -300,6 +365,7 @@ void autoscale_end(struct app *app)
     timer_cancel(&app->marathon->timers, &a->timer);
     mem_free(a->failure);
     mem_free(a->claimant);
+    arena_free(a->hosts_arena);
     mem_free(a);
 }
 

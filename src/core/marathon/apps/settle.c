@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "marathon/apps/autoscale.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
 #include "marathon/apps/steps.h"
@@ -66,6 +67,7 @@ static bool is_young_and_fresh(const struct instance *i)
 struct candidate {
     struct instance *instance;
     bool is_untried; // it has a new definition, and may still crash; others have an older one
+    double load;     // of its host
 };
 
 static int compare(const void *left, const void *right)
@@ -80,6 +82,8 @@ static int compare(const void *left, const void *right)
         return is_suspect(x) ? -1 : 1;
     if (a->is_untried != b->is_untried)
         return a->is_untried ? -1 : 1;
+    if (a->load != b->load)
+        return a->load < b->load ? -1 : 1;
     int64_t x_made = reservation_made_at(x), y_made = reservation_made_at(y);
     if (x_made != y_made) // an instance is as old as its volumes, however often its task restarts
         return (x_made > y_made) == x->app->current.spec.kills_oldest ? 1 : -1;
@@ -99,7 +103,7 @@ void app_end_some(struct marathon *m, struct app *app, size_t count,
     LIST_FOREACH (&app->instances, struct instance, in_app, i) {
         if (!choose(i))
             continue;
-        list[found++].instance = i;
+        list[found++] = (struct candidate){.instance = i, .load = autoscale_load_of(i)};
         has_old |= instance_is_outdated(i);
     }
     for (size_t at = 0; has_old && at < found; at++)
@@ -198,12 +202,16 @@ static void shrink_share(struct marathon *m, struct app *app)
 }
 
 // Instances that are ending count towards the maximum. Otherwise an app that may have only one
-// instance would have two after scaling down and up again, or after a rollback.
+// instance would have two after scaling down and up again, or after a rollback. An autoscaled app
+// may have `maxInstances` at any time, so new load does not wait for an instance that ends slowly.
 static void scale(struct marathon *m, struct app *app)
 {
     size_t alive = app_count_alive(app), wanted = app->current.spec.instances;
     size_t most = (size_t)floor((double)wanted * (1 + app->current.spec.maximum_over));
     size_t total = app->instance_count - app->inactive_count;
+    const Marathon__Autoscale *rules = app->current.definition->autoscale;
+    if (rules != NULL && most < (size_t)rules->max_instances)
+        most = (size_t)rules->max_instances;
     if (alive < wanted && total < most)
         app_add_instances(app, least(wanted - alive, most - total));
     if (alive <= wanted)

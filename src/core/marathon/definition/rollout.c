@@ -21,6 +21,8 @@ static void check_autoscale(struct problems *p, Marathon__App *app, const struct
         problem_add(p, at, "is not for a single instance app");
     if (rules->n_waiting > 0 && rules->n_values == 0)
         problem_add_member(p, at, "waiting", "needs 'values'");
+    if (rules->load_by_host != NULL && rules->n_values == 0)
+        problem_add_member(p, at, "loadByHost", "needs 'values'");
     // A relative id starts at the app's group, as in `dependencies`.
     if (id_resolve(p->arena, id_parent(p->arena, app->id),
                    rules->app[0] != '\0' ? rules->app : app->id, &measured, &err) < 0)

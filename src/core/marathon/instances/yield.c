@@ -9,7 +9,8 @@
 // An agent's free resources count only if an instance would fit into them. Smaller amounts are
 // leftovers on full agents, which the asking role could have taken already. Instances go first from
 // the agents where the most can become free, so that the room is in one place. Instances that are
-// already stopping are hurried before any others are killed.
+// already stopping are hurried before any others are killed. If an app knows its hosts' loads, the
+// least goes first, unless only another agent can cover the whole shortage.
 
 #include "marathon/instances/yield.h"
 
@@ -48,6 +49,7 @@ struct candidate {
     struct instance *instance;
     struct elastic *elastic;
     struct room_agent *agent;
+    double load;
 };
 
 struct look {
@@ -184,6 +186,7 @@ static void add_candidates(struct look *l, struct elastic *e)
         if (share == NULL || !contains(&share->amounts, &e->size))
             continue;
         add(&share->amounts, &e->size, -1);
+        c.load = e->yielder->load_of != NULL ? e->yielder->load_of(i) : 0;
         if (e->yielder->is_leaving(i))
             add_free(l, c.agent, &e->size);
         else
@@ -203,6 +206,11 @@ static double worth_of(const struct candidate *c)
     return worth;
 }
 
+static bool covers_need(const struct candidate *c)
+{
+    return contains(&c->agent->most, &c->elastic->need);
+}
+
 static int compare(const void *left, const void *right)
 {
     const struct candidate *x = left, *y = right;
@@ -211,6 +219,10 @@ static int compare(const void *left, const void *right)
         return a->is_stopping ? -1 : 1;
     if (a->is_killing != b->is_killing) // such an instance would start again
         return a->is_killing ? -1 : 1;
+    if (covers_need(x) != covers_need(y))
+        return covers_need(x) ? -1 : 1;
+    if (x->load != y->load)
+        return x->load < y->load ? -1 : 1;
     double worth = worth_of(x) - worth_of(y);
     if (worth != 0)
         return worth > 0 ? -1 : 1;

@@ -13,8 +13,9 @@ struct yielder {
     bool (*has_elastic)(const struct marathon *m);
     void (*list_elastic)(struct marathon *m, struct look *look); // calls yield_consider for each
     bool (*is_leaving)(const struct instance *i);                // it has been told to make room
-    bool (*may_give)(const struct instance *i); // asked only if it is not stopping anyway
-    void (*give)(struct instance *i);           // ends its task, and those of its other ranks
+    bool (*may_give)(const struct instance *i);  // asked only if it is not stopping anyway
+    double (*load_of)(const struct instance *i); // those with the least go first; may be NULL
+    void (*give)(struct instance *i);            // ends its task, and those of its other ranks
     void (*set_number)(struct app *app, size_t count); // after it has given; may be NULL
     // The app must not grow, because the guarantee of `role` comes first.
     void (*wait_for)(struct app *app, const char *role);
