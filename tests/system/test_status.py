@@ -135,7 +135,8 @@ def test_it_speaks_while_members_are_down_and_none_leads(cluster):
     finally:
         standby.process.send_signal(signal.SIGCONT)
     standby.kill()
-    assert status.wait(DOUBTFUL, "service_down")["service_down"]["subject"] == standby.address
+    down = status.wait(DOUBTFUL, "service_down")["service_down"]
+    assert down["subject"] == standby.address and "was removed from the cluster, leave it off" in down["remedy"]
     wait_for(lambda: "service_down" in leader.get("/troubles").json()["counts"], what="the master's list")
 
     for member in masters.others(masters.others(leader)[0]):
@@ -416,6 +417,17 @@ def test_may_stop_heeds_critical_troubles_of_what_stays(cluster, master):
         assert status.may_stop("n2") == (DONE, ["note quorum"])
         lists[2]["troubles"] = [{"kind": "disk_full", "part": "machine", "severity": "critical", "subject": names[2]}]
         assert status.may_stop("n2") == (FAILED, ["no quorum"])
+
+
+def test_services_without_a_leader_are_one_trouble(cluster, master):
+    def list_troubles(name, *peers):
+        troubles = [{"kind": kind, "id": "%s:%s" % (kind, name), "subject": name, "values": ["it is so"]}
+                    for kind in ("service_no_leader", "service_conflict")]
+        return {"GET /v1/troubles": [{"troubles": troubles, "counts": {one["kind"]: 1 for one in troubles}, "peers": peers}]}
+
+    with FakeService(list_troubles("b:1")) as second, FakeService(list_troubles("a:1", second.flag.partition("=")[2])) as first:
+        text = Status(cluster, master).cli(["status", PATIENT, first.flag], FAILED)
+    assert (text.count("No service leads"), text.count("sees a state")) == (1, 2) and " 3 critical" in text
 
 
 def test_only_the_active_marathon_gets_the_login(cluster, master):

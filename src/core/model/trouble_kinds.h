@@ -265,8 +265,9 @@
       "mesos group status --service={0}")                                                          \
     K(SERVICE_DOWN, "service_down", WARNING, "service",                                            \
       "The service {0} does not answer.",                                                          \
-      "Start that machine and its mesos-marathon. If it is lost for good, use `mesos group "       \
-      "replace --marathon`, or `mesos machine remove` in a secure cluster.",                       \
+      "If that machine was removed from the cluster, leave it off. Otherwise start it and its "    \
+      "mesos-marathon. If it is lost for good, use `mesos group replace --marathon`, or `mesos "   \
+      "machine remove` in a secure cluster.",                                                      \
       "sudo systemctl start mesos-marathon")                                                       \
     K(SERVICE_LEFT_ELECTION, "service_left_election", WARNING, "service",                          \
       "The service {0} has left the election in ZooKeeper.",                                       \

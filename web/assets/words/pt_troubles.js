@@ -104,7 +104,7 @@ export default {
   service_no_leader: ['Nenhum serviço lidera, então nenhum app, job ou execução inicia: {1}.',
     'Inicie o mesos-marathon na maioria das máquinas do grupo e conserte a rede entre elas. Se a maioria está rodando e uma máquina foi removida, reinicie os serviços que estão rodando.'],
   service_down: ['O serviço {0} não responde.',
-    'Inicie aquela máquina e o seu mesos-marathon. Se ela se perdeu de vez, use `mesos group replace --marathon`, ou `mesos machine remove` num cluster seguro.'],
+    'Se aquela máquina foi removida do cluster, deixe-a desligada. Senão, inicie-a e o seu mesos-marathon. Se ela se perdeu de vez, use `mesos group replace --marathon`, ou `mesos machine remove` num cluster seguro.'],
   service_left_election: ['O serviço {0} saiu da eleição no ZooKeeper.',
     'Inicie aquela máquina e o seu mesos-marathon. Se ela foi desativada de vez, reinicie os outros serviços um por um.'],
   service_unfit: ['O serviço {0} não serve ao seu grupo: {1}.',

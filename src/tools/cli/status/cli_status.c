@@ -71,11 +71,20 @@ static bool goes_before(const struct json_tree *a, const struct json_tree *b)
     return x != y ? x < y : json_tree_integer(a, "since") < json_tree_integer(b, "since");
 }
 
+// Each service of a group says so itself. What a master passes on may be of another group.
+static bool is_lack_of_leader(const struct json_tree *item)
+{
+    return has(item, "kind", "service_no_leader") &&
+           strchr(json_tree_text(item, "id"), '@') == NULL;
+}
+
 static void add_item(struct report *report, const struct json_tree *item)
 {
-    for (size_t i = 0; i < count_items(report); i++)
-        if (is_same(items_of(report)[i], item))
+    for (size_t i = 0; i < count_items(report); i++) {
+        const struct json_tree *known = items_of(report)[i];
+        if (is_same(known, item) || (is_lack_of_leader(known) && is_lack_of_leader(item)))
             return;
+    }
     buf_append(&report->items, (const void *)&item, sizeof(struct json_tree *));
     const struct json_tree **items = items_of(report);
     size_t at = count_items(report) - 1;
