@@ -220,6 +220,21 @@ static void an_admin_gives_a_lost_app_to_another_user_only_by_force(void **state
     close_cluster(&w);
 }
 
+static void an_app_that_gets_its_user_back_is_not_said_to_spare_her_task(void **state)
+{
+    struct world w;
+    const char *task_id = lose_anns_app(&w, state);
+    inherit_note_start(w.core, task_id, 1, "ann");
+    as(&w, "zoe", "POST", "/v2/apps?force=true", ANNS ",'user':'bob'}", 201,
+       "does not replace them");
+    play(&w, 15);
+    as(&w, "zoe", "GET", "/v2/apps/anns", "", 200, "does not replace them");
+    as(&w, "zoe", "PUT", "/v2/apps/anns?force=true", ANNS ",'user':'ann'}", 200, "");
+    assert_null(strstr(w.answer.body.data, "does not replace them"));
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
+}
+
 static void an_app_that_nothing_tells_of_needs_a_user_until_the_loss_is_accepted(void **state)
 {
     struct world w;
@@ -391,6 +406,7 @@ int main(void)
         cmocka_unit_test(accepting_a_loss_forgets_dead_apps_and_ends_no_task),
         cmocka_unit_test(a_takeover_of_an_earlier_release_is_no_trouble),
         cmocka_unit_test(an_admin_gives_a_lost_app_to_another_user_only_by_force),
+        cmocka_unit_test(an_app_that_gets_its_user_back_is_not_said_to_spare_her_task),
         cmocka_unit_test(an_app_that_nothing_tells_of_needs_a_user_until_the_loss_is_accepted),
         cmocka_unit_test(new_work_of_an_admin_needs_a_user_before_and_after_the_takeover),
         cmocka_unit_test(an_app_that_was_unreachable_before_the_takeover_is_named),

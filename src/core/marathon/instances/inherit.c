@@ -517,6 +517,14 @@ static bool has_turned_foreign(const struct app *app, const struct inherited_tas
     return inherit_is_foreign(app, &(struct newer_task){.user = task->user});
 }
 
+// Its kind lags behind a change that has just given the app the task's user.
+static bool stays_foreign(const struct app *app, const struct inherited_task *task)
+{
+    if (task->is_killed || task->kind != INHERITED_FOREIGN)
+        return false;
+    return !task->has_user || inherit_is_foreign(app, &(struct newer_task){.user = task->user});
+}
+
 void inherit_put_foreign(const struct app *app, struct buf *out)
 {
     const struct map *tasks = tasks_of(app->marathon, app->id);
@@ -524,7 +532,7 @@ void inherit_put_foreign(const struct app *app, struct buf *out)
         return;
     MAP_FOREACH (tasks, entry) {
         const struct inherited_task *task = entry->value;
-        if ((task->kind == INHERITED_FOREIGN && !task->is_killed) || has_turned_foreign(app, task))
+        if (stays_foreign(app, task) || has_turned_foreign(app, task))
             buf_printf(out, "%s%s", out->size > 0 ? ", " : "", entry->key);
     }
 }
