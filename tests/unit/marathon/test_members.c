@@ -643,6 +643,18 @@ static void test_one_of_few_places_is_kept_for_admins(void **state)
     close_cluster(&w);
 }
 
+static void test_a_member_is_not_sent_for_a_role_that_would_not_help(void **state)
+{
+    struct world w;
+    const char *app = "{'id':'/db','cmd':'x','container':{'type':'MESOS','volumes':["
+                      "{'containerPath':'d','mode':'RW','persistent':{'size':10}}]}}";
+    open_cluster(&w, state);
+    as(&w, "ann", "POST", "/v2/apps", app, 403, "may not ask for a persistent volume");
+    as(&w, "zoe", "POST", "/v2/apps", app, 422, "--mesos_role");
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/db','cmd':'x','cpus':-1}", 422, "cpus");
+    close_cluster(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -665,6 +677,7 @@ int main(void)
         cmocka_unit_test(test_a_job_waits_for_a_forgotten_agent),
         cmocka_unit_test(test_a_member_without_a_place_can_give_resources_back),
         cmocka_unit_test(test_one_of_few_places_is_kept_for_admins),
+        cmocka_unit_test(test_a_member_is_not_sent_for_a_role_that_would_not_help),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

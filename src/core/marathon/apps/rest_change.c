@@ -127,6 +127,16 @@ static struct change scale_to(const struct app *app, const Marathon__App *valid,
     return change;
 }
 
+static bool asks_for_first_volume(const struct app *app, const struct json_tree *container)
+{
+    if (app != NULL && app->current.spec.volume_count > 0)
+        return false;
+    JSON_TREE_FOREACH (json_tree_get(container, "volumes"), one)
+        if (json_tree_get(one, "persistent")->type == JSON_TREE_OBJECT)
+            return true;
+    return false;
+}
+
 bool rest_read_app(struct rest_call *c, struct rest_update *update, struct change *ret_change)
 {
     struct marathon *m = c->marathon;
@@ -170,6 +180,10 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
     ret_change->definition =
         definition_read(&problems, &rules, update->given, &order, update->place);
     warn_of_unknown(c, id != NULL ? id : "app", problems.unknown);
+    // A member would mend the problems in vain, such as the service's lack of a role.
+    if (problems.details != NULL && asker_is_member(c) && asks_for_first_volume(app, container))
+        return asker_refuse(c, "ask for %s",
+                            "a persistent volume, which the service reserves in its own name");
     if (rest_refuse(c, &problems))
         return false;
     ret_change->id = ret_change->definition->id;
