@@ -70,14 +70,30 @@ struct amounts amounts_least(struct amounts a, struct amounts b)
     return a;
 }
 
+// Nothing is rounded, or an amount that is too large could read like the limit.
+static const char *tell_size(int64_t amount, struct arena *arena)
+{
+    enum { MB = 1000, GB = 1024 * MB };
+    if (amount >= GB && amount % (GB / 2) == 0)
+        return arena_printf(arena, "%.12g GB", (double)amount / GB);
+    return arena_printf(arena, "%.12g MB", (double)amount / MB);
+}
+
+static const char *tell_amount(struct amounts a, size_t kind, struct arena *arena)
+{
+    if (strcmp(room_names[kind], "mem") == 0 || strcmp(room_names[kind], "disk") == 0)
+        return tell_size(a.of[kind], arena);
+    return arena_printf(arena, "%.12g", (double)a.of[kind] / 1000);
+}
+
 const char *amounts_tell_excess(struct amounts size, struct amounts most, struct arena *arena)
 {
-    static const char *const units[ROOM_KINDS] = {"CPUs", "MB of memory", "MB of disk", "GPUs"};
+    static const char *const nouns[ROOM_KINDS] = {"CPUs", "of memory", "of disk", "GPUs"};
     for (size_t i = 0; i < ROOM_KINDS; i++)
         if (size.of[i] > most.of[i])
-            return arena_printf(
-                arena, "it needs %.12g %s on a node, and no agent for it has more than %.12g",
-                (double)size.of[i] / 1000, units[i], (double)most.of[i] / 1000);
+            return arena_printf(arena,
+                                "it needs %s %s on a node, and no agent for it has more than %s",
+                                tell_amount(size, i, arena), nouns[i], tell_amount(most, i, arena));
     return NULL;
 }
 
