@@ -59,6 +59,10 @@ static void a_wait_is_told_in_words(void **state)
         {"{`reason`:`NodeResting`,`message`:`Not started: cannot enter /x`}",
          "only a resting agent has room, after: Not started: cannot enter /x"},
         {"{`state`:`FAILED`,`notStarted`:true}", "not started"},
+        {"{`state`:`NODE_FAIL`,`message`:`Its agent was away for too long`}",
+         "node lost: Its agent was away for too long"},
+        {"{`state`:`NODE_FAIL`,`message`:`The service lost its framework, as by a teardown`}",
+         "The service lost its framework, as by a teardown"},
         {"{`reason`:`OfALaterRelease`}", "OfALaterRelease"},
     };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++)

@@ -162,7 +162,8 @@ const char *cli_run_why(struct cli *cli, const struct json_tree *run,
     if (strcmp(state, "OUT_OF_MEMORY") == 0)
         return arena_printf(cli->arena, "out of memory (asked for %s)",
                             cli_text_megabytes(cli->arena, json_tree_number(run, "mem")));
-    if (strcmp(state, "NODE_FAIL") == 0)
+    if (strcmp(state, "NODE_FAIL") == 0 &&
+        !text_starts_with(message, "The service lost its framework"))
         return arena_printf(cli->arena, "node lost%s%s", message[0] != '\0' ? ": " : "", message);
     if (json_tree_is_true(element, "notStarted") && !text_starts_with(message, "Not started"))
         return arena_printf(cli->arena, "not started%s%s", message[0] != '\0' ? ": " : "", message);
