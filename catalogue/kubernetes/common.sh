@@ -11,21 +11,97 @@ bind=${BIND:-$ip}
 name=$(echo "$HOST" | tr '[:upper:]' '[:lower:]')
 first_service=${SERVICE_CIDR%.*}.1
 mkdir -p keys
+# A client would need 45 seconds to notice that the machine of its apiserver is dead.
+export HTTP2_READ_IDLE_TIMEOUT_SECONDS=5 HTTP2_PING_TIMEOUT_SECONDS=10
 # The tasks of one machine meet here. Its node locks `node` while it lives, and `ending` while it moves its pods.
 locks=/run/meseta-kubernetes
 
-# Sets `now` to the address of an app of this group, or to nothing. A signal ends it at once.
+# find_addresses APP: "host:port" of the first port of each task of an app of this group, one a line.
+find_addresses() {
+    ask_service /v2/tasks | awk -F '\t' -v app="$(name_app "$1")" '$1 == app && !seen++ { for (i = 3; i <= NF; i++) if ($i != "") print $i }'
+}
+
+name_app() {
+    echo "${MARATHON_APP_ID#/}" | sed "s|[^/]*\$|$1|" | tr / _
+}
+
+# Keeps those addresses in the file known-APP, for the times when the service is away. The one on this machine comes first:
+# it mostly fails together with its clients. Earlier ones come last, since a drained agent returns.
+remember() {
+    list=$(find_addresses "$1")
+    new=$(mktemp "known-$1.XXXXXX")
+    { echo "$list" | grep "^$HOST:" || true; echo "$list" | shuf; cat "known-$1" 2>/dev/null || true; } | awk 'NF && !seen[$0]++ && ++count <= 6' >"$new"
+    mv "$new" "known-$1"
+}
+
+# ask_etcd ADDRESS PATH [FLAG...]
+ask_etcd() {
+    url=https://$1$2
+    shift 2
+    curl -fsS --noproxy '*' --max-time 3 --cacert keys/store.crt --cert keys/store-client.crt --key keys/store-client.key "$@" "$url"
+}
+
+# probe APP ADDRESS: has curl's status. Its answer is in the file answer-APP.
+probe() {
+    case $1 in
+    apiserver) curl -fsS --noproxy '*' --max-time 3 --cacert keys/cluster.crt "https://$2/readyz" ;;
+    etcd) ask_etcd "$2" /v3/cluster/member/list -d '{}' ;;
+    esac >"answer-$1" 2>"error-$1"
+}
+
+# Prints a living task's address, then how much the present one has missed, then whether that was away altogether.
+# A busy server may be slow twice, or not ready for some seconds, before its clients leave it.
+choose() {
+    status=7
+    if [ -n "$present" ]; then
+        status=0
+        probe "$1" "$present" || status=$?
+    fi
+    case $status in
+    0) echo "$present 0 no" && return ;;
+    7) misses=6 is_away=yes ;;
+    22) misses=$((misses + 1)) is_away=no ;;
+    *) misses=$((misses + 3)) is_away=no ;;
+    esac
+    if [ "$misses" -ge 6 ]; then
+        for source in memory service; do
+            [ $source = memory ] || remember "$1"
+            [ -e "known-$1" ] || continue
+            while read -r other; do
+                [ "$other" != "$present" ] && probe "$1" "$other" || continue
+                echo "$other 0 $is_away"
+                return
+            done <"known-$1"
+        done
+    fi
+    echo "- $misses $is_away"
+}
+
+# Sets `now` to the address of a living task of an app of this group, or to nothing. It keeps to one while that lives.
+# It makes the file `moved` when an apiserver is back at the same address: etcd may have been restored, so its clients must start anew.
+# A script looks up one app only. A signal ends it at once.
+present='' misses=0 was_away=no lookups=0
 look_up() {
-    find_address "$1" 1 >found &
     now=
-    ! wait $! || now=$(cat found)
+    lookups=$((lookups + 1))
+    [ $((lookups % 10)) -ne 0 ] || (remember "$1" 2>/dev/null &)
+    choose "$1" >found &
+    wait $! && read -r chosen misses is_away <found || return 0
+    [ "$is_away" = no ] || was_away=yes
+    [ "$chosen" != - ] || return 0
+    [ "$was_away $chosen $1" != "yes $present apiserver" ] || : >moved
+    now=$chosen present=$chosen was_away=no
 }
 
 # Sets `address`, or ends the task if it is told to end meanwhile.
 await_app() {
+    tries=0
     until look_up "$1" && [ -n "$now" ]; do
         [ ! -e ending ] || exit 0
-        echo "Waiting for $1" >&2
+        why=$(head -n 1 "error-$1" 2>/dev/null) || true
+        [ -z "$why" ] || tries=$((tries + 1))
+        [ $tries -lt 60 ] || fail "The agent $HOST cannot use the $1 at $(paste -s -d ' ' "known-$1"): $why"
+        echo "Waiting for $1${why:+: $why}" >&2
         pause 2
     done
     address=$now
@@ -115,4 +191,3 @@ contexts:
 current-context: kubernetes
 END_OF_FILE
 }
-

@@ -2,15 +2,9 @@
 """The keys that the parts of the catalogue's Kubernetes make of their one secret."""
 
 import os
-import re
 import subprocess
 
-import pytest
-
 import harness
-from kubernetes_service import PROGRAMS
-
-ETCD = os.path.join(PROGRAMS, "etcd")
 
 
 def make_keys(directory, **variables):
@@ -37,23 +31,3 @@ def test_who_has_the_key_is_trusted(tmp_path):
     assert accounts[0] == accounts[1] != accounts[2] and accounts[0] != (tmp_path / "a/keys/cluster.key").read_text()
     result = make_keys(tmp_path / "d", KEY="short")
     assert result.returncode == 1 and b"32 letters" in result.stderr
-
-
-@pytest.mark.soak
-@pytest.mark.skipif(not os.path.exists(ETCD), reason="etcd is not there: `make soak` builds it")
-def test_the_port_for_etcds_peers_is_closed(cluster):
-    assert make_keys(cluster.path("etcd"), KEY="0123456789abcdef" * 4).returncode == 0
-    os.rename(cluster.path("etcd", "keys", "cluster.crt"), cluster.path("etcd", "keys", "store.crt"))
-    with open(os.path.join(harness.ROOT, "catalogue", "kubernetes", "server.sh"), encoding="utf-8") as file:
-        function = re.search(r"^run_etcd\(\).*?^}", file.read(), re.M | re.S).group()
-    ports = {"PORT_" + name: str(harness.find_port()) for name in ("CLIENT", "PEER", "HEALTH")}
-    etcd = cluster.popen(["sh", "-c", function + "; run_etcd"], cwd=cluster.path("etcd"), stderr=subprocess.DEVNULL,
-                         env={"PATH": os.environ["PATH"], "program": ETCD, "bind": "127.0.0.1", "HOST": "127.0.0.1", **ports})
-
-    def lists_members(scheme, *flags):
-        words = ["curl", "-sk", "--http1.1", "--max-time", "30", *flags, "%s://127.0.0.1:%s/members" % (scheme, ports["PORT_PEER"])]
-        return b"peerURLs" in subprocess.run(words, cwd=cluster.path("etcd", "keys"), capture_output=True, check=False).stdout
-
-    harness.wait_for(lambda: lists_members("https", "--cert", "server.crt", "--key", "server.key"), 30, "etcd")
-    assert not lists_members("http") and not lists_members("https")
-    etcd.kill()

@@ -1,0 +1,100 @@
+# shellcheck shell=sh disable=SC2154 # the scripts before it have the other variables
+# An apiserver, and the kubeconfig for its users. It uses all members of etcd, and starts anew when there are other ones.
+program=$(find_program kube-apiserver)
+dns_name=$(echo "${MARATHON_APP_ID#/}" | awk -F / '{ for (i = NF; i > 0; i--) printf "%s.", $i; print "marathon.mesos" }')
+[ -z "$API_NAME" ] || [ "$(printf '%s\n' "$API_NAME" | grep -Evcx '[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?(:[0-9]{1,5})?')" -eq 0 ] ||
+    fail "The option api_name is '$API_NAME', and has to be a name or an IPv4 address, with or without :PORT"
+
+# The service may hear of this task a moment after its start.
+is_in_dns() {
+    timeout 5 getent hosts marathon.mesos >/dev/null || return 1
+    for _ in 1 2 3 4 5; do
+        ! timeout 5 getent ahostsv4 "$dns_name" | grep -q "^$ip " || return 0
+        pause 2
+    done
+    return 1
+}
+
+put_kubeconfig() {
+    case $API_NAME in
+    *:*) put_access admin "$API_NAME" ;;
+    ?*) put_access admin "$API_NAME:$PORT_HTTPS" ;;
+    *)
+        if [ "$SERVERS" -gt 1 ] && is_in_dns; then
+            put_access admin "$dns_name:$PORT_HTTPS"
+        else
+            [ "$SERVERS" -eq 1 ] || echo "# This leads to one of the apiservers only. The option api_name gives all of them one name."
+            put_access admin "$HOST:$PORT_HTTPS"
+        fi
+        ;;
+    esac
+}
+
+make_authority store
+make_authority cluster
+make_common_key accounts
+openssl pkey -in keys/accounts.key -pubout -out keys/accounts.pub # it finds no public key in the private one's file
+sign store store-client /CN=apiserver
+sign cluster kubelet-client /O=system:masters/CN=kube-apiserver-kubelet-client
+sign cluster admin /O=system:masters/CN=admin
+echo "DNS.7 = $dns_name" >>keys/openssl.conf
+case ${API_NAME%:*} in
+*[!0-9.]*) echo "DNS.8 = ${API_NAME%:*}" ;;
+?*) echo "IP.4 = ${API_NAME%:*}" ;;
+esac >>keys/openssl.conf
+sign cluster server /CN=kube-apiserver || fail "The option api_name is '$API_NAME', which no certificate can have"
+rm keys/store.key keys/cluster.key
+put_kubeconfig >kubeconfig
+
+# Agents give the ports from 31000 on to tasks, so services get those below.
+run() {
+    # shellcheck disable=SC2086
+    exec "$program" --etcd-servers="$(paste -s -d , used-etcd)" \
+        --etcd-cafile=keys/store.crt --etcd-certfile=keys/store-client.crt --etcd-keyfile=keys/store-client.key \
+        --bind-address="$bind" --advertise-address="$ip" --secure-port="$PORT_HTTPS" \
+        --tls-cert-file=keys/server.crt --tls-private-key-file=keys/server.key --client-ca-file=keys/cluster.crt \
+        --kubelet-certificate-authority=keys/cluster.crt --kubelet-client-certificate=keys/kubelet-client.crt \
+        --kubelet-client-key=keys/kubelet-client.key --kubelet-preferred-address-types=InternalIP,Hostname \
+        --service-account-issuer=https://kubernetes.default.svc.cluster.local \
+        --service-account-key-file=keys/accounts.pub --service-account-signing-key-file=keys/accounts.key \
+        --service-cluster-ip-range="$SERVICE_CIDR" --service-node-port-range=30000-30999 --authorization-mode=Node,RBAC \
+        --enable-admission-plugins=NodeRestriction --allow-privileged=true $FLAGS
+}
+
+# Of etcd's list of members: read_answer FIELD
+read_answer() {
+    tr -d ' []' <answer-etcd | grep -o "\"$1\":\"[^\"]*" | cut -d '"' -f 4
+}
+
+# The other members still serve, so the apiservers take turns, in the order of their hosts.
+follow_members() {
+    if ! read_answer clientURLs | grep -qvFxf used-etcd; then
+        due=
+    elif [ -z "$due" ]; then
+        place=$(find_addresses apiserver | sort | grep -n "^$HOST:" | cut -d : -f 1)
+        due=$(($(read_clock) + (${place:-1} - 1) * 40))
+    elif [ "$(read_clock)" -ge "$due" ]; then
+        stop "etcd has a new member"
+    fi
+}
+
+tend() {
+    [ -z "$server" ] || [ $((round % 2)) -eq 0 ] || return 0
+    look_up etcd
+    [ -n "$now" ] || return 0
+    # Its caches would be ahead of a restored etcd.
+    [ "$(read_answer cluster_id)" = "$store" ] || stop "etcd has other data"
+    [ -z "$server" ] || follow_members
+    [ -z "$server" ] || return 0
+    if ! ask_etcd "$now" /health >/dev/null 2>&1; then
+        echo "Waiting until most members of etcd run" >&2
+        return 0
+    fi
+    store=$(read_answer cluster_id) due=
+    { read_answer clientURLs; find_addresses etcd | sed 's|^|https://|'; } | sort -u >used-etcd
+    launch
+}
+
+store='' due=''
+await_app etcd
+serve

@@ -1,0 +1,73 @@
+# shellcheck shell=sh disable=SC2154,SC2034 # it shares variables with the other scripts of etcd
+# The option `restore`. Each of its values is restored once: data/restores lists those that were. Nothing here removes data.
+# `stage` is none, wanted, offered (data/restored has the backup's data), lacking (this agent has no such file), or done.
+wish=$(printf %s "$RESTORE" | openssl dgst -sha256 -r | cut -c -16)
+stage=wanted
+[ -n "$RESTORE" ] || stage=none
+! grep -qsx "$wish" data/restores || stage='done'
+
+has_data() {
+    [ -d data/etcd/member/wal ]
+}
+
+# The backups go along, so that later ones do not push them out.
+set_aside() {
+    has_data || return 0
+    former=$(mktemp -d "data/former-$(date -u +%Y%m%d-%H%M%S)-XXX")
+    [ ! -e data/backups ] || mv data/backups "$former"
+    mv data/etcd "$former"
+    echo "The data so far are kept in $former" >&2
+}
+
+refuse_restore() {
+    fail "$1. etcd's data are unchanged. Mend or empty the option restore, with: mesos package update ${MARATHON_APP_ID%/*} --force --set restore=..."
+}
+
+# Those beside etcd are of its version. etcdctl cannot restore from 3.6 on, and 3.4 has no etcdutl.
+find_restorer() {
+    for tool in "$(dirname "$program")/etcdutl" "$(dirname "$program")/etcdctl" etcdutl etcdctl; do
+        ! command -v "$tool" || return 0
+    done
+    return 1
+}
+
+# Makes the data of a new cluster, with this member alone.
+prepare_restore() {
+    source=${RESTORE%%#*}
+    restorer=$(find_restorer) || refuse_restore "A restore needs etcdutl or etcdctl beside $program, and the agent $HOST has neither"
+    case $source in
+    *://*)
+        said=$(curl -fsSL --connect-timeout 10 --speed-limit 1 --speed-time 60 -o fetched.db --url "$source" 2>&1) ||
+            refuse_restore "The agent $HOST cannot download the backup: $said"
+        source=fetched.db
+        ;;
+    esac
+    stage=lacking
+    [ -f "$source" ] || return 0
+    # Where the tool can, revisions jump ahead: so watchers in pods learn that what they know is void.
+    set --
+    ! ETCDCTL_API=3 "$restorer" snapshot restore --help 2>&1 | grep -q bump-revision || set -- --bump-revision=1000000000 --mark-compacted
+    rm -rf data/restored
+    said=$(ETCDCTL_API=3 "$restorer" snapshot restore --data-dir=data/restored --name="$member" --initial-cluster="$member=$peer_url" \
+        --initial-advertise-peer-urls="$peer_url" --initial-cluster-token="$(openssl rand -hex 8)" "$@" -- "$source" 2>&1) || {
+        rm -rf data/restored
+        refuse_restore "The agent $HOST cannot restore that backup: $(printf '%s\n' "$said" | grep -a -m 1 -e '^Error' -e '^panic' || echo "$said" | tail -n 1)"
+    }
+    rm -f fetched.db
+    stage=offered
+}
+
+note_restored() {
+    rm -rf data/restored
+    echo "$wish" >>data/restores
+    sync data data/restores
+    stage='done'
+}
+
+# The former data are aside by now.
+take_restored() {
+    rm -rf data/etcd # what a start that never got to its log has left
+    mv data/restored data/etcd
+    note_restored
+    echo "etcd starts from the backup" >&2
+}
