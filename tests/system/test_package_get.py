@@ -17,8 +17,8 @@ def test_a_file_comes_from_the_best_instance_that_answers(cluster, master):
     folder = pathlib.Path(cluster.path("catalogue"))
     check = {"protocol": "COMMAND", "command": {"value": "test -e key -a ! -e %s/$MESOS_TASK_ID" % folder},
              "delaySeconds": 0, "intervalSeconds": 1, "gracePeriodSeconds": 0, "maxConsecutiveFailures": 0}
-    desk = {"id": "desk", "cmd": r"printf '%s\0\377' $MESOS_TASK_ID >new; touch $MESOS_TASK_ID; mv new key; exec sleep 1000", "instances": 2,
-            "cpus": 0.1, "mem": 32, "constraints": [["place", "UNIQUE"]], "healthChecks": [check]}
+    desk = {"id": "desk", "cmd": r"printf '%s\0\377' $MESOS_TASK_ID >new; touch $MESOS_TASK_ID; mv new key; exec sleep 1000",
+            "instances": 2, "cpus": 0.1, "mem": 32, "constraints": [["place", "UNIQUE"]], "healthChecks": [check]}
     write(str(folder), "shop", PACKAGE, {"apps": [desk, {"id": "idle", "cmd": "true", "instances": 0}]})
     mesos = cli.Cli(cluster, master)
     mesos(["package", "install", "shop", "--catalogue=%s" % folder])

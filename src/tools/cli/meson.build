@@ -5,7 +5,7 @@ toml_dep = declare_dependency(link_with: toml_lib, include_directories: inc, dep
 config_lib = static_library('meseta-config', files('cli_config.c'), include_directories: inc, dependencies: [toml_dep])
 config_dep = declare_dependency(link_with: config_lib, include_directories: inc, dependencies: [toml_dep])
 # So is what reads the catalogue.
-package_lib = static_library('meseta-package', files('packages/package.c', 'packages/package_group.c', 'packages/package_options.c'),
+package_lib = static_library('meseta-package', files('packages/package.c', 'packages/package_checks.c', 'packages/package_group.c', 'packages/package_options.c'),
   include_directories: inc, dependencies: [wire_dep])
 package_dep = declare_dependency(link_with: package_lib, include_directories: inc, dependencies: [wire_dep])
 # So are what reads definitions, and what finds the executors' notes. marathon_dep has the shapes of the fields.
@@ -36,7 +36,7 @@ command_lib = static_library('meseta-command', files(
   'status/cli_status.c', 'status/may_stop.c', 'status/roll_call.c', 'status/service_list.c',
   'status/inquiry_machines.c', 'status/inquiry_quorums.c', 'status/inquiry_service.c', 'status/inquiry_tasks.c',
   'packages/cli_package_changes.c', 'packages/cli_package_get.c', 'packages/cli_package_needs.c', 'packages/cli_package_remove.c',
-  'packages/cli_package_update.c', 'packages/cli_packages.c',
+  'packages/cli_package_checks.c', 'packages/cli_package_probe.c', 'packages/cli_package_update.c', 'packages/cli_packages.c',
   'cli_log.c', 'service/cli_app_change.c', 'service/cli_app_diff.c', 'service/cli_app_exec.c', 'service/cli_app_failure.c',
   'service/cli_app_file.c', 'service/cli_app_logs.c', 'service/cli_app_places.c', 'service/cli_app_preview.c',
   'service/cli_app_tasks.c', 'service/cli_app_versions.c', 'service/cli_app_watch.c',

@@ -211,7 +211,7 @@ static void the_catalogue_is_whole(void **state)
 {
     (void)state;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct json_tree *names, *group;
+    struct json_tree *names, *group, *checks = NULL;
     struct error err;
     assert_int_equal(package_list(arena, catalogue, &names, &err), 0);
     assert_true(names->count > 0);
@@ -224,8 +224,11 @@ static void the_catalogue_is_whole(void **state)
             r = package_make_group(arena, &package, given, NULL, &group, &err);
         if (r == 0)
             r = package_make_notes(arena, &package, given, &notes, &err);
+        if (r == 0)
+            r = package_make_checks(arena, &package, given, &checks, &err);
         if (r < 0)
             fail_msg("%s", err.text);
+        assert_int_equal(package_find_faults(arena, &package, checks, given, given)->count, 0);
         const char *app = json_tree_text(json_tree_get(package.json, "scale"), "app");
         bool has_app = app[0] == '\0';
         JSON_TREE_FOREACH (json_tree_get(group, "apps"), one)

@@ -481,12 +481,13 @@ int cli_package_install(struct cli *cli, struct error *err)
     if (r != 0 && !is_dry)
         return r;
     bool goes_on = r == 0 && left != NULL;
-    r = goes_on
-            ? cli_package_keep_options(cli, &package, json_tree_get(left, "options"), given, err)
-            : 0;
+    const struct json_tree *before = goes_on ? json_tree_get(left, "options") : NULL;
+    enum cli_package_past past = goes_on ? CLI_PACKAGE_LEFT_DATA : CLI_PACKAGE_NEW;
+    r = goes_on ? cli_package_keep_options(cli, &package, before, given, err) : 0;
     if (r == 0)
-        r = cli_package_fill_group(cli, &package, given,
-                                   goes_on ? CLI_PACKAGE_LEFT_DATA : CLI_PACKAGE_NEW, &group, err);
+        r = cli_package_fill_group(cli, &package, given, past, &group, err);
+    if (r == 0)
+        r = cli_package_check(cli, &package, past, before, given, group, err);
     if (r == 0 && goes_on)
         r = cli_package_add_others(cli, left, group, &has_others, err);
     if (r != 0)

@@ -13,9 +13,10 @@
 #include "cli/cli_parts.h"
 #include "cli/packages/cli_packages.h"
 
+#define SLACK 0.0005 // amounts have three decimals
+
 enum { ASK_MS = 5000 }; // for each download
 
-typedef Mesos__V1__Master__Response__GetAgents__Agent agent_message;
 typedef void look_fn(struct cli *cli, const struct json_tree *app, void *ctx);
 
 // Visits the apps that the package `id` defines.
@@ -48,41 +49,152 @@ static bool needs_own_hosts(const struct json_tree *app)
     return false;
 }
 
+bool cli_package_knows_master(const struct cli *cli)
+{
+    return !cli_has_flag(cli, "service") || !text_is_equal(cli->master_source, "the default");
+}
+
+package_agent **cli_package_agents(struct cli *cli)
+{
+    package_agent **agents;
+    size_t count;
+    struct error ignored;
+    if (!cli_package_knows_master(cli) || cli_master_agents(cli, &agents, &count, &ignored) != 0)
+        return NULL;
+    return agents;
+}
+
+bool cli_package_takes_tasks(const package_agent *agent)
+{
+    return agent->active && !agent->deactivated;
+}
+
+int64_t cli_package_least_count(const struct json_tree *app)
+{
+    const struct json_tree *rules = json_tree_get(app, "autoscale");
+    if (rules->type == JSON_TREE_OBJECT)
+        return json_tree_has(rules, "minInstances") ? json_tree_integer(rules, "minInstances") : 1;
+    return json_tree_has(app, "instances") ? json_tree_integer(app, "instances") : 1;
+}
+
+static bool is_large_enough(const struct json_tree *app, const package_agent *agent)
+{
+    return cli_agent_total(agent, "cpus") + SLACK >= json_tree_number(app, "cpus") &&
+           cli_agent_total(agent, "mem") + SLACK >= json_tree_number(app, "mem") &&
+           cli_agent_total(agent, "disk") + SLACK >= disk_of(app);
+}
+
+static bool offers_port(const package_agent *agent, uint64_t port)
+{
+    for (size_t i = 0; i < agent->n_total_resources; i++) {
+        const Mesos__V1__Resource *one = agent->total_resources[i];
+        if (one->ranges == NULL || strcmp(one->name, "ports") != 0)
+            continue;
+        for (size_t n = 0; n < one->ranges->n_range; n++)
+            if (one->ranges->range[n]->begin <= port && port <= one->ranges->range[n]->end)
+                return true;
+    }
+    return false;
+}
+
+// Returns a fixed port of the app that the agent does not offer, or 0. A NULL agent offers none.
+static int64_t find_lacking_port(const struct json_tree *app, const package_agent *agent)
+{
+    if (!json_tree_is_true(app, "requirePorts"))
+        return 0;
+    JSON_TREE_FOREACH (json_tree_get(app, "portDefinitions"), one) {
+        int64_t port = json_tree_integer(one, "port");
+        if (port > 0 && (agent == NULL || !offers_port(agent, (uint64_t)port)))
+            return port;
+    }
+    return 0;
+}
+
+bool cli_package_fits(const struct json_tree *app, const package_agent *agent)
+{
+    return cli_package_takes_tasks(agent) && is_large_enough(app, agent) &&
+           find_lacking_port(app, agent) == 0;
+}
+
+struct census {
+    package_agent **agents;
+    double cpus, mem; // that the apps need together
+    bool has_warned;
+};
+
+// Returns what the cluster lacks for `count` instances of the app, or NULL.
+static const char *find_lack(struct cli *cli, const struct json_tree *app, int64_t count,
+                             package_agent **agents)
+{
+    struct map large = MAP_INIT, fitting = MAP_INIT; // by their hosts
+    int64_t port = 0;
+    for (package_agent **at = agents; *at != NULL; at++) {
+        if (!cli_package_takes_tasks(*at) || !is_large_enough(app, *at))
+            continue;
+        map_put(&large, (*at)->agent_info->hostname, *at);
+        if (cli_package_fits(app, *at))
+            map_put(&fitting, (*at)->agent_info->hostname, *at);
+        else
+            port = find_lacking_port(app, *at);
+    }
+    size_t large_count = large.count, fitting_count = fitting.count;
+    size_t wanted = needs_own_hosts(app) || find_lacking_port(app, NULL) != 0 ? (size_t)count : 1;
+    map_free(&large);
+    map_free(&fitting);
+    if (large_count == 0)
+        return arena_printf(cli->arena,
+                            "an agent with %.12g CPUs, %.12g MB of memory and %.12g MB of disk, "
+                            "and there is none",
+                            json_tree_number(app, "cpus"), json_tree_number(app, "mem"),
+                            disk_of(app));
+    if (large_count < wanted)
+        return arena_printf(cli->arena,
+                            "%zu machines, one for each instance, and the cluster has %zu of that "
+                            "size",
+                            wanted, large_count);
+    if (fitting_count < wanted)
+        return arena_printf(
+            cli->arena,
+            "the port %lld on %zu machine%s, and the agents offer it on %zu. Choose "
+            "another port, or add it to their --resources",
+            (long long)port, wanted, wanted == 1 ? "" : "s", fitting_count);
+    return NULL;
+}
+
 static void look_at_size(struct cli *cli, const struct json_tree *app, void *ctx)
 {
-    const double slack = 0.0005; // amounts have three decimals
-    const char *id = cli_clean(cli->arena, json_tree_text(app, "id"));
-    double cpus = json_tree_number(app, "cpus"), mem = json_tree_number(app, "mem"),
-           disk = disk_of(app);
-    int64_t count = json_tree_has(app, "instances") ? json_tree_integer(app, "instances") : 1;
-    struct map hosts = MAP_INIT;
-    for (agent_message **at = ctx; *at != NULL; at++)
-        if ((*at)->active && cli_agent_total(*at, "cpus") + slack >= cpus &&
-            cli_agent_total(*at, "mem") + slack >= mem &&
-            cli_agent_total(*at, "disk") + slack >= disk)
-            map_put(&hosts, (*at)->agent_info->hostname, *at);
-    if (count > 0 && hosts.count == 0)
-        fprintf(stderr,
-                "Warning: %s needs an agent with %.12g CPUs, %.12g MB of memory and %.12g MB of "
-                "disk, and there is none\n",
-                id, cpus, mem, disk);
-    else if (needs_own_hosts(app) && count > (int64_t)hosts.count)
-        fprintf(stderr,
-                "Warning: %s needs %lld machines, one for each instance, and the cluster has %zu "
-                "of that size\n",
-                id, (long long)count, hosts.count);
-    map_free(&hosts);
+    struct census *census = ctx;
+    int64_t count = cli_package_least_count(app);
+    if (count <= 0)
+        return;
+    census->cpus += (double)count * json_tree_number(app, "cpus");
+    census->mem += (double)count * json_tree_number(app, "mem");
+    const char *lack = find_lack(cli, app, count, census->agents);
+    if (lack == NULL)
+        return;
+    fprintf(stderr, "Warning: %s needs %s\n", cli_clean(cli->arena, json_tree_text(app, "id")),
+            lack);
+    census->has_warned = true;
 }
 
 void cli_package_warn_of_agents(struct cli *cli, const struct json_tree *group)
 {
-    agent_message **agents;
-    size_t count;
-    struct error ignored;
-    // With --service, nobody may have told us where the master is.
-    if (cli_flag_value(cli, "service") == NULL &&
-        cli_master_agents(cli, &agents, &count, &ignored) == 0)
-        walk(cli, group, json_tree_text(group, "id"), look_at_size, agents);
+    struct census census = {.agents = cli_package_agents(cli)};
+    double cpus = 0, mem = 0;
+    if (census.agents == NULL)
+        return;
+    walk(cli, group, json_tree_text(group, "id"), look_at_size, &census);
+    for (package_agent **at = census.agents; *at != NULL; at++) {
+        if (!cli_package_takes_tasks(*at))
+            continue;
+        cpus += cli_agent_total(*at, "cpus");
+        mem += cli_agent_total(*at, "mem");
+    }
+    if (!census.has_warned && (census.cpus > cpus + SLACK || census.mem > mem + SLACK))
+        fprintf(stderr,
+                "Warning: the apps need %.12g CPUs and %.12g MB of memory together, and the agents "
+                "have %.12g and %.12g\n",
+                census.cpus, census.mem, cpus, mem);
 }
 
 // ---- downloads ----

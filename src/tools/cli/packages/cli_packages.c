@@ -357,6 +357,10 @@ int cli_package_put_notes(struct cli *cli, const struct package *package,
      CLI_FILE}
 #define SET {0, "set", "OPTION=VALUE", "Set an option. You can repeat this flag.", NULL, CLI_TEXTS}
 #define DRY_RUN {0, "dry-run", NULL, "Show the group and the steps, and change nothing.", NULL, 0}
+#define IGNORE_CHECKS                                                                              \
+    {0,    "ignore-checks",                                                                        \
+     NULL, "Only warn if the package's checks fail, and do not look for programs on the agents.",  \
+     NULL, 0}
 #define NO_WAIT {0, "no-wait", NULL, "Do not wait until the apps are running.", NULL, 0}
 
 const struct cli_command cli_package_commands[] = {
@@ -383,7 +387,7 @@ const struct cli_command cli_package_commands[] = {
              "stops only the waiting. Run the same command again to resume waiting. If `uninstall` "
              "left apps and data in the same group, the installation reuses them.",
      .words = {ONE("PACKAGE", CLI_TEXT)},
-     .flags = {AT_SERVICE, CATALOGUE, SET, DRY_RUN, NO_WAIT},
+     .flags = {AT_SERVICE, CATALOGUE, SET, DRY_RUN, NO_WAIT, IGNORE_CHECKS},
      .examples = {{"package install zookeeper", "with its defaults"},
                   {"package install zookeeper --set servers=3 --set id=/kafka/zookeeper",
                    "three servers, in a custom group"},
@@ -395,7 +399,7 @@ const struct cli_command cli_package_commands[] = {
      .help = "Options that you set earlier keep their values. Apps that the change does not affect "
              "keep running. PACKAGE is the package's name or its group.",
      .words = {ONE("PACKAGE", CLI_TEXT)},
-     .flags = {AT_SERVICE, CATALOGUE, SET, FORCE, DRY_RUN, NO_WAIT},
+     .flags = {AT_SERVICE, CATALOGUE, SET, FORCE, DRY_RUN, NO_WAIT, IGNORE_CHECKS},
      .examples = {{"package update spark --set mem=2048", "change one option"},
                   {"package update /kafka/zookeeper",
                    "update to the catalogue's current definition"}},
@@ -426,7 +430,9 @@ const struct cli_command cli_package_commands[] = {
      .run = cli_package_get},
     {.name = "package uninstall",
      .summary = "Stop a package and remove its apps.",
-     .help = "Apps with persistent volumes are scaled to 0 and kept, so no data is lost. "
+     .help = "Each app ends before those that it depends on. The command shows which tasks still "
+             "run, and their last lines. Apps with persistent volumes are scaled to 0 and kept, so "
+             "no data is lost. "
              "--with-data removes them too. Frameworks that the apps registered are torn down, "
              "with their tasks. PACKAGE is the package's name or its group.",
      .words = {ONE("PACKAGE", CLI_TEXT)},

@@ -64,7 +64,33 @@ int cli_package_check_idle(struct cli *cli, const struct json_tree *installed, s
 struct json_tree *cli_package_relabel(struct cli *cli, const struct json_tree *installed,
                                       const struct json_tree *app);
 
-// ---- warnings on standard error (cli_package_needs.c) ----
+// Waits until apps and pods have ended, and shows the progress (cli_package_endings.c). `endings`
+// is a list of {"id", "deployment", "grace"}. A pod needs no deployment, and "grace" is optional.
+int cli_package_wait_for_ends(struct cli *cli, const struct json_tree *endings, struct error *err);
+
+// ---- checks before a change (cli_package_checks.c, cli_package_probe.c) ----
+
+// Applies the package's checks.json, and prints what it finds. `before` has the earlier options, or
+// is NULL.
+int cli_package_check(struct cli *cli, const struct package *package, enum cli_package_past past,
+                      const struct json_tree *before, const struct json_tree *given,
+                      const struct json_tree *group, struct error *err);
+// Looks for the programs on the agents, and warns of those that are missing. Returns the id of an
+// app that no agent can run for that reason, or NULL.
+const char *cli_package_probe(struct cli *cli, const struct json_tree *programs,
+                              const struct json_tree *group);
+
+// ---- what the cluster lacks (cli_package_needs.c); warnings go to standard error ----
+
+typedef Mesos__V1__Master__Response__GetAgents__Agent package_agent;
+
+// With --service, nobody may have told us where the master is.
+bool cli_package_knows_master(const struct cli *cli);
+package_agent **cli_package_agents(struct cli *cli); // NULL-terminated; NULL if they are unknown
+bool cli_package_takes_tasks(const package_agent *agent);
+// Returns true if the agent takes tasks, is large enough for the app, and offers its fixed ports.
+bool cli_package_fits(const struct json_tree *app, const package_agent *agent);
+int64_t cli_package_least_count(const struct json_tree *app); // of instances that it must have
 
 void cli_package_warn_of_agents(struct cli *cli, const struct json_tree *group);
 void cli_package_warn_of_downloads(struct cli *cli, const struct json_tree *group);

@@ -63,5 +63,22 @@ int package_make_group(struct arena *arena, const struct package *package,
 int package_make_notes(struct arena *arena, const struct package *package,
                        const struct json_tree *given, const char **ret_notes, struct error *err);
 
+// ---- checks.json (package_checks.c) ----
+
+// Reads the package's checks, with the options filled in. Without that file they are empty.
+int package_make_checks(struct arena *arena, const struct package *package,
+                        const struct json_tree *given, struct json_tree **ret_checks,
+                        struct error *err);
+// Returns a list of {"text", "options"}: what is wrong, and the names of the options that cause it.
+// `agents` is an object of host names and their IP addresses.
+struct json_tree *package_find_faults(struct arena *arena, const struct package *package,
+                                      const struct json_tree *checks, const struct json_tree *given,
+                                      const struct json_tree *agents);
+// Returns true if a version such as "1.34.3" lies between the check's "from" and "to".
+bool package_supports(const struct json_tree *check, const char *version);
+// Returns an option's value: the given one, or else its default.
+const struct json_tree *package_value(const struct json_tree *given,
+                                      const struct json_tree *option);
+
 // Returns the key of `names` that is most similar to `word`, or NULL if none is close.
 const char *package_find_like(const struct json_tree *names, const char *word);

@@ -263,6 +263,15 @@ static int fill(struct filling *f, const struct json_tree *json, struct json_tre
     return 0;
 }
 
+int package_fill(struct arena *arena, const struct package *package, const struct json_tree *given,
+                 const char *file, const struct json_tree *json, struct json_tree **ret_json,
+                 struct error *err)
+{
+    struct filling f = {
+        .arena = arena, .package = package, .given = given, .file = file, .err = err};
+    return fill(&f, json, ret_json);
+}
+
 // "/one/two" of small letters, digits, hyphens and dots.
 static bool is_group_id(const struct json_tree *id)
 {

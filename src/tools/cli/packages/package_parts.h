@@ -6,6 +6,12 @@
 
 #include "cli/packages/package.h"
 
+// Replaces each ${...} in `json`, which is that of `file`. *ret_json is NULL if a "when" removes
+// it.
+int package_fill(struct arena *arena, const struct package *package, const struct json_tree *given,
+                 const char *file, const struct json_tree *json, struct json_tree **ret_json,
+                 struct error *err);
+
 // Reads a file of the package `name` into the arena. Returns -ENOENT if it does not exist.
 int package_read_file(struct arena *arena, const char *name, const char *folder, const char *file,
                       const char **ret_text, struct error *err);
@@ -19,9 +25,6 @@ int package_check_value(const struct json_tree *option, const struct json_tree *
 int package_check_given(const struct package *package, const struct json_tree *given,
                         struct error *err);
 
-// Returns an option's value: the given one, or else its default.
-const struct json_tree *package_value(const struct json_tree *given,
-                                      const struct json_tree *option);
 double package_number(const struct json_tree *value); // 0 if it is no number
 // Null, false, 0, an empty text and an empty list are off.
 bool package_is_on(const struct json_tree *value);
