@@ -101,7 +101,8 @@ static int wait_for_all(struct cli *cli, const char *id, const struct json_tree 
 }
 
 // Copies the newest options to all apps, since earlier releases read them from any one. A sick
-// package is skipped, because that deployment would not end.
+// package is skipped, because that deployment would not end. So is an autoscaled app: a deployment
+// holds its number, and waits for instances that drain or find no room.
 static int spread_options(struct cli *cli, const struct json_tree *installed, struct error *err)
 {
     struct json_tree *json, *answer = NULL,
@@ -114,6 +115,7 @@ static int spread_options(struct cli *cli, const struct json_tree *installed, st
         return r;
     JSON_TREE_FOREACH (json_tree_get(json, "apps"), app)
         if (cli_package_has(installed, json_tree_text(app, "id")) &&
+            !json_tree_has(app, "autoscale") &&
             strcmp(cli_package_label(app, PACKAGE_OPTIONS_LABEL), options) != 0)
             json_tree_add(changes, cli_package_relabel(cli, installed, app));
     // The change itself is done, so a refusal here is no failure.
@@ -234,7 +236,18 @@ static bool mark_restarts(struct cli *cli, const struct update *u, const struct 
     return is_marked;
 }
 
-// Lists what `held` leaves out: the autoscale rules, and the new options if `needs_labels`.
+static bool has_steady_app(struct cli *cli, const struct update *u)
+{
+    JSON_TREE_FOREACH (u->apps, app) {
+        const struct json_tree *final = find_own(cli, u, u->group, app);
+        if (final != NULL && !json_tree_has(final, "autoscale"))
+            return true;
+    }
+    return false;
+}
+
+// Lists what `held` leaves out: the autoscale rules, and the new options if `needs_labels`. An
+// autoscaled app gets no labels if another app can hold them. Its unchanged rules start nothing.
 static struct json_tree *list_rest(struct cli *cli, const struct update *u,
                                    const struct json_tree *held, bool needs_labels)
 {
@@ -246,20 +259,43 @@ static struct json_tree *list_rest(struct cli *cli, const struct update *u,
             continue;
         const struct json_tree *rules = json_tree_get(final, "autoscale");
         bool needs_rules = !json_tree_is_equal(rules, json_tree_get(sent, "autoscale"));
-        if (!needs_rules && !needs_labels)
+        bool gets_labels =
+            needs_labels && (rules->type != JSON_TREE_OBJECT || !has_steady_app(cli, u));
+        if (!needs_rules && !gets_labels)
             continue;
         struct json_tree *change = new_change(cli, sent);
         json_tree_set(change, "id", cli_text_tree(cli, json_tree_text(app, "id")));
-        if (needs_labels)
+        if (gets_labels)
             set_labels(cli, change, cli_json_text(cli, u->given), next_revision(cli, u->installed));
-        if (needs_rules) {
+        if (needs_rules)
             json_tree_set(change, "autoscale", json_tree_copy(cli->arena, rules));
-            json_tree_set(change, "instances",
-                          json_tree_copy(cli->arena, json_tree_get(final, "instances")));
-        }
+        const struct json_tree *count = json_tree_get(final, "instances");
+        if (needs_rules && !json_tree_is_equal(count, json_tree_get(app, "instances")))
+            json_tree_set(change, "instances", json_tree_copy(cli->arena, count)); // a new bound
         json_tree_add(changes, change);
     }
     return changes;
+}
+
+// Autoscaling may have changed a number meanwhile, and the old one would undo that.
+static int refresh_numbers(struct cli *cli, const struct update *u, struct json_tree *held,
+                           struct error *err)
+{
+    JSON_TREE_FOREACH (u->apps, app) {
+        struct json_tree *own = find_own(cli, u, held, app), *json;
+        if (own == NULL || !json_tree_has(app, "autoscale"))
+            continue;
+        if (!json_tree_is_equal(json_tree_get(own, "autoscale"), json_tree_get(app, "autoscale")))
+            continue; // the service keeps the number, within the new bounds
+        const char *target = cli_app_path(cli, "/v2/apps", json_tree_text(app, "id"), "");
+        int r = cli_app_ask(cli, "GET", target, NULL, &json, err);
+        if (r != 0)
+            return r;
+        json_tree_set(
+            own, "instances",
+            json_tree_copy(cli->arena, json_tree_get(json_tree_get(json, "app"), "instances")));
+    }
+    return 0;
 }
 
 // Sends the update, without waiting for anything. Returns the last response.
@@ -282,6 +318,9 @@ static int send_update(struct cli *cli, const struct update *u, struct json_tree
     cli_package_warn_of_agents(cli, u->group);
     if (is_marked)
         cli_package_warn_of_downloads(cli, u->group);
+    r = refresh_numbers(cli, u, held, err);
+    if (r != 0)
+        return r;
     r = cli_app_ask(cli, "PUT", cli_app_path(cli, "/v2/groups", id, cli_package_force(cli, "?")),
                     cli_json_text(cli, held), ret_answer, err);
     // The request above may have locked these apps.
@@ -307,6 +346,9 @@ static int prepare_update(struct cli *cli, struct update *u, struct error *err)
     if (r == 0)
         r = cli_package_fill_group(cli, &u->package, u->given, CLI_PACKAGE_INSTALLED, &u->group,
                                    err);
+    if (r == 0)
+        r = cli_package_check(cli, &u->package, CLI_PACKAGE_INSTALLED,
+                              json_tree_get(u->installed, "options"), u->given, u->group, err);
     if (r == 0)
         r = cli_app_ask(cli, "GET", "/v2/apps", NULL, &json, err);
     if (r != 0)
@@ -389,6 +431,17 @@ static int check_number(const struct json_tree *app, const char *package, uint64
                      json_tree_number(rules, "maxInstances"), package);
 }
 
+static void warn_of_number(struct cli *cli, const char *id, const struct json_tree *app,
+                           uint64_t number)
+{
+    struct json_tree *group = cli_package_new_group(cli, id);
+    struct json_tree *scaled = json_tree_copy(cli->arena, app);
+    json_tree_set(scaled, "instances", json_tree_new_integer(cli->arena, (int64_t)number));
+    json_tree_remove(scaled, "autoscale");
+    json_tree_add(json_tree_find(group, "apps"), scaled);
+    cli_package_warn_of_agents(cli, group);
+}
+
 int cli_package_scale(struct cli *cli, struct error *err)
 {
     struct package package;
@@ -417,9 +470,11 @@ int cli_package_scale(struct cli *cli, struct error *err)
     if (strcmp(json_tree_text(json_tree_get(json, "app"), "scheduler"), "daemon") == 0)
         return error_set(err, CLI_ERROR_FAILED, "%s runs on every agent that has room", id);
     r = check_number(json_tree_get(json, "app"), package.name, number, err);
-    if (r == 0)
-        r = set_number(cli, installed, json_tree_text(scale, "option"), json_tree_get(json, "app"),
-                       number, err);
+    if (r != 0)
+        return r;
+    warn_of_number(cli, group, json_tree_get(json, "app"), number);
+    r = set_number(cli, installed, json_tree_text(scale, "option"), json_tree_get(json, "app"),
+                   number, err);
     if (r == 0)
         cli_done(cli, "id", id, cli_has_flag(cli, "no-wait") ? "scaling" : "scaled",
                  cli_has_flag(cli, "no-wait") ? "%s will have %s instances" : "%s has %s instances",
