@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos package uninstall`.
+// `mesos package uninstall`. The service would stop all apps of a group at once. So the command
+// ends them in rounds, each app before those that it depends on.
 
 #include <errno.h>
 #include <stdio.h>
@@ -10,11 +11,212 @@
 #include "base/text.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
-#include "cli/cli_progress.h"
 #include "cli/cli_story.h"
 #include "cli/packages/cli_packages.h"
 
+// ---- the order ----
+
+// An app or a pod of the installation.
+struct part {
+    const char *id;
+    const struct json_tree *definition;
+    struct json_tree *dependencies; // its own and its groups', as absolute ids
+    bool is_pod, has_data;
+    bool is_due;  // it ends in this round
+    bool is_down; // it has ended in an earlier one
+};
+
+struct parts {
+    struct part *all;
+    size_t count;
+};
+
+static struct json_tree *join_lists(struct cli *cli, const struct json_tree *a,
+                                    const struct json_tree *b)
+{
+    struct json_tree *both = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    JSON_TREE_FOREACH (a, one)
+        json_tree_add(both, json_tree_copy(cli->arena, one));
+    JSON_TREE_FOREACH (b, one)
+        json_tree_add(both, json_tree_copy(cli->arena, one));
+    return both;
+}
+
+// `above` has the dependencies of the groups around this one.
+static void add_parts(struct cli *cli, const struct json_tree *installed,
+                      const struct json_tree *group, const struct json_tree *above,
+                      struct parts *parts)
+{
+    static const char *const lists[] = {"apps", "pods"};
+    const struct json_tree *shared = join_lists(cli, above, json_tree_get(group, "dependencies"));
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
+        JSON_TREE_FOREACH (json_tree_get(group, lists[i]), one) {
+            const struct json_tree *definition = i == 0 ? one : json_tree_get(one, "spec");
+            const char *id = json_tree_text(definition, "id");
+            if (!cli_package_has(installed, id) ||
+                parts->count == json_tree_get(installed, "apps")->count)
+                continue;
+            parts->all[parts->count++] = (struct part){
+                .id = id,
+                .definition = definition,
+                .dependencies = join_lists(cli, shared, json_tree_get(definition, "dependencies")),
+                .is_pod = i == 1,
+                .has_data = cli_app_has_volumes(definition),
+            };
+        }
+    }
+    JSON_TREE_FOREACH (json_tree_get(group, "groups"), below)
+        add_parts(cli, installed, below, shared, parts);
+}
+
+static bool is_in_group(const char *id, const char *group)
+{
+    return text_starts_with(id, group) && id[strlen(group)] == '/';
+}
+
+static bool needs(const struct part *user, const struct part *used)
+{
+    // Others may use a store without saying so.
+    if (used->has_data && used->dependencies->count == 0 && !user->has_data)
+        return true;
+    JSON_TREE_FOREACH (user->dependencies, one) {
+        if (one->text == NULL || is_in_group(user->id, one->text))
+            continue; // the service ignores a dependency on the app's own group
+        if (strcmp(one->text, used->id) == 0 || is_in_group(used->id, one->text))
+            return true;
+    }
+    return false;
+}
+
+// Marks the parts that no remaining one needs. Returns true if others remain after them. The
+// service refuses cycles, so each round has a part.
+static bool begin_round(struct parts *parts)
+{
+    struct part *end = parts->all + parts->count;
+    bool has_due = false, has_later = false;
+    for (struct part *part = parts->all; part < end; part++)
+        part->is_down = part->is_down || part->is_due;
+    for (struct part *part = parts->all; part < end; part++) {
+        part->is_due = !part->is_down;
+        for (const struct part *user = parts->all; user < end; user++)
+            if (user != part && !user->is_down && needs(user, part))
+                part->is_due = false;
+        has_due = has_due || part->is_due;
+        has_later = has_later || (!part->is_due && !part->is_down);
+    }
+    for (struct part *part = parts->all; part < end && !has_due; part++)
+        part->is_due = !part->is_down; // Marathon itself may have let one pass
+    return has_due && has_later;
+}
+
 // ---- apps ----
+
+static struct json_tree *add_ending(struct cli *cli, struct json_tree *endings, const char *id,
+                                    const char *deployment)
+{
+    struct json_tree *one = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
+    json_tree_set(one, "id", cli_text_tree(cli, id));
+    if (deployment != NULL)
+        json_tree_set(one, "deployment", cli_text_tree(cli, deployment));
+    json_tree_add(endings, one);
+    return one;
+}
+
+// Waits for apps that an interrupted command has deleted. They still need the others.
+static int wait_for_deleted(struct cli *cli, const char *group, struct error *err)
+{
+    struct json_tree *deployments, *endings = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    int r = cli_app_ask(cli, "GET", "/v2/deployments", NULL, &deployments, err);
+    if (r != 0)
+        return r;
+    JSON_TREE_FOREACH (deployments, deployment) {
+        JSON_TREE_FOREACH (json_tree_get(deployment, "currentActions"), action) {
+            const char *id = json_tree_text(action, json_tree_has(action, "pod") ? "pod" : "app");
+            if (text_starts_with(json_tree_text(action, "action"), "Stop") &&
+                is_in_group(id, group))
+                add_ending(cli, endings, id, json_tree_text(deployment, "id"));
+        }
+    }
+    return cli_package_wait_for_ends(cli, endings, err);
+}
+
+static bool stays(const struct cli *cli, const struct part *part)
+{
+    return part->has_data && !cli_has_flag(cli, "with-data");
+}
+
+// Asks the service to scale the part to 0 if it stays, and otherwise to delete it. The response for
+// a pod names no deployment.
+static int ask_to_end(struct cli *cli, const struct json_tree *installed, const struct part *part,
+                      const char **ret_deployment, struct error *err)
+{
+    const char *method = stays(cli, part) ? "PUT" : "DELETE";
+    struct json_tree *change, *answer;
+    if (part->is_pod) {
+        change = json_tree_copy(cli->arena, part->definition);
+        cli_pod_set_instances(cli, change, 0);
+        return cli_app_ask(cli, method,
+                           cli_app_path(cli, "/v2/pods", part->id, cli_package_force(cli, "?")),
+                           stays(cli, part) ? cli_json_text(cli, change) : NULL, NULL, err);
+    }
+    const struct json_tree *begun = json_tree_get(part->definition, "deployments")->first;
+    bool is_at_zero = json_tree_integer(part->definition, "instances") == 0;
+    if (stays(cli, part) && is_at_zero && begun != NULL && !cli_has_flag(cli, "force")) {
+        *ret_deployment = json_tree_text(begun, "id"); // of an interrupted command
+        return 0;
+    }
+    // An app that stays has to hold the newest options, for the next installation.
+    change = cli_package_relabel(cli, installed, part->definition);
+    json_tree_set(change, "instances", json_tree_new_integer(cli->arena, 0));
+    const char *query = arena_printf(cli->arena, "?restart=false%s", cli_package_force(cli, "&"));
+    int r = cli_app_ask(cli, method, cli_app_path(cli, "/v2/apps", part->id, query),
+                        stays(cli, part) ? cli_json_text(cli, change) : NULL, &answer, err);
+    if (r == 0)
+        *ret_deployment = json_tree_text(answer, "deploymentId");
+    return r;
+}
+
+static int end_round(struct cli *cli, const struct json_tree *installed, const struct parts *parts,
+                     struct error *err)
+{
+    struct json_tree *endings = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    const struct part *end = parts->all + parts->count;
+    for (const struct part *part = parts->all; part < end; part++) {
+        const char *deployment = NULL;
+        if (!part->is_due)
+            continue;
+        int r = ask_to_end(cli, installed, part, &deployment, err);
+        if (r == CLI_ERROR_NOT_FOUND)
+            continue; // it is gone already
+        if (r != 0)
+            return r;
+        const struct json_tree *grace =
+            json_tree_get(part->definition, "taskKillGracePeriodSeconds");
+        json_tree_set(add_ending(cli, endings, part->id, deployment), "grace",
+                      json_tree_copy(cli->arena, grace));
+    }
+    int r = cli_package_wait_for_ends(cli, endings, err);
+    for (const struct part *part = parts->all; part < end && r == 0; part++)
+        if (part->is_due && stays(cli, part))
+            cli_say(cli, "%s stays, without instances, as it has data", part->id);
+    return r;
+}
+
+static int end_parts(struct cli *cli, const struct json_tree *installed,
+                     const struct json_tree *group, struct error *err)
+{
+    size_t most = json_tree_get(installed, "apps")->count;
+    struct parts parts = {.all = arena_calloc(cli->arena, most, sizeof(*parts.all))};
+    add_parts(cli, installed, group, json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL), &parts);
+    int r = cli_has_flag(cli, "force")
+                ? 0
+                : wait_for_deleted(cli, json_tree_text(installed, "id"), err);
+    for (bool has_more = true; has_more && r == 0;) {
+        has_more = begin_round(&parts);
+        r = end_round(cli, installed, &parts, err);
+    }
+    return r;
+}
 
 static int ask_and_wait(struct cli *cli, const char *method, const char *target, const char *body,
                         struct error *err)
@@ -22,42 +224,6 @@ static int ask_and_wait(struct cli *cli, const char *method, const char *target,
     struct json_tree *json;
     int r = cli_app_ask(cli, method, target, body, &json, err);
     return r == 0 ? cli_app_wait(cli, json_tree_text(json, "deploymentId"), err) : r;
-}
-
-// Takes down one app or pod, if `wants_data` matches whether it has persistent volumes. With
-// volumes it is scaled to 0; without, it is deleted.
-static int take_down(struct cli *cli, const struct json_tree *installed, const char *id,
-                     bool wants_data, struct error *err)
-{
-    struct json_tree *json, *pod;
-    int r = cli_pod_find(cli, id, &pod, err);
-    const char *target = cli_app_path(cli, pod != NULL ? "/v2/pods" : "/v2/apps", id, "");
-    if (r == 0 && pod == NULL)
-        r = cli_app_ask(cli, "GET", target, NULL, &json, err);
-    if (r != 0)
-        return r == CLI_ERROR_NOT_FOUND ? 0 : r; // it is gone already
-    if (cli_app_has_volumes(pod != NULL ? pod : json_tree_get(json, "app")) != wants_data)
-        return 0;
-    cli_progress(cli, "Ending %s", id);
-    const char *method = wants_data ? "PUT" : "DELETE";
-    if (pod != NULL) {
-        cli_pod_set_instances(cli, pod, 0);
-        target = arena_printf(cli->arena, "%s%s", target, cli_package_force(cli, "?"));
-        r = cli_app_ask(cli, method, target, wants_data ? cli_json_text(cli, pod) : NULL, NULL,
-                        err);
-        if (r == 0)
-            r = cli_pod_wait(cli, id, err); // the response for a pod names no deployment
-    } else {
-        // An app that stays has to hold the newest options, for the next installation.
-        struct json_tree *change = cli_package_relabel(cli, installed, json_tree_get(json, "app"));
-        json_tree_set(change, "instances", json_tree_new_integer(cli->arena, 0));
-        target =
-            arena_printf(cli->arena, "%s?restart=false%s", target, cli_package_force(cli, "&"));
-        r = ask_and_wait(cli, method, target, wants_data ? cli_json_text(cli, change) : NULL, err);
-    }
-    if (r == 0 && wants_data)
-        cli_say(cli, "%s stays, without instances, as it has data", id);
-    return r;
 }
 
 // Removes the rest of the installation. The group stays if it has other apps.
@@ -107,8 +273,8 @@ static int tear_down(struct cli *cli, const Mesos__V1__Master__Response__GetFram
 static int end_frameworks(struct cli *cli, const struct json_tree *app, struct error *err)
 {
     const char *name = cli_package_label(app, PACKAGE_FRAMEWORK_LABEL);
-    bool stays = cli_package_label(app, PACKAGE_FRAMEWORK_STATE_LABEL)[0] != '\0' &&
-                 !cli_has_flag(cli, "with-data");
+    bool is_data = cli_package_label(app, PACKAGE_FRAMEWORK_STATE_LABEL)[0] != '\0' &&
+                   !cli_has_flag(cli, "with-data");
     Mesos__V1__Master__Response *response;
     if (name[0] == '\0')
         return 0;
@@ -120,12 +286,12 @@ static int end_frameworks(struct cli *cli, const struct json_tree *app, struct e
         const Mesos__V1__FrameworkInfo *info = one->framework_info;
         if (info->id == NULL || strcmp(info->name, name) != 0)
             continue;
-        if (stays || one->connected)
+        if (is_data || one->connected)
             fprintf(
                 stderr,
                 "Framework %s stays with its tasks, as %s; `mesos framework teardown` ends it\n",
                 cli_clean(cli->arena, info->id->value),
-                stays ? "the next installation resumes it" : "its scheduler is connected");
+                is_data ? "the next installation resumes it" : "its scheduler is connected");
         else
             r = tear_down(cli, all, info->id->value, err);
     }
@@ -167,12 +333,10 @@ int cli_package_uninstall(struct cli *cli, struct error *err)
         return r;
     const char *id = json_tree_text(installed, "id");
     r = cli_confirm(cli, err, is_all ? "End %s and destroy its data?" : "End %s?", id);
+    if (r == 0)
+        r = end_parts(cli, installed, json, err);
     if (r == 0 && is_all)
         r = remove_group(cli, installed, err);
-    for (int wants_data = 0; wants_data < 2 && !is_all; wants_data++)
-        JSON_TREE_FOREACH (json_tree_get(installed, "apps"), app)
-            if (r == 0)
-                r = take_down(cli, installed, app->text, wants_data == 1, err);
     if (r != 0)
         return r;
     if (!is_all)

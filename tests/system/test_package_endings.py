@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: Apache-2.0
+"""mesos package: the order and the progress of an uninstall, and changes beside an autoscaled app."""
+
+import functools
+import http.server
+import pathlib
+import signal
+import threading
+
+import pytest
+
+import cli
+from harness import wait_for
+from test_packages import GROUP, PACKAGE, catalogue, marathon, tasks, write  # noqa: F401 (fixtures)
+
+DESK, STORE = GROUP["apps"]
+
+
+@pytest.mark.parametrize("words, has_data, left", [
+    ([], False, ["/shop/store"]), ([], True, ["/shop/node", "/shop/store"]), (["--with-data"], True, [])])
+def test_dependents_end_first(cluster, master, marathon, catalogue, words, has_data, left):  # noqa: F811
+    folder = pathlib.Path(catalogue)
+    script = "trap 'echo A budget holds me >&2' TERM; touch {0}/up; until test -e {0}/go; do sleep 0.1 & wait; done".format(folder)
+    node = {"id": "node", "cmd": script, "cpus": 0.1, "mem": 32, "taskKillGracePeriodSeconds": 300, "dependencies": ["api"],
+            **({"container": STORE["container"]} if has_data else {})}
+    api = {"id": "api", "cmd": "exec sleep 1000", "cpus": 0.1, "mem": 32, "dependencies": ["store"]}
+    write(catalogue, "shop", PACKAGE, {"apps": [api, node, STORE]})
+    mesos = cli.Cli(cluster, master)
+    mesos(["package", "install", "shop", "--catalogue=" + catalogue])
+    wait_for((folder / "up").exists, what="the node")
+    servers = tasks(marathon, "shop/api") | tasks(marathon, "shop/store")
+    host = marathon.tasks("shop/node")[0]["host"]
+    uninstall = ["package", "uninstall", "shop", "--yes", *words]
+
+    mesos.terminal(uninstall).wait("A budget holds me").signal(signal.SIGINT).wait_end()
+    again = mesos.popen(cluster, uninstall)
+    line = again.stderr.readline().decode()
+    assert line.startswith("/shop/node: 1 task is ending") and line.endswith('; on %s: "A budget holds me"\n' % host)
+    assert tasks(marathon, "shop/api") | tasks(marathon, "shop/store") == servers
+    (folder / "go").touch()
+    again.communicate()
+    assert again.returncode == cli.DONE and [app["id"] for app in marathon.get("/v2/apps")["apps"]] == left
+    assert marathon.get("/v2/tasks")["tasks"] == []
+
+
+def test_an_autoscaled_app_is_left_alone(cluster, master, marathon, catalogue):  # noqa: F811
+    """Its second instance finds no room, so no deployment of it could end."""
+    rules = {"path": "/nowhere", "minInstances": 0, "maxInstances": 5}
+    spare = {"id": "spare", "cmd": "exec sleep 1000", "cpus": 0.1, "mem": 32, "constraints": [["hostname", "UNIQUE"]], "autoscale": rules}
+    write(catalogue, "shop", PACKAGE, {"apps": [DESK, spare]})
+    mesos = cli.Cli(cluster, master)
+    where = ["--catalogue=" + catalogue]
+    mesos(["package", "install", "shop", *where])
+
+    def look():
+        app = marathon.get("/v2/apps/shop/spare")["app"]
+        return app["instances"], app["version"], tasks(marathon, "shop/spare")
+
+    def set_number(count):
+        answer = marathon.ask("PUT", "/v2/apps/shop/spare", {"instances": count}).json()
+        marathon.ask("DELETE", "/v2/deployments/%s?force=true" % answer["deploymentId"])
+        return look()
+
+    before = look()
+    mesos(["package", "scale", "shop", "2", *where])
+    assert look() == before
+    before = set_number(2)
+    for words in (["update", "shop", "--set=words=a"], ["update", "shop", "--set=greeting=other"], ["scale", "shop", "1"]):
+        mesos(["package", *words, *where])
+        assert look() == before and before[0] == 2, words
+
+    # The number changes while `update` looks for a download.
+    class Mirror(http.server.SimpleHTTPRequestHandler):
+        def do_HEAD(self):
+            set_number(3)
+            super().do_HEAD()
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(Mirror, directory=catalogue)) as server:
+        threading.Thread(target=server.serve_forever).start()
+        try:
+            url = "http://127.0.0.1:%d/shop/run.sh" % server.server_port
+            write(catalogue, "shop", PACKAGE, {"apps": [{**DESK, "fetch": [{"uri": url}]}, spare]})
+            mesos(["package", "update", "shop", *where])
+        finally:
+            server.shutdown()
+    assert look()[0] == 3
