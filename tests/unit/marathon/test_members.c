@@ -326,6 +326,39 @@ static void test_her_app_keeps_its_user(void **state)
     close_cluster(&w);
 }
 
+static void test_force_gives_her_app_to_another(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "zoe", "POST", "/v2/apps", "{'id':'/g/a','cmd':'x'}", 201, "");
+    const char *first = json_tree_text(w.json, "version");
+    const char *rollback = FORMAT(&w, "{'version':'%s'}", first);
+    const char *const rows[][3] = {
+        {"/v2/apps/g/a?", rollback, "'root'"},
+        {"/v2/groups/g?", rollback, "'root'"},
+        {"/v2/apps?partialUpdate=false&",
+         FORMAT(&w, "[{'id':'/g/a','cmd':'y','version':'%s'}]", first), "'root'"},
+        {"/v2/apps/g/a?partialUpdate=false&",
+         "{'cmd':'y','user':'bob','labels':{'MESOS_MEMBER':'ann'}}", "'bob'"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        world_pass(&w, 30);
+        as(&w, "zoe", "PUT", "/v2/apps/g/a", "{'user':'ann'}", 200, "");
+        as(&w, "ann", "PUT", "/v2/apps/g/a?force=true", "{'cmd':'hers'}", 200, "");
+        world_pass(&w, 30);
+        if (i + 1 == ARRAY_COUNT(rows))
+            set_accounts(&w, "viewer", "ci"); // only the label tells of her now
+        as(&w, "zoe", "PUT", FORMAT(&w, "%sforce=false", rows[i][0]), rows[i][1], 409, "'ann'");
+        as(&w, "zoe", "PUT", FORMAT(&w, "%sforce=true", rows[i][0]), rows[i][1], 200, "");
+        assert_non_null(w.answer.warning);
+        assert_non_null(
+            strstr(w.answer.warning, FORMAT(&w, "'ann', and runs it as %s", rows[i][2])));
+        as(&w, "zoe", "GET", "/v2/apps/g/a", "", 200, "");
+        assert_null(strstr(w.answer.body.data, "MESOS_MEMBER"));
+    }
+    close_cluster(&w);
+}
+
 static void test_her_job_keeps_its_user(void **state)
 {
     struct world w;
@@ -347,6 +380,7 @@ static void test_her_job_keeps_its_user(void **state)
     as(&w, "zoe", "DELETE", "/v1/jobs/j", "", 200, "");
     world_pass(&w, 5);
     as(&w, "zoe", "POST", "/v1/jobs", "{'id':'j','run':{'cmd':'x','user':'www'}}", 201, "");
+    as(&w, "zoe", "PUT", "/v1/jobs/j", "{'run':{'cmd':'x','user':'zoe'}}", 200, "");
     as(&w, "zoe", "PUT", "/v1/jobs/j", "{'run':{'cmd':'x'}}", 200, "");
     close_cluster(&w);
 }
@@ -665,6 +699,7 @@ int main(void)
         cmocka_unit_test(test_nothing_gives_her_more),
         cmocka_unit_test(test_what_an_admin_has_made),
         cmocka_unit_test(test_her_app_keeps_its_user),
+        cmocka_unit_test(test_force_gives_her_app_to_another),
         cmocka_unit_test(test_her_job_keeps_its_user),
         cmocka_unit_test(test_what_she_starts_again_is_hers),
         cmocka_unit_test(test_only_a_change_makes_an_admins_app_hers),

@@ -182,8 +182,7 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
     warn_of_unknown(c, id != NULL ? id : "app", problems.unknown);
     // A member would mend the problems in vain, such as the service's lack of a role.
     if (problems.details != NULL && asker_is_member(c) && asks_for_first_volume(app, container))
-        return asker_refuse(c, "ask for %s",
-                            "a persistent volume, which the service reserves in its own name");
+        return asker_refuse(c, "ask for %s", MEMBER_VOLUME);
     if (rest_refuse(c, &problems))
         return false;
     ret_change->id = ret_change->definition->id;

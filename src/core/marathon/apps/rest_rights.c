@@ -161,20 +161,26 @@ static bool check_lost_id(struct rest_call *c, const struct change *change,
 // Her file usually has no `user` either, and the admin may take the id for unused.
 static bool check_same_user(struct rest_call *c, const struct change *change, const struct app *app)
 {
-    const char *user = app_user(app), *next = definition_user(change->definition);
-    if (asker_is_member(c))
-        return true; // member_check keeps her to her own user
-    if (!member_would_lose(c->marathon, definition_maker(app->current.definition), user, next))
+    Marathon__App *definition = change->definition;
+    const char *user = app_user(app), *next = definition_user(definition);
+    const char *maker = definition_maker(app->current.definition);
+    if (!member_would_lose(c, maker, user, next))
         return true;
-    bool names_user = next != NULL || change->is_copy;
-    if (names_user && rest_is_set(c, "force", false))
+    const char *account = next != NULL ? next : c->marathon->options.user;
+    bool names_user = next != NULL || !change->is_written;
+    if (names_user && rest_is_set(c, "force", false)) {
+        if (maker != NULL && text_is_equal(definition_maker(definition), maker))
+            maker_set(c->arena, &definition->labels, &definition->n_labels, NULL);
+        rest_warn(c, "%s: this change takes it from the member '%s', and runs it as '%s'",
+                  change->id, user, account);
         return true;
+    }
     marathon_answer_error(c->answer, 409,
                           "'%s' belongs to the member '%s'. This definition would replace it, and "
                           "run as '%s'. To change it, put `user: %s` into the definition. To "
                           "give the id to another user, name that `user` and force the change "
                           "(--force, ?force=true)",
-                          change->id, user, next != NULL ? next : c->marathon->options.user, user);
+                          change->id, user, account, user);
     return false;
 }
 

@@ -19,10 +19,13 @@ void maker_set(struct arena *arena, Marathon__TextEntry ***labels, size_t *count
                const char *principal)
 {
     Marathon__TextEntry **all = arena_calloc(arena, *count + 1, sizeof(*all));
-    Marathon__TextEntry *label = WIRE_NEW(arena, Marathon__TextEntry, marathon__text_entry);
+    Marathon__TextEntry *label = NULL;
     size_t kept = 0;
-    label->key = TEXT(MAKER_LABEL);
-    label->value = arena_strdup(arena, principal);
+    if (principal != NULL) {
+        label = WIRE_NEW(arena, Marathon__TextEntry, marathon__text_entry);
+        label->key = TEXT(MAKER_LABEL);
+        label->value = arena_strdup(arena, principal);
+    }
     for (size_t i = 0; i < *count; i++) {
         if (label != NULL && strcmp((*labels)[i]->key, MAKER_LABEL) >= 0)
             all[kept++] = TAKE_PTR(label);

@@ -13,6 +13,6 @@
 // user.
 const char *definition_user(const Marathon__App *definition);
 const char *definition_maker(const Marathon__App *definition); // NULL: no member has made it
-// Sets that label in a copy of the list.
+// Sets that label in a copy of the list. A `principal` of NULL removes it.
 void maker_set(struct arena *arena, Marathon__TextEntry ***labels, size_t *count,
                const char *principal);

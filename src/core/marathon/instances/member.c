@@ -27,12 +27,19 @@ bool app_is_barred(const struct app *app)
            account_is_barred(m, definition_maker(app->current.definition), app_user(app));
 }
 
-bool member_would_lose(const struct marathon *m, const char *maker, const char *user,
+bool member_would_lose(const struct rest_call *c, const char *maker, const char *user,
                        const char *next)
 {
-    if (m->options.roster == NULL || user == NULL || text_is_equal(user, next))
+    const struct roster *roster = c->marathon->options.roster;
+    if (roster == NULL || asker_is_member(c)) // member_check keeps her to her own user
         return false;
-    return maker != NULL || roster_find_member_by_user(m->options.roster, user) != NULL;
+    if (user == NULL || text_is_equal(user, next))
+        return false;
+    if (maker != NULL)
+        return true;
+    if (text_is_equal(roster_find_standing(roster, c->request->login).user, user))
+        return false; // it is the admin's own
+    return roster_find_member_by_user(roster, user) != NULL;
 }
 
 void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***labels,
@@ -110,7 +117,7 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
     if (strcmp(version->spec.role, c->marathon->options.role) != 0)
         return "another role than the service's";
     if (version->spec.volume_count > 0 && !allows_volumes)
-        return "a persistent volume, which the service reserves in its own name";
+        return MEMBER_VOLUME;
     WIRE_FOREACH (app, health_checks, one)
         if (app_health_kind(one) == NULL && one->has_port)
             return "a health check by the service at a 'port' (a 'portIndex' is fine)";

@@ -8,11 +8,13 @@
 #include "marathon/instances/app.h"
 #include "marathon/state/rest.h"
 
+#define MEMBER_VOLUME "a persistent volume, which the service reserves in its own name"
+
 const char *app_user(const struct app *app); // as definition_user
 bool app_is_barred(const struct app *app);   // its maker's account may start no work any more
-// Whether `next` would take work from a member, or from one who was. `maker` and `user` are those
-// of the present definition. All may be NULL.
-bool member_would_lose(const struct marathon *m, const char *maker, const char *user,
+// Whether an admin's definition for the user `next` would take work from a member, or from one who
+// was. `maker` and `user` are those of the present definition. All three may be NULL.
+bool member_would_lose(const struct rest_call *c, const char *maker, const char *user,
                        const char *next);
 
 // These do nothing unless a member asks.

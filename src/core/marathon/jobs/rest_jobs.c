@@ -100,7 +100,7 @@ static bool check_same_user(struct rest_call *c, const struct job *former,
                             const Marathon__Job *definition)
 {
     const char *user = job_user(former), *next = doc_filled(definition->run->user);
-    if (asker_is_member(c) || !member_would_lose(c->marathon, job_maker(former), user, next))
+    if (!member_would_lose(c, job_maker(former), user, next))
         return true;
     marathon_answer_error(
         c->answer, 409,

@@ -513,6 +513,7 @@ static void take_absence(struct run *run, const struct element *now, const struc
     struct cause cause = fate_cause_of_absence(away);
     if (now->state == ELEMENT_RUNNING) {
         struct element *e = take_first_cause(run, away->position, ELEMENT_NODE_FAIL, &cause);
+        // The command and the page know a teardown by these first words.
         set_message(run, e,
                     away->is_torn_down ? "The service lost its framework, as by a teardown"
                                        : "Its agent was away for too long");
