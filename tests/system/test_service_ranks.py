@@ -227,7 +227,8 @@ COMMANDS = [
     ("mesos package install tiny --catalogue={folder} --no-wait", ADMIN),
     ("mesos package list --catalogue={folder}", ANYBODY),  # the others get only the catalogue
     ("mesos package update tiny --catalogue={folder} --set=word=b --force --no-wait", ADMIN),
-    ("mesos package scale tiny 1 --catalogue={folder} --force --no-wait", ADMIN),
+    ("mesos package scale tiny 1 --catalogue={folder} --force", ADMIN),
+    ("mesos package get tiny a stdout", ADMIN),
     ("mesos package uninstall tiny --yes --force", ADMIN),
 ]
 
