@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """mesos package get: which instance a file comes from."""
 
+import json
 import os
 import pathlib
 import signal
@@ -45,3 +46,28 @@ def test_a_file_comes_from_the_best_instance_that_answers(cluster, master):
         assert get() == first["id"]
     finally:
         os.kill(silent.process.pid, signal.SIGCONT)
+
+
+def test_a_task_of_an_earlier_app_with_that_id_is_not_asked(cluster, master, agent):
+    service = Marathon(cluster, master).start()
+    folder = pathlib.Path(cluster.path("catalogue"))
+    mesos = cli.Cli(cluster, master)
+    small = {"cpus": 0.1, "mem": 32}
+    script = "echo stranger >key; touch %s/up; exec sleep 1000" % folder
+    desk = {"id": "desk", "cmd": "echo ${greeting} >key; exec sleep 1000", **small, "cpus": "${desks}"}
+    write(str(folder), "shop", PACKAGE, {"apps": [desk]})
+
+    def change(*words):
+        assert mesos.run(["package", *words, "--no-wait", "--catalogue=%s" % folder]).returncode == cli.DONE
+
+    service.change("PUT", "/v2/apps/shop/desk", {"cmd": script, **small}, 201)
+    wait_for((folder / "up").exists, what="the stranger")
+    # It is replaced by a definition that finds no room, so its task runs on.
+    plan = mesos.run("package install shop --set=desks=1000 --dry-run -o json --catalogue=%s" % folder)
+    assert service.ask("PUT", "/v2/groups/shop?force=true", json.loads(plan.stdout)["group"]).status == 200
+    mesos.fails("package get shop desk key", cli.NOT_FOUND, "/shop/desk has no instance that runs")
+
+    change("update", "shop", "--set=desks=0.1", "--force")
+    wait_for(lambda: not service.get("/v2/deployments"), what="the update")
+    change("update", "shop", "--set=desks=1000", "--force")
+    assert mesos("package get shop desk key").strip() == "hello"  # from an earlier version of the package's app

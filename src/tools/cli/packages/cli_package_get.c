@@ -44,6 +44,20 @@ static int rank_of(const struct app_task *task)
     return (task->is_ready ? 0 : 2) + (task->is_current ? 0 : 1);
 }
 
+// A task may stem from somebody's earlier app of the same id. Its definition then lacks the label,
+// which a member cannot set. Nor can a member make a pod.
+static bool is_of_package(struct cli *cli, const struct app_view *view, const struct app_task *task)
+{
+    struct json_tree *definition;
+    struct error ignored;
+    if (task->is_current || view->is_pod)
+        return true;
+    const char *tail = arena_printf(cli->arena, "/versions/%s", task->version);
+    return cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/apps", view->id, tail), NULL, &definition,
+                       &ignored) == 0 &&
+           cli_package_label(definition, PACKAGE_LABEL)[0] != '\0';
+}
+
 // Asks for the file's size first. That request can have a time limit, and a download cannot.
 static int print_file(struct cli *cli, struct app_places *places, const struct app_task *task,
                       bool *ret_has_begun, struct error *err)
@@ -75,7 +89,7 @@ static int print_from_any(struct cli *cli, struct app_places *places, const stru
         for (size_t i = 0; i < view->task_count; i++) {
             const struct app_task *task = &view->tasks[i];
             bool has_begun = false;
-            if (rank_of(task) != rank)
+            if (rank_of(task) != rank || !is_of_package(cli, view, task))
                 continue;
             r = print_file(cli, places, task, &has_begun, err);
             if (r == 0)
