@@ -11,6 +11,7 @@ import pytest
 
 import cli
 from harness import wait_for
+from marathon_service import Marathon
 from test_packages import GROUP, PACKAGE, catalogue, marathon, tasks, write  # noqa: F401 (fixtures)
 
 DESK, STORE = GROUP["apps"]
@@ -41,6 +42,35 @@ def test_dependents_end_first(cluster, master, marathon, catalogue, words, has_d
     again.communicate()
     assert again.returncode == cli.DONE and [app["id"] for app in marathon.get("/v2/apps")["apps"]] == left
     assert marathon.get("/v2/tasks")["tasks"] == []
+
+
+def test_an_installation_that_hangs_is_not_awaited(cluster, master, marathon, catalogue):  # noqa: F811
+    """The first app to end has data and no instances, like one that an interrupted `uninstall` has left."""
+    node = {**STORE, "id": "node", "instances": 0, "dependencies": ["store"]}
+    write(catalogue, "shop", PACKAGE, {"apps": [node, {**STORE, "cpus": 1000}]})
+    mesos = cli.Cli(cluster, master)
+    assert mesos.run(["package", "install", "shop", "--no-wait", "--catalogue=" + catalogue]).returncode == cli.DONE
+    result = mesos.run("package uninstall shop --yes", timeout=30)
+    assert result.returncode != cli.DONE and b"--force" in result.stderr, result
+    assert mesos.run("package uninstall shop --yes --force", timeout=60).returncode == cli.DONE
+
+
+def test_the_agent_of_a_dependent_is_lost(cluster, catalogue):  # noqa: F811
+    master = cluster.start_master(agent_ping_timeout="2secs", max_agent_ping_timeouts=3)
+    lost = cluster.start_agent(master, hostname="lost")
+    cluster.start_agent(master, hostname="kept")
+    service = Marathon(cluster, master, mesos_role="eng", mesos_authentication_principal="marathon").start()
+    node = {**STORE, "id": "node", "dependencies": ["store"], "constraints": [["hostname", "IS", "lost"]]}
+    write(catalogue, "shop", PACKAGE, {"apps": [node, {**STORE, "constraints": [["hostname", "IS", "kept"]]}]})
+    mesos = cli.Cli(cluster, master)
+    mesos(["package", "install", "shop", "--catalogue=" + catalogue])
+    lost.process.send_signal(signal.SIGSTOP)
+    try:
+        for words in ("", " --with-data"):
+            assert mesos.run("package uninstall shop --yes" + words, timeout=90).returncode == cli.DONE
+            assert tasks(service, "shop/store") == set() if words == "" else service.get("/v2/apps")["apps"] == []
+    finally:
+        lost.process.send_signal(signal.SIGCONT)
 
 
 def test_an_autoscaled_app_is_left_alone(cluster, master, marathon, catalogue):  # noqa: F811

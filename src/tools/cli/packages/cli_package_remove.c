@@ -122,20 +122,38 @@ static struct json_tree *add_ending(struct cli *cli, struct json_tree *endings, 
     return one;
 }
 
-// Waits for apps that an interrupted command has deleted. They still need the others.
-static int wait_for_deleted(struct cli *cli, const char *group, struct error *err)
+// Returns the id of the only app or pod that a deployment changes, or NULL.
+static const char *find_only_id(const struct json_tree *deployment)
+{
+    const struct json_tree *apps = json_tree_get(deployment, "affectedApps");
+    const struct json_tree *pods = json_tree_get(deployment, "affectedPods");
+    return apps->count + pods->count == 1 ? (apps->count == 1 ? apps : pods)->first->text : NULL;
+}
+
+static bool is_ending(const struct parts *parts, const struct json_tree *deployment, const char *id)
+{
+    for (const struct part *part = parts->all; part < parts->all + parts->count; part++)
+        if (!part->is_pod && strcmp(part->id, id) == 0)
+            return json_tree_integer(part->definition, "instances") == 0;
+    JSON_TREE_FOREACH (json_tree_get(deployment, "currentActions"), action)
+        if (text_starts_with(json_tree_text(action, "action"), "Stop"))
+            return true;
+    return false;
+}
+
+// Waits for apps that an interrupted command has deleted or scaled to 0. They still need the
+// others. A deployment of several apps is not that command's, and may never end.
+static int wait_for_begun(struct cli *cli, const char *group, const struct parts *parts,
+                          struct error *err)
 {
     struct json_tree *deployments, *endings = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     int r = cli_app_ask(cli, "GET", "/v2/deployments", NULL, &deployments, err);
     if (r != 0)
         return r;
     JSON_TREE_FOREACH (deployments, deployment) {
-        JSON_TREE_FOREACH (json_tree_get(deployment, "currentActions"), action) {
-            const char *id = json_tree_text(action, json_tree_has(action, "pod") ? "pod" : "app");
-            if (text_starts_with(json_tree_text(action, "action"), "Stop") &&
-                is_in_group(id, group))
-                add_ending(cli, endings, id, json_tree_text(deployment, "id"));
-        }
+        const char *id = find_only_id(deployment);
+        if (id != NULL && is_in_group(id, group) && is_ending(parts, deployment, id))
+            add_ending(cli, endings, id, json_tree_text(deployment, "id"));
     }
     return cli_package_wait_for_ends(cli, endings, err);
 }
@@ -158,12 +176,6 @@ static int ask_to_end(struct cli *cli, const struct json_tree *installed, const 
         return cli_app_ask(cli, method,
                            cli_app_path(cli, "/v2/pods", part->id, cli_package_force(cli, "?")),
                            stays(cli, part) ? cli_json_text(cli, change) : NULL, NULL, err);
-    }
-    const struct json_tree *begun = json_tree_get(part->definition, "deployments")->first;
-    bool is_at_zero = json_tree_integer(part->definition, "instances") == 0;
-    if (stays(cli, part) && is_at_zero && begun != NULL && !cli_has_flag(cli, "force")) {
-        *ret_deployment = json_tree_text(begun, "id"); // of an interrupted command
-        return 0;
     }
     // An app that stays has to hold the newest options, for the next installation.
     change = cli_package_relabel(cli, installed, part->definition);
@@ -210,7 +222,7 @@ static int end_parts(struct cli *cli, const struct json_tree *installed,
     add_parts(cli, installed, group, json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL), &parts);
     int r = cli_has_flag(cli, "force")
                 ? 0
-                : wait_for_deleted(cli, json_tree_text(installed, "id"), err);
+                : wait_for_begun(cli, json_tree_text(installed, "id"), &parts, err);
     for (bool has_more = true; has_more && r == 0;) {
         has_more = begin_round(&parts);
         r = end_round(cli, installed, &parts, err);
