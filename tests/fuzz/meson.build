@@ -41,6 +41,7 @@ fuzz_targets = {
   'mesos_files': [agentd_dep],
   'operations': [model_dep],
   'package': [package_dep],
+  'package_files': [package_dep],
   'patterns': [allocator_dep],
   'recordio_feed': [wire_dep],
   'room': [marathon_dep],
