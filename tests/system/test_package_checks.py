@@ -63,11 +63,11 @@ def apps_of(service):
     ("service_cidr=10.96.1.0/16", "does not start its range: write 10.96.0.0/16"),
     ("pod_cidr=10.0.0.0/8", "The options 'pod_cidr' (10.0.0.0/8) and 'service_cidr' (10.96.0.0/16) overlap"),
     ("service_cidr=10.244.255.0/24", "overlap"),
-    ("version=1.4.0", "Option 'version': the package supports 1.32 to 1.35, and not 1.4.0"),
-    ("version=1.36.0-rc.1", "and not 1.36.0-rc.1"),
+    ("version=1.4.0", "Warning: Option 'version': the package supports 1.32 to 1.35, and not 1.4.0"),
+    ("version=1.36.0-rc.1", "Warning: Option 'version': the package supports 1.32 to 1.35, and not 1.36.0-rc.1"),
     ("version=v1.34.3", "'v1.34.3' is no version"),
     ("version=1.34", "'1.34' is no version"),
-    ("etcd_version=2.3.8", "Option 'etcd_version'"),
+    ("etcd_version=2.3.8", "Warning: Option 'etcd_version'"),
     ("placement=daemon spare_nodes=2", "The options 'placement' and 'spare_nodes' exclude each other"),
 ])
 def test_the_options_of_kubernetes(cluster, options, text):
@@ -78,8 +78,10 @@ def test_the_options_of_kubernetes(cluster, options, text):
         result = mesos.run(words)
         assert result.returncode == cli.DONE and b"Warning" not in result.stderr, result.stderr
         return
-    assert "--ignore-checks" in mesos.fails(words, cli.USAGE, text)
-    result = mesos.run([*words, "--ignore-checks"])
+    if not text.startswith("Warning"):
+        assert "--ignore-checks" in mesos.fails(words, cli.USAGE, text)
+        words.append("--ignore-checks")
+    result = mesos.run(words)
     assert result.returncode == cli.DONE and text in result.stderr.decode()
 
 
@@ -137,11 +139,11 @@ def test_a_missing_program(cluster, master):
     cluster.start_agent(master, hostname="bare")
     said = net.run("install", status=cli.FAILED)
     assert "the agent bare has no saw\n  Buy one.\n" in said and "No agent has the programs for one" in said and "drill" not in said
-    assert "has saw 2.8.0 (the package supports 2.9 to 2.10)" in net.run("install", "--set=tools=" + old, status=cli.FAILED)
     assert "saw" not in net.run("install", "--dry-run")
     assert apps_of(service) == []
 
-    assert "Warning" not in net.run("install", "--set=tools=" + good)
+    assert "has saw 2.8.0 (the package supports 2.9 to 2.10)" in net.run("install", "--set=tools=" + old)
+    assert "Warning" not in net.run("update", "--set=tools=" + good)
     net.run("update", "--set=tools=/nowhere", status=cli.FAILED)
     assert "has no saw" in net.run("update", "--set=tools=/nowhere", "--no-wait")
     wait_for(lambda: not service.get("/v2/deployments"), what="the update")
@@ -167,3 +169,16 @@ def test_a_probe_that_cannot_run(cluster, master):
     service.change("PUT", "/v2/apps/net-probe", {"cmd": "true", "instances": 0}, 201)
     assert "Another app has the id /net-probe" in net.run("update", "--set=tools=/nowhere")
     assert service.get("/v2/apps/net-probe")["app"]["cmd"] == "true"
+
+
+def test_a_probe_without_a_master(cluster, master, agent):
+    service = Marathon(cluster, master).start()
+    net = Net(cluster, "127.0.0.1:%d" % find_port(), PROGRAMS)
+    assert "programs were not checked. The master is not known" in net.run("install", "--service=" + service.address)
+
+
+def test_a_folder_is_no_shell_code(cluster, master, agent):
+    Marathon(cluster, master).start()
+    net = Net(cluster, master, PROGRAMS)
+    folder = net.put_saw("$(exit) `exit` '; exit; ' \"*\n", "2.8.0")
+    assert "has saw 2.8.0" in net.run("install", "--set=tools=" + folder)

@@ -61,7 +61,8 @@ static bool tell_faults(struct cli *cli, const struct package *package,
         package_find_faults(cli->arena, package, checks, given, agents);
     bool is_refused = false;
     JSON_TREE_FOREACH (faults, fault) {
-        bool stops = !cli_has_flag(cli, "ignore-checks") && is_new(package, fault, before, given);
+        bool stops = !cli_has_flag(cli, "ignore-checks") && !json_tree_is_true(fault, "mayWork") &&
+                     is_new(package, fault, before, given);
         fprintf(stderr, "%s%s\n",
                 stops ? "" : "Warning: ", cli_clean(cli->arena, json_tree_text(fault, "text")));
         is_refused = is_refused || stops;

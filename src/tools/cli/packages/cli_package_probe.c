@@ -115,8 +115,11 @@ static int start(struct cli *cli, const struct probe *p, struct error *err)
         return r;
     if (r == 0 && cli_package_label(json_tree_get(json, "app"), PROBE_LABEL)[0] == '\0')
         return error_set(err, CLI_ERROR_FAILED, "Another app has the id %s", p->id);
+    // `force` is also for a probe that is deleted, and still ends.
     const char *target = cli_app_path(cli, "/v2/apps", p->id, "?force=true&partialUpdate=false");
-    return cli_app_ask(cli, "PUT", target, make_app(cli, p), NULL, err);
+    r = cli_app_ask(cli, "PUT", target, make_app(cli, p), NULL, err);
+    return r == CLI_ERROR_UNREACHABLE ? cli_wrap(err, r, "If the app %s exists, delete it", p->id)
+                                      : r;
 }
 
 // ---- its answers ----
@@ -204,7 +207,7 @@ static const char *find_version(struct cli *cli, const char *line)
 
 // Returns what an answer lacks for one check, or NULL. A version that is unknown passes.
 static const char *find_lack(struct cli *cli, const struct probe *p, const struct json_tree *wanted,
-                             const char *answer)
+                             const char *answer, bool minds_versions)
 {
     AUTO_BUF struct buf out = BUF_INIT;
     JSON_TREE_FOREACH (p->programs, check) {
@@ -217,7 +220,7 @@ static const char *find_lack(struct cli *cli, const struct probe *p, const struc
                 continue;
             if (line[0] == '-')
                 buf_printf(&out, "%sno %s", between, name->text);
-            else if (version != NULL && !package_supports(check, version))
+            else if (minds_versions && version != NULL && !package_supports(check, version))
                 buf_printf(&out, "%s%s %s (the package supports %s to %s)", between, name->text,
                            version, json_tree_text(check, "from"), json_tree_text(check, "to"));
         }
@@ -244,7 +247,7 @@ static void tell_lacks(struct cli *cli, const struct probe *p, const struct json
         const char *host = (*at)->agent_info->hostname, *answer = map_get(&p->answers, host);
         if (answer == NULL || map_has(&told, host) || !concerns(p, check, NULL, *at))
             continue;
-        const char *lack = find_lack(cli, p, check, answer);
+        const char *lack = find_lack(cli, p, check, answer, true);
         if (lack == NULL)
             continue;
         map_put(&told, host, *at);
@@ -259,7 +262,7 @@ static void tell_lacks(struct cli *cli, const struct probe *p, const struct json
     map_free(&told);
 }
 
-// Returns true if there are agents for the app, and each one is known to lack something.
+// Returns true if there are agents for the app, and each one is known to lack a program.
 static bool is_homeless(struct cli *cli, const struct probe *p, const struct json_tree *app)
 {
     bool has_agent = false;
@@ -271,7 +274,7 @@ static bool is_homeless(struct cli *cli, const struct probe *p, const struct jso
         if (answer == NULL)
             return false;
         JSON_TREE_FOREACH (p->programs, check)
-            if (concerns(p, check, app, *at) && find_lack(cli, p, check, answer) != NULL)
+            if (concerns(p, check, app, *at) && find_lack(cli, p, check, answer, false) != NULL)
                 lacks = true;
         if (!lacks)
             return false;
@@ -305,6 +308,10 @@ const char *cli_package_probe(struct cli *cli, const struct json_tree *programs,
     struct error err;
     const char *homeless = NULL;
     size_t hosts = p.agents != NULL ? count_hosts(p.agents) : 0;
+    if (programs->count > 0 && p.agents == NULL)
+        fputs("Warning: the agents' programs were not checked. The master is not known, or does "
+              "not answer\n",
+              stderr);
     if (hosts == 0)
         return NULL;
     p.host_count = hosts < HOSTS_MAX ? hosts : HOSTS_MAX;

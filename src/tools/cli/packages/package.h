@@ -70,7 +70,7 @@ int package_make_checks(struct arena *arena, const struct package *package,
                         const struct json_tree *given, struct json_tree **ret_checks,
                         struct error *err);
 // Returns a list of {"text", "options"}: what is wrong, and the names of the options that cause it.
-// `agents` is an object of host names and their IP addresses.
+// An unsupported version also has "mayWork". `agents` is an object of host names and IP addresses.
 struct json_tree *package_find_faults(struct arena *arena, const struct package *package,
                                       const struct json_tree *checks, const struct json_tree *given,
                                       const struct json_tree *agents);

@@ -167,8 +167,8 @@ struct search {
 };
 
 // `other` may be NULL.
-static void add_fault(const struct search *s, const char *option, const char *other,
-                      const char *text)
+static struct json_tree *add_fault(const struct search *s, const char *option, const char *other,
+                                   const char *text)
 {
     struct json_tree *fault = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);
     struct json_tree *options = json_tree_new(s->arena, JSON_TREE_ARRAY, NULL);
@@ -178,6 +178,7 @@ static void add_fault(const struct search *s, const char *option, const char *ot
     json_tree_set(fault, "text", json_tree_new(s->arena, JSON_TREE_TEXT, text));
     json_tree_set(fault, "options", options);
     json_tree_add(s->faults, fault);
+    return fault;
 }
 
 static const struct json_tree *value_of(const struct search *s, const char *name)
@@ -271,16 +272,19 @@ static void look_at_version(const struct search *s, const struct json_tree *chec
     unsigned long parts[VERSION_PARTS];
     if (text == NULL)
         return;
-    if (read_version(text, parts) != VERSION_PARTS)
+    if (read_version(text, parts) != VERSION_PARTS) {
         add_fault(
             s, name, NULL,
             arena_printf(s->arena,
                          "Option '%s': '%s' is no version. Write three numbers, such as 1.2.3",
                          name, text));
-    else if (!package_supports(check, text))
-        add_fault(s, name, NULL,
-                  arena_printf(s->arena, "Option '%s': the package supports %s to %s, and not %s",
-                               name, from, to, text));
+    } else if (!package_supports(check, text)) {
+        const char *why =
+            arena_printf(s->arena, "Option '%s': the package supports %s to %s, and not %s", name,
+                         from, to, text);
+        json_tree_set(add_fault(s, name, NULL, why), "mayWork",
+                      json_tree_new(s->arena, JSON_TREE_BOOL, "true"));
+    }
 }
 
 static void look_at_conflict(const struct search *s, const struct json_tree *check)
