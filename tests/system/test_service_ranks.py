@@ -295,6 +295,21 @@ def test_commands(secure):
     assert tried == known | {"mesos agent rests"} | set(os.listdir(os.path.join(BIN, "slurm")))
 
 
+def test_a_forced_file_asks_before_it_deletes_a_members_app(secure):
+    hers, group, job = (secure.cluster.path("files/" + name) for name in ("hers.json", "group.json", "job.json"))
+    write_json(hers, {"id": "/team/a", "cmd": "x", "instances": 0})
+    write_json(group, {"id": "/team", "apps": [{"id": "c", "cmd": "x", "instances": 0}]})
+    write_json(job, {"id": "hers", "run": {"cmd": "x"}})
+    secure.mesos("ann", "app", "deploy", hers)
+    secure.mesos("ann", "job", "add", job)
+    assert "/team/a of 'ann' is deleted" in secure.run("admin", "mesos", "app", "deploy", group).stderr
+    assert "The file lacks /team/a (of ann)" in secure.run("admin", "mesos", "app", "deploy", group, "--force").stderr
+    for words in ("app", "info", "team/a"), ("job", "info", "hers"):
+        assert re.search(r"^User:? +ann$", secure.mesos("admin", *words), re.M)
+    secure.mesos("admin", "app", "deploy", group, "--force", "--yes")
+    assert "team/a" not in secure.mesos("admin", "app", "list")
+
+
 def test_an_outline_is_not_taken_for_the_whole(secure):
     app = {"id": "/outlined", **WORK, "instances": 0, "portDefinitions": []}
     old = ask(secure, "bob", "POST", "/v2/apps", app).json()["version"]

@@ -35,7 +35,7 @@ marathon_sources += files('runs/run_executors.c', 'runs/run_fate.c', 'runs/run_l
 marathon_sources += files('runs/queue_arrival.c', 'runs/queue_booking.c', 'runs/queue_forecast.c', 'runs/queue_plan.c', 'runs/queue_round.c',
   'runs/queue_share.c', 'runs/queue_sieve.c', 'runs/queue_site.c', 'runs/queue_turn.c', 'runs/rest_shares.c')
 marathon_sources += files('instances/age.c', 'instances/orphans.c', 'apps/apps_restore.c', 'jobs/job_restore.c', 'runs/run_restore.c', 'restore.c')
-marathon_sources += files('definition/maker.c', 'state/asker.c', 'state/outline.c', 'instances/member.c', 'apps/rest_rights.c')
+marathon_sources += files('definition/maker.c', 'state/asker.c', 'state/outline.c', 'instances/member.c', 'apps/rest_handover.c', 'apps/rest_rights.c')
 marathon_sources += files('state/findings.c', 'instances/blame_troubles.c', 'apps/watch.c', 'jobs/job_troubles.c', 'runs/run_troubles.c',
   'inspection.c', 'stakes.c', 'state/former.c')
 marathon_sources += files('adopt.c', 'marathon.c', 'principal.c', 'rest_query.c', 'roles.c', 'routes.c', 'store.c')

@@ -220,6 +220,30 @@ static void an_admin_gives_a_lost_app_to_another_user_only_by_force(void **state
     close_cluster(&w);
 }
 
+static void a_lost_app_keeps_its_group_and_its_name(void **state)
+{
+    struct world w;
+    const char *hers = "{'id':'/shop/web','cmd':'serve'}";
+    open_cluster(&w, state);
+    as(&w, "ann", "POST", "/v2/apps", hers, 201, "");
+    world_pass(&w, 5);
+    lose_state(&w);
+    world_pass(&w, 15);
+    struct world_task *task = &w.tasks[w.task_count - 1];
+    inherit_note_start(w.core, task->info->task_id->value, 1, "ann");
+    for (int has_ended = 0; has_ended < 2; has_ended++) {
+        if (has_ended)
+            world_end_task(&w, task, TASK(KILLED));
+        world_pass(&w, 5);
+        as(&w, "bob", "POST", "/v2/apps", "{'id':'/shop/cart','cmd':'x'}", 403, "'/shop/web' was");
+        as(&w, "bob", "POST", "/v2/apps", "{'id':'/web-shop','cmd':'x'}", 403, "'/shop/web' was");
+        as(&w, "bob", "PUT", "/v2/apps?plan=true", "[{'id':'/web','cmd':'x'}]", 200, "");
+        as(&w, "ann", "PUT", "/v2/apps?plan=true", "[{'id':'/shop/cart','cmd':'x'}]", 200, "");
+    }
+    as(&w, "ann", "POST", "/v2/apps", hers, 201, "");
+    close_cluster(&w);
+}
+
 static void an_app_that_gets_its_user_back_is_not_said_to_spare_her_task(void **state)
 {
     struct world w;
@@ -406,6 +430,7 @@ int main(void)
         cmocka_unit_test(accepting_a_loss_forgets_dead_apps_and_ends_no_task),
         cmocka_unit_test(a_takeover_of_an_earlier_release_is_no_trouble),
         cmocka_unit_test(an_admin_gives_a_lost_app_to_another_user_only_by_force),
+        cmocka_unit_test(a_lost_app_keeps_its_group_and_its_name),
         cmocka_unit_test(an_app_that_gets_its_user_back_is_not_said_to_spare_her_task),
         cmocka_unit_test(an_app_that_nothing_tells_of_needs_a_user_until_the_loss_is_accepted),
         cmocka_unit_test(new_work_of_an_admin_needs_a_user_before_and_after_the_takeover),

@@ -316,13 +316,15 @@ static void test_her_app_keeps_its_user(void **state)
     };
     for (int has_label = 1; has_label >= 0; has_label--) {
         for (size_t i = 0; i < ARRAY_COUNT(refused); i++)
-            as(&w, "zoe", "PUT", refused[i][0], refused[i][1], 409, "`user: ann`");
+            as(&w, "zoe", "PUT", refused[i][0], refused[i][1], 409, "/g/a of 'ann' is replaced");
         as(&w, "zoe", "PUT", refused[1][0], "{'cmd':'y','user':'ann'}", 200, "");
         world_pass(&w, 30);
     }
     as(&w, "zoe", "PUT", refused[0][0], "{'cmd':'y','user':'www'}", 200, "");
     world_pass(&w, 30);
-    as(&w, "zoe", "PUT", refused[1][0], "{'cmd':'y'}", 200, ""); // www is no member
+    as(&w, "zoe", "PUT", refused[0][0], "{'cmd':'y'}", 409, "runs as 'www'"); // or has been one
+    as(&w, "zoe", "PUT", refused[1][0], "{'cmd':'y','user':'root'}", 200, "");
+    as(&w, "zoe", "PUT", refused[0][0], "{'cmd':'y'}", 200, "");
     close_cluster(&w);
 }
 
@@ -352,10 +354,27 @@ static void test_force_gives_her_app_to_another(void **state)
         as(&w, "zoe", "PUT", FORMAT(&w, "%sforce=true", rows[i][0]), rows[i][1], 200, "");
         assert_non_null(w.answer.warning);
         assert_non_null(
-            strstr(w.answer.warning, FORMAT(&w, "'ann', and runs it as %s", rows[i][2])));
+            strstr(w.answer.warning, FORMAT(&w, "'ann' is replaced, and runs as %s", rows[i][2])));
         as(&w, "zoe", "GET", "/v2/apps/g/a", "", 200, "");
         assert_null(strstr(w.answer.body.data, "MESOS_MEMBER"));
     }
+    close_cluster(&w);
+}
+
+static void test_an_admins_group_deletes_no_members_app_unawares(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    as(&w, "ann", "POST", "/v2/groups", "{'id':'/g','apps':[{'id':'a','cmd':'x'}]}", 201, "");
+    as(&w, "bob", "POST", "/v2/apps", "{'id':'/b','cmd':'x'}", 201, "");
+    as(&w, "bob", "POST", "/v2/apps", "{'id':'/c','cmd':'x'}", 201, "");
+    world_pass(&w, 30);
+    const char *root = "{'apps':[{'id':'b','cmd':'y','user':'ann'}],'groups':[]}";
+    as(&w, "zoe", "PUT", "/v2/groups", root, 409, "/g/a of 'ann' is deleted");
+    as(&w, "zoe", "PUT", "/v2/groups", root, 409, "/b of 'bob' is replaced, and runs as 'ann'");
+    as(&w, "zoe", "DELETE", "/v2/apps/c", "", 200, "");
+    as(&w, "ann", "PUT", "/v2/groups/g?dryRun=true", "{'apps':[]}", 200, "");
+    as(&w, "zoe", "PUT", "/v2/groups?force=true", root, 200, "/g/a of 'ann' is deleted");
     close_cluster(&w);
 }
 
@@ -381,6 +400,8 @@ static void test_her_job_keeps_its_user(void **state)
     world_pass(&w, 5);
     as(&w, "zoe", "POST", "/v1/jobs", "{'id':'j','run':{'cmd':'x','user':'www'}}", 201, "");
     as(&w, "zoe", "PUT", "/v1/jobs/j", "{'run':{'cmd':'x','user':'zoe'}}", 200, "");
+    as(&w, "zoe", "PUT", "/v1/jobs/j", "{'run':{'cmd':'x'}}", 409, "runs as 'zoe'");
+    as(&w, "zoe", "PUT", "/v1/jobs/j", "{'run':{'cmd':'x','user':'root'}}", 200, "");
     as(&w, "zoe", "PUT", "/v1/jobs/j", "{'run':{'cmd':'x'}}", 200, "");
     close_cluster(&w);
 }
@@ -700,6 +721,7 @@ int main(void)
         cmocka_unit_test(test_what_an_admin_has_made),
         cmocka_unit_test(test_her_app_keeps_its_user),
         cmocka_unit_test(test_force_gives_her_app_to_another),
+        cmocka_unit_test(test_an_admins_group_deletes_no_members_app_unawares),
         cmocka_unit_test(test_her_job_keeps_its_user),
         cmocka_unit_test(test_what_she_starts_again_is_hers),
         cmocka_unit_test(test_only_a_change_makes_an_admins_app_hers),

@@ -68,7 +68,8 @@ bool rights_check_group(struct rest_call *c, const char *id)
 struct taken {
     struct map names; // a name in the DNS -> the app that has it, and must not share it
     struct map tops;  // the top-level groups that the asker may use, as keys
-    bool has_names;
+    struct map lost;  // the top-level group, and the name, of another user's lost app -> its id
+    bool has_names, has_lost;
 };
 
 // Apps with the same name share its traffic. That is fine among those of the admins.
@@ -88,10 +89,42 @@ static const struct app *find_namesake(struct rest_call *c, struct taken *taken,
     return map_get(&taken->names, names_key(c->arena, id));
 }
 
+static void note_lost(struct rest_call *c, struct taken *taken)
+{
+    struct map ids = MAP_INIT;
+    inherit_find_others_ids(c->marathon, c->request->user, &ids);
+    MAP_FOREACH (&ids, entry) {
+        char *id = arena_strdup(c->arena, entry->key);
+        map_put(&taken->lost, top_of(c->arena, id), id);
+        map_put(&taken->lost, names_key(c->arena, id), id);
+    }
+    map_free(&ids);
+    taken->has_lost = true;
+}
+
+// A lost app keeps its top-level group and its name, or its user could not define it again.
+static bool check_lost_neighbours(struct rest_call *c, struct taken *taken, const char *id)
+{
+    if (!asker_is_member(c) || inherit_is_lost_id(c->marathon, id)) // see check_lost_id
+        return true;
+    if (!taken->has_lost)
+        note_lost(c, taken);
+    const char *other = map_get(&taken->lost, top_of(c->arena, id));
+    if (other == NULL)
+        other = map_get(&taken->lost, names_key(c->arena, id));
+    return other == NULL ||
+           asker_refuse(c,
+                        "use the id '%s', since '%s' was another user's in a lost state, and "
+                        "keeps its top-level group and its name in the DNS",
+                        id, other);
+}
+
 static bool check_new_id(struct rest_call *c, struct taken *taken, const struct change *change)
 {
     const char *id = change->id;
     if (map_put(&taken->tops, top_of(c->arena, id), taken) == NULL && !rights_check_group(c, id))
+        return false;
+    if (!check_lost_neighbours(c, taken, id))
         return false;
     const struct app *other = find_namesake(c, taken, id);
     if (other == NULL || text_is_equal(app_user(other), definition_user(change->definition)))
@@ -156,32 +189,6 @@ static bool check_lost_id(struct rest_call *c, const struct change *change,
     if (names_user && rest_is_set(c, "force", false))
         return true;
     return refuse_former_user(c, id, user, &former);
-}
-
-// Her file usually has no `user` either, and the admin may take the id for unused.
-static bool check_same_user(struct rest_call *c, const struct change *change, const struct app *app)
-{
-    Marathon__App *definition = change->definition;
-    const char *user = app_user(app), *next = definition_user(definition);
-    const char *maker = definition_maker(app->current.definition);
-    if (!member_would_lose(c, maker, user, next))
-        return true;
-    const char *account = next != NULL ? next : c->marathon->options.user;
-    bool names_user = next != NULL || !change->is_written;
-    if (names_user && rest_is_set(c, "force", false)) {
-        if (maker != NULL && text_is_equal(definition_maker(definition), maker))
-            maker_set(c->arena, &definition->labels, &definition->n_labels, NULL);
-        rest_warn(c, "%s: this change takes it from the member '%s', and runs it as '%s'",
-                  change->id, user, account);
-        return true;
-    }
-    marathon_answer_error(c->answer, 409,
-                          "'%s' belongs to the member '%s'. This definition would replace it, and "
-                          "run as '%s'. To change it, put `user: %s` into the definition. To "
-                          "give the id to another user, name that `user` and force the change "
-                          "(--force, ?force=true)",
-                          change->id, user, account, user);
-    return false;
 }
 
 // ---- changes ----
@@ -266,10 +273,7 @@ static bool check_change(struct rest_call *c, struct taken *taken, const struct 
         return true;
     if (app == NULL && !check_new_id(c, taken, change))
         return false;
-    bool exists = app_find(c->marathon, change->id) != NULL;
-    if (!exists && !check_lost_id(c, change, app))
-        return false;
-    if (exists && !check_same_user(c, change, app))
+    if (app_find(c->marathon, change->id) == NULL && !check_lost_id(c, change, app))
         return false;
     if (!check_definition(c, change->id, change->definition))
         return false;
@@ -288,7 +292,8 @@ bool rights_check_changes(struct rest_call *c, const struct change *changes, siz
         is_good = check_change(c, &taken, &changes[i]);
     map_free(&taken.names);
     map_free(&taken.tops);
-    return is_good;
+    map_free(&taken.lost);
+    return is_good && rights_check_handovers(c, changes, count);
 }
 
 // ---- deployments ----

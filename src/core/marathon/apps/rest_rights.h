@@ -14,6 +14,8 @@ bool rights_check_app(struct rest_call *c, const struct app *app); // NULL is fi
 bool rights_take_definition(struct rest_call *c, Marathon__App *definition,
                             const struct json_tree *given, const Marathon__App *former);
 bool rights_check_changes(struct rest_call *c, const struct change *changes, size_t count);
+// Its last part (rest_handover.c): an admin takes no app from its user unawares.
+bool rights_check_handovers(struct rest_call *c, const struct change *changes, size_t count);
 bool rights_check_group(struct rest_call *c, const char *id);
 // Returns the one user of all that the deployment changes, before and after; or NULL. Only
 // a member needs to know, so for all others it is NULL.

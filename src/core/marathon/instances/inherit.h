@@ -73,6 +73,10 @@ struct former_user {
 };
 struct former_user inherit_find_former_user(const struct marathon *m, const char *app_id,
                                             const char *user);
+// Whether an app of that id has tasks of a lost state, or has gone down without a definition.
+bool inherit_is_lost_id(const struct marathon *m, const char *app_id);
+// Adds, as keys, those of these ids that are still undefined, and known to be another user's.
+void inherit_find_others_ids(const struct marathon *m, const char *user, struct map *ids);
 struct findings;
 bool inherit_find_troubles(struct findings *f);  // apps with tasks that nothing looks after
 bool inherit_find_down_apps(struct findings *f); // those whose last task has ended without an order

@@ -92,6 +92,24 @@ struct former_user inherit_find_former_user(const struct marathon *m, const char
         .kind = *last != '\0' ? FORMER_OTHER : FORMER_NEVER_TOLD, .name = last, .is_down = true};
 }
 
+bool inherit_is_lost_id(const struct marathon *m, const char *app_id)
+{
+    return inherit_has_tasks(m, app_id) || map_has(&m->unlisted->down, app_id) ||
+           map_has(&m->unlisted->accepted, app_id);
+}
+
+void inherit_find_others_ids(const struct marathon *m, const char *user, struct map *ids)
+{
+    const struct map *lists[] = {&m->unlisted->apps, &m->unlisted->down, &m->unlisted->accepted};
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
+        MAP_FOREACH (lists[i], app) {
+            bool is_undefined = app->key[0] == '/' && fleet_find_app(m, app->key) == NULL;
+            if (is_undefined && inherit_find_former_user(m, app->key, user).kind == FORMER_OTHER)
+                map_put(ids, app->key, ids);
+        }
+    }
+}
+
 size_t inherit_put_orphans(const struct marathon *m, struct buf *out)
 {
     size_t count = 0;

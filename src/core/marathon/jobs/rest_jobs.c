@@ -101,7 +101,7 @@ static bool check_same_user(struct rest_call *c, const struct job *former,
 {
     const char *user = job_user(former), *next = doc_filled(definition->run->user);
     if (!member_would_lose(c, job_maker(former), user, next))
-        return true;
+        return next != NULL || asker_is_member(c) || member_check_unnamed(c, former->id, user);
     marathon_answer_error(
         c->answer, 409,
         "The job '%s' belongs to the member '%s'. This definition would replace "

@@ -523,6 +523,8 @@ static int run_app_info(struct cli *cli, struct error *err)
     if (view.outdated > 0)
         cli_fieldf(cli, "Outdated", "%zu with an earlier definition", view.outdated);
     cli_field(cli, "Command", cmd[0] != '\0' ? cli_app_first_line(cli, cmd) : NULL);
+    const char *user = json_tree_text(app, "user");
+    cli_field(cli, "User", user[0] != '\0' ? cli_clean(cli->arena, user) : NULL);
     cli_field(cli, "Version", json_tree_text(app, "version"));
     const char *message = json_tree_text(failure, "message");
     if (failure->type == JSON_TREE_OBJECT)

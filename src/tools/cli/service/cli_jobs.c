@@ -303,6 +303,8 @@ static int run_job_info(struct cli *cli, struct error *err)
     const char *when = schedule_of(cli, job);
     cli_field(cli, "Job", cli_clean(cli->arena, json_tree_text(job, "id")));
     cli_field(cli, "Command", cmd[0] != '\0' ? cli_clean(cli->arena, cmd) : NULL);
+    const char *user = json_tree_text(json_tree_get(job, "run"), "user");
+    cli_field(cli, "User", user[0] != '\0' ? cli_clean(cli->arena, user) : NULL);
     cli_field(cli, "Schedule", when[0] != '\0' ? when : NULL);
     cli_field(cli, "Next run", next_run_of(cli, job));
     cli_fieldf(cli, "Runs", "%.0f completed, %.0f failed",
