@@ -101,9 +101,9 @@ asan: $(CLIENTS) $(NODE) $(JARS) $(SLURM)/.ready $(OPENAPI)
 fuzz:
 	/usr/bin/python3 tests/fuzz/run --seconds=$(SECONDS) $(TARGETS)
 
-# On programs as users get them. Nomad is fetched only for its own benchmark.
-BENCHES = $(or $(filter-out --quick,$(ARGS)),nomad)
-bench: $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(if $(filter nomad,$(BENCHES)),$(NOMAD))
+# On programs as users get them. Nomad and Kubernetes are fetched only for their own benchmarks.
+BENCHES = $(or $(filter-out --quick,$(ARGS)),nomad sharing)
+bench: $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(if $(filter nomad,$(BENCHES)),$(NOMAD)) $(if $(filter sharing,$(BENCHES)),$(KUBERNETES))
 	[ -f build-release/build.ninja ] || meson setup build-release -Db_lto=true
 	ninja -C build-release benchmarks
 	$(PYTHON) bench/run $(ARGS)

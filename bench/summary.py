@@ -135,6 +135,10 @@ ROWS = [
     ("words counted on YARN of the catalogue take longer than on the same servers by hand, %", "", [
         ("in large files", "hadoop", figure("large_percent"), 3, False),
         ("in many small ones", "hadoop", figure("small_percent"), 3, False)]),
+    ("pods, a Hadoop job and batch arrays on one pool, against the pool split in three", "", [
+        ("all done sooner, %", "sharing", figure("sooner_percent"), 25, True),
+        ("of the shared pool used, %", "sharing", figure("shared_used_percent"), None, True),
+        ("of the split one, %", "sharing", figure("split_used_percent"), None, True)]),
     ("TLS", "", [
         ("CPU of a new connection, ms", "tls", figure("connection_ms"), 1, False),
         ("tasks per second, to those without it, ratio", "tls", figure("rate_ratio"), None, True),
