@@ -306,6 +306,9 @@ def test_a_forced_file_asks_before_it_deletes_a_members_app(secure):
     assert "The file lacks /team/a (of ann)" in secure.run("admin", "mesos", "app", "deploy", group, "--force").stderr
     for words in ("app", "info", "team/a"), ("job", "info", "hers"):
         assert re.search(r"^User:? +ann$", secure.mesos("admin", *words), re.M)
+    write_json(hers, {"id": "/team/a", "cmd": "y", "instances": 0, "user": "ann"})
+    secure.mesos("admin", "app", "deploy", hers, "--force")  # this drops her label
+    assert "The file lacks /team/a. Delete" in secure.run("admin", "mesos", "app", "deploy", group, "--force").stderr
     secure.mesos("admin", "app", "deploy", group, "--force", "--yes")
     assert "team/a" not in secure.mesos("admin", "app", "list")
 

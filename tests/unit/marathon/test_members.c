@@ -374,6 +374,9 @@ static void test_an_admins_group_deletes_no_members_app_unawares(void **state)
     as(&w, "zoe", "PUT", "/v2/groups", root, 409, "/b of 'bob' is replaced, and runs as 'ann'");
     as(&w, "zoe", "DELETE", "/v2/apps/c", "", 200, "");
     as(&w, "ann", "PUT", "/v2/groups/g?dryRun=true", "{'apps':[]}", 200, "");
+    as(&w, "zoe", "POST", "/v2/apps",
+       "{'id':'/p/a','cmd':'x','user':'ann','labels':{'MESOS_PACKAGE':'p'}}", 201, "");
+    as(&w, "zoe", "PUT", "/v2/groups/p?dryRun=true", "{'apps':[]}", 200, "");
     as(&w, "zoe", "PUT", "/v2/groups?force=true", root, 200, "/g/a of 'ann' is deleted");
     close_cluster(&w);
 }

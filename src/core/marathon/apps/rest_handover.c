@@ -12,7 +12,10 @@ enum { NAMED_MAX = 50 };
 static bool takes_from_member(const struct rest_call *c, const struct change *change,
                               const struct app *app)
 {
-    const char *maker = definition_maker(app->current.definition);
+    const Marathon__App *present = app->current.definition;
+    const char *maker = definition_maker(present);
+    if (definition_find_text(present->labels, present->n_labels, "MESOS_PACKAGE") != NULL)
+        return false; // only admins install packages, whichever account those run as
     if (change->definition != NULL)
         return member_would_lose(c, maker, app_user(app), definition_user(change->definition));
     return !rest_is(c, "DELETE") && member_would_lose(c, maker, app_user(app), NULL);
@@ -83,7 +86,7 @@ bool rights_check_handovers(struct rest_call *c, const struct change *changes, s
         buf_printf(&takings, "; and %zu more", taken - NAMED_MAX);
     if (taken > 0 && !may_go_on)
         return refuse(c, takings.data, deleted > 0, deleted < taken);
-    if (taken > 0)
+    if (taken > 0) // `mesos app deploy` knows these first words
         rest_warn(c, "This change takes apps from members: %s", takings.data);
     return true;
 }

@@ -115,7 +115,8 @@ static bool check_lost_neighbours(struct rest_call *c, struct taken *taken, cons
     return other == NULL ||
            asker_refuse(c,
                         "use the id '%s', since '%s' was another user's in a lost state, and "
-                        "keeps its top-level group and its name in the DNS",
+                        "keeps its top-level group and its name in the DNS. An admin frees it by "
+                        "defining and deleting it",
                         id, other);
 }
 

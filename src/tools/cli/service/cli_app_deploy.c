@@ -28,7 +28,6 @@ bool cli_app_has_volumes(const struct json_tree *definition)
 
 struct losses {
     struct buf all, with_volumes; // ids between commas
-    bool has_members;             // a member has made one of them
 };
 
 static void put_id(struct buf *list, const char *id)
@@ -48,7 +47,6 @@ static int note_loss(struct cli *cli, const struct json_tree *action, struct los
         return r == CLI_ERROR_NOT_FOUND ? 0 : r; // it is gone already
     const char *maker =
         json_tree_text(json_tree_get(json_tree_get(json, "app"), "labels"), "MESOS_MEMBER");
-    losses->has_members |= maker[0] != '\0';
     if (maker[0] != '\0')
         id = arena_printf(cli->arena, "%s (of %s)", id, maker);
     put_id(&losses->all, id);
@@ -83,6 +81,14 @@ static void warn_of_kept(struct cli *cli, const struct json_tree *file)
                     lists[i]);
 }
 
+static bool takes_from_members(const struct json_tree *plan)
+{
+    JSON_TREE_FOREACH (json_tree_get(plan, "warnings"), one)
+        if (one->text != NULL && text_starts_with(one->text, "This change takes apps from members"))
+            return true;
+    return false;
+}
+
 static int confirm_losses(struct cli *cli, const struct json_tree *plan, struct error *err)
 {
     struct losses losses = {.all = BUF_INIT, .with_volumes = BUF_INIT};
@@ -90,7 +96,7 @@ static int confirm_losses(struct cli *cli, const struct json_tree *plan, struct 
     // Most YAML files stay valid when they are cut short or misindented.
     bool is_doubtful = losses.all.size > 0 && cli_app_has_yaml();
     // The service refuses to delete a member's app, but force may be meant for a deployment.
-    is_doubtful |= losses.has_members && cli_has_flag(cli, "force");
+    is_doubtful |= losses.all.size > 0 && takes_from_members(plan);
     if (r == 0 && is_doubtful && !cli_has_flag(cli, "yes"))
         cli_app_warn(cli, plan);
     if (r == 0 && losses.with_volumes.size > 0 && losses.all.size > losses.with_volumes.size)
