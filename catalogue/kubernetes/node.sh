@@ -1,10 +1,5 @@
 # A node. This part has its certificates, knows where the apiserver is, and hears when the task is to end;
 # inside.sh, in namespaces of its own, runs what makes the node.
-[ "$(id -u)" -eq 0 ] || fail "A node has to run as root"
-needs containerd ctr runc ip iptables unshare flock
-KUBELET=$(find_program kubelet)
-PROXY=$(find_program kube-proxy)
-KUBECTL=$(find_program kubectl)
 
 # Two nodes on a machine would share their name, their bridge and their rules.
 (umask 022 && mkdir -p $locks && : >>$locks/ending)
@@ -17,12 +12,9 @@ sign cluster proxy /CN=system:kube-proxy
 sign cluster drain /O=system:masters/CN=node-drain
 rm keys/cluster.key
 
-put_all_access() {
-    for user in node proxy drain; do
-        put_access $user "$address" >$user.new
-        mv $user.new $user.conf
-    done
-}
+for user in node proxy drain; do # lead_to in node-rules.sh explains the port
+    put_access $user "$ip:1" | sed 's/^\( *\)server: .*/&\n\1tls-server-name: kubernetes/' >$user.conf
+done
 
 # Pods belong into the control group of the task, and into a new one where it has none of its own.
 container=$(basename "$(readlink -f .)")
@@ -62,13 +54,11 @@ follow_apiserver() {
     look_up apiserver
     [ -n "$now" ] && [ "$now" != "$address" ] || return 0
     echo "The apiserver has moved to $now" >&2
-    address=$now
-    put_all_access
-    touch moved
+    ! lead_to "$ip" "$now" || address=$now
 }
 
 delete_node() {
-    "$KUBECTL" --kubeconfig=drain.conf --cache-dir=cache delete node "$name" --ignore-not-found --wait=false --request-timeout=10s
+    "$KUBECTL" --kubeconfig=drain.conf --cache-dir=cache delete node "$name" --ignore-not-found --wait=false --request-timeout=5s
 }
 
 # A node that was killed has left its entry, which may be closed for new pods.
@@ -82,23 +72,55 @@ delete_earlier_node() {
     fail "The agent $HOST cannot use the apiserver at $address: $(printf '%s\n' "$said" | tail -n 1)"
 }
 
-rm -f ending
-trap ': >ending; flock -s -w 1 8 || true' TERM
-trap remove_groups EXIT
-await_app apiserver
-put_all_access
-delete_earlier_node
-rm -f moved
+# Tells node-drain.sh why the task ends. No pod can move once an app that every installation has is gone.
+# Nodes with volumes are only scaled to 0. But they do not depend on the scheduler, so `uninstall` deletes that in the same round.
+learn_why() {
+    if ask_service /v2/tasks >apps && [ "$(cut -f 1 apps | sort -u | grep -cFx -e "${id}_nodes" -e "${id}_scheduler" -e "${id}_controller-manager")" -lt 3 ]; then
+        : >uninstalled
+    fi
+    [ $KIND = spare ] && [ ! -e yields ] || return 0
+    if ask_service "/v2/apps$MARATHON_APP_ID/tasks" | tr '{' '\n' | grep -F "\"$MESOS_TASK_ID\"" | grep -q '"endsBy": *"'; then
+        echo $(($(cut -d . -f 1 /proc/uptime) + YIELD_SECONDS)) >yields.new
+        mv yields.new yields
+    fi
+}
+
+# Images can be pulled again. The folders of claims stay.
+remove_images() {
+    rm -rf --one-file-system "$FOLDER/images"
+    rmdir "$FOLDER/claims" "$FOLDER" 2>/dev/null || true
+}
+
+on_exit() {
+    close_network $locks/route_localnet
+    remove_groups
+    [ ! -e uninstalled ] || remove_images
+}
+
+id=$(dirname "$MARATHON_APP_ID" | cut -c 2- | tr / _)
 KIND=steady
 [ "${MARATHON_APP_ID##*/}" != spare ] || KIND=spare
-export KIND KUBELET PROXY KUBECTL GROUP="$group" NAME="$name" IP="$ip" LISTEN="$bind"
+FOLDER=${NODE_FOLDER%/}/$id
+rm -f ending
+trap ': >ending; flock -s -w 1 8 || true' TERM
+trap on_exit EXIT
+[ ! -d data ] || remove_images # of the time before the node had a volume
+await_app apiserver
+open_network $locks/route_localnet
+said=$(lead_to "$ip" "$address" 2>&1) || fail "The agent $HOST finds no way to the apiserver at $address: $(printf '%s\n' "$said" | head -n 1)"
+delete_earlier_node
+rm -f moved
+export KIND FOLDER GROUP="$group" NAME="$name" IP="$ip" LISTEN="$bind"
 unshare --mount --pid --fork --kill-child --mount-proc sh -c "$INSIDE" 8<&- 9>&- &
 inside=$!
 round=0
 while is_alive $inside; do
-    pause 1
     round=$((round + 1))
-    [ $((round % 5)) -ne 0 ] || follow_apiserver
+    [ $((round % 10)) -ne 0 ] || lead_to "$ip" "$address" || true # a firewall that is loaded anew drops the rules
+    [ ! -e ending ] || [ -e uninstalled ] || learn_why
+    [ -e uninstalled ] || follow_apiserver
+    pause 1
+    ! is_alive $inside || [ -e ending ] || pause 1
 done
 status=0
 wait $inside || status=$?

@@ -2,8 +2,10 @@
 """The catalogue's Kubernetes with its real programs (fetch-kubernetes), on machines of netns.py: what its agents need, and its user."""
 
 import contextlib
+import gzip
 import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -34,6 +36,7 @@ MARKS = [
     pytest.mark.skipif(not leftovers.has_cgroups(), reason="needs control groups"),
 ]
 NODE_PORT = 30080
+CHART = os.path.join(harness.ROOT, "tests/system/kubernetes_chart")
 
 # What a node writes on its machine stays in the agent's mount namespace. The firewall is Docker's, and the registry has no TLS.
 PREPARE = """
@@ -77,13 +80,15 @@ def crowded_disk():
 
 
 def start_registry(cluster):
-    """With the images `pause` and `web`. A page of `web` tells the pod's name and its client's address."""
+    """With the images `pause`, `web` and `coredns`. A page of `web` tells the pod's name and its client's address."""
     images = registry.Registry(cluster.path("registry"), ip=HOME)
     cluster.others.append(images.process)
     base, path = imaged.make_base(), ["PATH=/bin"]
     images.push("pause", "1", [base], Env=path, User="65535:65535", Entrypoint=["sh", "-c", "trap exit TERM; sleep 99999 & wait"])
     pages = registry.make_layer([("www", None), ("www/cgi-bin", None), ("www/cgi-bin/who", WHO)])
     images.push("web", "1", [base, pages], Env=path, Entrypoint=["httpd", "-f", "-p", "0.0.0.0:8080", "-h", "/www"])
+    program = [("coredns", {"text": pathlib.Path(PROGRAMS, "coredns").read_bytes()})]
+    images.push("coredns", "1", [registry.make_layer(program, lambda data: gzip.compress(data, 0))], Entrypoint=["/coredns"])
     return images
 
 
@@ -109,16 +114,18 @@ class Kubernetes:
         self.config = cluster.path("kubeconfig")
         self.options = ["--set=binaries=" + PROGRAMS, f"--set=pause_image={images.address}/pause:1", "--set=disk=256",
                         "--set=drain_seconds=240", "--set=node_cpus=1"]
+        self.released_options = list(self.options)
+        self.options.append(f"--set=dns_image={images.address}/coredns:1")
         self.replicas = 0
 
     def package(self, *words):
-        result = self.mesos.run(["package", *words], timeout=400)
+        result = self.mesos.run(["package", *words], timeout=900)
         assert result.returncode == 0, result.stderr.decode()
         return result.stdout.decode()
 
     def log_in(self, notes):
         """By the command that `install` and `update` print."""
-        command = re.search(r"\n +\(umask 077; (mesos task files .*) >kubeconfig\)\n", notes).group(1)
+        command = re.search(r"\n +\(umask 077; (mesos .*) >kubeconfig\)\n", notes).group(1)
         environment = {**self.mesos.environment, "PATH": harness.BIN + ":" + os.environ["PATH"]}
         with open(self.config, "wb") as file:
             subprocess.run(["sh", "-c", command], env=environment, stdout=file, check=True)
@@ -160,6 +167,31 @@ class Kubernetes:
 
     def await_pods(self):
         return wait_slowly(self.pods, 180, "the pods")
+
+    def dns_nodes(self):
+        """Where the ready replicas of CoreDNS are."""
+        pods = self.items("pods", "-n=kube-system", "-l=k8s-app=kube-dns").values()
+        return sorted(pod["spec"]["nodeName"] for pod in pods if is_ready(pod))
+
+    def install_diary(self):
+        """The chart, in the namespace `books`."""
+        command = [PROGRAMS + "/helm", "install", "diary", CHART, "--kubeconfig=" + self.config, "--namespace=books",
+                   "--create-namespace", f"--set=image={self.images.address}/web:1", "--wait", "--timeout=%ds" % (180 * PATIENCE)]
+        result = subprocess.run(command, capture_output=True, text=True, env={"HOME": self.cluster.path("helm")}, check=False)
+        assert result.returncode == 0, result.stderr
+
+    def read_diary(self, client, starts):
+        """The pod `client` asks the chart's service by name, until that tells of so many starts. Returns its lines."""
+        def ask():
+            words = ["busybox", "timeout", "10", "busybox", "wget", "-qO-", "http://diary.books.svc.cluster.local/lines"]
+            lines = self.run("exec", *client.split(), "--", *words).stdout.split()
+            return lines.count("start") >= starts and lines
+        return wait_slowly(ask, 180, "%d starts in the diary" % starts)
+
+    def list_pulls(self):
+        """(machine, blob) for each download from the registry so far."""
+        log = pathlib.Path(self.cluster.path("registry", "log")).read_text()
+        return re.findall(r'^(\S+) .*"GET /v2/\S+/blobs/(\S+) HTTP', log, re.M)
 
     def uninstall(self):
         self.package("uninstall", "kubernetes", "--with-data", "--yes")

@@ -5,6 +5,7 @@ import contextlib
 import glob
 import os
 import pathlib
+import re
 import subprocess
 
 import harness
@@ -39,6 +40,16 @@ class World:
     def on(self, host, *words):
         return subprocess.run([*self.machines[host].prefix, *words], capture_output=True, text=True, check=True).stdout
 
+    def find_folder(self, host):
+        """The option node_folder, as that agent sees it."""
+        return pathlib.Path("/proc/%d/root/var/lib/meseta-kubernetes/kubernetes" % self.agents[host].pid)
+
+    def find_leftovers(self, host):
+        """What is left of Kubernetes in the network of that machine."""
+        script = "iptables-save; ip6tables-save; ip route; ip address; grep -H 1 /proc/sys/net/ipv4/conf/all/route_localnet || true"
+        text = self.on(host, "sh", "-c", script)
+        return [line for line in text.splitlines() if re.search(r"KUBE|CNI|kube|10\.244\.|route_localnet", line)]
+
     def failure(self, app):
         return self.marathon.get("/v2/apps/kubernetes/" + app)["app"].get("lastTaskFailure", {}).get("message", "")
 
@@ -55,18 +66,18 @@ class World:
 
     def print_logs(self):
         with contextlib.suppress(OSError, subprocess.SubprocessError):
-            print(self.kubernetes.run("get", "nodes,pods,events", "-o", "wide", "--request-timeout=5s").stdout)
+            print(self.kubernetes.run("get", "nodes,pods,pvc,pv,events", "-A", "-o", "wide", "--request-timeout=5s").stdout)
         for path in sorted(glob.glob(self.disk + "/agent-*/slaves/*/frameworks/*/executors/*/runs/latest/stderr")):
             print("==", path, *pathlib.Path(path).read_text(errors="replace").splitlines()[-25:], sep="\n")
         print(self.marathon.read_log())
 
 
 @contextlib.contextmanager
-def open_world(kind=World):
-    with netns.Network() as network, kubernetes_service.crowded_disk() as disk:
+def open_world(kind=World, disk=kubernetes_service.crowded_disk):
+    with netns.Network() as network, disk() as folder:
         cluster, one = harness.Cluster(), None
         try:
-            one = kind(network, cluster, disk)
+            one = kind(network, cluster, folder)
             yield one
         finally:
             if one is not None and one.marathon.get("/v2/apps")["apps"]:  # after a failure

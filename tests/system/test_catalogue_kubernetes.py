@@ -42,7 +42,7 @@ def update_from_the_release(world):
     assert archive.returncode == 0, archive.stderr
     os.mkdir(folder)
     subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
-    kubernetes.package("install", "kubernetes", "--catalogue=%s/catalogue" % folder, "--no-wait", "--set=nodes=2", *kubernetes.options)
+    kubernetes.package("install", "kubernetes", "--catalogue=%s/catalogue" % folder, "--no-wait", "--set=nodes=2", *kubernetes.released_options)
     world.await_failure("apiserver", "status 1")
 
     with open(world.cluster.path("update"), "wb") as said:
@@ -51,10 +51,12 @@ def update_from_the_release(world):
     line = "kube-apiserver on %s ended with status 1. Its last line: Error: unknown flag: --colour" % world.a
     harness.wait_for_text(said.name, line, 120)
 
-    kubernetes.package("update", "kubernetes", "--force", "--no-wait", "--set=apiserver_flags=")
+    kubernetes.package("update", "kubernetes", "--force", "--no-wait", "--set=apiserver_flags=", *kubernetes.options)
     wait_slowly(lambda: world.marathon.tasks("kubernetes/nodes"), 300, "the first node")
     world.b = world.add_machine()
     kubernetes.log_in(kubernetes.package("update", "kubernetes"))
+    as_released = kubernetes.mesos.run(["task", "files", "kubernetes_apiserver", "kubeconfig", "--get"])
+    assert as_released.stdout == pathlib.Path(kubernetes.config).read_bytes()
     wait_slowly(lambda: kubernetes.nodes() == [world.a, world.b], 120, "two nodes")
 
 
@@ -97,6 +99,22 @@ def a_pod_answers_another(world):
         groups = [line for pid in find_processes(POD, agent) for line in leftovers.read_proc(pid, "cgroup").decode().splitlines()]
         groups = [line for line in groups if "/kubepods/" in line]
         assert groups and all("/%s/" % agent.flags["cgroups_root"] in line for line in groups)  # they count as the task's
+
+
+def a_chart_runs(world):
+    """Its claim gets a volume, another pod finds its service by name, and its data outlive its pod."""
+    kubernetes = world.kubernetes
+    kubernetes.install_diary()
+    assert kubernetes.read_diary("deployment/web", 1) == ["start"]
+    kubernetes.ask("delete", "pod", "--namespace=books", "diary-0")
+    assert kubernetes.read_diary("deployment/web", 2) == ["start", "end", "start"]
+    wait_slowly(lambda: kubernetes.dns_nodes() == [world.a, world.b], 120, "DNS on both nodes")
+
+
+def data_and_images_have_stayed(world):
+    world.kubernetes.read_diary("deployment/web", 3)
+    pulls = world.kubernetes.list_pulls()
+    assert {host for host, _ in pulls} == {world.a, world.b} and len(pulls) == len(set(pulls))
 
 
 def only_one_server_leads(world):
@@ -147,12 +165,14 @@ def lost_nodes_are_replaced(world):
 
 
 def an_update_starts_no_node_beside_another(world):
+    """It gives the nodes volumes. The claim from before still works."""
     kubernetes, before, failure = world.kubernetes, world.nodes(), world.failure("nodes")
-    kubernetes.package("update", "kubernetes", "--set=node_mem=2000")
+    kubernetes.package("update", "kubernetes", "--set=node_mem=2000", "--set=node_disk=512")
     assert world.failure("nodes") == failure
     assert sorted(world.nodes().values()) == [world.a, world.b] and not world.nodes().keys() & before.keys()
     wait_slowly(lambda: kubernetes.nodes() == [world.a, world.b], 120, "both nodes to take pods")
     pods = kubernetes.await_pods()
+    assert kubernetes.read_diary("deployment/web", 4)[-2:] == ["end", "start"]
     if len(set(pods.values())) == 1:
         kubernetes.ask("delete", "pod", min(pods))
 
@@ -190,8 +210,8 @@ def nothing_is_left(world):
     world.kubernetes.uninstall()
     assert world.marathon.get("/v2/apps")["apps"] == []
     for host, agent in world.agents.items():
-        assert not find_processes(r"containerd|\S+/(containerd|kube|etcd)|httpd", agent)
-        assert "10.244." not in world.on(host, "sh", "-c", "iptables-save; ip route; ip address")
+        assert not find_processes(r"containerd|\S+/(containerd|kube|etcd)|httpd|/coredns", agent)
+        assert world.find_leftovers(host) == []
     wait_slowly(lambda: not [one for path in world.find_cgroups() for one in glob.glob(path + "/*/")], 20, "the control groups to go")
 
 
@@ -200,11 +220,13 @@ def test_a_cluster_from_its_start_to_its_end(world):
     update_from_the_release(world)
     a_pod_answers_another(world)
     third = start_nodes_that_fail(world)
+    a_chart_runs(world)
     only_one_server_leads(world)
     routes_follow_the_nodes(world)
     pods_outlive_the_programs(world)
     they_say_why(world, third)
     lost_nodes_are_replaced(world)
+    data_and_images_have_stayed(world)
     an_update_starts_no_node_beside_another(world)
     no_pod_was_evicted(world)
     open_a_host_port(world)
