@@ -302,6 +302,25 @@ static void test_grows_while_one_ends(void **state)
     world_close(&w);
 }
 
+// `maximumOverCapacity` allows instances on top of `maxInstances`, as it does for any app.
+static void test_over_capacity_while_some_end(void **state)
+{
+    (void)state;
+    struct world w;
+    open_nodes(&w);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/shop/work",
+                               "{\"upgradeStrategy\":{\"maximumOverCapacity\":0.5,"
+                               "\"minimumHealthCapacity\":0.5}}"),
+                     200);
+    w.ends_slowly = true;
+    for (int i = 0; i < 3; i++)
+        world_add_agent(&w);
+    expect(&w, "{\"all\":2,\"new\":0,\"by\":{\"host\":{}}}", 10, 2);
+    expect(&w, "{\"all\":0,\"new\":0,\"by\":{\"host\":{}}}", 40, 2);
+    expect(&w, "{\"all\":3,\"new\":0,\"by\":{\"host\":{}}}", 10, 4);
+    world_close(&w);
+}
+
 static void test_refuses(void **state)
 {
     (void)state;
@@ -334,6 +353,7 @@ int main(void)
         cmocka_unit_test(test_least_load_goes),
         cmocka_unit_test(test_bad_loads),
         cmocka_unit_test(test_grows_while_one_ends),
+        cmocka_unit_test(test_over_capacity_while_some_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -244,6 +244,50 @@ static void test_least_load_goes(void **state)
     }
 }
 
+// Each agent has an instance of `/work`, whose host has a load, and two of `/plain`, which has
+// none.
+static void test_two_apps(void **state)
+{
+    (void)state;
+    static const char measured[] =
+        "{\"id\":\"/work\",\"cmd\":\"one\",\"cpus\":2,\"mem\":256,\"instances\":2,"
+        "\"constraints\":[[\"hostname\",\"UNIQUE\"]],\"portDefinitions\":[{\"port\":0}],"
+        "\"autoscale\":{\"values\":[\"work\"],\"loadByHost\":\"hosts\",\"minInstances\":0,"
+        "\"maxInstances\":2,\"intervalSeconds\":5}}";
+    static const char plain[] =
+        "{\"id\":\"/plain\",\"cmd\":\"one\",\"cpus\":1,\"mem\":256,\"instances\":4,"
+        "\"portDefinitions\":[{\"port\":0}],\"autoscale\":{\"values\":[\"plain\"],"
+        "\"minInstances\":0,\"maxInstances\":4,\"intervalSeconds\":5}}";
+    static const struct {
+        const char *hosts;
+        int64_t cpus;
+        size_t work, on_a0, on_a1; // what is left
+    } cases[] = {
+        {"\"a0\":1,\"a1\":-1", 2, 1, 3, 2},  {"\"a0\":-1,\"a1\":1", 2, 1, 2, 3},
+        {"\"a0\":-1,\"a1\":-2", 4, 1, 3, 0}, // the room is in one place
+        {"\"a0\":1,\"a1\":2", 4, 1, 0, 3},   {"\"a0\":1,\"a1\":2", 2, 2, 1, 3},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct world w;
+        world_open(&w, 2);
+        w.probe_status = 200;
+        AUTO_FREE char *body =
+            mem_printf("{\"work\":2,\"plain\":4,\"hosts\":{%s}}", cases[i].hosts);
+        w.probe_body = body;
+        assert_int_equal(world_ask(&w, "POST", "/v2/apps", measured), 201);
+        world_pass(&w, 15);
+        assert_int_equal(world_ask(&w, "POST", "/v2/apps", plain), 201);
+        world_pass(&w, 15);
+        assert_int_equal(count_on(&w, 0) + count_on(&w, 1), 6);
+        promise(&w, "web", cases[i].cpus, 0);
+        world_pass(&w, 60);
+        assert_int_equal(world_count(&w, "/work"), cases[i].work);
+        assert_int_equal(count_on(&w, 0), cases[i].on_a0);
+        assert_int_equal(count_on(&w, 1), cases[i].on_a1);
+        world_close(&w);
+    }
+}
+
 // ---- what the master says ----
 
 static const char roles[] =
@@ -317,7 +361,7 @@ int main(void)
         cmocka_unit_test(test_gives_back),      cmocka_unit_test(test_no_reason),
         cmocka_unit_test(test_own_apps),        cmocka_unit_test(test_pieces),
         cmocka_unit_test(test_hurries),         cmocka_unit_test(test_reads_answers),
-        cmocka_unit_test(test_least_load_goes),
+        cmocka_unit_test(test_least_load_goes), cmocka_unit_test(test_two_apps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

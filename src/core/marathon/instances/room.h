@@ -49,6 +49,7 @@ struct room_agent {
     const char *id;
     struct amounts free; // includes what is on offer
     struct amounts most; // what could become free; set by yield.c
+    double least_load;   // of the instances that could go; set by yield.c
     size_t share_count;
     struct room_share *shares; // what each role uses
 };

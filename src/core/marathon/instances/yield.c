@@ -9,11 +9,12 @@
 // An agent's free resources count only if an instance would fit into them. Smaller amounts are
 // leftovers on full agents, which the asking role could have taken already. Instances go first from
 // the agents where the most can become free, so that the room is in one place. Instances that are
-// already stopping are hurried before any others are killed. If an app knows its hosts' loads, the
-// least goes first, unless only another agent can cover the whole shortage.
+// already stopping are hurried before any others are killed. If apps know their hosts' loads, the
+// agent with the least goes first, unless only another one can cover the whole shortage.
 
 #include "marathon/instances/yield.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -221,13 +222,15 @@ static int compare(const void *left, const void *right)
         return a->is_killing ? -1 : 1;
     if (covers_need(x) != covers_need(y))
         return covers_need(x) ? -1 : 1;
-    if (x->load != y->load)
-        return x->load < y->load ? -1 : 1;
+    if (x->agent->least_load != y->agent->least_load)
+        return x->agent->least_load < y->agent->least_load ? -1 : 1;
     double worth = worth_of(x) - worth_of(y);
     if (worth != 0)
         return worth > 0 ? -1 : 1;
     if (x->agent != y->agent)
         return x->agent < y->agent ? -1 : 1;
+    if (x->load != y->load)
+        return x->load < y->load ? -1 : 1;
     if (a->started_at != b->started_at)
         return a->started_at > b->started_at ? -1 : 1;
     return strcmp(a->id, b->id);
@@ -287,10 +290,16 @@ static void give(struct look *l, const struct candidate *c)
 
 static void give_back(struct look *l)
 {
-    for (size_t i = 0; i < l->room->agent_count; i++)
+    for (size_t i = 0; i < l->room->agent_count; i++) {
         l->room->agents[i].most = l->room->agents[i].free;
-    for (size_t i = 0; i < l->candidate_count; i++)
-        add(&l->candidates[i].agent->most, &l->candidates[i].elastic->size, 1);
+        l->room->agents[i].least_load = INFINITY;
+    }
+    for (size_t i = 0; i < l->candidate_count; i++) {
+        const struct candidate *c = &l->candidates[i];
+        add(&c->agent->most, &c->elastic->size, 1);
+        if (c->load < c->agent->least_load)
+            c->agent->least_load = c->load;
+    }
     qsort(l->candidates, l->candidate_count, sizeof(*l->candidates), compare);
     for (size_t i = 0; i < l->candidate_count; i++) {
         const struct candidate *c = &l->candidates[i];
