@@ -125,6 +125,7 @@ class Node:
     labels: Json
     size: Amounts
     taints: list[Json] = dataclasses.field(default_factory=list)
+    is_open: bool = False  # it is not cordoned, and its kubelet reports
     is_ready: bool = False  # it takes pods now
     is_coming: bool = False  # it will in a moment
     pods: list[Pod] = dataclasses.field(default_factory=list)
@@ -168,7 +169,7 @@ def read_node(item: Json, is_young: bool) -> Node:
     is_open = not spec.get("unschedulable") and state != "Unknown"
     is_ready = is_open and state == "True" and others == taints
     return Node(item["metadata"]["name"], item["metadata"].get("labels", {}), read_amounts(status.get("allocatable", {})), others,
-                is_ready=is_ready, is_coming=is_open and is_young and not is_ready)
+                is_open=is_open, is_ready=is_ready, is_coming=is_open and is_young and not is_ready)
 
 
 # ---- rules among pods ----

@@ -23,7 +23,7 @@ MEMORY_S = 3600  # how long these two findings hold
 class Figures:
     needed: int = 0  # spare nodes, with those that are still to come
     waiting: int = 0  # pods that wait for a node which is still to come
-    hosts: dict[str, int] = dataclasses.field(default_factory=dict)  # the spare node with the lowest number goes first
+    hosts: dict[str, int] = dataclasses.field(default_factory=dict)  # the lowest number goes first; below 0: the node is not needed
 
 
 class Stopwatch:
@@ -95,8 +95,8 @@ class Planner:
         needed = {node for node in spares if self.is_held(node, budgets)}
         taken, waiting = self.place([pod for pod in refused if pod.uid not in self.futile], doubted, nodes)
         needed |= taken
-        if waiting:  # the new nodes come on top of all that work
-            needed |= {node for node in spares if node.is_ready or node.is_coming}
+        if waiting:  # the new nodes come on top of all whose tasks go on, even if these are not ready
+            needed |= {node for node in spares if node.is_open}
         for node in spares:
             if node in needed:
                 continue
@@ -105,15 +105,17 @@ class Planner:
                 nodes = others
             else:
                 needed.add(node)
-        order = sorted(spares, key=lambda node: node in needed)
-        return Figures(len(needed), waiting, {node.name: place for place, node in enumerate(order, 1)})
+        # The service gives other apps' instances the load 0. They go after the nodes that are not needed, and before the rest.
+        hosts = {node.name: place if node in needed else place - len(spares) - 1 for place, node in enumerate(spares, 1)}
+        return Figures(len(needed), waiting, hosts)
 
     def learn(self, refused: list[Pod], nodes: list[Node], now: float) -> set[str]:
         """Compares the paper with what the scheduler does. Returns the pods that it refuses although they seem to have room."""
         ready = [node for node in nodes if node.is_ready]
         empty = [node for node in ready if is_empty(node)]
         doubted = self.with_room.find_older((pod.uid for pod in refused if find_node(pod, ready, nodes)), DOUBT_S, now)
-        futile = self.with_empty_node.find_older((pod.uid for pod in refused if any(node.admits(pod) for node in empty)), FUTILE_S, now)
+        beside_empty = [pod.uid for pod in refused if any(node.is_wanted_by(pod) for node in empty)]
+        futile = self.with_empty_node.find_older(beside_empty, FUTILE_S, now)
         self.misjudged = {key: until for key, until in self.misjudged.items() if until > now}
         self.misjudged.update({pod.owner: now + MEMORY_S for pod in refused if pod.uid in doubted})
         self.futile = {key: until for key, until in self.futile.items() if until > now}
@@ -155,8 +157,8 @@ class Planner:
                 node = self.make_node(nodes, daemons)
                 if find_node(pod, [node], [*nodes, node]) is None:
                     continue
-                # An empty node is all that a new one would be. It may be smaller than planned, as on a machine with few processors.
-                node = next((one for one in empty if one not in taken and one.admits(pod)), node)
+                # An empty node is all that a new one would be. It may be smaller than planned, or tainted for a full disk.
+                node = next((one for one in empty if one not in taken and one.is_wanted_by(pod)), node)
             if node not in choices:
                 if len(new) >= self.most:
                     waiting += 1

@@ -58,6 +58,8 @@ def plan(monkeypatch):
         pods = [gauge.Pod({**one, "metadata": {"uid": str(index), **one["metadata"]}}, claims.find_places)
                 for index, one in enumerate(items)]
         figures = planner.plan([node("steady"), *nodes], pods, list(budgets), now)
+        assert 0 not in figures.hosts.values()  # the load of other apps' instances
+        run.unneeded = sorted(name for name, number in figures.hosts.items() if number < 0)
         return figures.needed, figures.waiting, sorted(figures.hosts, key=figures.hosts.get)
     return run
 
@@ -108,7 +110,9 @@ def test_which_pods_keep_a_node(plan, pods, needed):
 def test_the_emptiest_goes_that_can(plan):
     nodes, pods = [node("a"), node("b"), node("c")], [pod("a", "700m"), pod("b", "600m"), pod("c", "500m", app="db", kind=None)]
     assert plan(nodes, pods) == (2, 0, ["b", "c", "a"])  # the room on the steady node counts once
+    assert plan.unneeded == ["b"]
     assert plan(nodes, pods, [SPENT]) == (3, 0, ["c", "b", "a"])
+    assert plan.unneeded == []
 
 
 def test_a_node_that_drains_brings_no_other(plan):
@@ -119,7 +123,9 @@ def test_a_node_that_drains_brings_no_other(plan):
 def test_a_node_that_starts_counts_for_a_while(plan):
     starting = node("a", ready="False", taints=[{"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"}])
     assert plan([starting], [pod(), FULL]) == (1, 0, ["a"])
-    assert plan([starting], [pod(), FULL], now=200) == (1, 1, ["a"])
+    assert plan([starting], [pod(), FULL], now=200) == (2, 1, ["a"])  # the new node comes on top of the broken one
+    assert plan([starting], [FULL], now=210) == (0, 0, ["a"])
+    assert plan([node("a", ready="Unknown")], [pod(), FULL], now=220) == (1, 1, ["a"])  # its task may be gone
 
 
 def test_the_scheduler_has_the_last_word(plan):
@@ -130,8 +136,10 @@ def test_the_scheduler_has_the_last_word(plan):
     assert plan([node("a")], [pod("a")], now=4000) == (0, 0, ["a"])
 
 
-def test_a_node_that_is_of_no_use_goes_and_stays_away(plan):
-    """Its machine has fewer processors than its task."""
-    assert plan([node("a", cpu="500m")], [pod(), FULL]) == (1, 0, ["a"])
-    assert plan([node("a", cpu="500m")], [pod(), FULL], now=100) == (0, 0, ["a"])
+@pytest.mark.parametrize("useless", [node("a", cpu="500m"),
+                                     node("a", taints=[{"key": "node.kubernetes.io/disk-pressure", "effect": "NoSchedule"}])])
+def test_a_node_that_is_of_no_use_goes_and_stays_away(plan, useless):
+    """Its machine has fewer processors than its task, or a full disk."""
+    assert plan([useless], [pod(), FULL]) == (1, 0, ["a"])
+    assert plan([useless], [pod(), FULL], now=100) == (0, 0, ["a"])
     assert plan([], [pod(), FULL], now=600) == (0, 0, [])
