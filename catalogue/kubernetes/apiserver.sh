@@ -78,7 +78,19 @@ follow_members() {
     fi
 }
 
+# The apiserver has connections to each member for each kind of object. It needs 10 to 40 seconds to give up each one to a dead machine.
+# So all are closed once the kernel has sent something three times in vain, which a busy etcd does not cause. It needs ss, and root.
+drop_dead_members() {
+    [ "$SERVERS" -gt 1 ] && [ -n "$server" ] && command -v ss >/dev/null || return 0
+    for dead in $(ss -HOtni state established | awk '/ backoff:([3-9]|[1-9][0-9])/ && / retrans:[1-9]/ { print $4 }' | sort -u); do
+        sed -n "s|^https://\(.*\):${dead##*:}\$|\1|p" used-etcd | xargs -r getent ahostsv4 | grep -q "^${dead%:*} " || continue
+        echo "The machine of etcd at $dead does not answer: its connections are closed" >&2
+        ss -HtK state established dst "$dead" >/dev/null || true
+    done
+}
+
 tend() {
+    drop_dead_members
     [ -z "$server" ] || [ $((round % 2)) -eq 0 ] || return 0
     look_up etcd
     [ -n "$now" ] || return 0

@@ -68,3 +68,4 @@ tend() {
 }
 
 serve
+end "$teller"

@@ -11,8 +11,8 @@ else
 fi
 
 run() {
-    # A kubelet reports every ten seconds, and needs as long again to change to another apiserver.
-    [ "$PART" = scheduler ] || set -- --node-monitor-grace-period=25s --node-monitor-period=2s \
+    # A kubelet reports every five seconds, and needs up to ten more to change to another apiserver.
+    [ "$PART" = scheduler ] || set -- --node-monitor-grace-period=20s --node-monitor-period=2s --kube-api-qps=100 --kube-api-burst=200 \
         --use-service-account-credentials=true --service-account-private-key-file=keys/accounts.key \
         --root-ca-file=keys/cluster.crt --cluster-signing-cert-file=keys/cluster.crt --cluster-signing-key-file=keys/cluster.key \
         --allocate-node-cidrs=true --cluster-cidr="$POD_CIDR" --service-cluster-ip-range="$SERVICE_CIDR"
