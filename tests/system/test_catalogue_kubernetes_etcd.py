@@ -26,7 +26,7 @@ class World(kubernetes_world.World):
 
     def install(self, *options):
         self.catalogue = self.cluster.path("catalogue")
-        shutil.copytree(os.path.join(harness.ROOT, "catalogue"), self.catalogue)
+        shutil.copytree(os.path.join(harness.ROOT, "catalogue"), self.catalogue, dirs_exist_ok=True)
         pathlib.Path(self.catalogue, "kubernetes/group.json").write_text('{"apps": ["${json:etcd.json}"]}', encoding="utf-8")
         self.package("install", *self.kubernetes.options, *options)
 
@@ -152,6 +152,22 @@ def test_one_member_is_restored_once(world):
     world.await_value("fourth", 1)
     assert len(list(world.volume(world.a).glob("former-*/etcd/member/wal"))) == 2
     assert len(list(world.volume(world.a).glob("former-*/backups/" + regular))) == 1
+    world.kubernetes.uninstall()
+
+
+def test_one_member_becomes_three_without_volumes(world):
+    """An update then replaces each by an empty one."""
+    world.install()
+    world.put("first")
+    backup = world.back_up()
+    world.kubernetes.uninstall()
+    for _ in range(2):
+        world.add_machine()
+    world.install("--set=servers=3", "--set=disk=0", "--set=restore=" + backup)
+    world.await_value("first")
+    world.put("second")
+    world.package("update", "--set=backup_hours=1")
+    world.await_value("second")
     world.kubernetes.uninstall()
 
 
