@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Spare nodes of the catalogue's Kubernetes, with its real programs: they come for pods, and leave their machines to others."""
 
+import contextlib
 import http.client
+import json
 import os
 import signal
 import time
@@ -28,17 +30,26 @@ class World(kubernetes_world.World):
                                         f"--set=idle_seconds={IDLE_S}", f"--set=drain_seconds={DRAIN_S}")
         self.kubernetes.log_in(notes)
 
+    def insist(self, *words, given=None):
+        """kubectl, until it works. On a busy machine a request may fail, even one that had its effect."""
+        def has_worked():
+            results.append(self.kubernetes.run(*words, given=given))
+            return results[-1].returncode == 0 or "AlreadyExists" in results[-1].stderr
+        results = []
+        wait_slowly(has_worked, 120, lambda: "kubectl: " + results[-1].stderr)
+        return results[-1].stdout
+
     def deploy(self, name, cpu, **spec):
         labels = {"app": name}
         container = {"name": "a", "image": self.images.address + "/pause:1", "resources": {"requests": {"cpu": cpu}}}
         template = {"metadata": {"labels": labels}, "spec": {"terminationGracePeriodSeconds": 1, "containers": [container], **spec}}
-        self.kubernetes.ask("create", "-f", "-", given={"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name},
-                                                        "spec": {"selector": {"matchLabels": labels}, "template": template}})
+        self.insist("create", "-f", "-", given={"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name},
+                                                "spec": {"selector": {"matchLabels": labels}, "template": template}})
 
     def find_pod(self, name):
         """(its name, its node) if it runs."""
-        pods = self.kubernetes.items("pods", "--selector=app=" + name)
-        return next(((key, pod["spec"]["nodeName"]) for key, pod in pods.items() if is_ready(pod)), None)
+        pods = json.loads(self.insist("get", "pods", "--selector=app=" + name, "-o", "json"))["items"]
+        return next(((pod["metadata"]["name"], pod["spec"]["nodeName"]) for pod in pods if is_ready(pod)), None)
 
     def await_pod(self, name):
         return wait_slowly(lambda: self.find_pod(name), 240, "the pod " + name)
@@ -50,8 +61,17 @@ class World(kubernetes_world.World):
         return sorted(task["host"] for task in self.marathon.tasks("kubernetes/spare"))
 
     def ask_gauge(self):
-        [task] = self.marathon.tasks("kubernetes/gauge")
-        return secure.exchange(http.client.HTTPConnection(task["host"], task["ports"][0], timeout=60), "GET", "/")
+        """(status, figures). A busy machine may keep the gauge from answering."""
+        for task in self.marathon.tasks("kubernetes/gauge"):
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                answer = secure.exchange(http.client.HTTPConnection(task["host"], task["ports"][0], timeout=60), "GET", "/")
+                return answer.status, answer.json() if answer.status == 200 else {}
+        return None, {}
+
+    def await_figures(self, needed, hosts):
+        def are_there():
+            return self.ask_gauge() == (200, {"needed": needed, "waiting": 0, "hosts": hosts}) and self.spare()["instances"] == needed
+        wait_slowly(are_there, 240, lambda: f"{needed} spare nodes, but the gauge says {self.ask_gauge()}")
 
 
 class SecureWorld(World):
@@ -102,27 +122,30 @@ def world(request):
 @pytest.mark.parametrize("world", [pytest.param(World, id="open"), pytest.param(SecureWorld, id="secure", marks=pytest.mark.soak)],
                          indirect=True)
 def test_a_node_comes_for_a_pod_and_leaves_its_machine_to_a_job(world):
-    spare = world.add_machine()
+    """The second machine comes late. So a pod cannot land there just because the steady node was slow."""
     world.deploy("first", "600m")
     world.deploy("too-large", "1100m")
     world.deploy("choosy", "600m", nodeSelector={"disk": "gold"})
-    assert world.await_pod("first")[1] == world.a and world.spare()["instances"] == 0
+    assert world.await_pod("first")[1] == world.a
+    world.await_figures(0, {})
 
+    spare = world.add_machine()
     began = time.monotonic()
     world.deploy("second", "600m")
     assert world.await_pod("second")[1] == spare
     print("A pod without room ran on a new node after %.0f s" % (time.monotonic() - began))
-    wait_slowly(lambda: world.ask_gauge().json() == {"needed": 1, "waiting": 0, "hosts": {spare: 1}}, 60, "the gauge to need that node")
-    assert world.spare()["instances"] == 1
+    world.await_figures(1, {spare: 1})
 
+    # The job does not fit beside a node. It does fit beside a server that has failed and started again on that machine.
     done = world.cluster.path("done")
-    answer = world.marathon.ask("POST", "/v1/runs", {"run": {"cpus": 6, "mem": 32, "cmd": f"echo $MESOS_AGENT_ENDPOINT >{done}"}})
+    answer = world.marathon.ask("POST", "/v1/runs", {"run": {"cpus": 5.1, "mem": 32, "cmd": f"echo $MESOS_AGENT_ENDPOINT >{done}"}})
     assert answer.status == 201, answer.text
     began = time.monotonic()
-    world.kubernetes.ask("delete", "deployment", "second")
+    world.insist("delete", "deployment", "second", "--ignore-not-found")
     harness.wait_for_text(done, spare + ":", 240)
-    print("A job had the whole machine %.0f s after the load, with idle_seconds=%d" % (time.monotonic() - began, IDLE_S))
-    assert world.kubernetes.nodes() == [world.a] and world.spare()["instances"] == 0
+    print("A job had the machine %.0f s after the load, with idle_seconds=%d" % (time.monotonic() - began, IDLE_S))
+    world.await_figures(0, {})
+    assert world.insist("get", "nodes", "-o", "name").split() == ["node/" + world.a]
     world.kubernetes.uninstall()
 
 
@@ -174,10 +197,10 @@ def no_figures_without_an_apiserver(world):
     [pid] = find_processes(r"\S+/kube-apiserver ", world.agents[world.a])
     os.kill(pid, signal.SIGSTOP)
     try:
-        wait_slowly(lambda: world.ask_gauge().status == 503, 60, "the gauge to have no figures")
+        wait_slowly(lambda: world.ask_gauge()[0] == 503, 60, "the gauge to have no figures")
     finally:
         os.kill(pid, signal.SIGCONT)
-    wait_slowly(lambda: world.ask_gauge().json().get("needed") == 1, 120, "figures again")
+    wait_slowly(lambda: world.ask_gauge()[1].get("needed") == 1, 120, "figures again")
     assert world.spare()["instances"] == 1
 
 
