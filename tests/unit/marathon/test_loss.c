@@ -220,6 +220,55 @@ static void an_admin_gives_a_lost_app_to_another_user_only_by_force(void **state
     close_cluster(&w);
 }
 
+static void no_task_ends_for_a_successor_that_is_barred(void **state)
+{
+    struct world w;
+    const char *task_id = lose_anns_app(&w, state);
+    const struct world_task *task = &w.tasks[w.task_count - 1];
+    size_t launched = w.task_count;
+    inherit_note_start(w.core, task_id, 1, "ann");
+    set_accounts(&w, "viewer", "ci");
+    as(&w, "zoe", "POST", "/v2/apps", ANNS ",'user':'bob','version':'2020-01-01T00:00:00.000Z'}",
+       409, "take it out of the file");
+    as(&w, "zoe", "POST", "/v2/apps", ANNS ",'user':'ann','labels':{'MESOS_MEMBER':'ann'}}", 201,
+       "no task starts");
+    world_pass(&w, 120);
+    assert_int_equal(task->state, TASK(RUNNING));
+    set_roster(&w, "member");
+    world_pass(&w, 120);
+    assert_int_equal(w.task_count, launched + 1);
+    assert_int_equal(w.tasks[launched - 1].state, TASK(KILLED));
+
+    set_accounts(&w, "viewer", "ci");
+    as(&w, "zoe", "POST", "/v2/apps/anns/restart", "", 409, "no task starts");
+    as(&w, "zoe", "PUT", "/v2/apps/anns",
+       "{'user':'ann','cmd':'new','upgradeStrategy':{'minimumHealthCapacity':0}}", 200, "");
+    world_pass(&w, 120);
+    assert_int_equal(w.tasks[launched].state, TASK(RUNNING));
+    set_roster(&w, "member");
+    world_pass(&w, 120);
+    assert_int_equal(w.tasks[launched].state, TASK(KILLED));
+    assert_int_equal(w.tasks[launched + 1].state, TASK(RUNNING));
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
+}
+
+static void a_restored_job_follows_no_other_members_job(void **state)
+{
+    struct world w;
+    lose_anns_app(&w, state);
+    note_loss(&w);
+    as(&w, "bob", "POST", "/v1/jobs", "{'id':'first','run':{'cmd':'x'}}", 201, "");
+    as(&w, "zoe", "POST", "/v1/jobs",
+       "{'id':'next','dependencies':[{'id':'first'}],'labels':{'MESOS_MEMBER':'ann'},"
+       "'run':{'cmd':'x','user':'ann'}}",
+       409, "'first', which is a job of 'bob' now");
+    // She hears first what would still be refused after she has ended her tasks.
+    as(&w, "ann", "POST", "/v2/apps", ANNS ",'container':{'docker':{'image':'i'}}}", 403, "Docker");
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
+}
+
 static void a_lost_app_keeps_its_group_and_its_name(void **state)
 {
     struct world w;
@@ -430,6 +479,8 @@ int main(void)
         cmocka_unit_test(accepting_a_loss_forgets_dead_apps_and_ends_no_task),
         cmocka_unit_test(a_takeover_of_an_earlier_release_is_no_trouble),
         cmocka_unit_test(an_admin_gives_a_lost_app_to_another_user_only_by_force),
+        cmocka_unit_test(no_task_ends_for_a_successor_that_is_barred),
+        cmocka_unit_test(a_restored_job_follows_no_other_members_job),
         cmocka_unit_test(a_lost_app_keeps_its_group_and_its_name),
         cmocka_unit_test(an_app_that_gets_its_user_back_is_not_said_to_spare_her_task),
         cmocka_unit_test(an_app_that_nothing_tells_of_needs_a_user_until_the_loss_is_accepted),

@@ -137,9 +137,10 @@ static bool check_new_id(struct rest_call *c, struct taken *taken, const struct 
     return false;
 }
 
-static bool refuse_former_user(struct rest_call *c, const char *id, const char *user,
+static bool refuse_former_user(struct rest_call *c, const struct change *change, const char *user,
                                const struct former_user *former)
 {
+    const char *id = change->id;
     const char *account = user != NULL ? user : c->marathon->options.user;
     const char *way_out = "Put its owner into the definition as `user`";
     const char *fact = "was an app of a lost state, whose user is not known";
@@ -149,7 +150,10 @@ static bool refuse_former_user(struct rest_call *c, const char *id, const char *
     } else if (former->kind == FORMER_OTHER) {
         fact = arena_printf(c->arena, "%s of the user '%s' from a lost state",
                             former->is_down ? "was an app" : "has tasks", former->name);
-        way_out = arena_printf(c->arena, "Put `user: %s` into the definition", former->name);
+        way_out = change->is_copy
+                      ? "So this saved definition is of another app: take it out of the file, or "
+                        "give it another id"
+                      : arena_printf(c->arena, "Put `user: %s` into the definition", former->name);
     }
     marathon_answer_error(c->answer, 409,
                           "'%s' %s. This definition would run as '%s'. %s. To give the id to "
@@ -189,7 +193,7 @@ static bool check_lost_id(struct rest_call *c, const struct change *change,
         return true; // it replaces no task before the user is known
     if (names_user && rest_is_set(c, "force", false))
         return true;
-    return refuse_former_user(c, id, user, &former);
+    return refuse_former_user(c, change, user, &former);
 }
 
 // ---- changes ----
@@ -265,6 +269,18 @@ static void sign_if_changed(struct rest_call *c, const struct change *change)
     }
 }
 
+// A member's restart takes the app over from a removed login.
+static bool check_restart(struct rest_call *c, const struct app *app)
+{
+    if (asker_is_member(c) || !app_is_barred(app))
+        return true;
+    marathon_answer_error(c->answer, 409,
+                          "'%s' cannot restart: no task starts, since '%s' is no member any more, "
+                          "or has another user. Deploy it without the label " MAKER_LABEL,
+                          app->id, definition_maker(app->current.definition));
+    return false;
+}
+
 static bool check_change(struct rest_call *c, struct taken *taken, const struct change *change)
 {
     const struct app *app = deployed_find(c->marathon, change->id); // also one that is ending
@@ -274,9 +290,11 @@ static bool check_change(struct rest_call *c, struct taken *taken, const struct 
         return true;
     if (app == NULL && !check_new_id(c, taken, change))
         return false;
+    if (!check_definition(c, change->id, change->definition)) // before she ends lost tasks for it
+        return false;
     if (app_find(c->marathon, change->id) == NULL && !check_lost_id(c, change, app))
         return false;
-    if (!check_definition(c, change->id, change->definition))
+    if (change->is_restart && !check_restart(c, app))
         return false;
     if (asker_is_member(c) && !change->is_scaling)
         sign_if_changed(c, change);

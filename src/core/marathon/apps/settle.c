@@ -16,10 +16,12 @@
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/inherit.h"
+#include "marathon/instances/member.h"
 #include "marathon/instances/presence.h"
 #include "marathon/instances/reservation.h"
 
 enum { LOOK_AGAIN_MS = 250 }; // at a trial that waits for the master's word
+enum { BARRED_LOOK_S = 5 };   // at a change that waits for a member to be added again
 
 // ---- which instances to kill first ----
 
@@ -413,6 +415,17 @@ static size_t count_needed_inherited(const struct app *app)
     return above(least(low, wanted - 1), ready);
 }
 
+// No task ends for a successor that may not start. Nothing tells an app that its maker is back.
+static bool waits_for_maker(struct app *app)
+{
+    if (app->is_removed || !app_is_barred(app))
+        return false;
+    if (app->current.spec.instances == 0 && !app->current.spec.is_daemon)
+        return false;
+    app_wake(app, app->marathon->now.mono + BARRED_LOOK_S * NS_PER_S);
+    return true;
+}
+
 static void replace_inherited(struct app *app)
 {
     inherit_note_defined(app);
@@ -421,6 +434,8 @@ static void replace_inherited(struct app *app)
     inherit_review(app, deployed(app)->change != NULL || deployed(app)->scaling != NULL);
     if (!app->is_removed && waits_for_step(app))
         return; // it starts no successors yet
+    if (waits_for_maker(app))
+        return;
     if (!inherit_keep_only(app, count_needed_inherited(app)))
         return;
     // This note outlasts the returned tasks.
@@ -442,6 +457,11 @@ void app_settle(struct marathon *m, struct app *app)
     // While the app waits for its step, its instances only replace tasks that end.
     if (waits_for_step(app) && !is_scaled_meanwhile(app))
         return;
+    if (own->plan == PLAN_RESTART && waits_for_maker(app)) {
+        if (!app->current.spec.is_daemon)
+            scale(m, app);
+        return;
+    }
     if (!app->current.spec.is_daemon)
         shrink_share(m, app);
     if (own->plan == PLAN_RESTART)

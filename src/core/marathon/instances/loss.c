@@ -46,11 +46,11 @@ bool loss_check_unowned(struct rest_call *c, const char *id)
     const char *usual = c->marathon->options.user;
     if (c->marathon->options.roster == NULL || !loss_is_likely(c->marathon))
         return true;
-    marathon_answer_error(
-        c->answer, 409,
-        "After a lost state, '%s' may have been a member's. This definition "
-        "would run as '%s'. Put its owner into it as `user`, even if that is '%s'",
-        id, usual, usual);
+    marathon_answer_error(c->answer, 409,
+                          "After a lost state, '%s' may have been a member's. This definition "
+                          "would run as '%s'. Put its owner into it as `user`, even if that is "
+                          "'%s'. A job has that in `run`, or as Chronos' `runAsUser`",
+                          id, usual, usual);
     return false;
 }
 

@@ -111,6 +111,22 @@ static bool check_same_user(struct rest_call *c, const struct job *former,
     return false;
 }
 
+// After a lost state, another member may have taken the id of a saved job's parent.
+static bool check_lost_parent(struct rest_call *c, const Marathon__Job *definition,
+                              const struct job *parent)
+{
+    const char *maker = definition_find_text(definition->labels, definition->n_labels, MAKER_LABEL);
+    if (!loss_is_likely(c->marathon) || maker == NULL || job_maker(parent) == NULL)
+        return true;
+    if (job_user(parent) == NULL || text_is_equal(job_user(parent), definition->run->user))
+        return true;
+    marathon_answer_error(c->answer, 409,
+                          "'%s' would follow '%s', which is a job of '%s' now. Give its own parent "
+                          "another id, or remove that job first",
+                          definition->id, parent->id, job_user(parent));
+    return false;
+}
+
 bool job_take_definition(struct rest_call *c, Marathon__Job *definition)
 {
     const struct job *former = map_get(&c->marathon->jobs->by_id, definition->id);
@@ -123,6 +139,8 @@ bool job_take_definition(struct rest_call *c, Marathon__Job *definition)
         const struct job *parent = job_find(c->marathon, one->id);
         if (parent != NULL && !asker_reads(c, job_user(parent)))
             return asker_refuse(c, "follow the job '%s', which is another user's", one->id);
+        if (parent != NULL && !check_lost_parent(c, definition, parent))
+            return false;
     }
     member_sign(c, &definition->run->user, &definition->labels, &definition->n_labels);
     return check_member(c, definition);
