@@ -263,6 +263,13 @@ static void a_restored_job_follows_no_other_members_job(void **state)
        "{'id':'next','dependencies':[{'id':'first'}],'labels':{'MESOS_MEMBER':'ann'},"
        "'run':{'cmd':'x','user':'ann'}}",
        409, "'first', which is a job of 'bob' now");
+    as(&w, "zoe", "POST", "/v1/jobs",
+       "{'id':'next','dependencies':[{'id':'first'}],'run':{'cmd':'x','user':'root'}}", 409,
+       "'bob'");
+    as(&w, "bob", "POST", "/v1/jobs",
+       "{'id':'next','dependencies':[{'id':'first'}],'labels':{'MESOS_MEMBER':'bob'},"
+       "'run':{'cmd':'x'}}",
+       201, "");
     // She hears first what would still be refused after she has ended her tasks.
     as(&w, "ann", "POST", "/v2/apps", ANNS ",'container':{'docker':{'image':'i'}}}", 403, "Docker");
     inspection = inspection_free(inspection);

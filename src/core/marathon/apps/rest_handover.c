@@ -14,7 +14,8 @@ static bool takes_from_member(const struct rest_call *c, const struct change *ch
 {
     const Marathon__App *present = app->current.definition;
     const char *maker = definition_maker(present);
-    if (definition_find_text(present->labels, present->n_labels, "MESOS_PACKAGE") != NULL)
+    const char *package = definition_find_text(present->labels, present->n_labels, "MESOS_PACKAGE");
+    if (package != NULL && maker == NULL)
         return false; // only admins install packages, whichever account those run as
     if (change->definition != NULL)
         return member_would_lose(c, maker, app_user(app), definition_user(change->definition));

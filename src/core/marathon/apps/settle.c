@@ -458,8 +458,10 @@ void app_settle(struct marathon *m, struct app *app)
     if (waits_for_step(app) && !is_scaled_meanwhile(app))
         return;
     if (own->plan == PLAN_RESTART && waits_for_maker(app)) {
-        if (!app->current.spec.is_daemon)
-            scale(m, app);
+        if (app->current.spec.is_daemon)
+            return;
+        stop_some(m, app, above(app_count_alive(app), app->current.spec.instances), is_waiting);
+        scale(m, app);
         return;
     }
     if (!app->current.spec.is_daemon)

@@ -115,14 +115,16 @@ static bool check_same_user(struct rest_call *c, const struct job *former,
 static bool check_lost_parent(struct rest_call *c, const Marathon__Job *definition,
                               const struct job *parent)
 {
-    const char *maker = definition_find_text(definition->labels, definition->n_labels, MAKER_LABEL);
-    if (!loss_is_likely(c->marathon) || maker == NULL || job_maker(parent) == NULL)
+    if (asker_is_member(c) || job_find(c->marathon, definition->id) != NULL)
+        return true;
+    if (!loss_is_likely(c->marathon) || job_maker(parent) == NULL)
         return true;
     if (job_user(parent) == NULL || text_is_equal(job_user(parent), definition->run->user))
         return true;
     marathon_answer_error(c->answer, 409,
                           "'%s' would follow '%s', which is a job of '%s' now. Give its own parent "
-                          "another id, or remove that job first",
+                          "another id, or remove that job first. If that is its parent, define it "
+                          "after `mesos group accept-loss`",
                           definition->id, parent->id, job_user(parent));
     return false;
 }
