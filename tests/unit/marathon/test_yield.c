@@ -257,15 +257,19 @@ static void test_two_apps(void **state)
     static const char plain[] =
         "{\"id\":\"/plain\",\"cmd\":\"one\",\"cpus\":1,\"mem\":256,\"instances\":4,"
         "\"portDefinitions\":[{\"port\":0}],\"autoscale\":{\"values\":[\"plain\"],"
-        "\"minInstances\":0,\"maxInstances\":4,\"intervalSeconds\":5}}";
+        "\"minInstances\":%d,\"maxInstances\":4,\"intervalSeconds\":5}}";
     static const struct {
         const char *hosts;
         int64_t cpus;
         size_t work, on_a0, on_a1; // what is left
+        int least;                 // of the plain app
     } cases[] = {
-        {"\"a0\":1,\"a1\":-1", 2, 1, 3, 2},  {"\"a0\":-1,\"a1\":1", 2, 1, 2, 3},
-        {"\"a0\":-1,\"a1\":-2", 4, 1, 3, 0}, // the room is in one place
-        {"\"a0\":1,\"a1\":2", 4, 1, 0, 3},   {"\"a0\":1,\"a1\":2", 2, 2, 1, 3},
+        {"\"a0\":1,\"a1\":-1", 2, 1, 3, 2, 0},
+        {"\"a0\":-1,\"a1\":1", 2, 1, 2, 3, 0},
+        {"\"a0\":-1,\"a1\":-2", 4, 1, 3, 0, 0}, // the room is in one place
+        {"\"a0\":1,\"a1\":2", 4, 1, 0, 3, 0},
+        {"\"a0\":1,\"a1\":2", 2, 2, 1, 3, 0},
+        {"\"a0\":2,\"a1\":1", 2, 1, 3, 2, 4}, // what cannot go does not hide the loads
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct world w;
@@ -276,7 +280,8 @@ static void test_two_apps(void **state)
         w.probe_body = body;
         assert_int_equal(world_ask(&w, "POST", "/v2/apps", measured), 201);
         world_pass(&w, 15);
-        assert_int_equal(world_ask(&w, "POST", "/v2/apps", plain), 201);
+        AUTO_FREE char *other = mem_printf(plain, cases[i].least);
+        assert_int_equal(world_ask(&w, "POST", "/v2/apps", other), 201);
         world_pass(&w, 15);
         assert_int_equal(count_on(&w, 0) + count_on(&w, 1), 6);
         promise(&w, "web", cases[i].cpus, 0);

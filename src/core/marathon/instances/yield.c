@@ -297,7 +297,7 @@ static void give_back(struct look *l)
     for (size_t i = 0; i < l->candidate_count; i++) {
         const struct candidate *c = &l->candidates[i];
         add(&c->agent->most, &c->elastic->size, 1);
-        if (c->load < c->agent->least_load)
+        if (is_lacking(c->elastic) && may_go(l, c) && c->load < c->agent->least_load)
             c->agent->least_load = c->load;
     }
     qsort(l->candidates, l->candidate_count, sizeof(*l->candidates), compare);
