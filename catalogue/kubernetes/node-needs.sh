@@ -23,7 +23,7 @@ find_version() {
 of_kubelet=$(find_version "$KUBELET")
 of_containerd=$(find_version containerd)
 [ -n "$of_kubelet" ] || fail "$KUBELET does not run on the agent $HOST: see the options arch and binaries"
-least=$((of_kubelet > 1035 ? 2000 : 1006))
+least=$((of_kubelet > 1037 ? 2000 : 1006))
 [ "${of_containerd:-$least}" -ge $least ] ||
     fail "Kubernetes 1.$((of_kubelet % 1000)) needs containerd $((least / 1000)).$((least % 1000)) or later, and the agent $HOST has" \
         "$((of_containerd / 1000)).$((of_containerd % 1000)): upgrade it, or choose an older Kubernetes by the option version or binaries"

@@ -10,6 +10,12 @@ on_deleted() {
     [ ! -e node/registered ] || give_up "The node $NAME was deleted in Kubernetes"
 }
 
+# containerd takes the range once. A restore of etcd may bring back that of an earlier node of this name.
+on_range() {
+    [ -e node/range ] || echo "$1" >node/range
+    [ "$1" = "$(cat node/range)" ] || give_up "Kubernetes now gives the node $NAME the range $1, but its pods are in $(cat node/range)"
+}
+
 # Keeps the routes to the pods of other nodes; 99 marks them as ours. A pod of a new node gets requests within seconds.
 apply_events() {
     while read -r event ready other range at _; do
@@ -17,6 +23,7 @@ apply_events() {
             : >node/registered
             if [ "$ready" = ready=True ]; then : >node/ready; else rm -f node/ready; fi
             [ "$event" != DELETED ] || on_deleted
+            [ -z "$range" ] || on_range "$range"
         elif [ -n "$at" ] && [ "$event" = DELETED ]; then
             ip route delete "$range" via "$at" proto 99 || true
         elif [ -n "$at" ]; then

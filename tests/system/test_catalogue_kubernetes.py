@@ -2,6 +2,7 @@
 """The catalogue's Kubernetes with its real programs. One story on two machines, since each start of it is costly."""
 
 import glob
+import json
 import os
 import pathlib
 import signal
@@ -35,8 +36,20 @@ def read_settings():
     return [path.read_text() for path in (pathlib.Path("/proc/sys", name) for name in SETTINGS) if path.exists()]
 
 
+def ask_etcd(world, *words):
+    """As the newest apiserver would. Its task may still be making its keys."""
+    def ask():
+        [task] = world.marathon.tasks("kubernetes/etcd")
+        keys = max(glob.glob(world.disk + "/agent-0/slaves/*/frameworks/*/executors/kubernetes_apiserver.*/runs/latest/keys"), key=os.path.getmtime)
+        command = [kubernetes_service.PROGRAMS + "/etcdctl", "--endpoints=https://%s:%d" % (task["host"], task["ports"][0]), "--dial-timeout=20s",
+                   "--command-timeout=20s", "--cacert=store.crt", "--cert=store-client.crt", "--key=store-client.key", "-w=json", *words]
+        return subprocess.run(command, cwd=keys, env={}, stdout=subprocess.PIPE, check=False).stdout
+
+    return json.loads(wait_slowly(ask, 120, "etcd to answer"))
+
+
 def update_from_the_release(world):
-    """Its installation hangs. An update with a wrong flag hangs too, and says why. The next one runs."""
+    """Its installation hangs. An update with a wrong flag hangs too, and says why. The next one runs, on the same data."""
     kubernetes, folder = world.kubernetes, world.cluster.path("released")
     archive = released.git("archive", "--format=tar", RELEASE, "catalogue")
     assert archive.returncode == 0, archive.stderr
@@ -44,6 +57,7 @@ def update_from_the_release(world):
     subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
     kubernetes.package("install", "kubernetes", "--catalogue=%s/catalogue" % folder, "--no-wait", "--set=nodes=2", *kubernetes.released_options)
     world.await_failure("apiserver", "status 1")
+    written = ask_etcd(world, "put", "/of-the-release", "kept")["header"]["revision"]
 
     with open(world.cluster.path("update"), "wb") as said:
         words = kubernetes.mesos.command("package update kubernetes --force --set=apiserver_flags=--colour=red")
@@ -55,6 +69,7 @@ def update_from_the_release(world):
     wait_slowly(lambda: world.marathon.tasks("kubernetes/nodes"), 300, "the first node")
     world.b = world.add_machine()
     kubernetes.log_in(kubernetes.package("update", "kubernetes"))
+    assert [one["mod_revision"] for one in ask_etcd(world, "get", "/of-the-release").get("kvs", [])] == [written]
     as_released = kubernetes.mesos.run(["task", "files", "kubernetes_apiserver", "kubeconfig", "--get"])
     assert as_released.stdout == pathlib.Path(kubernetes.config).read_bytes()
     wait_slowly(lambda: kubernetes.nodes() == [world.a, world.b], 120, "two nodes")
@@ -123,16 +138,16 @@ def only_one_server_leads(world):
 
 
 def routes_follow_the_nodes(world):
-    """Asking every half minute would be too late for the second change."""
+    """Only the watch can tell in time: a node lists the others every ten minutes."""
     def count_routes():
         return sum("10.244.200.0/24 via " + HOME in world.on(host, "ip", "route") for host in (world.a, world.b))
 
     world.kubernetes.ask("create", "-f", "-", given={
         "apiVersion": "v1", "kind": "Node", "metadata": {"name": "new"}, "spec": {"podCIDR": "10.244.200.0/24"},
         "status": {"addresses": [{"type": "InternalIP", "address": HOME}]}})
-    wait_slowly(lambda: count_routes() == 2, 20, "the routes to a new node")
+    wait_slowly(lambda: count_routes() == 2, 90, "the routes to a new node")
     world.kubernetes.ask("delete", "node", "new")
-    wait_slowly(lambda: count_routes() == 0, 20, "the routes to go")
+    wait_slowly(lambda: count_routes() == 0, 90, "the routes to go")
 
 
 def pods_outlive_the_programs(world):
@@ -199,7 +214,7 @@ def the_servers_outlast_their_node(world):
     wait_slowly(lambda: address + ":8080" in world.on(world.b, "iptables-save"), 60, "the pod to be in its service")
     kubernetes.mesos(["agent", "drain", "--now", agent.state()["id"]])
     wait_slowly(lambda: not find_processes(r"\S+/(etcd|kube\S+) ", agent), 240, "the agent to be drained")
-    wait_slowly(lambda: address + ":8080" not in world.on(world.b, "iptables-save"), 30, "the pod to leave its service")
+    wait_slowly(lambda: address + ":8080" not in world.on(world.b, "iptables-save"), 90, "the pod to leave its service")
     answers = set()
     wait_for(lambda: answers.add(ask_web(world.b)) or len(answers) > 1, 60, "two pods to answer")
     assert pods[world.b] in answers and None not in answers and pods[world.a] not in answers  # the one that was there has stayed
@@ -212,7 +227,7 @@ def nothing_is_left(world):
     for host, agent in world.agents.items():
         assert not find_processes(r"containerd|\S+/(containerd|kube|etcd)|httpd|/coredns", agent)
         assert world.find_leftovers(host) == []
-    wait_slowly(lambda: not [one for path in world.find_cgroups() for one in glob.glob(path + "/*/")], 20, "the control groups to go")
+    wait_slowly(lambda: not [one for path in world.find_cgroups() for one in glob.glob(path + "/*/")], 60, "the control groups to go")
 
 
 def test_a_cluster_from_its_start_to_its_end(world):

@@ -26,6 +26,11 @@ DRAIN_SECONDS = 30
 pytestmark = kubernetes_service.MARKS
 
 
+def claim_versions(kubelet, containerd):
+    return (f"BINARIES=$PWD PATH=$PWD:$PATH:{PROGRAMS}; echo 'echo Kubernetes v{kubelet}' >kubelet; "
+            f"echo 'echo containerd github.com/containerd/containerd v{containerd} a17ec49' >containerd; chmod +x kubelet containerd")
+
+
 @pytest.mark.parametrize("setting, words", [
     ("true", ""),
     ("ip route add 10.0.0.0/8 via 10.77.0.1; ip route add 10.244.3.0/24 via 10.77.0.1 proto 99", ""),
@@ -34,8 +39,9 @@ pytestmark = kubernetes_service.MARKS
     ("ip route add 10.244.8.0/24 via 10.77.0.1", "overlaps the network 10.244.8.0/24"),
     ("PLUGINS=$PWD; ln -s /usr/lib/cni/bridge .", "The agent one has no CNI plugin host-local"),
     ("BINARIES=$PWD; ln -s /bin/false kubelet; PATH=$PATH:" + PROGRAMS, "kubelet does not run on the agent one"),
-    ("PATH=$PWD:$PATH; echo 'echo containerd github.com/containerd/containerd v1.5.13 a17ec49' >containerd; chmod +x containerd",
-     "needs containerd 1.6 or later, and the agent one has 1.5"),
+    (claim_versions("1.34.3", "1.5.13"), "needs containerd 1.6 or later, and the agent one has 1.5"),
+    (claim_versions("1.37.1", "1.7.24"), ""),
+    (claim_versions("1.38.0", "1.7.24"), "Kubernetes 1.38 needs containerd 2.0 or later"),
     ("NODE_FOLDER=here", "The option node_folder (here) has to be an absolute path"),
 ])
 def test_a_lack_is_named(tmp_path, setting, words):
@@ -48,6 +54,16 @@ def test_a_lack_is_named(tmp_path, setting, words):
     assert result.returncode == (1 if words else 0) and words in result.stderr, result.stderr
 
 
+@pytest.mark.parametrize("last, words", [("10.244.1.0/24", ""), ("10.244.0.0/24", "but its pods are in 10.244.1.0/24")])
+def test_a_node_ends_when_its_range_changes(tmp_path, last, words):
+    """As after a restore of etcd. A new node has no range at first."""
+    events = f"ADDED ready=False one\nMODIFIED ready=True one 10.244.1.0/24 10.77.0.2\nADDED ready=True one {last} 10.77.0.2\n"
+    script = 'NAME=one; mkdir node; . "$0/node-api.sh"; . "$0/node-watch.sh"; apply_events'
+    result = subprocess.run(["sh", "-euc", script, os.path.join(harness.ROOT, "catalogue/kubernetes")], cwd=tmp_path, input=events,
+                            capture_output=True, text=True, check=True)
+    assert (tmp_path / "ending").exists() == bool(words) and words in result.stderr
+
+
 def test_only_new_options_bind_the_nodes(cluster):
     """Without them, nodes need no role, no disk and no certain port, as in the first release."""
     master = cluster.start_master()
@@ -57,15 +73,17 @@ def test_only_new_options_bind_the_nodes(cluster):
         return cli.Cli(cluster, master).run(["package", "install", "kubernetes", "--dry-run", "-o", "json", "--ignore-checks",
                                              "--set=disk=0", *["--set=" + one for one in options]])
 
-    def find_app(*options):
+    def find_app(*options, name="nodes"):
         result = install(*options)
         assert result.returncode == 0, result.stderr
-        [app] = [app for app in json.loads(result.stdout)["group"]["apps"] if app["id"] == "nodes"]
+        [app] = [app for app in json.loads(result.stdout)["group"]["apps"] if app["id"] == name]
         return app
 
     for option in "nodes=3", "placement=daemon":
         assert not {"container", "requirePorts"} & find_app(option).keys()
     assert find_app("spare_nodes=2")["requirePorts"]
+    for name, hosts in ("nodes", "a.*"), ("spare", "b.*"):
+        assert ["hostname", "LIKE", hosts] in find_app("spare_nodes=2", "node_hosts=a.*", "spare_hosts=b.*", name=name)["constraints"]
     assert b"--mesos_role" in install("node_disk=100").stderr
 
 

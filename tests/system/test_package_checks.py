@@ -69,6 +69,7 @@ def apps_of(service):
     ("version=1.34", "'1.34' is no version"),
     ("etcd_version=2.3.8", "Warning: Option 'etcd_version'"),
     ("placement=daemon spare_nodes=2", "The options 'placement' and 'spare_nodes' exclude each other"),
+    ("placement=daemon node_disk=100", "The options 'placement' and 'node_disk' exclude each other"),
 ])
 def test_the_options_of_kubernetes(cluster, options, text):
     mesos = cli.Cli(cluster, "127.0.0.1:%d" % find_port())
