@@ -72,8 +72,8 @@ follow_members() {
         due=
     elif [ -z "$due" ]; then
         place=$(find_addresses apiserver | sort | grep -n "^$HOST:" | cut -d : -f 1)
-        due=$(($(read_clock) + (${place:-1} - 1) * 40))
-    elif [ "$(read_clock)" -ge "$due" ]; then
+        due=$(($(clock) + (${place:-1} - 1) * 40))
+    elif [ "$(clock)" -ge "$due" ]; then
         stop "etcd has a new member"
     fi
 }
@@ -99,7 +99,7 @@ tend() {
     [ -z "$server" ] || follow_members
     [ -z "$server" ] || return 0
     if ! ask_etcd "$now" /health >/dev/null 2>&1; then
-        echo "Waiting until most members of etcd run" >&2
+        echo "Waiting for etcd: it has no quorum, or an alarm, as when it is full" >&2
         return 0
     fi
     store=$(read_answer cluster_id) due=

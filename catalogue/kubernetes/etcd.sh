@@ -28,7 +28,10 @@ run() {
 
 # The four newest stay. An older one goes only for a whole new one, and only if its name is one that this function gives.
 write_backup() {
-    ask_etcd "$HOST:$PORT_CLIENT" /health >/dev/null 2>&1 || return 0
+    if ! ask_etcd "$HOST:$PORT_CLIENT" /health >/dev/null 2>&1; then
+        echo "No backup is written: etcd has no quorum, or an alarm, as when it is full" >&2
+        return 0
+    fi
     rm -f data/backups/part
     size=$(du -m data/etcd/member/snap/db | cut -f 1) used=$(du -sm data/ | cut -f 1)
     if [ "$DISK" -gt 0 ] && [ $((used + 2 * size)) -gt "$DISK" ]; then

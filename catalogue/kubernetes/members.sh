@@ -148,7 +148,8 @@ tend_member() {
     if [ "$(count "$wish (offered|lacking) .*")" -eq 3 ]; then
         restore_together
     elif [ -z "$server" ]; then
-        enter
+        # Only a member without a running etcd reports a missing backup. So one lost answer must not let it start.
+        [ "$stage" = lacking ] && [ "$round" -lt 5 ] || enter
     fi
     publish
 }

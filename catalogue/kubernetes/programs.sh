@@ -5,6 +5,11 @@ is_alive() {
     [ -n "$1" ] && kill -0 "$1" 2>/dev/null
 }
 
+# Seconds since the machine has started.
+clock() {
+    cut -d . -f 1 /proc/uptime
+}
+
 # A signal ends it at once.
 pause() {
     sleep "$1" &

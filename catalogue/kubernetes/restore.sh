@@ -31,6 +31,14 @@ find_restorer() {
     return 1
 }
 
+# Whoever supplies the backup rules Kubernetes, and any user can put a file into /tmp. Of a link, its own owner counts.
+check_owner() {
+    case $(stat -c %u -- "$1") in
+    0 | "$(id -u)") ;;
+    *) refuse_restore "The file $1 on the agent $HOST belongs neither to root nor to etcd's user. If it is your backup, give it to root" ;;
+    esac
+}
+
 # Makes the data of a new cluster, with this member alone.
 prepare_restore() {
     source=${RESTORE%%#*}
@@ -39,11 +47,13 @@ prepare_restore() {
     *://*)
         said=$(curl -fsSL --connect-timeout 10 --speed-limit 1 --speed-time 60 -o fetched.db --url "$source" 2>&1) ||
             refuse_restore "The agent $HOST cannot download the backup: $said"
+        case $source in file://*) check_owner "${source#file://}" ;; esac
         source=fetched.db
         ;;
     esac
     stage=lacking
     [ -f "$source" ] || return 0
+    check_owner "$source"
     # Where the tool can, revisions jump ahead: so watchers in pods learn that what they know is void.
     set --
     ! ETCDCTL_API=3 "$restorer" snapshot restore --help 2>&1 | grep -q bump-revision || set -- --bump-revision=1000000000 --mark-compacted

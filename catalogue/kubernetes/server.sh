@@ -5,14 +5,10 @@ server='' round=0 failures=0
 rm -f ending
 trap ': >ending' TERM
 
-read_clock() {
-    cut -d . -f 1 /proc/uptime
-}
-
 launch() {
     [ ! -e ending ] || return 0
     start "$(basename "$program")" run
-    server=$! launched=$(read_clock)
+    server=$! launched=$(clock)
 }
 
 # stop WHY
@@ -27,7 +23,7 @@ note_end() {
     status=0
     wait "$server" || status=$?
     server=
-    failures=$(($(read_clock) - launched < 30 ? failures + 1 : 0))
+    failures=$(($(clock) - launched < 30 ? failures + 1 : 0))
     [ $failures -lt 3 ] || fail "$(describe_end "$(basename "$program")" $status)"
 }
 

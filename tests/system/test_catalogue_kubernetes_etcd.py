@@ -127,6 +127,16 @@ def backups_rotate(world):
     return names[-1]
 
 
+def a_full_etcd_says_why_it_writes_no_backup(world):
+    alarm = {"memberID": world.call(world.a, "cluster/member/list")["header"]["member_id"], "alarm": "NOSPACE"}
+    assert world.call(world.a, "maintenance/alarm", action="ACTIVATE", **alarm)
+    last = world.volume(world.a) / "backups/.last"
+    os.utime(last, (time.time() - 7 * 3600,) * 2)
+    world.await_words(world.a, "No backup is written: etcd has no quorum, or an alarm")
+    last.touch()
+    assert world.call(world.a, "maintenance/alarm", action="DEACTIVATE", **alarm)
+
+
 def test_one_member_is_restored_once(world):
     world.install()
     its_ports_are_closed(world, world.a, "127.0.0.1")
@@ -134,12 +144,16 @@ def test_one_member_is_restored_once(world):
     backup = world.back_up()
     world.put("second")
     regular = backups_rotate(world)
+    a_full_etcd_says_why_it_writes_no_backup(world)
     world.put("third")
 
     pathlib.Path(backup + ".short").write_bytes(pathlib.Path(backup).read_bytes()[:-4096])
     world.refuses(backup + ".short", "cannot restore that backup")
     world.refuses("/no/such.db", "has no file /no/such.db")
     world.refuses("file:///no/such.db", "cannot download the backup")
+    for name, scheme in ((backup + ".hers", ""), (backup + ".his", "file://")):
+        os.chown(shutil.copy(backup, name), 65534, -1)
+        world.refuses(scheme + name, f"{name} on the agent {world.a} belongs neither to root")
     world.package("update", "--force", "--set=restore=")
     world.await_value("third", 1)
 
@@ -151,7 +165,11 @@ def test_one_member_is_restored_once(world):
     world.package("update", "--set=backup_hours=1")
     world.await_value("fourth", 1)
     assert len(list(world.volume(world.a).glob("former-*/etcd/member/wal"))) == 2
-    assert len(list(world.volume(world.a).glob("former-*/backups/" + regular))) == 1
+    [moved] = world.volume(world.a).glob("former-*/backups/" + regular)
+    world.package("update", f"--set=restore=file://{backup}#2")
+    world.await_value("first", 1)
+    world.package("update", f"--set=restore=data/{moved.relative_to(world.volume(world.a))}")
+    world.await_value("second", 1)
     world.kubernetes.uninstall()
 
 

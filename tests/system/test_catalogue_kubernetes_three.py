@@ -278,7 +278,7 @@ def test_it_returns_to_a_backup(world, servers):
     kubernetes.ask("scale", "deployment", "web", "--replicas=2")
     kubernetes.await_pods()
 
-    name, options = "api.example", ["--set=api_name=api.example"]
+    name, options = "api.example", ["--set=api_name=api.example:6443"]
     if servers == 3:
         name, options = "apiserver.kubernetes.marathon.mesos", []
         world.marathon.kill()
@@ -289,7 +289,7 @@ def test_it_returns_to_a_backup(world, servers):
     print("%d restored after %.0f s" % (servers, time.monotonic() - since))
     world.log_in()
     port = world.marathon.tasks("kubernetes/apiserver")[0]["ports"][0]
-    assert f"server: https://{name}:{port}\n" in pathlib.Path(kubernetes.config).read_text(encoding="ascii")
+    assert f"server: https://{name}:{6443 if options else port}\n" in pathlib.Path(kubernetes.config).read_text(encoding="ascii")
     for host in world.healthy("apiserver").values():
         kubernetes.ask("config", "set-cluster", "kubernetes", f"--server=https://{host}:{port}", "--tls-server-name=" + name)
         assert sorted(kubernetes.items("configmaps")) == ["before", "kube-root-ca.crt"]
