@@ -264,11 +264,9 @@ static void test_two_apps(void **state)
         size_t work, on_a0, on_a1; // what is left
         int least;                 // of the plain app
     } cases[] = {
-        {"\"a0\":1,\"a1\":-1", 2, 1, 3, 2, 0},
-        {"\"a0\":-1,\"a1\":1", 2, 1, 2, 3, 0},
+        {"\"a0\":1,\"a1\":-1", 2, 1, 3, 2, 0},  {"\"a0\":-1,\"a1\":1", 2, 1, 2, 3, 0},
         {"\"a0\":-1,\"a1\":-2", 4, 1, 3, 0, 0}, // the room is in one place
-        {"\"a0\":1,\"a1\":2", 4, 1, 0, 3, 0},
-        {"\"a0\":1,\"a1\":2", 2, 2, 1, 3, 0},
+        {"\"a0\":1,\"a1\":2", 4, 1, 0, 3, 0},   {"\"a0\":1,\"a1\":2", 2, 2, 1, 3, 0},
         {"\"a0\":2,\"a1\":1", 2, 1, 3, 2, 4}, // what cannot go does not hide the loads
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
