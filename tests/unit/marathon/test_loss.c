@@ -339,6 +339,7 @@ static void new_work_of_an_admin_needs_a_user_before_and_after_the_takeover(void
         const char *refusal = "Put its owner into it as `user`";
         open_cluster(&w, state);
         as(&w, "zoe", "POST", "/v1/jobs", JOB(""), 201, "");
+        as(&w, "zoe", "GET", "/v1/jobs/who", "", 200, "");
         const char *saved = arena_strdup(w.arena, w.answer.body.data);
         as(&w, "zoe", "DELETE", "/v1/jobs/who", "", 200, "");
         world_turn(&w, 1);

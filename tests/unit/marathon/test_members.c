@@ -381,6 +381,34 @@ static void test_an_admins_group_deletes_no_members_app_unawares(void **state)
     close_cluster(&w);
 }
 
+static void test_nothing_new_runs_as_root_unawares(void **state)
+{
+    struct world w;
+    const char *as_root = "names no `user`, so it runs as 'root'";
+    open_cluster(&w, state);
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/g/a','cmd':'x'}", 201, "");
+    world_pass(&w, 30);
+    as(&w, "zoe", "PUT", "/v2/groups/g",
+       "{'apps':[{'id':'a','cmd':'x','user':'ann'},{'id':'b','cmd':'x'}]}", 409,
+       "'/g/b' is in a group of 'ann'");
+    as(&w, "zoe", "POST", "/v2/apps", "{'id':'/g/b','cmd':'x','user':'root'}", 201, "");
+    as(&w, "zoe", "POST", "/v2/apps", "{'id':'/c','cmd':'x','labels':{'MESOS_MEMBER':'ann'}}", 409,
+       "has the label of 'ann'");
+    as(&w, "zoe", "POST", "/v1/jobs",
+       "{'id':'j','labels':{'MESOS_MEMBER':'ann'},'run':{'cmd':'x'}}", 409,
+       "has the label of 'ann'");
+    as(&w, "zoe", "POST", "/v1/jobs", "{'id':'j','run':{'cmd':'x'}}", 201, as_root);
+    as(&w, "zoe", "PUT", "/v2/apps?plan=true", "[{'id':'/c','cmd':'x'}]", 200, as_root);
+    as(&w, "zoe", "POST", "/v2/apps", "{'id':'/c','cmd':'x'}", 201, as_root);
+    const char *rollback = FORMAT(&w, "{'version':'%s'}", json_tree_text(w.json, "version"));
+    world_pass(&w, 30);
+    as(&w, "zoe", "PUT", "/v2/apps/c", "{'cmd':'y'}", 200, "");
+    assert_null(w.answer.warning); // once is enough
+    as(&w, "zoe", "PUT", "/v2/apps/c?force=true", "{'user':'nobody'}", 200, "");
+    as(&w, "zoe", "PUT", "/v2/apps/c?force=true", rollback, 200, as_root);
+    close_cluster(&w);
+}
+
 static void test_her_job_keeps_its_user(void **state)
 {
     struct world w;
@@ -725,6 +753,7 @@ int main(void)
         cmocka_unit_test(test_her_app_keeps_its_user),
         cmocka_unit_test(test_force_gives_her_app_to_another),
         cmocka_unit_test(test_an_admins_group_deletes_no_members_app_unawares),
+        cmocka_unit_test(test_nothing_new_runs_as_root_unawares),
         cmocka_unit_test(test_her_job_keeps_its_user),
         cmocka_unit_test(test_what_she_starts_again_is_hers),
         cmocka_unit_test(test_only_a_change_makes_an_admins_app_hers),

@@ -4,29 +4,90 @@
 // and an admin may take her id, or her group, for unused.
 
 #include "marathon/apps/rest_rights.h"
+#include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
 #include "marathon/instances/member.h"
 
 enum { NAMED_MAX = 50 };
 
+// Only admins install packages, whichever account those run as.
+static bool is_of_package(const Marathon__App *d)
+{
+    return definition_find_text(d->labels, d->n_labels, "MESOS_PACKAGE") != NULL &&
+           definition_maker(d) == NULL;
+}
+
+static bool would_lose(const struct rest_call *c, const struct app *app, const char *next)
+{
+    const Marathon__App *present = app->current.definition;
+    return !is_of_package(present) &&
+           member_would_lose(c, definition_maker(present), app_user(app), next);
+}
+
 static bool takes_from_member(const struct rest_call *c, const struct change *change,
                               const struct app *app)
 {
-    const Marathon__App *present = app->current.definition;
-    const char *maker = definition_maker(present);
-    const char *package = definition_find_text(present->labels, present->n_labels, "MESOS_PACKAGE");
-    if (package != NULL && maker == NULL)
-        return false; // only admins install packages, whichever account those run as
     if (change->definition != NULL)
-        return member_would_lose(c, maker, app_user(app), definition_user(change->definition));
-    return !rest_is(c, "DELETE") && member_would_lose(c, maker, app_user(app), NULL);
+        return would_lose(c, app, definition_user(change->definition));
+    return !rest_is(c, "DELETE") && would_lose(c, app, NULL);
+}
+
+// ---- definitions without a user ----
+
+static bool has_no_user(const struct change *change)
+{
+    const Marathon__App *next = change->definition;
+    return next != NULL && !definition_is_pod(next) && definition_user(next) == NULL;
 }
 
 static bool names_no_user(const struct change *change)
 {
-    return change->definition != NULL && change->is_written &&
-           definition_user(change->definition) == NULL;
+    return has_no_user(change) && change->is_written;
 }
+
+// Filled at the first need, so that many new apps cost one pass over the others.
+struct groups {
+    struct map users; // a top-level group -> a member who has an app in it
+    bool is_filled;
+};
+
+static const char *find_member_of_group(struct rest_call *c, struct groups *groups, const char *id)
+{
+    if (!groups->is_filled) {
+        MAP_FOREACH (&c->marathon->apps->by_id, entry) {
+            const struct app *app = entry->value;
+            if (!app->is_removed && would_lose(c, app, NULL))
+                map_put(&groups->users, id_top(c->arena, app->id), TEXT(app_user(app)));
+        }
+    }
+    groups->is_filled = true;
+    return map_get(&groups->users, id_top(c->arena, id));
+}
+
+static bool check_unnamed(struct rest_call *c, struct groups *groups, const struct change *change)
+{
+    const struct app *app = app_find(c->marathon, change->id);
+    const char *id = change->id, *former = app != NULL ? app_user(app) : NULL;
+    if (!has_no_user(change) || (app != NULL && takes_from_member(c, change, app)))
+        return true;
+    if (!change->is_written) {
+        if (former != NULL)
+            member_warn_unnamed(c, id);
+        return true;
+    }
+    if (!member_check_unnamed(c, id, "runs as", former))
+        return false;
+    if (!member_check_unnamed(c, id, "has the label of", definition_maker(change->definition)))
+        return false;
+    if (app != NULL || is_of_package(change->definition))
+        return true;
+    if (!member_check_unnamed(c, id, "is in a group of", find_member_of_group(c, groups, id)))
+        return false;
+    member_warn_unnamed(c, id);
+    return true;
+}
+
+// ---- members' apps ----
 
 static void put_taking(const struct rest_call *c, const struct change *change,
                        const struct app *app, struct buf *out)
@@ -63,20 +124,15 @@ static bool refuse(struct rest_call *c, const char *takings, bool deletes, bool 
     return false;
 }
 
-bool rights_check_handovers(struct rest_call *c, const struct change *changes, size_t count)
+static bool check_takings(struct rest_call *c, const struct change *changes, size_t count)
 {
     AUTO_BUF struct buf takings = BUF_INIT;
     size_t taken = 0, deleted = 0;
     bool may_go_on = rest_is_set(c, "force", false);
     for (const struct change *change = changes; change < changes + count; change++) {
         const struct app *app = app_find(c->marathon, change->id);
-        if (app == NULL)
+        if (app == NULL || !takes_from_member(c, change, app))
             continue;
-        if (!takes_from_member(c, change, app)) {
-            if (names_no_user(change) && !member_check_unnamed(c, app->id, app_user(app)))
-                return false;
-            continue;
-        }
         if (++taken <= NAMED_MAX)
             put_taking(c, change, app, &takings);
         deleted += change->definition == NULL;
@@ -90,4 +146,16 @@ bool rights_check_handovers(struct rest_call *c, const struct change *changes, s
     if (taken > 0) // `mesos app deploy` knows these first words
         rest_warn(c, "This change takes apps from members: %s", takings.data);
     return true;
+}
+
+bool rights_check_handovers(struct rest_call *c, const struct change *changes, size_t count)
+{
+    struct groups groups = {0};
+    if (asker_is_member(c))
+        return true;
+    bool is_good = check_takings(c, changes, count);
+    for (size_t i = 0; i < count && is_good; i++)
+        is_good = check_unnamed(c, &groups, &changes[i]);
+    map_free(&groups.users);
+    return is_good;
 }

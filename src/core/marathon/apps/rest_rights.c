@@ -44,16 +44,11 @@ bool rights_take_definition(struct rest_call *c, Marathon__App *definition,
 
 // ---- ids ----
 
-static const char *top_of(struct arena *arena, const char *id)
-{
-    return arena_strndup(arena, id, 1 + strcspn(id + 1, "/"));
-}
-
 bool rights_check_group(struct rest_call *c, const char *id)
 {
     if (!asker_is_member(c))
         return true;
-    const char *top = top_of(c->arena, id);
+    const char *top = id_top(c->arena, id);
     if (strcmp(top, "/") == 0)
         return asker_refuse(c, "change the group '/', only groups below it");
     if (map_has(&c->marathon->apps->enforcing, top))
@@ -95,7 +90,7 @@ static void note_lost(struct rest_call *c, struct taken *taken)
     inherit_find_others_ids(c->marathon, c->request->user, &ids);
     MAP_FOREACH (&ids, entry) {
         char *id = arena_strdup(c->arena, entry->key);
-        map_put(&taken->lost, top_of(c->arena, id), id);
+        map_put(&taken->lost, id_top(c->arena, id), id);
         map_put(&taken->lost, names_key(c->arena, id), id);
     }
     map_free(&ids);
@@ -109,7 +104,7 @@ static bool check_lost_neighbours(struct rest_call *c, struct taken *taken, cons
         return true;
     if (!taken->has_lost)
         note_lost(c, taken);
-    const char *other = map_get(&taken->lost, top_of(c->arena, id));
+    const char *other = map_get(&taken->lost, id_top(c->arena, id));
     if (other == NULL)
         other = map_get(&taken->lost, names_key(c->arena, id));
     return other == NULL ||
@@ -123,7 +118,7 @@ static bool check_lost_neighbours(struct rest_call *c, struct taken *taken, cons
 static bool check_new_id(struct rest_call *c, struct taken *taken, const struct change *change)
 {
     const char *id = change->id;
-    if (map_put(&taken->tops, top_of(c->arena, id), taken) == NULL && !rights_check_group(c, id))
+    if (map_put(&taken->tops, id_top(c->arena, id), taken) == NULL && !rights_check_group(c, id))
         return false;
     if (!check_lost_neighbours(c, taken, id))
         return false;

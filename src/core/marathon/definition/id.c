@@ -85,6 +85,11 @@ const char *id_parent(struct arena *arena, const char *id)
     return slash == NULL || slash == id ? "/" : arena_strndup(arena, id, (size_t)(slash - id));
 }
 
+const char *id_top(struct arena *arena, const char *id)
+{
+    return arena_strndup(arena, id, 1 + strcspn(id + 1, "/"));
+}
+
 bool id_is_in(const char *id, const char *group)
 {
     size_t size = strlen(group);

@@ -18,6 +18,7 @@ int id_resolve(struct arena *arena, const char *base, const char *text, const ch
                struct error *err);
 // Returns the id's group: "/shop" for "/shop/web", and "/" for "/".
 const char *id_parent(struct arena *arena, const char *id);
+const char *id_top(struct arena *arena, const char *id); // "/shop" for "/shop/web", and for itself
 // Whether the id is the group itself, or lies in it at any depth.
 bool id_is_in(const char *id, const char *group);
 // Joins the segments with `sign`: "/shop/web" becomes "shop_web".

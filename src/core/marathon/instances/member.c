@@ -42,16 +42,23 @@ bool member_would_lose(const struct rest_call *c, const char *maker, const char 
     return roster_find_member_by_user(roster, user) != NULL;
 }
 
-bool member_check_unnamed(struct rest_call *c, const char *id, const char *user)
+bool member_check_unnamed(struct rest_call *c, const char *id, const char *relation,
+                          const char *user)
 {
     const char *usual = c->marathon->options.user;
     if (c->marathon->options.roster == NULL || user == NULL || text_is_equal(user, usual))
         return true;
     marathon_answer_error(c->answer, 409,
-                          "'%s' runs as '%s'. This definition names no user, so it would run as "
+                          "'%s' %s '%s'. This definition names no user, so it would run as "
                           "'%s'. Put the one that you mean into it as `user`",
-                          id, user, usual);
+                          id, relation, user, usual);
     return false;
+}
+
+void member_warn_unnamed(struct rest_call *c, const char *id)
+{
+    if (c->marathon->options.roster != NULL)
+        rest_warn(c, "%s: it names no `user`, so it runs as '%s'", id, c->marathon->options.user);
 }
 
 void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***labels,

@@ -16,9 +16,11 @@ bool app_is_barred(const struct app *app);   // its maker's account may start no
 // was. `maker` and `user` are those of the present definition. All three may be NULL.
 bool member_would_lose(const struct rest_call *c, const char *maker, const char *user,
                        const char *next);
-// For an admin's definition without a user, in place of one that runs as `user`. That may be NULL,
-// or a member who has left no trace. Returns false after it has answered 409.
-bool member_check_unnamed(struct rest_call *c, const char *id, const char *user);
+// For an admin's definition without a user. `id` has that `relation` to `user`, such as "runs as".
+// `user` may be NULL, or a member who has left no trace. Returns false after it has answered 409.
+bool member_check_unnamed(struct rest_call *c, const char *id, const char *relation,
+                          const char *user);
+void member_warn_unnamed(struct rest_call *c, const char *id); // tells an admin whom it runs as
 
 // These do nothing unless a member asks.
 // Makes her the user of a definition that names none, and names her in its labels.

@@ -101,7 +101,7 @@ static bool check_same_user(struct rest_call *c, const struct job *former,
 {
     const char *user = job_user(former), *next = doc_filled(definition->run->user);
     if (!member_would_lose(c, job_maker(former), user, next))
-        return next != NULL || asker_is_member(c) || member_check_unnamed(c, former->id, user);
+        return true;
     marathon_answer_error(
         c->answer, 409,
         "The job '%s' belongs to the member '%s'. This definition would replace "
@@ -109,6 +109,21 @@ static bool check_same_user(struct rest_call *c, const struct job *former,
         "(Chronos: `runAsUser`). Otherwise choose another id, or remove the job first",
         former->id, user, next != NULL ? next : c->marathon->options.user, user);
     return false;
+}
+
+// `former` is NULL for a new job.
+static bool check_unnamed(struct rest_call *c, const struct job *former,
+                          const Marathon__Job *definition)
+{
+    const char *maker = definition_find_text(definition->labels, definition->n_labels, MAKER_LABEL);
+    if (asker_is_member(c) || doc_filled(definition->run->user) != NULL)
+        return true;
+    if (!member_check_unnamed(c, definition->id, "has the label of", maker))
+        return false;
+    if (former != NULL)
+        return member_check_unnamed(c, definition->id, "runs as", job_user(former));
+    member_warn_unnamed(c, definition->id);
+    return true;
 }
 
 // After a lost state, another member may have taken the id of a saved job's parent.
@@ -135,6 +150,8 @@ bool job_take_definition(struct rest_call *c, Marathon__Job *definition)
     if (former != NULL && !asker_may_change(c, job_user(former), former->id))
         return false;
     if (former != NULL && !former->is_removed && !check_same_user(c, former, definition))
+        return false;
+    if (!check_unnamed(c, job_find(c->marathon, definition->id), definition))
         return false;
     // A job cannot be deleted while another follows it.
     WIRE_FOREACH (definition, dependencies, one) {
