@@ -298,7 +298,7 @@ def test_commands(secure):
 def test_a_forced_file_asks_before_it_deletes_a_members_app(secure):
     hers, group, job = (secure.cluster.path("files/" + name) for name in ("hers.json", "group.json", "job.json"))
     write_json(hers, {"id": "/team/a", "cmd": "x", "instances": 0})
-    write_json(group, {"id": "/team", "apps": [{"id": "c", "cmd": "x", "instances": 0}]})
+    write_json(group, {"id": "/team", "apps": [{"id": "c", "cmd": "x", "instances": 0, "user": "root"}]})
     write_json(job, {"id": "hers", "run": {"cmd": "x"}})
     secure.mesos("ann", "app", "deploy", hers)
     secure.mesos("ann", "job", "add", job)

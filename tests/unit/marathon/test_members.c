@@ -384,7 +384,7 @@ static void test_an_admins_group_deletes_no_members_app_unawares(void **state)
 static void test_nothing_new_runs_as_root_unawares(void **state)
 {
     struct world w;
-    const char *as_root = "names no `user`, so it runs as 'root'";
+    const char *as_root = "without a `user`, this runs as 'root'";
     open_cluster(&w, state);
     as(&w, "ann", "POST", "/v2/apps", "{'id':'/g/a','cmd':'x'}", 201, "");
     world_pass(&w, 30);
@@ -399,6 +399,11 @@ static void test_nothing_new_runs_as_root_unawares(void **state)
        "has the label of 'ann'");
     as(&w, "zoe", "POST", "/v1/jobs", "{'id':'j','run':{'cmd':'x'}}", 201, as_root);
     as(&w, "zoe", "PUT", "/v2/apps?plan=true", "[{'id':'/c','cmd':'x'}]", 200, as_root);
+    as(&w, "zoe", "PUT", "/v2/apps?plan=true&partialUpdate=false",
+       "[{'id':'/c','cmd':'x'},{'id':'/g/c','cmd':'x','version':'2020-01-01T00:00:00.000Z'}]", 200,
+       "/c, /g/c: without a `user`");
+    as(&w, "zoe", "POST", "/v2/apps",
+       "{'id':'/g/p','cmd':'x','labels':{'MESOS_PACKAGE_PROBE':'p'}}", 201, "");
     as(&w, "zoe", "POST", "/v2/apps", "{'id':'/c','cmd':'x'}", 201, as_root);
     const char *rollback = FORMAT(&w, "{'version':'%s'}", json_tree_text(w.json, "version"));
     world_pass(&w, 30);

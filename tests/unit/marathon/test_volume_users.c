@@ -168,7 +168,9 @@ static void test_the_user_cannot_change(void **state)
         assert_non_null(strstr(w->answer.body.data, "its 'user' cannot change"));
         stop(&s);
         give_to(&s, "root", 422);
-        change(&s, "PUT", "/v2/groups?force=true", "{'apps':[" DB "]}", 422);
+        change(&s, "PUT", "/v2/groups?force=true", "{'apps':[" DB "]}", 409);
+        change(&s, "PUT", "/v2/groups?force=true",
+               arena_printf(w->arena, "{'apps':[{'user':'root',%s]}", &DB[1]), 422);
         change(&s, "PUT", "/v2/apps/db?force=true", "{'user':'ann','instances':1}", 200);
         assert_string_equal(live_volume(w), volume);
         story_end(&s);
@@ -184,7 +186,7 @@ static void test_no_rollback_brings_a_former_user_back(void **state)
            201);
     const char *version = arena_strdup(
         w->arena, json_tree_text(json_tree_get(world_get(w, "/v2/apps/db"), "app"), "version"));
-    change(&s, "PUT", "/v2/apps/db",
+    change(&s, "PUT", "/v2/apps/db?force=true",
            "{'user':'bob','instances':2,'constraints':[['hostname','UNIQUE']]}", 200);
     const char *volume = live_volume(w);
     const char *deployment =

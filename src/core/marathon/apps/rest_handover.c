@@ -13,8 +13,10 @@ enum { NAMED_MAX = 50 };
 // Only admins install packages, whichever account those run as.
 static bool is_of_package(const Marathon__App *d)
 {
-    return definition_find_text(d->labels, d->n_labels, "MESOS_PACKAGE") != NULL &&
-           definition_maker(d) == NULL;
+    if (definition_maker(d) != NULL)
+        return false;
+    return definition_find_text(d->labels, d->n_labels, "MESOS_PACKAGE") != NULL ||
+           definition_find_text(d->labels, d->n_labels, "MESOS_PACKAGE_PROBE") != NULL;
 }
 
 static bool would_lose(const struct rest_call *c, const struct app *app, const char *next)
@@ -67,24 +69,37 @@ static const char *find_member_of_group(struct rest_call *c, struct groups *grou
 static bool check_unnamed(struct rest_call *c, struct groups *groups, const struct change *change)
 {
     const struct app *app = app_find(c->marathon, change->id);
-    const char *id = change->id, *former = app != NULL ? app_user(app) : NULL;
-    if (!has_no_user(change) || (app != NULL && takes_from_member(c, change, app)))
-        return true;
-    if (!change->is_written) {
-        if (former != NULL)
-            member_warn_unnamed(c, id);
-        return true;
-    }
-    if (!member_check_unnamed(c, id, "runs as", former))
+    const char *id = change->id, *maker = definition_maker(change->definition);
+    if (app != NULL && !member_check_unnamed(c, id, "runs as", app_user(app)))
         return false;
-    if (!member_check_unnamed(c, id, "has the label of", definition_maker(change->definition)))
+    bool is_new_label = app == NULL || definition_maker(app->current.definition) == NULL;
+    if (is_new_label && !member_check_unnamed(c, id, "has the label of", maker))
         return false;
     if (app != NULL || is_of_package(change->definition))
         return true;
-    if (!member_check_unnamed(c, id, "is in a group of", find_member_of_group(c, groups, id)))
+    return member_check_unnamed(c, id, "is in a group of", find_member_of_group(c, groups, id));
+}
+
+// Whether it begins to run as the service's user, and no other warning says so.
+static bool turns_unnamed(const struct rest_call *c, const struct change *change)
+{
+    const struct app *app = app_find(c->marathon, change->id);
+    if (!has_no_user(change) || is_of_package(change->definition))
         return false;
-    member_warn_unnamed(c, id);
-    return true;
+    return app == NULL || (app_user(app) != NULL && !takes_from_member(c, change, app));
+}
+
+static void warn_of_unnamed(struct rest_call *c, const struct change *changes, size_t count)
+{
+    AUTO_BUF struct buf ids = BUF_INIT;
+    size_t found = 0;
+    for (size_t i = 0; i < count; i++)
+        if (turns_unnamed(c, &changes[i]) && ++found <= NAMED_MAX)
+            buf_printf(&ids, "%s%s", found > 1 ? ", " : "", changes[i].id);
+    if (found > NAMED_MAX)
+        buf_printf(&ids, " and %zu more", found - NAMED_MAX);
+    if (found > 0)
+        member_warn_unnamed(c, ids.data);
 }
 
 // ---- members' apps ----
@@ -114,13 +129,12 @@ static bool refuse(struct rest_call *c, const char *takings, bool deletes, bool 
 {
     marathon_answer_error(
         c->answer, 409,
-        "This change would take apps from members: %s. %s%sTo take them all the same, %sforce the "
-        "change (--force, ?force=true)",
+        "This change would take apps from members: %s. %s%sTo take them all the same, give each of "
+        "your own definitions a `user`, and force the change (--force, ?force=true)",
         takings, deletes ? "A group has to list the apps that stay. " : "",
         replaces ? "If you mean another app, choose another id. To change the member's own, put "
                    "that account into its definition as `user`. "
-                 : "",
-        replaces ? "give each of your own definitions a `user`, and " : "");
+                 : "");
     return false;
 }
 
@@ -155,7 +169,9 @@ bool rights_check_handovers(struct rest_call *c, const struct change *changes, s
         return true;
     bool is_good = check_takings(c, changes, count);
     for (size_t i = 0; i < count && is_good; i++)
-        is_good = check_unnamed(c, &groups, &changes[i]);
+        is_good = !names_no_user(&changes[i]) || check_unnamed(c, &groups, &changes[i]);
     map_free(&groups.users);
+    if (is_good)
+        warn_of_unnamed(c, changes, count);
     return is_good;
 }

@@ -55,10 +55,10 @@ bool member_check_unnamed(struct rest_call *c, const char *id, const char *relat
     return false;
 }
 
-void member_warn_unnamed(struct rest_call *c, const char *id)
+void member_warn_unnamed(struct rest_call *c, const char *ids)
 {
     if (c->marathon->options.roster != NULL)
-        rest_warn(c, "%s: it names no `user`, so it runs as '%s'", id, c->marathon->options.user);
+        rest_warn(c, "%s: without a `user`, this runs as '%s'", ids, c->marathon->options.user);
 }
 
 void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***labels,

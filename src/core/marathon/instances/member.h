@@ -20,7 +20,7 @@ bool member_would_lose(const struct rest_call *c, const char *maker, const char 
 // `user` may be NULL, or a member who has left no trace. Returns false after it has answered 409.
 bool member_check_unnamed(struct rest_call *c, const char *id, const char *relation,
                           const char *user);
-void member_warn_unnamed(struct rest_call *c, const char *id); // tells an admin whom it runs as
+void member_warn_unnamed(struct rest_call *c, const char *ids); // tells an admin whom they run as
 
 // These do nothing unless a member asks.
 // Makes her the user of a definition that names none, and names her in its labels.

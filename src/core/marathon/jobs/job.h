@@ -179,7 +179,8 @@ void job_warn_of_definition(struct rest_call *c, struct job *job); // call after
 // Call for a normalized definition that a request has. It becomes the asker's, if she is a member.
 bool job_take_definition(struct rest_call *c, Marathon__Job *definition);
 bool job_may_start(struct rest_call *c, const struct job *job); // call for its owner
-// Refuses an admin's new job without a user after a lost state, with 409.
-bool job_check_unowned(struct rest_call *c, const Marathon__Job *definition);
+// Refuses an admin's new job without a user after a lost state, with 409, unless it is a copy of
+// a saved one. Otherwise it warns of such a job, so call it last.
+bool job_check_unowned(struct rest_call *c, const Marathon__Job *definition, bool is_copy);
 // Checks the job's dependencies: each must exist, and none may depend on this job.
 bool job_check_parents(struct marathon *m, const Marathon__Job *definition, struct problems *p);

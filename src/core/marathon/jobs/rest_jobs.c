@@ -118,12 +118,11 @@ static bool check_unnamed(struct rest_call *c, const struct job *former,
     const char *maker = definition_find_text(definition->labels, definition->n_labels, MAKER_LABEL);
     if (asker_is_member(c) || doc_filled(definition->run->user) != NULL)
         return true;
-    if (!member_check_unnamed(c, definition->id, "has the label of", maker))
+    if (former != NULL && !member_check_unnamed(c, definition->id, "runs as", job_user(former)))
         return false;
-    if (former != NULL)
-        return member_check_unnamed(c, definition->id, "runs as", job_user(former));
-    member_warn_unnamed(c, definition->id);
-    return true;
+    if (former != NULL && job_maker(former) != NULL)
+        return true;
+    return member_check_unnamed(c, definition->id, "has the label of", maker);
 }
 
 // After a lost state, another member may have taken the id of a saved job's parent.
@@ -131,6 +130,8 @@ static bool check_lost_parent(struct rest_call *c, const Marathon__Job *definiti
                               const struct job *parent)
 {
     if (asker_is_member(c) || job_find(c->marathon, definition->id) != NULL)
+        return true;
+    if (c->marathon->options.roster == NULL)
         return true;
     if (!loss_is_likely(c->marathon) || job_maker(parent) == NULL)
         return true;
@@ -188,11 +189,16 @@ static bool is_saved(const struct json_tree *given)
            json_tree_has(run, "artifacts") && json_tree_has(run, "networks");
 }
 
-bool job_check_unowned(struct rest_call *c, const Marathon__Job *definition)
+bool job_check_unowned(struct rest_call *c, const Marathon__Job *definition, bool is_copy)
 {
     if (asker_is_member(c) || doc_filled(definition->run->user) != NULL)
         return true;
-    return job_find(c->marathon, definition->id) != NULL || loss_check_unowned(c, definition->id);
+    if (job_find(c->marathon, definition->id) != NULL)
+        return true;
+    if (!is_copy && !loss_check_unowned(c, definition->id))
+        return false;
+    member_warn_unnamed(c, definition->id);
+    return true;
 }
 
 // Creates a job, or replaces `former`. Returns NULL after it has set an error response.
@@ -221,7 +227,7 @@ static struct job *take_job(const struct jobs_call *c, const struct job *former,
     }
     if (!job_take_definition(c->rest, definition))
         return NULL;
-    if (!is_saved(given) && !job_check_unowned(c->rest, definition))
+    if (!job_check_unowned(c->rest, definition, is_saved(given)))
         return NULL;
     struct job *job = job_define(m, definition);
     job_warn_of_definition(c->rest, job);
