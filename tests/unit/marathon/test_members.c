@@ -317,7 +317,8 @@ static void test_her_app_keeps_its_user(void **state)
     for (int has_label = 1; has_label >= 0; has_label--) {
         for (size_t i = 0; i < ARRAY_COUNT(refused); i++)
             as(&w, "zoe", "PUT", refused[i][0], refused[i][1], 409, "/g/a of 'ann' is replaced");
-        as(&w, "zoe", "PUT", refused[1][0], "{'cmd':'y','user':'ann'}", 200, "");
+        as(&w, "zoe", "PUT", refused[1][0], "{'cmd':'y','user':'ann'}", 200,
+           has_label ? "the admins take it over" : "");
         world_pass(&w, 30);
     }
     as(&w, "zoe", "PUT", refused[0][0], "{'cmd':'y','user':'www'}", 200, "");
@@ -430,7 +431,8 @@ static void test_her_job_keeps_its_user(void **state)
                "belongs to the member 'ann'");
         for (size_t i = 0; i < ARRAY_COUNT(refused); i++)
             as(&w, "bob", refused[i][0], refused[i][1], refused[i][2], 403, "'j'");
-        as(&w, "zoe", "PUT", "/v1/jobs/j", "{'run':{'cmd':'y','user':'ann'}}", 200, "");
+        as(&w, "zoe", "PUT", "/v1/jobs/j", "{'run':{'cmd':'y','user':'ann'}}", 200,
+           has_label ? "the admins take it over" : "");
     }
     as(&w, "zoe", "DELETE", "/v1/jobs/j", "", 200, "");
     world_pass(&w, 5);

@@ -162,6 +162,15 @@ static bool check_takings(struct rest_call *c, const struct change *changes, siz
     return true;
 }
 
+static void warn_of_takeover(struct rest_call *c, const struct change *change)
+{
+    const struct app *app = app_find(c->marathon, change->id);
+    const Marathon__App *next = change->definition;
+    if (app != NULL && next != NULL && text_is_equal(app_user(app), definition_user(next)))
+        member_warn_of_takeover(c, app->id, definition_maker(app->current.definition),
+                                definition_maker(next));
+}
+
 bool rights_check_handovers(struct rest_call *c, const struct change *changes, size_t count)
 {
     struct groups groups = {0};
@@ -171,7 +180,10 @@ bool rights_check_handovers(struct rest_call *c, const struct change *changes, s
     for (size_t i = 0; i < count && is_good; i++)
         is_good = !names_no_user(&changes[i]) || check_unnamed(c, &groups, &changes[i]);
     map_free(&groups.users);
-    if (is_good)
-        warn_of_unnamed(c, changes, count);
-    return is_good;
+    if (!is_good)
+        return false;
+    warn_of_unnamed(c, changes, count);
+    for (size_t i = 0; i < count; i++)
+        warn_of_takeover(c, &changes[i]);
+    return true;
 }

@@ -61,6 +61,17 @@ void member_warn_unnamed(struct rest_call *c, const char *ids)
         rest_warn(c, "%s: without a `user`, this runs as '%s'", ids, c->marathon->options.user);
 }
 
+void member_warn_of_takeover(struct rest_call *c, const char *id, const char *maker,
+                             const char *next)
+{
+    if (c->marathon->options.roster == NULL || asker_is_member(c) || maker == NULL || next != NULL)
+        return;
+    rest_warn(c,
+              "%s: without the label " MAKER_LABEL "=%s, the admins take it over. So it goes on "
+              "starting when that member is removed, and counts as theirs then",
+              id, maker);
+}
+
 void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***labels,
                  size_t *label_count)
 {

@@ -21,6 +21,9 @@ bool member_would_lose(const struct rest_call *c, const char *maker, const char 
 bool member_check_unnamed(struct rest_call *c, const char *id, const char *relation,
                           const char *user);
 void member_warn_unnamed(struct rest_call *c, const char *ids); // tells an admin whom they run as
+// For an admin's definition for the same user, with the maker `next` in place of `maker`.
+void member_warn_of_takeover(struct rest_call *c, const char *id, const char *maker,
+                             const char *next);
 
 // These do nothing unless a member asks.
 // Makes her the user of a definition that names none, and names her in its labels.

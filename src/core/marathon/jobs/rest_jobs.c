@@ -162,6 +162,10 @@ bool job_take_definition(struct rest_call *c, Marathon__Job *definition)
         if (parent != NULL && !check_lost_parent(c, definition, parent))
             return false;
     }
+    if (former != NULL && !former->is_removed)
+        member_warn_of_takeover(
+            c, former->id, job_maker(former),
+            definition_find_text(definition->labels, definition->n_labels, MAKER_LABEL));
     member_sign(c, &definition->run->user, &definition->labels, &definition->n_labels);
     return check_member(c, definition);
 }
