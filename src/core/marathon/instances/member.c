@@ -68,7 +68,7 @@ void member_warn_of_takeover(struct rest_call *c, const char *id, const char *ma
         return;
     rest_warn(c,
               "%s: without the label " MAKER_LABEL "=%s, the admins take it over. So it goes on "
-              "starting when that member is removed, and counts as theirs then",
+              "starting when that member is removed, as the admins' own",
               id, maker);
 }
 
