@@ -297,6 +297,7 @@ static void a_lost_app_keeps_its_group_and_its_name(void **state)
         as(&w, "ann", "PUT", "/v2/apps?plan=true", "[{'id':'/shop/cart','cmd':'x'}]", 200, "");
     }
     as(&w, "ann", "POST", "/v2/apps", hers, 201, "");
+    inspection = inspection_free(inspection);
     close_cluster(&w);
 }
 

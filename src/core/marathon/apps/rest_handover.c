@@ -143,7 +143,8 @@ static bool check_takings(struct rest_call *c, const struct change *changes, siz
     AUTO_BUF struct buf takings = BUF_INIT;
     size_t taken = 0, deleted = 0;
     bool may_go_on = rest_is_set(c, "force", false);
-    for (const struct change *change = changes; change < changes + count; change++) {
+    for (size_t i = 0; i < count; i++) {
+        const struct change *change = &changes[i];
         const struct app *app = app_find(c->marathon, change->id);
         if (app == NULL || !takes_from_member(c, change, app))
             continue;
