@@ -291,6 +291,37 @@ static void test_two_apps(void **state)
     }
 }
 
+// An instance that cannot go does not make its agent seem to cover the shortage.
+static void test_counts_what_may_go(void **state)
+{
+    (void)state;
+    static const char measured[] =
+        "{\"id\":\"/work\",\"cmd\":\"one\",\"cpus\":2,\"mem\":256,\"instances\":3,"
+        "\"constraints\":[[\"hostname\",\"UNIQUE\"]],\"portDefinitions\":[{\"port\":0}],"
+        "\"autoscale\":{\"values\":[\"work\"],\"loadByHost\":\"hosts\",\"minInstances\":0,"
+        "\"maxInstances\":3,\"intervalSeconds\":5}}";
+    static const char least[] =
+        "{\"id\":\"/least\",\"cmd\":\"one\",\"cpus\":2,\"mem\":256,\"instances\":1,"
+        "\"portDefinitions\":[{\"port\":0}],\"autoscale\":{\"values\":[\"least\"],"
+        "\"minInstances\":1,\"maxInstances\":2,\"intervalSeconds\":5}}";
+    struct world w;
+    world_open(&w, 3);
+    w.probe_status = 200;
+    w.probe_body = "{\"work\":3,\"least\":1,\"hosts\":{\"a0\":5,\"a1\":-2,\"a2\":-1}}";
+    assert_int_equal(world_ask(&w, "POST", "/v2/apps", measured), 201);
+    world_pass(&w, 15);
+    world_use(&w, 1, "cpus:2", false);
+    world_use(&w, 2, "cpus:2", false);
+    assert_int_equal(world_ask(&w, "POST", "/v2/apps", least), 201);
+    world_pass(&w, 15);
+    assert_int_equal(count_on(&w, 0), 2);
+    promise(&w, "web", 4, 0);
+    world_pass(&w, 60);
+    assert_int_equal(world_count(&w, "/work"), 1);
+    assert_int_equal(count_on(&w, 0), 2);
+    world_close(&w);
+}
+
 // ---- what the master says ----
 
 static const char roles[] =
@@ -361,10 +392,15 @@ static void test_reads_answers(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_gives_back),      cmocka_unit_test(test_no_reason),
-        cmocka_unit_test(test_own_apps),        cmocka_unit_test(test_pieces),
-        cmocka_unit_test(test_hurries),         cmocka_unit_test(test_reads_answers),
-        cmocka_unit_test(test_least_load_goes), cmocka_unit_test(test_two_apps),
+        cmocka_unit_test(test_gives_back),
+        cmocka_unit_test(test_no_reason),
+        cmocka_unit_test(test_own_apps),
+        cmocka_unit_test(test_pieces),
+        cmocka_unit_test(test_hurries),
+        cmocka_unit_test(test_reads_answers),
+        cmocka_unit_test(test_least_load_goes),
+        cmocka_unit_test(test_two_apps),
+        cmocka_unit_test(test_counts_what_may_go),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

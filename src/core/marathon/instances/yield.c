@@ -296,8 +296,10 @@ static void give_back(struct look *l)
     }
     for (size_t i = 0; i < l->candidate_count; i++) {
         const struct candidate *c = &l->candidates[i];
+        if (!is_lacking(c->elastic) || !may_go(l, c))
+            continue;
         add(&c->agent->most, &c->elastic->size, 1);
-        if (is_lacking(c->elastic) && may_go(l, c) && c->load < c->agent->least_load)
+        if (c->load < c->agent->least_load)
             c->agent->least_load = c->load;
     }
     qsort(l->candidates, l->candidate_count, sizeof(*l->candidates), compare);
