@@ -18,6 +18,7 @@ marathon_sources += files('instances/app.c', 'instances/environment.c', 'instanc
 marathon_sources += files('instances/delay_store.c', 'instances/health_store.c')
 marathon_sources += files('instances/blame.c', 'instances/blame_place.c', 'instances/blame_show.c', 'instances/blame_store.c')
 marathon_sources += files('instances/loss.c')
+marathon_sources += files('instances/sticky.c', 'instances/vacancy.c', 'apps/roomless.c')
 marathon_sources += files('instances/closing.c', 'instances/doubt.c', 'instances/presence.c')
 marathon_sources += files('instances/node_list.c', 'instances/nodes.c', 'instances/nodes_show.c')
 marathon_sources += files('names/dns.c', 'names/dns_kept.c', 'names/names.c', 'names/names_text.c')

@@ -38,17 +38,19 @@ static void change_app(struct world *w, struct prng *prng, struct wanted *app)
     bool has_checks = prng_below(prng, 2) != 0;
     bool has_steps = prng_below(prng, 2) != 0;
     const char *over = prng_below(prng, 2) == 0 ? "0" : "0.3";
+    int sticky_s = strcmp(app->id, "/g/d") == 0 && strcmp(over, "0") == 0 ? 5 : 0;
     AUTO_FREE char *body =
         mem_printf("{\"cmd\":\"run %u\",\"instances\":%u,\"cpus\":0.2,\"mem\":10,"
                    "\"backoffSeconds\":0,\"upgradeStrategy\":{\"minimumHealthCapacity\":%s,"
-                   "\"maximumOverCapacity\":%s%s}%s}",
+                   "\"maximumOverCapacity\":%s%s}%s,\"sticky\":{\"waitSeconds\":%d}}",
                    app->command, app->instances, prng_below(prng, 2) == 0 ? "1" : "0.5", over,
                    !has_steps ? ""
                               : ",\"steps\":[{\"instances\":1,\"waitSeconds\":1},{\"share\":0.5,"
                                 "\"waitSeconds\":0}]",
                    !has_checks ? ""
                                : ",\"healthChecks\":[{\"protocol\":\"TCP\","
-                                 "\"delaySeconds\":0,\"intervalSeconds\":1}]");
+                                 "\"delaySeconds\":0,\"intervalSeconds\":1}]",
+                   sticky_s);
     assert_int_equal(world_ask(w, "PUT", path, body), app->is_there ? 200 : 201);
     app->is_there = true;
 }

@@ -153,6 +153,7 @@ export default {
   'too few GPUs are free': 'não há GPUs livres suficientes',
   'its ports are not free': 'as portas dele não estão livres',
   'only agents with GPUs are free': 'só agentes com GPUs estão livres',
+  'it is sticky, and waits for its former agent': 'ele usa sticky e espera pelo agente anterior',
   'its new instances crash': 'as novas instâncias caem',
   'its new instances fail their health checks': 'as novas instâncias falham nas verificações de saúde',
   'its new instances find no room': 'as novas instâncias não encontram espaço',

@@ -57,6 +57,7 @@ static void free_deployed(struct app *app)
 void deployed_define(struct app *app, const Marathon__App *definition)
 {
     app_define(app, definition);
+    deployed(app)->roomless_since = 0; // this definition has seen no offer yet
     autoscale_follow(app);
 }
 
@@ -116,7 +117,7 @@ const struct owner apps_owner = {
     .free = free_deployed,
     .complete_task = task_add_shell_variables,
     .take_end = deployed_take_end,
-    .lose_task = instance_start_again,
+    .lose_task = deployed_lose_task,
     .yielder = &autoscale_yielder,
     .note_inherited = deployment_note_inherited,
 };

@@ -31,7 +31,8 @@ struct deployed {
     struct move *move;           // NULL: no instance is moving off an agent
     int64_t owed_since;    // monotonic: since when a daemon's instances wait for their agents; or 0
     int64_t crowded_since; // monotonic: since when only its old instances are in the way; or 0
-    char *unknown;         // the unknown fields of its last request, as a JSON list; NULL: none
+    int64_t roomless_since; // monotonic: since when its change waits only for room; or 0
+    char *unknown;          // the unknown fields of its last request, as a JSON list; NULL: none
     char *undone; // what the service has undone or held back since the last change; NULL: nothing
     struct watch watch;
 };
@@ -64,4 +65,5 @@ char *app_store_whole(const struct app *app); // the same, with its former defin
 
 // ---- deployed_tasks.c: members of apps_owner ----
 size_t deployed_place(struct app *app, size_t *room);
+void deployed_lose_task(struct instance *i);
 void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status);

@@ -14,6 +14,7 @@
 #include "marathon/instances/pod_tasks.h"
 #include "marathon/instances/reservation.h"
 #include "marathon/instances/status.h"
+#include "marathon/instances/sticky.h"
 #include "model/task_state.h"
 
 // ---- placing ----
@@ -50,7 +51,8 @@ static size_t place(struct app *app, const struct version *version, size_t count
         move_note_room(app);
     placing_fill(&p, &left);
     placing_end(&p);
-    if (has_old && left == allowed && placing_has_room(&p, left))
+    bool may_go_elsewhere = sticky_count_waiting(app) < app->scheduled_count;
+    if (has_old && may_go_elsewhere && left == allowed && placing_has_room(&p, left))
         p.looks += place_beside_old(app, version, &left);
     *room -= allowed - left;
     return p.looks;
@@ -119,6 +121,35 @@ static void leave_volumes(struct instance *i)
     reservation_abandon(i);
 }
 
+// Returns whether the app would lack an instance without this one.
+static bool leaves_a_gap(const struct instance *i)
+{
+    const struct app *app = i->app;
+    const struct deployed *own = deployed(app);
+    if (app->is_removed || own->plan == PLAN_STOP)
+        return false;
+    if (own->change != NULL && own->change->before == NULL && i->is_stopping)
+        return false; // it is of a deleted app with the same id
+    if (i->state == INSTANCE_INACTIVE || instance_is_leaving(i))
+        return false; // it has been replaced, or its move does that
+    return app->instance_count - app->inactive_count <= app->current.spec.instances;
+}
+
+// Removes the instance. A sticky app gets the successor at once, while the agent is known.
+static void retire(struct instance *i)
+{
+    if (sticky_binds(i) && leaves_a_gap(i))
+        sticky_pass_on(instance_add(i->app), i);
+    instance_remove(i->marathon, i);
+}
+
+void deployed_lose_task(struct instance *i)
+{
+    if (sticky_binds(i))
+        sticky_pass_on(i, i);
+    instance_start_again(i);
+}
+
 void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     struct marathon *m = i->marathon;
@@ -139,16 +170,18 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
         leave_volumes(i);
     // A daemon's instance is removed with its agent.
     if (i->is_stopping || (is_agent_gone && i->app->current.spec.is_daemon)) {
-        instance_remove(m, i);
+        retire(i);
         return;
     }
     // The id of its next task may have been given since the backup.
     if (age_is_doubted(m, i->staged_at) && deployed(i->app)->change == NULL) {
-        instance_remove(m, i);
+        retire(i);
         return;
     }
     if (is_fault)
         app_delay(i->app);
+    if (sticky_binds(i))
+        sticky_pass_on(i, i);
     // An inactive one has been replaced, and would now be one too many.
     if (i->state == INSTANCE_INACTIVE && app_count_alive(i->app) >= i->app->current.spec.instances)
         instance_remove(m, i);

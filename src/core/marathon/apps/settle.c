@@ -12,6 +12,7 @@
 #include "marathon/apps/autoscale.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
+#include "marathon/apps/roomless.h"
 #include "marathon/apps/steps.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/health.h"
@@ -19,8 +20,11 @@
 #include "marathon/instances/member.h"
 #include "marathon/instances/presence.h"
 #include "marathon/instances/reservation.h"
+#include "marathon/instances/sticky.h"
+#include "marathon/instances/vacancy.h"
 
 enum { LOOK_AGAIN_MS = 250 }; // at a trial that waits for the master's word
+enum { VACANCY_LOOK_S = 5 };  // at agents that could not take the successors of their instances
 enum { BARRED_LOOK_S = 5 };   // at a change that waits for a member to be added again
 
 // ---- which instances to kill first ----
@@ -281,10 +285,53 @@ size_t app_count_unconfirmed(struct app *app)
     return cut_off;
 }
 
+// Where the next successors of an update start.
+enum succession {
+    SUCCESSION_ANYWHERE,
+    SUCCESSION_IN_PLACE, // of a sticky app's old instances, which end first
+    SUCCESSION_OPEN,     // that is not known yet, so no ready instance ends and no extra one starts
+};
+
+static bool is_old_with_vacancy(const struct instance *i)
+{
+    return is_old(i) && vacancy_after(i) != VACANCY_NONE;
+}
+
+// Instances whose agents could not take their successors come last, and go like those of any app.
+static enum succession find_succession(struct app *app)
+{
+    if (app->current.spec.sticky_ns == 0 || app_census(app).old == 0)
+        return SUCCESSION_ANYWHERE;
+    if (!vacancy_is_known(app))
+        return SUCCESSION_OPEN;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i)
+        if (is_old_with_vacancy(i))
+            return SUCCESSION_IN_PLACE;
+    if (app->stopping_count > 0)
+        return SUCCESSION_OPEN; // an extra instance would count as the successor of that one
+    app_wake(app, app->marathon->now.mono + VACANCY_LOOK_S * NS_PER_S);
+    return SUCCESSION_ANYWHERE;
+}
+
+// An instance that ends while the app is above its number gets no successor, so the surplus goes
+// first.
+static void stop_old_in_place(struct marathon *m, struct app *app, size_t count)
+{
+    size_t wanted = app->current.spec.instances;
+    if (app->instance_count - app->inactive_count > wanted)
+        stop_some(m, app, above(app_count_alive(app), wanted), instance_is_alive);
+    else
+        stop_some(m, app, count, is_old_with_vacancy);
+}
+
 // An instance with volumes can start again only on its own agent, so it ends only if that agent
 // takes tasks.
-static void stop_old(struct marathon *m, struct app *app, size_t count)
+static void stop_old(struct marathon *m, struct app *app, size_t count, enum succession succession)
 {
+    if (succession == SUCCESSION_IN_PLACE)
+        stop_old_in_place(m, app, count);
+    if (succession != SUCCESSION_ANYWHERE)
+        return;
     if (app->current.spec.volume_count == 0) {
         stop_some(m, app, count, is_old);
         return;
@@ -342,7 +389,9 @@ static void replace(struct marathon *m, struct app *app)
     size_t low = (size_t)ceil((double)wanted * app->current.spec.minimum_health);
     size_t high = (size_t)floor((double)wanted * (1 + app->current.spec.maximum_over));
     // The new instance can use a volume, or the only agent, only after the old one has ended.
-    if ((app->current.spec.ends_first || neighbours_must_end_first(app)) && low >= high && low > 0)
+    enum succession succession = find_succession(app);
+    bool ends_first = app->current.spec.ends_first || succession != SUCCESSION_ANYWHERE;
+    if ((ends_first || neighbours_must_end_first(app)) && low >= high && low > 0)
         low = high - 1;
     struct mix mix = mix_of(app, target, rest);
     if (rest > 0) { // drop surplus waiting instances that would get the former definition
@@ -363,7 +412,7 @@ static void replace(struct marathon *m, struct app *app)
     size_t unwanted = mix.all.abandoned + above(mix.old, rest);
     if (mix.all.ready > low && mix.all.old_ready > 0 && unwanted > 0) {
         size_t spare = least(above(mix.all.ready - low, app_count_unconfirmed(app)), unwanted);
-        stop_old(m, app, least(spare, mix.all.old_ready));
+        stop_old(m, app, least(spare, mix.all.old_ready), succession);
         mix = mix_of(app, target, rest);
     }
     // If the limits leave no room to add or to kill, allow one extra instance.
@@ -448,6 +497,7 @@ void app_settle(struct marathon *m, struct app *app)
     struct deployed *own = deployed(app);
     replace_inherited(app);
     neighbours_settle(app);
+    sticky_settle(app);
     bool is_stopped = app->is_removed || own->plan == PLAN_STOP;
     move_follow(app, !is_stopped && own->plan != PLAN_RESTART && !waits_for_step(app));
     if (is_stopped) {
@@ -478,6 +528,7 @@ void app_settle(struct marathon *m, struct app *app)
         move_settle(app);
     else
         scale(m, app);
+    roomless_settle(app);
     if (app->current.spec.volume_count > 0 && app->scheduled_count > 0)
         (void)presence_is_fresh(app); // a warning tells if the agent with the volumes is away
 }
@@ -492,10 +543,12 @@ bool app_is_settled(const struct app *app, enum plan_type type)
         return true;
     if (app->current.spec.is_daemon)
         return daemon_is_settled(app, type);
+    size_t roomless = roomless_count(app), needed = wanted - roomless;
     if (type == PLAN_SCALE) // it does not wait for a move
-        return c.ready >= wanted && c.alive <= wanted + c.leaving && c.ending == 0;
+        return c.ready >= needed && c.alive <= wanted + c.leaving && c.ending == 0;
     // A step does not wait for instances that get the former definition, which may be broken.
     size_t launched = c.fresh - c.waiting;
-    return launched >= steps_target(app, wanted) && c.fresh_ready == launched &&
-           c.alive <= wanted && c.abandoned == 0 && c.ending == 0;
+    bool has_surplus = roomless == 0 && c.alive > wanted;
+    return launched >= steps_target(app, needed) && c.fresh_ready == launched && !has_surplus &&
+           c.abandoned == 0 && c.ending == 0;
 }

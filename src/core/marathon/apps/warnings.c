@@ -14,6 +14,7 @@
 #include "marathon/instances/health.h"
 #include "marathon/instances/presence.h"
 #include "marathon/instances/reservation.h"
+#include "marathon/instances/sticky.h"
 
 // ---- unknown fields ----
 
@@ -188,6 +189,19 @@ static void warn_of_unanswered(struct rest_call *c, const struct app *app)
                   "master waits --agent_reregister_timeout for an agent such as %s. If that is "
                   "gone for good, `mesos agent gone %s` ends the wait",
                   app->id, count, first->host, first->agent_id);
+}
+
+static void warn_of_wishes(struct rest_call *c, const struct app *app)
+{
+    if (app->current.spec.sticky_ns == 0 || app_is_delayed(app))
+        return;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        if (sticky_waits(i))
+            rest_warn(c,
+                      "%s: an instance waits for room on %s, where its predecessor ran. In %lld s "
+                      "it takes any agent (sticky.waitSeconds)",
+                      app->id, i->wish->host,
+                      (long long)((sticky_left_ns(i) + NS_PER_S - 1) / NS_PER_S));
 }
 
 // ---- volumes ----
@@ -403,6 +417,7 @@ void warn_of_app(struct rest_call *c, const struct app *app)
     warn_of_past(c, app);
     warn_of_leaving(c, app);
     warn_of_absent_volumes(c, app);
+    warn_of_wishes(c, app);
     warn_of_unanswered(c, app);
     warn_of_doubt(c, app);
     warn_of_early_failures(c, app);

@@ -13,6 +13,7 @@
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation.h"
 #include "marathon/instances/status.h"
+#include "marathon/instances/sticky.h"
 #include "marathon/state/findings.h"
 
 #define PATIENCE_NS (30 * NS_PER_S)       // without headway, if a cause is known
@@ -237,6 +238,8 @@ static const char *tell_lack(const struct app *app)
         [WHY_PORTS] = "its ports are not free",
         [WHY_SCARCE] = "only agents with GPUs are free",
     };
+    if (sticky_count_waiting(app) > 0)
+        return "it is sticky, and waits for its former agent";
     // The checks have an order. The offers that got furthest are the nearest to a fit.
     for (int why = WHY_PORTS; why > WHY_NOT; why--) {
         // An app may have given its reservation up, so only the last round tells of that.

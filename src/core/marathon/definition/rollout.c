@@ -31,6 +31,19 @@ static void check_autoscale(struct problems *p, Marathon__App *app, const struct
         rules->app = TEXT(measured);
 }
 
+static void check_sticky(struct problems *p, const Marathon__App *app, const struct place *at)
+{
+    if (rollout_is_daemon(app))
+        problem_add_member(p, at, "sticky",
+                           "is not for an app that runs on every agent, which stays anyway");
+    else if (volumes_have_persistent(app))
+        problem_add_member(p, at, "sticky",
+                           "is not for an app with persistent volumes, which stays anyway");
+    else if (app->upgrade_strategy->maximum_over_capacity != 0)
+        problem_add_member(p, at, "upgradeStrategy",
+                           "must have a maximumOverCapacity of 0 with 'sticky'");
+}
+
 void rollout_check(struct problems *p, Marathon__App *app, const struct place *at)
 {
     WIRE_FOREACH (app->upgrade_strategy, steps, step) {
@@ -50,11 +63,18 @@ void rollout_check(struct problems *p, Marathon__App *app, const struct place *a
                            "must be less than timeoutSeconds");
     if (app->autoscale != NULL)
         check_autoscale(p, app, PLACE(at, "autoscale"));
+    if (rollout_is_sticky(app))
+        check_sticky(p, app, at);
     if (volumes_stay(app) && rollout_is_daemon(app))
         problem_add_member(p, at, "scheduler", "'daemon' is not for apps with volumes that stay");
     if (volumes_stay(app) && rollout_count(app) > 0)
         problem_add_member(p, at, "upgradeStrategy/steps",
                            "are not for apps with volumes that stay");
+}
+
+bool rollout_is_sticky(const Marathon__App *app)
+{
+    return app->sticky != NULL && app->sticky->wait_seconds > 0;
 }
 
 bool rollout_is_daemon(const Marathon__App *app)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The fields that Meseta adds to Marathon's apps: a change in steps (`upgradeStrategy.steps`), one
-// instance on every agent (`scheduler`), and autoscaling (`autoscale`). All functions take a
-// normalized definition.
+// instance on every agent (`scheduler`), autoscaling (`autoscale`), and successors that stay on
+// their agents (`sticky`). All functions take a normalized definition.
 
 #pragma once
 
@@ -15,6 +15,7 @@
 // Checks these fields, and makes `autoscale.app` an absolute id.
 void rollout_check(struct problems *p, Marathon__App *app, const struct place *at);
 
+bool rollout_is_sticky(const Marathon__App *app);
 bool rollout_is_daemon(const Marathon__App *app);
 // Returns how many instances have the new definition after `step`, counted from 0. Beyond the last
 // step, all have it.

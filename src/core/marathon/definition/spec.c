@@ -149,6 +149,7 @@ void spec_read(struct arena *arena, const Marathon__App *definition, struct spec
         .keeps_unreachable = unreachable->disabled != NULL,
         .kills_oldest = strcmp(app->kill_selection, "OLDEST_FIRST") == 0,
         .ends_first = volumes_stay(app),
+        .sticky_ns = rollout_is_sticky(app) ? time_from_s(app->sticky->wait_seconds) : 0,
         .requires_ports = app->require_ports,
         .readiness = app->n_readiness_checks > 0 ? app->readiness_checks[0] : NULL,
         .takes_unreserved = app->n_accepted_resource_roles == 0,

@@ -43,7 +43,8 @@ struct spec {
     bool keeps_unreachable;              // never replaces them
     bool kills_oldest;                   // instead of the youngest
     bool ends_first;                     // the old instance ends before the new one starts
-    bool requires_ports;                 // the host ports must be those in the definition
+    int64_t sticky_ns;   // how long a successor waits for its predecessor's agent; 0: not sticky
+    bool requires_ports; // the host ports must be those in the definition
     const Marathon__ReadinessCheck
         *readiness;                        // the check that new instances have to pass; NULL: none
     size_t readiness_port;                 // index into `ports`

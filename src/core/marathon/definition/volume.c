@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "marathon/definition/constraint.h"
+#include "marathon/definition/rollout.h"
 #include "marathon/definition/secret.h"
 #include "wire/wire.h"
 
@@ -36,15 +37,16 @@ bool volumes_stay(const Marathon__App *app)
 void volumes_fit(struct arena *arena, Marathon__App *app)
 {
     Marathon__Upgrade *upgrade = app->upgrade_strategy;
+    bool ends_first = volumes_stay(app) || rollout_is_sticky(app);
     WIRE_FOREACH (app->container, volumes, one)
         if (one->secret != NULL)
             *one = (Marathon__Volume){
                 .base = one->base, .container_path = one->container_path, .secret = one->secret};
         else if (one->mode == NULL)
             one->mode = TEXT("RW");
-    if (!upgrade->has_minimum_health_capacity && volumes_stay(app))
+    if (!upgrade->has_minimum_health_capacity && ends_first)
         WIRE_SET(upgrade, minimum_health_capacity, 0.5);
-    if (!upgrade->has_maximum_over_capacity && volumes_stay(app))
+    if (!upgrade->has_maximum_over_capacity && ends_first)
         WIRE_SET(upgrade, maximum_over_capacity, 0);
     if (app->unreachable_strategy == NULL && volumes_have_persistent(app)) {
         app->unreachable_strategy = WIRE_NEW(arena, Marathon__Unreachable, marathon__unreachable);

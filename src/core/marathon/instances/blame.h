@@ -39,6 +39,7 @@ void blame_note_requeue(struct marathon *m, const char *app_id, bool cannot_star
 // Returns whether the work has an agent to avoid, so that the order of offers matters.
 bool blame_has_doubts(const struct placing *p);
 bool blame_doubts(const struct placing *p, const struct offer *o); // another would be better
+bool blame_rests(const struct placing *p, const char *agent_id);   // from this work, or from all
 // Returns whether the work should rather wait than take this offer. `needed` is the number of
 // agents that it takes at once. If so, the offers are asked for again later.
 bool blame_refuses(struct placing *p, const struct offer *o, size_t needed);

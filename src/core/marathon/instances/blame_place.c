@@ -66,6 +66,14 @@ bool blame_doubts(const struct placing *p, const struct offer *o)
     return find_doubt(p, o->offer->agent_id->value) != DOUBT_NONE;
 }
 
+bool blame_rests(const struct placing *p, const char *agent_id)
+{
+    const struct score *score = score_of(p, agent_id);
+    if (score != NULL && score->streak.rests_since_ms != 0)
+        return true;
+    return find_full_rest(p, agent_id) != NULL;
+}
+
 // ---- is there another agent ----
 
 static void look_at_offers(struct placing *p)

@@ -12,6 +12,7 @@
 #include "marathon/instances/freed.h"
 #include "marathon/instances/pod_tasks.h"
 #include "marathon/instances/reservation_parts.h"
+#include "marathon/instances/sticky.h"
 #include "marathon/instances/task.h"
 
 #define KILL_AGAIN_NS (30 * NS_PER_S)
@@ -140,6 +141,7 @@ void instance_remove(struct marathon *m, struct instance *i)
     reservation_leave(i);
     instance_clear_task(i);
     mem_free(i->failed_on);
+    wish_free(i->wish);
     mem_free(i->id);
     mem_free(i);
 }

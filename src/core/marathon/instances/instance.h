@@ -73,6 +73,7 @@ struct instance {
     char *agent_ip;    // for probes, if `host` cannot be resolved; NULL: not known, or the same
     char *failed_on;   // the agent that failed its last task, until the next one; NULL: none
     int64_t failed_at; // ms
+    struct wish *wish; // for its predecessor's agent (sticky.h); NULL: none
     size_t port_count;
     int32_t *ports;       // host ports; 0: that port is not mapped
     size_t value_count;   // one per constraint

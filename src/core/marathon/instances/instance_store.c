@@ -7,6 +7,7 @@
 
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
+#include "marathon/instances/sticky.h"
 
 // ---- writing ----
 
@@ -25,6 +26,12 @@ static char *store_instance(const struct instance *i)
     JSON_KEY_I64(&w, "incarnation", i->incarnation);
     if (i->is_stopping)
         JSON_KEY_BOOL(&w, "stopping", true);
+    if (i->wish != NULL) {
+        DOC_OPEN_OBJECT(&w, "wish");
+        JSON_KEY_STRING(&w, "agent", i->wish->agent_id);
+        JSON_KEY_STRING(&w, "host", i->wish->host);
+        json_object_close(&w);
+    }
     if (i->state != INSTANCE_SCHEDULED) {
         JSON_KEY_I64(&w, "version", i->version);
         JSON_KEY_I64(&w, "configured", i->configured_at);
@@ -79,6 +86,16 @@ static char *read_text(const struct json_tree *json, const char *key)
     return value->type == JSON_TREE_TEXT ? mem_strdup(value->text) : NULL;
 }
 
+static struct wish *read_wish(const struct json_tree *json)
+{
+    if (json->type != JSON_TREE_OBJECT)
+        return NULL;
+    struct wish *wish = mem_zalloc(sizeof(*wish));
+    wish->agent_id = mem_strdup(json_tree_text(json, "agent"));
+    wish->host = mem_strdup(json_tree_text(json, "host"));
+    return wish;
+}
+
 struct instance *instance_read(struct app *app, const char *id, const struct json_tree *json)
 {
     int64_t state = json_tree_integer(json, "state");
@@ -106,6 +123,7 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
     i->started_at = json_tree_integer(json, "started");
     i->told_start = json_tree_integer(json, "toldStart");
     i->unreachable_at = json_tree_integer(json, "unreachable");
+    i->wish = read_wish(json_tree_get(json, "wish"));
     i->agent_id = read_text(json, "agent");
     i->host = read_text(json, "host");
     i->agent_ip = read_text(json, "ip");

@@ -571,6 +571,13 @@ void nodes_renew(struct marathon *m)
         ask(m);
 }
 
+bool nodes_are_answered(const struct marathon *m)
+{
+    if (m->effects.list_nodes == NULL)
+        return true;
+    return m->now.mono - PATIENCE_NS <= find_end(m->nodes, find_period(m->nodes));
+}
+
 void nodes_note_subscribed(struct marathon *m)
 {
     m->nodes->answered_at = 0;

@@ -9,6 +9,7 @@
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/offer_parts.h"
 #include "marathon/instances/reservation_parts.h"
+#include "marathon/instances/sticky.h"
 #include "marathon/instances/task.h"
 #include "model/value.h"
 
@@ -150,6 +151,7 @@ void placing_start(struct placing *p, struct instance *i, struct offer *o,
     placing_count(p, o);
     p->failed_on = NULL;
     mem_free(TAKE_PTR(i->failed_on));
+    sticky_note_launch(i);
     m->fleet->launched++;
     instance_set_state(m, i, INSTANCE_PROVISIONED);
 }
@@ -258,6 +260,8 @@ static void note_reasons(struct placing *p, bool waits_for_home)
     unused_clear(app);
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o) {
         enum why why = waits_for_home ? WHY_RESERVATION : placing_look(p, o);
+        if (why == WHY_NOT && app->current.spec.sticky_ns > 0)
+            why = WHY_CONSTRAINT; // the instances wait for other agents
         app->offers[why]++;
         app->last_offers[why]++;
         unused_note(app, o->offer, &o->text, why);
@@ -272,6 +276,13 @@ static void note_reasons(struct placing *p, bool waits_for_home)
 bool placing_has_room(const struct placing *p, size_t room)
 {
     return room > 0 && !p->is_refused && !refusal_is_round_full(p->marathon);
+}
+
+static void count_use(struct placing *p, size_t *room)
+{
+    --*room;
+    p->app->offers[WHY_NOT]++;
+    p->app->last_used_at = marathon_now_ms(p->marathon);
 }
 
 // Places instances with persistent volumes. One that has to wait for its agent does not block the
@@ -296,11 +307,8 @@ static void place_at_home(struct placing *p, const struct map *busy, size_t *roo
         bool is_placed = has_home ? launch_at_home(p, i) : !is_full && reserve(p, i);
         is_full = is_full || (!has_home && !is_placed);
         has_waiting = has_waiting || (has_home && !is_placed);
-        if (!is_placed)
-            continue;
-        --*room;
-        p->app->offers[WHY_NOT]++;
-        p->app->last_used_at = marathon_now_ms(p->marathon);
+        if (is_placed)
+            count_use(p, room);
     }
     if (is_full || has_waiting)
         note_reasons(p, !is_full);
@@ -311,10 +319,25 @@ static struct instance *find_next(struct app *app, const struct map *busy)
     LIST_FOREACH (&app->instances, struct instance, in_app, i) {
         if (i->state != INSTANCE_SCHEDULED)
             break; // those are first in the list
-        if (!map_has(busy, i->id))
+        if (!map_has(busy, i->id) && !sticky_waits(i))
             return i;
     }
     return NULL;
+}
+
+// Places instances on the agents that they wish for, before others can take that room.
+static void place_as_wished(struct placing *p, const struct map *busy, size_t *room)
+{
+    LIST_FOREACH (&p->app->instances, struct instance, in_app, i) {
+        if (i->state != INSTANCE_SCHEDULED || !placing_has_room(p, *room))
+            break;
+        struct offer *o = !map_has(busy, i->id) ? sticky_choose(p, i) : NULL;
+        if (o != NULL && launch_on(p, i, o))
+            count_use(p, room);
+    }
+    if (placing_has_room(p, *room) && sticky_count_waiting(p->app) > 0 &&
+        find_next(p->app, busy) == NULL)
+        note_reasons(p, false);
 }
 
 static void place_anywhere(struct placing *p, const struct map *busy, size_t *room)
@@ -332,9 +355,7 @@ static void place_anywhere(struct placing *p, const struct map *busy, size_t *ro
                 note_reasons(p, false);
             break;
         }
-        --*room;
-        p->app->offers[WHY_NOT]++;
-        p->app->last_used_at = marathon_now_ms(p->marathon);
+        count_use(p, room);
     }
 }
 
@@ -343,6 +364,8 @@ void placing_fill(struct placing *p, size_t *room)
     if (!placing_has_room(p, *room))
         return;
     struct map busy = inherit_find_busy(p->app);
+    if (p->version->spec.volume_count == 0 && p->app->current.spec.sticky_ns > 0)
+        place_as_wished(p, &busy, room);
     if (p->version->spec.volume_count > 0)
         place_at_home(p, &busy, room);
     else

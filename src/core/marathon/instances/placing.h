@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Places instances on the offers of a round. An instance goes to the agent with the fewest
-// instances of its app. One with persistent volumes goes to the agent that has them.
+// instances of its app. One with persistent volumes goes to the agent that has them, and
+// one with a wish to its predecessor's (sticky.h).
 
 #pragma once
 
