@@ -28,11 +28,6 @@ warn() {
 END_OF_FILE
 }
 
-# Seconds since the machine has started.
-clock() {
-    cut -d . -f 1 /proc/uptime
-}
-
 # The node ends as if it were told to, but its task fails with these words.
 give_up() {
     [ -e ending ] || printf '%s\n' "$*" | tee mesos-failure.txt >&2
