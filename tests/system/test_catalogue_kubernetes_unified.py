@@ -70,6 +70,38 @@ def pods_count_as_the_tasks(world):
     assert task.parent.name == agent.flags["cgroups_root"], group
     assert [pathlib.Path(group, name).read_text().strip() for name in ("memory.max", "cpu.max")] == [str(64 << 20), "50000 100000"]
     assert 2432 <= int((task / "memory.max").read_text()) >> 20 < 2600
+    assert int((task / "kubepods/memory.max").read_text()) >> 20 in (2048, 2049)  # so all pods together stop short of the task's limit
+    return task
+
+
+def read_counts(path):
+    return {name: int(count) for name, count in map(str.split, path.read_text().splitlines())}
+
+
+def a_pod_runs_out_of_memory_alone(world, task):
+    """The kernel counts that kill in the task's group too."""
+    kubernetes, nodes, [web] = world.kubernetes, world.nodes(), world.kubernetes.await_pods()
+    container = {"name": "hog", "image": kubernetes.images.address + "/web:1", "resources": {"limits": {"memory": "48Mi", "cpu": "500m"}},
+                 "command": ["sh", "-c", "sleep 5; busybox dd if=/dev/zero of=/dev/null bs=200M count=1; sleep 99999"]}
+    kubernetes.ask("create", "-f", "-", given={"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "hog"},
+                                               "spec": {"restartPolicy": "Never", "containers": [container]}})
+    wait_slowly(lambda: kubernetes.items("pods")["hog"]["status"]["phase"] == "Failed", 120, "the pod to be killed")
+    [status] = kubernetes.items("pods")["hog"]["status"]["containerStatuses"]
+    assert status["state"]["terminated"]["reason"] == "OOMKilled", status
+    assert read_counts(task / "memory.events")["oom_kill"] > 0
+    kubernetes.ask("delete", "pod", "hog")
+    assert len(nodes) == 1 and world.nodes() == nodes
+    assert ask_web(world.a) == web
+    assert kubernetes.items("pods")[web]["status"]["containerStatuses"][0]["restartCount"] == 0
+
+
+def a_later_failure_has_its_own_reason(world, task):
+    [old] = world.nodes()
+    world.kubernetes.ask("delete", "node", world.a)
+    failure = wait_slowly(lambda: world.failure("nodes"), 120, "the node's task to fail")
+    assert "was deleted in Kubernetes" in failure and "memory" not in failure.lower(), failure
+    wait_slowly(lambda: set(world.nodes()) - {old}, 180, "another node")
+    assert not task.exists()
 
 
 def tell_the_story():
@@ -79,8 +111,11 @@ def tell_the_story():
         kubernetes = world.kubernetes
         kubernetes.log_in(kubernetes.package("install", "kubernetes", *kubernetes.options, "--set=server_cpus=1"))
         print("Installed after %.0f s" % (time.time() - began), flush=True)
-        pods_count_as_the_tasks(world)
+        task = pods_count_as_the_tasks(world)
         print("A pod has its limits after %.0f s" % (time.time() - began), flush=True)
+        a_pod_runs_out_of_memory_alone(world, task)
+        a_later_failure_has_its_own_reason(world, task)
+        print("A pod was killed at its limit, and the node replaced, after %.0f s" % (time.time() - began), flush=True)
         kubernetes.install_diary()
         assert kubernetes.read_diary("deployment/web", 1) == ["start"]
         kubernetes.uninstall()
@@ -93,10 +128,12 @@ def tell_the_story():
 def test_on_version_2_of_control_groups():
     if "asan" in os.path.basename(harness.BUILD):
         pytest.skip("user-mode Linux gives a process less address space than the address sanitizer needs")
+    # A guest needs many times as long to start a program. At the host's pace, the regular checks alone fill its one processor.
+    # Then servers lose their leases, and pods, whose groups have the least weight, take minutes to start or end.
     words = [os.path.join(harness.ROOT, "tests/system/uml_run"), "sh", "-ec", GUEST, "-", "env",
              "KUBERNETES_BIN=" + kubernetes_service.PROGRAMS, sys.executable, "-B", "-u", os.path.abspath(__file__)]
     done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                          env={**os.environ, "UML_MEM": "4096M", "UML_TIMEOUT": "1800"}, check=False)
+                          env={**os.environ, "UML_MEM": "4096M", "UML_SLOWER": "4", "UML_TIMEOUT": "3600"}, check=False)
     if done.returncode == 77:
         pytest.skip(done.stderr)
     print(done.stdout)
