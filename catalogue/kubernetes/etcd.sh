@@ -5,6 +5,12 @@ make_authority store
 sign store server /CN=etcd
 sign store store-client /CN=etcd-client
 rm keys/store.key
+if [ "$SERVERS" -gt 1 ]; then
+    make_authority state
+    sign state teller /CN=etcd-teller
+    rm keys/state.key
+    trap end_teller EXIT
+fi
 mkdir -p data
 printf 'address=%s\n%s\n' "$HOST:$PORT_CLIENT" "$BACKUP" >backup
 
@@ -62,7 +68,7 @@ tend_alone() {
         set_aside
         take_restored
     fi
-    [ -n "$server" ] || launch
+    [ -n "$server" ] || launch_on_data
 }
 
 tend() {
@@ -71,4 +77,3 @@ tend() {
 }
 
 serve
-end "$teller"

@@ -1,7 +1,7 @@
 # shellcheck shell=sh disable=SC2154,SC2034 # it shares variables with the other scripts of etcd
 # Three members of etcd. One founds the cluster alone, and the others join it, as a later replacement does.
 # Silence is never taken for emptiness: a cluster is founded only when all three say that they have no data.
-# Each says "WISH STAGE DATA" at its port `state`. The first two are those of restore.sh. DATA is data, aside or blank.
+# Each says "WISH STAGE DATA" at its port `state` (etcd-state.sh). The first two are those of restore.sh. DATA is data, aside or blank.
 
 describe_data() {
     if [ -n "$server" ] || has_data; then
@@ -14,16 +14,8 @@ describe_data() {
 }
 
 publish() {
-    echo "$wish $stage $(describe_data)" >state/new
-    mv state/new state/state
-}
-
-# It serves one client at a time, and one that has died would hold it for ever. So it ends now and then.
-keep_telling() {
-    ! is_alive "$teller" || return 0
-    (cd state && exec timeout 60 openssl s_server -quiet -WWW -accept "$bind:$PORT_STATE" -cert ../keys/server.crt -key ../keys/server.key \
-        -CAfile ../keys/store.crt -no-CApath -Verify 1 -verify_return_error) </dev/null >/dev/null 2>teller.log &
-    teller=$!
+    own_state="$wish $stage $(describe_data)"
+    tell "$own_state"
 }
 
 # Writes the file `states`: "HOST CLIENT PEER WISH STAGE DATA" of each member that answers, and of this one.
@@ -34,10 +26,9 @@ read_states() {
     {
         while read -r client peer _ state; do
             [ "${client%:*}" != "$HOST" ] || continue
-            said=$(ask_etcd "$state" /state 2>/dev/null) || continue
-            echo "${client%:*} $client $peer $said"
+            echo "${client%:*} $client $peer $(hear "$state")"
         done <listed
-        echo "$HOST $HOST:$PORT_CLIENT $HOST:$PORT_PEER $(cat state/state)"
+        echo "$HOST $HOST:$PORT_CLIENT $HOST:$PORT_PEER $own_state"
     } | awk 'NF == 6' | LC_ALL=C sort >states
 }
 
@@ -76,6 +67,8 @@ change_members() {
 
 # One step on the way into the cluster. A member without data must get a new id: under its former one it would break its votes.
 join() {
+    said=$(ask_etcd "$guide" /version) || return 0
+    check_version "$(echo "$said" | sed -n 's/.*"etcdcluster": *"\(3\.[0-9]*\).*/\1/p')"
     # A place that an earlier task has asked for may have been used. But the second member's place cannot be removed without it.
     if grep -qF " $peer_url new" members && [ "$has_asked $has_quorum" != "no yes" ]; then
         initial_state=existing
@@ -100,7 +93,7 @@ enter() {
         set_aside
     fi
     if has_data; then
-        launch
+        launch_on_data
     elif [ -n "$guide" ]; then
         join
     elif [ "$(count '.* none blank')" -ne 3 ]; then
@@ -137,11 +130,9 @@ follow_restore() {
     fi
 }
 
-teller='' has_asked=no
+has_asked=no
 tend_member() {
-    mkdir -p state
     publish
-    keep_telling
     case $stage in none | done) [ -z "$server" ] || return 0 ;; esac
     read_states
     case $stage in wanted | offered | lacking) follow_restore ;; esac

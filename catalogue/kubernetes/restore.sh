@@ -54,6 +54,8 @@ prepare_restore() {
     stage=lacking
     [ -f "$source" ] || return 0
     check_owner "$source"
+    version=$(read_version "$source")
+    can_take "$version" || refuse_restore "That backup needs another etcd_version, or other binaries. $(describe_misfit "$version")"
     # Where the tool can, revisions jump ahead: so watchers in pods learn that what they know is void.
     set --
     ! ETCDCTL_API=3 "$restorer" snapshot restore --help 2>&1 | grep -q bump-revision || set -- --bump-revision=1000000000 --mark-compacted

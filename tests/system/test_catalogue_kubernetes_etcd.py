@@ -2,12 +2,21 @@
 """The etcd of the catalogue's Kubernetes, without the rest: its members come and go, and it is backed up and restored."""
 
 import base64
+import concurrent.futures
+import contextlib
 import glob
+import hashlib
+import itertools
 import json
 import os
 import pathlib
+import re
+import select
+import shlex
 import shutil
+import socket
 import subprocess
+import threading
 import time
 
 import pytest
@@ -15,10 +24,12 @@ import pytest
 import harness
 import kubernetes_service
 import kubernetes_world
-from kubernetes_service import find_processes, wait_slowly
+from kubernetes_service import PROGRAMS, find_processes, wait_slowly
 
 pytestmark = [*kubernetes_service.MARKS, pytest.mark.soak]
-ETCD = r"\S+/etcd "
+ETCD = r"\S+/etcd --name=(?!teller)"
+NEWER = os.environ.get("NEWER_ETCD_BINS", "").split(":")
+needs_newer = pytest.mark.skipif(len(NEWER) != 2, reason="needs etcd 3.4, and NEWER_ETCD_BINS=FOLDER:FOLDER with 3.5 and 3.6")
 
 
 class World(kubernetes_world.World):
@@ -86,9 +97,16 @@ class World(kubernetes_world.World):
     def await_words(self, host, words):
         harness.wait_for_text(str(self.sandbox(host) / "stderr"), words, 90)
 
-    def refuses(self, restore, words):
-        self.package("update", "--force", "--no-wait", "--set=restore=" + restore)
+    def refuses(self, value, words, option="restore"):
+        self.package("update", "--force", "--no-wait", f"--set={option}={value}")
         self.await_failure("etcd", words)
+
+    def await_version(self, version):
+        """Of the cluster. It follows that of the programs by some seconds."""
+        def ask(host):
+            return harness.get("%s:%d" % (host, self.tasks()[host]["ports"][2]), "/metrics").text
+
+        wait_slowly(lambda: all('{cluster_version="%s"} 1' % version in ask(host) for host in self.tasks()), 60, "the version " + version)
 
 
 @pytest.fixture
@@ -104,14 +122,58 @@ def its_ports_are_closed(world, host, address):
         keys = world.sandbox(host) / "keys"
         return subprocess.run([*world.machines[host].prefix, *words], cwd=keys, capture_output=True, check=False).stdout
 
-    def check(port, path):
-        wait_slowly(lambda: gets("https", port, path, "--cert", "server.crt", "--key", "server.key"), 30, "an answer to a member")
+    def check(port, path, name):
+        wait_slowly(lambda: gets("https", port, path, "--cert", name + ".crt", "--key", name + ".key"), 30, "an answer to a member")
         assert not gets("http", port, path) and not gets("https", port, path)
 
     ports = world.tasks()[host]["ports"]
-    check(ports[1], "members")
+    check(ports[1], "members", "server")
     if len(ports) > 3:
-        check(ports[3], "state")
+        check(ports[3], "version", "teller")
+        assert not gets("https", ports[3], "version", "--cert", "store-client.crt", "--key", "store-client.key")  # as of an apiserver
+
+
+@contextlib.contextmanager
+def idle_connections(world):
+    """One to each member's port `state`. It says nothing, and returns as soon as it is closed."""
+    ends, held = threading.Event(), {}
+
+    def hold():
+        for turn in itertools.count():
+            if ends.wait(0.02):
+                return
+            if turn % 25 == 0:
+                tasks = [task for task in world.marathon.get("/v2/tasks")["tasks"] if task.get("ports")]
+            for address in {(task["host"], task["ports"][3]) for task in tasks}:
+                if address in held and select.select([held[address]], [], [], 0)[0]:
+                    held.pop(address).close()
+                if address not in held:
+                    with contextlib.suppress(OSError):
+                        held[address] = socket.create_connection(address, timeout=1)
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        holder = pool.submit(hold)
+        try:
+            yield held
+        finally:
+            ends.set()
+            holder.result()
+            for one in held.values():
+                one.close()
+
+
+def former_data_can_be_removed(world, host):
+    """By the commands of the manual."""
+    manual = pathlib.Path(harness.ROOT, "docs/kubernetes-servers.md").read_text(encoding="utf-8")
+    show, remove = re.findall(r"^mesos (app exec --instance=\S+ .*data/former-.*)$", manual, re.M)
+
+    def run(command):
+        return world.kubernetes.mesos(shlex.split(re.sub(r"--instance=\S+", "--instance=" + host, command)))
+
+    before = set(os.listdir(world.volume(host)))
+    name = re.search(r"data/(former-\S+)", run(show)).group(1)
+    run(re.sub(r"former-\S+", name, remove))
+    assert before - set(os.listdir(world.volume(host))) == {name}
 
 
 def backups_rotate(world):
@@ -145,17 +207,19 @@ def test_one_member_is_restored_once(world):
     world.put("second")
     regular = backups_rotate(world)
     a_full_etcd_says_why_it_writes_no_backup(world)
-    world.put("third")
+    world.put("third, with clusterVersion3.1.0")
 
     pathlib.Path(backup + ".short").write_bytes(pathlib.Path(backup).read_bytes()[:-4096])
     world.refuses(backup + ".short", "cannot restore that backup")
+    pathlib.Path(backup + ".new").write_bytes(re.sub(rb"(?<=clusterVersion3\.)\d", b"9", pathlib.Path(backup).read_bytes()))
+    world.refuses(backup + ".new", "cannot take data of etcd 3.9")
     world.refuses("/no/such.db", "has no file /no/such.db")
     world.refuses("file:///no/such.db", "cannot download the backup")
     for name, scheme in ((backup + ".hers", ""), (backup + ".his", "file://")):
         os.chown(shutil.copy(backup, name), 65534, -1)
         world.refuses(scheme + name, f"{name} on the agent {world.a} belongs neither to root")
     world.package("update", "--force", "--set=restore=")
-    world.await_value("third", 1)
+    world.await_value("third, with clusterVersion3.1.0", 1)
 
     world.package("update", "--set=restore=data/backups/" + regular)
     world.await_value("second", 1)
@@ -169,6 +233,7 @@ def test_one_member_is_restored_once(world):
     world.package("update", f"--set=restore=file://{backup}#2")
     world.await_value("first", 1)
     world.package("update", f"--set=restore=data/{moved.relative_to(world.volume(world.a))}")
+    former_data_can_be_removed(world, world.a)
     world.await_value("second", 1)
     world.kubernetes.uninstall()
 
@@ -186,6 +251,95 @@ def test_one_member_becomes_three_without_volumes(world):
     world.put("second")
     world.package("update", "--set=backup_hours=1")
     world.await_value("second")
+    world.kubernetes.uninstall()
+
+
+def test_idle_connections_hold_up_nothing(world):
+    """Neither the founding, nor a replacement, nor a restore."""
+    for _ in range(2):
+        world.add_machine()
+    with idle_connections(world) as held:
+        world.install("--set=servers=3", "--no-wait")
+        wait_slowly(lambda: len(world.healthy()) == 3, 40, "the founding")
+        world.put("first")
+        backup = world.back_up()
+        world.put("second")
+        assert len(held) == 3
+        world.lose_data(world.a)
+        world.await_value("second")
+        world.package("update", "--set=restore=" + backup)
+        world.await_value("first")
+    world.kubernetes.uninstall()
+    assert not glob.glob(world.disk + "/agent-*/slaves/*/frameworks/*/executors/*/runs/*/state")
+
+
+@needs_newer
+def test_one_member_takes_no_jump_of_versions(world):
+    """A backup is the way down."""
+    def read_data():
+        return {path: hashlib.sha256(path.read_bytes()).digest() for path in world.volume(world.a).glob("etcd/**/*") if path.is_file()}
+
+    world.install()
+    world.put("first")
+    world.await_version("3.4")
+    backup = world.back_up()
+    world.put("second")
+    world.refuses(NEWER[1], f"etcd 3.6 on {world.a} cannot take data of etcd 3.4: only 3.4 and 3.5 can", "binaries")
+    assert "mesos package update /kubernetes --force --set binaries=" in world.failure("etcd")
+    data = read_data()
+    world.refuses(backup, "That backup needs another etcd_version")
+    assert read_data() == data
+    world.package("update", "--force", "--set=restore=", "--set=binaries=" + NEWER[0])
+    world.await_value("second", 1)
+    world.await_version("3.5")
+    world.refuses(PROGRAMS, "cannot take data of etcd 3.5", "binaries")
+    world.package("update", "--force", "--set=restore=" + backup)
+    world.await_value("first", 1)
+    world.kubernetes.uninstall()
+
+
+@needs_newer
+def test_three_members_take_no_jump_of_versions(world):
+    """The first refuses, and the others serve."""
+    def refuses(binaries, version, value):
+        before = {task["id"] for task in world.tasks().values()}
+        world.refuses(binaries, "cannot take data of etcd " + version, "binaries")
+        world.put(value)
+        kept = world.healthy()
+        assert len(kept) == 2 and {world.tasks()[host]["id"] for host in kept} < before
+        return kept
+
+    def last_failure():
+        return world.marathon.get("/v2/apps/kubernetes/etcd")["app"]["lastTaskFailure"]["taskId"]
+
+    def await_another_failure():
+        failed = last_failure()
+        wait_slowly(lambda: last_failure() != failed, 120, "another failure")
+
+    for _ in range(2):
+        world.add_machine()
+    world.install("--set=servers=3")
+    world.await_version("3.4")
+    kept = refuses(NEWER[1], "3.4", "first")
+
+    [host] = set(world.machines) - set(kept)  # nor does it join without data
+    members = world.call(kept[0], "cluster/member/list")["members"]
+    shutil.move(world.volume(host) / "etcd", world.cluster.path("lost"))
+    await_another_failure()  # this one may have seen the data
+    await_another_failure()
+    assert "cannot take data of etcd 3.4" in world.failure("etcd")
+    assert world.call(kept[0], "cluster/member/list")["members"] == members
+
+    world.package("update", "--force", "--set=binaries=" + NEWER[0])
+    world.await_value("first")
+    world.await_version("3.5")
+    refuses(PROGRAMS, "3.5", "second")
+    world.package("update", "--force", "--set=binaries=" + NEWER[1])
+    world.await_value("second")
+    world.await_version("3.6")
+    refuses(NEWER[0], "3.6", "third")
+    world.package("update", "--force", "--set=binaries=" + NEWER[1])
+    world.await_value("third")
     world.kubernetes.uninstall()
 
 
