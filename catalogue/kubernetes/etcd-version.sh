@@ -49,13 +49,29 @@ describe_misfit() {
     echo "etcd $(own_version) on $HOST cannot take data of etcd $1: only $1 and $(next_version "$1") can"
 }
 
+# refuse_version WORDS VERSION_TO_SET
+refuse_version() {
+    option=etcd_version=$2.N
+    [ -z "$BINARIES" ] || option=binaries=...
+    fail "$1. The data are unchanged. Go on with: mesos package update ${MARATHON_APP_ID%/*} --force --set $option"
+}
+
 # check_version VERSION: of the data that this member is about to open, or to get from the others.
 check_version() {
-    can_take "$1" || fail "$(describe_misfit "$1"). The data are unchanged. etcd goes up one minor version at a time, and never down." \
-        "Go on with: mesos package update ${MARATHON_APP_ID%/*} --force --set $([ -n "$BINARIES" ] && echo binaries=... || echo "etcd_version=$1.N")"
+    can_take "$1" || refuse_version "$(describe_misfit "$1"). etcd goes up one minor version at a time, and never down" "$1"
+}
+
+# 3.4 logs each health check as QGET, and 3.6 panics on that. It reads the log from the last snapshot on, so 3.5 must have taken one.
+has_log_of_3_4() {
+    snapshot=$(find data/etcd/member/snap -name '*.snap' | sort | tail -n 1)
+    ! grep -qsa '"Value":"3\.5\.0"' "$snapshot" && grep -qsa QGET data/etcd/member/wal/*.wal
 }
 
 launch_on_data() {
-    check_version "$(read_version data/etcd/member/snap/db)"
+    version=$(read_version data/etcd/member/snap/db)
+    check_version "$version"
+    if [ "$version $(own_version)" = "3.5 3.6" ] && has_log_of_3_4; then
+        refuse_version "etcd 3.6 on $HOST cannot read what 3.4 has left in the log. Let 3.5 run for 100 more changes, a minute or two" 3.5
+    fi
     launch
 }

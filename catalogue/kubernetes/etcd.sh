@@ -22,6 +22,7 @@ initial_state=new initial=$member=$peer_url
 # The flags `initial` count only while there are no data. Elections take twice their usual time, since the machines are shared.
 run() {
     [ "$SERVERS" -eq 1 ] || set -- --pre-vote --heartbeat-interval=200 --election-timeout=2000
+    [ "$(own_version)" != 3.5 ] || set -- "$@" --snapshot-count=100 # see has_log_of_3_4
     exec "$program" --name="$member" --data-dir="$PWD/data/etcd" \
         --listen-client-urls="https://$bind:$PORT_CLIENT" --advertise-client-urls="https://$HOST:$PORT_CLIENT" \
         --listen-peer-urls="https://$peer_bind:$PORT_PEER" --initial-advertise-peer-urls="$peer_url" \

@@ -292,6 +292,7 @@ def test_one_member_takes_no_jump_of_versions(world):
     world.package("update", "--force", "--set=restore=", "--set=binaries=" + NEWER[0])
     world.await_value("second", 1)
     world.await_version("3.5")
+    world.refuses(NEWER[1], "Let 3.5 run for 100 more changes", "binaries")
     world.refuses(PROGRAMS, "cannot take data of etcd 3.5", "binaries")
     world.package("update", "--force", "--set=restore=" + backup)
     world.await_value("first", 1)
@@ -333,6 +334,8 @@ def test_three_members_take_no_jump_of_versions(world):
     world.package("update", "--force", "--set=binaries=" + NEWER[0])
     world.await_value("first")
     world.await_version("3.5")
+    for _ in range(101):  # as Kubernetes does by itself
+        world.call(host, "kv/put", key="bA==")
     refuses(PROGRAMS, "3.5", "second")
     world.package("update", "--force", "--set=binaries=" + NEWER[1])
     world.await_value("second")
