@@ -19,7 +19,7 @@ run() {
     exec "$program" --kubeconfig=client.conf --authentication-kubeconfig=client.conf --authorization-kubeconfig=client.conf \
         --bind-address="$bind" --secure-port="$PORT_HTTPS" --tls-cert-file=keys/server.crt --tls-private-key-file=keys/server.key \
         --client-ca-file=keys/cluster.crt --authentication-skip-lookup=true \
-        --leader-elect=true --leader-elect-lease-duration=12s --leader-elect-renew-deadline=9s --leader-elect-retry-period=2s "$@"
+        --leader-elect=true --leader-elect-lease-duration=12s --leader-elect-renew-deadline=9s --leader-elect-retry-period=1s "$@"
 }
 
 tend() {

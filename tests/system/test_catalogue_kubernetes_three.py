@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The catalogue's Kubernetes with three servers: it outlives each machine. And with one or three, it returns to a backup."""
 
+import concurrent.futures
 import contextlib
+import datetime
+import http.client
 import itertools
 import json
 import os
@@ -24,6 +27,8 @@ from kubernetes_service import HOME, NODE_PORT, PROGRAMS, find_processes, wait_s
 
 pytestmark = [*kubernetes_service.MARKS, pytest.mark.soak]
 API_PORT = 31043
+ELECTION_LOSSES = 5  # so many changes may fail while etcd elects a leader, and the client finds another apiserver
+UNLUCKY_ROW = 25  # every other request goes to a dead pod, by chance: so many in a row happen once in 200,000 runs
 SERVERS = ("etcd", "apiserver", "controller-manager", "scheduler")
 
 
@@ -63,33 +68,43 @@ def world():
 
 
 class Steady:
-    """Calls `ask` five times a second, and notes when it succeeded."""
+    """Calls `ask` five times a second, with up to `most` calls under way. A result is (began, ended, is_good)."""
 
-    def __init__(self, name, ask):
-        self.name, self.ask, self.results = name, ask, []
+    def __init__(self, name, ask, most):
+        self.name, self.ask, self.most, self.results = name, ask, most, []
         self.ends = threading.Event()
         self.thread = threading.Thread(target=self.run)
 
+    def call(self):
+        began = time.monotonic()
+        try:
+            is_good = self.ask()
+        except (OSError, http.client.HTTPException):
+            is_good = False
+        return began, time.monotonic(), is_good
+
     def run(self):
-        while not self.ends.wait(0.2):
-            try:
-                is_good = self.ask()
-            except OSError:
-                is_good = False
-            self.results.append((time.monotonic(), is_good))
+        calls = []
+        with concurrent.futures.ThreadPoolExecutor(self.most) as pool:
+            while not self.ends.wait(0.2):
+                while calls and calls[0].done():  # in their order, so that a late failure is not overlooked
+                    self.results.append(calls.pop(0).result())
+                if len(calls) < self.most:
+                    calls.append(pool.submit(self.call))
 
     def await_a_row(self, count):
         begin = len(self.results)
-        harness.wait_for(lambda: len(self.results) >= begin + count and all(good for _, good in self.results[-count:]), 240, self.name)
+        harness.wait_for(lambda: len(self.results) >= begin + count and all(good for _, _, good in self.results[-count:]), 240, self.name)
 
     def report(self, since):
-        """Returns how many failed."""
-        results = [(at - since, good) for at, good in self.results if at >= since]
-        good = [0, *(at for at, good in results if good)]
-        failed = [at for at, good in results if not good]
-        print("  %s: %d of %d failed, the last after %.0f s; the longest time without one that succeeded: %.1f s"
-              % (self.name, len(failed), len(results), max(failed, default=0), max(b - a for a, b in itertools.pairwise(good))))
-        return len(failed)
+        """Returns how many failed, and how many of them in a row."""
+        results = [(began - since, ended - since, good) for began, ended, good in self.results if ended >= since]
+        answers = sorted([0, *(ended for _, ended, good in results if good)])
+        failed = [began for began, _, good in results if not good]
+        row = max((len(list(same)) for good, same in itertools.groupby(good for _, _, good in results) if not good), default=0)
+        print("  %s: %d of %d failed, at most %d in a row, the last sent after %.0f s; the longest time without one that succeeded: %.1f s"
+              % (self.name, len(failed), len(results), row, max(failed, default=0), max(b - a for a, b in itertools.pairwise(answers))))
+        return len(failed), row
 
 
 def make_writer(world):
@@ -121,13 +136,14 @@ def make_writer(world):
 
 @contextlib.contextmanager
 def steady_requests(world):
-    """Pages are asked of the node at `world.door`, as by a balancer that knows which machine is out of service."""
+    """Pages are asked of the node at `world.door`, as by a balancer that knows which machine is out of service.
+    They do not wait for one another. A change waits for the one before."""
     def read():
         with opener.open(f"http://{world.door}:{NODE_PORT}/cgi-bin/who", timeout=3):
             return True
 
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    both = Steady("changes", make_writer(world)), Steady("pages", read)
+    both = Steady("changes", make_writer(world), 1), Steady("pages", read, 100)
     for one in both:
         one.thread.start()
     try:
@@ -170,8 +186,8 @@ def drain(world, host, changes, pages):
     wait_slowly(lambda: kubernetes.mesos.run(["agent", "reactivate", agent]).returncode == 0, 60, "the agent to return")
     world.await_servers()
     wait_slowly(lambda: kubernetes.nodes() == sorted(world.machines), 180, "all nodes")
-    changes.report(since)
-    assert pages.report(since) == 0
+    assert changes.report(since)[0] <= ELECTION_LOSSES
+    assert pages.report(since)[0] == 0
 
 
 def kubectl_passes_a_dead_machine(world, host):
@@ -183,6 +199,16 @@ def kubectl_passes_a_dead_machine(world, host):
                     "--kubeconfig=" + world.cluster.path("by-name"), "--cache-dir=" + world.cluster.path("cache"), "get", "--raw=/api"],
                    env={"PATH": os.environ["PATH"]}, stdout=subprocess.DEVNULL, check=True)
     print("  kubectl, with the dead address first: %.1f s" % (time.monotonic() - since))
+
+
+def print_steps(kubernetes, host, cut):
+    """Where the time goes, by the stamps of Kubernetes."""
+    lease = kubernetes.items("leases", "--namespace=kube-system")["kube-controller-manager"]["spec"]
+    events = kubernetes.items("events", f"--field-selector=reason=RegisteredNode,involvedObject.name={host}").values()
+    [ready] = [one for one in kubernetes.items("nodes")[host]["status"]["conditions"] if one["type"] == "Ready"]
+    stamps = lease["acquireTime"], max(one["lastTimestamp"] for one in events), ready["lastTransitionTime"]
+    print("  another controller-manager leads after %.0f s, watches the nodes after %.0f s, and gives that one up after %.0f s"
+          % tuple(datetime.datetime.fromisoformat(stamp).timestamp() - cut for stamp in stamps))
 
 
 def power_off(world, changes, pages):
@@ -205,7 +231,7 @@ def power_off(world, changes, pages):
     pages.await_a_row(10)
     world.marathon.kill()
     world.master.kill()
-    since = time.monotonic()
+    since, cut = time.monotonic(), time.time()
     world.network.split([world.machines[host]])
     world.agents[host].kill_machine()
 
@@ -218,8 +244,10 @@ def power_off(world, changes, pages):
         print("%s is off: its pod has left the service after %.0f s" % (host, time.monotonic() - since))
         pages.await_a_row(30)
         changes.await_a_row(30)
-        changes.report(since)
-        pages.report(since)
+        print_steps(kubernetes, host, cut)
+        (lost, _), (_, row) = changes.report(since), pages.report(since)
+        assert lost <= ELECTION_LOSSES, "Kubernetes takes changes throughout, apart from an election"
+        assert row < UNLUCKY_ROW, "a deployment with two replicas keeps answering"
         kubectl_passes_a_dead_machine(world, host)
         assert kubernetes.items("leases", "--namespace=kube-system")["kube-controller-manager"]["spec"]["holderIdentity"] != holder
         kubernetes.replicas = 3
