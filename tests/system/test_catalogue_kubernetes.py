@@ -93,7 +93,6 @@ def they_say_why(world, third):
     world.await_failure("astray", "kubelet on %s ended with status 1. Its last line: " % third)
     for name in ("beside", "astray"):
         world.marathon.change("DELETE", "/v2/apps/kubernetes/%s?force=true" % name)
-    world.kubernetes.mesos(["agent", "deactivate", world.agents[third].state()["id"]])
 
 
 def a_pod_answers_another(world):
@@ -166,7 +165,8 @@ def pods_outlive_the_programs(world):
 
 
 def lost_nodes_are_replaced(world):
-    """One task dies without a word while its node is closed, as in a power cut during a drain. The other's node is deleted."""
+    """One task dies without a word while its node is closed, as in a power cut during a drain. The other's node is deleted.
+    Both come back on their machines, although a third one is free."""
     kubernetes, before = world.kubernetes, world.nodes()
     kubernetes.ask("cordon", world.a)
     [node] = find_processes(NODE, world.agents[world.a])
@@ -242,6 +242,7 @@ def test_a_cluster_from_its_start_to_its_end(world):
     they_say_why(world, third)
     lost_nodes_are_replaced(world)
     data_and_images_have_stayed(world)
+    world.kubernetes.mesos(["agent", "deactivate", world.agents[third].state()["id"]])
     an_update_starts_no_node_beside_another(world)
     no_pod_was_evicted(world)
     open_a_host_port(world)

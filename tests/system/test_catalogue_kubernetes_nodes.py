@@ -67,7 +67,7 @@ def test_a_node_ends_when_its_range_changes(tmp_path, last, words):
 def test_only_new_options_bind_the_nodes(cluster):
     """Without them, nodes need no role, no disk and no certain port, as in the first release."""
     master = cluster.start_master()
-    Marathon(cluster, master).start()
+    service = Marathon(cluster, master).start()
 
     def install(*options):
         return cli.Cli(cluster, master).run(["package", "install", "kubernetes", "--dry-run", "-o", "json", "--ignore-checks",
@@ -82,9 +82,14 @@ def test_only_new_options_bind_the_nodes(cluster):
     for option in "nodes=3", "placement=daemon":
         assert not {"container", "requirePorts"} & find_app(option).keys()
     assert find_app("spare_nodes=2")["requirePorts"]
+    assert "sticky" in find_app("nodes=3") and "sticky" in find_app("spare_nodes=2") and "sticky" not in find_app("placement=daemon")
     for name, hosts in ("nodes", "a.*"), ("spare", "b.*"):
         assert ["hostname", "LIKE", hosts] in find_app("spare_nodes=2", "node_hosts=a.*", "spare_hosts=b.*", name=name)["constraints"]
     assert b"--mesos_role" in install("node_disk=100").stderr
+    service.kill()
+    service.flags["mesos_role"] = "eng"
+    service.start()
+    assert "sticky" not in find_app("node_disk=100")
 
 
 def test_clients_follow_the_apiserver(tmp_path):

@@ -235,3 +235,32 @@ def test_which_nodes_go_and_when(world):
     no_figures_without_an_apiserver(world)
     a_budget_holds(world)
     world.kubernetes.uninstall()
+
+
+@pytest.mark.soak
+def test_updates_leave_the_steady_node_on_its_machine(world):
+    """First another machine is free. Then a spare node has it, and a further one waits for a machine."""
+    kubernetes = world.kubernetes
+
+    def update(node_mem, starts):
+        before, began = world.nodes(), time.monotonic()
+        kubernetes.package("update", "kubernetes", f"--set=node_mem={node_mem}")
+        print("The update took %.0f s" % (time.monotonic() - began))
+        assert list(world.nodes().values()) == [world.a] and world.nodes() != before
+        kubernetes.read_diary("-n=books diary-0", starts)
+
+    kubernetes.install_diary()
+    kubernetes.read_diary("-n=books diary-0", 1)
+    other = world.add_machine()
+    update(2400, 2)
+
+    for name in "first", "second", "third":
+        world.deploy(name, "600m")
+    wait_slowly(lambda: world.spare()["instances"] == 2 and kubernetes.nodes() == [world.a, other], 240, "a spare node to wait")
+    [old] = world.marathon.tasks("kubernetes/spare")
+    update(2300, 3)
+    [new] = world.marathon.tasks("kubernetes/spare")
+    assert new["id"] != old["id"] and world.spare()["instances"] >= 2
+    pulls = [blob for host, blob in kubernetes.list_pulls() if host == world.a]
+    assert pulls and len(pulls) == len(set(pulls))
+    kubernetes.uninstall()
