@@ -58,7 +58,7 @@ run() {
         --service-account-issuer=https://kubernetes.default.svc.cluster.local \
         --service-account-key-file=keys/accounts.pub --service-account-signing-key-file=keys/accounts.key \
         --service-cluster-ip-range="$SERVICE_CIDR" --service-node-port-range=30000-30999 --authorization-mode=Node,RBAC \
-        --enable-admission-plugins=NodeRestriction --allow-privileged=true $FLAGS
+        --enable-admission-plugins=NodeRestriction --allow-privileged=true --enable-aggregator-routing=true $FLAGS
 }
 
 # Of etcd's list of members: read_answer FIELD
@@ -91,6 +91,7 @@ drop_dead_members() {
 
 tend() {
     drop_dead_members
+    keep_routes
     [ -z "$server" ] || [ $((round % 2)) -eq 0 ] || return 0
     look_up etcd
     [ -n "$now" ] || return 0

@@ -9,11 +9,14 @@ unset SECRET KEY
 ip=${MESOS_AGENT_ENDPOINT%:*}
 bind=${BIND:-$ip}
 name=$(echo "$HOST" | tr '[:upper:]' '[:lower:]')
-first_service=${SERVICE_CIDR%.*}.1
+first_service=$(find_service_address 1)
 mkdir -p keys
+# The agent's package allows 8,192 open files. Images expect as many as containerd's own service has.
+# shellcheck disable=SC3045 # dash has it
+ulimit -n 1048576 2>/dev/null || true
 # A client would need 45 seconds to notice that the machine of its apiserver is dead.
 export HTTP2_READ_IDLE_TIMEOUT_SECONDS=5 HTTP2_PING_TIMEOUT_SECONDS=10
-# The tasks of one machine meet here. Its node locks `node` while it lives, and `ending` while it moves its pods.
+# The tasks of one machine meet here. Its node locks `node` while it lives, and keeps touching `ending` while it moves its pods.
 locks=/run/meseta-kubernetes
 
 # find_addresses APP: "host:port" of the first port of each task of an app of this group, one a line.

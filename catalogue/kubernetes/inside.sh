@@ -53,6 +53,7 @@ do_chores() {
         if [ $((tick % 10)) -eq 0 ] && [ ! -e ending ]; then
             [ -n "$has_addons" ] || ! add_addons || has_addons=yes
             notice_restore
+            renew_routes
             end_if_never_ready
         fi
         if [ "$KIND" = steady ] && [ -e node/ready ] && [ ! -e ending ]; then

@@ -2,7 +2,7 @@
 # What ordinary charts expect: a default storage class, and DNS (dns.yaml). Each starting node adds what is missing.
 # What a person has made or edited stays, apart from the image of our own DNS.
 OWN=app.kubernetes.io/managed-by=meseta
-DNS_ADDRESS=${SERVICE_CIDR%.*}.10
+DNS_ADDRESS=$(find_service_address 10)
 
 add_storage_class() {
     classes=$(ask get storageclasses -o jsonpath='{range .items[*]}{.metadata.name} {.metadata.annotations.storageclass\.kubernetes\.io/is-default-class}{"\n"}{end}') || return

@@ -16,6 +16,9 @@ done
 PLUGINS=$folder
 export KUBELET PROXY KUBECTL PLUGINS
 
+[ ${#HOST} -le 52 ] ||
+    fail "The host name $HOST has over 52 characters, which a node's certificate cannot hold: give the agent a shorter --hostname"
+
 # Prints 1034 for version 1.34.3, or nothing.
 find_version() {
     "$1" --version 2>/dev/null | sed -n 's/.* v\{0,1\}\([0-9][0-9]*\)\.\([0-9][0-9]*\)\..*/\1 \2/p' | awk 'NR == 1 { print $1 * 1000 + $2 }'
@@ -32,7 +35,7 @@ least=$((of_kubelet > 1037 ? 2000 : 1006))
 check_range() {
     taken=$({
         ip -4 -o address show to "$2" | awk '$2 != "kube0" { print $4, "on", $2 }'
-        ip -4 -Numeric route show root "$2" | awk '!/ dev kube0 | proto 99/ { print $1 }'
+        ip -4 -Numeric route show root "$2" | awk '!/ dev kube0 | proto 9[89]/ { print $1 }'
         ip -4 route show match "$2" scope link | awk '!/^default|\/1 | dev kube0 / { print $1, "on", $3 }'
     } | head -n 1)
     [ -z "$taken" ] || fail "The option $1 ($2) overlaps the network $taken of the agent $HOST: install Kubernetes with another range"

@@ -15,8 +15,12 @@ rule() { # ACTION TABLE WORD...
     iptables -w -t "$table" "$action" "$@" -m comment --comment meseta-kubernetes
 }
 
+keep_rule() {
+    rule -C "$@" 2>/dev/null || rule -A "$@"
+}
+
 add_rule() {
-    rule -C "$@" 2>/dev/null || said=$(rule -A "$@" 2>&1) || fail "iptables on $HOST: $(printf '%s\n' "$said" | head -n 1)"
+    said=$(keep_rule "$@" 2>&1) || fail "iptables on $HOST: $(printf '%s\n' "$said" | head -n 1)"
 }
 
 remove_rule() {
@@ -66,6 +70,12 @@ END_OF_FILE
         # shellcheck disable=SC2086
         iptables -w -C OUTPUT -p tcp $jump -j KUBE-MESETA-API 2>/dev/null || iptables -w -I OUTPUT -p tcp $jump -j KUBE-MESETA-API || return
     done
+}
+
+# renew_rules OWN_IP HOST:PORT. A firewall that is loaded anew drops them.
+renew_rules() {
+    lead_to "$@" || true
+    for_rules keep_rule || true
 }
 
 # open_network FILE: that file keeps a setting of the machine, also over a node that is killed.

@@ -8,6 +8,7 @@ umask 022 # containers inherit it, and so do their root folders. Only root can e
 cat /run/systemd/resolve/resolv.conf 2>/dev/null >node/resolv.conf || cat /etc/resolv.conf >node/resolv.conf
 grep -q '^nameserver' node/resolv.conf || echo 'nameserver 127.0.0.1' >>node/resolv.conf # CoreDNS needs one to start
 names=$(readlink -f /etc/resolv.conf)
+cat /etc/resolv.conf >node/own-resolv.conf || true # containerd may ask a resolver on 127.0.0.53, and pods may not
 mkdir -p node/run
 (umask 077 && touch /run/xtables.lock node/run/xtables.lock) # all callers of iptables on the machine take turns by it
 mount --bind /run/xtables.lock node/run/xtables.lock
@@ -18,7 +19,7 @@ done
 case $names in
 /run/*)
     mkdir -p "$(dirname "$names")"
-    cp node/resolv.conf "$names"
+    cp node/own-resolv.conf "$names"
     ;;
 esac
 # The kubelet sets these, and they are the whole machine's.
@@ -96,7 +97,7 @@ cat >node/kubelet.json <<END_OF_FILE
   },
   "authorization": {"mode": "Webhook"},
   "clusterDomain": "cluster.local",
-  "clusterDNS": ["${SERVICE_CIDR%.*}.10"],
+  "clusterDNS": ["$(find_service_address 10)"],
   "resolvConf": "$PWD/node/resolv.conf",
   "containerRuntimeEndpoint": "unix:///run/containerd/containerd.sock",
   "volumePluginDir": "/var/lib/kubelet/volume-plugins",

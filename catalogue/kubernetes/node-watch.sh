@@ -25,11 +25,18 @@ apply_events() {
             [ "$event" != DELETED ] || on_deleted
             [ -z "$range" ] || on_range "$range"
         elif [ -n "$at" ] && [ "$event" = DELETED ]; then
+            rm -f "node/routes/$other"
             ip route delete "$range" via "$at" proto 99 || true
         elif [ -n "$at" ]; then
-            ip route replace "$range" via "$at" proto 99 || true
+            echo "route replace $range via $at proto 99" >"node/routes/$other"
+            ip -batch "node/routes/$other" || true
         fi
     done
+}
+
+# systemd-networkd removes foreign routes when it restarts.
+renew_routes() {
+    cat node/routes/* 2>/dev/null | ip -force -batch - 2>/dev/null
 }
 
 # keep_watching ROUND. A new watch begins with all nodes that there are. Only the list tells which have gone since the last one.
@@ -41,7 +48,8 @@ keep_watching() {
     ip route show proto 99 | while read -r range _ at _; do
         cut -d ' ' -f 3,4 node/nodes | grep -qFx "$range $at" || ip route delete "$range" proto 99 || true
     done
-    rm -f node/events
+    rm -rf node/events node/routes
+    mkdir node/routes
     mkfifo node/events
     apply_events <node/events &
     "$KUBECTL" --kubeconfig=drain.conf --cache-dir=cache get nodes --watch --output-watch-events --request-timeout=10m \

@@ -2,8 +2,8 @@
 # inside.sh, in namespaces of its own, runs what makes the node.
 
 # Two nodes on a machine would share their name, their bridge and their rules.
-(umask 022 && mkdir -p $locks && : >>$locks/ending)
-exec 8<$locks/ending 9>>$locks/node
+(umask 022 && mkdir -p $locks)
+exec 9>>$locks/node
 flock -w 3 9 || fail "Another node of Kubernetes runs on the machine of the agent $HOST"
 
 make_authority cluster
@@ -92,6 +92,7 @@ remove_images() {
 }
 
 on_exit() {
+    rm -f $locks/ending
     close_network $locks/route_localnet
     remove_groups
     [ ! -e uninstalled ] || remove_images
@@ -101,8 +102,8 @@ id=$(dirname "$MARATHON_APP_ID" | cut -c 2- | tr / _)
 KIND=steady
 [ "${MARATHON_APP_ID##*/}" != spare ] || KIND=spare
 FOLDER=${NODE_FOLDER%/}/$id
-rm -f ending
-trap ': >ending; flock -s -w 1 8 || true' TERM
+rm -f ending $locks/ending
+trap ': >ending; touch $locks/ending' TERM
 trap on_exit EXIT
 [ ! -d data ] || remove_images # of the time before the node had a volume
 await_app apiserver
@@ -111,12 +112,13 @@ said=$(lead_to "$ip" "$address" 2>&1) || fail "The agent $HOST finds no way to t
 delete_earlier_node
 rm -f moved
 export KIND FOLDER GROUP="$group" NAME="$name" IP="$ip" LISTEN="$bind"
-unshare --mount --pid --fork --kill-child --mount-proc sh -c "$INSIDE" 8<&- 9>&- &
+unshare --mount --pid --fork --kill-child --mount-proc sh -c "$INSIDE" 9>&- &
 inside=$!
 round=0
 while is_alive $inside; do
     round=$((round + 1))
-    [ $((round % 10)) -ne 0 ] || lead_to "$ip" "$address" || true # a firewall that is loaded anew drops the rules
+    [ $((round % 10)) -ne 0 ] || renew_rules "$ip" "$address"
+    [ ! -e $locks/ending ] || touch $locks/ending
     [ ! -e ending ] || [ -e uninstalled ] || learn_why
     [ -e uninstalled ] || follow_apiserver
     pause 1

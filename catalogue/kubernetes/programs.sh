@@ -10,6 +10,12 @@ clock() {
     cut -d . -f 1 /proc/uptime
 }
 
+# The address of that number in service_cidr.
+find_service_address() {
+    base=${SERVICE_CIDR%/*}
+    echo "${base%.*}.$((${base##*.} + $1))"
+}
+
 # A signal ends it at once.
 pause() {
     sleep "$1" &

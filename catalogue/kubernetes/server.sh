@@ -27,13 +27,18 @@ note_end() {
     [ $failures -lt 3 ] || fail "$(describe_end "$(basename "$program")" $status)"
 }
 
+# A node that was killed leaves the file behind.
+is_node_ending() {
+    [ -n "$(find "$locks/ending" -mmin -1 2>/dev/null)" ]
+}
+
 # When an agent is drained or shut down, all its tasks are told at once. Its node still needs the servers, to move its pods.
 await_node() {
-    [ -e "$locks/ending" ] || return 0
+    [ -e "$locks/node" ] || return 0
     sleep 3 # for the node to hear of it
-    ! flock -n "$locks/ending" true || return 0
+    is_node_ending || return 0
     echo "Waiting for the node of this agent to end" >&2
-    flock "$locks/ending" true || true
+    while is_node_ending; do sleep 1; done
     sleep 5 # for the other nodes to hear of the moved pods
 }
 

@@ -42,6 +42,9 @@ def claim_versions(kubelet, containerd):
     (claim_versions("1.34.3", "1.5.13"), "needs containerd 1.6 or later, and the agent one has 1.5"),
     (claim_versions("1.37.1", "1.7.24"), ""),
     (claim_versions("1.38.0", "1.7.24"), "Kubernetes 1.38 needs containerd 2.0 or later"),
+    ("HOST=" + "h" * 52, ""),
+    ("HOST=" + "h" * 53, "has over 52 characters"),
+    ("ip route add 10.244.3.0/24 via 10.77.0.1 proto 98", ""),
     ("NODE_FOLDER=here", "The option node_folder (here) has to be an absolute path"),
 ])
 def test_a_lack_is_named(tmp_path, setting, words):

@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The catalogue's Kubernetes where its servers' machine has no node, and where other programs change the machines' networks."""
+
+import pathlib
+
+import pytest
+
+import kubernetes_service
+import kubernetes_world
+from kubernetes_service import wait_slowly
+
+pytestmark = [*kubernetes_service.MARKS, pytest.mark.soak]
+
+
+@pytest.fixture
+def world():
+    with kubernetes_world.open_world() as one:
+        yield one
+
+
+def install_apart(world):
+    """The servers are on `a`, and the nodes on two later machines. The services' range does not begin with a 0."""
+    kubernetes = world.kubernetes
+    kubernetes.package("install", "kubernetes", *kubernetes.options, "--set=nodes=0", "--set=service_cidr=10.96.0.128/25")
+    hosts = [world.add_machine(), world.add_machine()]
+    kubernetes.log_in(kubernetes.package("update", "kubernetes", "--set=nodes=2", "--set=node_hosts=" + "|".join(hosts)))
+    wait_slowly(lambda: kubernetes.nodes() == hosts, 120, "both nodes")
+    kubernetes.start_web(2)
+    return {node: name for name, node in kubernetes.await_pods().items()}
+
+
+def the_apiserver_calls_a_webhook(world):
+    """The pods speak no TLS. So the apiserver's complaint about that shows that it has reached one."""
+    kubernetes = world.kubernetes
+    hook = {"name": "web.example.org", "admissionReviewVersions": ["v1"], "sideEffects": "None", "timeoutSeconds": 5,
+            "clientConfig": {"service": {"namespace": "default", "name": "web", "port": 80}},
+            "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["secrets"]}]}
+    kubernetes.ask("create", "-f", "-", given={"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration",
+                                               "metadata": {"name": "web"}, "webhooks": [hook]})
+    wait_slowly(lambda: "HTTP response to HTTPS client" in kubernetes.run("create", "secret", "generic", "s", "--dry-run=server").stderr,
+                60, "the webhook's answer")
+
+
+def a_pod_finds_another(world, client, server):
+    def ask():
+        words = ["busybox", "timeout", "5", "busybox", "wget", "-qO-", "http://web.default.svc.cluster.local/cgi-bin/who"]
+        return world.kubernetes.run("exec", client, "--", *words).stdout.split()[:1] == [server]
+
+    wait_slowly(ask, 120, "an answer from the other node")
+
+
+def rules_and_routes_return(world, host):
+    """As after a reload of the firewall, and a restart of systemd-networkd."""
+    def count():
+        rules, routes = world.on(host, "iptables-save"), world.on(host, "ip", "-Numeric", "route")
+        return rules.count("--comment meseta-kubernetes"), routes.count("proto 99")
+
+    assert count() == (3, 1)
+    world.on(host, "sh", "-ec", "iptables-save | grep -v -e '--comment meseta-kubernetes' | iptables-restore; ip route flush proto 99")
+    wait_slowly(lambda: count() == (3, 1), 60, "the rules and the route")
+
+
+def test_pods_are_reached(world):
+    (host, client), (_, server) = sorted(install_apart(world).items())
+    the_apiserver_calls_a_webhook(world)
+    a_pod_finds_another(world, client, server)
+    rules_and_routes_return(world, host)
+    a_pod_finds_another(world, client, server)
+
+    # Any user could hold up the servers' end with a file that he may lock, if they waited for that lock.
+    assert not [path for path in pathlib.Path("/proc/%d/root/run/meseta-kubernetes" % world.agents[host].pid).iterdir()
+                if path.stat().st_mode & 0o077]
+    world.kubernetes.package("scale", "kubernetes", "1")
+    wait_slowly(lambda: world.on(world.a, "ip", "route").count("10.244.") == 1, 120, "the route to one node to go")
+    world.kubernetes.uninstall()
+    assert [line for one in world.machines for line in world.find_leftovers(one)] == []
