@@ -17,6 +17,26 @@ restart() {
     start "$title" "$@"
 }
 
+# The name that containerd gives an image, by Docker's rules.
+complete_image() {
+    echo "$1" | sed -E '/\//! s|^|library/|; /^([^/]*[.:][^/]*|localhost)\//! s|^|docker.io/|; /[:@][^/]*$/! s|$|:latest|'
+}
+
+# No pod starts without that image, yet Kubernetes would call the node ready. An update would then go on to the last good node.
+pull_pause_image() {
+    [ "$pulls" != 'done' ] || return 0
+    [ ! -e ending ] || return 1
+    image=$(complete_image "$PAUSE_IMAGE")
+    if ctr -a /run/containerd/containerd.sock -n k8s.io images check -q 2>/dev/null | grep -qFx "$image" ||
+        ctr -a /run/containerd/containerd.sock -n k8s.io --timeout 100s images pull --hosts-dir /etc/containerd/certs.d "$image" >/dev/null 2>node/pulled; then
+        pulls='done'
+        return 0
+    fi
+    pulls=$((pulls + 1))
+    [ $pulls -lt 3 ] || give_up "The agent $HOST cannot pull $PAUSE_IMAGE, of the option pause_image: $(tail -n 1 node/pulled)"
+    return 1
+}
+
 # What has ended starts again; the pods go on meanwhile.
 keep_running() {
     if ! is_alive "$containerd"; then
@@ -25,6 +45,7 @@ keep_running() {
         containerd=$!
     fi
     [ -S /run/containerd/containerd.sock ] || return 0
+    pull_pause_image || return 0
     if ! is_alive "$kubelet"; then
         restart kubelet "$kubelet" "$KUBELET" --config=node/kubelet.json --kubeconfig=node.conf --root-dir=/var/lib/kubelet \
             --hostname-override="$NAME" --node-ip="$IP" --node-labels="meseta/$KIND=true"
@@ -53,6 +74,7 @@ do_chores() {
         if [ $((tick % 10)) -eq 0 ] && [ ! -e ending ]; then
             [ -n "$has_addons" ] || ! add_addons || has_addons=yes
             notice_restore
+            renew_dns
             renew_routes
             end_if_never_ready
         fi
@@ -78,7 +100,7 @@ tend() {
 }
 
 containerd='' kubelet='' proxy='' watcher=''
-round=0
+round=0 pulls=0
 # Where iptables does not see the bridge, a pod's answer to its neighbour would bypass the service's address.
 masquerades=true
 ! grep -qsx 1 /proc/sys/net/bridge/bridge-nf-call-iptables || masquerades=false

@@ -43,8 +43,27 @@ spread_dns() {
     pod=$(ask get pods -n kube-system -l $OWN,k8s-app=kube-dns \
         -o go-template='{{range .items}}{{if and .spec.nodeName (not .metadata.deletionTimestamp)}}{{.spec.nodeName}} {{.metadata.name}}{{"\n"}}{{end}}{{end}}' |
         awk -v own="$NAME" '$1 == own { is_here = 1 } seen[$1]++ { pod = $2 } END { if (!is_here) print pod }')
-    [ -n "$pod" ] || return 0
-    echo "{\"apiVersion\": \"policy/v1\", \"kind\": \"Eviction\", \"metadata\": {\"name\": \"$pod\"}}" | post "/api/v1/namespaces/kube-system/pods/$pod/eviction"
+    [ -z "$pod" ] || evict_dns "$pod"
+}
+
+evict_dns() {
+    echo "{\"apiVersion\": \"policy/v1\", \"kind\": \"Eviction\", \"metadata\": {\"name\": \"$1\"}}" | post "/api/v1/namespaces/kube-system/pods/$1/eviction"
+}
+
+list_own_dns() {
+    ask get pods -n kube-system -l $OWN,k8s-app=kube-dns --field-selector="spec.nodeName=$NAME" -o jsonpath='{range .items[*]}{.metadata.name}{"\n"}{end}'
+}
+
+# After a restore of etcd they may miss changes. renew_dns replaces them within their budget, so one keeps answering.
+note_stale_dns() {
+    list_own_dns >node/stale-dns
+}
+
+renew_dns() {
+    [ -s node/stale-dns ] && list_own_dns >node/own-dns || return 0
+    grep -Fxf node/stale-dns node/own-dns >node/left-dns
+    mv node/left-dns node/stale-dns
+    while read -r pod; do evict_dns "$pod" 2>/dev/null; done <node/stale-dns
 }
 
 delete_own_dns() {

@@ -75,7 +75,7 @@ notice_restore() {
     if [ "$revision" -lt "${last_revision:-0}" ]; then
         echo "etcd has gone back to an earlier state" >&2
         : >moved
-        delete_own_dns
+        note_stale_dns
     fi
     last_revision=$revision
 }

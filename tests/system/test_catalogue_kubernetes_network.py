@@ -60,6 +60,22 @@ def rules_and_routes_return(world, host):
     wait_slowly(lambda: count() == (3, 1), 60, "the rules and the route")
 
 
+def an_update_stops_at_a_missing_image(world):
+    """One node is left for the pods."""
+    kubernetes, before = world.kubernetes, world.nodes()
+    kubernetes.package("update", "kubernetes", "--no-wait", f"--set=pause_image={world.images.address}/none")
+    world.await_failure("nodes", f"cannot pull {world.images.address}/none, of the option pause_image: ")
+    assert len(world.nodes()) == 1 and world.nodes().keys() < before.keys()
+    kubernetes.package("update", "kubernetes", "--force", f"--set=pause_image={world.images.address}/pause:1")
+
+
+def the_admin_chooses_the_node_that_goes(world, host):
+    answer = world.marathon.ask("DELETE", f"/v2/apps/kubernetes/nodes/tasks?host={host}&scale=true")
+    assert answer.status == 200, answer.text
+    wait_slowly(lambda: world.on(world.a, "ip", "route").count("10.244.") == 1, 120, "the route to one node to go")
+    assert host not in world.on(world.a, "ip", "route")
+
+
 def test_pods_are_reached(world):
     (host, client), (_, server) = sorted(install_apart(world).items())
     the_apiserver_calls_a_webhook(world)
@@ -70,7 +86,7 @@ def test_pods_are_reached(world):
     # Any user could hold up the servers' end with a file that he may lock, if they waited for that lock.
     assert not [path for path in pathlib.Path("/proc/%d/root/run/meseta-kubernetes" % world.agents[host].pid).iterdir()
                 if path.stat().st_mode & 0o077]
-    world.kubernetes.package("scale", "kubernetes", "1")
-    wait_slowly(lambda: world.on(world.a, "ip", "route").count("10.244.") == 1, 120, "the route to one node to go")
+    an_update_stops_at_a_missing_image(world)
+    the_admin_chooses_the_node_that_goes(world, host)
     world.kubernetes.uninstall()
     assert [line for one in world.machines for line in world.find_leftovers(one)] == []
