@@ -5,6 +5,7 @@ import contextlib
 import glob
 import os
 import pathlib
+import resource
 import subprocess
 import sys
 import tempfile
@@ -66,6 +67,7 @@ def pods_count_as_the_tasks(world):
     harness.wait_for(lambda: ask_web(world.a) == pod, 120, "the pod to answer")
     [pid] = find_processes("httpd ", agent)
     group = "/sys/fs/cgroup" + leftovers.read_proc(pid, "cgroup").decode().strip().removeprefix("0::")
+    assert resource.prlimit(pid, resource.RLIMIT_NOFILE)[1] == 1048576  # the agent has far fewer
     task = pathlib.Path(group.split("/kubepods/")[0])
     assert task.parent.name == agent.flags["cgroups_root"], group
     assert [pathlib.Path(group, name).read_text().strip() for name in ("memory.max", "cpu.max")] == [str(64 << 20), "50000 100000"]
