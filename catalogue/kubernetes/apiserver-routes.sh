@@ -37,9 +37,11 @@ remove_routes() {
 }
 
 has_routes=
-if [ "$(id -u)" -eq 0 ] && command -v ip >/dev/null; then
+if [ "$(id -u)" -ne 0 ] || ! command -v ip >/dev/null; then
+    echo "Without root and the program ip, this apiserver reaches webhooks only while its machine has a node" >&2
+elif taken=$(find_overlap "$POD_CIDR") && [ -n "$taken" ]; then
+    echo "The option pod_cidr ($POD_CIDR) overlaps the network $taken of the agent $HOST, so this apiserver reaches no webhooks" >&2
+else
     has_routes=yes
     trap remove_routes EXIT
-else
-    echo "Without root and the program ip, this apiserver reaches webhooks only while its machine has a node" >&2
 fi

@@ -110,6 +110,15 @@ await_app() {
     address=$now
 }
 
+# Prints a network of this machine that overlaps that range. A wider route through a router does not, nor do this package's own routes.
+find_overlap() {
+    {
+        ip -4 -o address show to "$1" | awk '$2 != "kube0" { print $4, "on", $2 }'
+        ip -4 -Numeric route show root "$1" | awk '!/ dev kube0 | proto 9[89]/ { print $1 }'
+        ip -4 route show match "$1" scope link | awk '!/^default|\/1 | dev kube0 / { print $1, "on", $3 }'
+    } | head -n 1
+}
+
 find_program() {
     for place in "$BINARIES" "$PWD" "$PWD"/etcd-*; do
         if [ -n "$place" ] && [ -x "$place/$1" ]; then

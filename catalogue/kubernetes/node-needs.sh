@@ -31,13 +31,9 @@ least=$((of_kubelet > 1037 ? 2000 : 1006))
     fail "Kubernetes 1.$((of_kubelet % 1000)) needs containerd $((least / 1000)).$((least % 1000)) or later, and the agent $HOST has" \
         "$((of_containerd / 1000)).$((of_containerd % 1000)): upgrade it, or choose an older Kubernetes by the option version or binaries"
 
-# check_range OPTION RANGE. A wider route through a router is no overlap, nor is what a killed node has left.
+# check_range OPTION RANGE
 check_range() {
-    taken=$({
-        ip -4 -o address show to "$2" | awk '$2 != "kube0" { print $4, "on", $2 }'
-        ip -4 -Numeric route show root "$2" | awk '!/ dev kube0 | proto 9[89]/ { print $1 }'
-        ip -4 route show match "$2" scope link | awk '!/^default|\/1 | dev kube0 / { print $1, "on", $3 }'
-    } | head -n 1)
+    taken=$(find_overlap "$2")
     [ -z "$taken" ] || fail "The option $1 ($2) overlaps the network $taken of the agent $HOST: install Kubernetes with another range"
 }
 check_range pod_cidr "$POD_CIDR"

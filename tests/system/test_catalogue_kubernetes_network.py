@@ -1,15 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """The catalogue's Kubernetes where its servers' machine has no node, and where other programs change the machines' networks."""
 
+import os
 import pathlib
+import subprocess
 
 import pytest
 
+import harness
 import kubernetes_service
 import kubernetes_world
+import netns
 from kubernetes_service import wait_slowly
 
-pytestmark = [*kubernetes_service.MARKS, pytest.mark.soak]
+pytestmark = kubernetes_service.MARKS
 
 
 @pytest.fixture
@@ -76,6 +80,18 @@ def the_admin_chooses_the_node_that_goes(world, host):
     assert host not in world.on(world.a, "ip", "route")
 
 
+@pytest.mark.parametrize("pods, answer", [("10.244.0.0/16", "yes"), ("10.77.0.0/16", "")])
+def test_an_apiserver_takes_over_no_network_of_its_machine(tmp_path, pods, answer):
+    known = {"PATH": os.environ["PATH"], "MESOS_AGENT_ENDPOINT": "127.0.0.1:5051", "HOST": "one", "KEY": "k" * 32, "POD_CIDR": pods,
+             "SERVICE_CIDR": "10.96.0.0/16"}
+    script = '. "$0/service.sh"; for part in programs common apiserver-routes; do . "$0/kubernetes/$part.sh"; done; printf "$has_routes"'
+    with netns.Network() as network:
+        result = subprocess.run([*network.add().prefix, "sh", "-c", script, os.path.join(harness.ROOT, "catalogue")], cwd=tmp_path,
+                                env=known, capture_output=True, text=True, check=True)
+    assert result.stdout == answer and ("overlaps the network 10.77.0.2/24" in result.stderr) != bool(answer)
+
+
+@pytest.mark.soak
 def test_pods_are_reached(world):
     (host, client), (_, server) = sorted(install_apart(world).items())
     the_apiserver_calls_a_webhook(world)

@@ -274,6 +274,48 @@ static void test_no_task_ends_for_a_successor_that_its_agent_cannot_take(void **
     finish(&w);
 }
 
+static void test_no_task_ends_for_room_that_a_run_holds(void **state)
+{
+    struct world w;
+    open_web(&w, 1, STICKY ",'constraints':[['rack','IS','a2']]", state);
+    world_use(&w, 0, "cpus:4", false);
+    world_use(&w, 1, "cpus:4", false);
+    assert_int_equal(post(&w, "/v1/runs", "{'run':{'cmd':'x','cpus':3,'mem':10,'disk':0}}"), 201);
+    pass(&w, 10);
+    assert_int_equal(world_count(&w, NULL), 2);
+    change(&w, "{'cmd':'new','cpus':2}");
+    assert_int_equal(pass(&w, 90), 1);
+    finish(&w);
+}
+
+static void test_no_task_ends_for_resources_that_no_agent_has_reserved(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open_as(&w, 2, "services", "cpus:4;mem:4096;disk:4096;ports:[31000-31099]");
+    w.lists_agents = true;
+    assert_int_equal(post(&w, "/v2/apps", "{'id':'/web','cmd':'old'" STICKY "}"), 201);
+    world_pass(&w, 3);
+    change(&w, "{'cmd':'new','acceptedResourceRoles':['services']}");
+    world_pass(&w, 90);
+    assert_int_equal(world_count(&w, "/web"), 1);
+    assert_false(world_task(&w, "/web", 0)->is_killed);
+    world_close(&w);
+}
+
+static void test_the_wait_changes_without_a_restart(void **state)
+{
+    struct world w;
+    open_web(&w, 1, STICKY, state);
+    expect_answer(&w, "PUT", "/v2/apps/web?restart=false", "{'sticky':{'waitSeconds':10}}", 200,
+                  "");
+    assert_int_equal(pass(&w, 10), 1);
+    crowd_out(&w);
+    pass(&w, 10);
+    expect_done(&w, "old", A0);
+    finish(&w);
+}
+
 static void test_an_update_goes_on_when_the_only_agent_returns(void **state)
 {
     struct world w;
@@ -364,6 +406,9 @@ int main(void)
         TWICE(test_it_waits_only_for_an_agent_that_could_take_it),
         TWICE(test_it_comes_before_an_app_that_waits),
         TWICE(test_no_task_ends_for_a_successor_that_its_agent_cannot_take),
+        TWICE(test_no_task_ends_for_room_that_a_run_holds),
+        cmocka_unit_test(test_no_task_ends_for_resources_that_no_agent_has_reserved),
+        cmocka_unit_test(test_the_wait_changes_without_a_restart),
         TWICE(test_an_update_goes_on_when_the_only_agent_returns),
         TWICE(test_a_drain_moves_it),
         TWICE(test_scaling_down_leaves_no_wish),

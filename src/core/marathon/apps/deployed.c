@@ -57,7 +57,6 @@ static void free_deployed(struct app *app)
 void deployed_define(struct app *app, const Marathon__App *definition)
 {
     app_define(app, definition);
-    deployed(app)->roomless_since = 0; // this definition has seen no offer yet
     autoscale_follow(app);
 }
 

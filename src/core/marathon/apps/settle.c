@@ -12,7 +12,6 @@
 #include "marathon/apps/autoscale.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
-#include "marathon/apps/roomless.h"
 #include "marathon/apps/steps.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/health.h"
@@ -294,7 +293,7 @@ enum succession {
 
 static bool is_old_with_vacancy(const struct instance *i)
 {
-    return is_old(i) && vacancy_after(i) != VACANCY_NONE;
+    return is_old(i) && vacancy_follows(i);
 }
 
 // Instances whose agents could not take their successors come last, and go like those of any app.
@@ -528,7 +527,6 @@ void app_settle(struct marathon *m, struct app *app)
         move_settle(app);
     else
         scale(m, app);
-    roomless_settle(app);
     if (app->current.spec.volume_count > 0 && app->scheduled_count > 0)
         (void)presence_is_fresh(app); // a warning tells if the agent with the volumes is away
 }
@@ -543,12 +541,10 @@ bool app_is_settled(const struct app *app, enum plan_type type)
         return true;
     if (app->current.spec.is_daemon)
         return daemon_is_settled(app, type);
-    size_t roomless = roomless_count(app), needed = wanted - roomless;
     if (type == PLAN_SCALE) // it does not wait for a move
-        return c.ready >= needed && c.alive <= wanted + c.leaving && c.ending == 0;
+        return c.ready >= wanted && c.alive <= wanted + c.leaving && c.ending == 0;
     // A step does not wait for instances that get the former definition, which may be broken.
     size_t launched = c.fresh - c.waiting;
-    bool has_surplus = roomless == 0 && c.alive > wanted;
-    return launched >= steps_target(app, needed) && c.fresh_ready == launched && !has_surplus &&
-           c.abandoned == 0 && c.ending == 0;
+    return launched >= steps_target(app, wanted) && c.fresh_ready == launched &&
+           c.alive <= wanted && c.abandoned == 0 && c.ending == 0;
 }

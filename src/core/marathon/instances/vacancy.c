@@ -19,39 +19,38 @@ bool vacancy_is_known(struct app *app)
     return false;
 }
 
-static bool has_port(const struct instance *i, int32_t port)
+// Returns what the node could give to the spec if it were empty.
+static struct amounts find_accepted(const struct node *node, const struct spec *spec)
 {
-    for (size_t at = 0; at < i->port_count; at++)
-        if (i->ports[at] == port)
-            return true;
-    return false;
+    struct amounts unreserved = node_most(node, "*");
+    if (!spec->takes_reserved)
+        return unreserved;
+    struct amounts all = node_most(node, spec->role);
+    return spec->takes_unreserved ? all : amounts_rest(all, unreserved);
 }
 
-static bool needs_other_ports(const struct instance *i, const struct spec *spec)
-{
-    for (size_t at = 0; at < spec->port_count; at++)
-        if (spec->ports[at].host_port > 0 && !has_port(i, spec->ports[at].host_port))
-            return true;
-    return false;
-}
-
-enum vacancy vacancy_after(const struct instance *i)
+static bool has_room(const struct node *node, const struct instance *i)
 {
     const struct marathon *m = i->marathon;
     const struct spec *spec = &i->app->current.spec;
+    struct amounts size = amounts_of_spec(spec);
+    struct amounts taken = amounts_sum(node_others(m, node, spec->role), node_by_runs(m, node));
+    struct amounts unused = amounts_rest(node_most(node, spec->role), taken);
+    return amounts_are_zero(amounts_rest(size, find_accepted(node, spec))) &&
+           amounts_are_zero(amounts_rest(amounts_rest(size, i->held), unused));
+}
+
+bool vacancy_follows(const struct instance *i)
+{
+    const struct marathon *m = i->marathon;
     if (i->state == INSTANCE_SCHEDULED || i->state >= INSTANCE_UNREACHABLE)
-        return VACANCY_NONE;
+        return false;
     if (!presence_has(m, i->agent_id) || closing_since(m, i->agent_id) != 0)
-        return VACANCY_NONE;
+        return false;
     const struct node *node = nodes_find(m, i->agent_id);
     if (node == NULL)
-        return VACANCY_LIKELY;
-    if (!node_suits(m, node, spec))
-        return VACANCY_NONE;
-    struct amounts growth = amounts_rest(amounts_of_spec(spec), i->held);
-    struct amounts unused =
-        amounts_rest(node_most(node, spec->role), node_others(m, node, spec->role));
-    if (!amounts_are_zero(amounts_rest(growth, unused)))
-        return nodes_are_known(m) ? VACANCY_NONE : VACANCY_LIKELY;
-    return needs_other_ports(i, spec) ? VACANCY_LIKELY : VACANCY_SURE;
+        return true;
+    if (!node_suits(m, node, &i->app->current.spec))
+        return false;
+    return !nodes_are_known(m) || has_room(node, i);
 }
