@@ -11,7 +11,7 @@ def make_keys(directory, **variables):
     """Runs what all parts do first."""
     os.mkdir(directory)
     known = {"PATH": os.environ["PATH"], "MESOS_AGENT_ENDPOINT": "127.0.0.1:5051", "HOST": "Host", "SERVICE_CIDR": "10.96.0.0/16"}
-    script = '. "$0/service.sh"; . "$0/kubernetes/common.sh"; '
+    script = '. "$0/service.sh"; . "$0/kubernetes/programs.sh"; . "$0/kubernetes/common.sh"; '
     script += "make_authority cluster; sign cluster server /CN=server; make_common_key accounts"
     return subprocess.run(["sh", "-c", script, os.path.join(harness.ROOT, "catalogue")], cwd=directory, env={**known, **variables},
                           capture_output=True, check=False)
