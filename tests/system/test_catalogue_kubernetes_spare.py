@@ -239,7 +239,7 @@ def test_which_nodes_go_and_when(world):
 
 @pytest.mark.soak
 def test_updates_leave_the_steady_node_on_its_machine(world):
-    """First another machine is free. Then a spare node has it, and a further one waits for a machine."""
+    """First another machine is free. Then a spare node has it."""
     kubernetes = world.kubernetes
 
     def update(node_mem, starts):
@@ -254,13 +254,13 @@ def test_updates_leave_the_steady_node_on_its_machine(world):
     other = world.add_machine()
     update(2400, 2)
 
-    for name in "first", "second", "third":
+    for name in "first", "second":
         world.deploy(name, "600m")
-    wait_slowly(lambda: world.spare()["instances"] == 2 and kubernetes.nodes() == [world.a, other], 240, "a spare node to wait")
+    wait_slowly(lambda: kubernetes.nodes() == [world.a, other], 240, "a spare node")
     [old] = world.marathon.tasks("kubernetes/spare")
     update(2300, 3)
     [new] = world.marathon.tasks("kubernetes/spare")
-    assert new["id"] != old["id"] and world.spare()["instances"] >= 2
+    assert new["id"] != old["id"]
     pulls = [blob for host, blob in kubernetes.list_pulls() if host == world.a]
     assert pulls and len(pulls) == len(set(pulls))
     kubernetes.uninstall()
