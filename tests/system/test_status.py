@@ -377,6 +377,28 @@ def test_may_stop_waits_for_a_task_that_is_ending_at_a_service_with_another_name
     assert Status(cluster, master).may_stop("n2") == (DOUBTFUL, ["unknown service"])
 
 
+@pytest.mark.parametrize("way", ["drain", "kill"])
+def test_may_stop_waits_for_the_end_of_a_task_that_is_to_start_again(cluster, master, way):
+    cluster.start_agent(master, ip="127.0.0.2", hostname="n2")
+    service = Marathon(cluster, master).start()
+    status = Status(cluster, master)
+    started, told, done = (cluster.path(name) for name in ("started", "told", "done"))
+    script = f"test -e {done} && exec sleep 600; trap 'touch {told}' TERM; touch {started}; until test -e {done}; do sleep 0.2 & wait; done"
+    app = {"id": "/node", "cmd": script, "cpus": 0.1, "mem": 16, "scheduler": "daemon", "taskKillGracePeriodSeconds": 300}
+    service.change("POST", "/v2/apps", app, 201)
+    wait_for(lambda: os.path.exists(started), what="the program")
+    assert status.may_stop("n2") == (DONE, [])
+    if way == "drain":
+        status.cli("agent drain n2")
+    else:
+        assert service.ask("DELETE", "/v2/apps/node/tasks").status == 200
+    wait_for(lambda: os.path.exists(told), what="the signal")
+    code, findings = status.may_stop("n2")
+    assert code == FAILED and "no tasks" in findings and "still ending" in str(status.last)
+    open(done, "w").close()
+    wait_for(lambda: status.may_stop("n2")[0] == DONE, what="its end")
+
+
 def test_may_stop_counts_no_instance_on_a_silent_agent(cluster):
     master = cluster.start_master(agent_ping_timeout="1secs", max_agent_ping_timeouts=300)
     agents = [cluster.start_agent(master, ip="127.0.0.%d" % n, hostname="n%d" % n) for n in (2, 3)]

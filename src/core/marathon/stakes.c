@@ -19,7 +19,7 @@ struct stake {
 
 // What runs on one agent.
 struct load {
-    size_t instances; // all that are told, of apps and jobs
+    size_t instances; // of apps and jobs, without those whose tasks are ending
     size_t jobs;
 };
 
@@ -47,7 +47,8 @@ static void count_instances(struct stakes *s)
         struct load *load = i->agent_id != NULL ? map_get(&s->agents, i->agent_id) : NULL;
         if (load == NULL || !instance_is_alive(i))
             continue;
-        load->instances += i->state != INSTANCE_SCHEDULED;
+        if (i->state != INSTANCE_SCHEDULED && !i->is_killing)
+            load->instances++;
         if (i->app->owner == &apps_owner)
             add_stake(s, i->app->id, i->agent_id, 1);
         else

@@ -142,11 +142,23 @@ static void check_volumes(struct inquiry *q, const agent_record *agent)
             agent->agent_info->hostname, volumes, volumes == 1 ? "" : "s");
 }
 
+// Returns how many of the service's instances are ending there, or are unknown to it. The master's
+// drain ends them all, and the service hears of that only when they have ended.
+static long long count_untold(const struct inquiry *q, const agent_record *agent,
+                              const struct sight *sight)
+{
+    const struct json_tree *told = map_get(&q->told, agent->agent_info->id->value);
+    if (told == NULL)
+        return 0;
+    if (agent->drain_info != NULL)
+        return sight->instances;
+    return sight->instances - json_tree_integer(told, "instances");
+}
+
 static void check_agent(struct inquiry *q, const agent_record *agent, const struct sight *sight)
 {
     const char *id = agent->agent_info->id->value, *host = agent->agent_info->hostname;
-    const struct json_tree *told = map_get(&q->told, id);
-    long long untold = told != NULL ? sight->instances - json_tree_integer(told, "instances") : 0;
+    long long untold = count_untold(q, agent, sight);
     check_volumes(q, agent);
     if (agent_is_out(agent))
         inquiry_find(
