@@ -105,6 +105,7 @@ struct look {
     size_t sick, away;
     const struct instance *named_away; // one of those
     bool waits_by_design;              // for a grace period or a trial to end
+    bool has_relaunch; // an instance of the current definition has had a task before
     bool is_looping;
 };
 
@@ -129,6 +130,7 @@ static void look_at_instance(const struct instance *i, int64_t proof, struct loo
     look->waits_by_design |= i->is_killing && instance_kill_end(i) > now;
     if (!instance_is_alive(i))
         return;
+    look->has_relaunch |= !is_old && i->incarnation > 1;
     look->sick += i->state == INSTANCE_RUNNING && i->health == HEALTH_BAD;
     bool is_unreachable = i->state == INSTANCE_UNREACHABLE;
     if (is_unreachable || awaits_its_agent(i)) {
@@ -316,6 +318,19 @@ static void name_away_agent(const struct instance *i, struct trouble *trouble)
     trouble->values[3] = id;
 }
 
+// Returns whether a slow start is no outage.
+static bool may_be_slow(const struct app *app, const struct look *look)
+{
+    const Marathon__Autoscale *rules = app->current.definition->autoscale;
+    bool is_deployed = deployed(app)->change != NULL || deployed(app)->scaling != NULL;
+    if (look->ready > 0)
+        return true;
+    if (is_deployed && !watch_of(app)->has_served)
+        return true;
+    // Users of an app that scales to zero expect to wait for a start.
+    return rules != NULL && rules->min_instances == 0 && !look->has_relaunch;
+}
+
 static void examine_shortage(struct findings *f, const struct app *app, const struct look *look)
 {
     static const enum trouble_kind kinds[][2] = {
@@ -328,16 +343,14 @@ static void examine_shortage(struct findings *f, const struct app *app, const st
     struct watch *watch = watch_of(app);
     int64_t waited_ns = follow_shortage(app, look);
     enum cause cause = find_cause(app, look, waited_ns);
-    bool is_deployed = deployed(app)->change != NULL || deployed(app)->scaling != NULL;
     const struct node *closed = look->away > 0 ? find_closed_agent(app) : NULL;
-    bool may_be_slow = look->ready > 0 || (is_deployed && !watch->has_served);
     char ready[24], wanted[24];
     if (cause == CAUSE_NONE && !watch->is_known) // it may have been short under the former leader
         raise_about(f, app, (struct trouble){.kind = TROUBLE_APP_NOT_JUDGED}, waited_ns);
     if (cause == CAUSE_NONE)
         return;
     watch->is_known = true;
-    if (cause == CAUSE_SLOW && may_be_slow &&
+    if (cause == CAUSE_SLOW && may_be_slow(app, look) &&
         (waited_ns < LONG_PATIENCE_NS || look->waits_by_design))
         return;
     text_format(ready, sizeof(ready), "%zu", look->ready);
