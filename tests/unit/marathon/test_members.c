@@ -554,7 +554,10 @@ static void test_ids_and_names(void **state)
     const char *first = json_tree_text(w.json, "version");
     world_pass(&w, 5);
     as(&w, "ann", "POST", "/v2/apps", "{'id':'/web-shop','cmd':'x'}", 409, "DNS");
-    as(&w, "ann", "POST", "/v2/apps", "{'id':'/web.shop','cmd':'x'}", 409, "DNS");
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/web.shop','cmd':'x'}", 409,
+       "DNS as '/shop/web', which belongs to 'bob'. Choose another id");
+    as(&w, "zoe", "POST", "/v2/apps", "{'id':'/web-shop','cmd':'x','labels':{'MESOS_PACKAGE':'p'}}",
+       409, "belongs to 'bob'. Have that app renamed or deleted");
     as(&w, "zoe", "POST", "/v2/apps", "{'id':'/web-shop','cmd':'x'}", 409, "DNS");
     w.ends_slowly = true;
     as(&w, "bob", "DELETE", "/v2/apps/shop/web", "", 200, "");

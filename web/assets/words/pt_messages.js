@@ -79,6 +79,8 @@ export default {
   'Job \'{0}\' follows this one': 'O job \'{0}\' vem depois deste',
   'There are active job runs. Override with stopCurrentJobRuns=true': 'Há execuções ativas deste job. Force com stopCurrentJobRuns=true',
   '\'{0}\' would have the same name in the DNS as \'{1}\', which is another user\'s. Choose another id': '\'{0}\' teria no DNS o mesmo nome que \'{1}\', que é de outro usuário. Escolha outro id',
+  '\'{0}\' would have the same name in the DNS as \'{1}\', which belongs to \'{2}\'. Choose another id': '\'{0}\' teria no DNS o mesmo nome que \'{1}\', que pertence a \'{2}\'. Escolha outro id',
+  '\'{0}\' would have the same name in the DNS as \'{1}\', which belongs to \'{2}\'. Have that app renamed or deleted. A new installation of the package can also take another group, by --set id=/NAME': '\'{0}\' teria no DNS o mesmo nome que \'{1}\', que pertence a \'{2}\'. Peça para renomear ou excluir esse app. Uma nova instalação do pacote também pode usar outro grupo, com --set id=/NAME',
   '{0} deployments are running, and the other places are kept for admins: wait for some to end': 'Há {0} implantações em andamento, e as outras vagas são dos administradores: espere algumas terminarem',
   '{0} deployments of your apps are running, which is the most for a member: wait for some to end, roll one back, or delete its apps': 'Há {0} implantações dos seus apps em andamento, que é o máximo para um membro: espere algumas terminarem, reverta uma, ou exclua os apps dela',
   '{0} deployments are running, which is the most that may: wait for some to end': 'Há {0} implantações em andamento, que é o máximo: espere algumas terminarem',

@@ -115,6 +115,31 @@ static bool check_lost_neighbours(struct rest_call *c, struct taken *taken, cons
                         id, other);
 }
 
+// A package chooses the ids of its apps, so its user needs another way out.
+static bool refuse_namesake(struct rest_call *c, const struct change *change,
+                            const struct app *other)
+{
+    const Marathon__App *d = change->definition;
+    const char *owner = app_user(other);
+    if (owner == NULL)
+        marathon_answer_error(c->answer, 409,
+                              "'%s' would have the same name in the DNS as '%s', which is another "
+                              "user's. Choose another id",
+                              change->id, other->id);
+    else if (definition_find_text(d->labels, d->n_labels, "MESOS_PACKAGE") != NULL)
+        marathon_answer_error(c->answer, 409,
+                              "'%s' would have the same name in the DNS as '%s', which belongs to "
+                              "'%s'. Have that app renamed or deleted. A new installation of the "
+                              "package can also take another group, by --set id=/NAME",
+                              change->id, other->id, owner);
+    else
+        marathon_answer_error(c->answer, 409,
+                              "'%s' would have the same name in the DNS as '%s', which belongs to "
+                              "'%s'. Choose another id",
+                              change->id, other->id, owner);
+    return false;
+}
+
 static bool check_new_id(struct rest_call *c, struct taken *taken, const struct change *change)
 {
     const char *id = change->id;
@@ -125,11 +150,7 @@ static bool check_new_id(struct rest_call *c, struct taken *taken, const struct 
     const struct app *other = find_namesake(c, taken, id);
     if (other == NULL || text_is_equal(app_user(other), definition_user(change->definition)))
         return true;
-    marathon_answer_error(c->answer, 409,
-                          "'%s' would have the same name in the DNS as '%s', which is another "
-                          "user's. Choose another id",
-                          id, other->id);
-    return false;
+    return refuse_namesake(c, change, other);
 }
 
 static bool refuse_former_user(struct rest_call *c, const struct change *change, const char *user,
