@@ -112,6 +112,24 @@ def test_a_range_that_holds_an_agent(cluster, master, agent):
     assert "Warning" not in net.run("update", "--set=range=10.0.0.0/8")
 
 
+def test_too_few_hosts_meet_the_constraints(cluster, master):
+    for name in ("m1", "m2"):
+        cluster.start_agent(master, hostname=name)
+    Marathon(cluster, master).start()
+
+    def say(*rules, **more):
+        app = {**APP, "constraints": [["hostname", *rule] for rule in rules], **more}
+        return Net(cluster, master, {}, [app]).run("install", "--dry-run")
+
+    assert "Warning" not in say(["UNIQUE"], ["LIKE", "m[12]"], instances=2) + say(["LIKE", "m2"], instances=2)
+    said = say(["LIKE", "m"])
+    assert "one needs 1 machine whose host name is LIKE 'm', and the cluster has 0" in said and "m1" in said and "m2" in said
+    assert "2 machines whose host name is LIKE 'm[23]', and the cluster has 1" in say(["UNIQUE"], ["LIKE", "m[23]"], instances=2)
+    assert "is UNLIKE 'm1' and IS 'm1', and the cluster has 0" in say(["UNLIKE", "m1"], ["IS", "m1"])
+    assert "LIKE 'n.*'" in say(["LIKE", "n.*"], autoscale={"path": "/", "minInstances": 0, "maxInstances": 9})
+    assert "Warning" not in say(["LIKE", "n.*"], instances=0)
+
+
 def test_too_few_agents(cluster, master):
     port, other = find_port(), find_port()
     cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%s,%d-%d]" % (find_task_ports(), port, port))

@@ -12,10 +12,12 @@
 #include "cli/cli_curl.h"
 #include "cli/cli_parts.h"
 #include "cli/packages/cli_packages.h"
+#include "marathon/definition/constraint.h"
 
 #define SLACK 0.0005 // amounts have three decimals
 
 enum { ASK_MS = 5000 }; // for each download
+enum { HOSTS_NAMED = 5 };
 
 typedef void look_fn(struct cli *cli, const struct json_tree *app, void *ctx);
 
@@ -116,6 +118,96 @@ bool cli_package_fits(const struct json_tree *app, const package_agent *agent)
            find_lacking_port(app, agent) == 0;
 }
 
+// ---- constraints on host names ----
+
+// Returns true if that is a valid constraint that picks hosts by their names. Free it then.
+static bool read_host_rule(const struct json_tree *json, struct constraint *ret_rule)
+{
+    char *words[3];
+    Marathon__Constraint given = {.words = words};
+    if (json->count != ARRAY_COUNT(words))
+        return false;
+    JSON_TREE_FOREACH (json, word) {
+        if (word->type != JSON_TREE_TEXT)
+            return false;
+        words[given.n_words++] = (char *)(uintptr_t)word->text;
+    }
+    if (constraint_read(&given, ret_rule, NULL) < 0 || strcmp(ret_rule->field, "@hostname") != 0)
+        return false;
+    constraint_compile(ret_rule);
+    return true;
+}
+
+// Removes the hosts that the app's constraints forbid. Returns those constraints, as words.
+static const char *drop_forbidden(struct cli *cli, const struct json_tree *app,
+                                  package_agent **agents, struct map *hosts)
+{
+    const char *words = "";
+    JSON_TREE_FOREACH (json_tree_get(app, "constraints"), one) {
+        struct constraint rule;
+        struct tally none = {0}; // UNIQUE and its like allow the first instance anywhere
+        bool forbids = false;
+        if (!read_host_rule(one, &rule))
+            continue;
+        for (package_agent **at = agents; *at != NULL; at++) {
+            if (constraint_allows(&rule, &none, (*at)->agent_info->hostname, 1))
+                continue;
+            map_remove(hosts, (*at)->agent_info->hostname);
+            forbids = true;
+        }
+        if (forbids)
+            words = arena_printf(cli->arena, "%s%s%s '%s'", words, words[0] != '\0' ? " and " : "",
+                                 one->first->next->text, rule.value);
+        constraint_free(&rule);
+    }
+    return words;
+}
+
+static const char *name_hosts(struct cli *cli, package_agent **agents)
+{
+    AUTO_BUF struct buf names = BUF_INIT;
+    struct map seen = MAP_INIT;
+    for (package_agent **at = agents; *at != NULL; at++) {
+        const char *host = (*at)->agent_info->hostname;
+        if (map_put(&seen, host, *at) == NULL && seen.count <= HOSTS_NAMED)
+            buf_printf(&names, "%s%s", seen.count > 1 ? ", " : "", host);
+    }
+    if (seen.count > HOSTS_NAMED)
+        buf_printf(&names, " and %zu more", seen.count - HOSTS_NAMED);
+    map_free(&seen);
+    return arena_strdup(cli->arena, names.size > 0 ? names.data : "");
+}
+
+// Removes the forbidden ones from `hosts`. Returns the lack if that leaves too few, or NULL.
+static const char *find_lack_of_hosts(struct cli *cli, const struct json_tree *app, size_t wanted,
+                                      package_agent **agents, struct map *hosts)
+{
+    const char *rules = drop_forbidden(cli, app, agents, hosts);
+    if (hosts->count >= wanted || rules[0] == '\0')
+        return NULL;
+    return arena_printf(cli->arena,
+                        "%zu machine%s whose host name is %s, and the cluster has %zu that it "
+                        "could use. The agents' host names are %s",
+                        wanted, wanted == 1 ? "" : "s", rules, hosts->count,
+                        name_hosts(cli, agents));
+}
+
+// An autoscaled app may need no agent yet, but a pattern that matches none is a mistake.
+static const char *find_later_lack(struct cli *cli, const struct json_tree *app,
+                                   package_agent **agents)
+{
+    struct map hosts = MAP_INIT;
+    if (json_tree_get(app, "autoscale")->type != JSON_TREE_OBJECT)
+        return NULL;
+    for (package_agent **at = agents; *at != NULL; at++)
+        map_put(&hosts, (*at)->agent_info->hostname, *at);
+    const char *lack = find_lack_of_hosts(cli, app, 1, agents, &hosts);
+    map_free(&hosts);
+    return lack;
+}
+
+// ---- all that the agents lack ----
+
 struct census {
     package_agent **agents;
     double cpus, mem; // that the apps need together
@@ -139,6 +231,7 @@ static const char *find_lack(struct cli *cli, const struct json_tree *app, int64
     }
     size_t large_count = large.count, fitting_count = fitting.count;
     size_t wanted = needs_own_hosts(app) || find_lacking_port(app, NULL) != 0 ? (size_t)count : 1;
+    const char *lack_of_hosts = find_lack_of_hosts(cli, app, wanted, agents, &fitting);
     map_free(&large);
     map_free(&fitting);
     if (large_count == 0)
@@ -158,22 +251,23 @@ static const char *find_lack(struct cli *cli, const struct json_tree *app, int64
             "the port %lld on %zu machine%s, and the agents offer it on %zu. Choose "
             "another port, or add it to their --resources",
             (long long)port, wanted, wanted == 1 ? "" : "s", fitting_count);
-    return NULL;
+    return lack_of_hosts;
 }
 
 static void look_at_size(struct cli *cli, const struct json_tree *app, void *ctx)
 {
     struct census *census = ctx;
     int64_t count = cli_package_least_count(app);
-    if (count <= 0)
+    if (count < 0)
         return;
     census->cpus += (double)count * json_tree_number(app, "cpus");
     census->mem += (double)count * json_tree_number(app, "mem");
-    const char *lack = find_lack(cli, app, count, census->agents);
+    const char *lack = count > 0 ? find_lack(cli, app, count, census->agents)
+                                 : find_later_lack(cli, app, census->agents);
     if (lack == NULL)
         return;
     fprintf(stderr, "Warning: %s needs %s\n", cli_clean(cli->arena, json_tree_text(app, "id")),
-            lack);
+            cli_clean(cli->arena, lack));
     census->has_warned = true;
 }
 
