@@ -149,6 +149,30 @@ static void notes_leave_addresses(void **state)
     assert_string_equal(notes, "Say hi at ${address:a:b}");
 }
 
+static void notes_depend_on_options(void **state)
+{
+    (void)state;
+    static const char form[] = "{\"name\":\"p\",\"title\":\"P\",\"description\":\"A p.\",\"notes\":"
+                               "%s,\"options\":{\"disk\":{\"default\":0,\"help\":\"D.\"}}}";
+    static const char list[] = "[\"At ${address:a:b}\",{\"when\":\"${disk}\",\"text\":\"${disk}\"},"
+                               "{\"unless\":\"${disk}\",\"text\":\"Set disk.\"}]";
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct json_tree *given = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
+    struct package package;
+    struct error err;
+    const char *notes;
+    assert_int_equal(
+        package_parse(arena, "p", NULL, arena_printf(arena, form, list), &package, NULL), 0);
+    assert_int_equal(package_make_notes(arena, &package, given, &notes, NULL), 0);
+    assert_string_equal(notes, "At ${address:a:b}\nSet disk.");
+    assert_int_equal(package_set(arena, &package, "disk=5", given, NULL), 0);
+    assert_int_equal(package_make_notes(arena, &package, given, &notes, NULL), 0);
+    assert_string_equal(notes, "At ${address:a:b}\n5");
+    const char *bad = arena_printf(arena, form, "[{\"if\":\"${disk}\",\"text\":\"x\"}]");
+    assert_true(package_parse(arena, "p", NULL, bad, &package, &err) < 0);
+    assert_non_null(strstr(err.text, "a line of 'notes'"));
+}
+
 static void random_values_stay(void **state)
 {
     (void)state;
@@ -241,8 +265,9 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(options_take_their_places), cmocka_unit_test(values_have_bounds),
-        cmocka_unit_test(notes_leave_addresses),     cmocka_unit_test(random_values_stay),
-        cmocka_unit_test(a_number_has_its_place),    cmocka_unit_test(the_catalogue_is_whole),
+        cmocka_unit_test(notes_leave_addresses),     cmocka_unit_test(notes_depend_on_options),
+        cmocka_unit_test(random_values_stay),        cmocka_unit_test(a_number_has_its_place),
+        cmocka_unit_test(the_catalogue_is_whole),
     };
     if (argc < 2) {
         fprintf(stderr, "usage: %s CATALOGUE\n", argv[0]);

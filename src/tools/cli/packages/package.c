@@ -183,6 +183,32 @@ static int check_scale(const struct package *package, struct error *err)
                : error_set(err, -EINVAL, "its 'option' has to be that of a number");
 }
 
+// A line of the notes is a text, or an object of a text and its condition.
+static bool is_line(const struct json_tree *line)
+{
+    if (line->type != JSON_TREE_OBJECT)
+        return line->type == JSON_TREE_TEXT;
+    JSON_TREE_FOREACH (line, member)
+        if (strcmp(member->key, "text") != 0 && strcmp(member->key, "when") != 0 &&
+            strcmp(member->key, "unless") != 0)
+            return false;
+    return json_tree_get(line, "text")->type == JSON_TREE_TEXT;
+}
+
+static int check_notes(const char *name, const struct json_tree *notes, struct error *err)
+{
+    if (notes->type != JSON_TREE_TEXT && notes->type != JSON_TREE_ARRAY)
+        return error_set(err, -EINVAL, "%s/package.json: 'notes' is missing, or is no text or list",
+                         name);
+    JSON_TREE_FOREACH (notes, line)
+        if (!is_line(line))
+            return error_set(err, -EINVAL,
+                             "%s/package.json: a line of 'notes' has to be a text, or an object "
+                             "with 'text' and 'when' or 'unless'",
+                             name);
+    return 0;
+}
+
 int package_parse(struct arena *arena, const char *name, const char *folder, const char *text,
                   struct package *ret_package, struct error *err)
 {
@@ -192,15 +218,14 @@ int package_parse(struct arena *arena, const char *name, const char *folder, con
     } members[] = {{"name", JSON_TREE_TEXT},
                    {"title", JSON_TREE_TEXT},
                    {"description", JSON_TREE_TEXT},
-                   {"options", JSON_TREE_OBJECT},
-                   {"notes", JSON_TREE_TEXT}};
+                   {"options", JSON_TREE_OBJECT}};
     struct json_tree *json;
     if (json_tree_read(arena, text, strlen(text), &json, err) < 0)
         return error_wrap(err, -EINVAL, "%s/package.json", name);
     if (json->type != JSON_TREE_OBJECT)
         return error_set(err, -EINVAL, "%s/package.json: it has to be an object", name);
     JSON_TREE_FOREACH (json, member) {
-        bool is_known = strcmp(member->key, "scale") == 0;
+        bool is_known = strcmp(member->key, "scale") == 0 || strcmp(member->key, "notes") == 0;
         for (size_t i = 0; i < ARRAY_COUNT(members); i++)
             is_known = is_known || strcmp(member->key, members[i].name) == 0;
         if (!is_known)
@@ -211,6 +236,8 @@ int package_parse(struct arena *arena, const char *name, const char *folder, con
         if (json_tree_get(json, members[i].name)->type != members[i].type)
             return error_set(err, -EINVAL, "%s/package.json: '%s' is missing, or is no %s", name,
                              members[i].name, type_names[members[i].type]);
+    if (check_notes(name, json_tree_get(json, "notes"), err) < 0)
+        return -EINVAL;
     if (strcmp(json_tree_text(json, "name"), name) != 0)
         return error_set(err, -EINVAL, "%s/package.json: its 'name' is '%s'", name,
                          json_tree_text(json, "name"));

@@ -371,18 +371,29 @@ int package_make_group(struct arena *arena, const struct package *package,
     return 0;
 }
 
+static void put_lines(const struct json_tree *lines, struct buf *out)
+{
+    JSON_TREE_FOREACH (lines, line) {
+        buf_puts(out, line != lines->first ? "\n" : "");
+        put_value(line->type == JSON_TREE_OBJECT ? json_tree_get(line, "text") : line, out);
+    }
+}
+
 int package_make_notes(struct arena *arena, const struct package *package,
                        const struct json_tree *given, const char **ret_notes, struct error *err)
 {
     struct filling f = {
         .arena = arena, .package = package, .given = given, .file = "notes", .err = err};
     AUTO_BUF struct buf text = BUF_INIT;
-    const struct json_tree *value;
-    int r = fill_text(&f, json_tree_text(package->json, "notes"), &text, &value);
+    const struct json_tree *notes = json_tree_get(package->json, "notes");
+    struct json_tree *filled;
+    int r = fill(&f, notes, &filled);
     if (r < 0)
         return r;
-    if (value != NULL)
-        put_value(value, &text);
+    if (notes->type == JSON_TREE_ARRAY)
+        put_lines(filled, &text);
+    else if (filled != NULL)
+        put_value(filled, &text);
     *ret_notes = arena_strdup(arena, text.size > 0 ? text.data : "");
     return 0;
 }
