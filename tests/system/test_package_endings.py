@@ -17,13 +17,18 @@ from test_packages import GROUP, PACKAGE, catalogue, marathon, tasks, write  # n
 DESK, STORE = GROUP["apps"]
 
 
+def make_slow_node(folder, word="echo A budget holds me >mesos-ending.txt"):
+    """It fills its log, and ends only once there is the file `go`."""
+    script = (f"test -e {folder}/go && exec sleep 1000; trap '{word}' TERM; touch {folder}/up; "
+              f"until test -e {folder}/go; do date +noise%N >&2; sleep 0.1 & wait; done")
+    return {"id": "node", "cmd": script, "cpus": 0.1, "mem": 32, "taskKillGracePeriodSeconds": 300}
+
+
 @pytest.mark.parametrize("words, has_data, left", [
     ([], False, ["/shop/store"]), ([], True, ["/shop/node", "/shop/store"]), (["--with-data"], True, [])])
 def test_dependents_end_first(cluster, master, marathon, catalogue, words, has_data, left):  # noqa: F811
     folder = pathlib.Path(catalogue)
-    script = "trap 'echo A budget holds me >&2' TERM; touch {0}/up; until test -e {0}/go; do sleep 0.1 & wait; done".format(folder)
-    node = {"id": "node", "cmd": script, "cpus": 0.1, "mem": 32, "taskKillGracePeriodSeconds": 300, "dependencies": ["api"],
-            **({"container": STORE["container"]} if has_data else {})}
+    node = {**make_slow_node(folder), "dependencies": ["api"], **({"container": STORE["container"]} if has_data else {})}
     api = {"id": "api", "cmd": "exec sleep 1000", "cpus": 0.1, "mem": 32, "dependencies": ["store"]}
     write(catalogue, "shop", PACKAGE, {"apps": [api, node, STORE]})
     mesos = cli.Cli(cluster, master)
@@ -42,6 +47,26 @@ def test_dependents_end_first(cluster, master, marathon, catalogue, words, has_d
     again.communicate()
     assert again.returncode == cli.DONE and [app["id"] for app in marathon.get("/v2/apps")["apps"]] == left
     assert marathon.get("/v2/tasks")["tasks"] == []
+
+
+@pytest.mark.parametrize("verb, has_word", [("update", True), ("uninstall", False)])
+def test_a_wait_is_explained_without_the_log(cluster, master, marathon, catalogue, verb, has_word):  # noqa: F811
+    folder = pathlib.Path(catalogue)
+    node = {**(make_slow_node(folder) if has_word else make_slow_node(folder, "true")), "env": {"GREETING": "${greeting}"},
+            "upgradeStrategy": {"minimumHealthCapacity": 0, "maximumOverCapacity": 0}}
+    write(catalogue, "shop", PACKAGE, {"apps": [node]})
+    mesos = cli.Cli(cluster, master)
+    mesos(["package", "install", "shop", "--catalogue=" + catalogue])
+    wait_for((folder / "up").exists, what="the node")
+    host = marathon.tasks("shop/node")[0]["host"]
+    flags = ["--set=greeting=other", "--catalogue=" + catalogue] if verb == "update" else ["--yes"]
+    command = mesos.popen(cluster, ["package", verb, "shop", *flags])
+    end = ", with 300 s to finish; on %s%s\n" % (host, ': "A budget holds me"' if has_word else "")
+    try:
+        assert any(command.stderr.readline().decode().endswith(end) for _ in range(3))
+    finally:
+        (folder / "go").touch()
+    assert b"noise" not in command.communicate()[1] and command.returncode == cli.DONE
 
 
 def test_an_installation_that_hangs_is_not_awaited(cluster, master, marathon, catalogue):  # noqa: F811

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "cli/cli_notes.h"
 
 #define BEYOND_THE_END (UINT64_MAX / 4) // a read there returns only the size
@@ -116,4 +117,13 @@ int cli_log_put_tail(struct cli_sandbox *sandbox, const char *file, size_t lines
     cli_notes_filter(&piece, true, &text);
     put_last_lines(&text, lines, indent, out);
     return 0;
+}
+
+void cli_log_put_last_word(struct cli_sandbox *sandbox, struct buf *out)
+{
+    AUTO_BUF struct buf line = BUF_INIT;
+    struct error ignored;
+    (void)cli_log_put_tail(sandbox, "mesos-ending.txt", 1, "", &line, NULL, &ignored);
+    if (line.size > 0)
+        buf_printf(out, ": \"%s\"", text_trim(line.data));
 }

@@ -28,3 +28,6 @@ void cli_log_end(struct cli_log *log, struct buf *out);
 // one says why a health check has failed, `check` gets that. It may be NULL.
 int cli_log_put_tail(struct cli_sandbox *sandbox, const char *file, size_t lines,
                      const char *indent, struct buf *out, struct buf *check, struct error *err);
+// Appends `: "WORDS"` if the task says in mesos-ending.txt what its end waits for. A file that is
+// missing, or cannot be read, adds nothing.
+void cli_log_put_last_word(struct cli_sandbox *sandbox, struct buf *out);

@@ -77,11 +77,9 @@ static struct rest *find_rests(struct cli *cli, const struct json_tree *endings)
     return s.rests;
 }
 
-// Appends the task's host, and the last line of its errors or else of its output.
+// Appends the task's host, and what it says that it waits for.
 static void put_task(struct cli *cli, const Mesos__V1__Task *task, struct buf *out)
 {
-    static const char *const files[] = {"stderr", "stdout"};
-    AUTO_BUF struct buf line = BUF_INIT;
     struct cli_sandbox sandbox;
     struct error ignored;
     package_agent *agent;
@@ -90,12 +88,10 @@ static void put_task(struct cli *cli, const Mesos__V1__Task *task, struct buf *o
         return;
     }
     buf_printf(out, "; on %s", agent->agent_info->hostname);
-    int r = cli_sandbox_open(cli, task, &sandbox, &ignored);
+    if (cli_sandbox_open(cli, task, &sandbox, &ignored) != 0)
+        return;
     sandbox.timeout_ms = TIMEOUT_MS;
-    for (size_t i = 0; i < ARRAY_COUNT(files) && r == 0 && line.size == 0; i++)
-        r = cli_log_put_tail(&sandbox, files[i], 1, "", &line, NULL, &ignored);
-    if (line.size > 0)
-        buf_printf(out, ": \"%s\"", text_trim(line.data));
+    cli_log_put_last_word(&sandbox, out);
 }
 
 static void describe(struct cli *cli, const struct json_tree *endings, struct buf *out)

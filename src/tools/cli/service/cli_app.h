@@ -136,6 +136,8 @@ void cli_app_warn_of_replacements(struct cli *cli, const struct app_view *view);
 // Returns the first line of a failure's message, without the ids of containers, which differ each
 // time.
 const char *cli_app_gist(struct arena *arena, const char *message);
+// cli_log_put_last_word for a task that is ending.
+void cli_app_put_last_word(struct cli *cli, const struct app_task *task, struct buf *out);
 // For a wait: prints a failure with its last lines to standard error, unless one like it was told.
 void cli_app_tell_failure(struct cli *cli, const struct app_view *view,
                           const struct app_task *failure);

@@ -17,6 +17,7 @@
 
 enum { LOOK_EVERY = 3, UNHEALTHY_AFTER = 30, FAILURES_MAX = 100 }; // rounds
 enum { ROUNDS_PER_BUSY_S = 15 }; // large apps are looked at less often, to spare the service
+enum { ENDING_SHOWN = 3 };       // tasks of an app
 
 int cli_app_look_on(struct cli *cli, cli_app_look_fn *look, void *ctx, struct error *err)
 {
@@ -144,15 +145,42 @@ static bool is_ending(const struct app_view *view, double running)
     return running > view->instances && view->ready >= view->instances;
 }
 
+// Names the tasks that are using a grace period of the app's own, and quotes what they wait for.
+static void put_ending_tasks(struct cli *cli, const struct app_view *view, bool are_counted,
+                             struct why *why)
+{
+    const struct app_task *shown[ENDING_SHOWN];
+    size_t count = 0;
+    if (!json_tree_has(view->shown, "taskKillGracePeriodSeconds"))
+        return;
+    for (const struct app_task *task = view->tasks; task < view->tasks + view->task_count; task++) {
+        if (strcmp(task->state, "TASK_KILLING") != 0)
+            continue;
+        if (count < ENDING_SHOWN)
+            shown[count] = task;
+        count++;
+    }
+    if (count > 0 && !are_counted)
+        put_ending(view->shown, (double)count, next_part(why));
+    for (size_t i = 0; i < count && i < ENDING_SHOWN; i++) {
+        buf_printf(next_part(why), "on %s", shown[i]->host);
+        size_t plain = why->text.size;
+        cli_app_put_last_word(cli, shown[i], &why->text);
+        why->is_held = why->is_held || why->text.size > plain;
+    }
+}
+
 // Describes why an app's change is not done: instances wait for an offer, are starting, are
 // unhealthy, or are ending.
-static void put_state(const struct app_view *view, const struct json_tree *queue, struct why *why)
+static void put_state(struct cli *cli, const struct app_view *view, const struct json_tree *queue,
+                      struct why *why)
 {
     const struct json_tree *app = view->shown, *waiting = find_waiting(queue, view);
     struct buf *out = next_part(why);
     double staged = json_tree_number(app, "tasksStaged");
     double running = json_tree_number(app, "tasksRunning");
     bool is_checked = json_tree_get(app, "healthChecks")->count > 0;
+    bool has_only_surplus = waiting == NULL && staged == 0 && is_ending(view, running);
     buf_printf(out, "%s: ", view->id);
     if (waiting != NULL && json_tree_number(json_tree_get(waiting, "delay"), "timeLeftSeconds") > 0)
         put_count(json_tree_number(waiting, "count"), "waits before it starts again",
@@ -161,7 +189,7 @@ static void put_state(const struct app_view *view, const struct json_tree *queue
         put_reasons(waiting, out);
     else if (staged > 0)
         put_count(staged, "starts", "start", out);
-    else if (is_ending(view, running))
+    else if (has_only_surplus)
         put_ending(app, running - view->instances, out);
     else
         buf_printf(out, "%.0f of %.0f %sinstances %s", view->ready, view->instances,
@@ -172,6 +200,7 @@ static void put_state(const struct app_view *view, const struct json_tree *queue
         if (one->text != NULL && strstr(one->text, "health check") != NULL)
             buf_printf(out, "; %s", one->text);
     why->is_held = why->is_held || waiting != NULL || out->size > plain;
+    put_ending_tasks(cli, view, has_only_surplus, why);
 }
 
 static int add_action(struct cli *cli, const struct json_tree *action,
@@ -196,7 +225,7 @@ static int add_action(struct cli *cli, const struct json_tree *action,
     why->instances += view.instances;
     bool is_through = view.ready == view.instances && view.outdated == 0;
     if (!is_through || why->text.size == 0) // a large group names only the apps that it waits for
-        put_state(&view, queue, why);
+        put_state(cli, &view, queue, why);
     if (why->tells_failures && view.failure_count > 0 && view.failures[0].is_current)
         cli_app_tell_failure(cli, &view, &view.failures[0]);
     if (why->tells_unhealthy)
