@@ -166,7 +166,7 @@ is_hurried() {
 # It gets no more containers, and ends when the applications are over that it has a part in. In a hurry it waits for its
 # containers alone, and for half of the time; YARN runs again what it breaks off, since it is told.
 drain() {
-    echo "The node is to end: it takes nothing more, and finishes what it runs" >&2
+    echo "The node is to end: it takes nothing more, and finishes what it runs" | tee "$MESOS_SANDBOX/mesos-ending.txt" >&2
     away=0 # so often in a row YARN did not answer: then it has ended, too, and nobody tells what is over
     while [ $away -lt 12 ] && kill -0 "$server" 2>/dev/null; do
         away=$((away + 1))

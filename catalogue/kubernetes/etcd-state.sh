@@ -25,16 +25,18 @@ start_teller() {
     [ -z "$teller" ] || echo "The etcd at the port state has ended. Its last line: $(tail -n 1 teller.log)" >&2
     end_teller
     mkdir state
+    : >teller.log
     (cd state && ETCD_UNSAFE_NO_FSYNC=true exec "$program" --name=teller --data-dir=data \
         --listen-client-urls="https://$bind:$PORT_STATE" --advertise-client-urls="https://$HOST:$PORT_STATE" \
         --listen-peer-urls=unix://localhost:0 --initial-advertise-peer-urls=unix://localhost:0 --initial-cluster=teller=unix://localhost:0 \
-        --cert-file=../keys/teller.crt --key-file=../keys/teller.key --client-cert-auth --trusted-ca-file=../keys/state.crt) >teller.log 2>&1 &
+        --cert-file=../keys/teller.crt --key-file=../keys/teller.key --client-cert-auth --trusted-ca-file=../keys/state.crt) >>teller.log 2>&1 &
     teller=$!
 }
 
 # tell STATE. Call it in each round: a new teller needs a moment. One that keeps a former state ends, since silence misleads nobody.
 tell() {
     is_alive "$teller" || start_teller
+    [ $((round % 60)) -ne 59 ] || : >teller.log # each refused connection adds a line
     [ "$1" != "$told" ] || return 0
     if ask_teller "$HOST:$PORT_STATE" put ", \"value\": \"$(printf %s "$1" | openssl base64 -A)\"" >/dev/null; then
         told=$1

@@ -19,7 +19,7 @@ restart() {
 
 # The name that containerd gives an image, by Docker's rules.
 complete_image() {
-    echo "$1" | sed -E '/\//! s|^|library/|; /^([^/]*[.:][^/]*|localhost)\//! s|^|docker.io/|; /[:@][^/]*$/! s|$|:latest|'
+    echo "$1" | sed -E '/^([^/]*[.:][^/]*|localhost)\//! s|^|docker.io/|; /[:@][^/]*$/! s|$|:latest|; s|^docker\.io/([^/]*)$|docker.io/library/\1|'
 }
 
 # No pod starts without that image, yet Kubernetes would call the node ready. An update would then go on to the last good node.
@@ -28,7 +28,8 @@ pull_pause_image() {
     [ ! -e ending ] || return 1
     image=$(complete_image "$PAUSE_IMAGE")
     if ctr -a /run/containerd/containerd.sock -n k8s.io images check -q 2>/dev/null | grep -qFx "$image" ||
-        ctr -a /run/containerd/containerd.sock -n k8s.io --timeout 100s images pull --hosts-dir /etc/containerd/certs.d "$image" >/dev/null 2>node/pulled; then
+        ctr -a /run/containerd/containerd.sock -n k8s.io --timeout 100s images pull --hosts-dir /etc/containerd/certs.d \
+            --label io.cri-containerd.pinned=pinned "$image" >/dev/null 2>node/pulled; then
         pulls='done'
         return 0
     fi

@@ -2,6 +2,11 @@
 # The end of a node. Its pods move, and disruption budgets hold for all of drain_seconds. The task's grace period is three minutes
 # longer, for the pods that are left. node.sh makes the file `uninstalled`, and `yields` with the time by which another role is due.
 
+# A command that waits for this task shows these words.
+say() {
+    echo "$*" | tee mesos-ending.txt >&2
+}
+
 # seconds_left TIME SECONDS: until that time, or until so many seconds after the other role is due.
 seconds_left() {
     due=$1
@@ -35,10 +40,11 @@ tell_what_holds() {
     [ "${held:+held }$waited" != "${told:-}" ] || return 0
     told="${held:+held }$waited"
     if [ -z "$held" ]; then
-        echo "The node waits for ${waited:-its pods} to end, for $left seconds at most. kubectl says: $(tail -n 1 node/drained)" >&2
+        say "The node waits for ${waited:-its pods} to end, for $left seconds at most. kubectl says: $(tail -n 1 node/drained)"
         return 0
     fi
     budgets=$(ask get pdb --all-namespaces -o jsonpath='{range .items[?(@.status.disruptionsAllowed==0)]}{.metadata.namespace}/{.metadata.name}{"\n"}{end}' | head -n 10 | xargs)
+    echo "A disruption budget holds $held. These budgets allow no disruption: $budgets" >mesos-ending.txt
     warn Node '' "$NAME" "$NAME" DrainHeld "A disruption budget holds $held on the node $NAME, for $left seconds at most. These budgets allow no disruption: $budgets"
 }
 
@@ -60,14 +66,14 @@ move_pods() {
         fi
         sleep 1
     done
-    [ -e uninstalled ] || echo "The time is up: the remaining pods end" >&2
+    [ -e uninstalled ] || say "The time is up: the remaining pods end"
 }
 
 drain() {
     set +e
-    echo "The node is to end: its pods move" >&2
+    say "The node is to end: its pods move"
     move_pods || return 0
-    [ ! -e uninstalled ] || echo "Kubernetes is being uninstalled: the pods have nowhere to go, and end" >&2
+    [ ! -e uninstalled ] || say "Kubernetes is being uninstalled: the pods have nowhere to go, and end"
     ask taint node "$NAME" mesos-task=ends:NoExecute --overwrite || return 0 # else DaemonSets start theirs again
     ask delete pods --all-namespaces --field-selector="spec.nodeName=$NAME" --wait=false
     wait_while 60 has_containers

@@ -67,6 +67,15 @@ def test_a_node_ends_when_its_range_changes(tmp_path, last, words):
     assert (tmp_path / "ending").exists() == bool(words) and words in result.stderr
 
 
+@pytest.mark.parametrize("given, whole", [
+    ("pause", "docker.io/library/pause:latest"), ("pause:3.10", "docker.io/library/pause:3.10"), ("a/pause:3", "docker.io/a/pause:3"),
+    ("docker.io/pause:3", "docker.io/library/pause:3"), ("host:5000/pause", "host:5000/pause:latest"), ("localhost/p:1", "localhost/p:1"),
+    ("r.example/p@sha256:ab", "r.example/p@sha256:ab")])
+def test_an_image_gets_its_whole_name(given, whole):
+    script = 'eval "$(sed -n "/^complete_image()/,/^}/p" "$0/catalogue/kubernetes/inside.sh")"; complete_image "$1"'
+    assert subprocess.run(["sh", "-ec", script, harness.ROOT, given], capture_output=True, text=True, check=True).stdout == whole + "\n"
+
+
 def test_only_new_options_bind_the_nodes(cluster):
     """Without them, nodes need no role, no disk and no certain port, as in the first release."""
     master = cluster.start_master()
@@ -184,6 +193,8 @@ def a_budget_holds_all_the_time(world):
     lines, began = pathlib.Path(find_claims(world)[0], "lines"), time.time()
     task = replace_node(world, world.a)
     wait_slowly(lambda: "budget holds books/diary-0" in kubernetes.ask("describe", "node", world.a), 60, "the node to say what holds it")
+    [words] = pathlib.Path(world.disk).glob(f"agent-0/slaves/*/frameworks/*/executors/{task}/runs/latest/mesos-ending.txt")
+    harness.wait_for_text(str(words), "budget holds books/diary-0", 10)
     harness.wait_for(lambda: lines.read_text().count("end") == 2, 120, "the pod to end")
     held = time.time() - began
     print("The budget held for %.1f s of %d" % (held, DRAIN_SECONDS))

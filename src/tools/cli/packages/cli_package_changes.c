@@ -278,11 +278,15 @@ int cli_package_keep_options(struct cli *cli, const struct package *package,
             continue;
         if (value->type == JSON_TREE_NULL && strcmp(one->key, "user") == 0)
             value = cli_text_tree(cli, find_default_user(cli));
-        if (!json_tree_is_equal(one, value))
-            return error_set(
-                err, CLI_ERROR_USAGE,
-                "Option '%s' cannot be changed after the installation, and is %s", one->key,
-                value->type == JSON_TREE_NULL ? "not set" : cli_package_value_text(cli, value));
+        if (json_tree_is_equal(one, value))
+            continue;
+        if (json_tree_is_true(option, "random")) // a key, which belongs into no log
+            return error_set(err, CLI_ERROR_USAGE,
+                             "Option '%s' cannot be changed after the installation", one->key);
+        return error_set(
+            err, CLI_ERROR_USAGE, "Option '%s' cannot be changed after the installation, and is %s",
+            one->key,
+            value->type == JSON_TREE_NULL ? "not set" : cli_package_value_text(cli, value));
     }
     JSON_TREE_FOREACH (before, one) {
         if (json_tree_find(given, one->key) != NULL)
