@@ -239,7 +239,7 @@ def test_which_nodes_go_and_when(world):
 
 @pytest.mark.soak
 def test_updates_leave_the_steady_node_on_its_machine(world):
-    """First another machine is free. Then a spare node has it."""
+    """First another machine is free. Then a spare node has it. At last a further one waits for a machine."""
     kubernetes = world.kubernetes
 
     def update(node_mem, starts):
@@ -261,6 +261,12 @@ def test_updates_leave_the_steady_node_on_its_machine(world):
     update(2300, 3)
     [new] = world.marathon.tasks("kubernetes/spare")
     assert new["id"] != old["id"]
+
+    world.deploy("third", "600m")
+    wait_slowly(lambda: world.spare()["instances"] == 2, 240, "a spare node to wait")
+    kubernetes.package("update", "kubernetes", "--no-wait", "--set=node_mem=2200")
+    kubernetes.package("update", "kubernetes", "--force", "--set=spare_nodes=1")  # the manual's way out
+    assert [task["id"] != new["id"] for task in world.marathon.tasks("kubernetes/spare")] == [True]
     pulls = [blob for host, blob in kubernetes.list_pulls() if host == world.a]
     assert pulls and len(pulls) == len(set(pulls))
     kubernetes.uninstall()
