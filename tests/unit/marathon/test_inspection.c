@@ -224,28 +224,32 @@ static void an_app_that_has_served_is_down_after_half_a_minute(void **state)
     finish(&w);
 }
 
-static void an_app_that_scales_to_zero_is_down_only_after_a_failure(void **state)
+static void a_slow_start_from_zero_is_no_outage(void **state)
 {
     static const char app[] =
-        "'cmd':'serve','instances':1,'portDefinitions':[{}],'healthChecks':[{'path':'/up',"
+        "'cmd':'serve','instances':0,'portDefinitions':[{}],'healthChecks':[{'path':'/up',"
         "'intervalSeconds':2,'delaySeconds':2,'gracePeriodSeconds':600}],'upgradeStrategy':{"
-        "'minimumHealthCapacity':0,'maximumOverCapacity':0},'autoscale':{'path':'/load',"
-        "'minInstances':%d,'maxInstances':3}";
-    for (int least = 0; least <= 1; least++) {
+        "'minimumHealthCapacity':0,'maximumOverCapacity':0},'env':{'NEW':'1'},"
+        "'autoscale':{'app':'gauge','intervalSeconds':1,'minInstances':0,'maxInstances':1}";
+    for (int fails = 0; fails <= 1; fails++) {
         struct world w;
         begin(&w, 1, state);
-        put_app(&w, "web", FORMAT(&w, app, least));
+        w.probe_status = 200;
+        w.probe_body = "0";
+        put_app(&w, "gauge", "'cmd':'serve','portDefinitions':[{}]");
+        put_app(&w, "web", app);
         play(&w, 10);
         is_slow = true;
-        put_app(&w, "web", "'env':{'NEW':'1'}");
+        w.probe_body = "1";
         play(&w, 60);
-        NAMES(&w, least == 0 ? "" : "app_down_not_ready /web");
-        play(&w, 60);
+        assert_int_equal(world_count(&w, "/web"), 1);
         NAMES(&w, "");
-        memset(ages, 0, sizeof(ages));
-        for (size_t i = 0, count = w.task_count; i < count; i++)
-            if (!w.tasks[i].is_over)
-                exit_task(&w, &w.tasks[i], 3);
+        if (fails) {
+            exit_task(&w, world_task(&w, "/web", 0), 3);
+        } else { // it comes to serve, and an update takes it down
+            play(&w, 60);
+            put_app(&w, "web", "'env':{'NEW':'2'}");
+        }
         play(&w, 60);
         NAMES(&w, "app_down_not_ready /web");
         finish(&w);
@@ -609,7 +613,7 @@ int main(void)
         cmocka_unit_test(a_member_gets_only_her_own),
         cmocka_unit_test(stakes_tell_what_runs_there_and_elsewhere),
         cmocka_unit_test(an_app_that_has_served_is_down_after_half_a_minute),
-        cmocka_unit_test(an_app_that_scales_to_zero_is_down_only_after_a_failure),
+        cmocka_unit_test(a_slow_start_from_zero_is_no_outage),
         cmocka_unit_test(a_slow_rolling_update_is_no_trouble),
         cmocka_unit_test(a_handler_of_errors_is_no_trouble_but_a_stranded_element_is),
         cmocka_unit_test(a_pipeline_is_no_trouble_while_its_parent_runs),

@@ -121,7 +121,7 @@ static bool refuse_namesake(struct rest_call *c, const struct change *change,
 {
     const Marathon__App *d = change->definition;
     const char *owner = app_user(other);
-    if (owner == NULL)
+    if (owner == NULL || definition_maker(other->current.definition) == NULL)
         marathon_answer_error(c->answer, 409,
                               "'%s' would have the same name in the DNS as '%s', which is another "
                               "user's. Choose another id",

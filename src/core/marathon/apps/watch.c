@@ -325,7 +325,9 @@ static bool may_be_slow(const struct app *app, const struct look *look)
     bool is_deployed = deployed(app)->change != NULL || deployed(app)->scaling != NULL;
     if (look->ready > 0)
         return true;
-    if (is_deployed && !watch_of(app)->has_served)
+    if (watch_of(app)->has_served)
+        return false;
+    if (is_deployed)
         return true;
     // Users of an app that scales to zero expect to wait for a start.
     return rules != NULL && rules->min_instances == 0 && !look->has_relaunch;

@@ -430,11 +430,12 @@ const struct cli_command cli_package_commands[] = {
      .run = cli_package_get},
     {.name = "package uninstall",
      .summary = "Stop a package and remove its apps.",
-     .help = "Each app ends before those that it depends on. The command shows which tasks still "
-             "run, and their last lines. Apps with persistent volumes are scaled to 0 and kept, so "
-             "no data is lost. "
-             "--with-data removes them too. Frameworks that the apps registered are torn down, "
-             "with their tasks. PACKAGE is the package's name or its group.",
+     .help =
+         "Each app ends before those that it depends on. The command shows which tasks still "
+         "run, and what they wait for. Apps with persistent volumes are scaled to 0 and kept, so "
+         "no data is lost. "
+         "--with-data removes them too. Frameworks that the apps registered are torn down, "
+         "with their tasks. PACKAGE is the package's name or its group.",
      .words = {ONE("PACKAGE", CLI_TEXT)},
      .flags = {AT_SERVICE,
                {0, "with-data", NULL, "Also destroy the package's volumes.", NULL, 0},
