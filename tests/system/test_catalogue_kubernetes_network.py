@@ -78,6 +78,7 @@ def the_admin_chooses_the_node_that_goes(world, host):
     assert answer.status == 200, answer.text
     wait_slowly(lambda: world.on(world.a, "ip", "route").count("10.244.") == 1, 120, "the route to one node to go")
     assert host not in world.on(world.a, "ip", "route")
+    wait_slowly(lambda: not world.marathon.get("/v2/deployments"), 120, "the node's task to end")
 
 
 @pytest.mark.parametrize("pods, answer", [("10.244.0.0/16", "yes"), ("10.77.0.0/16", "")])

@@ -416,6 +416,19 @@ def test_may_stop_counts_no_instance_on_a_silent_agent(cluster):
     assert "no tasks" in status.may_stop("n3")[1] and "apps or jobs" in str(status.last) and "deactivate" not in str(status.last)
 
 
+def test_may_stop_keeps_the_quorum_of_an_app_with_volumes(cluster, master):
+    for n in 2, 3, 4:
+        cluster.start_agent(master, ip="127.0.0.%d" % n, hostname="n%d" % n)
+    service = Marathon(cluster, master, mesos_role="apps", mesos_authentication_principal="apps").start()
+    status = Status(cluster, master)
+    volume = {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}]}
+    service.change("POST", "/v2/apps", {"id": "/db", "cmd": "sleep 600", "cpus": 0.1, "mem": 16, "instances": 3, "container": volume,
+                                        "constraints": [["hostname", "UNIQUE"]]}, 201)
+    wait_for(lambda: status.may_stop("n2")[0] == DONE, what="one machine to be spare")
+    answer, findings = status.may_stop("n2", "n3")
+    assert answer == FAILED and "no volume" in findings
+
+
 def test_may_stop_heeds_critical_troubles_of_what_stays(cluster, master):
     cluster.start_agent(master, ip="127.0.0.2", hostname="n2")
     service = cluster.scheduler(master, **{**SERVICE, "name": "lab"})

@@ -316,6 +316,29 @@ static void test_the_wait_changes_without_a_restart(void **state)
     finish(&w);
 }
 
+// The service has not heard yet that the other instance's machine is dead.
+static void test_no_update_relies_on_an_instance_of_a_disconnected_agent(void **state)
+{
+    static const char *const kinds[] = {
+        STICKY UNIQUE,
+        UNIQUE ",'upgradeStrategy':{'minimumHealthCapacity':0.5,'maximumOverCapacity':0}"};
+    for (size_t at = 0; at < 2 * ARRAY_COUNT(kinds); at++) {
+        struct world w;
+        open_web(&w, 2, kinds[at / 2], state);
+        struct world_task *living = world_task(&w, "/web", at % 2);
+        unsigned dead = world_task(&w, "/web", 1 - at % 2)->agent;
+        w.agents[dead].is_inactive = true;
+        pass(&w, 5);
+        change(&w, NEW);
+        pass(&w, 20);
+        assert_false(living->is_killed);
+        w.agents[dead].is_inactive = false;
+        pass(&w, 20);
+        assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
+        finish(&w);
+    }
+}
+
 static void test_an_update_goes_on_when_the_only_agent_returns(void **state)
 {
     struct world w;
@@ -409,6 +432,7 @@ int main(void)
         TWICE(test_no_task_ends_for_room_that_a_run_holds),
         cmocka_unit_test(test_no_task_ends_for_resources_that_no_agent_has_reserved),
         cmocka_unit_test(test_the_wait_changes_without_a_restart),
+        TWICE(test_no_update_relies_on_an_instance_of_a_disconnected_agent),
         TWICE(test_an_update_goes_on_when_the_only_agent_returns),
         TWICE(test_a_drain_moves_it),
         TWICE(test_scaling_down_leaves_no_wish),

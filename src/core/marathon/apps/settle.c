@@ -284,6 +284,23 @@ size_t app_count_unconfirmed(struct app *app)
     return cut_off;
 }
 
+// Returns how many old instances only seem ready, since the service hears of a disconnected agent
+// late. They do not end first for that: after a failover of the master, all agents are so.
+static size_t count_old_and_cut_off(struct app *app)
+{
+    struct marathon *m = app->marathon;
+    size_t count = 0;
+    if (trial_ms(m, &app->current) == 0 || app->current.spec.minimum_health == 0)
+        return 0;
+    if (!presence_is_fresh(app))
+        return app->instance_count;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i)
+        count += is_old(i) && instance_is_ready(i) && !presence_is_connected(m, i->agent_id);
+    if (count > 0)
+        app_wake(app, m->now.mono + PRESENCE_FRESH_NS);
+    return count;
+}
+
 // Where the next successors of an update start.
 enum succession {
     SUCCESSION_ANYWHERE,
@@ -410,7 +427,8 @@ static void replace(struct marathon *m, struct app *app)
     }
     size_t unwanted = mix.all.abandoned + above(mix.old, rest);
     if (mix.all.ready > low && mix.all.old_ready > 0 && unwanted > 0) {
-        size_t spare = least(above(mix.all.ready - low, app_count_unconfirmed(app)), unwanted);
+        size_t doubted = app_count_unconfirmed(app) + count_old_and_cut_off(app);
+        size_t spare = least(above(mix.all.ready - low, doubted), unwanted);
         stop_old(m, app, least(spare, mix.all.old_ready), succession);
         mix = mix_of(app, target, rest);
     }

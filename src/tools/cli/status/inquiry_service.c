@@ -55,9 +55,9 @@ static void check_app(struct inquiry *q, const struct app_stake *stake, bool can
     else if (left <= 0)
         inquiry_find(q, WEIGHT_NO, "only_instance", drain,
                      "%s has no ready instance elsewhere. A drain moves it first%s.", id, but);
-    else if (has_volumes)
+    else if (has_volumes) // its instances may be the members of a quorum
         inquiry_find(
-            q, WEIGHT_NOTE, "volume", NULL,
+            q, is_low ? WEIGHT_NO : WEIGHT_NOTE, "volume", NULL,
             "%s keeps %lld of %lld instances%s. The rest wait for the machine, since their "
             "volumes are there.",
             id, left, left + here, low);
