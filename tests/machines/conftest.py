@@ -18,6 +18,16 @@ NOISE = re.compile(r" (sshd|sshd-session|sudo|systemd-logind|systemd-journald|db
 
 def pytest_configure(config):
     config.pluginmanager.import_plugin("verdicts")
+    config.addinivalue_line("markers", "soak: takes minutes; runs with MESETA_SOAK=1 only")
+
+
+def pytest_collection_modifyitems(config, items):
+    """Keeps the soak tests (MESETA_SOAK=1) or the others."""
+    def is_chosen(item):
+        return bool(item.get_closest_marker("soak")) == bool(os.environ.get("MESETA_SOAK"))
+
+    config.hook.pytest_deselected(items=[item for item in items if not is_chosen(item)])
+    items[:] = filter(is_chosen, items)
 
 
 @pytest.fixture

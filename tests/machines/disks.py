@@ -223,9 +223,9 @@ def make_released_package():
 
 
 @functools.cache
-def make_shelf(release):
-    """A repository with what shelf.txt lists, and with what Meseta's package needs."""
-    with open(os.path.join(HERE, "shelf.txt"), encoding="utf-8") as file:
+def make_shelf(release, listing="shelf.txt"):
+    """A repository with what that file lists, and with what Meseta's package needs."""
+    with open(os.path.join(HERE, listing), encoding="utf-8") as file:
         names = [line.strip() for line in file if line.strip() and not line.startswith("#")]
     wheels = [name.removeprefix("pip:") for name in names if name.startswith("pip:")]
     needs = run("dpkg-deb", "--field", find_package(make_packages(release)), "Depends").strip()
@@ -244,8 +244,9 @@ def make_shelf(release):
         run("sh", "-ec", """cd "$PART"; for file in *%*; do [ ! -e "$file" ] || mv "$file" "$(echo "$file" | tr % _)"; done
             apt-ftparchive packages . >Packages; apt-ftparchive release . >../"${PART##*/}.Release"; mv ../"${PART##*/}.Release" Release""",
             PART=part)
-        run(os.path.join(ROOT, ".venv/bin/pip"), "wheel", "--quiet", "--disable-pip-version-check", "--no-deps", "--wheel-dir",
-            os.path.join(part, "wheels"), *wheels)
+        if wheels:
+            run(os.path.join(ROOT, ".venv/bin/pip"), "wheel", "--quiet", "--disable-pip-version-check", "--no-deps", "--wheel-dir",
+                os.path.join(part, "wheels"), *wheels)
     return keep(os.path.join(SHARED, "shelf-%s-%s" % (release, digest(needs, wheels, os.path.basename(make_disk(release))))), make)
 
 

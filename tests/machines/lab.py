@@ -4,6 +4,7 @@
 import contextlib
 import fcntl
 import os
+import pathlib
 import shlex
 import shutil
 import signal
@@ -22,6 +23,7 @@ import netns
 PATIENCE = 600
 CGROUPS = "/sys/fs/cgroup"
 VERSION_1_TREES = ["cpu", "cpuacct", "memory", "freezer", "pids", "devices", "blkio", "systemd", "unified"]
+KUBELET_TREES = [*VERSION_1_TREES, "cpuset"]
 EXT4_IOC_SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
 HOSTS = "127.0.0.1\tlocalhost\n127.0.1.1\t%s\n::1\tlocalhost ip6-localhost ip6-loopback\n"  # as Debian's installer writes it
 
@@ -35,28 +37,36 @@ def wait_for(condition, what, timeout=120):
     return value
 
 
-def has_version_1():
-    return all(os.path.isdir(path) and not os.path.islink(path) for path in (os.path.join(CGROUPS, tree) for tree in VERSION_1_TREES))
+def has_version_1(trees):
+    return all(os.path.isdir(path) and not os.path.islink(path) for path in (os.path.join(CGROUPS, tree) for tree in trees))
 
 
-def find_cgroup_parents(version):
-    """The folders below which a machine gets its cgroups. In version 1 it stays within our own limits."""
+def find_cgroup_parents(trees):
+    """The folders below which a machine gets its cgroups. In these trees of version 1 it stays within our own limits."""
     unified = [point for point, kind in leftovers.read_mounts() if kind == "cgroup2"][:1]
-    if version == 2:
+    if not trees:
         return unified
     with open("/proc/self/cgroup", encoding="utf-8") as file:
         ours = {name.removeprefix("name="): path for _, name, path in (line.strip().split(":", 2) for line in file)}
-    return unified + [os.path.join(CGROUPS, tree) + ours[tree] for tree in VERSION_1_TREES if tree != "unified"]
+    return unified + [os.path.join(CGROUPS, tree) + ours[tree] for tree in trees if tree != "unified"]
+
+
+def make_cgroup(path):
+    """A new group of the tree `cpuset` takes no process until it has processors and memory. It gets its parent's."""
+    os.mkdir(path)
+    if path.startswith(CGROUPS + "/cpuset/"):
+        for name in "cpuset.cpus", "cpuset.mems":
+            pathlib.Path(path, name).write_bytes(pathlib.Path(path).with_name(name).read_bytes())
 
 
 class Machine:
-    def __init__(self, lab, name, release, cgroups, disk):
-        self.lab, self.name, self.release, self.cgroups = lab, name, release, cgroups
-        self.shelf, self.packages = disks.make_shelf(release), disks.make_packages(release)
+    def __init__(self, lab, name, release, trees, disk, shelf, for_kubelet):
+        self.lab, self.name, self.release, self.trees, self.for_kubelet = lab, name, release, trees, for_kubelet
+        self.shelf, self.packages = shelf, disks.make_packages(release)
         self.link = lab.network.add()
         self.address = self.link.ip
         self.place = os.path.join(lab.place, name)
-        self.groups = [os.path.join(parent, "%s-%s" % (os.path.basename(lab.place), name)) for parent in find_cgroup_parents(cgroups)]
+        self.groups = [os.path.join(parent, "%s-%s" % (os.path.basename(lab.place), name)) for parent in find_cgroup_parents(trees)]
         self.process = self.pid = None
         self.is_up = False
         self.disk = os.memfd_create(name)  # it goes with the test, however that ends
@@ -78,9 +88,10 @@ class Machine:
         """Switches it on. The first command waits until it has booted."""
         self.link.run("link set eth0 up", "route replace default via %s1" % netns.SUBNET)
         for group in self.groups:
-            os.mkdir(group)
+            make_cgroup(group)
         variables = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DISK": self.disk_path, "PLACE": self.place, "MACHINE": self.name,
-                     "SHELF": self.shelf, "PACKAGES": self.packages, "TREES": " ".join(VERSION_1_TREES) if self.cgroups == 1 else ""}
+                     "SHELF": self.shelf, "PACKAGES": self.packages, "TREES": " ".join(self.trees),
+                     "FOR_KUBELET": "yes" if self.for_kubelet else ""}
         enter = "".join("echo $$ >%s/cgroup.procs; " % shlex.quote(group) for group in self.groups) + 'umask 022; exec "$@"'
         self.process = subprocess.Popen(
             ["sh", "-ec", enter, "sh", "setpriv", "--pdeathsig", "KILL", *self.link.prefix, "unshare", "--mount", "--pid", "--uts", "--ipc",
@@ -235,16 +246,19 @@ class Lab:
         with self.network.inside(netns.Machine(0, self.network.home)):
             yield
 
-    def boot(self, name, release=None, cgroups=2, has_clone=False):
-        """A new machine, by default of this host's Debian. With `has_clone`, ann has built this checkout there, in disks.CLONE."""
+    def boot(self, name, release=None, cgroups=2, has_clone=False, for_kubelet=False):
+        """A new machine, by default of this host's Debian. With `has_clone`, ann has built this checkout there, in disks.CLONE.
+        With `for_kubelet`, it can run a node of Kubernetes."""
+        assert cgroups == 1 or not for_kubelet, "for_kubelet needs cgroups=1"
         release = release or disks.read_own_release()
-        if cgroups == 1 and not has_version_1():
+        trees = KUBELET_TREES if for_kubelet else VERSION_1_TREES if cgroups == 1 else []
+        if not has_version_1(trees):
             pytest.skip("this kernel's controllers are not in version 1 of cgroups")
         with self.outside():
-            disks.make_shelf(release)
+            shelf = disks.make_shelf(release, "shelf-kubelet.txt") if for_kubelet else disks.make_shelf(release)
             disk = disks.make_builder(release) if has_clone else disks.make_disk(release)
         self.network = self.network or self.stack.enter_context(netns.Network())
-        machine = Machine(self, name, release, cgroups, disk)
+        machine = Machine(self, name, release, trees, disk, shelf, for_kubelet)
         self.machines.append(machine)
         self.stack.callback(self.remove, machine)
         for each in self.machines:
