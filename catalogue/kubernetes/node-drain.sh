@@ -1,6 +1,7 @@
 # shellcheck shell=sh
 # The end of a node. Its pods move, and disruption budgets hold for all of drain_seconds. The task's grace period is three minutes
 # longer, for the pods that are left. node.sh makes the file `uninstalled`, and `yields` with the time by which another role is due.
+# It makes `shutdown` with the time until which budgets can hold on a machine that shuts down.
 
 # A command that waits for this task shows these words.
 say() {
@@ -12,6 +13,13 @@ seconds_left() {
     due=$1
     [ ! -e yields ] || due=$(($(cat yields) + $2))
     echo $(((due < $1 ? due : $1) - $(clock)))
+}
+
+# before_shutdown TIME: that time, or an earlier one.
+before_shutdown() {
+    due=$1
+    [ ! -e shutdown ] || due=$(cat shutdown)
+    echo $((due < $1 ? due : $1))
 }
 
 # wait_while SECONDS COMMAND
@@ -51,7 +59,7 @@ tell_what_holds() {
 # Fails if Kubernetes does not know this node, or cannot be asked. A budget that holds a pod outlasts an outage too.
 move_pods() {
     limit=$(($(clock) + DRAIN_SECONDS + 1)) heard=$(clock) held= # the clock rounds down
-    while left=$(seconds_left $limit 0) && [ "$left" -gt 0 ] && [ ! -e uninstalled ]; do
+    while left=$(seconds_left "$(before_shutdown $limit)" 0) && [ "$left" -gt 0 ] && [ ! -e uninstalled ]; do
         if ask get nodes -o go-template='{{range .items}}{{.metadata.name}} {{if not (or .spec.taints .spec.unschedulable)}}open{{end}}{{"\n"}}{{end}}' >node/open; then
             heard=$(clock)
             cut -d ' ' -f 1 node/open | grep -qFx "$NAME" || return 1

@@ -85,6 +85,17 @@ learn_why() {
     fi
 }
 
+# At a shutdown, systemd waits only so long for the agent's tasks. The pods must have moved two minutes earlier, so that the rest can end.
+learn_of_shutdown() {
+    [ "$(systemctl is-system-running 2>/dev/null)" = stopping ] || return 0
+    allowed=$(LC_ALL=C systemd-analyze timespan "$(systemctl show --property=TimeoutStopUSec --value mesos-slave.service)" |
+        awk '$1 == "us:" && $2 < 1e15 { print int($2 / 1e6) }')
+    [ -n "$allowed" ] || return 0 # there is no limit
+    echo $(($(clock) + allowed - 120)) >shutdown.new
+    echo "The machine shuts down, and systemd allows $allowed seconds for that" >&2
+    mv shutdown.new shutdown
+}
+
 # Images can be pulled again. The folders of claims stay.
 remove_images() {
     rm -rf --one-file-system "$FOLDER/images"
@@ -119,6 +130,7 @@ while is_alive $inside; do
     round=$((round + 1))
     [ $((round % 10)) -ne 0 ] || renew_rules "$ip" "$address"
     [ ! -e $locks/ending ] || touch $locks/ending
+    [ ! -e ending ] || [ -e shutdown ] || learn_of_shutdown
     [ ! -e ending ] || [ -e uninstalled ] || learn_why
     [ -e uninstalled ] || follow_apiserver
     pause 1
