@@ -68,14 +68,22 @@ end_if_never_ready() {
     [ "$unready" -lt 30 ] || give_up "The node $NAME was not ready for five minutes: $why"
 }
 
+# find_revision [&QUERY]: of the nodes' leases, which change all the time.
+find_revision() {
+    api "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases?fieldSelector=metadata.name=$NAME${1:-}" 2>/dev/null |
+        grep -o '"resourceVersion": *"[0-9]*"' | head -n 1 | tr -cd 0-9
+}
+
 # After a restore of etcd, whoever watches waits for revisions that are yet to come. So the node's clients start anew.
+# A former apiserver may still serve its cache to them, which is then ahead of etcd. So they start once more when that has gone.
 notice_restore() {
-    revision=$(api '/api/v1/namespaces?limit=1' 2>/dev/null | grep -o '"resourceVersion": *"[0-9]*"' | head -n 1 | tr -cd 0-9)
+    cached=$(find_revision '&resourceVersion=0')
+    revision=$(find_revision '&limit=1')
     [ -n "$revision" ] || return 0
     if [ "$revision" -lt "${last_revision:-0}" ]; then
         echo "etcd has gone back to an earlier state" >&2
         : >moved
         note_stale_dns
     fi
-    last_revision=$revision
+    last_revision=$((${cached:-0} > revision ? cached : revision))
 }

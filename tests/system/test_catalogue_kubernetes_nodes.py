@@ -67,6 +67,18 @@ def test_a_node_ends_when_its_range_changes(tmp_path, last, words):
     assert (tmp_path / "ending").exists() == bool(words) and words in result.stderr
 
 
+@pytest.mark.parametrize("rounds, restarts", [
+    ("90/100 105/110 95/120", ""), ("90/100 45/50 55/60", "2"), ("90/100 99/50 / 55/60 65/70", "24")])
+def test_clients_start_anew_after_a_restore(tmp_path, rounds, restarts):
+    """Each round has the revisions of an apiserver's cache and of etcd. In the last case, a former apiserver still serves for a moment."""
+    script = """NAME=one; . "$0/node-watch.sh"; note_stale_dns() { :; }
+        api() { case $1 in *resourceVersion=0*) r=${both%/*} ;; *) r=${both#*/} ;; esac; echo "{\\"resourceVersion\\":\\"$r\\"}"; }
+        n=0; for both in $1; do n=$((n + 1)); notice_restore; [ ! -e moved ] || printf $n; rm -f moved; done"""
+    result = subprocess.run(["sh", "-uc", script, os.path.join(harness.ROOT, "catalogue/kubernetes"), rounds], cwd=tmp_path,
+                            capture_output=True, text=True, check=True)
+    assert result.stdout == restarts
+
+
 @pytest.mark.parametrize("given, whole", [
     ("pause", "docker.io/library/pause:latest"), ("pause:3.10", "docker.io/library/pause:3.10"), ("a/pause:3", "docker.io/a/pause:3"),
     ("docker.io/pause:3", "docker.io/library/pause:3"), ("host:5000/pause", "host:5000/pause:latest"), ("localhost/p:1", "localhost/p:1"),
