@@ -11,7 +11,7 @@ import pytest
 import kubernetes_service
 from kubernetes_service import PROGRAMS, ask_web, wait_slowly
 
-pytestmark = [pytest.mark.soak, *[mark for mark in kubernetes_service.MARKS if mark.name == "skipif"]]
+pytestmark = [pytest.mark.soak, *kubernetes_service.MARKS]
 
 BINARIES = "/opt/kubernetes"
 OF_NODES = ["kubelet", "kube-proxy", "kubectl"]
