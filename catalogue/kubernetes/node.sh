@@ -88,6 +88,7 @@ learn_why() {
 # At a shutdown, systemd waits only so long for the agent's tasks. The pods must have moved two minutes earlier, so that the rest can end.
 learn_of_shutdown() {
     [ "$(systemctl is-system-running 2>/dev/null)" = stopping ] || return 0
+    [ "$(systemctl show --property=LoadState --value mesos-slave.service)" = loaded ] || return 0 # another unit's limit is not known
     allowed=$(LC_ALL=C systemd-analyze timespan "$(systemctl show --property=TimeoutStopUSec --value mesos-slave.service)" |
         awk '$1 == "us:" && $2 < 1e15 { print int($2 / 1e6) }')
     [ -n "$allowed" ] || return 0 # there is no limit

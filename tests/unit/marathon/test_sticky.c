@@ -339,6 +339,24 @@ static void test_no_update_relies_on_an_instance_of_a_disconnected_agent(void **
     }
 }
 
+// Such an agent never becomes unreachable, so the update would wait for ever.
+static void test_an_update_passes_an_agent_that_only_takes_no_tasks(void **state)
+{
+    static const char *const kinds[] = {
+        "", ",'upgradeStrategy':{'minimumHealthCapacity':0.5,'maximumOverCapacity':0}"};
+    for (unsigned at = 0; at < ARRAY_COUNT(kinds); at++) {
+        struct world w;
+        open_web(&w, 1 + at, kinds[at], state);
+        struct world_agent *full = &w.agents[world_task(&w, "/web", 0)->agent];
+        full->is_inactive = full->is_deactivated = true;
+        pass(&w, 5);
+        change(&w, NEW);
+        pass(&w, 30);
+        assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
+        finish(&w);
+    }
+}
+
 static void test_an_update_goes_on_when_the_only_agent_returns(void **state)
 {
     struct world w;
@@ -433,6 +451,7 @@ int main(void)
         cmocka_unit_test(test_no_task_ends_for_resources_that_no_agent_has_reserved),
         cmocka_unit_test(test_the_wait_changes_without_a_restart),
         TWICE(test_no_update_relies_on_an_instance_of_a_disconnected_agent),
+        TWICE(test_an_update_passes_an_agent_that_only_takes_no_tasks),
         TWICE(test_an_update_goes_on_when_the_only_agent_returns),
         TWICE(test_a_drain_moves_it),
         TWICE(test_scaling_down_leaves_no_wish),

@@ -17,6 +17,7 @@
 #include "marathon/instances/health.h"
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/member.h"
+#include "marathon/instances/nodes.h"
 #include "marathon/instances/presence.h"
 #include "marathon/instances/reservation.h"
 #include "marathon/instances/sticky.h"
@@ -284,18 +285,29 @@ size_t app_count_unconfirmed(struct app *app)
     return cut_off;
 }
 
+// An agent with a full disk is not present either, but its tasks serve.
+static bool is_cut_off(const struct instance *i)
+{
+    if (presence_is_connected(i->marathon, i->agent_id))
+        return false;
+    if (!vacancy_is_known(i->app)) // it renews the list of nodes
+        return true;
+    const struct node *node = nodes_find(i->marathon, i->agent_id);
+    return node == NULL || node->state != NODE_DEACTIVATED;
+}
+
 // Returns how many old instances only seem ready, since the service hears of a disconnected agent
 // late. They do not end first for that: after a failover of the master, all agents are so.
 static size_t count_old_and_cut_off(struct app *app)
 {
     struct marathon *m = app->marathon;
     size_t count = 0;
-    if (trial_ms(m, &app->current) == 0 || app->current.spec.minimum_health == 0)
+    if (trial_ms(m, &app->current) == 0)
         return 0;
     if (!presence_is_fresh(app))
         return app->instance_count;
     LIST_FOREACH (&app->instances, struct instance, in_app, i)
-        count += is_old(i) && instance_is_ready(i) && !presence_is_connected(m, i->agent_id);
+        count += is_old(i) && instance_is_ready(i) && is_cut_off(i);
     if (count > 0)
         app_wake(app, m->now.mono + PRESENCE_FRESH_NS);
     return count;
@@ -427,7 +439,9 @@ static void replace(struct marathon *m, struct app *app)
     }
     size_t unwanted = mix.all.abandoned + above(mix.old, rest);
     if (mix.all.ready > low && mix.all.old_ready > 0 && unwanted > 0) {
-        size_t doubted = app_count_unconfirmed(app) + count_old_and_cut_off(app);
+        size_t doubted = app_count_unconfirmed(app);
+        if (mix.all.fresh_ready < low + doubted) // the new ones alone are too few
+            doubted += count_old_and_cut_off(app);
         size_t spare = least(above(mix.all.ready - low, doubted), unwanted);
         stop_old(m, app, least(spare, mix.all.old_ready), succession);
         mix = mix_of(app, target, rest);
