@@ -125,9 +125,10 @@ def a_chart_runs(world):
     wait_slowly(lambda: kubernetes.dns_nodes() == [world.a, world.b], 120, "DNS on both nodes")
 
 
-def data_and_images_have_stayed(world):
+def data_and_images_have_stayed(world, third):
+    """The node that failed on the third machine had pulled its pause image by then."""
     world.kubernetes.read_diary("deployment/web", 3)
-    pulls = world.kubernetes.list_pulls()
+    pulls = [(host, blob) for host, blob in world.kubernetes.list_pulls() if host != third]
     assert {host for host, _ in pulls} == {world.a, world.b} and len(pulls) == len(set(pulls))
 
 
@@ -241,7 +242,7 @@ def test_a_cluster_from_its_start_to_its_end(world):
     pods_outlive_the_programs(world)
     they_say_why(world, third)
     lost_nodes_are_replaced(world)
-    data_and_images_have_stayed(world)
+    data_and_images_have_stayed(world, third)
     world.kubernetes.mesos(["agent", "deactivate", world.agents[third].state()["id"]])
     an_update_starts_no_node_beside_another(world)
     no_pod_was_evicted(world)
