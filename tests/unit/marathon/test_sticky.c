@@ -322,17 +322,20 @@ static void test_no_update_relies_on_an_instance_of_a_disconnected_agent(void **
     static const char *const kinds[] = {
         STICKY UNIQUE,
         UNIQUE ",'upgradeStrategy':{'minimumHealthCapacity':0.5,'maximumOverCapacity':0}"};
-    for (size_t at = 0; at < 2 * ARRAY_COUNT(kinds); at++) {
+    for (size_t at = 0; at < 6 * ARRAY_COUNT(kinds); at++) {
         struct world w;
-        open_web(&w, 2, kinds[at / 2], state);
+        open_web(&w, 2, kinds[at / 6], state);
         struct world_task *living = world_task(&w, "/web", at % 2);
         unsigned dead = world_task(&w, "/web", 1 - at % 2)->agent;
-        w.agents[dead].is_inactive = true;
+        w.agents[dead].is_inactive = w.agents[dead].is_disconnected = true;
+        w.agents[dead].is_full = at % 6 / 2 == 1; // the master keeps the agent's last word
+        w.agents[dead].is_deactivated = at % 6 / 2 == 2;
         pass(&w, 5);
         change(&w, NEW);
         pass(&w, 20);
         assert_false(living->is_killed);
-        w.agents[dead].is_inactive = false;
+        w.agents[dead].is_inactive = w.agents[dead].is_disconnected = false;
+        w.agents[dead].is_full = w.agents[dead].is_deactivated = false;
         pass(&w, 20);
         assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
         finish(&w);
@@ -344,17 +347,36 @@ static void test_an_update_passes_an_agent_that_only_takes_no_tasks(void **state
 {
     static const char *const kinds[] = {
         "", ",'upgradeStrategy':{'minimumHealthCapacity':0.5,'maximumOverCapacity':0}"};
-    for (unsigned at = 0; at < ARRAY_COUNT(kinds); at++) {
+    for (unsigned at = 0; at < 2 * ARRAY_COUNT(kinds); at++) {
         struct world w;
-        open_web(&w, 1 + at, kinds[at], state);
-        struct world_agent *full = &w.agents[world_task(&w, "/web", 0)->agent];
-        full->is_inactive = full->is_deactivated = true;
+        open_web(&w, 1 + at / 2, kinds[at / 2], state);
+        struct world_agent *agent = &w.agents[world_task(&w, "/web", 0)->agent];
+        agent->is_inactive = true;
+        agent->is_full = at % 2 == 0;
+        agent->is_deactivated = !agent->is_full;
         pass(&w, 5);
         change(&w, NEW);
         pass(&w, 30);
         assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
         finish(&w);
     }
+}
+
+static void test_no_old_instance_ends_for_one_on_a_dead_deactivated_agent(void **state)
+{
+    struct world w;
+    open_web(&w, 1, UNIQUE ",'upgradeStrategy':{'minReadySeconds':10}", state);
+    struct world_task *old = world_task(&w, "/web", 0);
+    change(&w, NEW);
+    pass(&w, 3);
+    struct world_agent *dead = &w.agents[world_task(&w, "/web", 1)->agent];
+    dead->is_deactivated = dead->is_inactive = dead->is_disconnected = true;
+    pass(&w, 30);
+    assert_false(old->is_killed);
+    dead->is_inactive = dead->is_disconnected = false;
+    pass(&w, 30);
+    assert_true(old->is_killed);
+    finish(&w);
 }
 
 static void test_an_update_goes_on_when_the_only_agent_returns(void **state)
@@ -452,6 +474,7 @@ int main(void)
         cmocka_unit_test(test_the_wait_changes_without_a_restart),
         TWICE(test_no_update_relies_on_an_instance_of_a_disconnected_agent),
         TWICE(test_an_update_passes_an_agent_that_only_takes_no_tasks),
+        TWICE(test_no_old_instance_ends_for_one_on_a_dead_deactivated_agent),
         TWICE(test_an_update_goes_on_when_the_only_agent_returns),
         TWICE(test_a_drain_moves_it),
         TWICE(test_scaling_down_leaves_no_wish),

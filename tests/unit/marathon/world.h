@@ -55,6 +55,7 @@ struct world_agent {
     bool is_away;
     bool is_forgotten; // the master does not know its tasks
     bool is_inactive;  // disconnected or deactivated: it has no offers, and its tasks seem to run
+    bool is_full, is_disconnected; // why it is inactive, by the master's list
     bool has_gpus;
     bool is_deactivated;                 // the master's list says so; it has no offers
     const char *attributes;              // like "gpu_type:a100;rack:2"; NULL: none

@@ -475,9 +475,15 @@ void master_tell_agents(struct world *w)
 {
     struct room *room = room_new();
     room->agents = arena_calloc(room->arena, w->agent_count + 1, sizeof(*room->agents));
-    for (size_t i = 0; i < w->agent_count; i++)
-        if (!w->agents[i].is_away && !w->agents[i].is_inactive)
+    room->closed = arena_calloc(room->arena, w->agent_count + 1, sizeof(*room->closed));
+    for (size_t i = 0; i < w->agent_count; i++) {
+        if (w->agents[i].is_away)
+            continue;
+        if (w->agents[i].is_deactivated)
+            room->closed[room->closed_count++] = w->agents[i].name;
+        else if (!w->agents[i].is_inactive)
             room->agents[room->agent_count++].id = w->agents[i].name;
+    }
     w->owes_agents = false;
     marathon_take_agents(w->core, room, w->now);
     room_free(room);

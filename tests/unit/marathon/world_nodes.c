@@ -117,6 +117,10 @@ static void put_agents(struct world *world, const char *key, bool are_away, stru
         if (!are_away) {
             JSON_KEY_BOOL(w, "active", !agent->is_inactive && !agent->is_deactivated);
             JSON_KEY_BOOL(w, "deactivated", agent->is_deactivated);
+            if (agent->is_full)
+                JSON_KEY_STRING(w, "obstacle", "Its disk is full");
+            if (agent->is_disconnected)
+                JSON_KEY_BOOL(w, "disconnected", true);
             put_attributes(world, agent, w, arena);
             put_resources(world, i, w, arena);
             put_window(agent, w);

@@ -264,6 +264,19 @@ static bool is_old_and_present(const struct instance *i)
     return is_old(i) && presence_has(i->marathon, i->agent_id);
 }
 
+// Only the list of nodes tells whether a deactivated agent is connected.
+static bool is_connected(const struct instance *i)
+{
+    if (presence_has(i->marathon, i->agent_id))
+        return true;
+    if (!presence_is_connected(i->marathon, i->agent_id))
+        return false;
+    if (!vacancy_is_known(i->app)) // it renews that list
+        return false;
+    const struct node *node = nodes_find(i->marathon, i->agent_id);
+    return !nodes_are_known(i->marathon) || node == NULL || !node->is_disconnected;
+}
+
 size_t app_count_unconfirmed(struct app *app)
 {
     struct marathon *m = app->marathon;
@@ -276,7 +289,7 @@ size_t app_count_unconfirmed(struct app *app)
         if (instance_trial_left_ms(i, &app->current) > 0)
             continue;
         passed++;
-        cut_off += !presence_is_connected(m, i->agent_id);
+        cut_off += !is_connected(i);
     }
     if (passed > 0 && !presence_is_fresh(app))
         return passed;
@@ -285,15 +298,15 @@ size_t app_count_unconfirmed(struct app *app)
     return cut_off;
 }
 
-// An agent with a full disk is not present either, but its tasks serve.
+// An agent with a full disk does not count as connected either, but its tasks serve.
 static bool is_cut_off(const struct instance *i)
 {
-    if (presence_is_connected(i->marathon, i->agent_id))
+    if (is_connected(i))
         return false;
-    if (!vacancy_is_known(i->app)) // it renews the list of nodes
+    if (!vacancy_is_known(i->app))
         return true;
     const struct node *node = nodes_find(i->marathon, i->agent_id);
-    return node == NULL || node->state != NODE_DEACTIVATED;
+    return node == NULL || node->is_disconnected || node->state != NODE_DEACTIVATED;
 }
 
 // Returns how many old instances only seem ready, since the service hears of a disconnected agent

@@ -154,6 +154,7 @@ static void read_window(const struct json_tree *json, struct node *node)
 static void read_state(struct arena *arena, const struct json_tree *json, struct node *node)
 {
     node->is_closed = json_tree_has(json, "drain_info") || json_tree_is_true(json, "deactivated");
+    node->is_disconnected = json_tree_is_true(json, "disconnected");
     if (json_tree_has(json, "drain_info")) {
         const char *state = json_tree_text(json_tree_get(json, "drain_info"), "state");
         node->state = strcmp(state, "DRAINED") == 0 ? NODE_DRAINED : NODE_DRAINING;

@@ -37,6 +37,7 @@ struct node {
     const char *reason;        // for that state; NULL while it is active
     int64_t since;             // ms: in that state; 0: not known
     bool is_closed;            // an operator has drained or deactivated it
+    bool is_disconnected;      // whatever its state; Apache Mesos does not tell
     bool is_lost;              // the master has given it up, so it may never come back
     bool is_busy;              // by the master: something runs there, even if no amount shows it
     bool is_unchecked;         // an offer has shown it since the master's last answer
