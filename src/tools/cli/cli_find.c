@@ -11,6 +11,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/access/cli_access.h"
 #include "cli/cli.h"
 #include "wire/json_tree.h"
 
@@ -166,25 +167,46 @@ size_t cli_unreachable_agents(struct cli *cli, struct cli_unreachable **ret_agen
 }
 
 // For a word that names no listed agent. Returns CLI_ERROR_NOT_FOUND, whatever it finds.
-static int refuse_unlisted(struct cli *cli, const struct cli_match *listed, struct error *err)
+static int refuse_unlisted(struct cli *cli, const char *wanted, const char *host, struct error *err)
 {
     struct cli_unreachable *agents;
     size_t count = cli_unreachable_agents(cli, &agents);
-    struct cli_match match = {.wanted = listed->wanted, .what = "unreachable agent"};
+    struct cli_match match = {.wanted = wanted, .what = "unreachable agent"};
     for (size_t i = 0; i < count; i++) {
         int rank = cli_match_rank(match.wanted, agents[i].id, NULL);
-        if (agents[i].host[0] != '\0' && text_is_equal_nocase(match.wanted, agents[i].host))
+        if (agents[i].host[0] != '\0' && text_is_equal_nocase(host, agents[i].host))
             rank = RANK_NAME;
         cli_match_offer(&match, cli->arena, rank, agents[i].title, NULL);
     }
     if (match.count == 0)
-        return cli_match_end(listed, err);
+        return error_set(err, CLI_ERROR_NOT_FOUND,
+                         "There is no agent '%s'. `mesos agent list` has their ids and hosts",
+                         wanted);
     struct error several;
     if (cli_match_end(&match, &several) != 0)
         return error_set(err, CLI_ERROR_NOT_FOUND, "%s", several.text);
     bool needs_id = changes_something(cli) && text_starts_with(cli->command->name, "agent ");
     return error_set(err, CLI_ERROR_NOT_FOUND, "Agent %s is unreachable%s", match.ids[0],
                      needs_id ? ". If you mean it, give its full id" : "");
+}
+
+static bool is_on_host(const Mesos__V1__Master__Response__GetAgents__Agent *agent, const char *host)
+{
+    const char *at = agent->pid != NULL ? strchr(agent->pid, '@') : NULL;
+    struct address address;
+    if (text_is_equal_nocase(host, agent->agent_info->hostname))
+        return true;
+    return at != NULL && address_parse(at + 1, 1, &address, NULL) == 0 &&
+           text_is_equal_nocase(host, address.host);
+}
+
+static void offer_agent(struct cli *cli, struct cli_match *match, int rank,
+                        Mesos__V1__Master__Response__GetAgents__Agent *agent)
+{
+    const Mesos__V1__AgentInfo *info = agent->agent_info;
+    const char *id = info->id != NULL ? info->id->value : "";
+    cli_match_offer(match, cli->arena, rank,
+                    arena_printf(cli->arena, "%s (%s)", id, info->hostname), agent);
 }
 
 static int find_agent(struct cli *cli, const char *wanted, bool takes_awaited,
@@ -206,10 +228,15 @@ static int find_agent(struct cli *cli, const char *wanted, bool takes_awaited,
         const char *at = agents[i]->pid != NULL ? strchr(agents[i]->pid, '@') : NULL;
         if (rank < RANK_NAME && at != NULL && strcmp(at + 1, wanted) == 0)
             rank = RANK_NAME;
-        cli_match_offer(&match, cli->arena, rank,
-                        arena_printf(cli->arena, "%s (%s)", id, info->hostname), agents[i]);
+        offer_agent(cli, &match, rank, agents[i]);
     }
-    r = match.count == 0 ? refuse_unlisted(cli, &match, err) : cli_match_end(&match, err);
+    // `mesos status` calls a machine of a secure cluster by its name, which its agent may not have.
+    const char *host = match.count == 0 ? cli_machine_host(cli, wanted) : NULL;
+    for (size_t i = 0; host != NULL && i < count; i++)
+        if (is_on_host(agents[i], host))
+            offer_agent(cli, &match, RANK_NAME, agents[i]);
+    r = match.count == 0 ? refuse_unlisted(cli, wanted, host != NULL ? host : wanted, err)
+                         : cli_match_end(&match, err);
     if (r != 0)
         return r;
     Mesos__V1__Master__Response__GetAgents__Agent *agent = match.value;

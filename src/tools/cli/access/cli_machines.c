@@ -7,15 +7,64 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "cli/access/cli_access.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "cli/cli_progress.h"
+#include "net/membership.h"
+#include "net/membership_client.h"
 #include "proto/access.pb-c.h"
 
 enum { TRIES_MAX = 40, PAUSE_US = 250 * 1000 };
 
 static const char path[] = "/meseta/machines";
+
+static struct json_tree *new_text(struct arena *arena, const char *text)
+{
+    return json_tree_new(arena, JSON_TREE_TEXT, arena_strdup(arena, text));
+}
+
+const struct json_tree *cli_machines_of_roster(struct arena *arena)
+{
+    struct json_tree *all = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    AUTO_FREE char *folder = membership_is_used() ? membership_find(environ) : NULL;
+    struct roster *roster = NULL;
+    if (folder == NULL || membership_read_roster(folder, &roster, NULL) < 0 || roster == NULL)
+        return all;
+    for (size_t i = 0; i < roster_message(roster)->n_masters; i++) {
+        const Meseta__Roster__Roster__Master *master = roster_message(roster)->masters[i];
+        struct json_tree *one = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
+        struct json_tree *hosts = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+        struct address address;
+        if (address_parse(master->address, 1, &address, NULL) == 0)
+            json_tree_add(hosts, new_text(arena, address.host));
+        for (size_t k = 0; k < master->n_hosts; k++)
+            json_tree_add(hosts, new_text(arena, master->hosts[k]));
+        json_tree_set(one, "name", new_text(arena, master->name));
+        json_tree_set(one, "hosts", hosts);
+        json_tree_add(all, one);
+    }
+    roster_free(roster);
+    return all;
+}
+
+const char *cli_machine_host(struct cli *cli, const char *name)
+{
+    struct json_tree *json;
+    struct error ignored;
+    if (!membership_is_used())
+        return NULL;
+    bool is_admin = cli_access_ask(cli, "GET", path, NULL, &json, &ignored) == 0;
+    const struct json_tree *machines =
+        is_admin ? json_tree_get(json, "machines") : cli_machines_of_roster(cli->arena);
+    JSON_TREE_FOREACH (machines, machine) {
+        const struct json_tree *host = json_tree_get(machine, "hosts")->first;
+        if (host != NULL && text_is_equal_nocase(json_tree_text(machine, "name"), name))
+            return host->text;
+    }
+    return NULL;
+}
 
 static void add_row(struct cli *cli, struct cli_table *table, const struct json_tree *machine)
 {

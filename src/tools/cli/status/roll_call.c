@@ -10,6 +10,7 @@
 #include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/access/cli_access.h"
 #include "cli/cli_curl.h"
 #include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
@@ -408,35 +409,6 @@ static int find_given_services(struct cli *cli, struct master_list *ret_list, st
     return 0;
 }
 
-static struct json_tree *new_text(struct arena *arena, const char *text)
-{
-    return json_tree_new(arena, JSON_TREE_TEXT, arena_strdup(arena, text));
-}
-
-static const struct json_tree *list_rosters_machines(struct arena *arena)
-{
-    struct json_tree *all = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
-    AUTO_FREE char *folder = membership_is_used() ? membership_find(environ) : NULL;
-    struct roster *roster = NULL;
-    if (folder == NULL || membership_read_roster(folder, &roster, NULL) < 0 || roster == NULL)
-        return all;
-    for (size_t i = 0; i < roster_message(roster)->n_masters; i++) {
-        const Meseta__Roster__Roster__Master *master = roster_message(roster)->masters[i];
-        struct json_tree *one = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
-        struct json_tree *hosts = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
-        struct address address;
-        if (address_parse(master->address, 1, &address, NULL) == 0)
-            json_tree_add(hosts, new_text(arena, address.host));
-        for (size_t k = 0; k < master->n_hosts; k++)
-            json_tree_add(hosts, new_text(arena, master->hosts[k]));
-        json_tree_set(one, "name", new_text(arena, master->name));
-        json_tree_set(one, "hosts", hosts);
-        json_tree_add(all, one);
-    }
-    roster_free(roster);
-    return all;
-}
-
 const struct json_tree *roll_call_find_machine(const struct roll_call *roll, const char *host)
 {
     JSON_TREE_FOREACH (roll->machines, machine)
@@ -508,7 +480,7 @@ int roll_call_take(struct cli *cli, struct roll_call **ret_roll, struct error *e
         .roll = roll, .multi = curl_multi_init(), .has_services = services.count > 0};
     CHECK(a.multi != NULL);
     roll->knows_services = a.has_services;
-    roll->machines = list_rosters_machines(cli->arena);
+    roll->machines = cli_machines_of_roster(cli->arena);
     for (size_t i = 0; i < masters.count; i++)
         add_daemon(&a, &masters.items[i], false);
     for (size_t i = 0; i < services.count; i++)
