@@ -17,7 +17,7 @@ import pytest
 from cli import FAILED, NOT_FOUND, USAGE, Cli
 from harness import request, wait_for
 from marathon_service import Marathon
-from runs import act
+from runs import act, elements
 
 PROGRAM = """#!/bin/sh
 echo "reading in.$1" >&2
@@ -103,6 +103,7 @@ To run again what hit no limit: mesos job requeue 1 --state=FAILED,node_fail --w
     assert [(row["ELEMENT"], row["STATE"]) for row in failed] == [("1_%d" % i, "failed") for i in range(1, 7)]
     assert mesos("job runs 1 --state=timeout -q") == "1_6\n"
     assert mesos("job runs 1 --state=FAILED -q") == "1_1\n1_2\n1_3\n1_4\n1_5\n"  # as the JSON spells it
+    assert "Longest" not in mesos("job info 1_1")
     logs = mesos("job logs 1 --stderr --state=failed")
     assert logs.startswith("==> 1_1: failed, exit code 1 <==\nreading in.1\nFileNotFoundError: data/in.1\n==> 1_2")
     assert logs.count("==>") == 6
@@ -284,3 +285,17 @@ def test_each_rank_has_its_grace_period_at_a_drain(cluster, master, mesos):
     mesos("agent drain second --now")
     assert b"1 failed" in mesos.run("job wait 1").stderr
     assert [file.read_text() for file in files] == ["begun\nsaved\n"] * 2
+
+
+def test_output_that_the_agent_has_removed(cluster, master):
+    cluster.start_agent(master, resources="cpus:4;mem:1024;disk:1024", gc_delay="100ms")
+    mesos = Cli(cluster, master)
+    mesos.service = Marathon(cluster, master).start()
+    wait_for(lambda: mesos.service.get("/v2/info")["frameworkId"], what="the subscription")
+    mesos("job submit --array=0-1 --wait true")
+    wait_for(lambda: all(mesos.run("job logs 1_%d" % i).returncode for i in (0, 1)), what="the removal")
+    said = mesos.fails("job logs 1_0", NOT_FOUND, "sooner when its disk fills")
+    assert "--stdout" in said and "/frameworks" not in said
+    task = elements(mesos.service, 1)[0]["taskId"]
+    for command in "task logs ", "task files ":
+        mesos.fails(command + task, NOT_FOUND, "sooner when its disk fills")

@@ -175,6 +175,8 @@ def test_what_cannot_be_read_is_told(cluster, master, agent, scheduler, pages):
     page.wait_text("This directory is not here")
     page.open(page.base + address("/agents/%s/file" % identity, path="/nowhere")[1:])
     page.wait_text("There is no '/nowhere'")
+    page.open(page.base + address("/agents/%s/file" % identity, path="/frameworks/none/executors/x/runs/latest/stdout")[1:])
+    page.wait_text("sooner when the disk fills up")
     page.open(page.base + address("/agents/nobody/browse", path="/x")[1:])
     page.wait_text("nobody", "document.querySelector('main .failure, main .empty')")
 

@@ -135,8 +135,10 @@ def test_a_submitter_cancels_her_own_run(cluster, master, pages):
     page.wait_text("Pending", "document.querySelector('#elements')")
     assert page.run("document.querySelectorAll('.page-head button, #command').length") == 0
     page.run("location.hash = '#/runs/1'")
-    press(page, "Cancel the run")
-    press(page, "Cancel the run", "dialog[open]")
+    for answer in "Keep the run", "Cancel the run":
+        page.wait("!document.querySelector('main dialog')")
+        press(page, "Cancel the run")
+        press(page, answer, "dialog[open]")
     page.wait_text("By ann", "document.querySelector('#elements')")
     assert [elements(service, number)[0]["state"] for number in (1, 2)] == ["CANCELLED", "PENDING"]
 

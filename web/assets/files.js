@@ -4,6 +4,7 @@
 // for sure: no name of an agent must be known to the browser's network, and no rule on other origins matters. When the
 // master does not reach the agent, the browser asks it directly, as Mesos' page did.
 import { ApiError, getJson, withQuery } from './data.js';
+import { t } from './words.js';
 
 /** What a piece of a file may hold: what the other side gives at most. */
 export const PIECE = 64 * 1024;
@@ -76,3 +77,8 @@ export function downloadHref(agent, path) {
   if (agent === null) return withQuery('/files/download', { path });
   return withQuery(`${direct.get(agent) ?? `/agent/${encodeURIComponent(agent)}`}/files/download`, { path });
 }
+
+/** @type {(error: Error & {status?: number}) => string} why a file of a sandbox cannot be read */
+export const whyUnread = (error) => (error.status === 404
+  ? `${t('It is not on the agent.')} ${t('Agents remove the sandboxes of executors that ended when their time is over, or sooner when the disk fills up.')}`
+  : error.message);

@@ -440,6 +440,9 @@ int cli_sandbox_open(struct cli *cli, const Mesos__V1__Task *task, struct cli_sa
 int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const char *file,
                     const char *more, int (*on_data)(void *ctx, const void *data, size_t size),
                     void *ctx, struct cli_answer *ret_answer, struct error *err);
+// For CLI_ERROR_NOT_FOUND of a file: rewrites the error and returns true if all the sandbox is
+// gone.
+bool cli_sandbox_explain_absence(struct cli_sandbox *sandbox, struct error *err);
 // Appends one piece of a file from `offset` to `out`, and returns the next offset and the file's
 // size. Appends nothing at the end of the file.
 int cli_sandbox_read(struct cli_sandbox *sandbox, const char *file, uint64_t offset,

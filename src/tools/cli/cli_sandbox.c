@@ -100,6 +100,19 @@ int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const cha
     return is_away ? CLI_ERROR_UNREACHABLE : r;
 }
 
+bool cli_sandbox_explain_absence(struct cli_sandbox *sandbox, struct error *err)
+{
+    struct cli_answer answer;
+    struct error ignored;
+    if (cli_sandbox_get(sandbox, "browse", "", "", NULL, NULL, &answer, &ignored) !=
+        CLI_ERROR_NOT_FOUND)
+        return false;
+    error_set(err, CLI_ERROR_NOT_FOUND,
+              "The agent has no sandbox of this task. It removes that of an ended task after "
+              "--gc_delay, and sooner when its disk fills");
+    return true;
+}
+
 // ---- reading a piece ----
 
 static int read_direct(struct cli_sandbox *sandbox, const char *file, uint64_t offset,

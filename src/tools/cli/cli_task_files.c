@@ -145,6 +145,7 @@ int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, const int64_t
     if (r == 0)
         r = task != NULL ? cli_sandbox_open(cli, task, &sandbox, err)
                          : open_sandbox(cli, &sandbox, err);
+    bool is_open = r == 0;
     if (r == 0 && lines_text != NULL)
         r = cli_log_seek_lines(&log, lines, err);
     struct cli_lines out = {
@@ -157,6 +158,12 @@ int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, const int64_t
     cli_log_end(&log, &rest);
     cli_lines_print(cli, &out, rest.data, rest.size);
     cli_lines_print_end(&out);
+    bool is_gone =
+        is_open && r == CLI_ERROR_NOT_FOUND && cli_sandbox_explain_absence(&sandbox, err);
+    if (is_gone && index != NULL) // an element of a run
+        return error_set(err, r,
+                         "%s. `mesos job submit --stdout` keeps the output in your directory",
+                         arena_strdup(cli->arena, err->text));
     return r;
 }
 
@@ -206,10 +213,12 @@ int cli_task_files(struct cli *cli, struct error *err)
         r = open_sandbox(cli, &sandbox, err);
     if (r != 0)
         return r;
-    if (cli_has_flag(cli, "get"))
-        return cli_sandbox_get(&sandbox, "download", path, "", cli_write_body, NULL, &answer, err);
-    r = cli_sandbox_get(&sandbox, "browse", path, "", NULL, NULL, &answer, err);
-    if (r != 0)
+    bool gets = cli_has_flag(cli, "get");
+    r = gets ? cli_sandbox_get(&sandbox, "download", path, "", cli_write_body, NULL, &answer, err)
+             : cli_sandbox_get(&sandbox, "browse", path, "", NULL, NULL, &answer, err);
+    if (r == CLI_ERROR_NOT_FOUND)
+        cli_sandbox_explain_absence(&sandbox, err);
+    if (r != 0 || gets)
         return r;
     if (cli->output == CLI_JSON) {
         cli_print("%s\n", answer.body);

@@ -5,7 +5,7 @@
 // with: a link to it shows the same place.
 import { html, useEffect, useLayoutEffect, useMemo, useRef, useState } from '../lib.js';
 import { href, setQuery } from '../router.js';
-import { PIECE, downloadHref, read, sizeOf } from '../files.js';
+import { PIECE, downloadHref, read, sizeOf, whyUnread } from '../files.js';
 import { Empty, Failure, PageHead, Skeleton } from '../parts/bits.js';
 import { EXECUTOR_NOTE, Window, lines } from '../parts/text.js';
 import { bytes } from '../format.js';
@@ -323,6 +323,9 @@ function FilePage({ agent, path, at, trail }) {
   else if (reader.error?.status === 404 && LOGS[path]) {
     content = html`<${Empty} title=${LOGS[path].none}>${t('Its log goes to its standard error only. With {0} it writes files too; with {1} it shows what somebody else writes.',
       html`<code>--log_dir</code>`, html`<code>--external_log_file</code>`)}<//>`;
+  } else if (reader.error?.status === 404 && reader.window.end === 0 && path.includes('/executors/')) {
+    content = html`<${Empty} title=${t('This file is not here')}>${whyUnread(reader.error)}
+      <span> </span><button type="button" class="link" onClick=${() => reader.open(at)}>${t('Look again')}</button><//>`;
   } else if (reader.error && reader.window.end === 0) content = html`<${Failure} error=${reader.error} retry=${() => reader.open(at)} />`;
   else if (reader.isBinary) {
     content = html`<${Empty} title=${t('This file is not text')}><a href=${downloadHref(agent, path)} download>${t('Download it')}</a> (${bytes(reader.size)}).<//>`;

@@ -75,7 +75,7 @@ function useFacts(subject, fail) {
  * A dialog that is open as long as it is drawn. `send` does what it asks for, and gets the facts that were shown; it stays open while that fails.
  * Its `subject` is read again before that. `title` may be a function of the subject's facts, which are undefined until they are read.
  */
-export function Ask({ title, subject, submit, send, close, children }) {
+export function Ask({ title, subject, submit, dismiss = t('Cancel'), send, close, children }) {
   const node = useRef(null);
   const [error, setError] = useState(null);
   const { facts, check } = useFacts(subject, setError);
@@ -117,7 +117,7 @@ export function Ask({ title, subject, submit, send, close, children }) {
       ${error && html`<${Failure} error=${error} title=${t('This was not done')} />`}
       ${error?.details?.map((one) => html`<p key=${one.path} class="problem"><code>${one.path}</code> ${one.errors.map((text) => said(text)).join('; ')}</p>`)}
       <p class="buttons"><button type="submit" class="primary" disabled=${isSent || isReading}>${submit}</button>
-        <button type="button" onClick=${() => node.current.close()}>${t('Cancel')}</button></p>
+        <button type="button" onClick=${() => node.current.close()}>${dismiss}</button></p>
     </form>
   </dialog>`;
 }

@@ -3,7 +3,7 @@
 // Why an app or a pod fails: its failures with their times, and the last lines that its program wrote.
 import { html, useEffect, useState, useStore } from '../lib.js';
 import { useLive } from '../data.js';
-import { read, sizeOf } from '../files.js';
+import { read, sizeOf, whyUnread } from '../files.js';
 import { date } from '../format.js';
 import { said, t } from '../words.js';
 import { Section, TaskState, Time } from '../parts/bits.js';
@@ -33,7 +33,7 @@ function LastLines({ agent, task }) {
     return () => controller.abort();
   }, [agent, path]);
   if (!state) return null;
-  if (state.error) return html`<p class="muted">${t('Its output cannot be read: {0}', state.error.message)}</p>`;
+  if (state.error) return html`<p class="muted">${t('Its output cannot be read: {0}', whyUnread(state.error))}</p>`;
   const files = [[t('Its last errors'), state.stderr], [t('Its last output'), state.stdout]].filter(([, found]) => found.length > 0);
   if (files.length === 0) return html`<p class="muted">${t('The program wrote nothing.')}</p>`;
   return files.map(([title, found]) => html`<div key=${title}><p class="muted small">${title}</p>

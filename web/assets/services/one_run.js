@@ -61,7 +61,8 @@ function Actions({ run, path, every, done }) {
     ${run.ended ? html`<${Action} run=${run} key="all" subject=${endOf(run, path)} text=${t('Run all again')} title=${tn(run.count, 'Run {0} element again?', 'Run all {0} elements again?')}
       submit=${t('Run them again')} send=${send('requeue', { states: ENDED_STATES })}>
       <p>${t('Those that have completed start again too, and may overwrite their results.')}</p><//>`
-    : html`<${Action} run=${run} key="cancel" subject=${cancelOf(run)} text=${t('Cancel the run')} title=${t('Cancel this run?')} submit=${t('Cancel the run')} send=${send('cancel')}>
+    : html`<${Action} run=${run} key="cancel" subject=${cancelOf(run)} text=${t('Cancel the run')} title=${t('Cancel this run?')}
+      submit=${t('Cancel the run')} dismiss=${t('Keep the run')} send=${send('cancel')}>
       <p>${t('Pending elements end at once, and running ones are killed.')}</p><//>`}
   </div>`;
 }

@@ -3,6 +3,7 @@
 // Why elements of a run have not completed. The service groups them by how they ended. One exit code may hide several errors, so
 // the page reads the last lines of some examples, and groups those too. src/tools/cli/service/cli_run_endings.c has the same rules.
 import { html, useEffect, useRef, useState, useStore } from '../lib.js';
+import { whyUnread } from '../files.js';
 import { number } from '../format.js';
 import { t, tn } from '../words.js';
 import { Section } from '../parts/bits.js';
@@ -137,7 +138,7 @@ function Cause({ run, cause, examples, tails }) {
     ${groups.slice(0, ENDINGS_SHOWN).map((group) => html`<${Ending} key=${group[0].taskId} run=${run} group=${group} tails=${tails}
       read=${read} all=${cause.count} />`)}
     ${others > 0 && html`<p class="muted">${t('{0} more that were read end in other ways.', others)}</p>`}
-    ${error && html`<p class="muted">${t('Its output cannot be read: {0}', error.message)}</p>`}
+    ${error && html`<p class="muted">${t('Its output cannot be read: {0}', whyUnread(error))}</p>`}
     ${(run.stdout || run.stderr) && cause.state === 'FAILED' && !first.notStarted
       && html`<p class="muted">${t('Its output is in a file. This command prints it: {0}', html`<code>${`mesos job logs --stderr ${idOf(run, first.index)}`}</code>`)}</p>`}
     <${Advice} run=${run} cause=${cause} />

@@ -310,9 +310,11 @@ static int print_logs(struct cli *cli, const struct json_tree *run, const char *
         int r = print_element(cli, run, element, framework, seen, err);
         bool is_final = r == CLI_ERROR_USAGE || r == CLI_ERROR_DENIED || elements->count == 1;
         bool is_early = r == CLI_ERROR_NOT_FOUND && !json_tree_has(element, "ended");
-        if (r != 0 && !is_final && !is_early && ++failures <= TROUBLES_SHOWN)
+        if (r != 0 && !is_final && !is_early && ++failures <= TROUBLES_SHOWN) {
+            cli_flush(); // its heading comes first
             fprintf(stderr, "%s: %s\n", cli_run_id(cli, run, element),
                     cli_clean(cli->arena, err->text));
+        }
         arena_free(cli->arena);
         cli->arena = arena;
         if (r != 0 && is_final)

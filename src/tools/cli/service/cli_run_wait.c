@@ -43,6 +43,8 @@ static const char *estimate(struct cli *cli, struct awaited *a, int64_t ended, i
     if (a->is_idle || ended - a->ended_before < ESTIMATE_FROM_ENDS || seconds < ESTIMATE_FROM_S)
         return "";
     seconds *= (double)left / (double)(ended - a->ended_before);
+    if (seconds < 1) // the last elements are often the slow ones
+        return "";
     return arena_printf(cli->arena, "about %s left; ", cli_text_age(cli->arena, seconds));
 }
 

@@ -317,7 +317,8 @@ static void put_facts(struct cli *cli, const struct json_tree *run)
     cli_field(cli, "Peak memory", cli_run_tell_memory(cli, run));
     put_present_use(cli, run);
     cli_field(cli, "CPUs used", cli_run_tell_cpus(cli, run));
-    cli_field(cli, "Longest", cli_run_tell_longest(cli, run));
+    if (strchr(cli->words[0], '_') == NULL) // the use of 1_3 is only that element's
+        cli_field(cli, "Longest", cli_run_tell_longest(cli, run));
 }
 
 int cli_run_info(struct cli *cli, struct error *err)
