@@ -379,6 +379,25 @@ static void test_no_old_instance_ends_for_one_on_a_dead_deactivated_agent(void *
     finish(&w);
 }
 
+static void test_no_update_relies_on_a_list_that_the_master_no_longer_tells(void **state)
+{
+    for (unsigned at = 0; at < 2; at++) {
+        struct world w;
+        open_web(&w, 2, STICKY UNIQUE, state);
+        struct world_task *living = world_task(&w, "/web", at);
+        struct world_agent *dead = &w.agents[world_task(&w, "/web", 1 - at)->agent];
+        dead->is_inactive = dead->is_full = true;
+        pass(&w, 5);
+        world_get(&w, "/v1/queue/nodes");
+        w.hides_nodes = dead->is_disconnected = true;
+        pass(&w, 10);
+        change(&w, NEW);
+        pass(&w, 20);
+        assert_false(living->is_killed);
+        finish(&w);
+    }
+}
+
 static void test_an_update_goes_on_when_the_only_agent_returns(void **state)
 {
     struct world w;
@@ -475,6 +494,7 @@ int main(void)
         TWICE(test_no_update_relies_on_an_instance_of_a_disconnected_agent),
         TWICE(test_an_update_passes_an_agent_that_only_takes_no_tasks),
         TWICE(test_no_old_instance_ends_for_one_on_a_dead_deactivated_agent),
+        TWICE(test_no_update_relies_on_a_list_that_the_master_no_longer_tells),
         TWICE(test_an_update_goes_on_when_the_only_agent_returns),
         TWICE(test_a_drain_moves_it),
         TWICE(test_scaling_down_leaves_no_wish),

@@ -305,6 +305,8 @@ static bool is_cut_off(const struct instance *i)
         return false;
     if (!vacancy_is_known(i->app))
         return true;
+    if (!nodes_are_known(i->marathon))
+        return true;
     const struct node *node = nodes_find(i->marathon, i->agent_id);
     return node == NULL || node->is_disconnected || node->state != NODE_DEACTIVATED;
 }
