@@ -18,6 +18,7 @@ from cli import DENIED, DONE, FAILED, NOT_FOUND, UNREACHABLE, USAGE
 from group import CALM, Masters, Services
 from harness import ROOT, find_port, make_task, request, wait_for
 from marathon_service import FakeService, Marathon
+from secure import Machine
 from test_registry_disk import Disk
 from test_troubles import SERVICE, make_certificate
 
@@ -210,7 +211,7 @@ def test_in_a_secure_cluster(secure):
     assert ask("admin", "--may-stop=a1")["agents"] == ask("ann", "--may-stop=m2")["agents"] != []  # all have one address
     for who, machine in ("admin", "a1"), ("ann", "M2"):  # the names that `status` prints
         assert ask("admin", "--may-stop=a1")["agents"][0] in secure.mesos(who, "agent", "info", machine)
-    assert "`mesos agent list`" in secure.run("admin", "mesos", "agent", "deactivate", "a2").stderr
+    assert "`mesos agent list`" in secure.run("admin", "mesos", "agent", "deactivate", "m7").stderr
     standby = next(one["address"] for one in answer["services"] if one["address"] != secure.service.get("/v2/leader")["leader"])
     assert request("GET", standby, "/troubles/own").status == 200  # with a master's key
     secure.service.change("DELETE", "/v2/apps/bobs?force=true")
@@ -563,3 +564,18 @@ def test_may_stop_does_not_overlook_hidden_tasks(cluster):
     for task in (seen, hidden):
         scheduler.wait_update(task["task_id"]["value"], "TASK_RUNNING")
     assert Status(cluster, master).may_stop("n2") == (FAILED, ["no tasks", "unknown tasks"])
+
+
+@pytest.mark.root
+def test_an_unreachable_agent_counts_before_a_machine_of_that_name(secure):
+    secure.start(people=(), master_flags={"agent_ping_timeout": "1secs", "max_agent_ping_timeouts": 1}, agent_flags={"hostname": "a1"})
+    other = Machine(secure, "s0")
+    secure.mesos("admin", "cluster", "join", secure.token("agent"), *other.flags(False))
+    secure.agent.kill()
+    wait_for(lambda: not secure.leader.get("/slaves").json()["slaves"], 20, "it to be unreachable")
+    assert "(a1) is unreachable" in secure.run("admin", "mesos", "agent", "info", "a1").stderr
+    other.start_agent()
+    done = secure.run("admin", "mesos", "agent", "gone", "--yes", "S0")
+    assert "-S0 (a1) is unreachable" in done.stderr, done
+    secure.mesos("admin", "agent", "gone", "--yes", done.stderr.split()[2])
+    assert "There is no agent 'S0'" in secure.run("admin", "mesos", "agent", "gone", "--yes", "S0").stderr

@@ -166,8 +166,7 @@ size_t cli_unreachable_agents(struct cli *cli, struct cli_unreachable **ret_agen
     return count;
 }
 
-// For a word that names no listed agent. Returns CLI_ERROR_NOT_FOUND, whatever it finds.
-static int refuse_unlisted(struct cli *cli, const char *wanted, const char *host, struct error *err)
+static struct cli_match match_unreachable(struct cli *cli, const char *wanted, const char *host)
 {
     struct cli_unreachable *agents;
     size_t count = cli_unreachable_agents(cli, &agents);
@@ -178,6 +177,13 @@ static int refuse_unlisted(struct cli *cli, const char *wanted, const char *host
             rank = RANK_NAME;
         cli_match_offer(&match, cli->arena, rank, agents[i].title, NULL);
     }
+    return match;
+}
+
+// For a word that names no listed agent. Returns CLI_ERROR_NOT_FOUND, whatever it finds.
+static int refuse_unlisted(struct cli *cli, const char *wanted, const char *host, struct error *err)
+{
+    struct cli_match match = match_unreachable(cli, wanted, host);
     if (match.count == 0)
         return error_set(err, CLI_ERROR_NOT_FOUND,
                          "There is no agent '%s'. `mesos agent list` has their ids and hosts",
@@ -198,6 +204,17 @@ static bool is_on_host(const Mesos__V1__Master__Response__GetAgents__Agent *agen
         return true;
     return at != NULL && address_parse(at + 1, 1, &address, NULL) == 0 &&
            text_is_equal_nocase(host, address.host);
+}
+
+// `mesos status` calls a machine of a secure cluster by its name, which its agent may not have.
+// Returns the address of that machine, or NULL if the word may mean something else.
+static const char *find_machine(struct cli *cli, const char *wanted)
+{
+    if (wanted[0] == 'S' && wanted[1 + strspn(wanted + 1, DIGITS)] == '\0')
+        return NULL; // the last part of an id, whose agent may be gone
+    if (match_unreachable(cli, wanted, wanted).count > 0)
+        return NULL;
+    return cli_machine_host(cli, wanted);
 }
 
 static void offer_agent(struct cli *cli, struct cli_match *match, int rank,
@@ -230,8 +247,7 @@ static int find_agent(struct cli *cli, const char *wanted, bool takes_awaited,
             rank = RANK_NAME;
         offer_agent(cli, &match, rank, agents[i]);
     }
-    // `mesos status` calls a machine of a secure cluster by its name, which its agent may not have.
-    const char *host = match.count == 0 ? cli_machine_host(cli, wanted) : NULL;
+    const char *host = match.count == 0 ? find_machine(cli, wanted) : NULL;
     for (size_t i = 0; host != NULL && i < count; i++)
         if (is_on_host(agents[i], host))
             offer_agent(cli, &match, RANK_NAME, agents[i]);
