@@ -233,6 +233,8 @@ int cli_http_check(const struct cli_answer *answer, const char *who, const char 
 
 // ---- masters and agents (cli_master.c) ----
 
+// With --service, the default may be no master of that service's cluster.
+bool cli_knows_master(const struct cli *cli);
 // cli->master with its password hidden, for display.
 const char *cli_master_shown(struct cli *cli);
 

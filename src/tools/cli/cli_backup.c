@@ -228,8 +228,7 @@ static void tell_master(struct cli *cli, const struct plan *plan, const char *fa
     bool is_schedule = plan->every_ns > 0 || plan->keep > 0;
     if (!is_schedule && failure != NULL)
         return;
-    // With --service, the default may be no master of that service's cluster.
-    if (cli_flag_value(cli, "service") != NULL && strcmp(cli->master_source, "the default") == 0)
+    if (!cli_knows_master(cli))
         return;
     AUTO_BUF struct buf form = BUF_INIT;
     buf_printf(&form, "kind=%s", cli_group_is_service(cli) ? "service" : "registry");

@@ -43,6 +43,11 @@ const char *cli_master_shown(struct cli *cli)
     return shown;
 }
 
+bool cli_knows_master(const struct cli *cli)
+{
+    return !cli_has_flag(cli, "service") || !text_is_equal(cli->master_source, "the default");
+}
+
 // ---- the election ----
 
 static int find_elected(struct cli *cli, struct error *err)

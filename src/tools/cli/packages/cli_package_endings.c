@@ -69,8 +69,7 @@ static struct rest *find_rests(struct cli *cli, const struct json_tree *endings)
             *slash = '_';
         s.rests[s.count++].prefix = prefix;
     }
-    if (!cli_package_knows_master(cli) ||
-        cli_app_ask(cli, "GET", "/v2/info", NULL, &info, &ignored) != 0)
+    if (!cli_knows_master(cli) || cli_app_ask(cli, "GET", "/v2/info", NULL, &info, &ignored) != 0)
         return s.rests;
     s.framework_id = json_tree_text(info, "frameworkId");
     (void)cli_master_walk_tasks(cli, consider, &s, &ignored);

@@ -51,17 +51,12 @@ static bool needs_own_hosts(const struct json_tree *app)
     return false;
 }
 
-bool cli_package_knows_master(const struct cli *cli)
-{
-    return !cli_has_flag(cli, "service") || !text_is_equal(cli->master_source, "the default");
-}
-
 package_agent **cli_package_agents(struct cli *cli)
 {
     package_agent **agents;
     size_t count;
     struct error ignored;
-    if (!cli_package_knows_master(cli) || cli_master_agents(cli, &agents, &count, &ignored) != 0)
+    if (!cli_knows_master(cli) || cli_master_agents(cli, &agents, &count, &ignored) != 0)
         return NULL;
     return agents;
 }

@@ -84,8 +84,6 @@ const char *cli_package_probe(struct cli *cli, const struct json_tree *programs,
 
 typedef Mesos__V1__Master__Response__GetAgents__Agent package_agent;
 
-// With --service, nobody may have told us where the master is.
-bool cli_package_knows_master(const struct cli *cli);
 package_agent **cli_package_agents(struct cli *cli); // NULL-terminated; NULL if they are unknown
 bool cli_package_takes_tasks(const package_agent *agent);
 // Returns true if the agent takes tasks, is large enough for the app, and offers its fixed ports.

@@ -47,16 +47,10 @@ static int put_files(struct cli *cli, const struct app_task *task, struct buf *o
     return r;
 }
 
-// With --service, nobody may have told us where the master is.
-static bool lacks_master(const struct cli *cli)
-{
-    return cli_has_flag(cli, "service") && text_is_equal(cli->master_source, "the default");
-}
-
 static void put_lines(struct cli *cli, const struct app_task *task, struct buf *out)
 {
     struct error err;
-    if (lacks_master(cli)) {
+    if (!cli_knows_master(cli)) {
         buf_puts(out, "  Give --master to see the program's last lines.\n");
         return;
     }
@@ -150,7 +144,7 @@ void cli_app_put_last_word(struct cli *cli, const struct app_task *task, struct 
 {
     struct app_place place = {0};
     struct error ignored;
-    if (lacks_master(cli) || find_place(cli, task, &place, &ignored) != 0)
+    if (!cli_knows_master(cli) || find_place(cli, task, &place, &ignored) != 0)
         return;
     place.agent->sandbox.path = place.path;
     cli_log_put_last_word(&place.agent->sandbox, out);
