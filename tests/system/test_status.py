@@ -414,6 +414,7 @@ def test_may_stop_counts_no_instance_on_a_silent_agent(cluster):
     try:
         status.wait(DOUBTFUL, "agent_disconnected")
         assert status.may_stop("n3") == (FAILED, ["no only_instance"])
+        assert "1 more on an agent that does not answer or takes no tasks" in str(status.last)
     finally:
         agents[0].process.send_signal(signal.SIGCONT)
     service.kill()
@@ -456,6 +457,7 @@ def test_may_stop_heeds_critical_troubles_of_what_stays(cluster, master):
         assert status.may_stop("n2") == (DONE, ["note quorum"])
         lists[2]["troubles"] = [{"kind": "disk_full", "part": "machine", "severity": "critical", "subject": names[2]}]
         assert status.may_stop("n2") == (FAILED, ["no quorum"])
+        assert names[2] + " does not count" in str(status.last) and "mesos group" not in str(status.last)
 
 
 def test_services_without_a_leader_are_one_trouble(cluster, master):

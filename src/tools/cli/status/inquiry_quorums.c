@@ -64,6 +64,7 @@ static void check_group(struct inquiry *q, bool is_service, const struct json_tr
     const char *command = is_service ? "mesos group status --marathon" : "mesos group status";
     size_t voters = 0, here = 0, left = 0;
     bool has_leader_here = false;
+    const char *broken = "";
     JSON_TREE_FOREACH (json_tree_get(view, "members"), one) {
         const char *name = json_tree_text(one, "name"), *role = json_tree_text(one, "role");
         const struct daemon *daemon = find_member(q, is_service, name);
@@ -77,8 +78,12 @@ static void check_group(struct inquiry *q, bool is_service, const struct json_tr
         if (is_here) {
             here++;
             has_leader_here |= strcmp(role, "leader") == 0;
-        } else if (json_tree_is_true(one, "reachable") && !json_tree_has(one, "problem") &&
-                   !has_broken_machine(daemon, name)) {
+        } else if (has_broken_machine(daemon, name)) {
+            broken = arena_printf(q->cli->arena,
+                                  "%s %s does not count: its machine has a critical trouble.",
+                                  broken, name);
+            command = "mesos status"; // the group knows nothing of that
+        } else if (json_tree_is_true(one, "reachable") && !json_tree_has(one, "problem")) {
             left++;
         }
     }
@@ -87,8 +92,8 @@ static void check_group(struct inquiry *q, bool is_service, const struct json_tr
     if (left <= voters / 2)
         inquiry_find(
             q, WEIGHT_NO, "quorum", command,
-            "The %s would have no majority: %zu of %zu would be left and sound, and %zu must be.",
-            what, left, voters, voters / 2 + 1);
+            "The %s would have no majority: %zu of %zu would be left and sound, and %zu must be.%s",
+            what, left, voters, voters / 2 + 1, broken);
     else
         inquiry_find(q, WEIGHT_NOTE, "quorum", NULL, "%zu of %zu %s stay, which is a majority.%s",
                      left, voters, what, has_leader_here ? " One of them will take the lead." : "");

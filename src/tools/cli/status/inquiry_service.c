@@ -25,6 +25,20 @@ static int64_t count_left(const struct inquiry *q, const struct json_tree *app)
                                             : (int64_t)left;
 }
 
+// Without this, the numbers would contradict `mesos app info`.
+static const char *tell_uncounted(const struct inquiry *q, const struct json_tree *app)
+{
+    size_t count = 0;
+    JSON_TREE_FOREACH (json_tree_get(app, "readyOn"), agent)
+        count += agent->text != NULL && !map_has(&q->serving, agent->text) &&
+                 !map_has(&q->stopping, agent->text);
+    if (count == 0)
+        return "";
+    return arena_printf(
+        q->cli->arena, " Not counted: %zu more on an agent that does not answer or takes no tasks.",
+        count);
+}
+
 static void check_app(struct inquiry *q, const struct app_stake *stake, bool can_drain)
 {
     const struct json_tree *app = stake->json;
@@ -38,6 +52,7 @@ static void check_app(struct inquiry *q, const struct app_stake *stake, bool can
     bool is_low = left < json_tree_integer(app, "readyNeeded");
     const char *low = is_low ? ", which is below its minimumHealthCapacity" : "";
     bool has_volumes = json_tree_is_true(app, "hasVolumes");
+    const char *more = tell_uncounted(q, app);
     if (json_tree_is_true(app, "isDaemon"))
         return;
     if (json_tree_is_true(app, "isUndefined"))
@@ -50,21 +65,22 @@ static void check_app(struct inquiry *q, const struct app_stake *stake, bool can
         inquiry_find(
             q, WEIGHT_NO, "volume", NULL,
             "%s has its volumes there, and no ready instance elsewhere. It would be down until "
-            "the machine is back.",
-            id);
+            "the machine is back.%s",
+            id, more);
     else if (left <= 0)
         inquiry_find(q, WEIGHT_NO, "only_instance", drain,
-                     "%s has no ready instance elsewhere. A drain moves it first%s.", id, but);
+                     "%s has no ready instance elsewhere. A drain moves it first%s.%s", id, but,
+                     more);
     else if (has_volumes) // its instances may be the members of a quorum
         inquiry_find(
             q, is_low ? WEIGHT_NO : WEIGHT_NOTE, "volume", NULL,
             "%s keeps %lld of %lld instances%s. The rest wait for the machine, since their "
-            "volumes are there.",
-            id, left, left + here, low);
+            "volumes are there.%s",
+            id, left, left + here, low, more);
     else
         inquiry_find(q, WEIGHT_NOTE, "instances", drain,
-                     "%s keeps %lld of %lld instances%s. A drain moves the rest first%s.", id, left,
-                     left + here, low, but);
+                     "%s keeps %lld of %lld instances%s. A drain moves the rest first%s.%s", id,
+                     left, left + here, low, but, more);
 }
 
 void inquiry_check_apps(struct inquiry *q)
