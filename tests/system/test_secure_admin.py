@@ -180,7 +180,7 @@ def test_tasks_outlive_the_authority(secure):
     assert listed(secure, "machine", "list")[1]["certificate"] == "outdated"
     assert secure.request("agent", "GET", "/meseta/whoami").status == 200
 
-    openssl(secure, "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "900", "-subj", "/CN=site", "-keyout", "site.key",
+    openssl(secure, "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "20", "-subj", "/CN=site", "-keyout", "site.key",
             "-out", "site.pem")
     replace = ["cluster", "authority", "replace", "--certificate=" + secure.cluster.path("site.pem")]
     assert "does not belong" in refusal(secure, *replace, "--key=" + secure["a1"].path("agent", "key.pem"))
@@ -191,6 +191,8 @@ def test_tasks_outlive_the_authority(secure):
     wait_renewed(secure)
     wait_for(lambda: subprocess.run(["openssl", "verify", "-CAfile", secure.cluster.path("site.pem"),
                                      secure["a1"].path("agent", "cert.pem")], capture_output=True, check=False).returncode == 0)
+
+    assert {one["expires"] for one in listed(secure, "machine", "list")} == {only["expires"]}  # they end with it
 
     assert "between a minute" in refusal(secure, "cluster", "authority", "--lifetime=5secs")
     assert "last 1weeks" in secure.mesos("admin", "cluster", "authority", "--lifetime=7days")

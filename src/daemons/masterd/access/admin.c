@@ -173,10 +173,17 @@ static void serve_tokens(void *ctx, struct http_request *r)
 
 // ---- machines ----
 
-// The end of the certificate in use. An earlier one may last longer.
-static int64_t find_end(const Meseta__Access__Key *key)
+// The end of the certificate in use. An earlier one may last longer. None outlasts its authority.
+static int64_t find_end(const struct master_access *s, const Meseta__Access__Key *key)
 {
-    return key->has_newest_expires ? key->newest_expires : key->expires;
+    const Meseta__Access__Cluster *cluster = access_cluster(s->core);
+    int64_t end = key->has_newest_expires ? key->newest_expires : key->expires;
+    for (size_t i = 0; i < cluster->n_authorities; i++) {
+        const Meseta__Access__Authority *authority = cluster->authorities[i];
+        if (strcmp(authority->fingerprint, key->authority) == 0 && authority->expires < end)
+            end = authority->expires;
+    }
+    return end;
 }
 
 static void put_machine(struct master_access *s, struct json_writer *w, const void *record)
@@ -196,9 +203,9 @@ static void put_machine(struct master_access *s, struct json_writer *w, const vo
     json_key_bool(w, "may_vouch", machine->master != NULL || machine->may_vouch);
     json_key_i64(w, "joined", machine->joined);
     json_key_i64(w, "renewed", older->renewed);
-    int64_t end = find_end(machine->agent);
-    if (machine->master != NULL && find_end(machine->master) < end)
-        end = find_end(machine->master);
+    int64_t end = find_end(s, machine->agent);
+    if (machine->master != NULL && find_end(s, machine->master) < end)
+        end = find_end(s, machine->master);
     json_key_i64(w, "expires", end);
     const char *state = "valid";
     if (end < access_now(s))
