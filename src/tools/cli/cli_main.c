@@ -208,15 +208,68 @@ static int take_short(struct parse *p, char *word)
 
 // ---- words ----
 
-static int unknown_command(const struct parse *p, const char *word)
+// What people know from other tools.
+static const char *find_synonym(const char *line)
 {
-    struct json_tree *names = json_tree_new(p->cli->arena, JSON_TREE_OBJECT, NULL);
+    static const char *const synonyms[][2] = {
+        {"mesos app diff", "app deploy --dry-run"},
+        {"mesos app plan", "app deploy --dry-run"},
+        {"mesos app shell", "app exec"},
+        {"mesos app history", "app versions"},
+        {"mesos app status", "app info"},
+        {"mesos app undo", "app rollback"},
+        {"mesos app revert", "app rollback"},
+        {"mesos job retry", "job requeue --failed"},
+        {"mesos job status", "job info"},
+        {"mesos job why", "job info"},
+        {"mesos machine info", "agent info"},
+        {"mesos node", "agent"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(synonyms); i++)
+        if (strcmp(line, synonyms[i][0]) == 0)
+            return synonyms[i][1];
+    return NULL;
+}
+
+// Returns the commands whose group the user may have left out, or NULL.
+static const char *find_in_groups(struct arena *arena, const char *word)
+{
+    const char *earlier = NULL, *last = NULL;
+    for (const struct cli_group *group = cli_groups; group->name != NULL; group++) {
+        const struct cli_command *one = cli_command_find(group, word);
+        if (one == NULL)
+            continue;
+        earlier = earlier != NULL ? arena_printf(arena, "%s, %s", earlier, last) : last;
+        last = arena_printf(arena, "`mesos %s`", one->name);
+    }
+    return earlier != NULL ? arena_printf(arena, "%s or %s", earlier, last) : last;
+}
+
+static const char *guess_command(const struct parse *p, const char *line, const char *word)
+{
+    struct arena *arena = p->cli->arena;
+    const char *synonym = find_synonym(line);
+    const char *others = p->group->name == NULL ? find_in_groups(arena, word) : NULL;
+    if (synonym != NULL)
+        return arena_printf(arena, "; is `mesos %s` meant?", synonym);
+    if (others != NULL)
+        return arena_printf(arena, "; is %s meant?", others);
+    struct json_tree *names = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
     for (size_t i = 0; p->group->name == NULL && cli_groups[i].name != NULL; i++)
         add_name(p, names, cli_groups[i].name);
     for (const struct cli_command *one = p->group->commands; one->name != NULL; one++)
         add_name(p, names, cli_command_word(one));
-    return error_set(p->err, CLI_ERROR_USAGE, "There is no command `%s %s`%s", command_name(p),
-                     word, guess(p, names, word));
+    const char *like = guess(p, names, word);
+    if (like[0] != '\0' || p->group->name == NULL)
+        return like;
+    return arena_printf(arena, "; `%s` lists its commands", command_name(p));
+}
+
+static int unknown_command(const struct parse *p, const char *word)
+{
+    const char *line = arena_printf(p->cli->arena, "%s %s", command_name(p), word);
+    return error_set(p->err, CLI_ERROR_USAGE, "There is no command `%s`%s", line,
+                     guess_command(p, line, word));
 }
 
 // Takes a word of the command's name. Global flags may come before and between such words.

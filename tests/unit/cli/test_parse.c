@@ -131,7 +131,8 @@ static void bad_lines_are_named(void **state)
 {
     (void)state;
     fails("nonsense", "There is no command `mesos nonsense`");
-    fails("agent nonsense", "There is no command `mesos agent nonsense`");
+    fails("agent nonsense",
+          "There is no command `mesos agent nonsense`; `mesos agent` lists its commands");
     fails("agent info", "`mesos agent info` wants AGENT");
     fails("agent info a b", "`mesos agent info` does not take 'b'");
     fails("agent info ''", "`mesos agent info`: a word is empty");
@@ -152,6 +153,12 @@ static void bad_lines_are_named(void **state)
     fails("--bogus", "`mesos` has no flag '--bogus'");
     fails("agnet list", "There is no command `mesos agnet`; is 'agent' meant?");
     fails("agent lsit", "There is no command `mesos agent lsit`; is 'list' meant?");
+    fails("app diff",
+          "There is no command `mesos app diff`; is `mesos app deploy --dry-run` meant?");
+    fails("app undo", "There is no command `mesos app undo`; is `mesos app rollback` meant?");
+    fails("deploy f", "There is no command `mesos deploy`; is `mesos app deploy` meant?");
+    fails("logs", "There is no command `mesos logs`; is `mesos app logs`, `mesos job logs` or "
+                  "`mesos task logs` meant?");
     fails("task list --al", "`mesos task list` has no flag '--al'; is '--all' meant?");
     fails("task exec web.5", "`mesos task exec` wants COMMAND");
 }
