@@ -74,9 +74,13 @@ def an_update_stops_at_a_missing_image(world):
 
 
 def the_admin_chooses_the_node_that_goes(world, host):
+    def count_routes():
+        return world.on(world.a, "ip", "route").count("10.244.")
+
+    wait_slowly(lambda: count_routes() == 2, 120, "the routes to both nodes")
     answer = world.marathon.ask("DELETE", f"/v2/apps/kubernetes/nodes/tasks?host={host}&scale=true")
     assert answer.status == 200, answer.text
-    wait_slowly(lambda: world.on(world.a, "ip", "route").count("10.244.") == 1, 120, "the route to one node to go")
+    wait_slowly(lambda: count_routes() == 1, 120, "the route to one node to go")
     assert host not in world.on(world.a, "ip", "route")
     wait_slowly(lambda: not world.marathon.get("/v2/deployments"), 120, "the node's task to end")
 
