@@ -299,3 +299,5 @@ def test_output_that_the_agent_has_removed(cluster, master):
     task = elements(mesos.service, 1)[0]["taskId"]
     for command in "task logs ", "task files ":
         mesos.fails(command + task, NOT_FOUND, "sooner when its disk fills")
+    mesos.service.change("POST", "/v2/apps", {"id": "/web", "cmd": "exit 1", "cpus": 0.1, "mem": 16, "backoffSeconds": 600}, 201)
+    wait_for(lambda: b"sooner when its disk fills" in mesos.run("app logs --failed web").stderr, what="the app's sandbox to go")

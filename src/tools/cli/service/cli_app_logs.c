@@ -208,6 +208,8 @@ static int read_source(struct reader *r, struct source *s, struct error *err)
         if (code == CLI_ERROR_NOT_FOUND && ++missing < s->stream_count)
             code = 0; // the other file may be there
     }
+    if (code == CLI_ERROR_NOT_FOUND && !r->follows)
+        cli_sandbox_explain_absence(&agent->sandbox, err);
     if (code == CLI_ERROR_UNREACHABLE)
         agent->rests_until = r->follows ? cli_now() + REST_FACTOR * (cli_now() - began) : INFINITY;
     return code;

@@ -125,7 +125,7 @@ static bool is_another_users(struct cli *cli)
 static void put_last_lines(struct cli *cli, const struct json_tree *run, struct buf *out)
 {
     const struct json_tree *last = json_tree_get(run, "tasks")->last;
-    struct cli_sandbox sandbox;
+    struct cli_sandbox sandbox = {0};
     struct json_tree *info;
     struct error err;
     size_t before = out->size;
@@ -144,6 +144,8 @@ static void put_last_lines(struct cli *cli, const struct json_tree *run, struct 
         r = cli_log_put_tail(&sandbox, "stderr", LINES_SHOWN, "    ", out, NULL, &err);
     if (r == 0 && out->size == before)
         r = cli_log_put_tail(&sandbox, "stdout", LINES_SHOWN, "    ", out, NULL, &err);
+    if (r == CLI_ERROR_NOT_FOUND && sandbox.path != NULL)
+        cli_sandbox_explain_absence(&sandbox, &err);
     if (r == CLI_ERROR_DENIED && is_another_users(cli))
         buf_puts(out, "    (the job is another user's, so you may not read its output)\n");
     else if (r != 0)
