@@ -157,8 +157,8 @@ static void bad_lines_are_named(void **state)
           "There is no command `mesos app diff`; is `mesos app deploy --dry-run` meant?");
     fails("app undo", "There is no command `mesos app undo`; is `mesos app rollback` meant?");
     fails("deploy f", "There is no command `mesos deploy`; is `mesos app deploy` meant?");
-    fails("logs", "There is no command `mesos logs`; is `mesos app logs`, `mesos job logs` or "
-                  "`mesos task logs` meant?");
+    fails("logs", "There is no command `mesos logs`; is `mesos task logs`, `mesos app logs` or "
+                  "`mesos job logs` meant?");
     fails("task list --al", "`mesos task list` has no flag '--al'; is '--all' meant?");
     fails("task exec web.5", "`mesos task exec` wants COMMAND");
 }
