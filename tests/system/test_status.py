@@ -566,6 +566,7 @@ def test_may_stop_does_not_overlook_hidden_tasks(cluster):
     for task in (seen, hidden):
         scheduler.wait_update(task["task_id"]["value"], "TASK_RUNNING")
     assert Status(cluster, master).may_stop("n2") == (FAILED, ["no tasks", "unknown tasks"])
+    assert "Ask as an admin" in Status(cluster, master).cli(["status", PATIENT, "--may-stop=n2"], FAILED)
 
 
 @pytest.mark.root

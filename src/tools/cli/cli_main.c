@@ -224,6 +224,14 @@ static const char *find_synonym(const char *line)
         {"mesos job why", "job info"},
         {"mesos machine info", "agent info"},
         {"mesos node", "agent"},
+        {"mesos cluster status", "status"},
+        {"mesos cluster info", "status"},
+        {"mesos health", "status"},
+        {"mesos certificates", "machine list"},
+        {"mesos app remove", "app delete"},
+        {"mesos app start", "app deploy"},
+        {"mesos job delete", "job remove"},
+        {"mesos job rerun", "job requeue"},
     };
     for (size_t i = 0; i < ARRAY_COUNT(synonyms); i++)
         if (strcmp(line, synonyms[i][0]) == 0)

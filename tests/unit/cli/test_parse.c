@@ -156,6 +156,7 @@ static void bad_lines_are_named(void **state)
     fails("app diff",
           "There is no command `mesos app diff`; is `mesos app deploy --dry-run` meant?");
     fails("app undo", "There is no command `mesos app undo`; is `mesos app rollback` meant?");
+    fails("cluster status", "There is no command `mesos cluster status`; is `mesos status` meant?");
     fails("deploy f", "There is no command `mesos deploy`; is `mesos app deploy` meant?");
     fails("logs", "There is no command `mesos logs`; is `mesos task logs`, `mesos app logs` or "
                   "`mesos job logs` meant?");

@@ -177,7 +177,9 @@ static void check_agent(struct inquiry *q, const agent_record *agent, const stru
             "The agent on %s has not come back to this master, so its tasks are not known.", host);
     else if (hides_some(agent, sight))
         inquiry_find(q, WEIGHT_UNKNOWN, "tasks", inquiry_command(q, "info", id),
-                     "More is in use on %s than by the tasks that the master shows you.", host);
+                     "More is in use on %s than by the tasks that the master shows you. "
+                     "Ask as an admin, who sees all tasks.",
+                     host);
     else
         return;
     q->has_other_work = true;
