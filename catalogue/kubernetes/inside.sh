@@ -90,6 +90,10 @@ do_chores() {
 }
 
 tend() {
+    if ! is_alive "$chores"; then # a shell ends when it cannot fork
+        do_chores &
+        chores=$!
+    fi
     if [ -e moved ]; then
         rm moved
         end_clients
@@ -100,12 +104,11 @@ tend() {
     pause 1
 }
 
-containerd='' kubelet='' proxy='' watcher=''
+containerd='' kubelet='' proxy='' watcher='' chores=''
 round=0 pulls=0
 # Where iptables does not see the bridge, a pod's answer to its neighbour would bypass the service's address.
 masquerades=true
 ! grep -qsx 1 /proc/sys/net/bridge/bridge-nf-call-iptables || masquerades=false
-do_chores &
 while [ ! -e ending ]; do tend; done
 drain &
 drainer=$!

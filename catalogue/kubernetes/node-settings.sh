@@ -78,6 +78,10 @@ END_OF_FILE
 # The node is as large as the task, less what it needs itself.
 mem=$(awk -v task="$MARATHON_APP_RESOURCE_MEM" '/^MemTotal/ { kept = $2 / 1024 - task + 384; print int(kept > 0 ? kept : 0) }' /proc/meminfo)
 cpu=$(echo "$(getconf _NPROCESSORS_ONLN) $MARATHON_APP_RESOURCE_CPUS" | awk '{ kept = ($1 - $2) * 1000; print int(kept > 0 ? kept : 0) }')
+# Pods that took all processes of the task would end the node. A quarter stays for its own programs, which include a shim for each pod.
+most=$(cat "/sys/fs/cgroup$GROUP/pids.max" "/sys/fs/cgroup/pids$GROUP/pids.max" 2>/dev/null) || true
+pids=$(sort -n /proc/sys/kernel/pid_max /proc/sys/kernel/threads-max |
+    awk -v task="$most" 'NR == 1 { kept = $1 - task * 3 / 4; print int(task + 0 > 0 && kept > 0 ? kept : 0) }')
 # It shares the agent's disk. By default a kubelet evicts all pods once 85 % of that are taken, however much is left.
 # Nor are images removed while 2 GiB are left, unless they were unused for a week.
 full=$(df -Pk /run/containerd/root | awk 'NR == 2 { share = 100 - 200 * 1048576 / ($2 + 1); print int(share > 85 ? share : 85) }')
@@ -103,7 +107,7 @@ cat >node/kubelet.json <<END_OF_FILE
   "volumePluginDir": "/var/lib/kubelet/volume-plugins",
   "cgroupDriver": "cgroupfs",
   "cgroupRoot": "$GROUP",
-  "kubeReserved": {"cpu": "${cpu}m", "memory": "${mem}Mi"},
+  "kubeReserved": {"cpu": "${cpu}m", "memory": "${mem}Mi", "pid": "$pids"},
   "evictionHard": {"memory.available": "100Mi", "nodefs.available": "1Gi", "imagefs.available": "1Gi", "nodefs.inodesFree": "5%"},
   "imageGCHighThresholdPercent": $full,
   "imageGCLowThresholdPercent": $((full - 2)),

@@ -121,6 +121,9 @@ def nothing_ends_a_pod(kubernetes):
     before = kubernetes.list_processes()
     for lines in before.values():
         assert [line for line in lines if re.search(r" httpd .*/mesos/\S+/kubepods/.* 30000 67108864$", line)], lines
+    for machine in kubernetes.machines:  # pods cannot take all processes of their node
+        pods, task = map(int, machine.check("cat /sys/fs/cgroup/pids/mesos/*/kubepods/{,../}pids.max").split())
+        assert abs(pods - task * 3 / 4) < 2
     for script in ("systemctl restart mesos-slave", STIR_CONTROLLERS, "systemctl restart containerd",
                    "apt-get -q install -y --reinstall /srv/meseta/meseta_*.deb; systemctl try-restart mesos-{door,master,slave,marathon}"):
         for machine in kubernetes.machines:

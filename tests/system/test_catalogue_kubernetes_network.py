@@ -3,6 +3,7 @@
 
 import os
 import pathlib
+import signal
 import subprocess
 
 import pytest
@@ -10,6 +11,7 @@ import pytest
 import harness
 import kubernetes_service
 import kubernetes_world
+import leftovers
 import netns
 from kubernetes_service import wait_slowly
 
@@ -51,6 +53,20 @@ def a_pod_finds_another(world, client, server):
         return world.kubernetes.run("exec", client, "--", *words).stdout.split()[:1] == [server]
 
     wait_slowly(ask, 120, "an answer from the other node")
+
+
+def the_chores_start_again(agent):
+    """A shell ends when it cannot fork. Of the children of the node's first process, only that of the chores sleeps."""
+    [unshare] = kubernetes_service.find_processes("unshare --mount --pid --fork --kill-child", agent)
+
+    def find_chores():
+        parents = {pid: one[0] for pid, one in leftovers.read_processes().items()}
+        shells = [parents.get(pid) for pid, command in leftovers.find_descendants(unshare).items() if command.strip() == "sleep 1"]
+        return [pid for pid in shells if parents.get(parents.get(pid)) == unshare]
+
+    [chores] = harness.wait_for(find_chores, 60, "the chores")
+    os.kill(chores, signal.SIGKILL)
+    harness.wait_for(lambda: set(find_chores()) - {chores}, 30, "new chores")
 
 
 def rules_and_routes_return(world, host):
@@ -101,6 +117,7 @@ def test_pods_are_reached(world):
     (host, client), (_, server) = sorted(install_apart(world).items())
     the_apiserver_calls_a_webhook(world)
     a_pod_finds_another(world, client, server)
+    the_chores_start_again(world.agents[host])
     rules_and_routes_return(world, host)
     a_pod_finds_another(world, client, server)
 
