@@ -312,6 +312,7 @@ def test_cleanup(cluster, agent, scheduler):
 
 @pytest.mark.parametrize("policy,resources,attributes,is_accepted", [
     ("equal", "cpus:2;mem:1024;disk:1024", None, True),
+    ("equal", "cpus:2;disk:1024;mem:1024", None, True),
     ("equal", "cpus:3;mem:1024;disk:1024", None, False),
     ("equal", "cpus:2;mem:1024;disk:1024", "rack:2", False),
     ("additive", "cpus:3;mem:1024;disk:1024", "rack:2", True),

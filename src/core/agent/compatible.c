@@ -207,6 +207,21 @@ static Mesos__V1__AgentInfo *reread_attributes(const Mesos__V1__AgentInfo *store
     return info;
 }
 
+// Naming one resource in --resources moves it before the detected ones, and changes nothing.
+static const Mesos__V1__AgentInfo *reorder_resources(Mesos__V1__AgentInfo *stored,
+                                                     const Mesos__V1__AgentInfo *now)
+{
+    struct resources *former AUTO_RESOURCES = NULL;
+    struct resources *present AUTO_RESOURCES = NULL;
+    if (resources_from_proto(stored->resources, stored->n_resources, &former, NULL) == 0 &&
+        resources_from_proto(now->resources, now->n_resources, &present, NULL) == 0 &&
+        resources_is_equal(former, present)) {
+        stored->resources = now->resources;
+        stored->n_resources = now->n_resources;
+    }
+    return stored;
+}
+
 int agent_check_compatible(const struct agent *agent, const Mesos__V1__AgentInfo *before,
                            const Mesos__V1__AgentInfo *first, bool is_additive, struct error *err)
 {
@@ -215,8 +230,8 @@ int agent_check_compatible(const struct agent *agent, const Mesos__V1__AgentInfo
     now->id = before->id;
     if (text_is_equal_nocase(now->hostname, before->hostname))
         now->hostname = before->hostname;
-    before = reread_attributes(before, now, arena);
-    first = first != NULL ? reread_attributes(first, now, arena) : before;
+    before = reorder_resources(reread_attributes(before, now, arena), now);
+    first = first != NULL ? reorder_resources(reread_attributes(first, now, arena), now) : before;
     if (text_is_equal_nocase(now->hostname, first->hostname)) {
         Mesos__V1__AgentInfo *copy = WIRE_COPY(arena, Mesos__V1__AgentInfo, first);
         copy->hostname = now->hostname;
