@@ -86,6 +86,11 @@ def test_an_awaited_agent_is_listed_and_has_a_short_id(cluster):
     wait_for(lambda: b"awaited" in cli.run("agent list").stdout, 10, "the agent to be listed")
     assert [(row["ID"], row["STATE"]) for row in cli.rows("agent list")] == [(agent_id, "awaited")]
     assert cli("agent list -q") == "" and cli.json("agent list") == []
+    for command in "agent info S0", "agent info " + agent_id, "agent gone --yes " + cli.rows("agent list")[0]["HOST"]:
+        assert agent_id in cli.fails(command, NOT_FOUND, "has not come back to this master")
+    cli("agent deactivate S0")
+    assert "once it is back" in cli("agent reactivate S0")
+    cli.fails("agent reactivate S0", FAILED, "not deactivated")
     assert cli("agent gone S0 --yes") == "Agent %s is gone for good\n" % agent_id
     assert cli("agent list") == ""
 

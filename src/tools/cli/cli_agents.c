@@ -322,7 +322,16 @@ static int run_agent_reactivate(struct cli *cli, struct error *err)
     const Mesos__V1__Master__Call *call = MASTER_CALL(REACTIVATE_AGENT, .reactivate_agent = &body);
     body.agent_id = &id;
     int r = resolve(cli, &id, err);
-    return r != 0 ? r : send_call(cli, call, id.value, "is active again", err);
+    if (r != 0)
+        return r;
+    r = send_call(cli, call, id.value, "is active again", err);
+    // As Mesos does, the master answers so for an agent that is away, though it has stored the
+    // change.
+    if (r == 0 || cli->status != 409 || strstr(err->text, "removed while processing") == NULL)
+        return r;
+    cli_done(cli, "agent_id", id.value, cli_command_word(cli->command),
+             "Agent %s is away, and takes tasks once it is back", id.value);
+    return 0;
 }
 
 static int confirm_gone(struct cli *cli, const char *id, struct error *err)
@@ -374,7 +383,8 @@ const struct cli_command cli_agent_commands[] = {
     {.name = "agent info",
      .summary = "Show one agent, and the tasks on it.",
      .help = "AGENT is an id, a prefix of an id, the last part of an id (S3), a hostname, or a "
-             "name from `mesos machine list`. For an unreachable agent, the command fails, and "
+             "name from `mesos machine list`. For an unreachable or awaited agent, the command "
+             "fails, and "
              "gives its full id.",
      .words = {ONE("AGENT", CLI_AGENT)},
      .examples = {{"agent info S3", "by the last part of its id"},

@@ -226,16 +226,34 @@ static void offer_agent(struct cli *cli, struct cli_match *match, int rank,
                     arena_printf(cli->arena, "%s (%s)", id, info->hostname), agent);
 }
 
+// Returns CLI_ERROR_NOT_FOUND if the word names one of these agents, else 0.
+static int refuse_awaited(struct cli *cli, Mesos__V1__Master__Response__GetAgents__Agent **awaited,
+                          size_t count, const char *wanted, const char *host, struct error *err)
+{
+    for (size_t i = 0; i < count; i++) {
+        const Mesos__V1__AgentInfo *info = awaited[i]->agent_info;
+        const char *id = info->id != NULL ? info->id->value : "";
+        if (cli_match_rank(wanted, id, info->hostname) == 0 && !is_on_host(awaited[i], host))
+            continue;
+        bool needs_id = changes_something(cli) && text_starts_with(cli->command->name, "agent ");
+        return error_set(err, CLI_ERROR_NOT_FOUND,
+                         "Agent %s (%s) has not come back to this master. %s", id, info->hostname,
+                         needs_id ? "If you mean it, give its id"
+                                  : "`mesos status` says what helps");
+    }
+    return 0;
+}
+
 static int find_agent(struct cli *cli, const char *wanted, bool takes_awaited,
                       Mesos__V1__Master__Response__GetAgents__Agent **ret_agent, struct error *err)
 {
     Mesos__V1__Master__Response__GetAgents__Agent **agents;
     size_t count, awaited = 0;
-    int r = cli_master_known_agents(cli, &agents, &count, takes_awaited ? &awaited : NULL, err);
+    int r = cli_master_known_agents(cli, &agents, &count, &awaited, err);
     if (r != 0)
         return r;
     struct cli_match match = {.wanted = wanted, .what = "agent"};
-    for (size_t i = 0; i < count + awaited; i++) {
+    for (size_t i = 0; i < count + (takes_awaited ? awaited : 0); i++) {
         const Mesos__V1__AgentInfo *info = agents[i]->agent_info;
         const char *id = info->id != NULL ? info->id->value : "";
         int rank = cli_match_rank(wanted, id, NULL);
@@ -251,8 +269,13 @@ static int find_agent(struct cli *cli, const char *wanted, bool takes_awaited,
     for (size_t i = 0; host != NULL && i < count; i++)
         if (is_on_host(agents[i], host))
             offer_agent(cli, &match, RANK_NAME, agents[i]);
-    r = match.count == 0 ? refuse_unlisted(cli, wanted, host != NULL ? host : wanted, err)
-                         : cli_match_end(&match, err);
+    if (match.count == 0) {
+        host = host != NULL ? host : wanted;
+        if (refuse_awaited(cli, agents + count, awaited, wanted, host, err) == 0)
+            refuse_unlisted(cli, wanted, host, err);
+        return CLI_ERROR_NOT_FOUND;
+    }
+    r = cli_match_end(&match, err);
     if (r != 0)
         return r;
     Mesos__V1__Master__Response__GetAgents__Agent *agent = match.value;
