@@ -95,6 +95,16 @@ def test_an_awaited_agent_is_listed_and_has_a_short_id(cluster):
     assert cli("agent list") == ""
 
 
+def test_a_host_with_two_awaited_agents_names_both(cluster):
+    master = cluster.start_master(registry="replicated_log")
+    agents, cli = [cluster.start_agent(master, hostname="twin") for _ in range(2)], command_line.Cli(cluster, master)
+    for daemon in master, *agents:
+        daemon.kill()
+    master.restart()
+    wait_for(lambda: b"awaited" in cli.run("agent list").stdout, 10, "the agents to be listed")
+    cli.fails("agent gone --yes twin", NOT_FOUND, "could be 2 absent agents")
+
+
 def test_whatever_ends_tasks_says_where_and_how_many(cluster, master, agent, scheduler, cli):
     scheduler.launch(scheduler.wait_offer(), [make_task("sleep 1000", task_id="t")])
     scheduler.wait_update("t", "TASK_RUNNING")

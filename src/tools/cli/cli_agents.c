@@ -384,8 +384,7 @@ const struct cli_command cli_agent_commands[] = {
      .summary = "Show one agent, and the tasks on it.",
      .help = "AGENT is an id, a prefix of an id, the last part of an id (S3), a hostname, or a "
              "name from `mesos machine list`. For an unreachable or awaited agent, the command "
-             "fails, and "
-             "gives its full id.",
+             "fails, and gives its full id.",
      .words = {ONE("AGENT", CLI_AGENT)},
      .examples = {{"agent info S3", "by the last part of its id"},
                   {"agent info node7.example.org -o json", "by its hostname, for a script"}},

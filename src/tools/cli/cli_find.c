@@ -180,22 +180,6 @@ static struct cli_match match_unreachable(struct cli *cli, const char *wanted, c
     return match;
 }
 
-// For a word that names no listed agent. Returns CLI_ERROR_NOT_FOUND, whatever it finds.
-static int refuse_unlisted(struct cli *cli, const char *wanted, const char *host, struct error *err)
-{
-    struct cli_match match = match_unreachable(cli, wanted, host);
-    if (match.count == 0)
-        return error_set(err, CLI_ERROR_NOT_FOUND,
-                         "There is no agent '%s'. `mesos agent list` has their ids and hosts",
-                         wanted);
-    struct error several;
-    if (cli_match_end(&match, &several) != 0)
-        return error_set(err, CLI_ERROR_NOT_FOUND, "%s", several.text);
-    bool needs_id = changes_something(cli) && text_starts_with(cli->command->name, "agent ");
-    return error_set(err, CLI_ERROR_NOT_FOUND, "Agent %s is unreachable%s", match.ids[0],
-                     needs_id ? ". If you mean it, give its full id" : "");
-}
-
 static bool is_on_host(const Mesos__V1__Master__Response__GetAgents__Agent *agent, const char *host)
 {
     const char *at = agent->pid != NULL ? strchr(agent->pid, '@') : NULL;
@@ -226,22 +210,36 @@ static void offer_agent(struct cli *cli, struct cli_match *match, int rank,
                     arena_printf(cli->arena, "%s (%s)", id, info->hostname), agent);
 }
 
-// Returns CLI_ERROR_NOT_FOUND if the word names one of these agents, else 0.
-static int refuse_awaited(struct cli *cli, Mesos__V1__Master__Response__GetAgents__Agent **awaited,
-                          size_t count, const char *wanted, const char *host, struct error *err)
+// For a word that names no registered agent. `host` is the word, or the address of that machine.
+static void explain_absence(struct cli *cli,
+                            Mesos__V1__Master__Response__GetAgents__Agent **awaited, size_t count,
+                            const char *wanted, const char *host, struct error *err)
 {
+    struct cli_match match = match_unreachable(cli, wanted, host);
     for (size_t i = 0; i < count; i++) {
         const Mesos__V1__AgentInfo *info = awaited[i]->agent_info;
-        const char *id = info->id != NULL ? info->id->value : "";
-        if (cli_match_rank(wanted, id, info->hostname) == 0 && !is_on_host(awaited[i], host))
-            continue;
-        bool needs_id = changes_something(cli) && text_starts_with(cli->command->name, "agent ");
-        return error_set(err, CLI_ERROR_NOT_FOUND,
-                         "Agent %s (%s) has not come back to this master. %s", id, info->hostname,
-                         needs_id ? "If you mean it, give its id"
-                                  : "`mesos status` says what helps");
+        int rank = cli_match_rank(wanted, info->id != NULL ? info->id->value : "", info->hostname);
+        if (rank < RANK_NAME && is_on_host(awaited[i], host))
+            rank = RANK_NAME;
+        if (rank > 0)
+            match.what = "absent agent";
+        offer_agent(cli, &match, rank, awaited[i]);
     }
-    return 0;
+    struct error several;
+    bool needs_id = changes_something(cli) && text_starts_with(cli->command->name, "agent ");
+    if (match.count == 0)
+        error_set(err, CLI_ERROR_NOT_FOUND,
+                  "There is no agent '%s'. `mesos agent list` has their ids and hosts", wanted);
+    else if (cli_match_end(&match, &several) != 0)
+        error_set(err, CLI_ERROR_NOT_FOUND, "%s", several.text);
+    else if (match.value == NULL)
+        error_set(err, CLI_ERROR_NOT_FOUND, "Agent %s is unreachable%s", match.ids[0],
+                  needs_id ? ". If you mean it, give its full id" : "");
+    else
+        error_set(err, CLI_ERROR_NOT_FOUND, "Agent %s has not come back to this master. %s",
+                  match.ids[0],
+                  needs_id ? "If you mean it, give its id"
+                           : "Start it, or use `mesos agent gone` if it is lost for good");
 }
 
 static int find_agent(struct cli *cli, const char *wanted, bool takes_awaited,
@@ -270,9 +268,7 @@ static int find_agent(struct cli *cli, const char *wanted, bool takes_awaited,
         if (is_on_host(agents[i], host))
             offer_agent(cli, &match, RANK_NAME, agents[i]);
     if (match.count == 0) {
-        host = host != NULL ? host : wanted;
-        if (refuse_awaited(cli, agents + count, awaited, wanted, host, err) == 0)
-            refuse_unlisted(cli, wanted, host, err);
+        explain_absence(cli, agents + count, awaited, wanted, host != NULL ? host : wanted, err);
         return CLI_ERROR_NOT_FOUND;
     }
     r = cli_match_end(&match, err);
