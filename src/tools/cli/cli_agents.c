@@ -383,7 +383,8 @@ const struct cli_command cli_agent_commands[] = {
     {.name = "agent info",
      .summary = "Show one agent, and the tasks on it.",
      .help = "AGENT is an id, a prefix of an id, the last part of an id (S3), a hostname, or a "
-             "name from `mesos machine list`. For an unreachable or awaited agent, the command "
+             "name from `mesos machine list`. Only admins can use the name of a machine that has "
+             "no master. For an unreachable or awaited agent, the command "
              "fails, and gives its full id.",
      .words = {ONE("AGENT", CLI_AGENT)},
      .examples = {{"agent info S3", "by the last part of its id"},
@@ -425,7 +426,8 @@ const struct cli_command cli_agent_commands[] = {
      .run = run_agent_deactivate},
     {.name = "agent reactivate",
      .summary = "Undo drain or deactivate.",
-     .help = "The agent's resources are offered again.",
+     .help = "The agent's resources are offered again. An agent that is away takes tasks once it "
+             "is back.",
      .words = {ONE("AGENT", CLI_AGENT)},
      .examples = {{"agent reactivate S3", "put the agent back into service"}},
      .has_output = true,
