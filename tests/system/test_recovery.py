@@ -337,6 +337,17 @@ def test_reconfiguration(cluster, agent, scheduler, policy, resources, attribute
     assert agent.state()["frameworks"][0]["executors"][0]["tasks"][0]["id"] == task_id
 
 
+def test_attributes_in_another_order(cluster, master):
+    agent = cluster.start_agent(master, attributes="rack:2;os:debian")
+    agent_id = agent.state()["id"]
+    agent.kill()
+    agent.flags["attributes"] = "os:2;rack:debian"
+    agent.start()
+    assert agent.process.wait(10) == 1
+    agent.flags["attributes"] = "os:debian;rack:2"
+    assert come_back(cluster, agent)["id"] == agent_id
+
+
 def test_an_addition_is_taken_back(cluster, master, agent, scheduler):
     """But not while a task uses it."""
     agent_id, before = agent.state()["id"], dict(agent.flags)

@@ -207,10 +207,15 @@ static Mesos__V1__AgentInfo *reread_attributes(const Mesos__V1__AgentInfo *store
     return info;
 }
 
-// Naming one resource in --resources moves it before the detected ones, and changes nothing.
-static const Mesos__V1__AgentInfo *reorder_resources(Mesos__V1__AgentInfo *stored,
-                                                     const Mesos__V1__AgentInfo *now)
+// Another order changes nothing. Naming one resource in --resources moves it before the detected
+// ones.
+static const Mesos__V1__AgentInfo *reorder(Mesos__V1__AgentInfo *stored,
+                                           const Mesos__V1__AgentInfo *now)
 {
+    struct buf changes AUTO_BUF = BUF_INIT;
+    put_attribute_changes(stored, now, &changes);
+    if (changes.size == 0 && stored->n_attributes == now->n_attributes)
+        stored->attributes = now->attributes;
     struct resources *former AUTO_RESOURCES = NULL;
     struct resources *present AUTO_RESOURCES = NULL;
     if (resources_from_proto(stored->resources, stored->n_resources, &former, NULL) == 0 &&
@@ -230,8 +235,8 @@ int agent_check_compatible(const struct agent *agent, const Mesos__V1__AgentInfo
     now->id = before->id;
     if (text_is_equal_nocase(now->hostname, before->hostname))
         now->hostname = before->hostname;
-    before = reorder_resources(reread_attributes(before, now, arena), now);
-    first = first != NULL ? reorder_resources(reread_attributes(first, now, arena), now) : before;
+    before = reorder(reread_attributes(before, now, arena), now);
+    first = first != NULL ? reorder(reread_attributes(first, now, arena), now) : before;
     if (text_is_equal_nocase(now->hostname, first->hostname)) {
         Mesos__V1__AgentInfo *copy = WIRE_COPY(arena, Mesos__V1__AgentInfo, first);
         copy->hostname = now->hostname;
