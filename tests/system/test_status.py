@@ -582,3 +582,17 @@ def test_an_unreachable_agent_counts_before_a_machine_of_that_name(secure):
     assert "-S0 (a1) is unreachable" in done.stderr, done
     secure.mesos("admin", "agent", "gone", "--yes", done.stderr.split()[2])
     assert "There is no agent 'S0'" in secure.run("admin", "mesos", "agent", "gone", "--yes", "S0").stderr
+
+
+@pytest.mark.root
+def test_an_awaited_agent_counts_before_a_machine_of_that_name(secure):
+    secure.start(people=(), agent_flags={"hostname": "b1"})
+    other = Machine(secure, "b1")
+    secure.mesos("admin", "cluster", "join", secure.token("agent"), *other.flags(False))
+    master = secure.leader
+    master.kill()
+    secure.agent.kill()
+    master.restart()
+    other.start_agent(hostname="elsewhere")
+    done = secure.run("admin", "mesos", "agent", "gone", "--yes", "b1")
+    assert "-S0 (b1) has not come back" in done.stderr, done

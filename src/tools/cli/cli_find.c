@@ -192,12 +192,17 @@ static bool is_on_host(const Mesos__V1__Master__Response__GetAgents__Agent *agen
 
 // `mesos status` calls a machine of a secure cluster by its name, which its agent may not have.
 // Returns the address of that machine, or NULL if the word may mean something else.
-static const char *find_machine(struct cli *cli, const char *wanted)
+static const char *find_machine(struct cli *cli,
+                                Mesos__V1__Master__Response__GetAgents__Agent **awaited,
+                                size_t count, const char *wanted)
 {
     if (wanted[0] == 'S' && wanted[1 + strspn(wanted + 1, DIGITS)] == '\0')
         return NULL; // the last part of an id, whose agent may be gone
     if (match_unreachable(cli, wanted, wanted).count > 0)
         return NULL;
+    for (size_t i = 0; i < count; i++)
+        if (text_is_equal_nocase(wanted, awaited[i]->agent_info->hostname))
+            return NULL;
     return cli_machine_host(cli, wanted);
 }
 
@@ -263,7 +268,7 @@ static int find_agent(struct cli *cli, const char *wanted, bool takes_awaited,
             rank = RANK_NAME;
         offer_agent(cli, &match, rank, agents[i]);
     }
-    const char *host = match.count == 0 ? find_machine(cli, wanted) : NULL;
+    const char *host = match.count == 0 ? find_machine(cli, agents + count, awaited, wanted) : NULL;
     for (size_t i = 0; host != NULL && i < count; i++)
         if (is_on_host(agents[i], host))
             offer_agent(cli, &match, RANK_NAME, agents[i]);
