@@ -185,8 +185,8 @@ static bool looks_like_agent(const char *text)
     return last[0] == 'S' && last[1] != '\0' && last[1 + strspn(last + 1, "0123456789")] == '\0';
 }
 
-// For a word that names no agent: the master forgets the agents of a machine that is down. `err`
-// stays if no machine is down.
+// For a word that names no agent, as `err` says: the master forgets the agents of a machine that is
+// down.
 static int find_down_machine(struct cli *cli, const char *text, Mesos__V1__MachineID *ret,
                              struct error *err)
 {
@@ -219,9 +219,8 @@ static int find_down_machine(struct cli *cli, const char *text, Mesos__V1__Machi
     if (match.count == 0)
         return error_set(
             err, CLI_ERROR_NOT_FOUND,
-            "There is no agent '%s'. A machine that is down has no agent, so give its name. Down: "
-            "%s%s",
-            text, names.data,
+            "%s. A machine that is down has no agent, so give its name. Down: %s%s",
+            arena_strdup(cli->arena, err->text), names.data,
             status->n_down_machines > NAMED_MAX ? ", and more in `mesos maintenance status`" : "");
     int r = cli_match_end(&match, err);
     if (r == 0)
