@@ -70,7 +70,10 @@ def test_two_busy_users_get_half_each_and_use_outlasts_a_restart(cluster):
     service = measure_shares(cluster, 30)
     for number in (1, 100001):
         act(service, number, "cancel")
+    wait_for(lambda: not any(one["running"]["elements"] for one in service.get("/v1/queue/shares")["users"]), what="their ends")
+    service.change("POST", "/v2/apps", {"id": "/none", "cmd": "true", "instances": 0}, 201)  # waits for the disk
     service.kill()
+    cluster.masters[0].kill()  # the service learns of no node
     service.start()
     users = service.get("/v1/queue/shares")["users"]
     assert [(one["user"], one["share"]) for one in users] == [("ann", 0.5), ("bob", 0.5)]

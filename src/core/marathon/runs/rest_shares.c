@@ -197,6 +197,13 @@ static double divide(double part, double whole)
     return whole > 0 ? part / whole : 0;
 }
 
+// While no node is known, as after a start, there is no whole to measure by. Then CPUs count alone.
+static double find_use(const struct order *order, struct share *share)
+{
+    double past = share_find_past(order, share);
+    return order->total.of[ROOM_CPUS] > 0 ? past : share->used[ROOM_CPUS];
+}
+
 static void show_share(struct order *order, struct share *share, const struct sums *sums,
                        struct json_writer *w)
 {
@@ -204,7 +211,7 @@ static void show_share(struct order *order, struct share *share, const struct su
     JSON_KEY_STRING(w, "user", share->name);
     JSON_KEY_DOUBLE(w, "weight", share->in_force.weight);
     JSON_KEY_DOUBLE(w, "share", divide(share->part, sums->parts));
-    JSON_KEY_DOUBLE(w, "usage", divide(share_find_past(order, share), sums->past));
+    JSON_KEY_DOUBLE(w, "usage", divide(find_use(order, share), sums->past));
     DOC_OPEN_OBJECT(w, "running");
     for (size_t i = 0; i < ROOM_KINDS; i++) {
         json_key(w, room_names[i]);
@@ -225,8 +232,7 @@ static void show_account(struct order *order, const struct account *account,
 {
     double past = 0;
     for (size_t i = 0; i < account->user_count; i++)
-        past +=
-            share_find_past(order, account->users[i]) / (double)account->users[i]->account_count;
+        past += find_use(order, account->users[i]) / (double)account->users[i]->account_count;
     json_object_open(w);
     JSON_KEY_STRING(w, "account", account->name);
     account_put(account, w);
@@ -243,7 +249,7 @@ static void show_shares(struct rest_call *c)
     shares_review(c->marathon);
     struct sums sums = {.parts = shares_weigh(order, true)};
     MAP_FOREACH (&order->shares, entry)
-        sums.past += share_find_past(order, entry->value);
+        sums.past += find_use(order, entry->value);
     rest_open_object(c, &w);
     JSON_KEY_STRING(&w, "order", c->marathon->options.keeps_arrival_order ? "arrival" : "fair");
     DOC_OPEN_OBJECT(&w, "defaults");
