@@ -337,14 +337,21 @@ def test_reconfiguration(cluster, agent, scheduler, policy, resources, attribute
     assert agent.state()["frameworks"][0]["executors"][0]["tasks"][0]["id"] == task_id
 
 
-def test_attributes_in_another_order(cluster, master):
-    agent = cluster.start_agent(master, attributes="rack:2;os:debian")
+@pytest.mark.parametrize("policy,before,changed,reordered", [
+    ("equal", "rack:2;os:debian", "os:2;rack:debian", "os:debian;rack:2"),
+    ("equal", "t:a;t:a;os:d", "t:a;t:b;os:d", "os:d;t:a;t:a"),
+    ("equal", "t:a;t:b;os:d", "t:a;t:a;os:d", "os:d;t:a;t:b"),
+    ("additive", "t:a;t:b;os:d", "t:a;t:c;os:d", "os:d;t:a;t:b"),
+])
+def test_attributes_in_another_order(cluster, master, scheduler, policy, before, changed, reordered):
+    agent = cluster.start_agent(master, attributes=before, reconfiguration_policy=policy)
+    start(scheduler)  # by now the agent's id is on its disk
     agent_id = agent.state()["id"]
     agent.kill()
-    agent.flags["attributes"] = "os:2;rack:debian"
+    agent.flags["attributes"] = changed
     agent.start()
     assert agent.process.wait(10) == 1
-    agent.flags["attributes"] = "os:debian;rack:2"
+    agent.flags["attributes"] = reordered
     assert come_back(cluster, agent)["id"] == agent_id
 
 

@@ -47,9 +47,11 @@ static int check_attributes(const Mesos__V1__AgentInfo *before, const Mesos__V1_
 {
     for (size_t i = 0; i < before->n_attributes; i++) {
         bool found = false, keeps = false;
-        for (size_t k = 0; k < now->n_attributes && !found; k++) {
-            found = strcmp(before->attributes[i]->name, now->attributes[k]->name) == 0;
-            keeps = found && attribute_keeps(before->attributes[i], now->attributes[k]);
+        for (size_t k = 0; k < now->n_attributes && !keeps; k++) {
+            if (strcmp(before->attributes[i]->name, now->attributes[k]->name) != 0)
+                continue;
+            found = true;
+            keeps = attribute_keeps(before->attributes[i], now->attributes[k]);
         }
         if (!keeps) {
             return error_set(err, -EINVAL,
@@ -207,14 +209,24 @@ static Mesos__V1__AgentInfo *reread_attributes(const Mesos__V1__AgentInfo *store
     return info;
 }
 
+// A name may occur several times.
+static size_t count_equal(const Mesos__V1__AgentInfo *info, const Mesos__V1__Attribute *attribute)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < info->n_attributes; i++)
+        count += wire_is_equal(&info->attributes[i]->base, &attribute->base);
+    return count;
+}
+
 // Another order changes nothing. Naming one resource in --resources moves it before the detected
 // ones.
 static const Mesos__V1__AgentInfo *reorder(Mesos__V1__AgentInfo *stored,
                                            const Mesos__V1__AgentInfo *now)
 {
-    struct buf changes AUTO_BUF = BUF_INIT;
-    put_attribute_changes(stored, now, &changes);
-    if (changes.size == 0 && stored->n_attributes == now->n_attributes)
+    bool is_same = stored->n_attributes == now->n_attributes;
+    for (size_t i = 0; i < now->n_attributes && is_same; i++)
+        is_same = count_equal(stored, now->attributes[i]) == count_equal(now, now->attributes[i]);
+    if (is_same)
         stored->attributes = now->attributes;
     struct resources *former AUTO_RESOURCES = NULL;
     struct resources *present AUTO_RESOURCES = NULL;
