@@ -308,6 +308,7 @@ void cli_match_offer(struct cli_match *match, struct arena *arena, int rank, con
 // Returns 0 for exactly one best match, else CLI_ERROR_NOT_FOUND or CLI_ERROR_AMBIGUOUS.
 int cli_match_end(const struct cli_match *match, struct error *err);
 
+#define CLI_NO_AGENT "There is no agent" // begins the error, unless an absent agent fits
 int cli_find_agent(struct cli *cli, const char *wanted,
                    Mesos__V1__Master__Response__GetAgents__Agent **ret_agent, struct error *err);
 // Also takes the id of an awaited agent, or a part of it.

@@ -215,6 +215,14 @@ static void offer_agent(struct cli *cli, struct cli_match *match, int rank,
                     arena_printf(cli->arena, "%s (%s)", id, info->hostname), agent);
 }
 
+static const char *advise_on_awaited(const struct cli *cli, bool needs_id)
+{
+    if (text_starts_with(cli->command->name, "maintenance "))
+        return "Give its machine as HOSTNAME/IP";
+    return needs_id ? "If you mean it, give its id"
+                    : "Start it, or use `mesos agent gone` if it is lost for good";
+}
+
 // For a word that names no registered agent. `host` is the word, or the address of that machine.
 static void explain_absence(struct cli *cli,
                             Mesos__V1__Master__Response__GetAgents__Agent **awaited, size_t count,
@@ -234,7 +242,7 @@ static void explain_absence(struct cli *cli,
     bool needs_id = changes_something(cli) && text_starts_with(cli->command->name, "agent ");
     if (match.count == 0)
         error_set(err, CLI_ERROR_NOT_FOUND,
-                  "There is no agent '%s'. `mesos agent list` has their ids and hosts", wanted);
+                  CLI_NO_AGENT " '%s'. `mesos agent list` has their ids and hosts", wanted);
     else if (cli_match_end(&match, &several) != 0)
         error_set(err, CLI_ERROR_NOT_FOUND, "%s", several.text);
     else if (match.value == NULL)
@@ -242,9 +250,7 @@ static void explain_absence(struct cli *cli,
                   needs_id ? ". If you mean it, give its full id" : "");
     else
         error_set(err, CLI_ERROR_NOT_FOUND, "Agent %s has not come back to this master. %s",
-                  match.ids[0],
-                  needs_id ? "If you mean it, give its id"
-                           : "Start it, or use `mesos agent gone` if it is lost for good");
+                  match.ids[0], advise_on_awaited(cli, needs_id));
 }
 
 static int find_agent(struct cli *cli, const char *wanted, bool takes_awaited,

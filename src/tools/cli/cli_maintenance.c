@@ -216,11 +216,13 @@ static int find_down_machine(struct cli *cli, const char *text, Mesos__V1__Machi
     }
     if (addresses != NULL)
         freeaddrinfo(addresses);
+    if (match.count == 0 && !text_starts_with(err->text, CLI_NO_AGENT))
+        return CLI_ERROR_NOT_FOUND; // it says more, as that the agent is unreachable
     if (match.count == 0)
         return error_set(
             err, CLI_ERROR_NOT_FOUND,
-            "%s. A machine that is down has no agent, so give its name. Down: %s%s",
-            arena_strdup(cli->arena, err->text), names.data,
+            CLI_NO_AGENT " '%s'. A machine that is down has no agent, so give its name. Down: %s%s",
+            text, names.data,
             status->n_down_machines > NAMED_MAX ? ", and more in `mesos maintenance status`" : "");
     int r = cli_match_end(&match, err);
     if (r == 0)

@@ -197,7 +197,7 @@ static double divide(double part, double whole)
     return whole > 0 ? part / whole : 0;
 }
 
-// While no node is known, as after a start, there is no whole to measure by. Then CPUs count alone.
+// After a start, the pool may be unknown and idle. With no whole to measure by, CPUs count alone.
 static double find_use(const struct order *order, struct share *share)
 {
     double past = share_find_past(order, share);
