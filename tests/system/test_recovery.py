@@ -340,12 +340,12 @@ def test_reconfiguration(cluster, agent, scheduler, policy, resources, attribute
 @pytest.mark.parametrize("policy,before,changed,reordered", [
     ("equal", "rack:2;os:debian", "os:2;rack:debian", "os:debian;rack:2"),
     ("equal", "t:a;t:a;os:d", "t:a;t:b;os:d", "os:d;t:a;t:a"),
-    ("equal", "t:a;t:b;os:d", "t:a;t:a;os:d", "os:d;t:a;t:b"),
-    ("additive", "t:a;t:b;os:d", "t:a;t:c;os:d", "os:d;t:a;t:b"),
+    ("equal", "t:a;t:b;os:d", "t:b;t:a;os:d", "os:d;t:a;t:b"),
+    ("additive", "t:a;t:b;os:d", "t:c;t:a;t:b;os:d", "os:d;t:a;t:b"),
 ])
-def test_attributes_in_another_order(cluster, master, scheduler, policy, before, changed, reordered):
+def test_attributes_in_another_order(cluster, master, policy, before, changed, reordered):
     agent = cluster.start_agent(master, attributes=before, reconfiguration_policy=policy)
-    start(scheduler)  # by now the agent's id is on its disk
+    start(cluster.scheduler(master, checkpoint=True))  # by now the agent's id is on its disk
     agent_id = agent.state()["id"]
     agent.kill()
     agent.flags["attributes"] = changed

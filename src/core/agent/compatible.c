@@ -20,6 +20,21 @@
 
 #define PREFIX "Configuration change not permitted under 'additive' policy: "
 
+// Returns the attribute of `other` that stands for that one of `info`, or NULL. A name may occur
+// several times, and then the order counts: some readers take its first value, and some its last.
+static const Mesos__V1__Attribute *find_twin(const Mesos__V1__AgentInfo *info, size_t index,
+                                             const Mesos__V1__AgentInfo *other)
+{
+    const char *name = info->attributes[index]->name;
+    size_t earlier = 0;
+    for (size_t i = 0; i < index; i++)
+        earlier += strcmp(info->attributes[i]->name, name) == 0;
+    for (size_t i = 0; i < other->n_attributes; i++)
+        if (strcmp(other->attributes[i]->name, name) == 0 && earlier-- == 0)
+            return other->attributes[i];
+    return NULL;
+}
+
 // ---- additive: nothing less than before ----
 
 static bool covers(const Mesos__V1__Value__Ranges *all, const Mesos__V1__Value__Range *part)
@@ -46,17 +61,11 @@ static int check_attributes(const Mesos__V1__AgentInfo *before, const Mesos__V1_
                             struct error *err)
 {
     for (size_t i = 0; i < before->n_attributes; i++) {
-        bool found = false, keeps = false;
-        for (size_t k = 0; k < now->n_attributes && !keeps; k++) {
-            if (strcmp(before->attributes[i]->name, now->attributes[k]->name) != 0)
-                continue;
-            found = true;
-            keeps = attribute_keeps(before->attributes[i], now->attributes[k]);
-        }
-        if (!keeps) {
+        const Mesos__V1__Attribute *twin = find_twin(before, i, now);
+        if (twin == NULL || !attribute_keeps(before->attributes[i], twin)) {
             return error_set(err, -EINVAL,
-                             found ? PREFIX "Value of attribute '%s' changed"
-                                   : PREFIX "Couldn't find attribute '%s'",
+                             twin != NULL ? PREFIX "Value of attribute '%s' changed"
+                                          : PREFIX "Couldn't find attribute '%s'",
                              before->attributes[i]->name);
         }
     }
@@ -114,28 +123,19 @@ static void put_change(struct buf *out, const char *format, ...)
     va_end(args);
 }
 
-static const Mesos__V1__Attribute *find_attribute(const Mesos__V1__AgentInfo *info,
-                                                  const char *name)
-{
-    for (size_t i = 0; i < info->n_attributes; i++)
-        if (strcmp(info->attributes[i]->name, name) == 0)
-            return info->attributes[i];
-    return NULL;
-}
-
 static void put_attribute_changes(const Mesos__V1__AgentInfo *before,
                                   const Mesos__V1__AgentInfo *now, struct buf *out)
 {
     for (size_t i = 0; i < before->n_attributes; i++) {
         const Mesos__V1__Attribute *old = before->attributes[i];
-        const Mesos__V1__Attribute *new = find_attribute(now, old->name);
+        const Mesos__V1__Attribute *new = find_twin(before, i, now);
         if (new == NULL)
             put_change(out, "no attribute '%s' any more", old->name);
         else if (!wire_is_equal(&old->base, &new->base))
             put_change(out, "another value of attribute '%s'", old->name);
     }
     for (size_t i = 0; i < now->n_attributes; i++)
-        if (find_attribute(before, now->attributes[i]->name) == NULL)
+        if (find_twin(now, i, before) == NULL)
             put_change(out, "a new attribute '%s'", now->attributes[i]->name);
 }
 
@@ -192,7 +192,8 @@ static Mesos__V1__AgentInfo *reread_attributes(const Mesos__V1__AgentInfo *store
         old->name = text_trim(arena_strdup(arena, old->name));
         if (old->name[0] == '#' || text_starts_with(old->name, "//"))
             continue;
-        const Mesos__V1__Attribute *new = find_attribute(now, old->name);
+        info->attributes[count] = old;
+        const Mesos__V1__Attribute *new = find_twin(info, count, now);
         if (old->text != NULL && new != NULL && !wire_is_equal(&old->base, &new->base)) {
             const char *value = old->text->value;
             const char *pair =
@@ -209,24 +210,14 @@ static Mesos__V1__AgentInfo *reread_attributes(const Mesos__V1__AgentInfo *store
     return info;
 }
 
-// A name may occur several times.
-static size_t count_equal(const Mesos__V1__AgentInfo *info, const Mesos__V1__Attribute *attribute)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < info->n_attributes; i++)
-        count += wire_is_equal(&info->attributes[i]->base, &attribute->base);
-    return count;
-}
-
 // Another order changes nothing. Naming one resource in --resources moves it before the detected
 // ones.
 static const Mesos__V1__AgentInfo *reorder(Mesos__V1__AgentInfo *stored,
                                            const Mesos__V1__AgentInfo *now)
 {
-    bool is_same = stored->n_attributes == now->n_attributes;
-    for (size_t i = 0; i < now->n_attributes && is_same; i++)
-        is_same = count_equal(stored, now->attributes[i]) == count_equal(now, now->attributes[i]);
-    if (is_same)
+    struct buf changes AUTO_BUF = BUF_INIT;
+    put_attribute_changes(stored, now, &changes);
+    if (changes.size == 0)
         stored->attributes = now->attributes;
     struct resources *former AUTO_RESOURCES = NULL;
     struct resources *present AUTO_RESOURCES = NULL;
