@@ -2,6 +2,7 @@
 """What the commands of the shared queue tell an admin and a member. tests/unit/marathon/test_queue_members.c has the service's rules."""
 
 import json
+import shutil
 
 import pytest
 
@@ -41,6 +42,20 @@ def test_the_recipe_keeps_a_member_to_the_queue(secure):
     done = secure.run("ada", "mesos-execute", "--name=side", "--command=true", "--resources=cpus:1;mem:32",
                       "--framework_capabilities=GPU_RESOURCES")  # the only agent has GPUs
     assert done.returncode == 0, done
+
+
+def test_a_removed_sandbox_hides_no_other_output(secure):
+    run = secure.mesos("ann", "job", "submit", "--sandbox", "--count=2", "--", "echo", "out {index}").strip()
+    secure.mesos("ann", "job", "wait", run)
+    wait_for(lambda: not secure.agent.get("/state").json()["frameworks"], what="the executors' ends")
+    secure.agent.stop()
+    secure.wait_registered(secure.agent.restart())  # it has forgotten them
+    first = secure.service.get("/v1/runs/%s?embed=elements" % run)["elements"][0]["taskId"]
+    shutil.rmtree(secure.cluster.sandbox(secure.agent, secure.service.get("/v2/info")["frameworkId"], first).removesuffix("/runs/latest"))
+    done = secure.run("ann", "mesos", "job", "logs", run)
+    assert (done.returncode, done.stdout) == (1, "out 1\n") and "--gc_delay" in done.stderr, done
+    done = secure.run("bob", "mesos", "job", "logs", run)
+    assert done.stdout == "" and done.stderr == "mesos: Run %s is another user's, so you may not read its output\n" % run
 
 
 def test_an_admins_hold(secure):

@@ -292,6 +292,12 @@ static int refuse_without_output(struct cli *cli, const struct json_tree *run,
                      cli_run_state(cli, element), why[0] != '\0' ? ", " : "", why, hint);
 }
 
+// An agent also refuses a member her own sandbox, once it has removed that.
+static bool is_closed(struct cli *cli, const struct json_tree *run)
+{
+    return !membership_is_used() || cli_run_is_anothers(cli, cli_run_text(cli, run, "number"));
+}
+
 // One element's missing file does not hide the output of the others.
 static int print_logs(struct cli *cli, const struct json_tree *run, const char *framework,
                       struct map *seen, struct error *err)
@@ -308,7 +314,8 @@ static int print_logs(struct cli *cli, const struct json_tree *run, const char *
             cli_progress_bar(cli, printed, elements->count, "Reading the output of %s",
                              cli_run_id(cli, run, element));
         int r = print_element(cli, run, element, framework, seen, err);
-        bool is_final = r == CLI_ERROR_USAGE || r == CLI_ERROR_DENIED || elements->count == 1;
+        bool is_final = r == CLI_ERROR_USAGE || elements->count == 1 ||
+                        (r == CLI_ERROR_DENIED && is_closed(cli, run));
         bool is_early = r == CLI_ERROR_NOT_FOUND && !json_tree_has(element, "ended");
         if (r != 0 && !is_final && !is_early && ++failures <= TROUBLES_SHOWN) {
             cli_flush(); // its heading comes first
