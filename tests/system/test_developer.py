@@ -174,6 +174,24 @@ def test_a_preview_is_never_sent_to_a_service_that_would_deploy_it(cluster, mast
         assert ("PUT /v2/apps/shop/web" in service.asked) == (status == 0)
 
 
+def test_exec_passes_over_an_instance_whose_agent_is_awaited(cluster):
+    master = cluster.start_master(registry="replicated_log")
+    agents = {name: cluster.start_agent(master, hostname=name) for name in ("n1", "n2")}
+    day = Day(cluster, master)
+    day.deploy(WEB + "constraints: [[hostname, UNIQUE]]\n")
+    tasks = {task["id"]: task["host"] for task in day.marathon.tasks("shop/web")}
+    command = "app exec shop/web printenv MESOS_TASK_ID"
+    chosen = day.cli(command).strip()
+    lost = agents.pop(tasks.pop(chosen))
+    master.kill()
+    lost.kill()
+    master.restart()
+    cluster.wait_registered(*agents.values(), master)
+    assert day.cli(command).split() == list(tasks)
+    day.cli.fails("app exec --instance=%s shop/web true" % chosen, NOT_RUN, "`mesos agent list`")
+    cluster.wait_registered(lost.restart(), master)
+
+
 def test_logs_and_shells(day, agent):
     cli = day.cli
     day.deploy(WEB)

@@ -10,28 +10,47 @@
 #include "cli/cli_commands.h"
 #include "cli/service/cli_app.h"
 
+enum { RANK_BEST = 3 };
+
 // The newest definition goes first, and then health.
 static int rank(const struct app_task *task)
 {
     return 2 * task->is_current + task->is_ready;
 }
 
-static const struct app_task *choose(const struct cli *cli, const struct app_view *view)
+static bool is_eligible(const struct cli *cli, const struct app_task *task)
 {
-    const struct app_task *best = NULL;
-    size_t count = 0;
-    for (const struct app_task *task = view->tasks; task < view->tasks + view->task_count; task++) {
-        if (strcmp(task->state, "TASK_RUNNING") != 0 || !cli_app_selects(cli, task))
-            continue;
-        count++;
-        if (best == NULL || rank(task) > rank(best))
-            best = task;
+    return strcmp(task->state, "TASK_RUNNING") == 0 && cli_app_selects(cli, task);
+}
+
+// A new master knows no task of an agent that it awaits, while the service counts that as running.
+static int choose(struct cli *cli, const struct app_view *view, struct app_places *places,
+                  const struct app_task **ret_task, struct app_place *ret_place, struct error *err)
+{
+    int r = cli_app_refuse_selection(cli, view, err);
+    for (int wanted = RANK_BEST; wanted >= 0; wanted--) {
+        for (size_t i = 0; i < view->task_count; i++) {
+            *ret_task = &view->tasks[i];
+            if (!is_eligible(cli, *ret_task) || rank(*ret_task) != wanted)
+                continue;
+            r = cli_app_find_place(cli, places, *ret_task, true, ret_place, err);
+            if (r != CLI_ERROR_NOT_FOUND)
+                return r;
+        }
     }
-    if (best != NULL && count > 1 && isatty(STDERR_FILENO))
+    return r;
+}
+
+static void tell_choice(const struct cli *cli, const struct app_view *view,
+                        const struct app_task *task)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < view->task_count; i++)
+        count += is_eligible(cli, &view->tasks[i]);
+    if (count > 1 && isatty(STDERR_FILENO))
         fprintf(stderr, "mesos: in %s on %s, one of %zu; %s chooses another\n",
-                cli_clean(cli->arena, best->name), cli_clean(cli->arena, best->host), count,
+                cli_clean(cli->arena, task->name), cli_clean(cli->arena, task->host), count,
                 view->is_pod ? "--instance or --container" : "--instance");
-    return best;
 }
 
 // Whether standard input is a pipe or a file. A terminal and /dev/null are devices.
@@ -78,13 +97,13 @@ int cli_app_exec(struct cli *cli, struct error *err)
     if (view.is_outline)
         return error_set(err, CLI_ERROR_DENIED,
                          "%s is another user's, so you may not run commands in it", view.id);
-    const struct app_task *task = choose(cli, &view);
-    if (task == NULL)
-        return cli_app_refuse_selection(cli, &view, err);
+    const struct app_task *task = NULL;
+    r = choose(cli, &view, &places, &task, &place, err);
+    if (r == 0)
+        tell_choice(cli, &view, task);
     // A program without arguments is often one that prompts. It would end without a word.
-    if (!exec.is_interactive && exec.words[1] == NULL && isatty(STDIN_FILENO))
+    if (r == 0 && !exec.is_interactive && exec.words[1] == NULL && isatty(STDIN_FILENO))
         fputs("mesos: the command gets no input; for a shell or a prompt, give -it\n", stderr);
-    r = cli_app_find_place(cli, &places, task, true, &place, err);
     if (r == 0 && !place.agent->sandbox.has_address)
         r = error_set(err, CLI_ERROR_UNREACHABLE, "The master knows no address of %s", task->host);
     if (r == 0)

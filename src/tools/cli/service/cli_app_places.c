@@ -100,7 +100,10 @@ static int ask_master(struct cli *cli, const char *framework_id, const struct ap
     if (json_tree_read(cli->arena, answer.body, answer.size, &json, err) < 0)
         return cli_wrap(err, CLI_ERROR_FAILED, "The master's answer cannot be read");
     if (json_tree_get(json, "tasks")->first == NULL)
-        return error_set(err, CLI_ERROR_NOT_FOUND, "The master shows you no task %s", task->id);
+        return error_set(
+            err, CLI_ERROR_NOT_FOUND,
+            "The master shows you no task %s. `mesos agent list` says whether its agent is there",
+            task->id);
     *ret_record = json_tree_get(json, "tasks")->first;
     return 0;
 }
