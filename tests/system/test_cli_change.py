@@ -90,7 +90,7 @@ def test_an_awaited_agent_is_listed_and_has_a_short_id(cluster):
         assert agent_id in cli.fails(command, NOT_FOUND, "has not come back to this master")
     cli("maintenance schedule other/10.0.0.7")
     cli("maintenance start --yes other")
-    assert cli.fails("maintenance schedule S0", NOT_FOUND, "has not come back to this master").rstrip().endswith("as HOSTNAME/IP")
+    cli.fails("maintenance schedule S0", NOT_FOUND, "has not come back to this master. Give its machine as HOSTNAME/IP. Down: other/10.0.0.7")
     cli("agent deactivate S0")
     assert "once it is back" in cli("agent reactivate S0")
     cli.fails("agent reactivate S0", FAILED, "not deactivated")

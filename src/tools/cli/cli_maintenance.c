@@ -216,14 +216,16 @@ static int find_down_machine(struct cli *cli, const char *text, Mesos__V1__Machi
     }
     if (addresses != NULL)
         freeaddrinfo(addresses);
+    if (status->n_down_machines > NAMED_MAX)
+        buf_puts(&names, ", and more in `mesos maintenance status`");
     if (match.count == 0 && !text_starts_with(err->text, CLI_NO_AGENT))
-        return CLI_ERROR_NOT_FOUND; // it says more, as that the agent is unreachable
+        return error_set(err, CLI_ERROR_NOT_FOUND, "%s. Down: %s",
+                         arena_strdup(cli->arena, err->text), names.data);
     if (match.count == 0)
-        return error_set(
-            err, CLI_ERROR_NOT_FOUND,
-            CLI_NO_AGENT " '%s'. A machine that is down has no agent, so give its name. Down: %s%s",
-            text, names.data,
-            status->n_down_machines > NAMED_MAX ? ", and more in `mesos maintenance status`" : "");
+        return error_set(err, CLI_ERROR_NOT_FOUND,
+                         CLI_NO_AGENT
+                         " '%s'. A machine that is down has no agent, so give its name. Down: %s",
+                         text, names.data);
     int r = cli_match_end(&match, err);
     if (r == 0)
         *ret = *(Mesos__V1__MachineID *)match.value;
