@@ -240,8 +240,8 @@ static int resolve(struct api_file_look *l, char *ret_path, char *ret_root)
         return refuse(err, 404, "There is no '%s'", virtual_path);
     if (l->owner != NULL && (!is_unit || !belongs_to(ret_root, l->owner)))
         return refuse(err, 403,
-                      "'%s' is in no sandbox of the user '%s'. That of an ended task is removed "
-                      "after --gc_delay, and sooner when the disk fills",
+                      "'%s' is in no sandbox of the user '%s'. The sandbox may have been removed: "
+                      "after --gc_delay, or when the disk filled",
                       virtual_path, l->owner);
     AUTO_FREE char *path =
         *rest == '\0' ? mem_strdup(a->real_path) : mem_printf("%s/%s", a->real_path, rest);

@@ -220,8 +220,9 @@ static const char *advise_on_awaited(const struct cli *cli, bool needs_id)
     if (text_starts_with(cli->command->name, "maintenance "))
         return "Give its machine as HOSTNAME/IP";
     return needs_id ? "If you mean it, give its id"
-                    : "Its tasks count as running until --agent_reregister_timeout. Start it, or "
-                      "use `mesos agent gone` if it is lost for good";
+                    : "Frameworks do not replace its tasks before the master's "
+                      "--agent_reregister_timeout (10 minutes by default). Start it, or use `mesos "
+                      "agent gone` if it is lost for good";
 }
 
 // For a word that names no registered agent. `host` is the word, or the address of that machine.

@@ -28,14 +28,20 @@ static int choose(struct cli *cli, const struct app_view *view, struct app_place
                   const struct app_task **ret_task, struct app_place *ret_place, struct error *err)
 {
     int r = cli_app_refuse_selection(cli, view, err);
+    const struct app_task *first = NULL;
     for (int wanted = RANK_BEST; wanted >= 0; wanted--) {
         for (size_t i = 0; i < view->task_count; i++) {
             *ret_task = &view->tasks[i];
             if (!is_eligible(cli, *ret_task) || rank(*ret_task) != wanted)
                 continue;
             r = cli_app_find_place(cli, places, *ret_task, true, ret_place, err);
+            if (r == 0 && first != NULL)
+                fprintf(stderr, "mesos: the master does not show %s, so the command runs in %s\n",
+                        cli_clean(cli->arena, first->name),
+                        cli_clean(cli->arena, (*ret_task)->name));
             if (r != CLI_ERROR_NOT_FOUND)
                 return r;
+            first = first != NULL ? first : *ret_task;
         }
     }
     return r;
