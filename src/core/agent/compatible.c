@@ -245,6 +245,8 @@ int agent_check_compatible(const struct agent *agent, const Mesos__V1__AgentInfo
         copy->hostname = now->hostname;
         first = copy;
     }
+    if (is_additive && check_additive(agent, before, now, NULL) == 0)
+        return 0;
     if (is_additive)
         return check_additive(agent, first, now, err);
     return wire_is_equal(&first->base, &now->base) ? 0 : check_equal(agent, before, now, err);

@@ -517,6 +517,37 @@ static void test_policies(void **state)
     }
 }
 
+// An earlier release let an agent drop the second of two attributes with one name.
+static void test_the_last_configuration_may_grow(void **state)
+{
+    static const struct {
+        const char *attributes;
+        int result;
+    } rows[] = {
+        {ATTRIBUTES(TEXT("t", "b")), -EINVAL},
+        {ATTRIBUTES(TEXT("t", "a")), 0},
+        {ATTRIBUTES(TEXT("t", "a") "," TEXT("r", "1")), 0},
+    };
+    struct fixture *f = *state;
+    f->attributes = ATTRIBUTES(TEXT("t", "a") "," TEXT("t", "a"));
+    restart(f);
+    agent_recovery_start(f->agent, f->now);
+    f_register(f);
+    Mesos__V1__AgentInfo last = *f->agent->info;
+    last.n_attributes = 1;
+    Meseta__Checkpoint__Agent earlier = MESETA__CHECKPOINT__AGENT__INIT;
+    earlier.first_info = f->agent->info;
+    earlier.info = &last;
+    earlier.boot_id = (char *)f->boot_id;
+    f->agent->ops.checkpoint(f, "agent", &earlier.base);
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct error err = {0};
+        const struct agent_recovery how = {.is_strict = true, .is_additive = true};
+        f->attributes = rows[i].attributes;
+        assert_int_equal(f_restart(f, &how, &err), rows[i].result);
+    }
+}
+
 // Every record, cut off at every byte: strict says so or can live with it; lenient always can.
 static void test_damaged_records(void **state)
 {
@@ -857,6 +888,7 @@ int main(void)
         TEST(test_the_master_hears_of_a_reboot),
         TEST(test_an_orderly_reboot_casts_no_doubt),
         TEST(test_policies),
+        TEST(test_the_last_configuration_may_grow),
         TEST(test_damaged_records),
         TEST(test_port_of_an_ended_task),
         TEST(test_port_of_an_ended_task_while_its_framework_ends),
