@@ -189,7 +189,7 @@ def test_exec_passes_over_an_instance_whose_agent_is_awaited(cluster):
     cluster.wait_registered(*agents.values(), master)
     status, out, errors = day.run(command, "")
     assert (status, out.split()) == (0, list(tasks)) and "so the command runs in" in errors
-    day.cli.fails("agent info " + lost.flags["hostname"], NOT_FOUND, "--agent_reregister_timeout")
+    day.cli.fails("agent info " + lost.flags["hostname"], NOT_FOUND, "do not replace its tasks")
     day.cli.fails("app exec --instance=%s shop/web true" % chosen, NOT_RUN, "`mesos agent list`")
     cluster.wait_registered(lost.restart(), master)
 
