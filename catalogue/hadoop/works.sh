@@ -5,6 +5,7 @@ ask() { curl -fsS --max-time 8 "http://$1" | tr -d ' \n'; }
 if [ "$PART" = nodes ]; then
     # YARN knows this node, and gives it work.
     node=$(ask "$HOST:$PORT_HTTP/ws/v1/node/info" | sed 's/.*"id":"\([^"]*\)".*/\1/')
+    [ -n "$node" ] # without one, YARN lists all nodes
     ask "$(setting yarn.resourcemanager.webapp.address)/ws/v1/cluster/nodes/$node" | grep -q '"state":"RUNNING"'
 else
     # HDFS has left safe mode, and a DataNode has room.

@@ -74,6 +74,7 @@ def test_hadoop_is_healthy_when_jobs_can_run(tmp_path):
             assert is_healthy("resourcemanager", {"/jmx?qry=Hadoop:service=NameNode,name=FSNamesystemState": {"beans": [bean]}}) == (not change)
         own = {"/ws/v1/node/info": {"nodeInfo": {"id": "here:1"}}}
         assert not is_healthy("nodes", own)
+        assert not is_healthy("nodes", {"/ws/v1/cluster/nodes/": {"nodes": {"node": [{"id": "other:1", "state": "RUNNING"}]}}})
         for state in ("RUNNING", "UNHEALTHY"):
             assert is_healthy("nodes", {**own, "/ws/v1/cluster/nodes/here:1": {"node": {"state": state}}}) == (state == "RUNNING")
     finally:
