@@ -42,6 +42,9 @@ class Pool:
 
     def __init__(self, network: netns.Network, cluster: harness.Cluster, mix: Mix) -> None:
         self.network, self.cluster, self.mix = network, cluster, mix
+        # The machines ask HOME for names, where no name server runs. Its kernel would refuse only one question a second, and
+        # Hadoop would wait 5 s for each of the others. The setting is that of the network's own namespace.
+        pathlib.Path("/proc/sys/net/ipv4/icmp_ratelimit").write_text("0", encoding="ascii")
         self.master = cluster.start_master(ip=HOME, hostname=HOME)
         self.service = Marathon(cluster, self.master, mesos_role="services", mesos_authentication_principal="marathon",
                                 http_address="0.0.0.0", hostname=HOME).start()
