@@ -20,6 +20,16 @@
 
 #define PREFIX "Configuration change not permitted under 'additive' policy: "
 
+// `earlier`: how many of that name stand before it.
+static const Mesos__V1__Attribute *find_attribute(const Mesos__V1__AgentInfo *info,
+                                                  const char *name, size_t earlier)
+{
+    for (size_t i = 0; i < info->n_attributes; i++)
+        if (strcmp(info->attributes[i]->name, name) == 0 && earlier-- == 0)
+            return info->attributes[i];
+    return NULL;
+}
+
 // Returns the attribute of `other` that stands for that one of `info`, or NULL. A name may occur
 // several times, and then the order counts: some readers take its first value, and some its last.
 static const Mesos__V1__Attribute *find_twin(const Mesos__V1__AgentInfo *info, size_t index,
@@ -29,10 +39,7 @@ static const Mesos__V1__Attribute *find_twin(const Mesos__V1__AgentInfo *info, s
     size_t earlier = 0;
     for (size_t i = 0; i < index; i++)
         earlier += strcmp(info->attributes[i]->name, name) == 0;
-    for (size_t i = 0; i < other->n_attributes; i++)
-        if (strcmp(other->attributes[i]->name, name) == 0 && earlier-- == 0)
-            return other->attributes[i];
-    return NULL;
+    return find_attribute(other, name, earlier);
 }
 
 // ---- additive: nothing less than before ----
@@ -61,6 +68,10 @@ static int check_attributes(const Mesos__V1__AgentInfo *before, const Mesos__V1_
                             struct error *err)
 {
     for (size_t i = 0; i < before->n_attributes; i++) {
+        // A value that only repeats the first of its name may go or change, as in earlier releases.
+        const Mesos__V1__Attribute *head = find_attribute(now, before->attributes[i]->name, 0);
+        if (head != NULL && attribute_keeps(before->attributes[i], head))
+            continue;
         const Mesos__V1__Attribute *twin = find_twin(before, i, now);
         if (twin == NULL || !attribute_keeps(before->attributes[i], twin)) {
             return error_set(err, -EINVAL,
@@ -245,8 +256,6 @@ int agent_check_compatible(const struct agent *agent, const Mesos__V1__AgentInfo
         copy->hostname = now->hostname;
         first = copy;
     }
-    if (is_additive && check_additive(agent, before, now, NULL) == 0)
-        return 0;
     if (is_additive)
         return check_additive(agent, first, now, err);
     return wire_is_equal(&first->base, &now->base) ? 0 : check_equal(agent, before, now, err);
