@@ -714,12 +714,12 @@ const struct cli_command cli_app_commands[] = {
      .run = cli_app_logs},
     {.name = "app exec",
      .summary = "Run a command or a shell in an instance of an app.",
-     .help = "Without COMMAND, you get the shell sh. The command takes an instance with the newest "
-             "definition, and a healthy one if it can. If the master does not show that instance, "
-             "the command names another and takes it, also an older one. Put flags before APP. The "
-             "rest is as in "
-             "`mesos task exec`, also the exit status. But input from a pipe or a file is "
-             "forwarded without -i, so give </dev/null in a loop that reads its own input.",
+     .help =
+         "Without COMMAND, you get the shell sh. The command takes an instance with the newest "
+         "definition, and a healthy one if it can. If the master does not show that instance, "
+         "the command takes another and says so. That one may be older. Put flags before APP. The "
+         "rest is as in `mesos task exec`, also the exit status. But input from a pipe or a file "
+         "is forwarded without -i, so give </dev/null in a loop that reads its own input.",
      .words = {ONE("APP", CLI_TEXT), MANY("COMMAND", CLI_TEXT, true)},
      .flags = {AT_SERVICE,
                {'i', "interactive", NULL, "Forward standard input also if it is a terminal.", NULL,
