@@ -10,6 +10,7 @@ import glob
 import pathlib
 import re
 import subprocess
+import time
 from collections.abc import Iterator
 
 import hadoop_service
@@ -30,6 +31,11 @@ SERVERS_MACHINE = "cpus:24;mem:4600;disk:8192;ports:[31000-32000]"
 SERVERS_WEIGHT = 4  # their part of the real processors, against one machine of the pool
 NODE_APPS = {"/kubernetes/nodes": PODS, "/kubernetes/spare": PODS, "/hadoop/nodes": HADOOP}
 START_SECONDS = 400
+FAILURE_CHECK_SECONDS = 15
+# All machines' Java starts on the same few processors. It computes less without the check of its classes.
+JAVA = hadoop_service.QUICK_JAVA + " -Xverify:none"
+JOB = {"mapreduce.map.memory.mb": PIECE_MEM, "mapreduce.map.java.opts": "-Xmx200m " + JAVA,
+       "yarn.app.mapreduce.am.command-opts": "-Xmx200m " + JAVA}
 JOB_SOURCE = pathlib.Path(__file__).with_name("Waits.java")
 
 
@@ -70,7 +76,7 @@ class Pool:
         flags = [flag for flag in self.kubernetes.options if flag.split("=")[1] not in options]
         command = self.change_kubernetes("install", *flags, *to_flags(options))
         self.hadoop = hadoop_service.Hadoop(self.cluster, self.master, **both, apps_mem=NODE_MEM - 512, datanodes=1, replication=1,
-                                            nodes=sharing_mix.STEADY_HADOOP_NODES, max_nodes=self.mix.machines)
+                                            nodes=sharing_mix.STEADY_HADOOP_NODES, max_nodes=self.mix.machines, java_options=JAVA)
         classes = self.hadoop.directory + "/classes"
         subprocess.run(["javac", "-nowarn", "-cp", hadoop_service.LIB + "/*", "-d", classes, JOB_SOURCE], check=True)
         subprocess.run(["jar", "uf", self.hadoop.directory + "/jobs.jar", "-C", classes, "."], check=True)
@@ -187,15 +193,19 @@ class Pods:
 
 class Maps:
     def __init__(self, pool: Pool, work: Work, name: str, url: str) -> None:
-        self.yarn, self.application = pool.hadoop.yarn, None
-        self.client = pool.hadoop.start_job("Waits", "-D", f"mapreduce.map.memory.mb={PIECE_MEM}", "/" + name, str(work.pieces),
-                                            str(pool.mix.piece_seconds), url)
+        self.yarn, self.application, self.asked = pool.hadoop.yarn, None, time.monotonic()
+        settings = [word for setting, value in JOB.items() for word in ("-D", f"{setting}={value}")]
+        self.client = pool.hadoop.start_job("Waits", *settings, "/" + name, str(work.pieces), str(pool.mix.piece_seconds), url)
 
-    def is_done(self, _have_all_reported: bool) -> bool:
+    def is_done(self, have_all_reported: bool) -> bool:
         if self.application is None:
             if self.client.poll() is None:
                 return False
             self.application = re.search(r"^application_\S+$", hadoop_service.end_job(self.client), re.M).group(0)
+        # Each answer takes processor time from the nodes that start.
+        if not have_all_reported and time.monotonic() < self.asked + FAILURE_CHECK_SECONDS:
+            return False
+        self.asked = time.monotonic()
         application = harness.get(self.yarn, "/ws/v1/cluster/apps/" + self.application).json()["app"]
         if application["finalStatus"] not in ("UNDEFINED", "SUCCEEDED"):
             raise RuntimeError(f"Hadoop's job has failed: {application['diagnostics']}")
