@@ -265,7 +265,9 @@ def a_fourth_agent_takes_what_can_move(world):
     result = world.kubernetes.mesos.run(["agent", "drain", world.agents[world.a].state()["id"]], timeout=400)
     assert result.returncode == 0, result.stderr
     wait_slowly(lambda: not find_processes(r"\S+/(etcd|kube\S+) ", world.agents[world.a]), 300, "the agent to be drained")
-    assert [fourth in world.healthy(app).values() for app in SERVERS] == [False, False, True, True]
+    # A server starts there only when the former one has ended.
+    wait_slowly(lambda: [fourth in world.healthy(app).values() for app in SERVERS] == [False, False, True, True], 120,
+                "the servers without data, and no others, on the fourth agent")
     world.kubernetes.await_pods()
 
 
