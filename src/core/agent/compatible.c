@@ -190,6 +190,21 @@ static int check_equal(const struct agent *agent, const Mesos__V1__AgentInfo *be
                      changes.size > 0 ? changes.data : "the log shows both");
 }
 
+// Returns `old` without its comment and its blanks if that makes it `new`, and else as it is.
+static Mesos__V1__Attribute *reread_value(Mesos__V1__Attribute *old,
+                                          const Mesos__V1__Attribute *new, struct arena *arena)
+{
+    if (old->text == NULL || new == NULL || strpbrk(old->text->value, "#\t\r") == NULL)
+        return old;
+    const char *value = old->text->value;
+    const char *pair = arena_printf(arena, "%s:%.*s", old->name, (int)strcspn(value, "#"), value);
+    Mesos__V1__Attribute **parsed;
+    size_t count = 0;
+    bool is_same = attributes_parse(pair, arena, &parsed, &count, NULL) == 0 && count == 1 &&
+                   wire_is_equal(&parsed[0]->base, &new->base);
+    return is_same ? parsed[0] : old;
+}
+
 // Mesos and earlier releases keep the indentation and the comments of --attributes in names and
 // values. Returns a copy of what they stored, as the same flag is read here.
 static Mesos__V1__AgentInfo *reread_attributes(const Mesos__V1__AgentInfo *stored,
@@ -198,22 +213,15 @@ static Mesos__V1__AgentInfo *reread_attributes(const Mesos__V1__AgentInfo *store
     Mesos__V1__AgentInfo *info = WIRE_COPY(arena, Mesos__V1__AgentInfo, stored);
     size_t count = 0;
     for (size_t i = 0; i < info->n_attributes; i++) {
-        Mesos__V1__Attribute *old = info->attributes[i], **parsed;
-        size_t parsed_count = 0;
+        Mesos__V1__Attribute *old = info->attributes[i];
         old->name = text_trim(arena_strdup(arena, old->name));
         if (old->name[0] == '#' || text_starts_with(old->name, "//"))
             continue;
         info->attributes[count] = old;
-        const Mesos__V1__Attribute *new = find_twin(info, count, now);
-        if (old->text != NULL && new != NULL && !wire_is_equal(&old->base, &new->base)) {
-            const char *value = old->text->value;
-            const char *pair =
-                arena_printf(arena, "%s:%.*s", old->name, (int)strcspn(value, "#"), value);
-            if (attributes_parse(pair, arena, &parsed, &parsed_count, NULL) == 0 &&
-                parsed_count == 1 && wire_is_equal(&parsed[0]->base, &new->base) &&
-                strpbrk(value, "#\t\r") != NULL) {
-                old = parsed[0];
-            }
+        const Mesos__V1__Attribute *twin = find_twin(info, count, now);
+        if (twin == NULL || !wire_is_equal(&old->base, &twin->base)) {
+            old = reread_value(old, twin, arena);
+            old = reread_value(old, find_attribute(now, old->name, 0), arena);
         }
         info->attributes[count++] = old;
     }

@@ -108,12 +108,36 @@ static void test_a_repeated_attribute_may_go(void **state)
     }
 }
 
+// Mesos kept the comments of --attributes in the values.
+static void test_a_repeated_attribute_with_comments(void **state)
+{
+    static const struct {
+        const char *attributes;
+        int result;
+    } rows[] = {
+        {ATTRIBUTES(TEXT("t", "a") "," TEXT("t", "a")), 0},
+        {ATTRIBUTES(TEXT("t", "a")), 0},
+        {ATTRIBUTES(TEXT("t", "a") "," TEXT("t", "b")), 0},
+        {ATTRIBUTES(TEXT("t", "b") "," TEXT("t", "a")), -EINVAL},
+    };
+    struct fixture *f = *state;
+    start_with(f, ATTRIBUTES(TEXT("t", "a#x") "," TEXT("t", "a#y")));
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct error err = {0};
+        const struct agent_recovery how = {.is_strict = true, .is_additive = true};
+        f->attributes = rows[i].attributes;
+        if (f_restart(f, &how, &err) != rows[i].result)
+            fail_msg("row %zu: %s", i, err.text);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
     const struct CMUnitTest tests[] = {
         TEST(test_policies),
         TEST(test_a_repeated_attribute_may_go),
+        TEST(test_a_repeated_attribute_with_comments),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
