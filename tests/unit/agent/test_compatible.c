@@ -113,18 +113,22 @@ static void test_a_repeated_attribute_with_comments(void **state)
 {
     static const struct {
         const char *attributes;
+        bool is_additive;
         int result;
     } rows[] = {
-        {ATTRIBUTES(TEXT("t", "a") "," TEXT("t", "a")), 0},
-        {ATTRIBUTES(TEXT("t", "a")), 0},
-        {ATTRIBUTES(TEXT("t", "a") "," TEXT("t", "b")), 0},
-        {ATTRIBUTES(TEXT("t", "b") "," TEXT("t", "a")), -EINVAL},
+        {ATTRIBUTES(TEXT("t", "a") "," TEXT("t", "a#y")), false, 0},
+        {ATTRIBUTES(TEXT("t", "a") "," TEXT("t", "a")), false, 0},
+        {ATTRIBUTES(TEXT("t", "a")), false, -EINVAL},
+        {ATTRIBUTES(TEXT("t", "a") "," TEXT("t", "a")), true, 0},
+        {ATTRIBUTES(TEXT("t", "a")), true, 0},
+        {ATTRIBUTES(TEXT("t", "a") "," TEXT("t", "b")), true, 0},
+        {ATTRIBUTES(TEXT("t", "b") "," TEXT("t", "a")), true, -EINVAL},
     };
     struct fixture *f = *state;
     start_with(f, ATTRIBUTES(TEXT("t", "a#x") "," TEXT("t", "a#y")));
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
         struct error err = {0};
-        const struct agent_recovery how = {.is_strict = true, .is_additive = true};
+        const struct agent_recovery how = {.is_strict = true, .is_additive = rows[i].is_additive};
         f->attributes = rows[i].attributes;
         if (f_restart(f, &how, &err) != rows[i].result)
             fail_msg("row %zu: %s", i, err.text);
