@@ -30,16 +30,30 @@ static const Mesos__V1__Attribute *find_attribute(const Mesos__V1__AgentInfo *in
     return NULL;
 }
 
+static size_t count_earlier(const Mesos__V1__AgentInfo *info, size_t index)
+{
+    size_t earlier = 0;
+    for (size_t i = 0; i < index; i++)
+        earlier += strcmp(info->attributes[i]->name, info->attributes[index]->name) == 0;
+    return earlier;
+}
+
+// For messages.
+static const char *name_attribute(const Mesos__V1__AgentInfo *info, size_t index,
+                                  struct arena *arena)
+{
+    const char *name = info->attributes[index]->name;
+    size_t earlier = count_earlier(info, index);
+    return earlier == 0 ? arena_printf(arena, "'%s'", name)
+                        : arena_printf(arena, "'%s' (number %zu of that name)", name, earlier + 1);
+}
+
 // Returns the attribute of `other` that stands for that one of `info`, or NULL. A name may occur
 // several times, and then the order counts: some readers take its first value, and some its last.
 static const Mesos__V1__Attribute *find_twin(const Mesos__V1__AgentInfo *info, size_t index,
                                              const Mesos__V1__AgentInfo *other)
 {
-    const char *name = info->attributes[index]->name;
-    size_t earlier = 0;
-    for (size_t i = 0; i < index; i++)
-        earlier += strcmp(info->attributes[i]->name, name) == 0;
-    return find_attribute(other, name, earlier);
+    return find_attribute(other, info->attributes[index]->name, count_earlier(info, index));
 }
 
 // ---- additive: nothing less than before ----
@@ -74,10 +88,11 @@ static int check_attributes(const Mesos__V1__AgentInfo *before, const Mesos__V1_
             continue;
         const Mesos__V1__Attribute *twin = find_twin(before, i, now);
         if (twin == NULL || !attribute_keeps(before->attributes[i], twin)) {
+            struct arena *arena AUTO_ARENA = arena_new(0, 0);
             return error_set(err, -EINVAL,
-                             twin != NULL ? PREFIX "Value of attribute '%s' changed"
-                                          : PREFIX "Couldn't find attribute '%s'",
-                             before->attributes[i]->name);
+                             twin != NULL ? PREFIX "Value of attribute %s changed"
+                                          : PREFIX "Couldn't find attribute %s",
+                             name_attribute(before, i, arena));
         }
     }
     return 0;
@@ -137,17 +152,18 @@ static void put_change(struct buf *out, const char *format, ...)
 static void put_attribute_changes(const Mesos__V1__AgentInfo *before,
                                   const Mesos__V1__AgentInfo *now, struct buf *out)
 {
+    struct arena *arena AUTO_ARENA = arena_new(0, 0);
     for (size_t i = 0; i < before->n_attributes; i++) {
         const Mesos__V1__Attribute *old = before->attributes[i];
         const Mesos__V1__Attribute *new = find_twin(before, i, now);
         if (new == NULL)
-            put_change(out, "no attribute '%s' any more", old->name);
+            put_change(out, "no attribute %s any more", name_attribute(before, i, arena));
         else if (!wire_is_equal(&old->base, &new->base))
-            put_change(out, "another value of attribute '%s'", old->name);
+            put_change(out, "another value of attribute %s", name_attribute(before, i, arena));
     }
     for (size_t i = 0; i < now->n_attributes; i++)
         if (find_twin(now, i, before) == NULL)
-            put_change(out, "a new attribute '%s'", now->attributes[i]->name);
+            put_change(out, "a new attribute %s", name_attribute(now, i, arena));
 }
 
 static void put_resource_changes(const struct resources *before, const struct resources *now,

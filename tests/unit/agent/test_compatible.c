@@ -135,6 +135,29 @@ static void test_a_repeated_attribute_with_comments(void **state)
     }
 }
 
+static void test_a_refusal_tells_which_of_a_name(void **state)
+{
+    static const struct {
+        const char *attributes;
+        bool is_additive;
+        const char *refusal;
+    } rows[] = {
+        {ATTRIBUTES(TEXT("t", "a")), false, "no attribute 't' (number 2 of that name) any more"},
+        {ATTRIBUTES(TEXT("t", "a")), true, "Couldn't find attribute 't' (number 2 of that name)"},
+        {ATTRIBUTES(TEXT("t", "b") "," TEXT("t", "a")), false,
+         "attribute 't', another value of attribute 't' (number 2 of that name)"},
+    };
+    struct fixture *f = *state;
+    start_with(f, ATTRIBUTES(TEXT("t", "a") "," TEXT("t", "b")));
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct error err = {0};
+        const struct agent_recovery how = {.is_strict = true, .is_additive = rows[i].is_additive};
+        f->attributes = rows[i].attributes;
+        if (f_restart(f, &how, &err) != -EINVAL || strstr(err.text, rows[i].refusal) == NULL)
+            fail_msg("row %zu: %s", i, err.text);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
@@ -142,6 +165,7 @@ int main(void)
         TEST(test_policies),
         TEST(test_a_repeated_attribute_may_go),
         TEST(test_a_repeated_attribute_with_comments),
+        TEST(test_a_refusal_tells_which_of_a_name),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
