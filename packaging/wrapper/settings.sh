@@ -178,6 +178,9 @@ join_folder() {
             continue
         fi
         value=$(drop_comments "$(read_text "$file")")
+        if [[ $1 == */attributes ]] && tail -n +2 <<<"$value" | grep -v : | grep -q '[^[:space:]]'; then
+            say "$file has more than one value: write one, or a set such as {a,b}"
+        fi
         if [ -n "$value" ]; then
             joined+="${joined:+;}${file##*/}:${value%%[[:blank:]]#[[:blank:]]*}" # a comment would hide the files after this one
         else
