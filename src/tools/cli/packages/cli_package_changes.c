@@ -55,7 +55,8 @@ static void put_steps(struct cli *cli, const struct json_tree *plan)
     }
 }
 
-int cli_package_show_dry_run(struct cli *cli, const struct json_tree *group, struct error *err)
+int cli_package_show_dry_run(struct cli *cli, const struct json_tree *group,
+                             const struct json_tree *sent, struct error *err)
 {
     // Marathon itself ignores ?plan=true, and would deploy.
     const char *target =
@@ -64,8 +65,7 @@ int cli_package_show_dry_run(struct cli *cli, const struct json_tree *group, str
     struct error trouble;
     const struct address *service;
     bool has_service = cli_app_service(cli, &service, &trouble) == 0;
-    int r =
-        has_service ? cli_app_ask(cli, "PUT", target, cli_json_text(cli, group), &plan, err) : 0;
+    int r = has_service ? cli_app_ask(cli, "PUT", target, cli_json_text(cli, sent), &plan, err) : 0;
     if (r != 0)
         return r;
     if (has_service)
@@ -372,6 +372,15 @@ int cli_package_fill_group(struct cli *cli, const struct package *package, struc
     return r < 0 ? CLI_ERROR_USAGE : 0;
 }
 
+// The warnings come last, where they are seen.
+static int put_notes_and_warnings(struct cli *cli, const struct package *package,
+                                  const struct json_tree *given, const char *id, struct error *err)
+{
+    int r = cli_package_put_notes(cli, package, given, id, err);
+    cli_package_show_warnings(cli, id);
+    return r;
+}
+
 int cli_package_put_result(struct cli *cli, const struct package *package,
                            const struct json_tree *given, const struct json_tree *group,
                            const char *verb, struct error *err)
@@ -381,7 +390,7 @@ int cli_package_put_result(struct cli *cli, const struct package *package,
         cli_app_put_json(cli, group);
     else
         cli_say(cli, "%s %s as %s", package->name, verb, id);
-    return cli_package_put_notes(cli, package, given, id, err);
+    return put_notes_and_warnings(cli, package, given, id, err);
 }
 
 static int start_group(struct cli *cli, const struct package *package,
@@ -480,7 +489,7 @@ int cli_package_install(struct cli *cli, struct error *err)
     if (r == 0 && deployment != NULL)
         r = wait_again(cli, &package, id, deployment, &runs, err);
     if (r != 0 || runs)
-        return r != 0 ? r : cli_package_put_notes(cli, &package, options, id, err);
+        return r != 0 ? r : put_notes_and_warnings(cli, &package, options, id, err);
     r = check_free(cli, id, package.name, &left, is_dry ? &trouble : err);
     if (r != 0 && !is_dry)
         return r;
@@ -496,7 +505,7 @@ int cli_package_install(struct cli *cli, struct error *err)
         r = cli_package_add_others(cli, left, group, &has_others, err);
     if (r != 0)
         return r;
-    return is_dry ? cli_package_show_dry_run(cli, group, err)
+    return is_dry ? cli_package_show_dry_run(cli, group, group, err)
                   : start_group(cli, &package, given, group, err);
 }
 

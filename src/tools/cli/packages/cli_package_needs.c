@@ -201,6 +201,53 @@ static const char *find_later_lack(struct cli *cli, const struct json_tree *app,
     return lack;
 }
 
+// ---- fixed ports that other apps hold ----
+
+// The ids of group.json are relative.
+static bool is_task_of(struct cli *cli, const struct json_tree *task, const struct json_tree *app)
+{
+    const char *id = json_tree_text(app, "id"), *its = json_tree_text(task, "appId");
+    const char *group =
+        arena_printf(cli->arena, "%s/", cli_package_label(app, PACKAGE_GROUP_LABEL));
+    if (id[0] == '/')
+        return strcmp(its, id) == 0;
+    return text_starts_with(its, group) && text_ends_with(its, arena_printf(cli->arena, "/%s", id));
+}
+
+// Returns a fixed port of the app that the task has, or 0.
+static int64_t find_shared_port(const struct json_tree *app, const struct json_tree *task)
+{
+    JSON_TREE_FOREACH (json_tree_get(app, "portDefinitions"), one)
+        JSON_TREE_FOREACH (json_tree_get(task, "ports"), port)
+            if (json_tree_is_equal(json_tree_get(one, "port"), port))
+                return json_tree_integer(one, "port");
+    return 0;
+}
+
+// Removes the hosts where another app holds a fixed port. Returns the lack if that leaves too few.
+static const char *find_held_port(struct cli *cli, const struct json_tree *app, size_t wanted,
+                                  struct map *hosts)
+{
+    struct json_tree *json;
+    if (find_lacking_port(app, NULL) == 0 || hosts->count < wanted ||
+        cli_app_ask(cli, "GET", "/v2/tasks", NULL, &json, NULL) != 0)
+        return NULL;
+    JSON_TREE_FOREACH (json_tree_get(json, "tasks"), task) {
+        int64_t port = find_shared_port(app, task);
+        if (port == 0 || is_task_of(cli, task, app))
+            continue;
+        const char *holder = json_tree_text(task, "appId"), *host = json_tree_text(task, "host");
+        map_remove(hosts, host);
+        if (hosts->count < wanted)
+            return arena_printf(cli->arena,
+                                "the port %lld on %zu machine%s, and %s holds it on %s. Add an "
+                                "agent, or free machines with `mesos app scale %s NUMBER`",
+                                (long long)port, wanted, wanted == 1 ? "" : "s", holder, host,
+                                holder);
+    }
+    return NULL;
+}
+
 // ---- all that the agents lack ----
 
 struct census {
@@ -227,6 +274,8 @@ static const char *find_lack(struct cli *cli, const struct json_tree *app, int64
     size_t large_count = large.count, fitting_count = fitting.count;
     size_t wanted = needs_own_hosts(app) || find_lacking_port(app, NULL) != 0 ? (size_t)count : 1;
     const char *lack_of_hosts = find_lack_of_hosts(cli, app, wanted, agents, &fitting);
+    if (lack_of_hosts == NULL)
+        lack_of_hosts = find_held_port(cli, app, wanted, &fitting);
     map_free(&large);
     map_free(&fitting);
     if (large_count == 0)

@@ -345,8 +345,11 @@ int cli_package_uninstall(struct cli *cli, struct error *err)
         return r;
     const char *id = json_tree_text(installed, "id");
     r = cli_confirm(cli, err, is_all ? "End %s and destroy its data?" : "End %s?", id);
-    if (r == 0)
-        r = end_parts(cli, installed, json, err);
+    if (r != 0)
+        return r;
+    if (!is_all)
+        cli_package_tell_hosts(cli, installed, json);
+    r = end_parts(cli, installed, json, err);
     if (r == 0 && is_all)
         r = remove_group(cli, installed, err);
     if (r != 0)

@@ -298,18 +298,35 @@ static int refresh_numbers(struct cli *cli, const struct update *u, struct json_
     return 0;
 }
 
+// An option may change more apps than its name suggests.
+static void tell_restarts(struct cli *cli, const struct json_tree *plan)
+{
+    JSON_TREE_FOREACH (json_tree_get(plan, "steps"), step) {
+        JSON_TREE_FOREACH (json_tree_get(step, "actions"), action) {
+            const char *id = json_tree_text(action, json_tree_has(action, "app") ? "app" : "pod");
+            if (text_starts_with(json_tree_text(action, "action"), "Restart"))
+                fprintf(stderr, "%s gets a new definition, so its instances are replaced\n",
+                        cli_clean(cli->arena, id));
+        }
+    }
+}
+
+static int ask_plan(struct cli *cli, const struct json_tree *group, struct json_tree **ret_plan,
+                    struct error *err)
+{
+    const char *target =
+        cli_app_path(cli, "/v2/groups", json_tree_text(group, "id"), "?dryRun=true");
+    return cli_app_ask(cli, "PUT", target, cli_json_text(cli, group), ret_plan, err);
+}
+
 // Sends the update, without waiting for anything. Returns the last response.
 static int send_update(struct cli *cli, const struct update *u, struct json_tree **ret_answer,
                        struct error *err)
 {
     const char *id = json_tree_text(u->installed, "id");
-    const char *preview = cli_app_path(cli, "/v2/groups", id, "?dryRun=true");
     struct json_tree *held = hold_back(cli, u), *plan;
     bool is_new = !json_tree_is_equal(u->given, json_tree_get(u->installed, "options"));
-    int r =
-        cli_app_ask(cli, "PUT", preview, cli_json_text(cli, u->group), NULL, err); // is it valid?
-    if (r == 0)
-        r = cli_app_ask(cli, "PUT", preview, cli_json_text(cli, held), &plan, err);
+    int r = ask_plan(cli, held, &plan, err);
     if (r == 0 && is_new) // otherwise this may be the same command again, which only waits
         r = cli_package_check_idle(cli, u->installed, err);
     if (r != 0)
@@ -323,10 +340,12 @@ static int send_update(struct cli *cli, const struct update *u, struct json_tree
         return r;
     r = cli_app_ask(cli, "PUT", cli_app_path(cli, "/v2/groups", id, cli_package_force(cli, "?")),
                     cli_json_text(cli, held), ret_answer, err);
+    if (r != 0)
+        return r;
+    tell_restarts(cli, plan);
     // The request above may have locked these apps.
-    return r != 0 ? r
-                  : send_changes(cli, list_rest(cli, u, held, is_new && !is_marked), "&force=true",
-                                 ret_answer, err);
+    return send_changes(cli, list_rest(cli, u, held, is_new && !is_marked), "&force=true",
+                        ret_answer, err);
 }
 
 static int prepare_update(struct cli *cli, struct update *u, struct error *err)
@@ -355,7 +374,9 @@ static int prepare_update(struct cli *cli, struct update *u, struct error *err)
         return r;
     u->apps = json_tree_get(json, "apps");
     r = keep_numbers(cli, u, err);
-    return r != 0 ? r : cli_package_add_others(cli, u->installed, u->group, &has_others, err);
+    if (r == 0)
+        r = cli_package_add_others(cli, u->installed, u->group, &has_others, err);
+    return r != 0 ? r : ask_plan(cli, u->group, NULL, err); // is it valid?
 }
 
 int cli_package_update(struct cli *cli, struct error *err)
@@ -367,7 +388,7 @@ int cli_package_update(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     if (cli_has_flag(cli, "dry-run"))
-        return cli_package_show_dry_run(cli, u.group, err);
+        return cli_package_show_dry_run(cli, u.group, hold_back(cli, &u), err);
     r = send_update(cli, &u, &answer, err);
     if (r != 0 || cli_has_flag(cli, "no-wait"))
         return r != 0 ? r
@@ -475,9 +496,11 @@ int cli_package_scale(struct cli *cli, struct error *err)
     warn_of_number(cli, group, json_tree_get(json, "app"), number);
     r = set_number(cli, installed, json_tree_text(scale, "option"), json_tree_get(json, "app"),
                    number, err);
-    if (r == 0)
-        cli_done(cli, "id", id, cli_has_flag(cli, "no-wait") ? "scaling" : "scaled",
-                 cli_has_flag(cli, "no-wait") ? "%s will have %s instances" : "%s has %s instances",
-                 id, cli->words[1]);
-    return r;
+    if (r != 0)
+        return r;
+    cli_done(cli, "id", id, cli_has_flag(cli, "no-wait") ? "scaling" : "scaled",
+             cli_has_flag(cli, "no-wait") ? "%s will have %s instances" : "%s has %s instances", id,
+             cli->words[1]);
+    cli_package_show_warnings(cli, group);
+    return 0;
 }

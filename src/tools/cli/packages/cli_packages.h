@@ -45,8 +45,10 @@ struct json_tree *cli_package_new_group(struct cli *cli, const char *id); // an 
 // Copies other people's apps and pods from the installation's group into `group`.
 int cli_package_add_others(struct cli *cli, const struct json_tree *installed,
                            struct json_tree *group, bool *ret_has_others, struct error *err);
-int cli_package_show_dry_run(struct cli *cli, const struct json_tree *group, struct error *err);
-// Prints "PACKAGE `verb` as GROUP" and the notes.
+// Shows `group`, and the steps that the service would take for `sent`.
+int cli_package_show_dry_run(struct cli *cli, const struct json_tree *group,
+                             const struct json_tree *sent, struct error *err);
+// Prints "PACKAGE `verb` as GROUP", the notes and the warnings of the tasks.
 int cli_package_put_result(struct cli *cli, const struct package *package,
                            const struct json_tree *given, const struct json_tree *group,
                            const char *verb, struct error *err);
@@ -67,6 +69,13 @@ struct json_tree *cli_package_relabel(struct cli *cli, const struct json_tree *i
 // Waits until apps and pods have ended, and shows the progress (cli_package_endings.c). `endings`
 // is a list of {"id", "deployment", "grace"}. A pod needs no deployment, and "grace" is optional.
 int cli_package_wait_for_ends(struct cli *cli, const struct json_tree *endings, struct error *err);
+
+// ---- what labels ask for (cli_package_warnings.c); it goes to standard error ----
+
+void cli_package_show_warnings(struct cli *cli, const char *group);
+// `group` is the installation's, as the service has it.
+void cli_package_tell_hosts(struct cli *cli, const struct json_tree *installed,
+                            const struct json_tree *group);
 
 // ---- checks before a change (cli_package_checks.c, cli_package_probe.c) ----
 

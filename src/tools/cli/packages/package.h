@@ -22,6 +22,9 @@ enum { PACKAGE_FILE_DEPTH_MAX = 2 }; // of files within files
 // group.json sets these: the name of an app's framework, and where that stores its state.
 #define PACKAGE_FRAMEWORK_LABEL "MESOS_PACKAGE_FRAMEWORK"
 #define PACKAGE_FRAMEWORK_STATE_LABEL "MESOS_PACKAGE_FRAMEWORK_STATE"
+// And these: the app's tasks may warn; the option that picks the machines on which it leaves data.
+#define PACKAGE_WARNS_LABEL "MESOS_PACKAGE_WARNS"
+#define PACKAGE_HOSTS_LABEL "MESOS_PACKAGE_HOSTS"
 
 struct package {
     const char *name;

@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What mesos package tells unasked: which instances an update replaces, who holds a port, what tasks warn of, and where data stay."""
+
+import json
+import shlex
+
+import cli
+from harness import find_task_ports
+from marathon_service import Marathon
+from test_packages import GROUP, PACKAGE, catalogue, marathon, tasks, write  # noqa: F401 (fixtures)
+
+DESK, STORE = GROUP["apps"]
+
+
+def tell(cluster, master, folder, *words):
+    result = cli.Cli(cluster, master).run(["package", *words, "--catalogue=" + folder], timeout=60)
+    assert result.returncode == cli.DONE, result
+    return result.stderr.decode()
+
+
+def test_an_update_names_what_it_replaces(cluster, master, marathon, catalogue):  # noqa: F811
+    tell(cluster, master, catalogue, "install", "shop")
+    for option, replaced in ("words=a", []), ("greeting=other", ["/shop/desk"]):
+        before = {app: tasks(marathon, app[1:]) for app in ("/shop/desk", "/shop/store")}
+        words = ["update", "shop", "--set=" + option]
+        shown = json.loads(cli.Cli(cluster, master)(["package", *words, "--dry-run", "-o", "json", "--catalogue=" + catalogue]))
+        actions = [action for step in shown["plan"]["steps"] for action in step["actions"]]
+        assert [action["app"] for action in actions if action["action"] == "RestartApplication"] == replaced
+        said = tell(cluster, master, catalogue, *words)
+        assert [line.split()[0] for line in said.splitlines() if "its instances are replaced" in line] == replaced
+        assert [app for app, old in before.items() if tasks(marathon, app[1:]) != old] == replaced
+
+
+def test_the_holder_of_a_port_is_named(cluster, master, catalogue):  # noqa: F811
+    port = int(find_task_ports().partition("-")[0])
+    for host in "one", "two":
+        cluster.start_agent(master, hostname=host, resources=f"cpus:1;mem:512;ports:[{port}-{port}]")
+    Marathon(cluster, master).start()
+    desk = {**DESK, "portDefinitions": [{"port": port, "name": "door"}], "requirePorts": True}
+    write(catalogue, "shop", PACKAGE, {"apps": [desk, {**desk, "id": "rival", "instances": 1, "constraints": [["hostname", "IS", "two"]]}]})
+    tell(cluster, master, catalogue, "install", "shop", "--set=desks=0")
+    assert "Warning" not in tell(cluster, master, catalogue, "scale", "shop", "1")
+    assert "Warning" not in tell(cluster, master, catalogue, "update", "shop")  # its own instance is no rival
+    said = tell(cluster, master, catalogue, "scale", "shop", "2", "--no-wait")
+    assert f"/shop/desk needs the port {port} on 2 machines, and /shop/rival holds it on two" in said
+
+
+def test_the_warning_of_a_task_is_shown_once(cluster, master, marathon, catalogue):  # noqa: F811
+    check = {"protocol": "COMMAND", "command": {"value": "test -e up"}, "delaySeconds": 0, "intervalSeconds": 1}
+    desk = {**DESK, "cmd": "[ $GREETING = hello ] || echo Nobody says $GREETING >mesos-warning.txt; touch up; exec sleep 1000",
+            "labels": {"MESOS_PACKAGE_WARNS": "true"}, "healthChecks": [check]}
+    write(catalogue, "shop", PACKAGE, {"apps": [desk]})
+    for words, count in ((["install", "shop", "--set=greeting=ho", "--set=desks=2"], 1), (["scale", "shop", "3"], 1),
+                         (["update", "shop"], 1), (["update", "shop", "--set=greeting=hello"], 0)):
+        said = tell(cluster, master, catalogue, *words)
+        assert said.count("Warning") == said.count("Warning: /shop/desk says: Nobody says ho\n") == count, words
+
+
+def test_uninstall_tells_how_to_return_to_the_machines(cluster, master, catalogue):  # noqa: F811
+    for host in "a.example", "b.example", "c.example":
+        cluster.start_agent(master, hostname=host)
+    service = Marathon(cluster, master).start()
+    desk = {**DESK, "labels": {"MESOS_PACKAGE_HOSTS": "hosts"}, "constraints": [["hostname", "UNIQUE"], ["hostname", "LIKE", "${hosts}"]]}
+    write(catalogue, "shop", {**PACKAGE, "options": {**PACKAGE["options"], "hosts": {"default": ".*", "help": "Where."}}}, {"apps": [desk]})
+    tell(cluster, master, catalogue, "install", "shop", "--set=desks=2", "--set=hosts=[bc].*")
+    said = cli.Cli(cluster, master).run("package uninstall shop --yes", timeout=60).stderr.decode()
+    [advice] = [shlex.split(line.partition("install with ")[2]) for line in said.splitlines() if "may leave data" in line]
+    assert sorted(advice[1].removeprefix("hosts=").split("|")) == ["b.example", "c.example"]
+    tell(cluster, master, catalogue, "install", "shop", "--set=desks=2", *advice)
+    assert sorted(task["host"] for task in service.tasks("shop/desk")) == ["b.example", "c.example"]
