@@ -22,15 +22,29 @@ complete_image() {
     echo "$1" | sed -E '/^([^/]*[.:][^/]*|localhost)\//! s|^|docker.io/|; /[:@][^/]*$/! s|$|:latest|; s|^docker\.io/([^/]*)$|docker.io/library/\1|'
 }
 
+# pull SECONDS IMAGE FLAG...: unless it is there. node/pulled says why it failed.
+pull() {
+    seconds=$1 image=$(complete_image "$2")
+    shift 2
+    ctr -a /run/containerd/containerd.sock -n k8s.io images check -q 2>/dev/null | grep -qFx "$image" ||
+        ctr -a /run/containerd/containerd.sock -n k8s.io --timeout "${seconds}s" images pull --hosts-dir /etc/containerd/certs.d \
+            "$@" "$image" >/dev/null 2>node/pulled
+}
+
+# Only a warning: an installation from before that option may have no way to its default. node-addons.sh takes it back.
+try_dns_image() {
+    [ "$KIND" = steady ] && [ -n "$DNS_IMAGE" ] || return 0
+    ! pull 30 "$DNS_IMAGE" || return 0
+    echo "DNS may not work: a node could not pull $DNS_IMAGE, of the option dns_image. $(tail -n 1 node/pulled)" | tee mesos-warning.txt >&2
+}
+
 # No pod starts without that image, yet Kubernetes would call the node ready. An update would then go on to the last good node.
 pull_pause_image() {
     [ "$pulls" != 'done' ] || return 0
     [ ! -e ending ] || return 1
-    image=$(complete_image "$PAUSE_IMAGE")
-    if ctr -a /run/containerd/containerd.sock -n k8s.io images check -q 2>/dev/null | grep -qFx "$image" ||
-        ctr -a /run/containerd/containerd.sock -n k8s.io --timeout 100s images pull --hosts-dir /etc/containerd/certs.d \
-            --label io.cri-containerd.pinned=pinned "$image" >/dev/null 2>node/pulled; then
+    if pull 100 "$PAUSE_IMAGE" --label io.cri-containerd.pinned=pinned; then
         pulls='done'
+        try_dns_image
         return 0
     fi
     pulls=$((pulls + 1))
@@ -74,6 +88,7 @@ do_chores() {
     while :; do
         if [ $((tick % 10)) -eq 0 ] && [ ! -e ending ]; then
             [ -n "$has_addons" ] || ! add_addons || has_addons=yes
+            [ -z "$has_addons" ] || end_dns_warning
             notice_restore
             renew_dns
             renew_routes

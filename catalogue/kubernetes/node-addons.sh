@@ -38,6 +38,12 @@ add_addons() {
     add_dns && return $status
 }
 
+# The pods with that image run after all.
+end_dns_warning() {
+    [ -e mesos-warning.txt ] || return 0
+    ! ask rollout status -n kube-system deployment/coredns --watch=false 2>/dev/null | grep -q 'successfully rolled out' || rm mesos-warning.txt
+}
+
 # Both replicas start on the first node that is ready, and Kubernetes never moves a running pod. So a later node evicts one, within their budget.
 spread_dns() {
     pod=$(ask get pods -n kube-system -l $OWN,k8s-app=kube-dns \

@@ -48,7 +48,8 @@ tell_what_holds() {
     [ "${held:+held }$waited" != "${told:-}" ] || return 0
     told="${held:+held }$waited"
     if [ -z "$held" ]; then
-        say "The node waits for ${waited:-its pods} to end, for $left seconds at most. kubectl says: $(tail -n 1 node/drained)"
+        trouble=$(grep '^error when evicting' node/drained | grep -v 'global timeout reached' | tail -n 1) # each attempt is meant to time out
+        say "The node waits for ${waited:-its pods} to end, for $left seconds at most${trouble:+. kubectl says: $trouble}"
         return 0
     fi
     budgets=$(ask get pdb --all-namespaces -o jsonpath='{range .items[?(@.status.disruptionsAllowed==0)]}{.metadata.namespace}/{.metadata.name}{"\n"}{end}' | head -n 10 | xargs)

@@ -80,7 +80,7 @@ learn_why() {
     fi
     [ $KIND = spare ] && [ ! -e yields ] || return 0
     if ask_service "/v2/apps$MARATHON_APP_ID/tasks" | tr '{' '\n' | grep -F "\"$MESOS_TASK_ID\"" | grep -q '"endsBy": *"'; then
-        echo $(($(clock) + YIELD_SECONDS)) >yields.new
+        echo $(($(clock) + MARATHON_APP_LABEL_YIELD_SECONDS)) >yields.new # not in node-env.json, whose changes replace the steady nodes
         mv yields.new yields
     fi
 }

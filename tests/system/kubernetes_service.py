@@ -79,6 +79,11 @@ def crowded_disk():
             subprocess.run(["umount", "-l", place], check=True)
 
 
+def push_dns(images, name):
+    program = [("coredns", {"text": pathlib.Path(PROGRAMS, "coredns").read_bytes()})]
+    images.push(name, "1", [registry.make_layer(program, lambda data: gzip.compress(data, 0))], Entrypoint=["/coredns"])
+
+
 def start_registry(cluster):
     """With the images `pause`, `web` and `coredns`. A page of `web` tells the pod's name and its client's address."""
     images = registry.Registry(cluster.path("registry"), ip=HOME)
@@ -87,8 +92,7 @@ def start_registry(cluster):
     images.push("pause", "1", [base], Env=path, User="65535:65535", Entrypoint=["sh", "-c", "trap exit TERM; sleep 99999 & wait"])
     pages = registry.make_layer([("www", None), ("www/cgi-bin", None), ("www/cgi-bin/who", WHO)])
     images.push("web", "1", [base, pages], Env=path, Entrypoint=["httpd", "-f", "-p", "0.0.0.0:8080", "-h", "/www"])
-    program = [("coredns", {"text": pathlib.Path(PROGRAMS, "coredns").read_bytes()})]
-    images.push("coredns", "1", [registry.make_layer(program, lambda data: gzip.compress(data, 0))], Entrypoint=["/coredns"])
+    push_dns(images, "coredns")
     return images
 
 

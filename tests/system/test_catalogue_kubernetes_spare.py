@@ -270,3 +270,33 @@ def test_updates_leave_the_steady_node_on_its_machine(world):
     pulls = [blob for host, blob in kubernetes.list_pulls() if host == world.a]
     assert pulls and len(pulls) == len(set(pulls))
     kubernetes.uninstall()
+
+
+@pytest.mark.soak
+def test_the_commands_name_the_way_out(world):
+    """Of a spare node in a steady one's way, of a DNS without its image, and of claims that a new installation would miss."""
+    kubernetes, before = world.kubernetes, world.nodes()
+
+    def tell(*words):
+        result = kubernetes.mesos.run(["package", *words], timeout=900)
+        assert result.returncode == 0, result.stderr.decode()
+        return result.stderr.decode()
+
+    assert "Warning" not in tell("update", "kubernetes", "--set=yield_seconds=20") and world.nodes() == before
+    other = world.add_machine()
+    for name in "first", "second":
+        world.deploy(name, "600m")
+    wait_slowly(lambda: kubernetes.nodes() == [world.a, other], 240, "a spare node")
+    assert "/kubernetes/spare holds it on " + other in tell("scale", "kubernetes", "2", "--no-wait")
+    kubernetes.mesos(["app", "scale", "kubernetes/spare", "0"])
+    wait_slowly(lambda: sorted(world.nodes().values()) == [world.a, other], 240, "a second steady node")
+
+    kubernetes.ask("delete", "deployment", "first", "second")
+    tell("scale", "kubernetes", "1")
+    assert f"could not pull {world.images.address}/late:1" in tell("update", "kubernetes", f"--set=dns_image={world.images.address}/late:1")
+    kubernetes_service.push_dns(world.images, "late")
+    kubernetes.ask("delete", "pods", "-n=kube-system", "--all", "--wait=false")  # they would wait out their back-off
+    wait_slowly(lambda: "could not pull" not in tell("update", "kubernetes"), 240, "the warning to go")
+    [host] = world.nodes().values()
+    assert "install with --set node_hosts=" + host in tell("uninstall", "kubernetes", "--yes").replace("'", "")
+    kubernetes.uninstall()
