@@ -26,6 +26,7 @@ add_dns() {
         ! ask set image -n kube-system deployment/coredns "coredns=$DNS_IMAGE" || return 0
     elif echo "$services" | awk -v address="$DNS_ADDRESS" '$1 == address || $2 == "kube-dns"' | grep -q .; then
         echo "This Kubernetes has a DNS of its own, which stays as it is" >&2
+        has_other_dns=yes
         return 0
     fi
     [ -n "$DNS_IMAGE" ] || return 0
@@ -38,10 +39,11 @@ add_addons() {
     add_dns && return $status
 }
 
-# The pods with that image run after all.
+# The image is not needed, or its pods run after all.
 end_dns_warning() {
     [ -e mesos-warning.txt ] || return 0
-    ! ask rollout status -n kube-system deployment/coredns --watch=false 2>/dev/null | grep -q 'successfully rolled out' || rm mesos-warning.txt
+    [ -n "${has_other_dns:-}" ] || ask rollout status -n kube-system deployment/coredns --watch=false 2>/dev/null | grep -q 'successfully rolled out' || return 0
+    rm mesos-warning.txt
 }
 
 # Both replicas start on the first node that is ready, and Kubernetes never moves a running pod. So a later node evicts one, within their budget.

@@ -178,7 +178,7 @@ join_folder() {
             continue
         fi
         value=$(drop_comments "$(read_text "$file")")
-        if [[ $1 == */attributes ]] && tail -n +2 <<<"$value" | grep -v : | grep -q '[^[:space:]]'; then
+        if [[ $1 == */attributes ]] && tail -n +2 <<<"${value//;/$'\n'}" | grep -v : | grep -q '[^[:space:]]'; then
             say "$file has more than one value: write one, or a set such as {a,b}"
         fi
         if [ -n "$value" ]; then

@@ -88,6 +88,22 @@ def test_an_image_gets_its_whole_name(given, whole):
     assert subprocess.run(["sh", "-ec", script, harness.ROOT, given], capture_output=True, text=True, check=True).stdout == whole + "\n"
 
 
+@pytest.mark.parametrize("error, is_quoted", [("global timeout reached: 5s", False), ("This pod has more than one PodDisruptionBudget", True)])
+def test_a_drain_quotes_errors_but_not_its_own_time_limit(tmp_path, error, is_quoted):
+    (tmp_path / "node").mkdir()
+    (tmp_path / "node/drained").write_text(f'evicting pod a/b\nerror when evicting pods/"b" -n "a": {error}\n')
+    script = 'left=9; . "$0/catalogue/kubernetes/node-drain.sh"; tell_what_holds'
+    said = subprocess.run(["sh", "-uc", script, harness.ROOT], cwd=tmp_path, capture_output=True, text=True, check=True).stderr
+    assert said.startswith("The node waits for a/b to end, for 9 seconds") and (error in said) == is_quoted
+
+
+def test_a_dns_of_one_s_own_ends_the_warning(tmp_path):
+    (tmp_path / "mesos-warning.txt").touch()
+    script = """find_service_address() { echo 10.96.0.10; }; ask() { echo 10.96.0.10 mine; }; . "$0/catalogue/kubernetes/node-addons.sh"
+        end_dns_warning; ls; add_dns; end_dns_warning; ls"""
+    assert subprocess.check_output(["sh", "-uc", script, harness.ROOT], cwd=tmp_path) == b"mesos-warning.txt\n"
+
+
 def test_only_new_options_bind_the_nodes(cluster):
     """Without them, nodes need no role, no disk and no certain port, as in the first release."""
     master = cluster.start_master()

@@ -4,6 +4,8 @@
 import json
 import shlex
 
+import pytest
+
 import cli
 from harness import find_task_ports
 from marathon_service import Marathon
@@ -29,6 +31,8 @@ def test_an_update_names_what_it_replaces(cluster, master, marathon, catalogue):
         said = tell(cluster, master, catalogue, *words)
         assert [line.split()[0] for line in said.splitlines() if "its instances are replaced" in line] == replaced
         assert [app for app, old in before.items() if tasks(marathon, app[1:]) != old] == replaced
+    tell(cluster, master, catalogue, "scale", "shop", "0")
+    assert "replaced" not in tell(cluster, master, catalogue, "update", "shop", "--set=greeting=third")
 
 
 def test_the_holder_of_a_port_is_named(cluster, master, catalogue):  # noqa: F811
@@ -41,8 +45,12 @@ def test_the_holder_of_a_port_is_named(cluster, master, catalogue):  # noqa: F81
     tell(cluster, master, catalogue, "install", "shop", "--set=desks=0")
     assert "Warning" not in tell(cluster, master, catalogue, "scale", "shop", "1")
     assert "Warning" not in tell(cluster, master, catalogue, "update", "shop")  # its own instance is no rival
-    said = tell(cluster, master, catalogue, "scale", "shop", "2", "--no-wait")
-    assert f"/shop/desk needs the port {port} on 2 machines, and /shop/rival holds it on two" in said
+    assert "or choose another port" in tell(cluster, master, catalogue, "install", "shop", "--set=id=/second", "--dry-run")
+    for words in ["update", "shop", "--set=desks=2", "--dry-run"], ["scale", "shop", "2", "--no-wait"]:
+        said = tell(cluster, master, catalogue, *words)
+        assert f"needs the port {port} on 2 machines, and /shop/rival holds it on two" in said and "app scale /shop/rival" in said
+    write(catalogue, "shop", PACKAGE, {"apps": [desk]})
+    assert "Warning" not in tell(cluster, master, catalogue, "update", "shop", "--force")  # it ends the rival
 
 
 def test_the_warning_of_a_task_is_shown_once(cluster, master, marathon, catalogue):  # noqa: F811
@@ -68,3 +76,11 @@ def test_uninstall_tells_how_to_return_to_the_machines(cluster, master, catalogu
     assert sorted(advice[1].removeprefix("hosts=").split("|")) == ["b.example", "c.example"]
     tell(cluster, master, catalogue, "install", "shop", "--set=desks=2", *advice)
     assert sorted(task["host"] for task in service.tasks("shop/desk")) == ["b.example", "c.example"]
+
+
+@pytest.mark.parametrize("app, flags", [(DESK, ["--with-data"]), (STORE, []), ({"id": "each", "cmd": DESK["cmd"], "scheduler": "daemon"}, [])])
+def test_uninstall_names_no_machines_where_that_is_of_no_use(cluster, master, marathon, catalogue, app, flags):  # noqa: F811
+    write(catalogue, "shop", PACKAGE, {"apps": [{**app, "labels": {"MESOS_PACKAGE_HOSTS": "hosts"}}]})
+    tell(cluster, master, catalogue, "install", "shop")
+    result = cli.Cli(cluster, master).run(["package", "uninstall", "shop", "--yes", *flags], timeout=60)
+    assert result.returncode == cli.DONE and b"may leave data" not in result.stderr

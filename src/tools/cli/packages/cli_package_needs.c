@@ -203,15 +203,21 @@ static const char *find_later_lack(struct cli *cli, const struct json_tree *app,
 
 // ---- fixed ports that other apps hold ----
 
+static bool is_in_group_of(struct cli *cli, const struct json_tree *task,
+                           const struct json_tree *app)
+{
+    const char *group = cli_package_label(app, PACKAGE_GROUP_LABEL);
+    return text_starts_with(json_tree_text(task, "appId"), arena_printf(cli->arena, "%s/", group));
+}
+
 // The ids of group.json are relative.
 static bool is_task_of(struct cli *cli, const struct json_tree *task, const struct json_tree *app)
 {
     const char *id = json_tree_text(app, "id"), *its = json_tree_text(task, "appId");
-    const char *group =
-        arena_printf(cli->arena, "%s/", cli_package_label(app, PACKAGE_GROUP_LABEL));
     if (id[0] == '/')
         return strcmp(its, id) == 0;
-    return text_starts_with(its, group) && text_ends_with(its, arena_printf(cli->arena, "/%s", id));
+    return is_in_group_of(cli, task, app) &&
+           text_ends_with(its, arena_printf(cli->arena, "/%s", id));
 }
 
 // Returns a fixed port of the app that the task has, or 0.
@@ -224,9 +230,32 @@ static int64_t find_shared_port(const struct json_tree *app, const struct json_t
     return 0;
 }
 
+struct holder {
+    const struct json_tree *task;
+    bool keeps_port;
+};
+
+static void look_at_holder(struct cli *cli, const struct json_tree *app, void *ctx)
+{
+    struct holder *holder = ctx;
+    if (is_task_of(cli, holder->task, app) && find_shared_port(app, holder->task) != 0)
+        holder->keeps_port = true;
+}
+
+// Returns true if the task's app is to end, or to take another port.
+static bool frees_port(struct cli *cli, const struct json_tree *task, const struct json_tree *app,
+                       const struct json_tree *whole)
+{
+    struct holder holder = {.task = task};
+    if (whole == NULL || !is_in_group_of(cli, task, app))
+        return false;
+    walk(cli, whole, json_tree_text(whole, "id"), look_at_holder, &holder);
+    return !holder.keeps_port;
+}
+
 // Removes the hosts where another app holds a fixed port. Returns the lack if that leaves too few.
 static const char *find_held_port(struct cli *cli, const struct json_tree *app, size_t wanted,
-                                  struct map *hosts)
+                                  const struct json_tree *whole, struct map *hosts)
 {
     struct json_tree *json;
     if (find_lacking_port(app, NULL) == 0 || hosts->count < wanted ||
@@ -234,16 +263,20 @@ static const char *find_held_port(struct cli *cli, const struct json_tree *app, 
         return NULL;
     JSON_TREE_FOREACH (json_tree_get(json, "tasks"), task) {
         int64_t port = find_shared_port(app, task);
-        if (port == 0 || is_task_of(cli, task, app))
+        if (port == 0 || is_task_of(cli, task, app) || frees_port(cli, task, app, whole))
             continue;
         const char *holder = json_tree_text(task, "appId"), *host = json_tree_text(task, "host");
         map_remove(hosts, host);
-        if (hosts->count < wanted)
-            return arena_printf(cli->arena,
-                                "the port %lld on %zu machine%s, and %s holds it on %s. Add an "
-                                "agent, or free machines with `mesos app scale %s NUMBER`",
-                                (long long)port, wanted, wanted == 1 ? "" : "s", holder, host,
-                                holder);
+        if (hosts->count >= wanted)
+            continue;
+        const char *way = "choose another port";
+        if (is_in_group_of(cli, task, app))
+            way =
+                arena_printf(cli->arena, "free machines with `mesos app scale %s NUMBER`", holder);
+        return arena_printf(
+            cli->arena,
+            "the port %lld on %zu machine%s, and %s holds it on %s. Add an agent, or %s",
+            (long long)port, wanted, wanted == 1 ? "" : "s", holder, host, way);
     }
     return NULL;
 }
@@ -252,14 +285,16 @@ static const char *find_held_port(struct cli *cli, const struct json_tree *app, 
 
 struct census {
     package_agent **agents;
-    double cpus, mem; // that the apps need together
+    const struct json_tree *whole; // the group as it is to be; NULL if only one app changes
+    double cpus, mem;              // that the apps need together
     bool has_warned;
 };
 
 // Returns what the cluster lacks for `count` instances of the app, or NULL.
 static const char *find_lack(struct cli *cli, const struct json_tree *app, int64_t count,
-                             package_agent **agents)
+                             const struct census *census)
 {
+    package_agent **agents = census->agents;
     struct map large = MAP_INIT, fitting = MAP_INIT; // by their hosts
     int64_t port = 0;
     for (package_agent **at = agents; *at != NULL; at++) {
@@ -275,7 +310,7 @@ static const char *find_lack(struct cli *cli, const struct json_tree *app, int64
     size_t wanted = needs_own_hosts(app) || find_lacking_port(app, NULL) != 0 ? (size_t)count : 1;
     const char *lack_of_hosts = find_lack_of_hosts(cli, app, wanted, agents, &fitting);
     if (lack_of_hosts == NULL)
-        lack_of_hosts = find_held_port(cli, app, wanted, &fitting);
+        lack_of_hosts = find_held_port(cli, app, wanted, census->whole, &fitting);
     map_free(&large);
     map_free(&fitting);
     if (large_count == 0)
@@ -306,8 +341,8 @@ static void look_at_size(struct cli *cli, const struct json_tree *app, void *ctx
         return;
     census->cpus += (double)count * json_tree_number(app, "cpus");
     census->mem += (double)count * json_tree_number(app, "mem");
-    const char *lack = count > 0 ? find_lack(cli, app, count, census->agents)
-                                 : find_later_lack(cli, app, census->agents);
+    const char *lack =
+        count > 0 ? find_lack(cli, app, count, census) : find_later_lack(cli, app, census->agents);
     if (lack == NULL)
         return;
     fprintf(stderr, "Warning: %s needs %s\n", cli_clean(cli->arena, json_tree_text(app, "id")),
@@ -315,9 +350,10 @@ static void look_at_size(struct cli *cli, const struct json_tree *app, void *ctx
     census->has_warned = true;
 }
 
-void cli_package_warn_of_agents(struct cli *cli, const struct json_tree *group)
+static void warn_of_agents(struct cli *cli, const struct json_tree *group,
+                           const struct json_tree *whole)
 {
-    struct census census = {.agents = cli_package_agents(cli)};
+    struct census census = {.agents = cli_package_agents(cli), .whole = whole};
     double cpus = 0, mem = 0;
     if (census.agents == NULL)
         return;
@@ -333,6 +369,22 @@ void cli_package_warn_of_agents(struct cli *cli, const struct json_tree *group)
                 "Warning: the apps need %.12g CPUs and %.12g MB of memory together, and the agents "
                 "have %.12g and %.12g\n",
                 census.cpus, census.mem, cpus, mem);
+}
+
+void cli_package_warn_of_agents(struct cli *cli, const struct json_tree *group)
+{
+    warn_of_agents(cli, group, group);
+}
+
+void cli_package_warn_of_number(struct cli *cli, const char *id, const struct json_tree *app,
+                                uint64_t number)
+{
+    struct json_tree *group = cli_package_new_group(cli, id);
+    struct json_tree *scaled = json_tree_copy(cli->arena, app);
+    json_tree_set(scaled, "instances", json_tree_new_integer(cli->arena, (int64_t)number));
+    json_tree_remove(scaled, "autoscale");
+    json_tree_add(json_tree_find(group, "apps"), scaled);
+    warn_of_agents(cli, group, NULL);
 }
 
 // ---- downloads ----

@@ -298,13 +298,22 @@ static int refresh_numbers(struct cli *cli, const struct update *u, struct json_
     return 0;
 }
 
+static bool has_no_instances(const struct update *u, const char *id)
+{
+    JSON_TREE_FOREACH (u->apps, app)
+        if (strcmp(json_tree_text(app, "id"), id) == 0)
+            return json_tree_integer(app, "instances") == 0;
+    return false;
+}
+
 // An option may change more apps than its name suggests.
-static void tell_restarts(struct cli *cli, const struct json_tree *plan)
+static void tell_restarts(struct cli *cli, const struct update *u, const struct json_tree *plan)
 {
     JSON_TREE_FOREACH (json_tree_get(plan, "steps"), step) {
         JSON_TREE_FOREACH (json_tree_get(step, "actions"), action) {
             const char *id = json_tree_text(action, json_tree_has(action, "app") ? "app" : "pod");
-            if (text_starts_with(json_tree_text(action, "action"), "Restart"))
+            if (text_starts_with(json_tree_text(action, "action"), "Restart") &&
+                !has_no_instances(u, id))
                 fprintf(stderr, "%s gets a new definition, so its instances are replaced\n",
                         cli_clean(cli->arena, id));
         }
@@ -342,7 +351,7 @@ static int send_update(struct cli *cli, const struct update *u, struct json_tree
                     cli_json_text(cli, held), ret_answer, err);
     if (r != 0)
         return r;
-    tell_restarts(cli, plan);
+    tell_restarts(cli, u, plan);
     // The request above may have locked these apps.
     return send_changes(cli, list_rest(cli, u, held, is_new && !is_marked), "&force=true",
                         ret_answer, err);
@@ -452,17 +461,6 @@ static int check_number(const struct json_tree *app, const char *package, uint64
                      json_tree_number(rules, "maxInstances"), package);
 }
 
-static void warn_of_number(struct cli *cli, const char *id, const struct json_tree *app,
-                           uint64_t number)
-{
-    struct json_tree *group = cli_package_new_group(cli, id);
-    struct json_tree *scaled = json_tree_copy(cli->arena, app);
-    json_tree_set(scaled, "instances", json_tree_new_integer(cli->arena, (int64_t)number));
-    json_tree_remove(scaled, "autoscale");
-    json_tree_add(json_tree_find(group, "apps"), scaled);
-    cli_package_warn_of_agents(cli, group);
-}
-
 int cli_package_scale(struct cli *cli, struct error *err)
 {
     struct package package;
@@ -493,7 +491,7 @@ int cli_package_scale(struct cli *cli, struct error *err)
     r = check_number(json_tree_get(json, "app"), package.name, number, err);
     if (r != 0)
         return r;
-    warn_of_number(cli, group, json_tree_get(json, "app"), number);
+    cli_package_warn_of_number(cli, group, json_tree_get(json, "app"), number);
     r = set_number(cli, installed, json_tree_text(scale, "option"), json_tree_get(json, "app"),
                    number, err);
     if (r != 0)

@@ -100,4 +100,7 @@ bool cli_package_fits(const struct json_tree *app, const package_agent *agent);
 int64_t cli_package_least_count(const struct json_tree *app); // of instances that it must have
 
 void cli_package_warn_of_agents(struct cli *cli, const struct json_tree *group);
+// The same for one app of the group `id`, which is to have `number` instances.
+void cli_package_warn_of_number(struct cli *cli, const char *id, const struct json_tree *app,
+                                uint64_t number);
 void cli_package_warn_of_downloads(struct cli *cli, const struct json_tree *group);
