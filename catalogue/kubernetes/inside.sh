@@ -22,7 +22,7 @@ complete_image() {
     echo "$1" | sed -E '/^([^/]*[.:][^/]*|localhost)\//! s|^|docker.io/|; /[:@][^/]*$/! s|$|:latest|; s|^docker\.io/([^/]*)$|docker.io/library/\1|'
 }
 
-# pull SECONDS IMAGE FLAG...: unless it is there. node/pulled says why it failed.
+# pull SECONDS IMAGE FLAG...: unless it is there.
 pull() {
     seconds=$1 image=$(complete_image "$2")
     shift 2
@@ -31,11 +31,16 @@ pull() {
             "$@" "$image" >/dev/null 2>node/pulled
 }
 
+# containerd tries HTTPS after a registry without TLS has answered, and then names only that failure.
+why_not_pulled() {
+    if grep -q StatusNotFound node/pulled; then echo "The registry has no such image"; else tail -n 1 node/pulled; fi
+}
+
 # Only a warning: an installation from before that option may have no way to its default. node-addons.sh takes it back.
 try_dns_image() {
     [ "$KIND" = steady ] && [ -n "$DNS_IMAGE" ] || return 0
     ! pull 30 "$DNS_IMAGE" || return 0
-    echo "DNS may not work: a node could not pull $DNS_IMAGE, of the option dns_image. $(tail -n 1 node/pulled)" | tee mesos-warning.txt >&2
+    echo "DNS may not work: a node could not pull $DNS_IMAGE, of the option dns_image. $(why_not_pulled)" | tee mesos-warning.txt >&2
 }
 
 # No pod starts without that image, yet Kubernetes would call the node ready. An update would then go on to the last good node.
@@ -48,7 +53,7 @@ pull_pause_image() {
         return 0
     fi
     pulls=$((pulls + 1))
-    [ $pulls -lt 3 ] || give_up "The agent $HOST cannot pull $PAUSE_IMAGE, of the option pause_image: $(tail -n 1 node/pulled)"
+    [ $pulls -lt 3 ] || give_up "The agent $HOST cannot pull $PAUSE_IMAGE, of the option pause_image: $(why_not_pulled)"
     return 1
 }
 

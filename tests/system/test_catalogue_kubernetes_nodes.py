@@ -88,7 +88,8 @@ def test_an_image_gets_its_whole_name(given, whole):
     assert subprocess.run(["sh", "-ec", script, harness.ROOT, given], capture_output=True, text=True, check=True).stdout == whole + "\n"
 
 
-@pytest.mark.parametrize("error, is_quoted", [("global timeout reached: 5s", False), ("This pod has more than one PodDisruptionBudget", True)])
+@pytest.mark.parametrize("error, is_quoted", [
+    ("global timeout reached: 5s", False), ("This pod has more than one PodDisruptionBudget", True)])
 def test_a_drain_quotes_errors_but_not_its_own_time_limit(tmp_path, error, is_quoted):
     (tmp_path / "node").mkdir()
     (tmp_path / "node/drained").write_text(f'evicting pod a/b\nerror when evicting pods/"b" -n "a": {error}\n')

@@ -293,7 +293,8 @@ def test_the_commands_name_the_way_out(world):
 
     kubernetes.ask("delete", "deployment", "first", "second")
     tell("scale", "kubernetes", "1")
-    assert f"could not pull {world.images.address}/late:1" in tell("update", "kubernetes", f"--set=dns_image={world.images.address}/late:1")
+    said = tell("update", "kubernetes", f"--set=dns_image={world.images.address}/late:1")
+    assert f"could not pull {world.images.address}/late:1" in said and "has no such image" in said
     kubernetes_service.push_dns(world.images, "late")
     kubernetes.ask("delete", "pods", "-n=kube-system", "--all", "--wait=false")  # they would wait out their back-off
     wait_slowly(lambda: "could not pull" not in tell("update", "kubernetes"), 240, "the warning to go")

@@ -2,12 +2,13 @@
 """What mesos package tells unasked: which instances an update replaces, who holds a port, what tasks warn of, and where data stay."""
 
 import json
+import re
 import shlex
 
 import pytest
 
 import cli
-from harness import find_task_ports
+from harness import find_task_ports, wait_for
 from marathon_service import Marathon
 from test_packages import GROUP, PACKAGE, catalogue, marathon, tasks, write  # noqa: F401 (fixtures)
 
@@ -53,6 +54,36 @@ def test_the_holder_of_a_port_is_named(cluster, master, catalogue):  # noqa: F81
     assert "Warning" not in tell(cluster, master, catalogue, "update", "shop", "--force")  # it ends the rival
 
 
+def test_a_volume_on_an_excluded_machine_is_named(cluster, master, catalogue):  # noqa: F811
+    for host in "one", "two":
+        cluster.start_agent(master, hostname=host)
+    service = Marathon(cluster, master, mesos_role="eng").start()
+    options = {**PACKAGE["options"], "hosts": {"default": "one", "help": "Where."}}
+    write(catalogue, "shop", {**PACKAGE, "options": options}, {"apps": [{**STORE, "constraints": [["hostname", "LIKE", "${hosts}"]]}]})
+    tell(cluster, master, catalogue, "install", "shop")
+    assert "Warning" not in tell(cluster, master, catalogue, "update", "shop", "--set=hosts=one|two")
+    said = tell(cluster, master, catalogue, "update", "shop", "--set=hosts=two")
+    assert "has a volume on one, and runs there although that host name is not LIKE 'two'" in said
+    assert [task["host"] for task in service.tasks("shop/store")] == ["one"]
+    assert service.ask("DELETE", re.search(r"DELETE (\S+)", said).group(1)).status == 200
+    wait_for(lambda: [task["host"] for task in service.tasks("shop/store")] == ["two"], 30, "the move")
+
+
+def test_an_update_that_waits_for_an_autoscaled_app_can_be_ended(cluster, master, marathon, catalogue):  # noqa: F811
+    """As docs/kubernetes-sharing.md advises, while no instance finds a machine."""
+    spare = {**DESK, "id": "spare", "instances": 0, "cpus": 1000, "autoscale": {"path": "/nowhere", "minInstances": 0, "maxInstances": 5}}
+    write(catalogue, "shop", PACKAGE, {"apps": [DESK, spare]})
+    tell(cluster, master, catalogue, "install", "shop")
+    answer = marathon.ask("PUT", "/v2/apps/shop/spare", {"instances": 1}).json()
+    marathon.ask("DELETE", "/v2/deployments/%s?force=true" % answer["deploymentId"])
+    before = tasks(marathon, "shop/desk")
+    tell(cluster, master, catalogue, "update", "shop", "--set=greeting=other", "--no-wait")
+    cli.Cli(cluster, master)("app scale shop/spare 0 --force")
+    tell(cluster, master, catalogue, "update", "shop", "--set=greeting=other")
+    assert len(tasks(marathon, "shop/desk") - before) == len(tasks(marathon, "shop/desk")) == 1
+    assert marathon.get("/v2/apps/shop/spare")["app"]["env"]["GREETING"] == "other"
+
+
 def test_the_warning_of_a_task_is_shown_once(cluster, master, marathon, catalogue):  # noqa: F811
     check = {"protocol": "COMMAND", "command": {"value": "test -e up"}, "delaySeconds": 0, "intervalSeconds": 1}
     desk = {**DESK, "cmd": "[ $GREETING = hello ] || echo Nobody says $GREETING >mesos-warning.txt; touch up; exec sleep 1000",
@@ -78,7 +109,8 @@ def test_uninstall_tells_how_to_return_to_the_machines(cluster, master, catalogu
     assert sorted(task["host"] for task in service.tasks("shop/desk")) == ["b.example", "c.example"]
 
 
-@pytest.mark.parametrize("app, flags", [(DESK, ["--with-data"]), (STORE, []), ({"id": "each", "cmd": DESK["cmd"], "scheduler": "daemon"}, [])])
+@pytest.mark.parametrize("app, flags", [
+    (DESK, ["--with-data"]), (STORE, []), ({"id": "each", "cmd": DESK["cmd"], "scheduler": "daemon"}, [])])
 def test_uninstall_names_no_machines_where_that_is_of_no_use(cluster, master, marathon, catalogue, app, flags):  # noqa: F811
     write(catalogue, "shop", PACKAGE, {"apps": [{**app, "labels": {"MESOS_PACKAGE_HOSTS": "hosts"}}]})
     tell(cluster, master, catalogue, "install", "shop")

@@ -32,6 +32,21 @@ static void walk(struct cli *cli, const struct json_tree *group, const char *id,
         walk(cli, below, id, look, ctx);
 }
 
+static bool is_in_group_of(struct cli *cli, const char *id, const struct json_tree *app)
+{
+    const char *group = cli_package_label(app, PACKAGE_GROUP_LABEL);
+    return text_starts_with(id, arena_printf(cli->arena, "%s/", group));
+}
+
+// `id` is absolute. The ids of group.json are relative.
+static bool is_id_of(struct cli *cli, const char *id, const struct json_tree *app)
+{
+    const char *own = json_tree_text(app, "id");
+    if (own[0] == '/')
+        return strcmp(id, own) == 0;
+    return is_in_group_of(cli, id, app) && text_ends_with(id, arena_printf(cli->arena, "/%s", own));
+}
+
 // ---- agents ----
 
 static double disk_of(const struct json_tree *app)
@@ -201,24 +216,46 @@ static const char *find_later_lack(struct cli *cli, const struct json_tree *app,
     return lack;
 }
 
+// Returns the app's absolute id if the agent has a volume of it, or NULL. A volume's id begins with
+// the app's, as in "shop_store#".
+static const char *find_volume(struct cli *cli, const struct json_tree *app,
+                               const package_agent *agent)
+{
+    for (size_t i = 0; i < agent->n_total_resources; i++) {
+        const Mesos__V1__Resource__DiskInfo *disk = agent->total_resources[i]->disk;
+        if (disk == NULL || disk->persistence == NULL)
+            continue;
+        const char *volume = disk->persistence->id;
+        char *id = arena_printf(cli->arena, "/%.*s", (int)strcspn(volume, "#"), volume);
+        for (char *at = id; (at = strchr(at, '_')) != NULL;)
+            *at = '/';
+        if (is_id_of(cli, id, app))
+            return id;
+    }
+    return NULL;
+}
+
+// An instance returns to its volumes, whatever the constraints say.
+static void warn_of_volumes(struct cli *cli, const struct json_tree *app, package_agent **agents)
+{
+    for (package_agent **at = agents; *at != NULL; at++) {
+        package_agent *only[] = {*at, NULL};
+        struct map none = MAP_INIT;
+        const char *id = find_volume(cli, app, *at);
+        const char *rules = id != NULL ? drop_forbidden(cli, app, only, &none) : "";
+        if (rules[0] == '\0')
+            continue;
+        const char *host = cli_clean(cli->arena, (*at)->agent_info->hostname);
+        id = cli_clean(cli->arena, id);
+        fprintf(stderr,
+                "Warning: %s has a volume on %s, and runs there although that host name is not %s. "
+                "While it runs there, the request DELETE /v2/apps%s/tasks?host=%s&wipe=true moves "
+                "it, and destroys that volume's data\n",
+                id, host, cli_clean(cli->arena, rules), id, host);
+    }
+}
+
 // ---- fixed ports that other apps hold ----
-
-static bool is_in_group_of(struct cli *cli, const struct json_tree *task,
-                           const struct json_tree *app)
-{
-    const char *group = cli_package_label(app, PACKAGE_GROUP_LABEL);
-    return text_starts_with(json_tree_text(task, "appId"), arena_printf(cli->arena, "%s/", group));
-}
-
-// The ids of group.json are relative.
-static bool is_task_of(struct cli *cli, const struct json_tree *task, const struct json_tree *app)
-{
-    const char *id = json_tree_text(app, "id"), *its = json_tree_text(task, "appId");
-    if (id[0] == '/')
-        return strcmp(its, id) == 0;
-    return is_in_group_of(cli, task, app) &&
-           text_ends_with(its, arena_printf(cli->arena, "/%s", id));
-}
 
 // Returns a fixed port of the app that the task has, or 0.
 static int64_t find_shared_port(const struct json_tree *app, const struct json_tree *task)
@@ -238,7 +275,8 @@ struct holder {
 static void look_at_holder(struct cli *cli, const struct json_tree *app, void *ctx)
 {
     struct holder *holder = ctx;
-    if (is_task_of(cli, holder->task, app) && find_shared_port(app, holder->task) != 0)
+    if (is_id_of(cli, json_tree_text(holder->task, "appId"), app) &&
+        find_shared_port(app, holder->task) != 0)
         holder->keeps_port = true;
 }
 
@@ -247,7 +285,7 @@ static bool frees_port(struct cli *cli, const struct json_tree *task, const stru
                        const struct json_tree *whole)
 {
     struct holder holder = {.task = task};
-    if (whole == NULL || !is_in_group_of(cli, task, app))
+    if (whole == NULL || !is_in_group_of(cli, json_tree_text(task, "appId"), app))
         return false;
     walk(cli, whole, json_tree_text(whole, "id"), look_at_holder, &holder);
     return !holder.keeps_port;
@@ -262,17 +300,17 @@ static const char *find_held_port(struct cli *cli, const struct json_tree *app, 
         cli_app_ask(cli, "GET", "/v2/tasks", NULL, &json, NULL) != 0)
         return NULL;
     JSON_TREE_FOREACH (json_tree_get(json, "tasks"), task) {
-        int64_t port = find_shared_port(app, task);
-        if (port == 0 || is_task_of(cli, task, app) || frees_port(cli, task, app, whole))
-            continue;
         const char *holder = json_tree_text(task, "appId"), *host = json_tree_text(task, "host");
+        int64_t port = find_shared_port(app, task);
+        if (port == 0 || is_id_of(cli, holder, app) || frees_port(cli, task, app, whole))
+            continue;
         map_remove(hosts, host);
         if (hosts->count >= wanted)
             continue;
         const char *way = "choose another port";
-        if (is_in_group_of(cli, task, app))
-            way =
-                arena_printf(cli->arena, "free machines with `mesos app scale %s NUMBER`", holder);
+        if (is_in_group_of(cli, holder, app))
+            way = arena_printf(cli->arena, "end instances of it with `mesos app scale %s NUMBER`",
+                               holder);
         return arena_printf(
             cli->arena,
             "the port %lld on %zu machine%s, and %s holds it on %s. Add an agent, or %s",
@@ -339,6 +377,7 @@ static void look_at_size(struct cli *cli, const struct json_tree *app, void *ctx
     int64_t count = cli_package_least_count(app);
     if (count < 0)
         return;
+    warn_of_volumes(cli, app, census->agents);
     census->cpus += (double)count * json_tree_number(app, "cpus");
     census->mem += (double)count * json_tree_number(app, "mem");
     const char *lack =
