@@ -33,7 +33,8 @@ pull() {
 
 # containerd tries HTTPS after a registry without TLS has answered, and then names only that failure.
 why_not_pulled() {
-    if grep -q StatusNotFound node/pulled; then echo "The registry has no such image"; else tail -n 1 node/pulled; fi
+    ! grep -q StatusNotFound node/pulled || printf 'A registry says that it has no such image. The last attempt gave: '
+    tail -n 1 node/pulled
 }
 
 # Only a warning: an installation from before that option may have no way to its default. node-addons.sh takes it back.

@@ -178,11 +178,12 @@ join_folder() {
             continue
         fi
         value=$(drop_comments "$(read_text "$file")")
+        value=${value%%[[:blank:]]#[[:blank:]]*} # a comment would hide the files after this one
         if [[ $1 == */attributes ]] && tail -n +2 <<<"${value//;/$'\n'}" | grep -v : | grep -q '[^[:space:]]'; then
             say "$file has more than one value: write one, or a set such as {a,b}"
         fi
         if [ -n "$value" ]; then
-            joined+="${joined:+;}${file##*/}:${value%%[[:blank:]]#[[:blank:]]*}" # a comment would hide the files after this one
+            joined+="${joined:+;}${file##*/}:$value"
         else
             say "skipped $file: it is empty"
         fi

@@ -2,7 +2,6 @@
 """What mesos package tells unasked: which instances an update replaces, who holds a port, what tasks warn of, and where data stay."""
 
 import json
-import re
 import shlex
 
 import pytest
@@ -40,7 +39,7 @@ def test_the_holder_of_a_port_is_named(cluster, master, catalogue):  # noqa: F81
     port = int(find_task_ports().partition("-")[0])
     for host in "one", "two":
         cluster.start_agent(master, hostname=host, resources=f"cpus:1;mem:512;ports:[{port}-{port}]")
-    Marathon(cluster, master).start()
+    service = Marathon(cluster, master).start()
     desk = {**DESK, "portDefinitions": [{"port": port, "name": "door"}], "requirePorts": True}
     write(catalogue, "shop", PACKAGE, {"apps": [desk, {**desk, "id": "rival", "instances": 1, "constraints": [["hostname", "IS", "two"]]}]})
     tell(cluster, master, catalogue, "install", "shop", "--set=desks=0")
@@ -52,6 +51,11 @@ def test_the_holder_of_a_port_is_named(cluster, master, catalogue):  # noqa: F81
         assert f"needs the port {port} on 2 machines, and /shop/rival holds it on two" in said and "app scale /shop/rival" in said
     write(catalogue, "shop", PACKAGE, {"apps": [desk]})
     assert "Warning" not in tell(cluster, master, catalogue, "update", "shop", "--force")  # it ends the rival
+    tell(cluster, master, catalogue, "scale", "shop", "1")
+    mine = {"id": "/shop/mine", "cmd": "exec sleep 1000", "cpus": 0.1, "mem": 32, "portDefinitions": [{"port": port}], "requirePorts": True}
+    assert service.ask("POST", "/v2/apps", mine).status == 201
+    wait_for(lambda: tasks(service, "shop/mine"), 30, "a user's app in the group")
+    assert "/shop/mine holds it" in tell(cluster, master, catalogue, "update", "shop", "--set=desks=2", "--dry-run")
 
 
 def test_a_volume_on_an_excluded_machine_is_named(cluster, master, catalogue):  # noqa: F811
@@ -61,11 +65,12 @@ def test_a_volume_on_an_excluded_machine_is_named(cluster, master, catalogue):  
     options = {**PACKAGE["options"], "hosts": {"default": "one", "help": "Where."}}
     write(catalogue, "shop", {**PACKAGE, "options": options}, {"apps": [{**STORE, "constraints": [["hostname", "LIKE", "${hosts}"]]}]})
     tell(cluster, master, catalogue, "install", "shop")
-    assert "Warning" not in tell(cluster, master, catalogue, "update", "shop", "--set=hosts=one|two")
-    said = tell(cluster, master, catalogue, "update", "shop", "--set=hosts=two")
-    assert "has a volume on one, and runs there although that host name is not LIKE 'two'" in said
+    tell(cluster, master, catalogue, "install", "shop", "--set=id=/shop/second", "--set=hosts=two")
+    assert "Warning" not in tell(cluster, master, catalogue, "update", "/shop")
+    said = tell(cluster, master, catalogue, "update", "/shop", "--set=hosts=two")
+    assert "/shop/store has a volume on one. An instance that uses it runs there, although that host name is not LIKE 'two'" in said
     assert [task["host"] for task in service.tasks("shop/store")] == ["one"]
-    assert service.ask("DELETE", re.search(r"DELETE (\S+)", said).group(1)).status == 200
+    assert service.ask("DELETE", "/v2/apps/shop/store/tasks?host=one&wipe=true").status == 200  # as the manual says
     wait_for(lambda: [task["host"] for task in service.tasks("shop/store")] == ["two"], 30, "the move")
 
 

@@ -203,7 +203,8 @@ def test_folders_of_attributes_and_resources(etc):
                                       "--resources=cpus:4;mem(prod):512;ports:[31000-32000]"]
 
 
-@pytest.mark.parametrize("text, is_named", [("a\nb\n", True), ("a;b\n", True), ("a\n\n# b\n", False), ("a\nother:b\n", False)])
+@pytest.mark.parametrize("text, is_named", [
+    ("a # old; see b\n", False), ("a\nb\n", True), ("a;b\n", True), ("a\n\n# b\n", False), ("a\nother:b\n", False)])
 def test_a_file_with_two_values_is_named(etc, text, is_named):
     path = etc.write("etc/mesos-slave/attributes/rack", text)
     etc.arguments("slave")

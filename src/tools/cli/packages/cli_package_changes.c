@@ -45,7 +45,7 @@ static void put_steps(struct cli *cli, const struct json_tree *plan)
     size_t number = 0;
     cli_heading(cli, "Steps");
     if (json_tree_get(plan, "steps")->count == 0)
-        cli_print("No app starts, ends or restarts\n");
+        cli_print("None\n");
     JSON_TREE_FOREACH (json_tree_get(plan, "steps"), step) {
         number++;
         JSON_TREE_FOREACH (json_tree_get(step, "actions"), action) {

@@ -38,13 +38,19 @@ static bool is_in_group_of(struct cli *cli, const char *id, const struct json_tr
     return text_starts_with(id, arena_printf(cli->arena, "%s/", group));
 }
 
-// `id` is absolute. The ids of group.json are relative.
-static bool is_id_of(struct cli *cli, const char *id, const struct json_tree *app)
+// Gives each app its absolute id as "path". The ids of group.json are relative.
+static void add_paths(struct cli *cli, struct json_tree *part, const char *parent)
 {
-    const char *own = json_tree_text(app, "id");
-    if (own[0] == '/')
-        return strcmp(id, own) == 0;
-    return is_in_group_of(cli, id, app) && text_ends_with(id, arena_printf(cli->arena, "/%s", own));
+    const char *path = json_tree_text(part, "id");
+    if (path[0] != '/')
+        path = arena_printf(cli->arena, "%s/%s", parent, path);
+    json_tree_set(part, "path", cli_text_tree(cli, path));
+    JSON_TREE_FOREACH (json_tree_get(part, "apps"), app)
+        if (app->type == JSON_TREE_OBJECT)
+            add_paths(cli, app, path);
+    JSON_TREE_FOREACH (json_tree_get(part, "groups"), below)
+        if (below->type == JSON_TREE_OBJECT)
+            add_paths(cli, below, path);
 }
 
 // ---- agents ----
@@ -216,42 +222,34 @@ static const char *find_later_lack(struct cli *cli, const struct json_tree *app,
     return lack;
 }
 
-// Returns the app's absolute id if the agent has a volume of it, or NULL. A volume's id begins with
-// the app's, as in "shop_store#".
-static const char *find_volume(struct cli *cli, const struct json_tree *app,
-                               const package_agent *agent)
+static bool has_volume(const package_agent *agent, const char *prefix)
 {
     for (size_t i = 0; i < agent->n_total_resources; i++) {
         const Mesos__V1__Resource__DiskInfo *disk = agent->total_resources[i]->disk;
-        if (disk == NULL || disk->persistence == NULL)
-            continue;
-        const char *volume = disk->persistence->id;
-        char *id = arena_printf(cli->arena, "/%.*s", (int)strcspn(volume, "#"), volume);
-        for (char *at = id; (at = strchr(at, '_')) != NULL;)
-            *at = '/';
-        if (is_id_of(cli, id, app))
-            return id;
+        if (disk != NULL && disk->persistence != NULL &&
+            text_starts_with(disk->persistence->id, prefix))
+            return true;
     }
-    return NULL;
+    return false;
 }
 
 // An instance returns to its volumes, whatever the constraints say.
 static void warn_of_volumes(struct cli *cli, const struct json_tree *app, package_agent **agents)
 {
+    const char *path = cli_clean(cli->arena, json_tree_text(app, "path"));
+    char *prefix = arena_printf(cli->arena, "%s#", path + 1); // of its volumes' ids: "shop_store#"
+    for (char *slash = prefix; (slash = strchr(slash, '/')) != NULL;)
+        *slash = '_';
     for (package_agent **at = agents; *at != NULL; at++) {
         package_agent *only[] = {*at, NULL};
         struct map none = MAP_INIT;
-        const char *id = find_volume(cli, app, *at);
-        const char *rules = id != NULL ? drop_forbidden(cli, app, only, &none) : "";
-        if (rules[0] == '\0')
-            continue;
-        const char *host = cli_clean(cli->arena, (*at)->agent_info->hostname);
-        id = cli_clean(cli->arena, id);
-        fprintf(stderr,
-                "Warning: %s has a volume on %s, and runs there although that host name is not %s. "
-                "While it runs there, the request DELETE /v2/apps%s/tasks?host=%s&wipe=true moves "
-                "it, and destroys that volume's data\n",
-                id, host, cli_clean(cli->arena, rules), id, host);
+        const char *rules = has_volume(*at, prefix) ? drop_forbidden(cli, app, only, &none) : "";
+        if (rules[0] != '\0')
+            fprintf(stderr,
+                    "Warning: %s has a volume on %s. An instance that uses it runs there, although "
+                    "that host name is not %s. See \"Persistent volumes\" in services.md\n",
+                    path, cli_clean(cli->arena, (*at)->agent_info->hostname),
+                    cli_clean(cli->arena, rules));
     }
 }
 
@@ -267,28 +265,16 @@ static int64_t find_shared_port(const struct json_tree *app, const struct json_t
     return 0;
 }
 
-struct holder {
-    const struct json_tree *task;
-    bool keeps_port;
-};
-
-static void look_at_holder(struct cli *cli, const struct json_tree *app, void *ctx)
+// Returns true if the task's app has one of its ports in that group too.
+static bool keeps_port(const struct json_tree *group, const struct json_tree *task)
 {
-    struct holder *holder = ctx;
-    if (is_id_of(cli, json_tree_text(holder->task, "appId"), app) &&
-        find_shared_port(app, holder->task) != 0)
-        holder->keeps_port = true;
-}
-
-// Returns true if the task's app is to end, or to take another port.
-static bool frees_port(struct cli *cli, const struct json_tree *task, const struct json_tree *app,
-                       const struct json_tree *whole)
-{
-    struct holder holder = {.task = task};
-    if (whole == NULL || !is_in_group_of(cli, json_tree_text(task, "appId"), app))
-        return false;
-    walk(cli, whole, json_tree_text(whole, "id"), look_at_holder, &holder);
-    return !holder.keeps_port;
+    JSON_TREE_FOREACH (json_tree_get(group, "apps"), app)
+        if (strcmp(json_tree_text(app, "path"), json_tree_text(task, "appId")) == 0)
+            return find_shared_port(app, task) != 0;
+    JSON_TREE_FOREACH (json_tree_get(group, "groups"), below)
+        if (keeps_port(below, task))
+            return true;
+    return false;
 }
 
 // Removes the hosts where another app holds a fixed port. Returns the lack if that leaves too few.
@@ -302,8 +288,10 @@ static const char *find_held_port(struct cli *cli, const struct json_tree *app, 
     JSON_TREE_FOREACH (json_tree_get(json, "tasks"), task) {
         const char *holder = json_tree_text(task, "appId"), *host = json_tree_text(task, "host");
         int64_t port = find_shared_port(app, task);
-        if (port == 0 || is_id_of(cli, holder, app) || frees_port(cli, task, app, whole))
+        if (port == 0 || strcmp(holder, json_tree_text(app, "path")) == 0)
             continue;
+        if (whole != NULL && is_in_group_of(cli, holder, app) && !keeps_port(whole, task))
+            continue; // this change frees the port
         map_remove(hosts, host);
         if (hosts->count >= wanted)
             continue;
@@ -389,10 +377,11 @@ static void look_at_size(struct cli *cli, const struct json_tree *app, void *ctx
     census->has_warned = true;
 }
 
-static void warn_of_agents(struct cli *cli, const struct json_tree *group,
-                           const struct json_tree *whole)
+static void warn_of_agents(struct cli *cli, const struct json_tree *given, bool is_whole)
 {
-    struct census census = {.agents = cli_package_agents(cli), .whole = whole};
+    struct json_tree *group = json_tree_copy(cli->arena, given);
+    add_paths(cli, group, "");
+    struct census census = {.agents = cli_package_agents(cli), .whole = is_whole ? group : NULL};
     double cpus = 0, mem = 0;
     if (census.agents == NULL)
         return;
@@ -412,7 +401,7 @@ static void warn_of_agents(struct cli *cli, const struct json_tree *group,
 
 void cli_package_warn_of_agents(struct cli *cli, const struct json_tree *group)
 {
-    warn_of_agents(cli, group, group);
+    warn_of_agents(cli, group, true);
 }
 
 void cli_package_warn_of_number(struct cli *cli, const char *id, const struct json_tree *app,
@@ -423,7 +412,7 @@ void cli_package_warn_of_number(struct cli *cli, const char *id, const struct js
     json_tree_set(scaled, "instances", json_tree_new_integer(cli->arena, (int64_t)number));
     json_tree_remove(scaled, "autoscale");
     json_tree_add(json_tree_find(group, "apps"), scaled);
-    warn_of_agents(cli, group, NULL);
+    warn_of_agents(cli, group, false);
 }
 
 // ---- downloads ----
