@@ -159,6 +159,21 @@ def check_heads():
     return found
 
 
+def check_test_layout():
+    """pytest can tell the system tests' files apart, the lists name files that exist, and a subject's tests import no test file."""
+    root = os.path.join(ROOT, "tests", "system")
+    in_subjects = glob.glob("*/test_*.py", root_dir=root)
+    paths = glob.glob("test_*.py", root_dir=root) + in_subjects
+    names = [os.path.basename(path) for path in paths]
+    found = ["%s: another test file has this name" % path for path in in_subjects if names.count(os.path.basename(path)) > 1]
+    found += ["%s imports a test file: move the shared code to lib/" % path for path in in_subjects + glob.glob("lib/*.py", root_dir=root)
+              if re.search(r"^\s*(from|import) test_", read("tests/system/" + path), re.M)]
+    for listing in "quick.txt", "slow.txt", "slow_soak.txt":
+        found += ["%s names %s, which is no test file" % (listing, line) for line in read("tests/system/" + listing).splitlines()
+                  if line and not line.startswith("#") and line not in paths]
+    return found
+
+
 def check_plants():
     """Each fault that tests/sim/plant can put into the code still fits there."""
     outputs = {path: run(["patch", "-p1", "--fuzz=0", "--dry-run", "--force", "--input", path])
@@ -240,6 +255,7 @@ CHECKS = {
     "plants": check_plants,
     "scripts": check_scripts,
     "slurm-names": check_slurm_names,
+    "test-layout": check_test_layout,
     "tidy": check_tidy,
     "version": check_version,
     "linters-see": linters.check_linters_see,

@@ -10,7 +10,9 @@ import sys
 
 import pytest
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, HERE)
+pytest.register_assert_rewrite("lib")
 
 import harness  # noqa: E402
 import leftovers  # noqa: E402
@@ -29,11 +31,11 @@ def pytest_configure(config):
 
 def pytest_collection_modifyitems(config, items):
     """Keeps the soak tests (MESETA_SOAK=1) or the others. MESETA_TESTS=quick or rest keeps one half of those."""
-    with open(os.path.join(os.path.dirname(__file__), "quick.txt"), encoding="utf-8") as file:
+    with open(os.path.join(HERE, "quick.txt"), encoding="utf-8") as file:
         quick_files = file.read().splitlines()
 
     def is_chosen(item):
-        half = "quick" if item.path.name in quick_files and not item.get_closest_marker("rest") else "rest"
+        half = "quick" if os.path.relpath(item.path, HERE) in quick_files and not item.get_closest_marker("rest") else "rest"
         return (bool(item.get_closest_marker("soak")) == bool(os.environ.get("MESETA_SOAK")) and
                 (os.environ.get("MESETA_TESTS") or half) == half)
 
