@@ -48,7 +48,7 @@ prepared:
 programs: configured
 	ninja -C $(BUILD) programs src/tools/libmesos/libmesos.so.1.0.0
 
-# All that users need, below $(DESTDIR)$(PREFIX): docs/install.md.
+# All that users need, below $(DESTDIR)$(PREFIX): docs/start/install.md.
 installed: configured
 	ninja -C $(BUILD) installed
 
@@ -81,7 +81,7 @@ test test-all: prepared
 	@$(if $(filter all rest lint linters,$(PARTS)),$(MAKE) -s $(LINTERS))
 	@/usr/bin/python3 tests/run $(PARTS)
 
-# The Debian package in a new Debian system, with the commands of docs/tutorial.md; and `./dev demo` and `./dev test` from a
+# The Debian package in a new Debian system, with the commands of docs/start/tutorial.md; and `./dev demo` and `./dev test` from a
 # clean clone in a new Debian 12 and 13. PARTS names other parts of the tests for that, such as "all".
 test-package: $(VENV)/.ready
 	MESETA_PARTS="$(PARTS)" /usr/bin/python3 tests/run package
@@ -112,7 +112,7 @@ bench: $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(if $(filter n
 bench-quick:
 	$(MAKE) bench ARGS="--quick $(ARGS)"
 
-# Tries every call, endpoint, flag and metric of Mesos and writes docs/compatibility.md.
+# Tries every call, endpoint, flag and metric of Mesos and writes docs/mesos/compatibility.md.
 compatibility: all
 	/usr/bin/python3 tests/system/compat.py
 

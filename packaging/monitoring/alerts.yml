@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Alert rules for Prometheus; see monitoring.md in the manual. They need the labels `cluster` and `mesos_daemon`,
+# Alert rules for Prometheus; see docs/admin/monitoring.md. They need the labels `cluster` and `mesos_daemon`,
 # as prometheus.yml sets them.
 groups:
   - name: meseta-troubles

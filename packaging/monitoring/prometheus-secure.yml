@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Prometheus for a secure cluster; see monitoring.md in the manual. Put in your machines by the addresses with which they
+# Prometheus for a secure cluster; see docs/admin/monitoring.md. Put in your machines by the addresses with which they
 # have joined, and list all masters and services. The secret is that of `mesos logins add prometheus --role=viewer`.
 # The rules and the dashboard need the labels. The names of the jobs are free.
 global:

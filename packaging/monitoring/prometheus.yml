@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Prometheus for an open cluster; see monitoring.md in the manual. Put in your machines, and list all masters and services.
+# Prometheus for an open cluster; see docs/admin/monitoring.md. Put in your machines, and list all masters and services.
 # The rules and the dashboard need the labels. The names of the jobs are free.
 global:
   scrape_interval: 15s

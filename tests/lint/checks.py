@@ -232,14 +232,14 @@ def check_scripts():
 
 
 def check_version():
-    """The version in meson.build is above that of each release that docs/upgrading.md names by its commit."""
+    """The version in meson.build is above that of each release that docs/admin/upgrading.md names by its commit."""
     def parse(text):
         return [int(number) for number in re.search(r"^  version: '([\d.]+)'", text, re.M).group(1).split(".")]
 
-    commits = re.findall(r"^\| [\d.]+ \| ([0-9a-f]{8}) \|", read("docs/upgrading.md"), re.M)
+    commits = re.findall(r"^\| [\d.]+ \| ([0-9a-f]{8}) \|", read("docs/admin/upgrading.md"), re.M)
     found = ["release %s has this version already: raise it in meson.build" % commit for commit in commits
              if parse(linters.git(ROOT, "show", commit + ":meson.build")[0]) >= parse(read("meson.build"))]
-    return found if commits else ["docs/upgrading.md names no release"]
+    return found if commits else ["docs/admin/upgrading.md names no release"]
 
 
 CHECKS = {

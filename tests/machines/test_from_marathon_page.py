@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/from-marathon.md, as printed. Marathon is the stand-in of tests/system/former_marathon.py, as a service of systemd."""
+"""docs/mesos/from-marathon.md, as printed. Marathon is the stand-in of tests/system/former_marathon.py, as a service of systemd."""
 
 import json
 import os
@@ -31,7 +31,7 @@ def test_the_page(lab):
         framework, = json.loads(m1.check("curl -sf localhost:5050/state"))["frameworks"]
         return sorted((task["id"], task["state"]) for task in framework["tasks"])
     before = list_tasks()
-    reader = pages.Reader(lab, "docs/from-marathon.md")
+    reader = pages.Reader(lab, "docs/mesos/from-marathon.md")
     assert "/shop/db" in reader.follow()
     m1.check("systemctl restart mesos-marathon")
     m1.wait("curl -sf localhost:8080/v2/apps/shop/web | grep '\"tasksHealthy\":2'")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The archive, the RPM and `make install` of docs/install.md, run as printed. test_pages.py has the Debian package."""
+"""The archive, the RPM and `make install` of docs/start/install.md, run as printed. test_pages.py has the Debian package."""
 
 import glob
 import os
@@ -12,7 +12,7 @@ import pytest
 import disks
 import pages
 
-PAGE = "docs/install.md"
+PAGE = "docs/start/install.md"
 on_each_debian = pytest.mark.parametrize("release", disks.RELEASES)
 
 # Debian's rpm knows of no installed package. This one tells it of the shells, as the package `bash` does on Fedora.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/locking.md, run as printed on a cluster that was set up by hand."""
+"""docs/mesos/securing.md, run as printed on a cluster that was set up by hand."""
 
 import json
 
@@ -38,7 +38,7 @@ def test_an_open_cluster_is_locked_under_its_tasks(lab):
     assert "The agent goes on" in m1.check("mesos cluster lock --undo --yes")
     m1.check("systemctl reload mesos-master mesos-marathon")
 
-    reader = pages.Reader(lab, "docs/locking.md", user="ann")
+    reader = pages.Reader(lab, "docs/mesos/securing.md", user="ann")
     first, masters, agent = reader.steps[:3]
     del reader.steps[:3]
     assert "with its service" in reader.run(first, m1)

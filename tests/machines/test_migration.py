@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/migration.md with apt and systemctl, there and back, under strict ACLs, while a framework keeps launching.
+"""docs/mesos/migration.md with apt and systemctl, there and back, under strict ACLs, while a framework keeps launching.
 
 It runs only if MESETA_MESOS names a folder with the programs of Apache Mesos 1.11.
 With `pytest -s` it prints what the commands show.
@@ -19,7 +19,7 @@ from lab import wait_for
 from launcher import Launcher
 
 MESOS = os.environ.get("MESETA_MESOS")
-PAGE = "docs/migration.md"
+PAGE = "docs/mesos/migration.md"
 OPERATOR, FRAMEWORK = ("ops", "ops-secret"), ("framework", "framework-secret")
 OBJECTS = {"flags": "flags", "frameworks": "users", "tasks": "users", "executors": "users", "roles": "roles", "endpoints": "paths",
            "quotas": "roles", "weights": "roles", "schedules": "machines", "statuses": "machines", "agents": "agents",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Debian packages beside Apache Mesos' package, and their removal. The commands are those of docs/migration.md."""
+"""The Debian packages beside Apache Mesos' package, and their removal. The commands are those of docs/mesos/migration.md."""
 
 import pytest
 
@@ -7,7 +7,7 @@ import apache_package
 import pages
 from apache_package import LAUNCHES
 
-PAGE = "docs/migration.md"
+PAGE = "docs/mesos/migration.md"
 UPGRADE = "apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-confold mesos meseta"
 LEFTOVERS = "find /etc /usr '(' -name '*meseta*' -o -name '*mesos*' ')' ! -name meseta.list; dpkg-divert --list '*mesos*'"
 ZK = "zk://z1:2181/mesos"

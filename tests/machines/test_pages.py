@@ -10,8 +10,8 @@ import disks
 import pages
 
 # The variants that this file does not run. .ci/run has the README's commands as its own, and test_install_page.py runs the others.
-ELSEWHERE = {"README.md": {"clone"}, "docs/install.md": {"clone", "archive", "services", "rpm"},
-             "docs/groups.md": set(), "docs/security.md": set(), "docs/locking.md": set()}
+ELSEWHERE = {"README.md": {"clone"}, "docs/start/install.md": {"clone", "archive", "services", "rpm"},
+             "docs/admin/high-availability.md": set(), "docs/admin/security.md": set(), "docs/mesos/securing.md": set()}
 on_each_debian = pytest.mark.parametrize("release", disks.RELEASES)
 
 
@@ -36,7 +36,7 @@ def find_leader(machine, user="root", options=""):
 @on_each_debian
 def test_installing_the_readme_and_groups(lab, release):
     machines = {name: lab.boot(name, release) for name in ("m1", "m2", "m3", "m4")}
-    installer = pages.Reader(lab, "docs/install.md", user="ann")
+    installer = pages.Reader(lab, "docs/start/install.md", user="ann")
     installer.follow(on=list(machines.values()))
     follow_the_readme(lab, machines)
     follow_the_page_on_groups(lab, machines)
@@ -68,12 +68,12 @@ def follow_the_readme(lab, machines):
 
 def follow_the_page_on_groups(lab, machines):
     m1, m2, m3, m4 = machines.values()
-    reader = pages.Reader(lab, "docs/groups.md")
+    reader = pages.Reader(lab, "docs/admin/high-availability.md")
     reader.follow("Groups of masters", "Finding the leader", "Members")
     m1.check("mesos quota set web --limit=cpus:1")
     has_the_quota = "mesos quota list | grep ^web"
 
-    pages.Reader(lab, "docs/backup.md").follow()
+    pages.Reader(lab, "docs/admin/backup.md").follow()
     m1.wait(has_the_quota)
 
     def wait_for_both_groups():
@@ -108,7 +108,7 @@ def follow_the_page_on_groups(lab, machines):
 def test_the_page_on_security(lab, release):
     machine = lab.boot("m1", release)
     machine.install()
-    reader = pages.Reader(lab, "docs/security.md")
+    reader = pages.Reader(lab, "docs/admin/security.md")
     reader.follow("Lock a cluster", "Rules")
     pid = machine.check("pidof mesos-master")
     reader.follow("Files", "Log in")

@@ -114,7 +114,7 @@ def test_an_upgrade_from_the_last_release(lab):
     check_limits(cluster)
 
     leader = cluster.find_leader()
-    reader = pages.Reader(lab, "docs/upgrading.md")
+    reader = pages.Reader(lab, "docs/admin/upgrading.md")
     reader.follow("Before")
     steps = reader.steps
     for machine in sorted(cluster.machines, key=lambda machine: machine is leader):

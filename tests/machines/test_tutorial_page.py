@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/tutorial.md, and the steps of the guides that were written for Apache Mesos, on bare machines."""
+"""docs/start/tutorial.md, and the steps of the guides that were written for Apache Mesos, on bare machines."""
 
 import os
 
@@ -8,7 +8,7 @@ import pytest
 import disks
 import pages
 
-PAGE = "docs/tutorial.md"
+PAGE = "docs/start/tutorial.md"
 PROGRAM = "The program of a framework"
 
 
@@ -69,4 +69,4 @@ def test_the_steps_of_a_guide_for_apache_mesos(lab, release):
 
 
 def test_the_translation_has_the_same_commands():
-    assert [block[2:] for block in pages.read_blocks("docs/tutorial.pt.md")] == [block[2:] for block in pages.read_blocks(PAGE)]
+    assert [block[2:] for block in pages.read_blocks("docs/pt/tutorial.md")] == [block[2:] for block in pages.read_blocks(PAGE)]

@@ -19,7 +19,7 @@ def list_users(machine):
 
 def find_command(row):
     """The command in this row of the manual's table."""
-    with open(disks.ROOT + "/docs/security.md", encoding="utf-8") as page:
+    with open(disks.ROOT + "/docs/admin/security.md", encoding="utf-8") as page:
         return re.search(r"^\| %s \| `(.*)` \|$" % row, page.read(), re.MULTILINE).group(1)
 
 

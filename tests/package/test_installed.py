@@ -87,7 +87,7 @@ def check_command_line(debian):
     assert debian.run("mesos agent list")[0] == 3  # no master runs yet
     assert {"spark", "zookeeper"} <= set(debian.check("mesos package list -q").split())
     debian.check("for program in $(dpkg -L meseta | grep -E '^/usr/s?bin/'); do ls /usr/share/man/man[18]/${program##*/}.[18].gz; done")
-    debian.check("ls /usr/share/doc/meseta/cli.md"
+    debian.check("ls /usr/share/doc/meseta/reference/cli.md"
                  " /usr/share/bash-completion/completions/mesos /usr/share/fish/vendor_completions.d/mesos.fish"
                  " /usr/share/zsh/vendor-completions/_mesos")
 
@@ -103,7 +103,7 @@ def test_the_life_of_the_package(debian):
                  " /usr/libexec/mesos/mesos-containerizer /usr/libexec/mesos/mesos-fetcher"
                  " /usr/include/mesos/scheduler.h /usr/lib/*/libmesos.so.1 /usr/lib/*/pkgconfig/mesos.pc"
                  " /usr/share/man/man3/mesos_scheduler.3.gz /usr/lib/libmesos.so /usr/include/mesos/proto/scheduler.proto"
-                 " /usr/share/doc/meseta/docs/operating.md /usr/share/doc/meseta/images/dashboard.png"
+                 " /usr/share/doc/meseta/docs/admin/operating.md /usr/share/doc/meseta/images/dashboard.png"
                  " /etc/rc2.d/S??mesos-master /etc/rc2.d/S??mesos-slave"
                  " /etc/systemd/system/multi-user.target.wants/mesos-master.service"
                  " /etc/systemd/system/multi-user.target.wants/mesos-slave.service")

@@ -62,8 +62,8 @@ def check_all(cluster):
 
 
 def write_section(rows):
-    """The table for docs/compatibility.md."""
-    lines = ["\n## Who may do what\n\nThese tables show who may use each endpoint and call when [logins are required](security.md). "
+    """The table for docs/mesos/compatibility.md."""
+    lines = ["\n## Who may do what\n\nThese tables show who may use each endpoint and call when [logins are required](../admin/security.md). "
              "Names such as `view_tasks` are kinds of rules in `--acls`. Each row was tested without a login, with a wrong "
              "password, and as principals with full, partial and no access.\n"]
     for process in "master", "agent":

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Backups and restores, as docs/backup.md tells them."""
+"""Backups and restores, as docs/admin/backup.md tells them."""
 
 import contextlib
 import os
@@ -57,7 +57,7 @@ def change_file(path, content, statement):
 
 def paste(cluster, master, beginning, replaced):
     """Runs the page's command that begins so, with the test's paths."""
-    page = pathlib.Path(ROOT, "docs/backup.md").read_text("utf-8")
+    page = pathlib.Path(ROOT, "docs/admin/backup.md").read_text("utf-8")
     command = re.search(r"^ *mesos (%s.*?)( +#.*)?$" % re.escape(beginning), page, re.M).group(1)
     for old, new in replaced.items():
         command = command.replace(old, new)
@@ -426,7 +426,8 @@ def test_a_restore_of_one_member_is_not_called_done(cluster, is_service):
     for name in agents:
         (work_dir / name).mkdir()
     folder = "/var/lib/mesos-marathon/" if is_service else "/var/lib/mesos/"
-    afresh = re.search("^ +(find %s .*)'$" % folder, pathlib.Path(ROOT, "docs/groups.md").read_text("utf-8"), re.M).group(1)
+    page = pathlib.Path(ROOT, "docs/admin/high-availability.md").read_text("utf-8")
+    afresh = re.search("^ +(find %s .*)'$" % folder, page, re.M).group(1)
     subprocess.run(afresh.replace(folder, "%s/" % work_dir), shell=True, check=True)
     assert {path.name for path in work_dir.iterdir() if not path.name.startswith(("aside-", "usage"))} == agents
     assert "stop ALL members" in cli([*restore, here]).splitlines()[-1]
@@ -439,7 +440,7 @@ def test_nothing_advises_to_empty_a_work_dir():
     """The package's master and agent share theirs, so that would destroy volumes."""
     advice = re.compile(r"(?<!Never )\bempty (its|the|their) (own )?(disk|`?--work_dir)"
                         r"|with (an )?empty (disk|`?--work_dir)|an empty `?--work_dir", re.I)
-    for path in *pathlib.Path(ROOT, "docs").glob("*.md"), *pathlib.Path(ROOT, "src").rglob("*.c"):
+    for path in *pathlib.Path(ROOT, "docs").rglob("*.md"), *pathlib.Path(ROOT, "src").rglob("*.c"):
         text = re.sub(r'^ *//.*|"\s*\n\s*"', "", path.read_text("utf-8"), flags=re.M)
         assert not advice.search(text), path
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The catalogue's HAProxy (docs/load-balancer.md) in front of small web servers."""
+"""The catalogue's HAProxy (docs/services/load-balancer.md) in front of small web servers."""
 
 import collections
 import contextlib

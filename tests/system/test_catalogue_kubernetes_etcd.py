@@ -164,7 +164,7 @@ def idle_connections(world):
 
 def former_data_can_be_removed(world, host):
     """By the commands of the manual."""
-    manual = pathlib.Path(harness.ROOT, "docs/kubernetes-servers.md").read_text(encoding="utf-8")
+    manual = pathlib.Path(harness.ROOT, "docs/packages/kubernetes-servers.md").read_text(encoding="utf-8")
     show, remove = re.findall(r"^mesos (app exec --instance=\S+ .*data/former-.*)$", manual, re.M)
 
     def run(command):

@@ -194,7 +194,7 @@ def test_a_machine_dies_under_all(world):
     agent.start().wait_serving()
     world.cluster.wait_registered(agent)
     wait_for(lambda: world.hadoop.count_datanodes() == MACHINES, 200, "its DataNode")
-    # What a node of Kubernetes leaves that had no time to end (docs/kubernetes.md). A machine that was off has none of it.
+    # What a node of Kubernetes leaves that had no time to end (docs/packages/kubernetes.md). A machine that was off has none of it.
     for path in leftovers.find_cgroups(world.cluster.cgroups_root + "/" + node):
         leftovers.remove_cgroup(path)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Agents and frameworks stay with their own cluster, and move as docs/cluster-id.md says."""
+"""Agents and frameworks stay with their own cluster, and move as docs/troubleshooting/cluster-id.md says."""
 
 import os
 import re

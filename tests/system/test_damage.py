@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One changed bit in a daemon's file, and the ways out of docs/damage.md."""
+"""One changed bit in a daemon's file, and the ways out of docs/troubleshooting/corruption.md."""
 
 import contextlib
 import pathlib
@@ -45,7 +45,7 @@ def test_a_master_serves_no_damaged_registry(cluster):
     path = pathlib.Path(master.flags["work_dir"], "registry.db")
     flip(path, "physics")
     master.start()
-    expect_refusal(master, "is damaged in %s: it does not match its checksum. See docs/damage.md" % path)
+    expect_refusal(master, "is damaged in %s: it does not match its checksum. See docs/troubleshooting/corruption.md" % path)
 
 
 def test_a_service_runs_no_damaged_command(cluster, master):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The life of a group, as docs/groups.md tells it: clients that follow the leader, `mesos group`, backups, and moves into a group
+"""The life of a group, as docs/admin/high-availability.md tells it: clients that follow the leader, `mesos group`, backups, and moves into a group
 and out of it. A task runs through each story, and must be the same process at its end."""
 
 import glob

@@ -41,7 +41,7 @@ def prefix(tmp_path_factory):
 def test_the_prefix_holds_all(prefix):
     for path in ("bin/mesos", "sbin/mesos-slave", "libexec/mesos/mesos-executor", "lib/libmesos.so", "include/mesos/scheduler.h",
                  "share/man/man1/mesos.1.gz", "share/man/man8/mesos-slave.8.gz", "share/man/man3/mesos_scheduler.3.gz",
-                 "share/bash-completion/completions/mesos", "share/doc/meseta/docs/install.md", "share/meseta/monitoring/alerts.yml"):
+                 "share/bash-completion/completions/mesos", "share/doc/meseta/docs/start/install.md", "share/meseta/monitoring/alerts.yml"):
         assert (prefix / path).is_file(), path
     assert run(prefix / "libexec/mesos/slurm/sbatch", "-V").startswith("slurm ") and not (prefix / "bin/sbatch").exists()
     assert sorted(os.listdir(prefix / "libexec/mesos/slurm")) == sorted(os.listdir(os.path.join(BIN, "slurm")))

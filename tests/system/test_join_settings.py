@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A new master needs the site's settings, such as its ACLs (docs/cluster.md, "Before a master joins")."""
+"""A new master needs the site's settings, such as its ACLs (docs/admin/cluster.md, "Before a master joins")."""
 
 import os
 import pathlib

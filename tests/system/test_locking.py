@@ -471,7 +471,7 @@ def test_the_first_master_is_lost_in_the_lock(cluster, secure):
         return "lost for good" in text and text.count("open") == 1
     wait_for(lacks_only_the_first, 60, "a locked cluster without an authority")
 
-    # The steps of docs/locking.md.
+    # The steps of docs/mesos/securing.md.
     for machine in secure.machines[1:]:
         machine.door.stop()
         os.rename(machine.folder, machine.folder + ".old")

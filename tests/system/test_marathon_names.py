@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""mesos-marathon as a name server (docs/names.md), asked by dnspython and through dnsmasq."""
+"""mesos-marathon as a name server (docs/services/discovery.md), asked by dnspython and through dnsmasq."""
 
 import json
 import os
@@ -66,7 +66,7 @@ def test_names_of_mesos_dns(cluster, master):
     assert marathon.get("/mesos_dns/v1/hosts/none.mesos") == marathon.get("/mesos_dns/v1/hosts/" + "x" * 300) == []
 
     if os.path.exists(DNSMASQ):  # with the line of the page
-        with open(os.path.join(ROOT, "docs", "names.md"), encoding="utf-8") as page:
+        with open(os.path.join(ROOT, "docs/services/discovery.md"), encoding="utf-8") as page:
             line = re.search(r"^server=/mesos/", page.read(), re.M).group(0)
         front = find_port()
         dnsmasq = cluster.popen([DNSMASQ, "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--bind-interfaces",

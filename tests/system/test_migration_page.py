@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/migration.md: its commands exist. docs/differences.md: its table of clients."""
+"""docs/mesos/migration.md: its commands exist. docs/mesos/differences.md: its table of clients."""
 
 import json
 import os
@@ -19,7 +19,7 @@ def read_help(*words):
 
 
 def test_the_page_has_only_flags_that_exist():
-    page = read("docs", "migration.md")
+    page = read("docs/mesos/migration.md")
     helps = {"mesos move": read_help("mesos", "move"), "mesos-master": read_help("mesos-master")}
     used = [(program, flag) for program, rest in re.findall(r"(mesos move|mesos-master)((?: --[\w=-]+)+)", page)
             for flag in re.findall(r"--([\w-]+)", rest)]
@@ -32,7 +32,7 @@ def test_clients_have_the_versions_that_are_tried():
     packages += read("tests", "system", "fetch-official")
     installed = dict(re.findall(r"([\w-]+)==([\w.]+)", packages))
     installed.update(json.loads(read("tests", "system", "node", "package.json"))["dependencies"])
-    page = read("docs", "differences.md")
+    page = read("docs/mesos/differences.md")
     table = page[page.index("| client |"):]
     shown = dict(re.findall(r"([\w-]+) (\d+\.\d+\.\d+)", table))
     assert shown.pop("mesos-go")  # Debian's, whichever it has

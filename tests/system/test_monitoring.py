@@ -16,7 +16,7 @@ from test_troubles import make_certificate
 
 pytestmark = needs_prometheus
 
-MANUAL = pathlib.Path(ROOT, "docs", "monitoring.md")
+MANUAL = pathlib.Path(ROOT, "docs/admin/monitoring.md")
 CASES = pathlib.Path(__file__).with_name("alerts_cases.yml")
 
 # Released names that break a convention. None may be added.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster of Apache Mesos' own programs moves to Meseta and back, as docs/migration.md says, while its tasks run.
+"""A cluster of Apache Mesos' own programs moves to Meseta and back, as docs/mesos/migration.md says, while its tasks run.
 
 It runs only if MESETA_MESOS names a folder with the programs of Mesos 1.11: mesos-master, mesos-agent and their helpers.
 MESETA_MOVE_TASKS is the number of tasks (default 24; 1,000 need 6 GB and ten minutes). It needs root, ZooKeeper, Docker, the CNI plugins and

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The OpenAPI description and the JSON schemas of mesos-marathon, with real tools (docs/api.md).
+"""The OpenAPI description and the JSON schemas of mesos-marathon, with real tools (docs/reference/openapi.md).
 
 The unit tests compare each answer of the core with the description (tests/unit/marathon/described.c).
 """

@@ -75,7 +75,7 @@ def test_a_volume_on_an_excluded_machine_is_named(cluster, master, catalogue):  
 
 
 def test_an_update_that_waits_for_an_autoscaled_app_can_be_ended(cluster, master, marathon, catalogue):  # noqa: F811
-    """As docs/kubernetes-sharing.md advises, while no instance finds a machine."""
+    """As docs/packages/kubernetes-sharing.md advises, while no instance finds a machine."""
     spare = {**DESK, "id": "spare", "instances": 0, "cpus": 1000, "autoscale": {"path": "/nowhere", "minInstances": 0, "maxInstances": 5}}
     write(catalogue, "shop", PACKAGE, {"apps": [DESK, spare]})
     tell(cluster, master, catalogue, "install", "shop")

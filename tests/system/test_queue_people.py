@@ -11,7 +11,7 @@ from harness import wait_for
 from secure import run_secure
 from slurm_cluster import PRELUDE
 
-# The recipe of docs/queue.md.
+# The recipe of docs/jobs/queue.md.
 ACLS = {"register_frameworks": [{"principals": {"values": ["ann", "bob"]}, "roles": {"type": "NONE"}}]}
 
 cluster = pytest.fixture(scope="module")(harness.run_cluster)

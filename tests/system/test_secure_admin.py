@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What an admin does to a secure cluster: tokens, machines, people and the authority (docs/cluster.md)."""
+"""What an admin does to a secure cluster: tokens, machines, people and the authority (docs/admin/cluster.md)."""
 
 import base64
 import contextlib

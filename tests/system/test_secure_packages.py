@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""libmesos and the catalogue in a secure cluster (docs/packages.md). The tasks run on an agent that vouches for nobody."""
+"""libmesos and the catalogue in a secure cluster (docs/packages/overview.md). The tasks run on an agent that vouches for nobody."""
 
 import json
 import os

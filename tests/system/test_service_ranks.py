@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who may use which route and command of mesos-marathon in a secure cluster (docs/people.md).
+"""Who may use which route and command of mesos-marathon in a secure cluster (docs/admin/users.md).
 
 A row names those who are let in. `ada` is an admin, `bob` the member whose work it is, `ann` another member, and `vic` a viewer.
 Bob's secrets contain HUSH. tests/unit/marathon/test_rights.c has a row for each verb and method below the core's routes.
@@ -363,7 +363,7 @@ def test_a_job_holds_no_password_and_submits_jobs(secure):
     script = "ended $(submit -o out --wrap=env); cat out; mesos job submit --cpus=0.01 --wait -- sh -c 'env >out'; cat out"
     printed = shell(secure, "ann", script + "; salloc -Q srun env", MARATHON_HTTP_CREDENTIALS="ci:" + secret)
     assert "SLURM_STEP_ID=0" in printed and printed.count("USER=ann\n") >= 2 and secret not in printed
-    # So it is from a machine outside the cluster, as docs/people.md sets it up.
+    # So it is from a machine outside the cluster, as docs/admin/users.md sets it up.
     outside = {"MESOS_MEMBERSHIP": "", "MESOS_MASTER": "https://" + secure.leader.address, "MARATHON_HTTP_CREDENTIALS": "ci:" + secret}
     settings = {"agent.ssl_ca_file": secure["m1"].path("ca.pem"), "master.principal": "ci", "master.secret": secret}
     for key, value in settings.items():

@@ -258,7 +258,7 @@ def test_with_zookeeper(cluster):
 def test_the_manual_has_each_kind():
     with open(ROOT + "/src/core/model/trouble_kinds.h", encoding="utf-8") as file:
         kinds = re.findall(r'K\(\w+, "(\w+)"', file.read().partition("#define TROUBLE_KINDS_OF_SERVICE")[2])
-    with open(ROOT + "/docs/status.md", encoding="utf-8") as file:
+    with open(ROOT + "/docs/troubleshooting/status.md", encoding="utf-8") as file:
         page = file.read()
     assert len(kinds) > 30 and [kind for kind in kinds if "`%s`" % re.sub("^app_(down|short)_", "", kind) not in page] == []
 
@@ -266,7 +266,7 @@ def test_the_manual_has_each_kind():
 def test_remedies_name_only_flags_that_their_commands_have():
     with open(ROOT + "/src/core/model/trouble_kinds.h", encoding="utf-8") as file:
         table = re.sub(r'"\s*\\\n\s*"', "", file.read())
-    with open(ROOT + "/docs/cli.md", encoding="utf-8") as file:
+    with open(ROOT + "/docs/reference/cli.md", encoding="utf-8") as file:
         sections = dict(re.findall(r"^#+ (mesos [a-z -]+)\n(.*?)(?=^#|\Z)", file.read(), re.M | re.S))
     used = [(command, flag) for command, rest in re.findall(r'[`"](mesos(?: [a-z][a-z-]*){1,2})([^`"]*)', table)
             for flag in re.findall(r" (--[a-z-]+)", rest)]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The master's file of ended tasks, /usage and `mesos usage` (docs/usage.md)."""
+"""The master's file of ended tasks, /usage and `mesos usage` (docs/admin/accounting.md)."""
 
 import contextlib
 import csv

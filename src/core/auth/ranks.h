@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What each rank of a secure cluster may do (docs/people.md). acls.c asks here first.
+// What each rank of a secure cluster may do (docs/admin/users.md). acls.c asks here first.
 
 #pragma once
 

@@ -11,7 +11,8 @@
 #include "group/group.h"
 
 // For advice to operators. A member may share its work_dir with an agent, which has volumes there.
-#define AFRESH "afresh (move only the member's own files aside, as docs/groups.md shows)"
+#define AFRESH                                                                                     \
+    "afresh (move only the member's own files aside, as docs/admin/high-availability.md shows)"
 
 #define PART_SIZE_MAX (512 << 10)
 #define ROSTER_MAX (GROUP_MEMBERS_MAX + 1)

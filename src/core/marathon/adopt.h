@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Takes the place of a Marathon that was stopped: its framework, its apps and pods, their running
-// tasks and their persistent volumes. Nothing is restarted (docs/from-marathon.md).
+// tasks and their persistent volumes. Nothing is restarted (docs/mesos/from-marathon.md).
 //
 // Two answers say what there is. Marathon's /v2/groups has the definitions and the tasks' ports.
 // The master's /state is from after Marathon's end, so it decides which tasks and reservations

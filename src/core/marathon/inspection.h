@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The service's troubles (docs/status.md). An inspection looks at all work, raises what is wrong
-// now, and clears the rest. It decides nothing about tasks, and writes nothing.
+// The service's troubles (docs/troubleshooting/status.md). An inspection looks at all work, raises
+// what is wrong now, and clears the rest. It decides nothing about tasks, and writes nothing.
 
 #pragma once
 

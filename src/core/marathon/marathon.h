@@ -183,7 +183,7 @@ int64_t marathon_next(const struct marathon *m); // when marathon_step is due (m
 void marathon_step(struct marathon *m, struct instant now);
 
 // ---- users ----
-// Who asks. docs/people.md says what each may do.
+// Who asks. docs/admin/users.md says what each may do.
 enum marathon_rights {
     MARATHON_ADMIN,     // or a writer, or anybody at a service without logins
     MARATHON_NO_WRITER, // a login of a file; the shell lets only its reads and its runs through

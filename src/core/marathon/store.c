@@ -194,7 +194,8 @@ int marathon_load(struct marathon *m, const struct marathon_item *items, size_t 
                 map_put(&orphans, items[i].key, (void *)(uintptr_t)kinds[kind]);
             } else if (r != 0) {
                 map_free(&orphans);
-                return error_wrap(err, -EBADMSG, "Failed to read '%s' (see docs/damage.md)",
+                return error_wrap(err, -EBADMSG,
+                                  "Failed to read '%s' (see docs/troubleshooting/corruption.md)",
                                   items[i].key);
             }
             is_new = false;

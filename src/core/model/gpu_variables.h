@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The variables that choose or number GPUs. The agent tells a task with GPUs its own, and those of
-// the submitter would be another task's there (docs/isolation.md).
+// the submitter would be another task's there (docs/admin/isolation.md).
 
 #pragma once
 

@@ -314,7 +314,7 @@
       "waiting runs are gone. Their tasks may run on.",                                            \
       "An admin restores a backup from before the loss with `mesos group restore --marathon`. "    \
       "That ends this, and drops all that was defined or submitted since. Or she restores the "    \
-      "definitions from JSON, as docs/backup.md shows. Once all that is needed is back, `mesos "   \
+      "definitions from JSON, as docs/admin/backup.md shows. Once all that is needed is back, `mesos "   \
       "group accept-loss` ends this.",                                                             \
       "mesos task list")                                                                           \
     K(SERVICE_CANNOT_WRITE, "service_cannot_write", CRITICAL, "service",                           \

@@ -66,7 +66,7 @@ static void name_strays(const struct disk_check *check, const char *folder, int 
         if (depth == VOLUME_DEPTH) {
             log_warning("The folder %s holds data of a persistent volume that this agent does not "
                         "know. It is kept. Copy the data into a new volume, and then delete the "
-                        "folder: see docs/damage.md",
+                        "folder: see docs/troubleshooting/corruption.md",
                         folder);
             break;
         }

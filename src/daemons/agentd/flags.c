@@ -219,7 +219,8 @@ static const struct flag rows[] = {
         "they are left out. Likewise for settings that would lock out a running executor."),
     ROW(give_back, FLAG_BOOL, "false", 0,
         "Do not start, but hand this stopped agent and its running tasks to Apache Mesos' agent, "
-        "which you then start with the same flags (docs/migration.md). Needs no --master. Taking "
+        "which you then start with the same flags (docs/mesos/migration.md). Needs no --master. "
+        "Taking "
         "over from Mesos' agent needs no flag."),
     ROW(dry_run, FLAG_BOOL, "false", 0,
         "Do not start, and change nothing. Print what taking over from Apache Mesos' agent, or "
@@ -251,7 +252,7 @@ static const struct flag rows[] = {
     CONTAINER(container_logger, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
               "What limits the stdout and stderr of containers: "
               "org_apache_mesos_LogrotateContainerLogger, with its parameters in --modules "
-              "(docs/operating.md). Not given: they grow without limit."),
+              "(docs/admin/operating.md). Not given: they grow without limit."),
     ROW(modules, FLAG_TEXT, NULL, 0,
         "Parameters of --resource_estimator, --qos_controller and --container_logger, as JSON in "
         "Mesos' form: {\"libraries\":[{\"modules\":[{"
@@ -280,7 +281,7 @@ static const struct flag rows[] = {
     CONTAINER(
         secret_resolver, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
         "The absolute path of a program that looks up secrets of type REFERENCE, one at a time "
-        "(docs/security.md). Not given: tasks with such a secret fail."),
+        "(docs/admin/security.md). Not given: tasks with such a secret fail."),
     ROW(http_executor_domain_sockets, FLAG_BOOL, "false", 0,
         "Whether executors reach this agent by a domain socket rather than by its port, which then "
         "may be closed to tasks."),
@@ -391,7 +392,7 @@ static const struct flag rows[] = {
 #define SHAPING(n, name, type, text)                                                               \
     MISSING(n, name, NULL, type, text, FLAG_REFUSED,                                               \
             "the CNI plugin 'bandwidth' limits what containers send and receive in a network of "  \
-            "their own (docs/networks.md)",                                                        \
+            "their own (docs/services/networks.md)",                                               \
             NULL)
 
 static const struct flag missing_rows[] = {

@@ -195,7 +195,7 @@ static int open_store(struct agent_daemon *d, const char *path, struct error *er
         r = open_with_room(d, path, err);
     if (r == -EBADMSG && d->flags->strict)
         log_error("No task was ended. With --no-strict the agent starts as a new one, which ends "
-                  "its tasks and forgets its volumes: see docs/damage.md");
+                  "its tasks and forgets its volumes: see docs/troubleshooting/corruption.md");
     if (r == -EBADMSG && !d->flags->strict) {
         log_warning("Starting as a new agent: %s", err->text);
         r = put_aside(d, path, err);

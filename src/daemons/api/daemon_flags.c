@@ -291,7 +291,7 @@ void api_warn_open(const char *ip, uint16_t port)
     bool is_any = strcmp(ip, "0.0.0.0") == 0 || strcmp(ip, "::") == 0;
     log_warning("Nobody is asked for a password: whoever reaches port %u of %s%s can run programs "
                 "in this cluster%s. Demand one, or let only its machines and operators get there, "
-                "by --ip or a firewall (docs/security.md)",
+                "by --ip or a firewall (docs/admin/security.md)",
                 (unsigned)port, is_any ? "any address of this machine" : "", is_any ? "" : ip,
                 geteuid() == 0 || machine_has_left_root() ? ", as root too" : "");
 }

@@ -11,7 +11,7 @@ import os
 import sys
 
 
-DOCS = ["security.md"]
+DOCS = ["admin/security.md"]
 
 
 def find(web, vendor, docs):
@@ -25,7 +25,7 @@ def find(web, vendor, docs):
         if name.endswith((".js", ".txt")):
             found["/assets/vendor/" + name] = os.path.join(vendor, name)
     for name in DOCS:
-        found["/assets/docs/" + name] = os.path.join(docs, name)
+        found["/assets/docs/" + os.path.basename(name)] = os.path.join(docs, name)
     return sorted(found.items())
 
 

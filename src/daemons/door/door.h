@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-door, the daemon on each member machine of a secure cluster (docs/door.md).
+// mesos-door, the daemon on each member machine of a secure cluster (docs/admin/auth-proxy.md).
 
 #pragma once
 

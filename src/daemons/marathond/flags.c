@@ -111,7 +111,7 @@ static const struct flag rows[] = {
     ROW(from_marathon, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Marathon. A folder with groups.json and state.json of a Marathon that was stopped. "
         "A service without apps takes its place, and keeps its tasks and volumes "
-        "(docs/from-marathon.md)."),
+        "(docs/mesos/from-marathon.md)."),
     ROW(mesos_role, FLAG_TEXT, "*", 0,
         "The role whose resources are used, besides the unreserved."),
     ROW(mesos_user, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,

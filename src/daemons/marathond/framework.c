@@ -444,7 +444,7 @@ static int require_id(struct marathon_server *server, struct error *err)
         return error_set(err, -EBADMSG,
                          "It has tasks, but lacks the record 'framework'. Start once with "
                          "--take_over_framework=ID, with the whole id from 'mesos framework list'. "
-                         "See docs/damage.md");
+                         "See docs/troubleshooting/corruption.md");
     log_warning("The state lacks the record 'framework'. The service goes on as framework %s, as "
                 "--take_over_framework asks",
                 id);

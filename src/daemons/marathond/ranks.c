@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which routes the ranks of a secure cluster may use (docs/people.md). A route without a row is for
-// admins. Logins of files have no rank; users.c limits those.
+// Which routes the ranks of a secure cluster may use (docs/admin/users.md). A route without a row
+// is for admins. Logins of files have no rank; users.c limits those.
 
 #include <string.h>
 

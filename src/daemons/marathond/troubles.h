@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The service's troubles, and the metrics that its inspections find (docs/status.md).
+// The service's troubles, and the metrics that its inspections find
+// (docs/troubleshooting/status.md).
 
 #pragma once
 

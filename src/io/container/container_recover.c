@@ -391,7 +391,7 @@ static void recover_orphan(struct containerizer *c, const char *id, const struct
     }
     if (file->is_alive) {
         log_warning("Destroying the orphaned container %s, which still runs: the agent has no "
-                    "record of it to go on with. See docs/damage.md",
+                    "record of it to go on with. See docs/troubleshooting/corruption.md",
                     id);
         struct container *container = revive(c, container_spec_new(id));
         container->is_orphan = true;

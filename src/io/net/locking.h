@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Locking a running cluster in place (docs/locking.md). No daemon is ever half secure:
+// Locking a running cluster in place (docs/mesos/securing.md). No daemon is ever half secure:
 //
 //   waiting   The folder's roster has `is_locking`. Daemons and clients ignore the folder, and
 //             work as before. The doors follow the *locksmith*, a master with a registry of its

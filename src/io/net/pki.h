@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keys, signing requests and certificates of a secure cluster, on OpenSSL (docs/cluster.md).
+// Keys, signing requests and certificates of a secure cluster, on OpenSSL (docs/admin/cluster.md).
 //
 // All of them are PEM texts; free those that are returned with mem_free(). Times are seconds since
 // 1970. Any thread may call these functions. Most take a millisecond or more, so a daemon calls

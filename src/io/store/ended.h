@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The file of ended tasks: a SQLite database whose view `tasks` has one row for each task
-// (docs/usage.md). Each function opens the file and closes it again, so anybody may read, move or
-// remove it in between. The functions block, and are safe on any thread.
+// (docs/admin/accounting.md). Each function opens the file and closes it again, so anybody may
+// read, move or remove it in between. The functions block, and are safe on any thread.
 
 #pragma once
 

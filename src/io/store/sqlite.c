@@ -211,7 +211,7 @@ static int fail_record(const struct place *place, const char *key, struct error 
 {
     return error_set(err, -EBADMSG,
                      "The record '%.60s' is damaged in %s: it does not match its checksum. "
-                     "See docs/damage.md",
+                     "See docs/troubleshooting/corruption.md",
                      key, sqlite3_db_filename(place->db, "main"));
 }
 
@@ -226,7 +226,8 @@ static int check_pages(struct place *place, struct error *err)
     if (result != SQLITE_ROW)
         r = fail(place, result, "read the store", err);
     else if (strcmp((const char *)sqlite3_column_text(check, 0), "ok") != 0)
-        r = error_set(err, -EBADMSG, "%s is damaged: a page is malformed. See docs/damage.md",
+        r = error_set(err, -EBADMSG,
+                      "%s is damaged: a page is malformed. See docs/troubleshooting/corruption.md",
                       sqlite3_db_filename(place->db, "main"));
     sqlite3_finalize(check);
     return r;

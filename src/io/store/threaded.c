@@ -328,7 +328,7 @@ static void note_misplaced(struct place *p, bool is_misplaced)
     if (is_misplaced && !p->is_misplaced)
         log_error("%s or its -wal was moved, replaced or deleted while in use, so a restart may "
                   "not find the %s. Put both back before a restart. If they are deleted, "
-                  "first take a backup, or drain an agent (docs/damage.md)",
+                  "first take a backup, or drain an agent (docs/troubleshooting/corruption.md)",
                   p->path, p->name);
     if (!is_misplaced && p->is_misplaced)
         log_info("%s is back in its place", p->path);

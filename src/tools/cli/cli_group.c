@@ -289,7 +289,7 @@ static int run_recover(struct cli *cli, struct error *err)
         return cli_wrap(err, CLI_ERROR_USAGE, "MEMBER");
     r = cli_confirm(cli, err,
                     "Found a new group from %s alone? Changes that it lacks are lost, and the "
-                    "other members must start afresh, as docs/groups.md shows.",
+                    "other members must start afresh, as docs/admin/high-availability.md shows.",
                     cli->words[0]);
     if (r == 0)
         r = ask_view(cli, &member, "/members/recover", "", &view, err);
@@ -348,7 +348,8 @@ const struct cli_command cli_group_commands[] = {
      .summary = "Add a member.",
      .help = "MEMBER is HOST[:PORT]. Start it before or after this command, with a list "
              "that has itself and the other members. One that has run before must start afresh: "
-             "move only its own files aside, as docs/groups.md shows. It gets its vote once "
+             "move only its own files aside, as docs/admin/high-availability.md shows. It gets its "
+             "vote once "
              "it has caught up.",
      .words = {ONE("MEMBER", CLI_TEXT)},
      .flags = {MARATHON, SERVICE},
@@ -378,7 +379,7 @@ const struct cli_command cli_group_commands[] = {
      .help =
          "MEMBER founds a new group from its own disk, and leads it alone. Changes that had not "
          "reached it are lost. The other members join when they start afresh: move only their own "
-         "files aside, as docs/groups.md shows. The "
+         "files aside, as docs/admin/high-availability.md shows. The "
          "command is refused while a majority answers.",
      .words = {ONE("MEMBER", CLI_TEXT)},
      .flags = {MARATHON, YES},
@@ -434,7 +435,7 @@ const struct cli_command cli_group_commands[] = {
      .summary = "Say that all is back that you need of a lost state (mesos-marathon).",
      .help = "The service cannot know what is missing after it has lost its state. This command "
              "ends the troubles state_lost and undefined_app_down. It starts, ends and deletes "
-             "nothing. Restore your apps and jobs first, as docs/backup.md shows.",
+             "nothing. Restore your apps and jobs first, as docs/admin/backup.md shows.",
      .flags = {AT_SERVICE},
      .examples = {{"group accept-loss", "the apps and jobs are defined again"}},
      .has_output = true,

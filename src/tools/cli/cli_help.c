@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes the help texts and the generated part of docs/cli.md from the tables of commands.
+// Writes the help texts and the generated part of docs/reference/cli.md from the tables of
+// commands.
 
 #include <errno.h>
 #include <stdio.h>
@@ -205,7 +206,7 @@ int cli_help(struct cli *cli, struct error *err)
     return 0;
 }
 
-// ---- docs/cli.md ----
+// ---- docs/reference/cli.md ----
 
 static void put_page_flags(const struct cli_command *command, struct buf *out)
 {

@@ -261,11 +261,12 @@ static int check_group_stopped(struct cli *cli, const struct target *t, const st
     }
     if (child < 0 || waitpid(child, &status, 0) < 0 || status != 0)
         return 0;
-    return error_set(err, CLI_ERROR_FAILED,
-                     "The other members still serve, and the group would not use this backup. "
-                     "Stop %s on all of them, restore on each, and only then start them. If only "
-                     "this member is damaged, start it afresh instead (docs/groups.md)",
-                     t->kind == BACKUP_OF_SERVICE ? "mesos-marathon" : "mesos-master");
+    return error_set(
+        err, CLI_ERROR_FAILED,
+        "The other members still serve, and the group would not use this backup. "
+        "Stop %s on all of them, restore on each, and only then start them. If only "
+        "this member is damaged, start it afresh instead (docs/admin/high-availability.md)",
+        t->kind == BACKUP_OF_SERVICE ? "mesos-marathon" : "mesos-master");
 }
 
 // ---- replacing ----

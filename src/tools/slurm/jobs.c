@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Queries the service's runs (docs/runs-api.md), and visits their elements as Slurm's jobs.
+// Queries the service's runs (docs/reference/runs-api.md), and visits their elements as Slurm's
+// jobs.
 
 #include <ctype.h>
 #include <errno.h>

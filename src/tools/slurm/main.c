@@ -119,9 +119,10 @@ static int run(struct slurm *s, const struct slurm_command *command)
     if (slurm_has(&s->options, "help")) {
         AUTO_BUF struct buf help = BUF_INIT;
         slurm_options_put_help(&s->options, &help);
-        cli_print("Usage: %s [OPTIONS] %s\n\nMeseta's %s. docs/slurm.md says how it differs from "
-                  "Slurm's.\n\n%s",
-                  command->name, command->usage, command->name, help.data);
+        cli_print(
+            "Usage: %s [OPTIONS] %s\n\nMeseta's %s. docs/jobs/slurm.md says how it differs from "
+            "Slurm's.\n\n%s",
+            command->name, command->usage, command->name, help.data);
         return 0;
     }
     int r = open_cli(s, &err);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// docs/cli.md says what the table of commands says. test_cli_page PAGE --write (or --write alone,
-// in the source folder) makes its generated part anew.
+// docs/reference/cli.md says what the table of commands says. test_cli_page PAGE --write (or
+// --write alone, in the source folder) makes its generated part anew.
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -20,7 +20,7 @@
 
 #define BEGIN "## Flags of every command\n"
 
-static const char *page_path = "docs/cli.md";
+static const char *page_path = "docs/reference/cli.md";
 
 static void the_page_is_true(void **state)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A model of what Marathon's documents and docs/services.md promise about deployments. It predicts
-// each response, and knows which deployment holds each app's definition and number. It learns from
-// events when a deployment ends, and from the API when a canary pauses.
+// A model of what Marathon's documents and docs/services/deploy.md promise about deployments. It
+// predicts each response, and knows which deployment holds each app's definition and number. It
+// learns from events when a deployment ends, and from the API when a canary pauses.
 
 #pragma once
 

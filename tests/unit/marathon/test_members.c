@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What members and viewers of a secure cluster may do (docs/people.md). test_rights.c has the
+// What members and viewers of a secure cluster may do (docs/admin/users.md). test_rights.c has the
 // table of all requests.
 
 #include "member_stories.h"

@@ -122,7 +122,7 @@ export default {
   service_not_taken_over: ['O serviço {0} não assumiu o framework {1}, que tem o mesmo nome e tem tarefas, mas nenhum serviço.',
     'Se esse framework tem um serviço próprio, inicie esse serviço. Se o estado foi perdido, reinicie todos os serviços com `--take_over_framework` e esse id, antes de definir apps. Senão eles rodariam em dobro e receberiam volumes novos e vazios. Com os pacotes, escreva o id em /etc/mesos-marathon/take_over_framework. Se a opção não tiver efeito, o log do serviço líder diz por quê.'],
   state_lost: ['{0} perdeu o seu estado e notou isso em {1}. Os seus apps, jobs, agendas e execuções em espera anteriores se perderam. As tarefas deles podem continuar rodando.',
-    'Um administrador restaura um backup anterior à perda com `mesos group restore --marathon`. Isso encerra o problema e descarta tudo o que foi definido ou submetido desde então. Ou restaura as definições a partir de JSON, como mostra docs/backup.md. Quando tudo o que é preciso estiver de volta, `mesos group accept-loss` encerra isto.'],
+    'Um administrador restaura um backup anterior à perda com `mesos group restore --marathon`. Isso encerra o problema e descarta tudo o que foi definido ou submetido desde então. Ou restaura as definições a partir de JSON, como mostra docs/admin/backup.md. Quando tudo o que é preciso estiver de volta, `mesos group accept-loss` encerra isto.'],
   service_cannot_write: ['O serviço {0} não consegue gravar o seu estado em {1}, então não aceita alterações nem inicia nada.',
     'Libere espaço lá, ou traga esse armazenamento de volta. O log do serviço tem a causa.'],
   service_role_refused: ['O master recusa o papel {0} ao serviço, então o trabalho nesse papel espera.',

@@ -329,7 +329,7 @@ int plan_keep_volumes(const struct marathon *m, const struct change_set *set, st
             return error_set(err, -EINVAL,
                              "'%s' has persistent volumes, whose files are its user's: in a secure "
                              "cluster its 'user' cannot change. Define an app with another id for "
-                             "the other user, and copy the data as docs/backup.md shows",
+                             "the other user, and copy the data as docs/admin/backup.md shows",
                              app->id);
         if (what != NULL)
             return error_set(err, -EINVAL,

@@ -251,7 +251,7 @@ static void warn_of_usual_user(struct rest_call *c, const struct app *app)
         rest_warn(c,
                   "%s: --mesos_user is the account of '%s', who can therefore read and "
                   "change its volumes. Give that flag an account that no person or login uses, by "
-                  "the steps under 'Whose a volume is' in docs/backup.md",
+                  "the steps under 'Whose a volume is' in docs/admin/backup.md",
                   app->id, member->name);
 }
 

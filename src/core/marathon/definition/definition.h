@@ -2,7 +2,7 @@
 //
 // An app's definition: the message App of proto/marathon.proto. A request may have any form that
 // Marathon ever accepted. A normalized definition has all its defaults, and is what the service
-// stores and shows. docs/services.md lists the fields.
+// stores and shows. docs/services/deploy.md lists the fields.
 
 #pragma once
 

@@ -2,7 +2,7 @@
 //
 // Secrets of apps and pods. `secrets` names them: {"db": {"source": "shop/db"}}. Variables, volumes
 // and images refer to them by name: {"secret": "db"}. A task gets references, which its agent
-// resolves (docs/security.md). The service never sees a secret's value.
+// resolves (docs/admin/security.md). The service never sees a secret's value.
 
 #pragma once
 

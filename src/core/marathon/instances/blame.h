@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tells a bad agent from a bad program, and keeps work away from the agent. docs/bad-agents.md has
-// the rules as users see them.
+// Tells a bad agent from a bad program, and keeps work away from the agent.
+// docs/admin/quarantine.md has the rules as users see them.
 //
 // A failure alone proves nothing about its agent. So an agent rests only while there is a witness:
 // another agent on which the work goes well. A program that fails everywhere has no witness, and

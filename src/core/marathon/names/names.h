@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The DNS names of apps, pods and their tasks, as mesos-dns forms them (docs/names.md). An index
-// finds the apps of a name, so a query visits only their instances.
+// The DNS names of apps, pods and their tasks, as mesos-dns forms them
+// (docs/services/discovery.md). An index finds the apps of a name, so a query visits only their
+// instances.
 
 #pragma once
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room: who waits, what each user is due, and what admins have set (docs/queue.md).
+// Private to this room: who waits, what each user is due, and what admins have set
+// (docs/jobs/queue.md).
 //
 //   share (a user) ──> lines, by the turn of their first runs ──> runs, by turn
 //                        ├──> kind: shared by the lines of all users that fit the same nodes

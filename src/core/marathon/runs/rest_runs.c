@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// /v1/runs: submits, queries and changes runs (docs/runs-api.md).
+// /v1/runs: submits, queries and changes runs (docs/reference/runs-api.md).
 
 #include <stdlib.h>
 

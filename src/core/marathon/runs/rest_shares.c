@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// /v1/queue: the users' shares, and what admins set (docs/queue.md). Also what a submission has to
-// know of these.
+// /v1/queue: the users' shares, and what admins set (docs/jobs/queue.md). Also what a submission
+// has to know of these.
 
 #include <stdlib.h>
 
@@ -146,7 +146,7 @@ static void warn_of_side_doors(struct rest_call *c, const Marathon__QueueUser *g
     if (given->has_max_cpus || given->has_max_mem || given->has_max_gpus || given->has_max_running)
         rest_warn(c, "Limits count only submitted runs. A member can get around them by apps, "
                      "defined jobs and frameworks. The service's --members_queue_only and an ACL "
-                     "close that: see queue.md");
+                     "close that: see docs/jobs/queue.md");
 }
 
 bool run_is_stranded(const struct run *run)

@@ -63,7 +63,7 @@ static char *name_program(const struct app *app)
     return mem_printf("%s %s", run_of(app)->user, run_of(app)->name);
 }
 
-// The agent gives a task its processors and GPUs (docs/isolation.md).
+// The agent gives a task its processors and GPUs (docs/admin/isolation.md).
 static void set_variables(const struct instance *i, struct variables *v)
 {
     const struct run *run = run_of(i->app);

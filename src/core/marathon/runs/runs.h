@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Submitted runs and arrays (docs/runs-api.md). This is all that the core's top sees of them.
+// Submitted runs and arrays (docs/reference/runs-api.md). This is all that the core's top sees of
+// them.
 
 #pragma once
 

@@ -106,7 +106,8 @@ static int load(struct giving *g, const char *path)
     struct store *store;
     int r = sqlite_file_check_size(path, g->err);
     if (r < 0)
-        return error_wrap(g->err, r, "%s is refused (see docs/damage.md)", path);
+        return error_wrap(g->err, r, "%s is refused (see docs/troubleshooting/corruption.md)",
+                          path);
     r = store_sqlite_open(path, &store, g->err);
     if (r < 0)
         return r;

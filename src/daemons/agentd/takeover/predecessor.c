@@ -104,7 +104,7 @@ int agent_predecessor_check(const struct agent_daemon *d, struct error *err)
             "tasks still run. This agent takes them over only in that agent's --work_dir, and "
             "only if meta/agent.db is not there. Otherwise start Mesos' agent again and "
             "drain it, or end its tasks, or give this agent a --work_dir and a --runtime_dir "
-            "of its own (docs/migration.md)",
+            "of its own (docs/mesos/migration.md)",
             d->work_dir, d->runtime_dir);
         return error_set(err, -EBUSY,
                          "Tasks of an Apache Mesos agent still run here, for example process %ld. "

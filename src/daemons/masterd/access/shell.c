@@ -27,7 +27,8 @@ static const char no_authority[] =
     "the master lead on which 'mesos cluster init' has run";
 static const char no_authority_yet[] =
     "The registry has no authority until 'mesos cluster lock' has ended, so nobody can join or get "
-    "a pass. Run it on the first master. If that is lost for good, see docs/locking.md. If the "
+    "a pass. Run it on the first master. If that is lost for good, see docs/mesos/securing.md. If "
+    "the "
     "lock had ended, restore a backup from after it";
 
 bool access_require_leader(struct master_access *s, struct http_request *r)
@@ -341,7 +342,7 @@ static int take_stored_roster(struct master_access *s, struct error *err)
         return error_set(err, -EPERM,
                          "It is of a secure cluster that does not list this master's key. Put back "
                          "the folder %s of one of that cluster's masters, or let this master start "
-                         "afresh, as docs/groups.md shows",
+                         "afresh, as docs/admin/high-availability.md shows",
                          membership_folder());
     return r;
 }

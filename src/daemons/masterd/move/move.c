@@ -150,7 +150,7 @@ int master_move_recover(struct master_server *server, const struct master_item *
         return error_set(
             err, -ESTALE,
             "--work_dir has the registry of Apache Mesos: its quotas, weights and agents "
-            "would be lost. Start Mesos' master again and follow docs/migration.md, or "
+            "would be lost. Start Mesos' master again and follow docs/mesos/migration.md, or "
             "begin without them: --mesos_registry=" MOVE_NO_REGISTRY);
     }
     r = decide(move, mark, err);

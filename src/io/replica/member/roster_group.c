@@ -136,7 +136,7 @@ bool roster_group_put_loss(const struct member *member, struct buf *out)
     buf_printf(out,
                "the roster lists only %zu of the services' %zu voters. Leave removed machines off, "
                "and start the services of all masters. If that does not help, go on from this one "
-               "with `" ROSTER_GROUP_RECOVERY " %s`: see docs/groups.md",
+               "with `" ROSTER_GROUP_RECOVERY " %s`: see docs/admin/high-availability.md",
                staying, status.voter_count, member_own_name(member)->text);
     return true;
 }

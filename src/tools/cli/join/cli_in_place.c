@@ -58,7 +58,7 @@ int in_place_ask_open(struct cli *cli, const struct address *address, const char
     if (r == 0 && ret_answer->status == 426)
         return error_set(err, CLI_ERROR_DENIED,
                          "%s:%u speaks only TLS. Give this command the cluster's present TLS "
-                         "settings (docs/security.md)",
+                         "settings (docs/admin/security.md)",
                          at.host, at.port);
     return r;
 }

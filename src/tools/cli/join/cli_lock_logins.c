@@ -99,7 +99,7 @@ bool lock_logins_tell(struct cli *cli, const struct map *logins)
             "Root on an agent knows the login of its --credential, also after `mesos machine "
             "remove`.\nAfter the lock, delete each login that nobody needs from --credentials, "
             "--http_credentials\nor --http_users, and reload that daemon. For the last one, "
-            "take the flag out, and restart\n(docs/locking.md, \"The former logins\").\n");
+            "take the flag out, and restart\n(docs/mesos/securing.md, \"The former logins\").\n");
     cli_flush();
     return has_any;
 }

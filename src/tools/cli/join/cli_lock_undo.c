@@ -25,7 +25,7 @@ static int refuse_locked(struct error *err)
     return error_set(err, CLI_ERROR_FAILED,
                      "The cluster is locked, and cannot be opened again. This machine's mesos-door "
                      "must run. `mesos cluster lock` on a master names what is left to do. If the "
-                     "first master was lost during the lock, see docs/locking.md");
+                     "first master was lost during the lock, see docs/mesos/securing.md");
 }
 
 static int refuse_closing(struct error *err)
@@ -33,7 +33,7 @@ static int refuse_closing(struct error *err)
     return error_set(err, CLI_ERROR_FAILED,
                      "A lock has begun. If it was interrupted, run `mesos cluster lock --check` on "
                      "the first machine, while its mesos-door runs. Then try again. If that "
-                     "machine is lost for good, see docs/locking.md");
+                     "machine is lost for good, see docs/mesos/securing.md");
 }
 
 // Only the locksmith and locked masters have a key that the roster lists. NULL: no such answer.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos move`: from Apache Mesos to Meseta and back (docs/migration.md). A *look* reads the
+// `mesos move`: from Apache Mesos to Meseta and back (docs/mesos/migration.md). A *look* reads the
 // cluster, compares it with the *record* of the last look, collects *findings*, and chooses the
 // next step. A look changes nothing in the cluster.
 

@@ -250,7 +250,8 @@ static void plan_switch(struct move *m)
     if (m->to == MOVE_MESOS && json_tree_has(m->leader_flags, "masters")) {
         m->is_switch_blocked = true;
         move_find(m, MOVE_BLOCKS, m->leader_name,
-                  "the masters are a group. Move their registry out of it first (docs/groups.md)");
+                  "the masters are a group. Move their registry out of it first "
+                  "(docs/admin/high-availability.md)");
     } else if (m->to == MOVE_MESOS && m->has_election &&
                strcmp(json_tree_text(m->leader_flags, "join_mesos"), "true") != 0) {
         m->is_switch_blocked = true;

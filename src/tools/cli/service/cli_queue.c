@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos queue`: who waits and why, the users' shares, and what admins set (docs/queue.md).
+// `mesos queue`: who waits and why, the users' shares, and what admins set (docs/jobs/queue.md).
 
 #include <math.h>
 #include <stdlib.h>
