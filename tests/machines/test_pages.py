@@ -69,7 +69,7 @@ def follow_the_readme(lab, machines):
 def follow_the_page_on_groups(lab, machines):
     m1, m2, m3, m4 = machines.values()
     reader = pages.Reader(lab, "docs/admin/high-availability.md")
-    reader.follow("Groups of masters", "Finding the leader", "Members")
+    reader.follow("High availability", "Finding the leader", "Members")
     m1.check("mesos quota set web --limit=cpus:1")
     has_the_quota = "mesos quota list | grep ^web"
 
@@ -99,7 +99,7 @@ def follow_the_page_on_groups(lab, machines):
     m1.wait("mesos group status 2>&1 | grep '1 of 3 voters answer, and a leader needs 2'")
     # A former leader starts anew, and looks for the others for a while. A reader takes longer than that to make sure that they are off.
     m1.wait(r"""curl -s m1:5050/metrics/snapshot | tr , '\n' | grep -Ec '"master/(elected":0|uptime_secs":([5-9]|[0-9]{2,})\.)' | grep 2""")
-    reader.follow("When a majority is lost")
+    reader.follow("Recover from a lost quorum")
     reader.check_all_ran()
     m1.wait(has_the_quota)
 

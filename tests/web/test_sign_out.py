@@ -75,5 +75,5 @@ def test_a_cluster_that_is_open_to_all_says_so(cluster, master, agent, pages):
     page.wait_text("Open to all", "document.querySelector('#unguarded')")
     link = page.run("document.querySelector('#unguarded').getAttribute('href')")
     guide = get(master.address, link)
-    assert guide.status == 200 and guide.text.startswith("# Who may do what")
+    assert guide.status == 200 and guide.text.startswith("# Security")
     assert page.run("!document.querySelector('#reader')")
