@@ -1,28 +1,31 @@
 # SPDX-License-Identifier: Apache-2.0
 """What test machines are made of: a disk for each Debian release, Meseta's packages, and a shelf of other packages.
 
-All of it is made on first use, and kept in build-machines/. Only this file uses the machine's own network.
+All of it is made on first use. What follows from this checkout's sources is kept in build-machines/, and the rest in the cache
+(tests/system/lib/cache.py). Only this file uses the machine's own network.
 A disk is one ext4 image, so a checkout never holds device files or files of other users.
 """
 
 import contextlib
-import fcntl
 import functools
 import glob
-import hashlib
+import inspect
 import os
 import platform
+import re
 import shutil
 import subprocess
+
+import released
+from lib import cache
+from lib.cache import digest, locked
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 BUILD = os.environ.get("MESETA_BUILD", os.path.join(ROOT, "build"))
 OWN = os.path.join(ROOT, "build-machines")  # what follows from this checkout
-SHARED = os.environ.get("MESETA_DISKS", OWN)  # what several checkouts can share
 STATIC = os.path.join(OWN, "static")
 RELEASES = ["bookworm", "trixie"]
-LAST_RELEASE = "a35fbe7d"
 CLONE = "/home/ann/meseta"  # on a builder's disk
 MIRROR = os.environ.get("MIRROR", "http://deb.debian.org")
 
@@ -98,16 +101,9 @@ def run_apart(script, **variables):
         **{"CACHE": "", **variables})
 
 
-def digest(*things):
-    return hashlib.sha256(repr(things).encode()).hexdigest()[:12]
-
-
-@contextlib.contextmanager
-def locked(path):
-    os.makedirs(os.path.dirname(path), exist_ok=True)
-    with open(path + ".lock", "w", encoding="utf-8") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        yield
+def read(path):
+    with open(os.path.join(ROOT, path), encoding="utf-8") as file:
+        return file.read()
 
 
 def keep(path, make):
@@ -126,9 +122,9 @@ def read_own_release():
 
 @functools.cache
 def make_disk(release):
-    def make(part):
-        run_apart(MAKE_DISK, DISK=part, RELEASE=release, STANDARD=STANDARD, MASKED=MASKED)
-    return keep(os.path.join(SHARED, "%s-%s.img" % (release, digest(MAKE_DISK, STANDARD, MASKED))), make)
+    def make(entry):
+        run_apart(MAKE_DISK, DISK=entry + "/disk", RELEASE=release, STANDARD=STANDARD, MASKED=MASKED)
+    return cache.keep("disk-" + release, [MAKE_DISK, STANDARD, MASKED], make) + "/disk"
 
 
 def describe_sources():
@@ -140,7 +136,7 @@ def describe_sources():
 
 
 def copy_disk(disk, target):
-    with locked(disk):  # a builder's disk may be in use
+    with locked(disk) if disk.startswith(OWN) else contextlib.nullcontext():  # a builder's disk may be in use
         run("cp", "--sparse=always", disk, target)
 
 
@@ -150,18 +146,32 @@ def find_compiler_cache():
     return folder if os.path.isdir(folder) else ""
 
 
+def make_toolchain(release):
+    """A disk with the packages that `./dev installed` brings. dpkg-dev is only downloaded, because the build must work without it."""
+    disk = make_disk(release)
+    inside = """
+        /out/dev installed --version
+        apt-get clean
+        apt-get -q install -y --download-only --no-install-recommends dpkg-dev"""
+
+    def make(entry):
+        copy_disk(disk, entry + "/disk")
+        shutil.copy(os.path.join(ROOT, "dev"), entry)
+        run_apart(WITH_MIRROR, DISK=entry + "/disk", RELEASE=release, OUT=entry, CLONE="", INSIDE=inside)
+    packages = re.findall(r"^(?:\w+,)*build(?:,\w+)* +(\S+)", read("dev"), re.M)
+    return cache.keep("toolchain-" + release, [disk, WITH_MIRROR, inside, packages], make) + "/disk"
+
+
 @functools.cache
 def make_builder(release):
     """A disk on which ann has this checkout and its build, in CLONE. The build is not optimized, which saves two thirds of the time."""
-    disk = make_disk(release)
-    builder = keep(os.path.join(OWN, "builder-" + os.path.basename(disk)), lambda part: copy_disk(disk, part))
+    disk = make_toolchain(release)
+    builder = keep(os.path.join(OWN, "builder-%s-%s.img" % (release, digest(disk))), lambda part: copy_disk(disk, part))
     with locked(builder):
         run_apart(WITH_MIRROR, DISK=builder, RELEASE=release, OUT="", CLONE=CLONE, CACHE=find_compiler_cache(), INSIDE="""
             cd "$CLONE"
             export CCACHE_DIR=/root/.cache/ccache CCACHE_MAXSIZE=0 # the host trims it, by its own limit
-            [ -z "$CACHE" ] || command -v ccache >/dev/null || { apt-get -q update; apt-get -q install -y --no-install-recommends ccache; }
-            ./dev installed OPTIONS=--buildtype=plain WERROR=true
-            apt-get clean""")
+            ./dev installed OPTIONS=--buildtype=plain WERROR=true""")
     return builder
 
 
@@ -172,7 +182,7 @@ def build_elsewhere(release, folder):
     with locked(builder):
         run_apart(WITH_MIRROR, DISK=builder, RELEASE=release, OUT=folder, CLONE=CLONE, INSIDE="""
             cd "$CLONE"
-            command -v dpkg-shlibdeps >/dev/null || { apt-get -q update; apt-get -q install -y --no-install-recommends dpkg-dev; }
+            command -v dpkg-shlibdeps >/dev/null || apt-get -q install -y --no-install-recommends dpkg-dev
             packaging/build-deb --from=build --to=/tmp/packages
             mv /tmp/packages/*.deb /tmp/packages/Packages* /out
             chown -Rh ann: .""")
@@ -192,14 +202,21 @@ def make_packages(release):
     return keep(os.path.join(OWN, "packages-%s-%s" % (release, describe_sources())), make)
 
 
+def make_static_root():
+    """The libraries of the static programs. They are those of Debian's last point release, whose sources stay on a mirror the longest."""
+    script, architecture = "packaging/static/make-root", platform.machine()
+    return cache.keep("static-root", [read(script), bool(shutil.which("ccache"))],
+                      lambda entry: run(script, architecture, os.path.join(entry, architecture), SECURITY="no"))
+
+
 def build_static():
     """Builds the archive and the RPM for this machine's architecture into STATIC, and returns what was said.
 
-    They are not optimized, and hardly compressed. Their libraries are those of Debian's last point release, whose sources stay on a
-    mirror the longest."""
+    They are not optimized, and hardly compressed."""
+    roots = make_static_root()
     with locked(STATIC):
         return run("sh", "-ec", 'rm -f "$BUILD_DIST"/meseta-*-linux-*; packaging/build-dist "$(uname -m)"', BUILD_DIST=STATIC,
-                   OPTIONS="--buildtype=plain", SECURITY="no", XZ_OPT="-0")
+                   OPTIONS="--buildtype=plain", ROOTS=roots, XZ_OPT="-0")
 
 
 def find_package(folder):
@@ -207,19 +224,9 @@ def find_package(folder):
     return path
 
 
-@functools.cache
-def make_released_package():
-    """The package of the last release, for this machine's Debian. Its own script builds it, but does not optimize."""
-    def make(part):
-        run("sh", "-ec", """
-            mkdir -p "$PART/source"
-            git -c safe.directory='*' archive "$COMMIT" | tar -x -C "$PART/source"
-            cd "$PART/source"
-            sed -i 's/-Db_lto=true/--buildtype=plain/; s/ -D_FORTIFY_SOURCE=2//; s/-Zxz/-Znone/' packaging/build-deb
-            mv "$(SOURCE_DATE_EPOCH=$(stat -c %Y meson.build) packaging/build-deb)" "$PART"
-            cd "$PART"
-            rm -r source""", PART=part, COMMIT=LAST_RELEASE)
-    return find_package(keep(os.path.join(SHARED, "released-%s-%s" % (LAST_RELEASE, read_own_release())), make))
+def make_released_package(release="3"):
+    """The package of one of released.RELEASES, for this machine's Debian."""
+    return find_package(released.make_package(release))
 
 
 @functools.cache
@@ -232,7 +239,6 @@ def make_shelf(release, listing="shelf.txt"):
     needs = ", ".join([needs] + [name for name in names if not name.startswith("pip:")])
 
     def make(part):
-        os.makedirs(part)
         disk = os.path.join(part, "disk")
         copy_disk(make_disk(release), disk)
         run_apart(WITH_MIRROR, DISK=disk, RELEASE=release, OUT=part, CLONE="", NEEDS=needs, INSIDE="""
@@ -247,10 +253,4 @@ def make_shelf(release, listing="shelf.txt"):
         if wheels:
             run(os.path.join(ROOT, ".venv/bin/pip"), "wheel", "--quiet", "--disable-pip-version-check", "--no-deps", "--wheel-dir",
                 os.path.join(part, "wheels"), *wheels)
-    return keep(os.path.join(SHARED, "shelf-%s-%s" % (release, digest(needs, wheels, os.path.basename(make_disk(release))))), make)
-
-
-if __name__ == "__main__":
-    for name in RELEASES:
-        make_shelf(name)
-    make_released_package()
+    return cache.keep("shelf-" + release, [needs, wheels, make_disk(release), WITH_MIRROR, inspect.getsource(make)], make)

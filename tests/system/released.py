@@ -2,12 +2,12 @@
 """The programs of a release, built from this repository, for the tests of upgrades. MESETA_RELEASE is a number from RELEASES,
 by default 1.
 
-They lie in build-released/ and are kept between runs. Installation is where a cluster's programs are
+Each release's package is built once, into the cache, and unpacked in build-released/. Installation is where a cluster's programs are
 installed: the daemons of a test run from there, and upgrade() puts the present ones in the place of the old.
 """
 
-import fcntl
 import functools
+import glob
 import os
 import shutil
 import subprocess
@@ -16,19 +16,31 @@ import pytest
 
 import harness
 from harness import ROOT
+from lib import cache
 
 RELEASES = {"1": "28090ffaf70b482fa00f6303d5ab2191d6471713", "2": "85b80a32bbd95c0977a97675e53a5cbf185c3eda",
-            "3": "a35fbe7dbe1e55b800531f7c9b758a44c1289e8a"}
+            "3": "a35fbe7dbe1e55b800531f7c9b758a44c1289e8a", "4": "a07df7930bfe26fa195594572c9b4aa4b445d41f"}
 RELEASE = os.environ.get("MESETA_RELEASE", "1")
 FOLDER = os.path.join(ROOT, "build-released", RELEASE)
 SOURCE = os.path.join(FOLDER, "source")
-BUILD = os.path.join(FOLDER, "build")
-BIN = os.path.join(BUILD, "bin")
-LIBRARY = os.path.join(BUILD, "src", "libmesos", "libmesos.so.1.0.0")
+BIN = os.path.join(FOLDER, "bin")
+LIBRARY = os.path.join(FOLDER, "libmesos.so.1.0.0")
+EXAMPLE = os.path.join(FOLDER, "example-framework")
 PROGRAMS = ["mesos-master", "mesos-agent", "mesos-executor", "mesos-default-executor", "mesos-containerizer",
             "mesos-fetcher", "mesos-http-check"]
-TARGETS = ["bin/" + name for name in PROGRAMS] + ["bin/mesos", "src/libmesos/libmesos.so.1.0.0",
-                                                  "src/libmesos/example-framework"]
+
+# The release's own script builds its package, but neither optimizes nor compresses. The example is in no package.
+MAKE_PACKAGE = r"""
+cd "$1/source"
+sed -i 's|packaging/setup-release|meson setup --buildtype=plain|; s/-Db_lto=true/--buildtype=plain/; s/ -D_FORTIFY_SOURCE=2//
+    s/CFLAGS="-g /CFLAGS="/; s/-Zxz/-Znone/; s/compression=xz/compression=none/' packaging/build-deb
+SOURCE_DATE_EPOCH=$(stat -c %Y meson.build) packaging/build-deb
+example=$(find src -type d -name libmesos)/example-framework
+ninja -C build-deb "$example"
+mv build-deb/*.deb "build-deb/$example" ..
+cd ..
+rm -r source
+"""
 
 
 def run(*command, **options):
@@ -57,21 +69,35 @@ def unpack(commit, source):
     os.rename(source + ".new", source)
 
 
-def build(release=RELEASE, targets=TARGETS):
-    """Builds what is not there yet, without optimization; a build that was broken off goes on. Returns the folder of the programs."""
+def make_package(release):
+    """Returns the directory in the cache that has the Debian packages of a release."""
+    def make(entry):
+        unpack(RELEASES[release], os.path.join(entry, "source"))
+        # The build asks for npm, which need not be installed.
+        run("sh", "-ec", MAKE_PACKAGE, "sh", entry,
+            env={**os.environ, "PATH": os.path.join(ROOT, "tests") + ":" + os.environ["PATH"], "CCACHE_DISABLE": "1", "BUILD_DEB": ""})
+    return cache.keep("release-" + RELEASES[release][:8], MAKE_PACKAGE, make)
+
+
+def build(release=RELEASE, targets=None):
+    """Returns a directory with all programs of a release. Beside it are the library, its example, source/ and the unpacked package/.
+
+    These are copies in the checkout, because tasks of other users may be unable to reach the cache."""
     folder = os.path.join(ROOT, "build-released", release)
-    source, built = os.path.join(folder, "source"), os.path.join(folder, "build")
-    os.makedirs(folder, exist_ok=True)
-    with open(os.path.join(folder, "lock"), "w", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not os.path.isdir(source):
-            unpack(RELEASES[release], source)
-        if not os.path.exists(os.path.join(built, "build.ninja")):
-            shutil.rmtree(built, ignore_errors=True)
-            run("meson", "setup", built, source, "--buildtype=plain")
-        # It asks for npm, which need not be installed.
-        run("ninja", "-C", built, *targets, env={**os.environ, "PATH": os.path.join(ROOT, "tests") + ":" + os.environ["PATH"]})
-    return os.path.join(built, "bin")
+    entry = make_package(release)
+    mark = os.path.join(folder, os.path.basename(entry))
+    with cache.locked(folder):
+        if not os.path.exists(mark):
+            cache.remove(folder)
+            os.makedirs(os.path.join(folder, "bin"))
+            unpack(RELEASES[release], os.path.join(folder, "source"))
+            run("dpkg-deb", "--extract", *glob.glob(glob.escape(entry) + "/meseta_*.deb"), os.path.join(folder, "package"))
+            run("sh", "-ec", """cd "$1"
+                cp -al package/usr/bin/* package/usr/sbin/* package/usr/libexec/mesos/* bin
+                ln -s package/usr/share package/usr/lib/*/libmesos.so.1.0.0 .
+                cp "$2/example-framework" .
+                touch "$3" """, "sh", folder, entry, mark)
+    return os.path.join(folder, "bin")
 
 
 @functools.cache

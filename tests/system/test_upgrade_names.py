@@ -238,7 +238,7 @@ def test_a_program_that_was_linked_then(cluster):
     if "asan" in os.path.basename(harness.BUILD):
         pytest.skip("the library wants the sanitizer in the program too")
     cluster.start_agent(cluster.start_master())
-    program = shutil.copy(os.path.join(released.BUILD, "src", "libmesos", "example-framework"), cluster.path("framework"))
+    program = shutil.copy(released.EXAMPLE, cluster.path("framework"))
     library = os.path.join(harness.BUILD, "src", "tools", "libmesos")
     done = subprocess.run([program, cluster.masters[0].address, "true", "2"], stdin=subprocess.DEVNULL, timeout=60, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8",
