@@ -98,15 +98,16 @@ def release_ports():
 
 
 def wait_for(condition, timeout=10.0, what="it"):
-    """The first true value of condition(); fails the test after `timeout` seconds."""
-    deadline = time.monotonic() + timeout * PATIENCE
+    """The first true value of condition(); fails the test after `timeout` seconds. A long wait asks less often, since asking costs CPU time."""
+    start = time.monotonic()
+    deadline = start + timeout * PATIENCE
     while True:
         value = condition()
         if value:
             return value
         if time.monotonic() > deadline:
             raise AssertionError("waited %.0f s for %s" % (timeout * PATIENCE, what() if callable(what) else what))
-        time.sleep(0.02)
+        time.sleep(min(max(0.02, (time.monotonic() - start) / 20), 0.2))
 
 
 def wait_for_text(path, text, timeout=10.0):
@@ -766,10 +767,9 @@ class Cluster:
             self.complaints.append("processes left: %s" % processes)
             leftovers.kill_all(processes)
             leftovers.wait_until_gone(find_processes, 5)
-        cgroups = leftovers.wait_until_gone(lambda: leftovers.find_cgroups(self.cgroups_root), 2)
         # The root that an agent was told to use stays, empty, as Mesos leaves it; containers' groups go.
-        for path in cgroups:
-            inner = [d for d, _, _ in os.walk(path)][1:]
+        for path in leftovers.find_cgroups(self.cgroups_root):
+            inner = leftovers.wait_until_gone(lambda path=path: [d for d, _, _ in os.walk(path)][1:], 2)
             if inner:
                 self.complaints.append("control groups left: %s" % inner[:5])
             leftovers.remove_cgroup(path)
