@@ -5,22 +5,23 @@ Each check is one test: it prints what it found and is good when it found nothin
 and `tidy` reads the commands in build-asan/: tests/run builds both first.
 """
 
-import concurrent.futures
 import functools
 import glob
-import itertools
 import json
 import os
+import pathlib
 import re
 import subprocess
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+sys.path.append(os.path.join(ROOT, "tests", "system"))
 
 import linters  # noqa: E402
 import purity  # noqa: E402
 import rooms  # noqa: E402
+import tidy  # noqa: E402
 
 # A room may include only rooms that stand before it here, and itself.
 ORDER = ["base", "wire", "core/model", "core/auth", "core/access", "core/allocator", "core/master", "core/agent",
@@ -182,30 +183,9 @@ def check_plants():
     return found if outputs else ["tests/sim/plants/ has no patches"]
 
 
-# How far the analyzer follows a function: a tenth of its default, in a sixth of the time.
-ANALYZER = ["--extra-arg=" + word for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=20000")]
-
-
-TIDY_BATCH = 10  # files for one process, whose start costs a third of a file's check
-
-
-def tidy_some(paths):
-    return run(["clang-tidy", "--quiet", "-p", "build-asan", *ANALYZER, *paths])
-
-
 def check_tidy():
     """clang-tidy finds nothing (.clang-tidy says what it looks for)."""
-    with open(os.path.join(ROOT, "build-asan", "compile_commands.json"), encoding="utf-8") as file:
-        compiled = {os.path.normpath(os.path.join(c["directory"], c["file"])) for c in json.load(file)}
-    paths = [p for p in find_sources(ends=(".c",)) if os.path.join(ROOT, p) in compiled]
-    folders = [list(files) for _, files in itertools.groupby(sorted(paths), os.path.dirname)]  # each may have its own .clang-tidy
-    batches = [files[start:start + TIDY_BATCH] for files in folders for start in range(0, len(files), TIDY_BATCH)]
-    found = []
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for number, output in enumerate(pool.map(tidy_some, batches)):
-            print("[%d/%d] %s" % (number + 1, len(batches), " ".join(batches[number])), flush=True)
-            found += [output] if output else []
-    return found
+    return tidy.find_faults(pathlib.Path(ROOT), pathlib.Path(ROOT, "build-asan"), find_sources(ends=(".c",)))
 
 
 def check_scripts():

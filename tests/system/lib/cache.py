@@ -47,7 +47,7 @@ def remove(path: str | Path) -> None:
 
 
 def copy(source: str | Path, target: str | Path) -> None:
-    subprocess.run(["cp", "-a", "--reflink=auto", "--no-target-directory", source, target], check=True)
+    subprocess.run(["cp", "-a", "--reflink=auto", "--remove-destination", "--no-target-directory", source, target], check=True)
 
 
 def keep(name: str, inputs: object, make: Callable[[str], object]) -> str:
