@@ -23,6 +23,7 @@ from secure import run_secure  # noqa: E402
 def pytest_configure(config):
     leftovers.become_subreaper()
     config.pluginmanager.import_plugin("verdicts")
+    config.pluginmanager.import_plugin("lib.selection")
     config.addinivalue_line("markers", "root: the test needs to be root")
     config.addinivalue_line("markers", "cgroups: the test needs cgroup controllers that it may use")
     config.addinivalue_line("markers", "rest: too slow for `./dev test`, or needs more than Python; runs with `./dev test-all`")
