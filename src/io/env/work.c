@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <string.h>
 #include <time.h>
@@ -21,15 +22,17 @@
 
 #define THREAD_RETRY_NS (100 * NS_PER_MS)
 
+enum { HANDSHAKE_THREADS_MIN = 2, HANDSHAKE_THREADS_MAX = 32 };
+
 // ENV_POOL_PLACES is large because each task may name a path on a dead file system, and block a
-// thread there.
+// thread there. ENV_POOL_HANDSHAKES depends on the machine.
 static const unsigned thread_count_max[ENV_POOL_COUNT] = {
-    [ENV_POOL_NAMES] = 8,    [ENV_POOL_USERS] = 4,      [ENV_POOL_FILES] = 4,
-    [ENV_POOL_DISKS] = 1,    [ENV_POOL_REMOVALS] = 2,   [ENV_POOL_PACKING] = 2,
-    [ENV_POOL_SECRETS] = 2,  [ENV_POOL_HANDSHAKES] = 2, [ENV_POOL_USAGE] = 1,
-    [ENV_POOL_PORTS] = 1,    [ENV_POOL_ANSWERS] = 1,    [ENV_POOL_VOLUMES] = 4,
-    [ENV_POOL_PLACES] = 256, [ENV_POOL_SANDBOXES] = 1,  [ENV_POOL_LISTINGS] = 4,
-    [ENV_POOL_ENDED] = 1,    [ENV_POOL_STRAYS] = 4,     [ENV_POOL_JOURNAL] = 1,
+    [ENV_POOL_NAMES] = 8,     [ENV_POOL_USERS] = 4,    [ENV_POOL_FILES] = 4,
+    [ENV_POOL_DISKS] = 1,     [ENV_POOL_REMOVALS] = 2, [ENV_POOL_PACKING] = 2,
+    [ENV_POOL_SECRETS] = 2,   [ENV_POOL_USAGE] = 1,    [ENV_POOL_PORTS] = 1,
+    [ENV_POOL_ANSWERS] = 1,   [ENV_POOL_VOLUMES] = 4,  [ENV_POOL_PLACES] = 256,
+    [ENV_POOL_SANDBOXES] = 1, [ENV_POOL_LISTINGS] = 4, [ENV_POOL_ENDED] = 1,
+    [ENV_POOL_STRAYS] = 4,    [ENV_POOL_JOURNAL] = 1,
 };
 
 struct pool {
@@ -37,7 +40,7 @@ struct pool {
     pthread_cond_t is_asked;
     struct list waiting; // env_work.link
     unsigned waiting_count;
-    unsigned thread_count;
+    unsigned thread_count, thread_count_max;
     unsigned idle_count;
 };
 
@@ -130,10 +133,20 @@ int env_thread_new(pthread_t *ret_thread, void *(*run)(void *ctx), void *ctx)
     return r;
 }
 
-// Starts another thread if work is waiting. False: that failed, and the pool has no thread.
-static bool add_thread(struct pool *pool, unsigned count_max)
+unsigned env_handshake_thread_count(void)
 {
-    if (pool->waiting_count <= pool->idle_count || pool->thread_count >= count_max)
+    cpu_set_t cores; // the call fails if the machine has more cores than the set can hold
+    if (sched_getaffinity(0, sizeof(cores), &cores) < 0 ||
+        CPU_COUNT(&cores) > HANDSHAKE_THREADS_MAX)
+        return HANDSHAKE_THREADS_MAX;
+    unsigned count = (unsigned)CPU_COUNT(&cores);
+    return count > HANDSHAKE_THREADS_MIN ? count : HANDSHAKE_THREADS_MIN;
+}
+
+// Starts another thread if work is waiting. False: that failed, and the pool has no thread.
+static bool add_thread(struct pool *pool)
+{
+    if (pool->waiting_count <= pool->idle_count || pool->thread_count >= pool->thread_count_max)
         return true;
     pthread_t thread;
     if (env_thread_new(&thread, run_thread, pool) != 0)
@@ -152,7 +165,7 @@ static void add_threads(struct timer *timer, struct instant now)
     bool is_enough = true;
     pthread_mutex_lock(&all->lock);
     for (int i = 0; i < ENV_POOL_COUNT; i++)
-        is_enough = add_thread(&all->pools[i], thread_count_max[i]) && is_enough;
+        is_enough = add_thread(&all->pools[i]) && is_enough;
     pthread_mutex_unlock(&all->lock);
     if (!is_enough)
         env_timer_set(env, &env->thread_retry, THREAD_RETRY_NS);
@@ -196,7 +209,7 @@ void env_work_start_at(struct env *env, enum env_pool which, struct env_work *wo
     list_init(&work->link);
     list_append(&pool->waiting, &work->link);
     pool->waiting_count++;
-    bool is_enough = add_thread(pool, thread_count_max[which]);
+    bool is_enough = add_thread(pool);
     pthread_cond_signal(&pool->is_asked);
     pthread_mutex_unlock(&all->lock);
     if (!is_enough) {
@@ -257,6 +270,8 @@ void env_work_open(struct env *env)
     CHECK(pthread_cond_init(&all->is_run, NULL) == 0);
     for (int i = 0; i < ENV_POOL_COUNT; i++) {
         all->pools[i].all = all;
+        all->pools[i].thread_count_max =
+            i == ENV_POOL_HANDSHAKES ? env_handshake_thread_count() : thread_count_max[i];
         list_init(&all->pools[i].waiting);
         CHECK(pthread_cond_init(&all->pools[i].is_asked, NULL) == 0);
     }

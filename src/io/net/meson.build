@@ -26,6 +26,7 @@ net_lib = static_library('meseta-net', files(
     'file_sender.c',
     'frame.c',
     'gzip.c',
+    'handshake_queue.c',
     'http_ask.c',
     'http_client.c',
     'http_origin.c',

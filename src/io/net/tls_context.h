@@ -25,6 +25,7 @@ int tls_make_bare_context(const struct tls_settings *settings, SSL_CTX **ret_con
 struct tls_trust {
     atomic_uint references;
     SSL_CTX *context;
+    const char *client_groups; // what a client offers for the key exchange; NULL: the context's
     int (*check_server)(const struct tls_trust *trust, X509 *certificate, STACK_OF(X509) * chain,
                         const struct tls_goal *goal, const char *host, struct error *err);
     struct tls_peer *(*identify_client)(const struct tls_trust *trust, X509 *certificate,

@@ -126,6 +126,8 @@ static void make_ssl(struct tls_session *s)
         return;
     }
     SSL_set_connect_state(s->ssl);
+    if (s->goal.trust != NULL && s->goal.trust->client_groups != NULL)
+        SSL_set1_groups_list(s->ssl, s->goal.trust->client_groups); // in FIPS mode it does nothing
     if (!is_ip(s->host))
         SSL_set_tlsext_host_name(s->ssl, s->host);
 }

@@ -53,7 +53,8 @@ const struct flag tls_flag_rows[TLS_FLAG_COUNT] = {
         "Ciphers up to TLS 1.2, as `openssl ciphers` takes them. Not given: those with forward "
         "secrecy and authenticated encryption."),
     ROW(ecdh_curves, "ssl_ecdh_curve", FLAG_TEXT, "auto", 0,
-        "Elliptic curves for the exchange of keys, with colons between; auto: those of OpenSSL."),
+        "Elliptic curves for the exchange of keys, with colons between; auto: those of OpenSSL. "
+        "Before OpenSSL 3.5, auto makes the clients of a secure cluster offer X25519 first."),
     ROW(enable_ssl_v3, NULL, FLAG_BOOL, "false", 0, "Refused: it is broken."),
     ROW(enable_tls_v1_0, NULL, FLAG_BOOL, "false", 0, "Whether TLS 1.0 is spoken, which is weak."),
     ROW(enable_tls_v1_1, NULL, FLAG_BOOL, "false", 0, "Whether TLS 1.1 is spoken, which is weak."),

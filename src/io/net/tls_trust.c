@@ -212,6 +212,16 @@ static int skip_verification(X509_STORE_CTX *check, void *ctx)
     return 1;
 }
 
+// Some hosts prefer P-384, which makes a handshake four times as costly as X25519. A server takes
+// the client's first group if its own host allows that group. OpenSSL 3.5 has post-quantum groups,
+// which are cheap too, so there the host's order stays.
+static const char *choose_client_groups(const struct tls_settings *protocols)
+{
+    bool is_configured = protocols != NULL && strcmp(protocols->ecdh_curves, "auto") != 0;
+    return is_configured || OpenSSL_version_num() >= 0x30500000L ? NULL
+                                                                 : "X25519:P-256:P-384:P-521:X448";
+}
+
 int tls_trust_new(const struct tls_trust_options *options, struct tls_trust **ret_trust,
                   struct error *err)
 {
@@ -224,6 +234,7 @@ int tls_trust_new(const struct tls_trust_options *options, struct tls_trust **re
     struct trust *trust = mem_zalloc(sizeof(*trust));
     trust->base.references = 1;
     trust->base.context = context;
+    trust->base.client_groups = choose_client_groups(options->protocols);
     trust->base.check_server = check_server;
     trust->base.identify_client = identify_client;
     trust->base.destroy = destroy;
@@ -304,6 +315,9 @@ void tls_trust_apply(const struct tls_goal *goal, const char *host, SSL_CTX *con
     CHECK(SSL_CTX_set_ex_data(context, errand_index, errand) == 1);
     SSL_CTX_set_cert_verify_callback(context, verify_errand, errand);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+    if (goal->trust->client_groups != NULL &&
+        SSL_CTX_set1_groups_list(context, goal->trust->client_groups) != 1)
+        ERR_clear_error();
     mem_free(tls_trust_take_refusal());
     SSL_CTX *own = goal->trust->context;
     STACK_OF(X509) *chain = NULL;

@@ -254,8 +254,10 @@ static void rest(struct transport *t)
 
 void transport_deliver(struct transport *t, const void *data, size_t size)
 {
-    if (size > 0)
+    if (size > 0) {
+        t->has_spoken = true;
         t->callbacks->on_read(t->ctx, data, size);
+    }
 }
 
 void transport_tell_end(struct transport *t, int code)
@@ -284,9 +286,8 @@ static void on_uv_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer
         return;
     }
     if (size > 0) {
-        t->has_spoken = true;
         if (t->tls == NULL)
-            t->callbacks->on_read(t->ctx, buffer->base, (size_t)size);
+            transport_deliver(t, buffer->base, (size_t)size);
         else
             transport_tls_take(t, buffer->base, (size_t)size, buffer->base + READ_BUFFER_SIZE);
         if ((size_t)size == buffer->len)

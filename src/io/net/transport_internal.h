@@ -21,7 +21,7 @@ struct transport {
     bool resting;    // it has had its share of this turn; read on in the next
     bool is_vital;   // transport_read_always
     bool is_urgent;  // transport_prefer
-    bool has_spoken; // it was read at least once
+    bool has_spoken; // its owner has been given input; a handshake does not count
     bool connected;
     bool finishing; // FIN when drained
     bool finished;

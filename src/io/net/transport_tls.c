@@ -3,18 +3,21 @@
 // TLS for a transport. Handshake steps run on threads, since they take a millisecond. Records are
 // encrypted (sealed) and decrypted (opened) on the loop.
 //
-//   server:  LOOKING ──a first byte of TLS──> SHAKING ──> (NAMING) ──> OPEN
+//   server:  LOOKING ──a first byte of TLS──> QUEUED ──> SHAKING ──> (NAMING) ──> OPEN
 //               └──any other──> the transport becomes plain, or the peer is refused
 //   client:  SHAKING ──> (NAMING) ──> OPEN, or a fallback to plain (transport_connect.c)
 //
-// NAMING is a reverse DNS lookup of the peer, for checking its certificate.
+// QUEUED is the wait in handshake_queue.h. NAMING is a reverse DNS lookup of the peer, for checking
+// its certificate.
 
 #include <errno.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "net/handshake_queue.h"
 #include "net/tls_context.h"
 #include "net/tls_session.h"
 #include "net/transport_internal.h"
@@ -28,7 +31,7 @@ enum {
     HEAD_SIZE_MAX = 1 << 18, // the most bytes that a handshake may take
 };
 
-enum phase { LOOKING, SHAKING, NAMING, OPEN };
+enum phase { LOOKING, QUEUED, SHAKING, NAMING, OPEN };
 
 // One step of the handshake. It owns the session while it runs.
 struct step {
@@ -47,7 +50,8 @@ struct transport_tls {
     bool speaks_tls;  // the peer speaks TLS
     bool is_finished; // we have sent close_notify
     struct transport *transport;
-    struct tls_session *session; // NULL while LOOKING, and while `step` has it
+    struct tls_session *session;  // NULL before SHAKING, and while `step` has it
+    struct handshake_entry entry; // QUEUED
     struct step *step;
     struct env_lookup *lookup; // NAMING
     char *host;                // client
@@ -80,6 +84,7 @@ void transport_tls_begin(struct transport *t, const char *host, const struct tls
     s->transport = t;
     s->timeout_ns = timeout_ns;
     s->timer.run = on_timeout;
+    list_init(&s->entry.link);
     s->is_client = host != NULL;
     t->tls = s;
     if (host != NULL) {
@@ -92,6 +97,13 @@ void transport_tls_begin(struct transport *t, const char *host, const struct tls
     }
 }
 
+static struct step *take_step(struct transport_tls *s)
+{
+    if (s->step != NULL && !s->is_client)
+        handshake_queue_step_finished();
+    return TAKE_PTR(s->step);
+}
+
 void transport_tls_stop(struct transport *t)
 {
     struct transport_tls *s = t->tls;
@@ -99,8 +111,9 @@ void transport_tls_stop(struct transport *t)
         return;
     env_timer_cancel(t->env, &s->timer);
     env_lookup_forget(TAKE_PTR(s->lookup));
+    handshake_queue_remove(&s->entry);
     if (s->step != NULL)
-        env_work_forget(&TAKE_PTR(s->step)->work);
+        env_work_forget(&take_step(s)->work);
 }
 
 void transport_tls_free(struct transport *t)
@@ -151,7 +164,7 @@ static void fail(struct transport *t, const struct error *err)
         return;
     }
     tell_log(t, err);
-    env_timer_cancel(t->env, &s->timer);
+    transport_tls_stop(t);
     if (s->out.size > 0) { // send the alert, without waiting
         uv_buf_t buffer = {.base = s->out.data, .len = s->out.size};
         uv_try_write((uv_stream_t *)&t->tcp, &buffer, 1);
@@ -166,7 +179,6 @@ static void on_timeout(struct timer *timer, struct instant now)
     struct transport *t = CONTAINER_OF(timer, struct transport_tls, timer)->transport;
     struct error err;
     error_set(&err, -ETIMEDOUT, "its handshake did not end in time");
-    transport_tls_stop(t);
     fail(t, &err);
 }
 
@@ -232,7 +244,7 @@ static void on_step(struct env_work *work)
     struct step *step = CONTAINER_OF(work, struct step, work);
     struct transport *t = step->transport;
     struct transport_tls *s = t->tls;
-    s->step = NULL;
+    take_step(s);
     s->session = TAKE_PTR(step->session);
     buf_append(&s->out, step->out.data, step->out.size);
     if (step->in.size > step->used)
@@ -266,6 +278,8 @@ static void begin_step(struct transport *t)
         return;
     }
     s->step = step;
+    if (!s->is_client)
+        handshake_queue_step_started();
     uv_read_stop((uv_stream_t *)&t->tcp);
     env_work_start(t->env, ENV_POOL_HANDSHAKES, &step->work);
 }
@@ -277,12 +291,34 @@ static void shake(struct transport *t, const char *data, size_t size)
     s->shaken += size;
     buf_append(&s->in, data, size);
     if (s->shaken <= HEAD_SIZE_MAX) {
-        begin_step(t);
+        if (s->phase == SHAKING)
+            begin_step(t);
         return;
     }
     struct error err;
     error_set(&err, -EMSGSIZE, "its handshake is too long");
     fail(t, &err);
+}
+
+// A loop that is behind may not have read the end of the connection yet.
+static bool has_peer_left(const struct transport *t)
+{
+    uv_os_fd_t fd;
+    char byte;
+    return uv_fileno((const uv_handle_t *)&t->tcp, &fd) == 0 &&
+           recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
+}
+
+static void on_dequeued(struct handshake_entry *entry)
+{
+    struct transport_tls *s = CONTAINER_OF(entry, struct transport_tls, entry);
+    if (has_peer_left(s->transport)) {
+        transport_tls_ended(s->transport, 0);
+        return;
+    }
+    s->phase = SHAKING;
+    s->session = tls_session_new(NULL, &(struct tls_goal){.trust = s->trust});
+    begin_step(s->transport);
 }
 
 // ---- plain or not ----
@@ -330,11 +366,11 @@ static void look(struct transport *t, const char *data, size_t size)
     if (!may_be_tls(&s->in)) {
         become_plain(t);
     } else if (s->in.size >= HELLO_SIZE) {
-        s->phase = SHAKING;
+        s->phase = QUEUED;
         s->speaks_tls = true;
         s->shaken = s->in.size;
-        s->session = tls_session_new(NULL, &(struct tls_goal){.trust = s->trust});
-        begin_step(t);
+        s->entry.begin = on_dequeued;
+        handshake_queue_add(t->env, &s->entry);
     }
 }
 
@@ -346,6 +382,7 @@ bool transport_tls_reads(struct transport *t)
     switch (s->phase) {
     case LOOKING:
         return t->reading;
+    case QUEUED:
     case SHAKING:
         return s->step == NULL;
     case NAMING:
@@ -385,6 +422,7 @@ void transport_tls_take(struct transport *t, const char *data, size_t size, char
     case LOOKING:
         look(t, data, size);
         return;
+    case QUEUED:
     case SHAKING:
         shake(t, data, size);
         return;

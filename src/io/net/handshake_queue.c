@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "net/handshake_queue.h"
+
+#include "base/check.h"
+#include "env/thread.h"
+
+enum {
+    // A step takes about a millisecond, so these last a thread through a long turn of the loop.
+    STEPS_PER_THREAD = 16,
+    // A loop that is behind must first serve the clients that it has.
+    STEPS_PER_THREAD_BEHIND = 4,
+};
+
+static _Thread_local struct {
+    struct env *env;      // NULL while no handshake waits
+    struct list waiting;  // handshake_entry.link, newest first
+    struct env_hook hook; // begins handshakes
+    unsigned step_count;  // steps that the threads have been given
+} queue;
+
+static void begin_newest(struct env_hook *hook, struct instant now)
+{
+    (void)hook;
+    (void)now;
+    struct env *env = queue.env;
+    unsigned step_count_max = env_handshake_thread_count() *
+                              (env_is_behind(env) ? STEPS_PER_THREAD_BEHIND : STEPS_PER_THREAD);
+    while (queue.env != NULL && queue.step_count < step_count_max) {
+        struct handshake_entry *entry =
+            LIST_ENTRY(queue.waiting.next, struct handshake_entry, link);
+        handshake_queue_remove(entry);
+        entry->begin(entry);
+    }
+    if (queue.env != NULL)
+        env_note_heap_peak(env); // a session is three times as large during its handshake
+}
+
+void handshake_queue_add(struct env *env, struct handshake_entry *entry)
+{
+    if (queue.env == NULL) {
+        queue.env = env;
+        queue.hook.run = begin_newest;
+        list_init(&queue.hook.link);
+        list_init(&queue.waiting);
+    }
+    CHECK(queue.env == env);
+    list_prepend(&queue.waiting, &entry->link);
+    env_at_turn_end(env, &queue.hook);
+}
+
+void handshake_queue_remove(struct handshake_entry *entry)
+{
+    if (list_is_empty(&entry->link))
+        return;
+    list_remove(&entry->link);
+    if (list_is_empty(&queue.waiting)) {
+        env_hook_cancel(&queue.hook);
+        queue.env = NULL;
+    }
+}
+
+void handshake_queue_step_started(void)
+{
+    queue.step_count++;
+}
+
+void handshake_queue_step_finished(void)
+{
+    CHECK(queue.step_count > 0);
+    queue.step_count--;
+    if (queue.env != NULL)
+        env_at_turn_end(queue.env, &queue.hook);
+}
