@@ -69,7 +69,8 @@ def _is_unused(port):
 
 
 def _claim_ports(firsts, count):
-    for first in random.SystemRandom().sample(firsts, len(firsts)):  # a test may seed the common generator
+    start = random.SystemRandom().randrange(len(firsts))  # a test may seed the common generator
+    for first in [*firsts[start:], *firsts[:start]]:
         claim = _bind(socket.AF_UNIX, socket.SOCK_STREAM, f"\0meseta-test-port-{first}")
         if claim is None:
             continue

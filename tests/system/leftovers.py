@@ -41,9 +41,18 @@ def read_processes():
     return {pid: (int(fields[1]), fields[0].decode()) for pid, fields in stats.items() if fields}
 
 
+def has_children():
+    """Whether this process has a child, running or dead. Asking is much cheaper than reading all of /proc."""
+    try:
+        os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+    except ChildProcessError:
+        return False
+    return True
+
+
 def find_descendants(root=None):
     """pid -> command line of all that descends from `root` (this process) and still runs."""
-    processes = read_processes()
+    processes = read_processes() if root or has_children() else {}
     children = {}
     for pid, (parent, _) in processes.items():
         children.setdefault(parent, []).append(pid)
@@ -58,6 +67,8 @@ def find_descendants(root=None):
 
 def reap_orphans(known):
     """Reaps the dead that came to us, but not the `known`, for whom somebody waits."""
+    if not has_children():
+        return
     for pid, (parent, state) in read_processes().items():
         if parent == os.getpid() and state == "Z" and pid not in known:
             try:
