@@ -377,6 +377,19 @@ static void test_who_vouches_for_whom(void **state)
     REFUSED(put_account("{'name':'bob','role':'none'}"), "no role");
 }
 
+static void test_a_demoted_admin_loses_her_tokens(void **state)
+{
+    (void)state;
+    OK(put_account("{'name':'ops','role':'admin'}")); // She has made all tokens.
+    OK(put_account("{'name':'ada','role':'admin'}"));
+    OK(put_account("{'name':'ada','role':'member'}"));
+    OK(put_account("{'name':'ops','role':'admin'}"));
+    OK(join("agents", "a2", "2", "a2", 0));
+    OK(put_account("{'name':'ops','role':'member'}"));
+    REFUSED(join("agents", "a3", "3", "a3", 0), "withdrawn");
+    REFUSED(join("masters", "m2", "4", "m2", 5050), "withdrawn");
+}
+
 static void test_a_removed_person_keeps_nothing(void **state)
 {
     (void)state;
@@ -461,6 +474,7 @@ int main(void)
         TEST(test_a_forgotten_master_is_removed_by_its_key),
         TEST(test_the_lock_needs_the_pause),
         TEST(test_who_vouches_for_whom),
+        TEST(test_a_demoted_admin_loses_her_tokens),
         TEST(test_a_removed_person_keeps_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -364,6 +364,24 @@ static void test_a_task_that_an_earlier_release_gave_up(void **state)
     story_end(&s);
 }
 
+// The copy is of an earlier release, so only the clocks tell a newer task from a given-up task.
+static void test_a_task_from_just_after_the_copy_is_not_killed(void **state)
+{
+    for (int64_t lag_s = 0; lag_s <= 50; lag_s += 50) { // The agent's clock is that far behind.
+        struct story s;
+        struct world *w = begin(&s, state, 1);
+        change(&s, "POST", "/v2/apps", "{'id':'/web','cmd':'x','cpus':0.1}", 201);
+        story_save(&s);
+        map_remove(&s.copy, "known");
+        change(&s, "POST", "/v2/apps", "{'id':'/newer','cmd':'x','cpus':0.1}", 201);
+        assert_int_equal(w->task_count, 2);
+        s.started_at[1] -= lag_s * NS_PER_S;
+        story_restore(&s);
+        assert_int_equal(count_killed(w), 0);
+        story_end(&s);
+    }
+}
+
 // ---- volumes ----
 
 static void test_a_volume_that_was_only_reserved_stays(void **state)
@@ -603,6 +621,7 @@ static void test_an_app_that_is_older_than_its_groups_rule(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        WITH_BOTH(test_a_task_from_just_after_the_copy_is_not_killed),
         WITH_BOTH(test_newer_tasks_become_instances),
         WITH_BOTH(test_an_older_health_check_spares_newer_tasks),
         WITH_BOTH(test_an_app_says_why_it_waits),

@@ -375,6 +375,36 @@ static void test_a_running_job_starts_no_follower_again(void **state)
     story_end(&s);
 }
 
+static void run_job(struct story *s, const char *id)
+{
+    change(s, "POST", arena_printf(s->w.arena, "/v1/jobs/%s/runs", id), NULL, 201);
+    finish_newest(s);
+}
+
+// The child has used up the success of "left" after the backup.
+static void test_a_restored_job_waits_for_all_parents_again(void **state)
+{
+#define RUN "'run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0}"
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    ask(&s, "POST", "/v1/jobs", "{'id':'left'," RUN "}", 201);
+    ask(&s, "POST", "/v1/jobs", "{'id':'right'," RUN "}", 201);
+    ask(&s, "POST", "/v1/jobs",
+        "{'id':'child'," RUN ",'dependencies':[{'id':'left'},{'id':'right'}]}", 201);
+#undef RUN
+    run_job(&s, "left");
+    story_save(&s);
+    run_job(&s, "right");
+    finish_newest(&s);
+    assert_int_equal(w->task_count, 3);
+    story_restore(&s);
+    run_job(&s, "right");
+    assert_int_equal(w->task_count, 4);
+    run_job(&s, "left");
+    assert_int_equal(w->task_count, 6);
+    story_end(&s);
+}
+
 static void test_a_newer_run_in_another_role_is_active(void **state)
 {
     struct story s;
@@ -755,6 +785,7 @@ static void test_a_member_is_told_how_to_end_an_unlisted_task(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        WITH_BOTH(test_a_restored_job_waits_for_all_parents_again),
         WITH_BOTH(test_finished_elements_do_not_run_again),
         WITH(backup, test_what_the_master_has_forgotten_is_held),
         WITH(backup, test_a_restores_hold_is_a_trouble),

@@ -348,6 +348,21 @@ static void maintenance_is_a_trouble_only_after_its_window(void **state)
     assert_string_equal(after(c, 1), "");
 }
 
+static void next_months_window_hides_no_dead_agent(void **state)
+{
+    struct scene *c = *state;
+    const char *schedule =
+        "{\"windows\":[{\"machine_ids\":[{\"hostname\":\"n0\"}],"
+        "\"unavailability\":{\"start\":{\"nanoseconds\":1702600000000000000}}}]}";
+    master_update_schedule(c->w.master,
+                           decode(c, &mesos__v1__maintenance__schedule__descriptor, schedule),
+                           &c->w, c->w.now, &c->w.err);
+    world_settle(&c->w);
+    end_break(&c->w, &c->e[0]);
+    assert_string_equal(after(c, 11), "agent_disconnected:n0 ");
+    assert_string_equal(after(c, 100), "agent_unreachable:n0 ");
+}
+
 // ---- frameworks ----
 
 static void a_framework_is_named_after_a_while(void **state)
@@ -558,6 +573,7 @@ int main(void)
         CASE(an_agent_cannot_write_into_a_remedy),
         CASE(an_earlier_agent_is_judged_by_its_obstacle),
         CASE(maintenance_is_a_trouble_only_after_its_window),
+        CASE(next_months_window_hides_no_dead_agent),
         CASE(a_framework_is_named_after_a_while),
         CASE(a_name_of_a_framework_is_no_sentence),
         cmocka_unit_test_setup_teardown(a_members_framework_without_tasks_may_be_away, begin_secure,
