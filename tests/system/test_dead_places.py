@@ -227,6 +227,27 @@ def test_an_agent_with_many_terminals_ends_there(cluster, master, disk):
     scheduler.teardown()
 
 
+def test_an_unwritten_acknowledgement_does_not_fail_the_exit(cluster, master, disk):
+    agent = cluster.start_agent(master, work_dir=disk + "/work")
+    scheduler = cluster.scheduler(master, checkpoint=True, failover_timeout=600)
+    scheduler.acknowledges = False
+    task = make_task("exec sleep 1000")
+    scheduler.launch(scheduler.take_offer(), [task])
+    scheduler.acknowledge(scheduler.wait_update(id_of(task), "TASK_STARTING"))
+    running = scheduler.wait_update(id_of(task), "TASK_RUNNING")
+    with frozen(disk):
+        scheduler.acknowledge(running)
+        answers_for(agent, 1)
+        agent.process.terminate()
+        wait_for(lambda: "State:\tZ" in status_of(agent.pid), 60, "the agent to end")
+    assert agent.process.wait(60 * PATIENCE) == 0
+    scheduler.acknowledges = True
+    agent.restart()
+    cluster.wait_registered(agent, master)
+    scheduler.kill(id_of(task))
+    assert scheduler.wait_end(id_of(task))["state"] == "TASK_KILLED"
+
+
 @pytest.mark.parametrize("has_images", [False, True])
 def test_a_container_that_ends_there(cluster, master, disk, has_images):
     flags = {"image_providers": "docker", "docker_store_dir": cluster.path("store")} if has_images else {}

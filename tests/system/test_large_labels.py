@@ -1,9 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tasks with very large labels, on an agent that writes checkpoints."""
 
+import base64
+import contextlib
+import pathlib
 import time
 
 from harness import make_task, wait_for
+from test_bad_input_executor import Puppet
 from test_checkpoint_disk import find_state, skip_under_sanitizers, start_task, sync  # noqa: F401 pylint: disable=unused-import
 
 
@@ -33,6 +37,34 @@ def test_labels_are_stored_once(cluster, master, agent):
     cluster.wait_registered(agent, master, 30)
     executors = agent.post("/api/v1", {"type": "GET_EXECUTORS"}).json()["get_executors"]["executors"]
     assert [e["executor_info"]["labels"] == tasks[0]["labels"] for e in executors] == [True] * 8
+
+
+def count_disk_bytes(agent):
+    """Returns the bytes that the threads beside the loop have read and written."""
+    total = 0
+    for path in pathlib.Path("/proc/%d/task" % agent.pid).glob("*/io"):
+        if path.parent.name != str(agent.pid):
+            with contextlib.suppress(OSError):
+                total += sum(int(line.split()[1]) for line in path.read_text().splitlines() if "char" in line)
+    return total
+
+
+def test_large_records_are_cheap_to_remove(cluster, master):
+    """An exiting agent waits for such removals. SQLite must read each record once, and need not write it."""
+    agent = cluster.start_agent(master, executor_shutdown_grace_period="300ms")
+    scheduler = cluster.scheduler(master, checkpoint=True)
+    scheduler.acknowledges = False
+    puppet = Puppet(scheduler, agent, tasks=3)
+    for task_id in puppet.tasks:
+        assert puppet.update(task_id, "TASK_RUNNING", data=base64.b64encode(b"x" * (3 << 20)).decode()).status == 202
+    statuses = [scheduler.wait_update(task_id, "TASK_RUNNING", 30) for task_id in puppet.tasks]
+    before = count_disk_bytes(agent)
+    for status in statuses:
+        scheduler.acknowledge(status)
+    scheduler.teardown()
+    wait_for(lambda: agent.metrics()["slave/frameworks_active"] == 0, 30, "the executor to be removed")
+    cluster.scheduler(master, checkpoint=True).run("true")  # Its checkpoints come after the removals.
+    assert (count_disk_bytes(agent) - before) / (9 << 20) < 2
 
 
 def test_a_busy_disk_is_not_a_dead_one(cluster, master, sync):  # noqa: F811

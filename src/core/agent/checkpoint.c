@@ -23,6 +23,19 @@ static bool has_large_labels(const struct agent_executor *executor)
            protobuf_c_message_get_packed_size(&labels->base) > LARGE_LABELS_SIZE;
 }
 
+// An update that will not be sent again needs no large data. Returns `status` or `copy`.
+static Mesos__V1__TaskStatus *without_large_data(const Mesos__V1__TaskStatus *status,
+                                                 Mesos__V1__TaskStatus *copy)
+{
+    enum { LARGE_DATA_SIZE = 4096 };
+    if (status == NULL || status->data.len <= LARGE_DATA_SIZE)
+        return (Mesos__V1__TaskStatus *)status;
+    *copy = *status;
+    wire_unpin(&copy->base);
+    copy->has_data = false;
+    return copy;
+}
+
 bool agent_framework_is_durable(const struct agent_framework *framework)
 {
     return framework->agent->ops.checkpoint != NULL && framework->info->has_checkpoint &&
@@ -128,8 +141,9 @@ void agent_checkpoint_task(const struct agent_task *task)
     message.has_group = task->group != 0;
     message.group = task->group;
     put_deadline(&message, &task->deadline);
+    Mesos__V1__TaskStatus copy;
     if (task->stage == TASK_COMPLETED && task->status_count > 0)
-        message.ended = task->statuses[task->status_count - 1]->message;
+        message.ended = without_large_data(task->statuses[task->status_count - 1]->message, &copy);
     put(framework->agent, &message.base, "task/%s/%s", framework->id, task->info->task_id->value);
 }
 
@@ -178,7 +192,8 @@ void agent_checkpoint_stream(struct agent *agent, const struct agent_update_plac
     message.framework_id = (char *)next->framework_id;
     message.task_id = (char *)next->task_id;
     message.next = next->number;
-    message.last = (Mesos__V1__TaskStatus *)last;
+    Mesos__V1__TaskStatus copy;
+    message.last = without_large_data(last, &copy);
     message.seen.data = (uint8_t *)seen;
     message.seen.len = seen_size;
     put(agent, last != NULL ? &message.base : NULL, "stream/%s/%s", next->framework_id,

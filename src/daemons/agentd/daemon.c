@@ -62,7 +62,11 @@ static void on_turn_ended(struct env_hook *hook, struct instant now)
         env_timer_set(d->env, &d->core_timer, deadline > now.mono ? deadline - now.mono : 0);
     if (timer_is_set(&d->leave_timer) && !agent_settle_early_tasks(d->agent))
         return;
-    if ((d->is_leaving || (d->is_stopping && d->agent->has_ended)) && agent_effects_are_done(d))
+    if (!d->is_leaving && !(d->is_stopping && d->agent->has_ended))
+        return;
+    // An acknowledgement that waits for a hanging disk does not hold up a restart for long.
+    bool is_late = d->is_leaving && !timer_is_set(&d->leave_timer);
+    if (is_late ? agent_effects_may_be_lost(d) : agent_effects_are_done(d))
         env_stop(d->env, 0);
 }
 

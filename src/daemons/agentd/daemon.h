@@ -366,6 +366,8 @@ void agent_effects_keep(void *ctx, const char *key, const ProtobufCMessage *mess
 bool agent_effects_is_writing(void *ctx);
 struct agent_effect_count agent_effects_count(void *ctx);
 bool agent_effects_are_done(const struct agent_daemon *daemon);
+// Whether no effect waits, and the next agent can do without the unwritten checkpoints.
+bool agent_effects_may_be_lost(const struct agent_daemon *daemon);
 // Whether a write is a minute overdue. Logs that once.
 bool agent_effects_hang(struct agent_daemon *daemon);
 

@@ -41,6 +41,7 @@ struct agent_effects {
     size_t waiting_size;  // bytes
     bool keeps;           // this turn has checkpoints
     bool must_sync;       // an unwritten checkpoint must survive a power loss
+    bool is_syncing;      // the write in progress has such a checkpoint
     // Each turn with checkpoints gets a number: the last one handed out, being written, and
     // written.
     uint64_t asked, writing, written;
@@ -123,7 +124,7 @@ static void on_durable(void *ctx, int result, const struct error *err)
     }
     e->written = e->writing;
     e->writing_size = 0;
-    e->hangs = false;
+    e->hangs = e->is_syncing = false;
     env_before_turn_end(e->daemon->env, &e->hook);
 }
 
@@ -137,6 +138,7 @@ static void write_next(struct agent_effects *e)
     e->asked_size = 0;
     e->since = env_now(e->daemon->env).mono;
     store_set_synced(store, e->must_sync);
+    e->is_syncing = e->must_sync;
     e->must_sync = false;
     store_apply(store, NULL, 0, on_durable, e);
     store_flush(store);
@@ -198,6 +200,12 @@ bool agent_effects_are_done(const struct agent_daemon *d)
     const struct agent_effects *e = d->effects;
     return list_is_empty(&e->turn) && list_is_empty(&e->waiting) && !e->keeps &&
            e->asked == e->written;
+}
+
+bool agent_effects_may_be_lost(const struct agent_daemon *d)
+{
+    const struct agent_effects *e = d->effects;
+    return list_is_empty(&e->turn) && list_is_empty(&e->waiting) && !e->must_sync && !e->is_syncing;
 }
 
 bool agent_effects_hang(struct agent_daemon *d)

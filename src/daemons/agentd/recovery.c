@@ -96,8 +96,10 @@ static void *write_stop_mark(void *ctx)
 
 void agent_recovery_note_stop(struct agent_daemon *d)
 {
-    if (!agent_effects_are_done(d))
+    if (!agent_effects_are_done(d)) {
+        log_warning("A reboot may count as a power cut: the work directory's disk hangs");
         return;
+    }
     if (env_now(d->env).mono < d->agent->rebooted_until)
         return; // the master may not have heard of the last power cut
     struct stop_mark *mark = mem_zalloc(sizeof(*mark));

@@ -36,6 +36,8 @@ enum { COPY_PAGES = 16 }; // pages per piece of a copy; commits wait for one pie
 #define PUT "INSERT OR REPLACE INTO entries (key, value, sum) VALUES (?, ?, ?)"
 #define PUT_WITHOUT_SUM "INSERT OR REPLACE INTO entries (key, value) VALUES (?, ?)"
 
+enum { LARGE_VALUE_SIZE = 64 << 10 };
+
 enum { KEY, VALUE, SUM }; // the columns
 
 struct place {
@@ -52,7 +54,8 @@ struct place {
     bool bears_damage; // a walk gives a damaged record with a NULL value
     sqlite3 *copy;     // in memory, while one is made; NULL otherwise
     sqlite3_backup *copying;
-    int64_t room; // that each fold renews; 0: none
+    int64_t room;      // that each fold renews; 0: none
+    bool wants_rowids; // The first large value converts the table.
 };
 
 static int code_of(int result)
@@ -168,10 +171,23 @@ static int add_sums(struct place *place, struct error *err)
     return r == 0 && place->is_synced ? sync_log(place, err) : r;
 }
 
+static bool has_large_value(const struct store_batch *batches, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; k < batches[i].count; k++)
+            if (batches[i].items[k].size > LARGE_VALUE_SIZE)
+                return true;
+    return false;
+}
+
 static int commit(void *place_, const struct store_batch *batches, size_t count, struct error *err)
 {
     struct place *place = place_;
     int r = place->owes_sums ? add_sums(place, err) : 0;
+    if (r == 0 && place->wants_rowids && has_large_value(batches, count)) {
+        place->wants_rowids = false;
+        sqlite_place_use_rowids(place);
+    }
     if (r == 0)
         r = run(place, place->begin, "begin a transaction of the store", err);
     if (r < 0)
@@ -637,6 +653,10 @@ int store_sqlite_open_with_room(const char *path, size_t room, struct store **re
         return r;
     struct place *place = opened;
     *ret_store = store_new(backend, place);
+    place->wants_rowids = true; // Small values are cheaper to write without rowids.
+    // Debian's SQLite would overwrite each deleted value, in the log and again in the database.
+    // That erases no secret for sure here, because the log keeps old pages.
+    sqlite3_exec(place->db, "PRAGMA secure_delete=FAST", NULL, NULL, NULL);
     keep_log(place, (int64_t)room);
     bool is_there = has_room(place, (int64_t)room);
     return is_there || set_aside(place, (int64_t)room, err) == 0 ? 0 : STORE_NO_ROOM;
