@@ -13,6 +13,7 @@
 #include "proto/master.pb-c.h"
 #include "proto/scheduler.pb-c.h"
 #include "wire/members.h"
+#include "wire/parameters.h"
 #include "wire/wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -70,6 +71,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                           (const char *)data, size, &ignored, &err) == 0)
             CHECK(ignored == NULL || strpbrk(ignored, "\r\n\"") == NULL); // it goes into a header
     }
+    // No text before a misspelt parameter hides it.
+    CHECK(parameter_resembles(arena_printf(arena, "%.*s?forse=1", (int)size, (const char *)data),
+                              "force"));
     ProtobufCMessage **messages;
     size_t count;
     if (wire_json_decode_list(&mesos__v1__resource__descriptor, arena, (const char *)data, size,

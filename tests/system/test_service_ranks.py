@@ -412,6 +412,6 @@ def test_a_job_with_a_number_takes_nobodys_run(secure):
         assert "echo " + text in mesos(who, "info", word + number, "-o", "json").stdout
     for verb in "info", "runs", "logs":
         done = mesos("ada", verb, number)
-        assert done.returncode == 5 and "run:%s or job:%s" % (number, number) in done.stderr
+        assert done.returncode == 0 and "run:%s or job:%s" % (number, number) in done.stderr
     assert mesos("bob", "remove", "job:" + number, "--yes").returncode == 0
     assert "anns" in mesos("ada", "logs", number).stdout

@@ -2,8 +2,9 @@
 //
 // Checks the path and the query of a request that changes something, before its handler runs. An
 // empty part of the path, or a parameter that is misspelt or misplaced, may have been meant to
-// narrow the request, or to ask for a preview. So such a request is refused. Requests that only
-// read may have any parameter, as in Marathon.
+// narrow the request, or to ask for a preview. So such a request is refused. Any other unknown
+// parameter gets a warning, unless the request is destructive. Requests that only read may have any
+// parameter, as in Marathon.
 
 #include "marathon/rest_query.h"
 
@@ -12,10 +13,13 @@
 #include "base/words.h"
 #include "marathon/apps/apps.h"
 #include "marathon/instances/reservation.h"
+#include "wire/parameters.h"
 
 // Marathon's clients send these with all kinds of requests. None of them narrows one.
 #define ANYWHERE "force partialUpdate embed _ _timestamp"
 #define CHANGE "plan dryRun restart"
+
+enum { PARAMETERS_MAX = 100 }; // each is compared with those before it
 
 // The first row that fits counts.
 static const struct rule {
@@ -174,14 +178,49 @@ static bool asks_for_nothing(const char *name, const char *value)
     return strcmp(name, "restart") == 0 && text_is_equal_nocase(value, "true");
 }
 
+// Whether a group's change deletes apps depends on its body, so guard_losses judges that.
+static bool is_destructive(const struct rest_call *c)
+{
+    const char *path = c->request->path, *action = strstr(path, "/actions/");
+    if (rest_is(c, "DELETE"))
+        return !text_is_equal(c->verb, "delay");
+    if (action != NULL && !text_starts_with(path, "/v2/"))
+        return !words_have("hold release", action + strlen("/actions/"));
+    // A PUT below /v1/queue may drop a limit.
+    return text_starts_with(path, "/v2/tasks") || text_starts_with(path, "/v1/queue/");
+}
+
+static bool may_ignore(const struct rest_call *c, const char *name, const char *value)
+{
+    const char *selectors = c->verb != NULL ? "apps tasks instances" : "";
+    if (text_starts_with(c->request->path, "/v1/runs/"))
+        selectors = "index indices states";
+    const char *known =
+        arena_printf(c->arena, "%s force partialUpdate %s", rest_find_parameters(c), selectors);
+    const char *text = value[0] != '\0' ? arena_printf(c->arena, "%s=%s", name, value) : name;
+    return !is_destructive(c) && !parameter_resembles(text, known);
+}
+
+static const char *check_unknown(struct rest_call *c, const char *names, const char *name,
+                                 const char *value)
+{
+    if (!may_ignore(c, name, value))
+        return names[0] == '\0'
+                   ? "is not for this request, which takes none"
+                   : arena_printf(c->arena, "is not for this request, which takes: %s", names);
+    AUTO_BUF struct buf shown = BUF_INIT;
+    text_percent_encode(&shown, name);
+    c->ignored = arena_printf(c->arena, "%.100s", shown.size > 0 ? shown.data : "");
+    rest_warn(c, "an unknown parameter is ignored: %s", c->ignored);
+    return NULL;
+}
+
 // Returns why the parameter cannot be taken, or NULL.
 static const char *check_parameter(struct rest_call *c, const char *names, const char *name,
                                    const char *value)
 {
     if (!words_have(names, name) && !words_have(ANYWHERE, name) && !asks_for_nothing(name, value))
-        return names[0] == '\0'
-                   ? "is not for this request, which takes none"
-                   : arena_printf(c->arena, "is not for this request, which takes: %s", names);
+        return check_unknown(c, names, name, value);
     if (strcmp(name, "embed") != 0 && !text_is_equal(rest_query(c, name), value))
         return "is given twice, with different values";
     return check_value(c, name, value);
@@ -189,7 +228,6 @@ static const char *check_parameter(struct rest_call *c, const char *names, const
 
 static bool check_query(struct rest_call *c)
 {
-    enum { PARAMETERS_MAX = 100 }; // each is compared with those before it
     const char *names = rest_find_parameters(c);
     const char *query = c->request->query != NULL ? c->request->query : "";
     char *rest = arena_strndup(c->arena, query, strcspn(query, "#"));
@@ -227,6 +265,16 @@ static bool takes_no_body(const struct rest_call *c)
 }
 
 // Marathon's web page repeats `force` in the body.
+static bool has_only_tags(const struct rest_call *c, const struct json_tree *body)
+{
+    if (body->count > PARAMETERS_MAX)
+        return false;
+    JSON_TREE_FOREACH (body, member)
+        if (strcmp(member->key, "force") != 0 && !may_ignore(c, member->key, ""))
+            return false;
+    return true;
+}
+
 static bool says_nothing(const struct rest_call *c)
 {
     const char *text = arena_strndup(c->arena, c->request->body, c->request->size);
@@ -236,7 +284,7 @@ static bool says_nothing(const struct rest_call *c)
     if (json_tree_read(c->arena, c->request->body, c->request->size, &json, NULL) < 0)
         return false;
     if (json->type == JSON_TREE_OBJECT)
-        return json->count == (size_t)json_tree_has(json, "force");
+        return has_only_tags(c, json);
     return json->type == JSON_TREE_NULL || (json->type == JSON_TREE_TEXT && json->text[0] == '\0');
 }
 

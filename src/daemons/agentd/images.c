@@ -186,7 +186,7 @@ static void handle_pull(void *ctx, struct http_request *r)
 {
     struct agent_daemon *d = ctx;
     const char *name = http_query(r, "name");
-    if (!api_require_understood(r, "name"))
+    if (!api_require_no_typo(r, "name"))
         return;
     if (name == NULL || name[0] == '\0' || name[0] == '-')
         http_respond_text(r, 400, "Expecting 'name' in query, the name of an image");

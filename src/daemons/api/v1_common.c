@@ -105,6 +105,19 @@ bool api_check_members(struct http_request *r, const ProtobufCMessageDescriptor 
     return true;
 }
 
+// Checks the path and the query of a call that changes something.
+static bool check_target(struct http_request *r, const char *call_name)
+{
+    static const char *const destructive[] = {
+        "DESTROY_",          "DRAIN_",   "KILL_",     "MARK_", "PRUNE_", "REMOVE_", "SHRINK_",
+        "START_MAINTENANCE", "TEARDOWN", "UNRESERVE_"};
+    for (size_t i = 0; i < ARRAY_COUNT(destructive); i++)
+        if (text_starts_with(call_name, destructive[i]))
+            return api_require_understood(r, "");
+    bool is_schedule = strcmp(call_name, "UPDATE_MAINTENANCE_SCHEDULE") == 0;
+    return api_require_no_typo(r, is_schedule ? "former" : "");
+}
+
 static bool changes_something(const char *call_name)
 {
     static const char *const readers[] = {"GET_",  "LIST_",   "READ_",
@@ -192,8 +205,7 @@ void api_v1_handle(const struct api_v1 *api, struct http_request *r)
     log_debug("Processing call %s", q->name);
     if ((api->admits != NULL && !api->admits(r, row->name)) || !api_pass(r, row->action))
         return;
-    bool is_schedule = strcmp(q->name, "UPDATE_MAINTENANCE_SCHEDULE") == 0;
-    if (changes_something(q->name) && !api_require_understood(r, is_schedule ? "former" : ""))
+    if (changes_something(q->name) && !check_target(r, q->name))
         return;
     size_t size;
     const char *body = http_body(r, &size);

@@ -91,7 +91,8 @@ static void schedule_endpoint(void *ctx, struct http_request *r)
         http_respond_text(r, 400, "%s", err.text);
         return;
     }
-    if (api_require_understood(r, "former") &&
+    // The body replaces the whole schedule, even if more path seems to name one node.
+    if (api_require_exact_path(r) && api_require_no_typo(r, "former") &&
         api_check_members(r, message->descriptor, body, size))
         update_schedule(server, r, (const Mesos__V1__Maintenance__Schedule *)message);
 }
@@ -224,7 +225,8 @@ static void machine_endpoint(struct master_server *server, struct http_request *
         http_respond_text(r, 400, "%s", err.text);
         return;
     }
-    if (api_require_understood(r, "") &&
+    bool kills = change == master_start_maintenance;
+    if ((kills ? api_require_understood(r, "") : api_require_no_typo(r, "")) &&
         api_check_members(r, &mesos__v1__machine_id__descriptor, body, size))
         change_machines(server, r, (Mesos__V1__MachineID *const *)messages, count, change);
 }

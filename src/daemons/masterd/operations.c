@@ -146,7 +146,9 @@ static void endpoint(struct master_server *server, struct http_request *r,
             return;
         api_v1_set_list(body, field, list, count);
     }
-    if (api_require_understood_form(r, "slaveId resources volumes source"))
+    const char *names = "slaveId resources volumes source";
+    bool adds = type == OPERATION(RESERVE) || type == OPERATION(CREATE);
+    if (adds ? api_require_no_typo_in_form(r, names) : api_require_understood_form(r, names))
         operate(server, r, agent_id, operation);
 }
 

@@ -106,7 +106,7 @@ static void weights_endpoint(void *ctx, struct http_request *r)
                           body_text(r), err.text);
         return;
     }
-    if (api_require_understood(r, "") &&
+    if (api_require_no_typo(r, "") &&
         api_check_members(r, &mesos__v1__weight_info__descriptor, body, size))
         update_weights(server, r, (Mesos__V1__WeightInfo *const *)messages, count);
 }
@@ -218,7 +218,7 @@ static void post_quota(struct master_server *server, struct http_request *r)
                           result == -EINVAL ? "validate" : "parse", body_text(r), err.text);
         return;
     }
-    if (api_require_understood(r, "") && api_check_members(r, message->descriptor, body, size))
+    if (api_require_no_typo(r, "") && api_check_members(r, message->descriptor, body, size))
         set_quota(server, r, (const Mesos__V1__Quota__QuotaRequest *)message);
 }
 

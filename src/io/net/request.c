@@ -134,6 +134,14 @@ const char *http_form(struct http_request *r, const char *name)
 
 void http_add_answer_header(struct http_request *r, const char *name, const char *value)
 {
+    for (size_t i = 0; i < r->answer_header_count; i++) {
+        struct http_header *header = &r->answer_headers[i];
+        // The client decides how many warnings there are, so they share one header.
+        if (strcmp(name, "Warning") == 0 && strcmp(header->name, name) == 0) {
+            header->value = arena_printf(http_arena(r), "%s, %s", header->value, value);
+            return;
+        }
+    }
     CHECK(r->answer_header_count < HTTP_ANSWER_HEADERS_MAX);
     r->answer_headers[r->answer_header_count++] = (struct http_header){name, value};
 }

@@ -88,6 +88,15 @@ static void test_what_would_be_ignored_is_refused(void **state)
 {
     (void)state;
     static const struct row rows[] = {
+        {"PUT", "/v2/groups/g?only=b", "{'apps':[]}", 400},
+        {"DELETE", "/v2/apps/g/a?build=123", NULL, 400},
+        {"POST", "/v2/tasks/delete?build=123", "{'ids':[]}", 400},
+        {"POST", "/v1/runs/1/actions/cancel?by=ann", NULL, 400},
+        {"POST", "/v1/runs/1/actions/release?index=3", NULL, 400},
+        {"PUT", "/v2/apps/g/a?dry-run", "{'cmd':'y'}", 400},
+        {"PUT", "/v2/apps/g/a?restrat=false", "{'cmd':'y'}", 400},
+        {"PUT", "/v2/apps/g/a?build=1?plan=true", "{'cmd':'y'}", 400},
+        {"POST", "/v2/apps/g/a/restart", "{'task':'x'}", 400},
         {"PUT", "/v2/groups/g?dryRun=1", "{'apps':[]}", 400},
         {"PUT", "/v2/groups/g?dryrun=true", "{'apps':[]}", 400},
         {"PUT", "/v2/groups/g?dry_run=true", "{'apps':[]}", 400},
@@ -229,6 +238,23 @@ static void test_what_clients_of_marathon_send_is_obeyed(void **state)
     assert_int_equal(try_rows(rows, ARRAY_COUNT(rows), true), 0);
 }
 
+static void test_a_tag_stops_no_harmless_change(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        {"PUT", "/v2/apps/g/a?force=true&build=123", "{'cmd':'y'}", 200},
+        {"PUT", "/v2/apps/g/a?by=autoscaler&timestamp=17", "{'instances':1}", 200},
+        {"PUT", "/v2/apps/g/a?from=http://ci/job?id=7&nocache&=&%ff", "{'cmd':'y'}", 200},
+        {"POST", "/v2/apps?build=123", "{'id':'/new','cmd':'x'}", 201},
+        {"POST", "/v2/apps/g/a/restart?build=123", "{'reason':'new keys'}", 200},
+        {"PUT", "/v2/groups/g?build=123", "{'apps':[{'id':'a','cmd':'y'}]}", 200},
+        {"PUT", "/v2/groups/g", "{'id':'/template','apps':[{'id':'a','cmd':'y'}]}", 200},
+        {"POST", "/v1/jobs/j/runs?by=cron", NULL, 201},
+        {"POST", "/v1/runs/1/actions/release?by=ann", NULL, 200},
+    };
+    assert_int_equal(try_rows(rows, ARRAY_COUNT(rows), true), 0);
+}
+
 static void test_an_unset_variable_destroys_no_volume(void **state)
 {
     (void)state;
@@ -284,6 +310,18 @@ static void test_a_group_s_unknown_field_gets_a_warning(void **state)
     world_close(&w);
 }
 
+static void test_one_groups_file_overwrites_no_other_group(void **state)
+{
+    (void)state;
+    struct world w;
+    const char *staging = "{'id':'/staging','apps':[{'id':'a','cmd':'y'}]}";
+    world_open(&w, 1);
+    assert_int_equal(ask(&w, "PUT", "/v2/groups/prod", "{'apps':[{'id':'a','cmd':'x'}]}"), 200);
+    assert_int_equal(ask(&w, "PUT", "/v2/groups/staging", staging), 200);
+    assert_int_equal(ask(&w, "PUT", "/v2/groups/prod?force=true", staging), 422);
+    world_close(&w);
+}
+
 // ---- a group's relative dependency ----
 
 static const char *depend(const char *cousins)
@@ -319,6 +357,8 @@ int main(void)
         cmocka_unit_test(test_what_would_be_ignored_is_refused),
         cmocka_unit_test(test_previews_change_nothing),
         cmocka_unit_test(test_what_clients_of_marathon_send_is_obeyed),
+        cmocka_unit_test(test_a_tag_stops_no_harmless_change),
+        cmocka_unit_test(test_one_groups_file_overwrites_no_other_group),
         cmocka_unit_test(test_an_unset_variable_destroys_no_volume),
         cmocka_unit_test(test_a_misspelt_number_scales_nothing_down),
         cmocka_unit_test(test_a_group_s_unknown_field_gets_a_warning),

@@ -114,12 +114,31 @@ static bool has_empty_part(const struct wish *wish, const char *own_id)
     return lacks_it_too && find_destroyed(wish) != NULL;
 }
 
+static bool refuse_other_id(const struct wish *wish, const char *own_id)
+{
+    marathon_answer_error(wish->call->answer, 422,
+                          "The path names the group '%s', and the body '%.300s'. Make them agree, "
+                          "or leave the id out. Nothing was changed",
+                          wish->call->id, own_id);
+    return false;
+}
+
 bool guard_losses(const struct wish *wish, const char *own_id)
 {
     bool lacks_part = has_empty_part(wish, own_id);
     const char *loser = wish->count > 0 ? find_loser(wish) : NULL;
     bool is_partial = rest_is_set(wish->call, "partialUpdate", false);
     bool is_understood = wish->unknown == NULL && wish->mistyped == NULL;
+    if (loser != NULL && wish->call->ignored != NULL) {
+        marathon_answer_error(
+            wish->call->answer, 400,
+            "The parameter '%s' is not for this request, and '%s' would be "
+            "deleted or scaled down. Leave the parameter out. Nothing was changed",
+            wish->call->ignored, loser);
+        return false;
+    }
+    if (loser != NULL && wish->has_other_id)
+        return refuse_other_id(wish, own_id);
     if (loser == NULL || (is_understood && !lacks_part && !is_partial))
         return true;
     if (is_partial)
@@ -169,8 +188,9 @@ static bool is_named(const struct rest_call *c, const char *text)
     return id_resolve(c->arena, "/", text, &own, NULL) == 0 && text_ends_with(c->id, own);
 }
 
-bool guard_own_id(struct rest_call *c, const char *text, bool is_new)
+bool guard_own_id(struct wish *wish, const char *text, bool is_new)
 {
+    struct rest_call *c = wish->call;
     if (is_inside(c, text)) {
         marathon_answer_error(c->answer, 422,
                               "The path names the group '%s', and the body only '%s': send it to "
@@ -180,14 +200,11 @@ bool guard_own_id(struct rest_call *c, const char *text, bool is_new)
     }
     if (is_new || text[0] == '\0' || is_named(c, text))
         return true;
-    if (!group_exists(c->marathon, c->id)) {
-        rest_warn(c, "%s: the path's id counts, and the id '%.300s' in the body does not", c->id,
-                  text);
-        return true;
-    }
-    marathon_answer_error(c->answer, 422,
-                          "The path names the group '%s', and the body '%.300s'. Make them agree, "
-                          "or leave the id out. Nothing was changed",
-                          c->id, text);
-    return false;
+    const char *other;
+    if (group_exists(c->marathon, c->id) && id_resolve(c->arena, "/", text, &other, NULL) == 0 &&
+        group_exists(c->marathon, other))
+        return refuse_other_id(wish, text);
+    rest_warn(c, "%s: the path's id counts, and the id '%.300s' in the body does not", c->id, text);
+    wish->has_other_id = true;
+    return true;
 }

@@ -18,6 +18,7 @@ struct wish {
     struct map groups;       // id -> struct wished_group
     const char *unknown;     // a member of a group that was not understood; or NULL
     const char *mistyped;    // one that is ignored for its type; or NULL
+    bool has_other_id;       // the body's id is not the path's
 };
 
 // Warns of unknown and mistyped fields of the group `id`, and keeps one of each for guard_losses.
@@ -26,5 +27,5 @@ void guard_note_unknown(struct wish *wish, const char *id, const struct json_tre
 bool guard_volumes(const struct wish *wish);
 // A request that was not fully understood takes nothing away. `own_id` is the body's.
 bool guard_losses(const struct wish *wish, const char *own_id);
-// Refuses a body whose id, `text`, names another group than the path does.
-bool guard_own_id(struct rest_call *c, const char *text, bool is_new);
+// Refuses a body whose id, `text`, shows that it would overwrite the wrong group.
+bool guard_own_id(struct wish *wish, const char *text, bool is_new);

@@ -611,7 +611,7 @@ static void change_group(struct rest_call *c, bool is_new)
         return;
     }
     c->id = id;
-    if (!guard_own_id(c, text, is_new) || !rights_check_group(c, id))
+    if (!guard_own_id(&wish, text, is_new) || !rights_check_group(c, id))
         return;
     if (app_find(c->marathon, id) != NULL && is_new)
         marathon_answer_error(c->answer, 409, "An app with the path %s already exists.", id);

@@ -16,6 +16,7 @@ struct rest_call {
     const char *item;           // the part after the verb: a task, a version; or NULL
     bool is_group;              // the path ended with /*: all apps in the group `id`
     struct json_tree *warnings; // texts for the answer; NULL: none
+    const char *ignored;        // the name of an unknown query parameter; NULL: none
 };
 
 // ---- the request ----

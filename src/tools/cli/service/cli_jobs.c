@@ -59,7 +59,8 @@ static bool is_readable(const struct json_tree *job)
 }
 
 // Gets the job that the first word names. If that names a submitted run, *ret_job is NULL, and the
-// word becomes its number. A number may name both. It then means the one that the user may read.
+// word becomes its number. A number may name both. It then means the job, unless the user may read
+// only the run.
 static int find_job(struct cli *cli, struct json_tree **ret_job, struct error *err)
 {
     const char *word = cli->words[0];
@@ -76,12 +77,14 @@ static int find_job(struct cli *cli, struct json_tree **ret_job, struct error *e
     bool has_run = r == 0;
     if (!has_run && r != CLI_ERROR_NOT_FOUND && cli->status != 400) // 400: no run has such a number
         return r;
-    if (has_run && is_readable(job) == json_tree_has(run, "definition"))
-        return error_set(err, CLI_ERROR_AMBIGUOUS,
-                         "'%s' names a submitted run and a job. Say " CLI_RUN_PREFIX
-                         "%s or " CLI_JOB_PREFIX "%s",
-                         word, word, word);
-    if (!has_run || is_readable(job))
+    bool is_ambiguous = has_run && is_readable(job) == json_tree_has(run, "definition");
+    if (is_ambiguous)
+        fprintf(
+            stderr,
+            "Warning: '%s' names a submitted run and a job; this is the job. Say " CLI_RUN_PREFIX
+            "%s or " CLI_JOB_PREFIX "%s\n",
+            word, word, word);
+    if (!has_run || is_ambiguous || is_readable(job))
         *ret_job = job;
     return 0;
 }
