@@ -42,6 +42,9 @@ def test_help(cluster):
     cli = command_line.Cli(cluster)
     overview = cli("--help")
     assert cli("help") == overview and cli("", status=USAGE) == overview
+    assert len(overview.splitlines()) <= 40 and re.findall(r"^  (\w+ \w+)", overview, re.M)[0] == "cluster init"
+    listed = re.findall(r"^  ([a-z-]+(?: [a-z-]+)?)  ", cli("help --all"), re.M)
+    assert listed == [command["name"] for command in json.loads(cli("help -o json"))]
     groups = cli("agent --help")
     assert cli("help agent") == groups == cli("agent")
     text = cli("task logs --help")

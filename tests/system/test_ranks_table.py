@@ -226,8 +226,7 @@ def test_every_route_and_call(world, process):
 
 def test_every_command(world):
     secure = world.secure
-    with open(os.path.join(ROOT, "docs/reference/cli.md"), encoding="utf-8") as file:
-        known = re.findall(r"^### mesos (.*)", file.read(), re.M)
+    known = [command["name"] for command in json.loads(secure.mesos("admin", "help", "-o", "json"))]
     assert {name for name in known if not name.startswith(ranks_table.OF_SERVICE)} == set(ranks_table.COMMANDS)
     backup = secure.cluster.path("open-backup.db")
     secure.mesos("admin", "group", "backup", backup)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // mesos: the operator's command line. Tables of commands (cli_commands.h) give the words, flags,
-// help and examples. The parser, `mesos help`, shell completion and docs/reference/cli.md are
+// help and examples. The parser, `mesos help`, shell completion and the manual's reference are
 // derived from them. The program uses only the public HTTP APIs of masters and agents, one request
 // at a time. It runs a single command, and allocates from one arena.
 //
@@ -23,7 +23,7 @@
 #include "proto/master.pb-c.h"
 #include "wire/wire.h"
 
-// Exit statuses. Scripts rely on them; docs/reference/cli.md lists them from cli_exit_help.
+// Exit statuses. Scripts rely on them; docs/reference/cli.md lists them.
 enum cli_exit {
     CLI_DONE = 0,
     CLI_FAILED = 1,      // the master or agent refused the request, or failed
@@ -165,11 +165,11 @@ int cli_main(int argc, char **argv);
 // be printed instead.
 int cli_parse(struct cli *cli, int argc, char **argv, bool *ret_help, struct error *err);
 
-// ---- help, completion, the page (cli_help.c, cli_completion.c) ----
+// ---- help and completion (cli_help.c, cli_completion.c) ----
 
 void cli_put_help(const struct cli_command *command, unsigned width, struct buf *out);
-void cli_put_overview(const char *group, unsigned width, struct buf *out); // NULL: of all groups
-void cli_put_page(struct buf *out); // the generated part of docs/reference/cli.md
+// Lists the commands of a group, or the everyday commands if `group` is NULL.
+void cli_put_overview(const char *group, unsigned width, struct buf *out);
 int cli_put_completion(const char *shell, struct buf *out, struct error *err);
 
 // ---- HTTP (cli_http.c) ----

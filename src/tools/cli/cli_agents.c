@@ -369,7 +369,7 @@ static int run_agent_gone(struct cli *cli, struct error *err)
 
 const struct cli_command cli_agent_commands[] = {
     {.name = "agent list",
-     .summary = "List the agents.",
+     .summary = "List the nodes' agents.",
      .help = "Shows each agent's total and allocated resources, and whether the agent is active. "
              "The table also has the agents that a new leader still awaits. Unreachable agents "
              "have no row. Without -q, standard error names up to 1,000 of them, each with its "
@@ -392,7 +392,7 @@ const struct cli_command cli_agent_commands[] = {
      .has_output = true,
      .run = run_agent_info},
     {.name = "agent drain",
-     .summary = "Move services off an agent, end its other tasks, and keep new ones away.",
+     .summary = "Move services off a node, and kill its other tasks.",
      .help = "First mesos-marathon starts replacements for the instances of its apps, and the "
              "command waits for them. It refuses if an app would fall below its "
              "minimumHealthCapacity, or lose its last instance. Then the master stops offering the "
@@ -434,15 +434,15 @@ const struct cli_command cli_agent_commands[] = {
      .has_ids = true,
      .run = run_agent_reactivate},
     {.name = "agent rests",
-     .summary = "List the agents on which tasks keep failing (mesos-marathon).",
-     .help = "mesos-marathon keeps work away from an agent that fails it while it goes well "
-             "elsewhere. The rest ends by itself once a task goes well there again.",
+     .summary = "List quarantined agents, on which tasks keep failing (mesos-marathon).",
+     .help = "mesos-marathon quarantines an agent on which work fails that succeeds elsewhere. The "
+             "quarantine clears once a task succeeds there again.",
      .flags = {AT_SERVICE},
      .examples = {{"agent rests", "which agents rest, from what, and why"}},
      .has_output = true,
      .run = cli_agent_rests},
     {.name = "agent wake",
-     .summary = "End an agent's rest, after you have repaired it.",
+     .summary = "Release an agent from quarantine, after you have repaired it.",
      .help = "AGENT is an id, the last part of an id (S3), or a hostname from `mesos agent rests`.",
      .words = {ONE("AGENT", CLI_AGENT)},
      .flags = {AT_SERVICE},

@@ -359,7 +359,7 @@ const struct cli_command cli_group_commands[] = {
     {.name = "group remove",
      .summary = "Remove a member.",
      .help = "A leader hands over first. The command is refused if the members that answer would "
-             "not be a majority afterwards. Stop the member's process when it is done.",
+             "not be a quorum afterwards. Stop the member's process when it is done.",
      .words = {ONE("MEMBER", CLI_TEXT)},
      .flags = {MARATHON, SERVICE},
      .examples = {{"group remove m4", "back to three"}},
@@ -375,26 +375,25 @@ const struct cli_command cli_group_commands[] = {
      .has_output = true,
      .run = run_change},
     {.name = "group recover",
-     .summary = "Go on from the last member, when a majority is lost for good.",
-     .help =
-         "MEMBER founds a new group from its own disk, and leads it alone. Changes that had not "
-         "reached it are lost. The other members join when they start afresh: move only their own "
-         "files aside, as docs/admin/high-availability.md shows. The "
-         "command is refused while a majority answers.",
+     .summary = "Recover from one member, when the quorum is lost for good.",
+     .help = "MEMBER founds a new group from its own disk, and leads it alone. Changes that had "
+             "not reached it are lost. The other members join when they start afresh: move only "
+             "their own files aside, as docs/admin/high-availability.md shows. The command is "
+             "refused while a quorum answers.",
      .words = {ONE("MEMBER", CLI_TEXT)},
      .flags = {MARATHON, YES},
      .examples = {{"group recover m1", "m2 and m3 are lost, with their disks"}},
      .has_output = true,
      .run = run_recover},
     {.name = "group backup",
-     .summary = "Save the registry, or the state of mesos-marathon, to a file.",
-     .help = "This also works for a master or service that runs alone. If FILE is a folder, the "
+     .summary = "Back up the cluster state, or the state of mesos-marathon, to a file.",
+     .help = "This also works for a master or service that runs alone. If FILE is a directory, the "
              "backup gets a name with its kind, cluster and time. A backup of another kind or "
              "cluster is never overwritten.",
      .words = {ONE("FILE", CLI_FILE)},
      .flags = {MARATHON,
                SERVICE,
-               {0, "every", "DURATION", "Keep running, and save to the folder at this interval.",
+               {0, "every", "DURATION", "Keep running, and save to the directory at this interval.",
                 NULL, CLI_TEXT},
                {0, "keep", "N",
                 "Keep only the newest N that these flags have saved there. Default: "
@@ -408,23 +407,25 @@ const struct cli_command cli_group_commands[] = {
     {.name = "group restore",
      .summary = "Check a backup, and put it in place of a stopped daemon's state.",
      .help = "Run it on the daemon's machine. It refuses a file that is cut or damaged, or of the "
-             "other kind or another cluster. The files that it replaces are kept in a folder in "
+             "other kind or another cluster. The files that it replaces are kept in a directory in "
              "--work-dir. In a group, stop all members, restore the same file on each, and only "
              "then start them. The command refuses if it finds that the group still serves.",
      .words = {ONE("FILE", CLI_FILE)},
-     .flags =
-         {{0, "marathon", NULL, "Restore the state of mesos-marathon, not the registry.", NULL, 0},
-          {'s', "service", "HOST[:PORT]",
-           "The same, and look at this other member whether the group still serves.", NULL,
-           CLI_TEXT},
-          {0, "work-dir", "DIR", "The daemon's --work_dir.", NULL, CLI_FILE},
-          {0, "check", NULL, "Say what the file holds, and change nothing.", NULL, 0},
-          {0, "other-cluster", NULL, "Take the backup even if it is of another cluster.", NULL, 0},
-          {0, "membership", "DIR", "The member's folder, if it was made with --no-start.", NULL,
-           CLI_FILE},
-          {0, "forget-masters", NULL,
-           "In a secure cluster: take the backup even if it lacks some of the masters.", NULL, 0},
-          YES},
+     .flags = {{0, "marathon", NULL, "Restore the state of mesos-marathon, not the cluster state.",
+                NULL, 0},
+               {'s', "service", "HOST[:PORT]",
+                "The same, and look at this other member whether the group still serves.", NULL,
+                CLI_TEXT},
+               {0, "work-dir", "DIR", "The daemon's --work_dir.", NULL, CLI_FILE},
+               {0, "check", NULL, "Say what the file holds, and change nothing.", NULL, 0},
+               {0, "other-cluster", NULL, "Take the backup even if it is of another cluster.", NULL,
+                0},
+               {0, "membership", "DIR", "The member's directory, if it was made with --no-start.",
+                NULL, CLI_FILE},
+               {0, "forget-masters", NULL,
+                "In a secure cluster: take the backup even if it lacks some of the masters.", NULL,
+                0},
+               YES},
      .examples = {{"group restore --check registry.db",
                    "whose it is, how old, and whether it is whole"},
                   {"group restore --work-dir=/var/lib/mesos registry.db", "the masters' registry"}},
@@ -432,9 +433,9 @@ const struct cli_command cli_group_commands[] = {
      .needs_no_master = true,
      .run = cli_group_restore},
     {.name = "group accept-loss",
-     .summary = "Say that all is back that you need of a lost state (mesos-marathon).",
-     .help = "The service cannot know what is missing after it has lost its state. This command "
-             "ends the troubles state_lost and undefined_app_down. It starts, ends and deletes "
+     .summary = "Acknowledge a loss of state, once your work is restored (mesos-marathon).",
+     .help = "mesos-marathon cannot know what is missing after it has lost its state. This command "
+             "clears the problems state_lost and undefined_app_down. It starts, ends and deletes "
              "nothing. Restore your apps and jobs first, as docs/admin/backup.md shows.",
      .flags = {AT_SERVICE},
      .examples = {{"group accept-loss", "the apps and jobs are defined again"}},

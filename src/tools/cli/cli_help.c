@@ -1,32 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes the help texts and the generated part of docs/reference/cli.md from the tables of
-// commands.
+// Writes the help texts from the tables of commands. packaging/manual makes the reference pages
+// from their JSON form.
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_commands.h"
 
-enum { WIDTH_MAX = 100, NAME_WIDTH = 26, COMMAND_WIDTH = 22 };
+enum { WIDTH_MAX = 100, NAME_WIDTH = 26, COMMAND_WIDTH = 22, EVERYDAY_WIDTH = 17 };
 
+// What `mesos --help` lists. The whole text must fit a terminal of 80 by 40 characters.
 static const struct {
-    int status;
-    const char *meaning;
-} exits[] = {
-    {CLI_DONE, "the command succeeded"},
-    {CLI_FAILED, "the master or the agent refused the request, or the request failed there"},
-    {CLI_USAGE, "the command line or the configuration is wrong"},
-    {CLI_UNREACHABLE, "the leading master or the agent could not be reached"},
-    {CLI_NOT_FOUND, "there is no such agent, framework, task, file or role"},
-    {CLI_AMBIGUOUS, "the id is ambiguous; the error message lists the matches"},
-    {CLI_DENIED, "access was denied: the credentials are missing or wrong, or lack the permission"},
-    {CLI_DOUBTFUL, "only for `status`: there are warnings, or something is not known"},
-    {CLI_NOT_RUN,
-     "only for `task exec`: the command could not be run, for any of the reasons above"},
+    const char *heading;
+    const char *commands[6]; // ends with NULL
+} everyday[] = {
+    {"Get started:", {"cluster init", "cluster join", "user add", "status", "dashboard"}},
+    {"Batch jobs (sbatch, squeue and srun work too):",
+     {"job submit", "job list", "job logs", "job cancel", "queue list"}},
+    {"Services:", {"app deploy", "app list", "app logs", "app scale", "package install"}},
+    {"Nodes and tasks:", {"agent list", "agent drain", "task list", "task exec"}},
 };
 
 // Wraps `text` to `width` and indents each line but the first, which the caller has started.
@@ -121,7 +118,8 @@ static void put_group(const struct cli_group *group, size_t width, struct buf *o
     buf_puts(out, "\n");
 }
 
-void cli_put_overview(const char *group, unsigned width, struct buf *out)
+// Lists all commands of a group, or of all groups if `group` is NULL.
+static void put_commands(const char *group, unsigned width, struct buf *out)
 {
     size_t columns = width > 0 && width < WIDTH_MAX ? width : WIDTH_MAX;
     buf_printf(out, "Usage: mesos %s COMMAND [FLAG...] [WORD...]\n\n",
@@ -134,6 +132,69 @@ void cli_put_overview(const char *group, unsigned width, struct buf *out)
                 0, columns, out);
 }
 
+static void put_everyday_command(const char *name, size_t width, struct buf *out)
+{
+    const struct cli_command *command;
+    for (size_t i = 0; (command = cli_command_at(i)) != NULL; i++)
+        if (strcmp(command->name, name) == 0)
+            break;
+    CHECK(command != NULL);
+    buf_printf(out, "  %-*s", EVERYDAY_WIDTH, name);
+    put_wrapped(command->summary, EVERYDAY_WIDTH + 2, width, out);
+}
+
+static void put_everyday(unsigned width, struct buf *out)
+{
+    size_t columns = width > 0 && width < 80 ? width : 80;
+    AUTO_BUF struct buf groups = BUF_INIT;
+    buf_puts(out, "Usage: mesos [GROUP] COMMAND [FLAG...] [WORD...]\n");
+    put_wrapped("Run batch jobs and services on a Meseta cluster, and manage its nodes.", 0,
+                columns, out);
+    for (size_t i = 0; i < ARRAY_COUNT(everyday); i++) {
+        buf_printf(out, "\n%s\n", everyday[i].heading);
+        for (const char *const *name = everyday[i].commands; *name != NULL; name++)
+            put_everyday_command(*name, columns, out);
+    }
+    for (size_t i = 0; cli_groups[i].name != NULL; i++)
+        buf_printf(&groups, "%s%s", i > 0 ? ", " : "", cli_groups[i].name);
+    buf_puts(out, "\nGroups:\n  ");
+    put_wrapped(groups.data, 2, columns, out);
+    buf_putc(out, '\n');
+    put_wrapped("`mesos help --all` lists all commands, and `mesos GROUP` lists a group's.", 0,
+                columns, out);
+    put_wrapped("`mesos COMMAND --help` has a command's flags and examples.", 0, columns, out);
+}
+
+void cli_put_overview(const char *group, unsigned width, struct buf *out)
+{
+    if (group != NULL)
+        put_commands(group, width, out);
+    else
+        put_everyday(width, out);
+}
+
+static void put_json_examples(const struct cli_command *command, struct json_writer *w)
+{
+    JSON_KEY(w, "examples");
+    json_array_open(w);
+    for (size_t i = 0; i < CLI_EXAMPLES_MAX && command->examples[i].command != NULL; i++) {
+        json_object_open(w);
+        JSON_KEY_STRING(w, "command", command->examples[i].command);
+        JSON_KEY_STRING(w, "what", command->examples[i].what);
+        json_object_close(w);
+    }
+    json_array_close(w);
+}
+
+static void put_json_config_keys(struct json_writer *w)
+{
+    JSON_KEY(w, "keys");
+    json_object_open(w);
+    for (size_t i = 0; i < cli_config_key_count; i++)
+        json_key_string(w, cli_config_keys[i].name, cli_config_keys[i].help);
+    json_object_close(w);
+}
+
 static void put_json_command(const struct cli_command *command, struct json_writer *w)
 {
     const struct cli_flag *flag;
@@ -141,6 +202,9 @@ static void put_json_command(const struct cli_command *command, struct json_writ
     JSON_KEY_STRING(w, "name", command->name);
     JSON_KEY_STRING(w, "summary", command->summary);
     JSON_KEY_STRING(w, "help", command->help);
+    AUTO_BUF struct buf usage = BUF_INIT;
+    put_usage(command, &usage);
+    JSON_KEY_STRING(w, "usage", usage.data);
     JSON_KEY(w, "words");
     json_array_open(w);
     for (size_t i = 0; i < CLI_WORDS_MAX && command->words[i].name != NULL; i++) {
@@ -159,9 +223,18 @@ static void put_json_command(const struct cli_command *command, struct json_writ
         if (flag->value != NULL)
             JSON_KEY_STRING(w, "value", flag->value);
         JSON_KEY_STRING(w, "help", flag->help);
+        const char letter[] = {flag->letter, '\0'};
+        if (flag->letter != 0)
+            JSON_KEY_STRING(w, "letter", letter);
+        if (flag->choices != NULL)
+            JSON_KEY_STRING(w, "choices", flag->choices);
+        JSON_KEY_BOOL(w, "global", i >= CLI_FLAGS_MAX || flag != &command->flags[i]);
         json_object_close(w);
     }
     json_array_close(w);
+    put_json_examples(command, w);
+    if (command->run == cli_config_run)
+        put_json_config_keys(w);
     json_object_close(w);
 }
 
@@ -196,6 +269,8 @@ int cli_help(struct cli *cli, struct error *err)
         put_json(command, first, &out);
     } else if (is_command) {
         cli_put_help(command, cli->width, &out);
+    } else if (word == NULL && cli_has_flag(cli, "all")) {
+        put_commands(first, cli->width, &out);
     } else if (word == NULL) {
         cli_put_overview(first, cli->width, &out);
     } else {
@@ -204,60 +279,4 @@ int cli_help(struct cli *cli, struct error *err)
     }
     cli_write(out.data, out.size);
     return 0;
-}
-
-// ---- docs/reference/cli.md ----
-
-static void put_page_flags(const struct cli_command *command, struct buf *out)
-{
-    for (size_t i = 0; i < CLI_FLAGS_MAX && command->flags[i].name != NULL; i++) {
-        const struct cli_flag *flag = &command->flags[i];
-        buf_puts(out, i == 0 ? "\n| flag | |\n|---|---|\n| `" : "| `");
-        put_flag_name(flag, out);
-        buf_printf(out, "` | %s", flag->help);
-        if (flag->choices != NULL)
-            buf_printf(out, " One of: %s.", flag->choices);
-        buf_puts(out, " |\n");
-    }
-}
-
-static void put_page_command(const struct cli_command *command, struct buf *out)
-{
-    buf_printf(out, "\n### mesos %s\n\n%s %s\n\n    ", command->name, command->summary,
-               command->help);
-    put_usage(command, out);
-    buf_puts(out, "\n");
-    put_page_flags(command, out);
-    if (command->run == cli_config_run) {
-        buf_puts(out, "\n| key | |\n|---|---|\n");
-        for (size_t i = 0; i < cli_config_key_count; i++)
-            buf_printf(out, "| `%s` | %s |\n", cli_config_keys[i].name, cli_config_keys[i].help);
-    }
-    buf_puts(out, "\nExamples:\n\n");
-    for (size_t i = 0; i < CLI_EXAMPLES_MAX && command->examples[i].command != NULL; i++) {
-        buf_printf(out, "    mesos %s%*s # %s\n", command->examples[i].command,
-                   (int)(strlen(command->examples[i].command) < 50
-                             ? 50 - strlen(command->examples[i].command)
-                             : 1),
-                   "", command->examples[i].what);
-    }
-}
-
-void cli_put_page(struct buf *out)
-{
-    buf_puts(out, "## Flags of every command\n\n"
-                  "A command refuses one of these if it has no use for it, as `app logs` refuses "
-                  "`-q`. Its `--help` lists those that it takes.\n\n"
-                  "| flag | |\n|---|---|\n");
-    for (const struct cli_flag *flag = cli_global_flags; flag->name != NULL; flag++) {
-        buf_puts(out, "| `");
-        put_flag_name(flag, out);
-        buf_printf(out, "` | %s |\n", flag->help);
-    }
-    buf_puts(out, "\n## Exit statuses\n\n| status | |\n|--:|---|\n");
-    for (size_t i = 0; i < ARRAY_COUNT(exits); i++)
-        buf_printf(out, "| %d | %s |\n", exits[i].status, exits[i].meaning);
-    buf_puts(out, "\n## Commands\n");
-    for (size_t i = 0; cli_command_at(i) != NULL; i++)
-        put_page_command(cli_command_at(i), out);
 }

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach name : ['app', 'config', 'document', 'founding', 'installed', 'parse', 'output', 'page', 'progress', 'runs']
-  test('cli-' + name, executable('test_cli_' + name, 'test_' + name + '.c', dependencies: [command_dep, cmocka_dep]),
-    args: meson.project_source_root() / 'docs/reference/cli.md', suite: 'unit')
+foreach name : ['app', 'config', 'document', 'founding', 'installed', 'parse', 'output', 'progress', 'runs']
+  test('cli-' + name, executable('test_cli_' + name, 'test_' + name + '.c', dependencies: [command_dep, cmocka_dep]), suite: 'unit')
 endforeach
 # Each system of the catalogue is read with its defaults.
 test('cli-package', executable('test_cli_package', 'test_package.c', dependencies: [package_dep, cmocka_dep]),

@@ -231,9 +231,15 @@ static void help_names_all(void **state)
         }
     }
     AUTO_BUF struct buf out = BUF_INIT;
-    cli_put_overview(NULL, 0, &out);
-    for (size_t i = 0; cli_command_at(i) != NULL; i++)
-        assert_non_null(strstr(out.data, cli_command_at(i)->summary));
+    size_t line_count = 0;
+    cli_put_overview(NULL, 80, &out);
+    for (const char *line = out.data; *line != '\0'; line += strcspn(line, "\n") + 1) {
+        assert_in_range(strcspn(line, "\n"), 0, 80);
+        line_count++;
+    }
+    assert_in_range(line_count, 20, 40);
+    for (size_t i = 0; cli_groups[i].name != NULL; i++)
+        assert_non_null(strstr(out.data, cli_groups[i].name));
 }
 
 static void completion_names_all(void **state)

@@ -56,7 +56,7 @@ int cli_user_token(struct cli *cli, struct error *err);
 
 #define CLI_CLUSTER_TOKEN                                                                          \
     {.name = "cluster token",                                                                      \
-     .summary = "Make, list or withdraw the tokens with which machines join.",                     \
+     .summary = "Create, list or revoke join tokens.",                                             \
      .help = "A token admits machines of one KIND until it expires, and is shown only once. "      \
              "Whoever has a master's token can take the cluster over.",                            \
      .words = {{"KIND", CLI_CHOICE, true, false, "master agent"}},                                 \
@@ -74,16 +74,15 @@ int cli_user_token(struct cli *cli, struct error *err);
 
 #define CLI_CLUSTER_AUTHORITY                                                                      \
     {.name = "cluster authority",                                                                  \
-     .summary = "Show or replace the authority that signs the cluster's certificates.",            \
-     .help = "A new authority signs at once, and earlier tokens end. The old one stays trusted "   \
-             "until the machines have renewed. Tasks keep running.",                               \
+     .summary = "Show or rotate the cluster's certificate authority (CA).",                        \
+     .help = "A new CA signs at once, and earlier tokens end. The old one stays trusted until "    \
+             "the machines have renewed. Tasks keep running.",                                     \
      .words = {{"ACTION", CLI_CHOICE, true, false, "show replace"}},                               \
-     .flags = {{0, "now", NULL, "With replace: trust no earlier authority from now on.", NULL, 0}, \
-               {0, "certificate", "FILE", "With replace: the site's own authority.", NULL,         \
-                CLI_FILE},                                                                         \
+     .flags = {{0, "now", NULL, "With replace: trust no earlier CA from now on.", NULL, 0},        \
+               {0, "certificate", "FILE", "With replace: the site's own CA.", NULL, CLI_FILE},     \
                {0, "key", "FILE", "Its key, without a passphrase.", NULL, CLI_FILE},               \
-               {0, "own", NULL, "With replace: go from a site's authority to the cluster's own.",  \
-                NULL, 0},                                                                          \
+               {0, "own", NULL, "With replace: go from a site's CA to the cluster's own.", NULL,   \
+                0},                                                                                \
                {0, "lifetime", "DURATION",                                                         \
                 "Let machines' certificates last this long from now on.", NULL, 0}},               \
      .examples = {{"cluster authority", "show the trusted ones"},                                  \

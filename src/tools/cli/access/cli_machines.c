@@ -213,17 +213,17 @@ static int run_vouch(struct cli *cli, struct error *err)
 const struct cli_command cli_machine_commands[] = {
     {.name = "machine list",
      .summary = "List the machines of a secure cluster.",
-     .help = "A certificate is valid, expired, or outdated if an earlier authority has signed it. "
-             "A machine that runs renews it by itself.",
+     .help = "A certificate is valid, expired, or outdated if an earlier CA has signed it. A "
+             "machine that runs renews it by itself.",
      .examples = {{"machine list", "all machines"}},
      .has_output = true,
      .has_ids = true,
      .run = run_list},
     {.name = "machine remove",
-     .summary = "Shut a machine out of the cluster at once.",
+     .summary = "Remove a node from the cluster, and revoke its keys.",
      .help = "Its keys are revoked, and its tasks become unreachable. A master also leaves the "
-             "group, and the authority is replaced, since it knew the key. A reinstalled machine "
-             "must be removed before it joins again.",
+             "group, and the CA is replaced, since it knew the key. A reinstalled machine must be "
+             "removed before it joins again.",
      .words = {ONE("NAME", CLI_TEXT)},
      .flags = {YES},
      .examples = {{"machine remove node7", "remove one machine"}},
@@ -231,7 +231,7 @@ const struct cli_command cli_machine_commands[] = {
      .has_ids = true,
      .run = run_remove},
     {.name = "machine vouch",
-     .summary = "Let an agent's machine tell the cluster who its users are.",
+     .summary = "Make an agent a login node, whose Unix accounts the cluster trusts.",
      .help = "People can then work on that machine, and jobs there can submit jobs. Root there can "
              "act as any user, though never as an admin. Masters always vouch.",
      .words = {ONE("NAME", CLI_TEXT)},

@@ -15,31 +15,27 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
 // clang-format off
 #define CLI_MEMBER_FLAGS \
     {0, "name", "NAME", "This machine's name in the cluster. Default: its host name.", NULL, 0}, \
-    {0, "address", "HOST", "The IP address or name by which the other machines reach this one. " \
-                           "Default: its IP address, and the door follows a change of it.", NULL, 0}, \
+    {0, "address", "HOST", "The IP address or name by which the other machines reach this one. Default: its IP address, and mesos-door follows a change of it.", NULL, 0}, \
     {0, "port", "PORT", "The port of this machine's master. Default: 5050.", NULL, 0}, \
     {0, "service-port", "PORT", "The port of this machine's mesos-marathon. Default: 8080.", NULL, 0}, \
-    {0, "membership", "DIR", "With --no-start: the folder for this machine's keys. Default: " \
-                             "MESOS_MEMBERSHIP, or /var/lib/mesos-member.", NULL, CLI_FILE}, \
+    {0, "membership", "DIR", "With --no-start: the directory for this machine's keys. Default: MESOS_MEMBERSHIP, or /var/lib/mesos-member.", NULL, CLI_FILE}, \
     {0, "in-place", NULL, "This machine is in a running cluster, which is to be locked with its " \
                           "tasks. See `mesos help cluster lock`.", NULL, 0}, \
-    {0, "no-start", NULL, "Only make the folder, and start no daemon.", NULL, 0}, \
+    {0, "no-start", NULL, "Only make the directory, and start no daemon.", NULL, 0}, \
     {'y', "yes", NULL, "Take an --address that this machine does not have, without asking.", NULL, 0}
 
 #define CLI_CLUSTER_INIT \
     {.name = "cluster init", \
-     .summary = "Make this machine the first master of a secure cluster.", \
-     .help = "It makes the cluster's authority and this machine's keys, starts the daemons under " \
-             "systemd, and prints the tokens for further machines. On a machine that is in a " \
-             "cluster, it refuses and changes nothing. For an open one, give --in-place.", \
+     .summary = "Create a secure cluster, with this node as its first master.", \
+     .help = "It makes the cluster's CA and this machine's keys, starts the daemons under systemd, and prints the tokens for further machines. On a machine that is in a cluster, it refuses and changes nothing. For an open one, give --in-place.", \
      .flags = {CLI_MEMBER_FLAGS, \
                {0, "locksmith-port", "PORT", "With --in-place: where the other machines join, until " \
                                              "the lock. Default: 5052.", NULL, 0}, \
                {0, "certificate-life", "DURATION", "How long the certificates of machines last. " \
                                                    "Default: 30days; at least 1mins.", NULL, 0}, \
-               {0, "authority-cert", "FILE", "The certificate of your site's own authority, as PEM.", \
+               {0, "authority-cert", "FILE", "The certificate of your site's own CA, as PEM.", \
                 NULL, CLI_FILE}, \
-               {0, "authority-key", "FILE", "The key of that authority, as PEM.", NULL, CLI_FILE}}, \
+               {0, "authority-key", "FILE", "The key of that CA, as PEM.", NULL, CLI_FILE}}, \
      .examples = {{"cluster init", "begin a cluster"}, \
                   {"cluster init --address=10.0.0.1", "on a machine with several networks"}}, \
      .needs_no_master = true, \
@@ -49,7 +45,7 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
 
 #define CLI_CLUSTER_JOIN \
     {.name = "cluster join", \
-     .summary = "Make this machine a member of a secure cluster.", \
+     .summary = "Add this node to a secure cluster.", \
      .help = "The token says where the masters are, and whether this machine becomes a master or " \
              "an agent. '-' reads it from standard input, where other users cannot see it. A " \
              "refusal changes nothing. The command ends when the machine's daemons take part.", \
@@ -92,7 +88,7 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
                {0, "check", NULL, "Only say what is in the way, or what is still open.", NULL, 0}, \
                {0, "wait", "DURATION", "How long to wait for the daemons. Default: 90secs.", NULL, 0}, \
                {0, "undo", NULL, "Before the lock: take this machine's `--in-place` back.", NULL, 0}, \
-               {0, "membership", "DIR", "The folder that was made with --no-start.", NULL, CLI_FILE}}, \
+               {0, "membership", "DIR", "The directory that was made with --no-start.", NULL, CLI_FILE}}, \
      .examples = {{"cluster lock --check", "see which machines have yet to join"}, \
                   {"cluster lock", "lock the cluster"}}, \
      .needs_no_master = true, \
@@ -108,7 +104,7 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
              "from a secure cluster. After --no-start, it moves only the keys.", \
      .flags = {YES, \
                {0, "force", NULL, "Leave even if the cluster cannot remove this master now.", NULL, 0}, \
-               {0, "membership", "DIR", "The folder that was made with --no-start.", NULL, CLI_FILE}}, \
+               {0, "membership", "DIR", "The directory that was made with --no-start.", NULL, CLI_FILE}}, \
      .examples = {{"cluster leave", "leave, and be free for `init` or `join`"}}, \
      .needs_no_master = true, \
      .has_output = true, \

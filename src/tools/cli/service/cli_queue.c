@@ -481,17 +481,16 @@ static int run_unreserve(struct cli *cli, struct error *err)
 
 const struct cli_command cli_queue_commands[] = {
     {.name = "queue list",
-     .summary = "List the runs that wait, in their order.",
+     .summary = "List the pending jobs in order, and why each waits.",
      .help =
-         "Each row has the place, the reason and the expected start of a run's first waiting "
-         "element. Runs without a place come last: they are held, wait for others, or can never "
-         "start.",
+         "Each row has the place, the reason and the expected start of a job's first pending task. "
+         "Jobs without a place come last: they are held, wait for others, or can never start.",
      .flags = {{'u', "user", "NAME", "Show only this user's runs.", NULL, 0}, AT_SERVICE},
      .examples = {{"queue list", "who is next"}, {"queue list -u ann", "why ann's runs wait"}},
      .has_output = true,
      .run = run_list},
     {.name = "queue shares",
-     .summary = "Show what each user and account is due, and has used.",
+     .summary = "Show the fair share and the usage of each user and account.",
      .help = "SHARE is what a user is due while all listed users have work. USAGE is her part of "
              "what was used lately.",
      .flags = {AT_SERVICE},
@@ -508,16 +507,15 @@ const struct cli_command cli_queue_commands[] = {
      .run = run_nodes},
     {.name = "queue user",
      .summary = "Show or set a user's weight and limits.",
-     .help =
-         "The user * holds the defaults for all. Settings that you leave out stay, and the value "
-         "none removes one. A limit keeps elements from starting, and ends none. Only admins "
-         "change settings.",
+     .help = "The user * holds the defaults for all. Settings that you leave out stay, and the "
+             "value none removes one. A limit keeps jobs from starting, and kills none. Only "
+             "admins change settings.",
      .words = {ONE("NAME", CLI_TEXT)},
      .flags = {SETTING("weight", "N", "Her weight against other users. Default: 1."),
                SETTING("max-cpus", "N", "The most CPUs that her runs have at once."),
                SETTING("max-mem", "SIZE", "The most memory, in MB or like 512GB."),
                SETTING("max-gpus", "N", "The most GPUs."),
-               SETTING("max-running", "N", "The most elements that run at once."),
+               SETTING("max-running", "N", "The most jobs and array tasks that run at once."),
                SETTING("delete", NULL, "Remove all her settings."), AT_SERVICE},
      .examples = {{"queue user ann --weight=2", "give ann twice the share"},
                   {"queue user '*' --max-gpus=4", "limit every user to four GPUs"}},
@@ -542,7 +540,7 @@ const struct cli_command cli_queue_commands[] = {
      .has_output = true,
      .run = run_reservations},
     {.name = "queue reserve",
-     .summary = "Keep hosts for some users' runs, for a time.",
+     .summary = "Reserve nodes for some users' jobs, for a time.",
      .help =
          "Only runs that name the reservation start in it. Other runs start on its hosts only if "
          "they end before it begins. It ends no task, and does not keep apps or other frameworks "
@@ -562,9 +560,8 @@ const struct cli_command cli_queue_commands[] = {
      .run = run_reserve},
     {.name = "queue unreserve",
      .summary = "Delete a named reservation.",
-     .help =
-         "Its running elements go on. Runs that wait for it stay pending, until they are changed "
-         "or cancelled.",
+     .help = "Its running jobs go on. Jobs that wait for it stay pending, until they are changed "
+             "or cancelled.",
      .words = {ONE("NAME", CLI_TEXT)},
      .flags = {AT_SERVICE},
      .examples = {{"queue unreserve course", "give its hosts back"}},

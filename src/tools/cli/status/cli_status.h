@@ -11,12 +11,12 @@ void cli_status_put_brief(struct cli *cli); // the leading master's troubles, on
 
 #define CLI_STATUS                                                                                 \
     {.name = "status",                                                                             \
-     .summary = "Say what is wrong with the cluster, and what to do.",                             \
-     .help = "The command asks all masters and services at once, and lists their troubles, the "   \
-             "worst first. The exit status is 0 if all is well, 1 with a critical trouble, 3 if "  \
-             "no master leads, and 7 with only warnings or if something is not known. With "       \
-             "--may-stop, it is 0 for yes, 1 for no, and 7 if that is not known. The command "     \
-             "changes nothing.",                                                                   \
+     .summary = "Check the cluster's health, and say how to fix each problem.",                    \
+     .help =                                                                                       \
+         "The command asks all masters and services at once, and lists their problems, the worst " \
+         "first. The exit status is 0 if all is well, 1 with a critical problem, 3 if no master "  \
+         "leads, and 7 with only warnings or if something is not known. With --may-stop, it is 0 " \
+         "for yes, 1 for no, and 7 if that is not known. The command changes nothing.",            \
      .flags = {{0, "may-stop", "MACHINE",                                                          \
                 "Say instead whether this machine may be stopped now: a host name, an IP address " \
                 "or an agent's id. Repeat it for machines that stop together.",                    \
@@ -24,7 +24,7 @@ void cli_status_put_brief(struct cli *cli); // the leading master's troubles, on
                {0, "timeout", "DURATION", "Wait this long for each answer. Default: 3secs.", NULL, \
                 0},                                                                                \
                {0, "limit", "NUMBER",                                                              \
-                "List so many troubles of each kind, up to 200. Default: 20.", NULL, 0},           \
+                "List so many problems of each kind, up to 200. Default: 20.", NULL, 0},           \
                AT_SERVICE},                                                                        \
      .examples = {{"status", "is the cluster well?"},                                              \
                   {"status --may-stop=node7", "before a reboot"},                                  \
