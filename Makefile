@@ -38,7 +38,7 @@ define fetch
 @{ $(2); } || { echo "Without $(1), tests can't run. The reason is above; pip, npm and mvn use their usual settings." >&2; exit 1; }
 endef
 
-.PHONY: all configured prepared programs installed install deb dist demo test test-all soak test-package lint bench bench-quick sim fuzz asan clean compatibility
+.PHONY: all configured prepared programs installed install deb dist docs demo test test-all soak test-package lint bench bench-quick sim fuzz asan clean compatibility
 all: configured
 	ninja -C $(BUILD)
 
@@ -69,6 +69,10 @@ dist:
 # build-deb/meseta_VERSION_ARCHITECTURE.deb, of a release build.
 deb:
 	packaging/build-deb
+
+# The manual's site, which the masters of this build serve at /docs/.
+docs: programs
+	packaging/manual/build.py $(BUILD)
 
 # The first run of a job: mesos-local, the tutorial's two tasks, mesos-execute. ARGS=--keep leaves it running, and
 # ARGS=--marathon too, with mesos-marathon and a small web service on it.

@@ -18,6 +18,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.path.append(os.path.join(ROOT, "tests", "system"))
 
+import links  # noqa: E402
 import linters  # noqa: E402
 import purity  # noqa: E402
 import rooms  # noqa: E402
@@ -232,6 +233,7 @@ CHECKS = {
     "clients": check_clients,
     "format": check_format,
     "heads": check_heads,
+    "links": links.check_links,
     "plants": check_plants,
     "scripts": check_scripts,
     "slurm-names": check_slurm_names,

@@ -216,7 +216,7 @@ def build_static():
     roots = make_static_root()
     with locked(STATIC):
         return run("sh", "-ec", 'rm -f "$BUILD_DIST"/meseta-*-linux-*; packaging/build-dist "$(uname -m)"', BUILD_DIST=STATIC,
-                   OPTIONS="--buildtype=plain", ROOTS=roots, XZ_OPT="-0")
+                   OPTIONS="--buildtype=plain", ROOTS=roots, XZ_OPT="-0", MANUAL="none")
 
 
 def find_package(folder):

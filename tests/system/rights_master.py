@@ -319,7 +319,7 @@ def make_quota_guards():
 
 
 
-OPEN_AT_MASTER = ["/redirect", "/meseta/leader", "/", "/index.html", "/assets", "/app", "/dashboard/leader"]
+OPEN_AT_MASTER = ["/redirect", "/meseta/leader", "/", "/index.html", "/assets", "/app", "/docs", "/dashboard/leader"]
 # These count only from an agent of Apache Mesos that has registered (test_old_agents.py).
 OF_OLD_AGENTS = "UpdateSlave UnregisterSlave PongSlave StatusUpdate UpdateOperationStatus ExitedExecutor ExecutorToFramework".split()
 # How drivers of Apache Mesos' libmesos log in, and what they say then.

@@ -23,9 +23,9 @@ def run(*command, **options):
 
 
 def install(*variables):
-    # -o: the build is complete, and other tests are using it.
+    # -o: the build is complete, and other tests are using it. tests/web/test_manual.py installs the site.
     environment = {name: value for name, value in os.environ.items() if not name.startswith("MAKE")}
-    run("make", "-C", ROOT, "-o", "installed", "install", "BUILD=" + BUILD, *variables, env=environment)
+    run("make", "-C", ROOT, "-o", "installed", "install", "BUILD=" + BUILD, "MANUAL=none", *variables, env=environment)
 
 
 @pytest.fixture(scope="module")
@@ -41,6 +41,7 @@ def prefix(tmp_path_factory):
 def test_the_prefix_holds_all(prefix):
     for path in ("bin/mesos", "sbin/mesos-slave", "libexec/mesos/mesos-executor", "lib/libmesos.so", "include/mesos/scheduler.h",
                  "share/man/man1/mesos.1.gz", "share/man/man8/mesos-slave.8.gz", "share/man/man3/mesos_scheduler.3.gz",
+                 "share/man/man1/sbatch.1meseta.gz",
                  "share/bash-completion/completions/mesos", "share/doc/meseta/docs/start/install.md", "share/meseta/monitoring/alerts.yml"):
         assert (prefix / path).is_file(), path
     assert run(prefix / "libexec/mesos/slurm/sbatch", "-V").startswith("slurm ") and not (prefix / "bin/sbatch").exists()

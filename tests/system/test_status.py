@@ -7,6 +7,7 @@ import os
 import re
 import shlex
 import signal
+import subprocess
 import time
 
 import pytest
@@ -16,7 +17,7 @@ import runs
 import zookeeper
 from cli import DENIED, DONE, FAILED, NOT_FOUND, UNREACHABLE, USAGE
 from group import CALM, Masters, Services
-from harness import ROOT, find_port, make_task, request, wait_for
+from harness import BIN, ROOT, find_port, make_task, request, wait_for
 from marathon_service import FakeService, Marathon
 from secure import Machine
 from test_registry_disk import Disk
@@ -147,6 +148,7 @@ def test_it_speaks_while_members_are_down_and_none_leads(cluster):
     status.wait(UNREACHABLE, "no_leader", "master_down", "service_no_leader")
     text = status.cli(["status", PATIENT], UNREACHABLE)
     assert "and none leads" in text and re.search(r"On 127.0.0.1:\n +\$ sudo systemctl start mesos-master", text)
+    assert "/docs/reference/problems.html#no-leader\n" in text
     status.cli.fails("status --may-stop=127.0.0.1", UNREACHABLE, "stop nothing now")
 
 
@@ -266,12 +268,12 @@ def test_the_manual_has_each_kind():
 def test_remedies_name_only_flags_that_their_commands_have():
     with open(ROOT + "/src/core/model/trouble_kinds.h", encoding="utf-8") as file:
         table = re.sub(r'"\s*\\\n\s*"', "", file.read())
-    with open(ROOT + "/docs/reference/cli.md", encoding="utf-8") as file:
-        sections = dict(re.findall(r"^#+ (mesos [a-z -]+)\n(.*?)(?=^#|\Z)", file.read(), re.M | re.S))
+    commands = json.loads(subprocess.check_output([BIN + "/mesos", "help", "-o", "json"]))
+    flags = {"mesos " + command["name"]: {"--" + flag["name"] for flag in command["flags"]} for command in commands}
     used = [(command, flag) for command, rest in re.findall(r'[`"](mesos(?: [a-z][a-z-]*){1,2})([^`"]*)', table)
             for flag in re.findall(r" (--[a-z-]+)", rest)]
     assert len(used) > 4
-    assert [(command, flag) for command, flag in used if not re.search(r"^\| `(-\w, )?%s[`=\[]" % flag, sections[command], re.M)] == []
+    assert [(command, flag) for command, flag in used if flag not in flags[command]] == []
 
 
 def test_what_it_cannot_ask_is_never_well(cluster, master, agent):

@@ -48,15 +48,16 @@ def test_make_the_pictures(cluster, pages):
     for run in RUNS[:-1]:
         submit(marathon, *run)
         time.sleep(SECONDS / len(RUNS))
+    page = pages(leader)
+    page.masters.append(marathon.address)
+    take(page, "#/", "!!document.querySelector('#troubles.good') && document.querySelectorAll('.measured a').length == 2", "dashboard", 700)
     submit(marathon, *RUNS[-1])
     masters.others(leader)[0].kill()
     time.sleep(SECONDS / len(RUNS))
     wait_for(lambda: len(masters.ask("GET", "/troubles").json()["troubles"]) == 3, 120, "the troubles")
 
-    page = pages(leader)
-    page.masters.append(marathon.address)
     take(page, "#/", "document.querySelectorAll('#troubles li').length == 3 && document.querySelectorAll('.measured a').length == 2",
-         "dashboard", 940)
+         "problems", 940)
     take(page, "#/queue", "document.querySelectorAll('#pending tr[data-row]').length > 1 && !!document.querySelector('#trouble-badge')",
          "queue", 360)
     page.run("location.hash = '#/apps/shop/web'")

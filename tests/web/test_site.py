@@ -132,7 +132,7 @@ def test_the_night(cluster, pages):
 
     page.click("#to-queue")
     arrive(page, marathon, "Pending runs")
-    page.wait_text(" troubles", "document.querySelector('#trouble-badge')", 120)
+    page.wait_text(" problems", "document.querySelector('#trouble-badge')", 120)
     page.click("#trouble-badge")
     arrive(page, leader, "Cluster")
     wait_troubles(page, "master_down", "no_quorum_margin", "run_never_fits")

@@ -40,7 +40,7 @@ export const SECTIONS = [
     { path: '/members', title: t('Masters') },
     { path: '/members/services', title: t('Services'), under: ['/services'] },
     { path: '/members/machines', title: t('Machines') },
-    { path: '/members/people', title: t('People') },
+    { path: '/members/people', title: t('Users') },
   ] },
 ];
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The dashboard: `/` and `/assets/...`, from what was built in or from --webui_dir.
+// The manual: `/docs/...`, from the installation that this program belongs to.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +15,9 @@
 #include "dashboard/assets.h"
 #include "dashboard/internal.h"
 
+// Relative to the directory of the program, in a build directory as in an installation.
+#define MANUAL_DIRECTORY "/../share/doc/meseta/html"
+
 #define HEADERS                                                                                    \
     {"Cache-Control", "no-cache"}, {"X-Content-Type-Options", "nosniff"},                          \
         {"Referrer-Policy", "no-referrer"}
@@ -26,13 +30,13 @@ static bool has_parent_step(const char *path)
     return false;
 }
 
-// A thread opens a file of --webui_dir, since its disk may hang.
+// A thread opens a file of --webui_dir or of the manual, since its disk may hang.
 struct opening {
     struct env_work work;
     struct http_request *request;
     const char *path; // the request's
     char *name;
-    size_t folder_size; // of --webui_dir, at the start of `name`
+    size_t folder_size; // of the served directory, at the start of `name`
     int fd;             // -1: it is not a regular file
     uint64_t size;
     bool lacks_folder; // as when the flag names the page of a Mesos that is not installed
@@ -77,24 +81,48 @@ static void on_opened(struct env_work *work)
     opening_free(work);
 }
 
+// The manual shares the dashboard's origin, so only its own script files may run.
+static void on_manual_opened(struct env_work *work)
+{
+    static const struct http_header headers[] = {
+        HEADERS,
+        {"Content-Security-Policy",
+         "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; "
+         "base-uri 'none'; form-action 'self'; frame-ancestors 'self'"}};
+    struct opening *o = CONTAINER_OF(work, struct opening, work);
+    if (o->fd >= 0)
+        http_respond_file(o->request, 200, asset_type(o->path), TAKE_FD(o->fd), 0, o->size, headers,
+                          ARRAY_COUNT(headers));
+    else if (o->lacks_folder)
+        http_respond_text(o->request, 404,
+                          "The manual is not installed on this master. In a clone of Meseta, "
+                          "`./dev docs` builds it, and docs/index.md lists its pages");
+    else
+        http_respond_text(o->request, 404,
+                          "The manual has no such page. Its contents are at /docs/");
+    opening_free(work);
+}
+
 static void on_client_left(void *ctx, struct http_request *r)
 {
     (void)r;
     env_work_forget(ctx);
 }
 
-static void respond_file(struct master_server *server, struct http_request *r, const char *path)
+static void respond_file(struct master_server *server, struct http_request *r,
+                         const char *directory, const char *path,
+                         void (*done)(struct env_work *work))
 {
     if (has_parent_step(path)) {
         http_respond_text(r, 404, "Not Found");
         return;
     }
     struct opening *o = mem_alloc(sizeof(*o));
-    *o = (struct opening){.work = {.run = open_on_thread, .done = on_opened, .drop = opening_free},
+    *o = (struct opening){.work = {.run = open_on_thread, .done = done, .drop = opening_free},
                           .request = r,
                           .path = path,
-                          .name = mem_printf("%s%s", server->webui_dir, path),
-                          .folder_size = strlen(server->webui_dir),
+                          .name = mem_printf("%s%s", directory, path),
+                          .folder_size = strlen(directory),
                           .fd = -1};
     http_on_abort(r, on_client_left, &o->work);
     env_work_start(server->env, ENV_POOL_FILES, &o->work);
@@ -105,7 +133,7 @@ static void respond(struct master_server *server, struct http_request *r, const 
     if (!api_require_method(r, "GET,HEAD"))
         return;
     if (server->webui_dir != NULL)
-        respond_file(server, r, path);
+        respond_file(server, r, server->webui_dir, path, on_opened);
     else
         asset_respond(r, path);
 }
@@ -126,6 +154,23 @@ static void app(void *ctx, struct http_request *r)
         http_respond_text(r, 404, "Not Found");
     else
         asset(ctx, r);
+}
+
+// Standby masters serve the manual too, since it is needed most while no master leads.
+static void manual(void *ctx, struct http_request *r)
+{
+    static const struct http_header to_contents = {"Location", "docs/"};
+    const char *path = strstr(http_path(r), "/docs");
+    if (!api_require_method(r, "GET,HEAD"))
+        return;
+    path = path != NULL ? path + strlen("/docs") : "";
+    if (path[0] != '/') {
+        http_respond(r, 301, NULL, NULL, 0, &to_contents, 1);
+        return;
+    }
+    AUTO_FREE char *own = path_own_directory();
+    AUTO_FREE char *directory = mem_printf("%s" MANUAL_DIRECTORY, own);
+    respond_file(ctx, r, directory, path[1] != '\0' ? path : "/index.html", on_manual_opened);
 }
 
 static void front(void *ctx, struct http_request *r)
@@ -150,6 +195,7 @@ static const struct api_route routes[] = {
     {"/index.html", ACTION_ANYBODY, NULL, front, "The dashboard."},
     {"/assets", ACTION_ANYBODY, NULL, asset, "Parts of the dashboard."},
     {"/app", ACTION_ANYBODY, NULL, app, "Parts of a page from --webui_dir."},
+    {"/docs", ACTION_ANYBODY, NULL, manual, "The manual."},
     {0},
 };
 

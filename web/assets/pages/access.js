@@ -27,7 +27,7 @@ const MACHINE_COLUMNS = [
   { key: 'name', title: t('Machine'), sort: true, cell: (one) => one.name },
   { key: 'kind', title: t('Kind'), sort: true, width: '7rem', phone: '5rem', cell: (one) => (one.kind === 'master' ? t('Master') : t('Agent')) },
   { key: 'hosts', title: t('Names'), hide: 'phone', cell: (one) => one.hosts.join(', ') },
-  { key: 'may_vouch', title: t('Vouches for users'), sort: true, width: '11rem', hide: 'narrow', cell: (one) => (one.may_vouch ? t('yes') : t('no')) },
+  { key: 'may_vouch', title: t('Login node'), sort: true, width: '11rem', hide: 'narrow', cell: (one) => (one.may_vouch ? t('yes') : t('no')) },
   { key: 'joined', title: t('Joined'), sort: true, width: '8rem', hide: 'phone', cell: (one) => html`<${Time} at=${one.joined} />` },
   { key: 'certificate', title: t('Certificate'), sort: true, width: '8.5rem',
     cell: (one) => html`<${Pill} kind=${CERTIFICATES[one.certificate][0]}>${CERTIFICATES[one.certificate][1]}<//>` },
@@ -38,7 +38,7 @@ const MACHINE_COLUMNS = [
 const ACCOUNT_COLUMNS = [
   { key: 'name', title: t('Name'), sort: true, cell: (one) => one.name },
   { key: 'role', title: t('Role'), sort: true, width: '9rem', cell: (one) => RANKS[one.role] ?? one.role },
-  { key: 'is_login', title: t('Kind'), sort: true, width: '11rem', hide: 'phone', cell: (one) => (one.is_login ? t('Named login') : t('Person')) },
+  { key: 'is_login', title: t('Kind'), sort: true, width: '11rem', hide: 'phone', cell: (one) => (one.is_login ? t('Service account') : t('Person')) },
   { key: 'user', title: t('Runs work as'), sort: true, hide: 'phone', cell: (one) => one.user },
   { key: 'laptops', title: t('Laptops'), hide: 'phone', cell: (one) => one.laptops || '–' },
 ];
@@ -55,7 +55,7 @@ function PeopleTable() {
   const laptops = new Map();
   for (const one of data?.laptops ?? []) laptops.set(one.user, [...laptops.get(one.user) ?? [], one.name]);
   const rows = data?.accounts.map((/** @type {Account} */ one) => ({ ...one, laptops: laptops.get(one.name)?.join(', ') }));
-  return html`<div id="people"><${DataTable} label=${t('People')} rows=${rows} error=${error} retry=${reload} columns=${ACCOUNT_COLUMNS} sort="name" tall
+  return html`<div id="people"><${DataTable} label=${t('Users')} rows=${rows} error=${error} retry=${reload} columns=${ACCOUNT_COLUMNS} sort="name" tall
     search=${rows?.length > 10} empty=${t('Nobody has an account yet')} emptyNote=${t('An admin adds one with {0}.', html`<code>mesos user add</code>`)} /></div>`;
 }
 
@@ -71,4 +71,4 @@ function ForAdmins({ children }) {
 }
 
 export const Machines = () => html`<${PageHead} title=${t('Machines')} /><${ForAdmins}><${MachineTable} /><//>`;
-export const People = () => html`<${PageHead} title=${t('People')} /><${ForAdmins}><${PeopleTable} /><//>`;
+export const People = () => html`<${PageHead} title=${t('Users')} /><${ForAdmins}><${PeopleTable} /><//>`;

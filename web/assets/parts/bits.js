@@ -23,7 +23,7 @@ const STANDINGS = {
   active: ['good', t('Active')], inactive: ['warn', t('Inactive')], disconnected: ['bad', t('Disconnected')], unreachable: ['bad', t('Unreachable')],
   awaited: ['warn', t('Awaited')], draining: ['warn', t('Draining')], drained: ['quiet', t('Drained')], deactivated: ['quiet', t('Deactivated')],
   disk_full: ['bad', t('Disk full')], blocked: ['bad', t('Blocked')], recovered: ['warn', t('Recovered')], completed: ['quiet', t('Completed|framework')],
-  resting: ['warn', t('Resting')],
+  resting: ['warn', t('Quarantined')],
 };
 export const AgentState = ({ state }) => html`<${Pill} kind=${STANDINGS[state]?.[0]}>${STANDINGS[state]?.[1] ?? state}<//>`;
 export const FrameworkState = AgentState;

@@ -18,7 +18,7 @@ const ROLES = { leader: t('Leader'), voter: t('Voter'), joining: t('Joining'), s
 
 /** @param {{member: Member}} props */
 export function MemberCard({ member }) {
-  const [kind, state] = !member.reachable ? ['bad', t('Unreachable')] : member.problem ? ['warn', t('Has a trouble')] : ['good', t('Reachable')];
+  const [kind, state] = !member.reachable ? ['bad', t('Unreachable')] : member.problem ? ['warn', t('Has a problem')] : ['good', t('Reachable')];
   return html`<li class=${`card member ${kind}`} data-member=${member.name}>
     <p class="muted small">${ROLES[member.role] ?? member.role}</p>
     <h2>${member.name}</h2>

@@ -145,6 +145,7 @@ export function Layout({ site, children }) {
       </nav>
       ${site.Aside && html`<${site.Aside} />`}
       <${Search} ...${route?.search ?? site.search} />
+      <a id="to-manual" href=${href('/manual')}>${t('Manual')}</a>
     </div></header>
     <${Notice} />
     <main id="content" tabindex="-1" ref=${main}>${isOut ? html`<${SignedOut} />` : children}</main>

@@ -40,7 +40,7 @@ const PLACES = {
 /** @param {List} list */
 function sumUp(list) {
   const count = list.troubles.length + list.omitted;
-  const text = list.isPartial ? tn(count, 'At least {0} trouble', 'At least {0} troubles') : tn(count, '{0} trouble', '{0} troubles');
+  const text = list.isPartial ? tn(count, 'At least {0} problem', 'At least {0} problems') : tn(count, '{0} problem', '{0} problems');
   if (count > 0) return { kind: SEVERITIES[list.troubles[0]?.severity]?.[0] ?? 'warn', text };
   if (list.unknown.length > 0) return { kind: 'warn', text: t('Not all is known') };
   if (list.isPartial) return { kind: 'quiet', text: t('Status') };
@@ -81,7 +81,7 @@ function Item({ trouble }) {
   return html`<li class=${kind} data-kind=${trouble.kind}>
     <p class="trouble-when"><span class=${`pill ${kind}`}>${name}</span> <span class="muted"><${Time} at=${trouble.since / 1000} /></span></p>
     <div><p class="trouble-text">${to ? html`<a href=${to}>${text}</a>` : text}</p>
-      <p class="muted">${withCode(remedy)}</p></div>
+      <p class="muted">${withCode(remedy)} <a class="trouble-manual" href=${href('/manual', { problem: trouble.kind })}>${t('Manual')}</a></p></div>
     ${trouble.command && html`<p class="trouble-command"><span class="muted">${machineOf(trouble)}</span> <${Code}>${trouble.command}<//></p>`}
   </li>`;
 }
@@ -98,8 +98,8 @@ export function Troubles({ isQuiet }) {
   const omitted = state.list?.omitted ?? 0;
   return html`<section id="troubles" class=${`card troubles ${state.kind}`} aria-labelledby="troubles-title">
     <header class="trouble-sum"><h2 id="troubles-title" class=${`pill ${state.kind}`} aria-live="polite">${state.text}</h2>
-      <p class="muted">${state.error?.message ?? (state.kind === 'good' && t('No master, service, agent, app or job has a trouble.'))}
-        ${state.list?.hides_work && t('This covers the cluster and your work. The troubles of other users’ work are not shown to you.')}</p>
+      <p class="muted">${state.error?.message ?? (state.kind === 'good' && t('No master, service, agent, app or job has a problem.'))}
+        ${state.list?.hides_work && t('This covers the cluster and your work. The problems of other users’ work are not shown to you.')}</p>
       <p class="muted small">${t('The same in a terminal:')} <code>mesos status</code></p></header>
     ${all.length > 0 && html`<ul class="plain">${(isFolded ? first : all).map((one) => html`<${Item} key=${one.id} trouble=${one} />`)}</ul>`}
     ${isFolded && html`<p class="trouble-more"><button type="button" class="link" onClick=${() => setOpen(true)}>${t('Show {0} more', all.length - first.length)}</button></p>`}

@@ -211,7 +211,7 @@ export async function askTroubles(signal) {
   }
   const list = await own();
   const gap = { kind: 'no_whole_list', id: 'no_whole_list', severity: 'unknown', part: 'master', subject: '', since: Date.now(), values: [], command: 'mesos status',
-    text: t('The master’s list is missing, so these are only the troubles of this service.'), remedy: cause };
+    text: t('The master’s list is missing, so these are only the problems of this service.'), remedy: cause };
   return { ...list, unknown: [...list.unknown, gap] };
 }
 

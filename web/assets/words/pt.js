@@ -436,7 +436,7 @@ export default {
   'Waits because of a reservation': 'Espera por causa de uma reserva',
   'Fits on no agents': 'Não cabe em nenhum agente',
   'Only a resting agent has room': 'Só um agente afastado tem espaço',
-  'Resting': 'Afastado',
+  'Quarantined': 'Em quarentena',
   'Waits for its turn': 'Espera a sua vez',
   'Waits for resources': 'Espera por recursos',
   'What did not complete': 'O que não foi concluído',

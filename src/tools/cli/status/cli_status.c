@@ -12,6 +12,7 @@
 #include "cli/cli_parts.h"
 #include "cli/status/roll_call.h"
 #include "model/trouble.h"
+#include "net/tls.h"
 
 #define STANDBY_KIND "master_stands_by" // it sends the reader to this command
 
@@ -119,14 +120,21 @@ static size_t count_listed(const struct report *report, const char *kind)
     return count;
 }
 
+static bool is_last_of_kind(const struct report *report, size_t at)
+{
+    for (size_t i = at + 1; i < count_items(report); i++)
+        if (has(items_of(report)[i], "kind", json_tree_text(items_of(report)[at], "kind")))
+            return false;
+    return true;
+}
+
 // Returns how many further troubles the item stands for: the last of its kind has them all.
 static size_t count_omitted(const struct report *report, size_t at)
 {
     const char *kind = json_tree_text(items_of(report)[at], "kind");
     size_t all = (size_t)json_tree_integer(report->counts, kind);
-    for (size_t i = at + 1; i < count_items(report); i++)
-        if (has(items_of(report)[i], "kind", kind))
-            return 0;
+    if (!is_last_of_kind(report, at))
+        return 0;
     return all > count_listed(report, kind) ? all - count_listed(report, kind) : 0;
 }
 
@@ -331,6 +339,36 @@ static void put_place(const struct roll_call *roll, const struct json_tree *item
     status_put_line(cli, "", NULL, arena_printf(cli->arena, "On %s:", name));
 }
 
+// Returns the leader, or else any master that answers, or else NULL.
+static const struct daemon *find_manual_server(const struct roll_call *roll)
+{
+    if (roll->leader != NULL)
+        return roll->leader;
+    DAEMONS_FOREACH(roll, false, one)
+    {
+        if (one->silence == NULL)
+            return one;
+    }
+    return NULL;
+}
+
+// Links to the manual's section on this kind of problem.
+static void put_manual_link(const struct roll_call *roll, const char *kind)
+{
+    struct cli *cli = roll->cli;
+    const struct daemon *master = find_manual_server(roll);
+    const struct tls_settings *tls = tls_client_settings();
+    if (master == NULL || kind[strspn(kind, "abcdefghijklmnopqrstuvwxyz_")] != '\0')
+        return;
+    bool is_tls = master->address.is_tls || (tls != NULL && tls->enabled);
+    char *anchor = arena_strdup(cli->arena, kind);
+    for (char *at = strchr(anchor, '_'); at != NULL; at = strchr(at, '_'))
+        *at = '-';
+    status_put_line(cli, "", NULL,
+                    arena_printf(cli->arena, "%s://%s/docs/reference/problems.html#%s",
+                                 is_tls ? "https" : "http", master->name, anchor));
+}
+
 static void put_item(const struct roll_call *roll, const struct json_tree *item, size_t omitted)
 {
     struct cli *cli = roll->cli;
@@ -399,8 +437,11 @@ static void put_text(const struct report *report, const struct roll_call *roll)
     else
         cli_field(cli, "Troubles",
                   count_items(report) > 0 ? tell_counts(report) : "none; all is well");
-    for (size_t i = 0; i < count_items(report); i++)
+    for (size_t i = 0; i < count_items(report); i++) {
         put_item(roll, items_of(report)[i], count_omitted(report, i));
+        if (is_last_of_kind(report, i))
+            put_manual_link(roll, json_tree_text(items_of(report)[i], "kind"));
+    }
 }
 
 // ---- for programs ----
