@@ -146,7 +146,11 @@ ROWS = [
         ("tasks per second, with passwords and 200 rules too, ratio", "tls", figure("guarded_rate_ratio"), 0.8, True),
         ("/state for who sees a tenth, CPU to that of all", "tls", figure("state_ratio"), 1, False)]),
     ("a secure cluster", "", [
-        ("command tasks per second, to those of an open one, ratio", "secure", figure("rate_ratio"), 0.8, True)]),
+        ("command tasks per second, to those of an open one, ratio", "secure", figure("rate_ratio"), 0.8, True),
+        ("leader's CPU per node at a restart, in bare handshakes", "nodes", figure("restart_handshakes"), 1.5, False),
+        ("the same at a failover", "nodes", figure("failover_handshakes"), 1.5, False),
+        ("leader's memory per node after a restart, kB", "nodes", figure("restart_kb"), 30, False),
+        ("the same after a failover, kB", "nodes", figure("failover_kb"), 30, False)]),
     ("mesos status with 10,000 agents", "", [
         ("the longest answer, ms", "status", key("longest_ms"), 1000, False)]),
     ("tasks in an image that is there", "", [

@@ -50,7 +50,8 @@ static Meseta__Link__AgentDescription *describe(struct swarm_agent *a, struct ar
         d->info->id->value = a->id;
     }
     d->version = arena_strdup(arena, "1.11.0");
-    d->pid = arena_printf(arena, "slave(%u)@%s:5051", a->number, link_local_ip(a->conn->link));
+    d->pid = arena_printf(arena, "slave(%u)@%s:5051", a->number,
+                          a->conn->node != NULL ? a->conn->source : link_local_ip(a->conn->link));
     d->n_capabilities = ARRAY_COUNT(types);
     d->capabilities = arena_calloc(arena, d->n_capabilities, sizeof(*d->capabilities));
     for (size_t i = 0; i < d->n_capabilities; i++) {
@@ -124,7 +125,9 @@ static void set_state(struct swarm_agent *a, enum swarm_agent_state state)
 static void register_next(struct swarm *s)
 {
     int64_t now = env_now(s->env).mono;
-    while (s->registering_count < REGISTERING_MAX && !list_is_empty(&s->to_register)) {
+    // Real nodes do not wait for each other.
+    size_t most = s->joiner != NULL ? SIZE_MAX : REGISTERING_MAX;
+    while (s->registering_count < most && !list_is_empty(&s->to_register)) {
         struct swarm_agent *a = LIST_ENTRY(s->to_register.next, struct swarm_agent, registering);
         set_state(a, AGENT_REGISTERING);
         ask(a, now);
@@ -354,6 +357,7 @@ void swarm_agents_each_second(struct swarm *s, struct instant now)
     }
     for (size_t i = 0; i < s->agent_count; i++) {
         struct swarm_agent *a = &s->agents[i];
+        swarm_node_check_door(a->conn);
         if (a->state != AGENT_REGISTERED || now.mono - a->pinged_at < PING_PATIENCE_NS)
             continue;
         swarm_fail(s, "The master has not pinged agent %u (%s) for %d s", a->number, a->id,

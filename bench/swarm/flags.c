@@ -17,6 +17,12 @@ static const struct flag rows[] = {
         "The masters' addresses (host:port,...), or where masters elect their leader (zk://...)."),
     ROW(principal, FLAG_TEXT, NULL, 0, "With --secret: as whom agents and frameworks log in."),
     ROW(secret, FLAG_TEXT, NULL, 0, "The password that goes with --principal."),
+    ROW(join, FLAG_TEXT, NULL, 0,
+        "A token for agents of a secure cluster. Each agent joins with its own key, and connects "
+        "as a real node does. Run the swarm on a member of that cluster."),
+    ROW(keys, FLAG_TEXT, NULL, 0,
+        "With --join: a directory that keeps the agents' keys and certificates, so that a later "
+        "run need not join again."),
     ROW(agents, FLAG_SIZE, "10", 0, "How many agents to simulate; with 0 only frameworks."),
     ROW(first, FLAG_SIZE, "0", 0,
         "The number of the first agent: several processes may share a master, each with other "
@@ -82,6 +88,10 @@ static int check(const struct swarm_options *o, struct error *err)
 {
     if ((o->principal != NULL) != (o->secret != NULL))
         return error_set(err, -EINVAL, "--principal and --secret go together");
+    if (o->keys != NULL && o->join == NULL)
+        return error_set(err, -EINVAL, "--keys: only with --join");
+    if (o->join != NULL && o->connections != 0)
+        return error_set(err, -EINVAL, "--connections: with --join each agent has its own");
     if (o->agents > 1000000 || o->first > 10000000)
         return error_set(err, -EINVAL, "--agents: at most 1000000, --first at most 10000000");
     if (o->connections > 19000)

@@ -13,6 +13,7 @@
 #include "env/env.h"
 #include "net/link.h"
 #include "proto/link.pb-c.h"
+#include "replica/follow/agent_link.h"
 #include "replica/follow/leader_watch.h"
 #include "swarm/stats.h"
 #include "swarm/swarm.h"
@@ -40,6 +41,10 @@ struct swarm_conn {
     struct swarm_agent *agents; // the first; the next ones are `stride` further on
     size_t agent_count;
     char source[24]; // the loopback address that it comes from, or ""
+    // With --join, these replace `link`.
+    struct agent_link *node;
+    struct tls_trust *trust; // It shows the node's certificate.
+    bool needs_door;         // A real node's door would be asking the masters by itself.
 };
 
 enum swarm_agent_state {
@@ -216,6 +221,12 @@ struct swarm {
     struct timer second_timer;               // resends, silent masters, progress
     struct arena *arena;                     // for as long as the swarm lives
 
+    // join.c, node.c
+    struct swarm_joiner *joiner;
+    struct roster *roster; // All nodes share the newest roster.
+    char *roster_text;
+    uint64_t door_fallbacks; // It counts how often `needs_door` became true.
+
     // frameworks.c
     struct swarm_framework *frameworks;
     size_t framework_count;
@@ -274,6 +285,16 @@ void swarm_conn_drop(struct swarm_conn *conn); // and connects anew
 void swarm_agent_send(struct swarm_agent *a, const Meseta__Link__ToMaster *message);
 void swarm_agent_close_channel(struct swarm_agent *a);
 size_t swarm_links_queued(const struct swarm *s);
+
+// join.c
+int swarm_join_init(struct swarm *s, struct error *err);
+void swarm_join_begin(struct swarm *s); // Call it when the leader is known.
+void swarm_join_free(struct swarm *s);
+
+// node.c
+void swarm_node_check_door(struct swarm_conn *conn); // A real agent does so each second.
+int swarm_node_start(struct swarm_conn *conn, const char *key, const char *certificate,
+                     struct error *err);
 
 // agent.c
 int swarm_agents_init(struct swarm *s, struct error *err);

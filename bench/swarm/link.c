@@ -118,6 +118,10 @@ static void on_close(void *ctx, struct link *link, const struct error *err)
 
 void swarm_conn_drop(struct swarm_conn *conn)
 {
+    if (conn->node != NULL) {
+        conn->is_open = false;
+        agent_link_reconnect(conn->node);
+    }
     if (conn->link != NULL)
         conn_lost(conn);
 }
@@ -165,6 +169,10 @@ static void on_leader_changed(void *ctx)
     struct swarm *s = CHECK_CAST(swarm, SWARM_MAGIC, ctx);
     bool is_first = s->host[0] == '\0';
     aim_at(s, leader_watch_address(s->masters));
+    if (s->joiner != NULL) {
+        swarm_join_begin(s); // Each node follows the leader by itself.
+        return;
+    }
     s->connect_after = 0;
     if (!is_first)
         swarm_note_loss(s, "Another master leads");
@@ -198,22 +206,29 @@ int swarm_links_init(struct swarm *s, struct error *err)
         snprintf(conn->source, sizeof(conn->source), "127.%u.%u.%u", 1 + number / 62500 % 250,
                  number / 250 % 250, 1 + number % 250);
         list_init(&conn->waiting);
-        wait_for_turn(conn);
+        if (s->joiner == NULL)
+            wait_for_turn(conn);
     }
     for (size_t i = 0; i < s->agent_count; i++) {
         s->agents[i].conn = &s->conns[i % count];
         s->agents[i].channel = (uint32_t)(1 + i / count);
     }
     static const struct leader_watch_callbacks callbacks = {on_leader_changed, on_watch_failed};
-    return leader_watch_new(s->env, s->options->master, 10 * NS_PER_S, &callbacks, s, &s->masters,
-                            err);
+    int r = leader_watch_new(s->env, s->options->master, 10 * NS_PER_S, &callbacks, s, &s->masters,
+                             err);
+    if (r == 0 && s->joiner != NULL)
+        leader_watch_use_list(s->masters); // Only the leader lets an agent join.
+    return r;
 }
 
 void swarm_links_free(struct swarm *s)
 {
     env_timer_cancel(s->env, &s->connect_timer);
-    for (size_t i = 0; i < s->conn_count; i++)
+    for (size_t i = 0; i < s->conn_count; i++) {
         link_free(s->conns[i].link);
+        agent_link_free(s->conns[i].node);
+        tls_trust_release(s->conns[i].trust);
+    }
     mem_free(s->conns);
     s->conn_count = 0;
     s->masters = leader_watch_free(s->masters);
@@ -222,8 +237,10 @@ void swarm_links_free(struct swarm *s)
 size_t swarm_links_queued(const struct swarm *s)
 {
     size_t size = 0;
-    for (size_t i = 0; i < s->conn_count; i++)
+    for (size_t i = 0; i < s->conn_count; i++) {
         size += s->conns[i].link != NULL ? link_queued(s->conns[i].link) : 0;
+        size += s->conns[i].node != NULL ? agent_link_queued(s->conns[i].node) : 0;
+    }
     return size;
 }
 
@@ -234,6 +251,10 @@ void swarm_agent_send(struct swarm_agent *a, const Meseta__Link__ToMaster *messa
     struct swarm *s = a->swarm;
     if (!a->conn->is_open || a->state == AGENT_CUT)
         return;
+    if (a->conn->node != NULL) {
+        agent_link_send(a->conn->node, message);
+        return;
+    }
     buf_clear(&s->frame);
     wire_encode(&message->base, &s->frame);
     link_send(a->conn->link, a->channel, s->frame.data, s->frame.size);

@@ -9,8 +9,21 @@
 #include "api/api.h"
 #include "base/flags.h"
 #include "base/log.h"
+#include "net/membership_client.h"
 #include "net/tls.h"
+#include "replica/follow/master_list.h"
 #include "swarm/swarm.h"
+
+// The agents connect before any framework does, so the membership must be known at the start.
+static int start_tls(const struct swarm_options *options, struct error *err)
+{
+    struct master_list masters;
+    int r = 0;
+    if (master_list_parse(options->master, &masters, NULL) == 0)
+        r = membership_start_client(environ, masters.items, masters.count,
+                                    options->principal != NULL, err);
+    return r < 0 ? r : tls_start_client(environ, false, err);
+}
 
 int main(int argc, char **argv)
 {
@@ -34,7 +47,7 @@ int main(int argc, char **argv)
     }
     env_log_print_warnings();
     int status = EXIT_FAILURE;
-    if (tls_start_client(environ, false, &err) < 0)
+    if (start_tls(&options, &err) < 0)
         fprintf(stderr, "%s\n", err.text);
     else
         status = swarm_run(&options);

@@ -177,6 +177,7 @@ void swarm_put_report(const struct swarm *s, struct buf *out)
     put_count(out, "calls_refused", s->refused_calls);
     put_count(out, "partitions", s->partitions);
     put_count(out, "restarts", s->restarts);
+    put_count(out, "door_fallbacks", s->door_fallbacks);
     put_failovers(s, out);
     put_master(s, out);
     buf_puts(out, "}\n");

@@ -299,6 +299,8 @@ static int swarm_init(struct swarm *s, struct error *err)
         r = swarm_agents_init(s, err);
     if (r == 0)
         r = swarm_frameworks_init(s, err);
+    if (r == 0 && s->options->join != NULL)
+        r = swarm_join_init(s, err);
     if (r == 0)
         r = swarm_links_init(s, err);
     if (r < 0)
@@ -320,6 +322,7 @@ static void swarm_finish(struct swarm *s)
         env_timer_cancel(s->env, timers[i]);
     swarm_frameworks_free(s);
     swarm_links_free(s);
+    swarm_join_free(s);
     swarm_agents_free(s);
     watch_end(&s->watch);
     buf_free(&s->frame);

@@ -17,6 +17,8 @@ struct swarm_options {
     char *master;
     char *principal; // with secret: agents and frameworks log in; else NULL
     char *secret;
+    char *join; // With this token, the agents join a secure cluster.
+    char *keys; // This directory keeps their keys.
     uint64_t agents;
     uint64_t first;       // number of the first agent
     uint64_t connections; // 0: one each, as far as a process may hold them

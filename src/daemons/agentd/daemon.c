@@ -303,6 +303,16 @@ static void on_link_message(void *ctx, const Meseta__Link__ToAgent *message)
     agent_daemon_touch(d);
 }
 
+static bool link_accepts(void *ctx, const struct cluster_claim *claim)
+{
+    return agent_meet_master(daemon_cast(ctx)->agent, claim);
+}
+
+static void on_link_status(void *ctx)
+{
+    door_feed_update(daemon_cast(ctx)->door_feed);
+}
+
 static void on_link_close(void *ctx)
 {
     struct agent_daemon *d = daemon_cast(ctx);
@@ -616,13 +626,16 @@ static int start_link(struct agent_daemon *d, struct error *err)
         .on_open = on_link_open,
         .on_message = on_link_message,
         .on_close = on_link_close,
+        .accepts = link_accepts,
+        .on_status = on_link_status,
     };
     AUTO_FREE char *master = mem_strdup(d->flags->master);
     int r = agent_link_new(d->env, text_trim(master), d->flags->daemon.zk_session_timeout,
                            &callbacks, d, &d->link, err);
     if (r < 0)
         return r;
-    agent_link_set_agent(d->link, d->agent);
+    agent_link_stay_with(d->link, agent_cluster_id(d->agent));
+    d->door_feed = door_feed_new(d->env, d->link);
     return own_login_new(d->env, "credential", d->flags->credential, agent_locking_take_login,
                          d->link, &d->login, err);
 }
@@ -710,6 +723,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     agent_address_forget(d);
     program_cancel(d->shutdown_question);
     own_login_free(d->login);
+    door_feed_free(TAKE_PTR(d->door_feed));
     agent_link_free(d->link);
     agent_sockets_close(d);
     http_server_free(d->server);

@@ -16,15 +16,16 @@
 #include "env/env.h"
 #include "env/service.h"
 #include "net/http.h"
+#include "replica/follow/agent_link.h"
 #include "wire/json.h"
 
 struct agent_drivers;
 struct agent_effects;
 struct agent_images;
 struct agent_leftovers;
-struct agent_link;
 struct agent_readiness;
 struct api_v1;
+struct door_feed;
 struct store;
 
 struct agent_daemon {
@@ -45,6 +46,7 @@ struct agent_daemon {
     struct map kept_tokens;  // of former keys, as `tokens.kept`
     struct api_common *common;
     struct agent_link *link;
+    struct door_feed *door_feed;
     struct own_login *login; // --credential
     struct arena *arena;     // owns the strings below
     const char *work_dir;    // absolute
@@ -389,32 +391,11 @@ bool agent_readiness_terminated(struct agent_daemon *daemon, const char *contain
 void agent_leftovers_schedule(struct agent_daemon *daemon);
 void agent_leftovers_free(struct agent_daemon *daemon);
 
-// ---- link.c ----
-struct agent_link_callbacks {
-    void (*on_open)(void *ctx, const char *local_ip, const char *master, uint16_t master_port);
-    void (*on_message)(void *ctx, const Meseta__Link__ToAgent *message);
-    void (*on_close)(void *ctx);
-};
-// `master` is in any form that replica/follow/leader_watch.h takes. The link connects, follows
-// redirects to the leader, and reconnects after each failure.
-int agent_link_new(struct env *env, const char *master, int64_t zk_session_timeout_ns,
-                   const struct agent_link_callbacks *callbacks, void *ctx,
-                   struct agent_link **ret_link, struct error *err);
-struct agent_link *agent_link_free(struct agent_link *link);
-// From now on, the link opens only to masters that the agent accepts (agent_meet_master).
-void agent_link_set_agent(struct agent_link *link, struct agent *agent);
-// Sets the Authorization header for the next connection to the master.
-void agent_link_set_authorization(void *link, const char *value); // an own_login_fn
-void agent_link_send(struct agent_link *link, const Meseta__Link__ToMaster *message);
-// Sends an encoded message on the connection with that number, or drops it if that one has closed.
-void agent_link_send_bytes(struct agent_link *link, uint64_t connection, const struct buf *message);
-uint64_t agent_link_connection(const struct agent_link *link); // the open one; 0: there is none
-// Why the master has refused the last try, or NULL.
-const char *agent_link_refusal(const struct agent_link *link);
-// Drops the connection and starts again from --master. on_close is called later.
-void agent_link_reconnect(struct agent_link *link);
-// From this call on, the link does not reconnect.
-void agent_link_stop(struct agent_link *link);
+// ---- door_feed.c ----
+// Passes the link's roster and leader on to the node's door. Returns NULL in an open cluster.
+struct door_feed *door_feed_new(struct env *env, const struct agent_link *link);
+void door_feed_update(struct door_feed *feed); // NULL is fine
+void door_feed_free(struct door_feed *feed);   // NULL is fine
 
 // ---- executor.c ----
 void executor_api_add_routes(struct agent_daemon *daemon);

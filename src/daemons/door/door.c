@@ -33,16 +33,21 @@ struct address door_pick_master(const struct door *door, unsigned attempt)
     return address;
 }
 
-static void on_leader(void *ctx, const struct address *leader)
+void door_note_leader(struct door *door, const struct address *leader)
 {
-    struct door *door = ctx;
     char name[ADDRESS_TEXT_SIZE];
     if (!door->has_leader || !address_is_equal(leader, &door->leader))
         log_info("The master at %s leads", address_text(leader, name));
     door->has_leader = true;
     door->leader = *leader;
-    follower_ask_again(door->follower);
     relay_ports_on_leader(door->ports);
+}
+
+static void on_leader(void *ctx, const struct address *leader)
+{
+    struct door *door = ctx;
+    door_note_leader(door, leader);
+    follower_ask_again(door->follower);
 }
 
 static bool waits_for_lock(const struct door *door)
@@ -64,8 +69,20 @@ static void watch_masters(struct door *door)
         if (address_parse(message->masters[i]->address, ADDRESS_PORT_MASTER, &address, NULL) == 0)
             master_list_add(&masters, &address);
     }
-    list_watch_free(door->watch);
-    door->watch = list_watch_new(door->env, &masters, on_leader, door);
+    door->watch = list_watch_free(door->watch);
+    if (!door->relies_on_agent)
+        door->watch = list_watch_new(door->env, &masters, on_leader, door);
+}
+
+void door_rely_on_agent(struct door *door, bool relies)
+{
+    if (relies == door->relies_on_agent || (relies && waits_for_lock(door)))
+        return;
+    log_info("%s", relies ? "The door gets the roster through the agent"
+                          : "The door gets the roster from the masters");
+    door->relies_on_agent = relies;
+    watch_masters(door);
+    follower_ask_again(door->follower);
 }
 
 // ---- the roster and the certificate ----
@@ -264,6 +281,7 @@ int door_new(struct env *env, const struct door_options *options, struct door **
 
 void door_free(struct door *door)
 {
+    agent_feed_free(TAKE_PTR(door->feed));
     door_socket_close(door);
     if (door->saver != NULL) {
         locksmith_free(door->locksmith);

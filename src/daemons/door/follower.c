@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "door/internal.h"
 #include "net/http_ask.h"
+#include "net/roster_feed.h"
 #include "wire/wire.h"
 
 #define ANSWER_NS (40 * NS_PER_S) // a master holds the request for 30 s
@@ -33,10 +34,9 @@ struct follower {
     struct error trouble;
 };
 
-static void take_failure(struct follower *f, const char *why)
+void follower_note_failure(struct follower *f, const char *why)
 {
     int64_t now = env_now(f->door->env).mono;
-    f->client = http_client_free(f->client);
     if (f->failures++ == 0)
         f->failing_since = now;
     if (why != NULL && now - f->failing_since > TROUBLE_AFTER_NS) {
@@ -45,16 +45,27 @@ static void take_failure(struct follower *f, const char *why)
         if (is_new)
             log_warning("%s", f->trouble.text);
     }
+}
+
+static void take_failure(struct follower *f, const char *why)
+{
+    follower_note_failure(f, why);
+    f->client = http_client_free(f->client);
     env_timer_set(f->door->env, &f->timer, env_jitter(f->pause_ns));
     f->pause_ns = 2 * f->pause_ns < PAUSE_MAX_NS ? 2 * f->pause_ns : PAUSE_MAX_NS;
 }
 
-static void take_success(struct follower *f, int64_t pause_ns)
+void follower_note_success(struct follower *f)
 {
     if (f->trouble.code != 0)
         log_info("A master gives the roster again");
     f->trouble.code = 0;
     f->failures = 0;
+}
+
+static void take_success(struct follower *f, int64_t pause_ns)
+{
+    follower_note_success(f);
     f->pause_ns = PAUSE_MIN_NS;
     env_timer_set(f->door->env, &f->timer, pause_ns);
 }
@@ -96,6 +107,8 @@ static void on_answered(void *ctx, const struct error *err)
     const char *text = f->answer.body.size > 0 ? text_trim(f->answer.body.data) : "";
     if (err != NULL) {
         take_failure(f, err->text);
+    } else if (status == 304) {
+        take_success(f, SAME_PAUSE_NS);
     } else if (status == 200) {
         take_roster(f, text);
     } else {
@@ -110,7 +123,7 @@ static void on_timer(struct timer *timer, struct instant now)
     (void)now;
     struct follower *f = CONTAINER_OF(timer, struct follower, timer);
     struct door *door = f->door;
-    if (door->is_removed)
+    if (door->is_removed || door->relies_on_agent)
         return;
     struct address address = door_pick_master(door, f->failures);
     if (f->trust != door->own_trust || !address_is_equal(&address, &f->address))
@@ -124,8 +137,14 @@ static void on_timer(struct timer *timer, struct instant now)
     // With its version in the request, a standby answers only if it has a newer one.
     AUTO_FREE char *target =
         mem_printf("/meseta/roster?seen=%" PRIu64, roster_message(door->roster)->version);
-    const struct http_call_options options = {
-        .method = "GET", .target = target, .timeout_ns = ANSWER_NS};
+    char digest[PKI_FINGERPRINT_SIZE];
+    roster_digest(door->roster, digest);
+    const struct http_header header = {ROSTER_DIGEST_HEADER, digest};
+    const struct http_call_options options = {.method = "GET",
+                                              .target = target,
+                                              .headers = &header,
+                                              .header_count = 1,
+                                              .timeout_ns = ANSWER_NS};
     http_client_ask(f->client, &options, &f->answer, on_answered, f);
 }
 

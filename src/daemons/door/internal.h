@@ -28,12 +28,14 @@ struct door {
     struct tls_trust *own_trust;  // shows the certificate of machine.kind
     struct tls_trust *bare_trust; // shows none
     bool is_removed;
+    bool relies_on_agent; // The watch and the follower ask no master meanwhile.
     bool has_leader;
     struct address leader; // the last one that was known
 
     struct address locksmith_address; // port 0: the machine has not joined in place
     struct locksmith *locksmith;
     struct list_watch *watch;
+    struct agent_feed *feed; // NULL: no agent is connected
     struct saver *saver;
     struct follower *follower;
     struct renewer *renewer;
@@ -52,11 +54,18 @@ int door_take_roster(struct door *door, struct roster *roster, const char *text,
 // From now on, own_trust shows this certificate.
 int door_show_certificate(struct door *door, const char *certificate, struct error *err);
 void door_note_removal(struct door *door); // for good
+void door_note_leader(struct door *door, const struct address *leader);
+void door_rely_on_agent(struct door *door, bool relies);
 // Where to ask at that attempt. Every second one goes to the leader, and the rest to all masters.
 struct address door_pick_master(const struct door *door, unsigned attempt);
 // Counts a connection of that user. False: she has too many.
 bool door_count_connection(struct door *door, uid_t uid);
 void door_uncount_connection(struct door *door, uid_t uid);
+
+// ---- agent_feed.c: takes the leader and the roster from the node's agent ----
+
+void agent_feed_accept(struct door *door, struct http_request *r, uid_t uid); // It responds.
+void agent_feed_free(struct agent_feed *feed);                                // NULL is fine
 
 // ---- errand.c: one POST to the leading master, which waits through an election ----
 
@@ -91,6 +100,9 @@ const char *saver_trouble(const struct saver *saver); // NULL: none; likewise be
 struct follower *follower_new(struct door *door);
 void follower_free(struct follower *follower);
 void follower_ask_again(struct follower *follower); // there is another leader, or certificate
+// These record whether the roster arrives, for follower_trouble. `why` may be NULL.
+void follower_note_failure(struct follower *follower, const char *why);
+void follower_note_success(struct follower *follower);
 const char *follower_trouble(const struct follower *follower);
 
 // ---- renewer.c: renews the machine's certificates ----

@@ -12,6 +12,7 @@
 #include "base/fd.h"
 #include "door/internal.h"
 #include "net/http_origin.h"
+#include "net/link.h"
 #include "net/membership.h"
 #include "wire/json.h"
 
@@ -74,6 +75,10 @@ static void on_request(void *ctx, struct http_request *r)
 {
     struct door *door = ctx;
     struct visitor *visitor = http_origin_tag(r);
+    if (strcmp(http_path(r), LINK_PATH) == 0) {
+        agent_feed_accept(door, r, visitor->uid);
+        return;
+    }
     if (strcmp(http_path(r), "/pass") != 0 || strcmp(http_method(r), "GET") != 0) {
         http_respond_text(r, 404, "The door's socket serves only GET /pass\n");
         return;

@@ -12,6 +12,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "masterd/internal.h"
+#include "net/membership.h"
+#include "net/roster_feed.h"
 #include "replica/follow/master_list.h"
 
 #define CHECK_NS NS_PER_S // how often the masters are listed, and old requests answered
@@ -135,7 +137,13 @@ bool master_require_own_cluster(struct master_server *server, struct http_reques
 
 static void respond(const struct leader_board *b, struct http_request *r)
 {
-    http_respond(r, 200, "application/json", b->answer, strlen(b->answer), NULL, 0);
+    const struct roster *roster = membership_roster();
+    char version[TEXT_U64_SIZE + 1] = "";
+    const struct http_header header = {ROSTER_VERSION_HEADER, version};
+    if (roster != NULL)
+        snprintf(version, sizeof(version), "%" PRIu64, roster_message(roster)->version);
+    http_respond(r, 200, "application/json", b->answer, strlen(b->answer), &header,
+                 roster != NULL ? 1 : 0);
 }
 
 static void forget(void *ctx, struct http_request *r)

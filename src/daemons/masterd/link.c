@@ -24,6 +24,7 @@
 #include "net/http_origin.h"
 #include "net/link.h"
 #include "net/membership.h"
+#include "net/roster_feed.h"
 #include "wire/raw.h"
 #include "wire/wire.h"
 
@@ -44,6 +45,7 @@ struct agent_link {
     const struct principal *who;
     const char *machine; // in a secure cluster: that of its certificate; else NULL
     struct membership_follower follower;
+    struct roster_subscriber subscriber;
     struct timer cut;            // once its machine is removed
     struct agent_channel **near; // by number
     uint32_t near_size;
@@ -196,6 +198,7 @@ static void channel_free(struct agent_channel *c)
 static void link_drop(struct agent_link *l)
 {
     membership_unfollow(&l->follower);
+    list_remove(&l->subscriber.link);
     env_timer_cancel(l->server->env, &l->cut);
     visit_channels(l, channel_free);
     mem_free(l->near);
@@ -425,6 +428,13 @@ static void on_roster(struct membership_follower *follower)
         env_timer_set(l->server->env, &l->cut, 0);
 }
 
+static void send_roster(struct roster_subscriber *subscriber, const char *text, size_t size)
+{
+    struct agent_link *l = CONTAINER_OF(subscriber, struct agent_link, subscriber);
+    if (!l->who->is_gone)
+        link_send(l->net, ROSTER_CHANNEL, text, size);
+}
+
 // The name in the agent's certificate with which the client has logged in, or NULL.
 static const char *find_machine(const struct http_request *r)
 {
@@ -470,6 +480,9 @@ static void accept_link(void *ctx, struct http_request *r)
     membership_follow(&l->follower);
     list_append(&server->links, &l->link);
     master_leader_add_header(server, r);
+    l->subscriber.send = send_roster;
+    list_init(&l->subscriber.link);
+    master_roster_subscribe(server, r, &l->subscriber);
     l->net = link_accept(server->env, r, &callbacks, l);
     if (l->net == NULL)
         link_drop(l);

@@ -19,7 +19,7 @@
 // The door may wait 10 s for its name service, and then 20 s for an election.
 enum { PATIENCE_S = 35, BODY_SIZE_MAX = 64 * 1024 };
 
-static int connect_to_door(const char *folder, int fd)
+int door_connect(const char *folder, int fd)
 {
     static const struct timeval patience = {.tv_sec = PATIENCE_S};
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -92,7 +92,7 @@ static int read_pass(const struct buf *body, struct door_pass *ret_pass, struct 
 int door_pass_ask(const char *folder, struct door_pass *ret_pass, struct error *err)
 {
     AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    int r = fd >= 0 ? connect_to_door(folder, fd) : -errno;
+    int r = fd >= 0 ? door_connect(folder, fd) : -errno;
     if (r == -ENOENT || r == -ECONNREFUSED)
         return error_set(err, -EAGAIN,
                          "No mesos-door runs for %s, so nobody can say who you are: ask an admin "

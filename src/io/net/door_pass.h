@@ -17,3 +17,6 @@ struct door_pass {
 // refuses her. -EAGAIN: no door runs, or it cannot get a pass now.
 int door_pass_ask(const char *folder, struct door_pass *ret_pass, struct error *err);
 void door_pass_free(struct door_pass *pass);
+
+// Connects a Unix domain socket to the folder's door.sock. It blocks, and returns 0 or -errno.
+int door_connect(const char *folder, int fd);

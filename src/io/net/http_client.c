@@ -8,6 +8,7 @@
 
 #include "net/http_client.h"
 #include "net/goodbye.h"
+#include "net/http_lasting.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -47,6 +48,7 @@ struct http_client {
     bool reused; // the connection has carried an answer before
     bool dead;   // http_client_free was called
     bool is_plain;
+    bool allows_long_handshake;
     uint16_t port;
     char *host;
     struct tls_goal goal;
@@ -180,6 +182,8 @@ static void advance(struct http_client *c)
     if (c->transport == NULL) {
         c->transport = transport_connect(c->env, c->host, c->port, &client_callbacks, c);
         transport_set_goal(c->transport, &c->goal);
+        if (c->allows_long_handshake)
+            transport_set_handshake_timeout(c->transport, HTTP_LONG_HANDSHAKE_NS);
         if (c->is_plain)
             transport_speak_plainly(c->transport);
     } else if (c->connected) {
@@ -396,6 +400,26 @@ void http_client_say_goodbye(struct http_client *c)
     CHECK(c->magic == CLIENT_MAGIC);
     if (c->connected && c->transport != NULL)
         (void)transport_write_now(c->transport, "\r\n", 2);
+}
+
+void http_client_allow_long_handshake(struct http_client *c)
+{
+    c->allows_long_handshake = true;
+}
+
+void http_client_probe(struct http_client *c)
+{
+    if (c->connected)
+        transport_write(c->transport, "\r\n", 2);
+}
+
+struct transport *http_client_take_connection(struct http_client *c)
+{
+    CHECK(c->magic == CLIENT_MAGIC);
+    if (!c->connected || c->current != NULL)
+        return NULL;
+    c->connected = c->reused = false;
+    return TAKE_PTR(c->transport);
 }
 
 struct http_client *http_client_free(struct http_client *c)

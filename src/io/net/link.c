@@ -21,7 +21,8 @@
 #define LINK_MAGIC UINT32_C(0x4c494e4b)
 
 #define OPEN_LIMIT_NS (15 * NS_PER_S)
-#define SEND_PAUSE_NS (20 * NS_PER_S) // longer than the default time between pings
+#define UPGRADE_LIMIT_NS (60 * NS_PER_S) // for a server that has just answered, and may be busy
+#define SEND_PAUSE_NS (20 * NS_PER_S)    // longer than the default time between pings
 #define SILENCE_LIMIT_NS (60 * NS_PER_S)
 
 enum { QUEUE_SIZE_MAX = 64 * 1024 * 1024, REDIRECT_SIZE_MAX = 200 };
@@ -42,7 +43,7 @@ struct link {
     struct link_callbacks callbacks;
     void *ctx;
     char *host;                   // client side
-    char *authorization;          // likewise; NULL: none
+    char *headers;                // further lines of the opening request, or NULL
     struct answer_reader *answer; // client side, while ASKING
     struct buf early;             // frames sent before the link is open
     struct frame_reader frames;
@@ -67,7 +68,7 @@ static void link_release(struct link *link)
     buf_free(&link->early);
     frame_reader_free(&link->frames);
     mem_free(link->host);
-    mem_free(link->authorization);
+    mem_free(link->headers);
     mem_free(link->local_ip);
     link->magic = 0;
     mem_free(link);
@@ -376,10 +377,8 @@ static void on_connect(void *ctx, const struct error *err)
     struct buf head AUTO_BUF = BUF_INIT;
     buf_printf(&head,
                "GET %s HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\n"
-               "Upgrade: " LINK_PROTOCOL "\r\n%s%s%s\r\n",
-               link->path, link->host, link->authorization != NULL ? "Authorization: " : "",
-               link->authorization != NULL ? link->authorization : "",
-               link->authorization != NULL ? "\r\n" : "");
+               "Upgrade: " LINK_PROTOCOL "\r\n%s\r\n",
+               link->path, link->host, link->headers != NULL ? link->headers : "");
     transport_write(link->transport, head.data, head.size);
     transport_read(link->transport, true);
 }
@@ -405,22 +404,51 @@ struct link *link_connect_from(struct env *env, const char *source, const char *
     return link;
 }
 
+// The owner has added its headers by now.
+static void on_request_due(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct link *link = CONTAINER_OF(timer, struct link, timer);
+    timer->run = on_timer;
+    env_timeout_set(link->env, timer, UPGRADE_LIMIT_NS);
+    on_connect(link, NULL);
+}
+
+struct link *link_connect_over(struct env *env, struct transport *transport, const char *host,
+                               const struct link_callbacks *callbacks, void *ctx)
+{
+    struct link *link = link_new(env, callbacks, ctx);
+    link->host = mem_strdup(host);
+    link->transport = transport;
+    transport_set_owner(transport, &transport_callbacks, link);
+    link->timer.run = on_request_due;
+    env_timer_set(env, &link->timer, 0);
+    return link;
+}
+
 const char *link_header(const struct link *link, const char *name)
 {
     return answer_header(link->answer, name);
 }
 
+void link_add_header(struct link *link, const char *name, const char *value)
+{
+    CHECK(link->magic == LINK_MAGIC && link->state == LINK_CONNECTING);
+    AUTO_FREE char *former = link->headers;
+    link->headers = mem_printf("%s%s: %s\r\n", former != NULL ? former : "", name, value);
+}
+
 void link_set_authorization(struct link *link, const char *value)
 {
-    CHECK(link->magic == LINK_MAGIC && link->authorization == NULL);
-    link->authorization = mem_strdup(value);
+    if (value != NULL)
+        link_add_header(link, "Authorization", value);
 }
 
 void link_server_key(const struct link *link, char ret_key[TLS_FINGERPRINT_SIZE])
 {
     const struct tls_session *session = transport_tls_session(link->transport);
     ret_key[0] = '\0';
-    if (session != NULL && tls_active_trust() != NULL)
+    if (session != NULL && (tls_active_trust() != NULL || tls_active_trust_finder() != NULL))
         tls_find_fingerprint(SSL_get0_peer_certificate(tls_session_ssl(session)), ret_key);
 }
 
@@ -449,6 +477,8 @@ static void on_read(void *ctx, const void *data, size_t size)
     struct link *link = CHECK_CAST(link, LINK_MAGIC, ctx);
     if (link->state == LINK_ASKING)
         take_answer(link, data, size);
+    else if (link->state == LINK_CONNECTING)
+        link_fail(link, -EPROTO, "the server has sent data before the request");
     else
         take_frames(link, data, size);
 }

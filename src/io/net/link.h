@@ -25,6 +25,7 @@ enum { LINK_FRAME_SIZE_MAX = 256 * 1024 * 1024 };
 
 struct link;
 struct shared_bytes;
+struct transport;
 
 struct link_callbacks {
     void (*on_open)(void *ctx, struct link *link); // client side only
@@ -44,11 +45,16 @@ struct link *link_connect(struct env *env, const char *host, uint16_t port,
 // The same from a given source address. Both addresses must be IPv4 literals.
 struct link *link_connect_from(struct env *env, const char *source, const char *host, uint16_t port,
                                const struct link_callbacks *callbacks, void *ctx);
+// The same on an open connection, which the link takes over. `host` is for the Host header.
+struct link *link_connect_over(struct env *env, struct transport *transport, const char *host,
+                               const struct link_callbacks *callbacks, void *ctx);
+// Adds a header to the opening request. Call it right after connecting.
+void link_add_header(struct link *link, const char *name, const char *value);
 // Sets the Authorization header of the opening request. Call it right after connecting.
 void link_set_authorization(struct link *link, const char *value);
 // In on_open: a header of the server's response, or NULL.
 const char *link_header(const struct link *link, const char *name);
-// In on_open: the fingerprint of the server's key in a secure cluster, else "".
+// Once connected: the fingerprint of the server's key in a secure cluster, else "".
 void link_server_key(const struct link *link, char ret_key[TLS_FINGERPRINT_SIZE]);
 // Turns TLS off for this link. Call it right after connecting.
 void link_speak_plainly(struct link *link);

@@ -39,6 +39,7 @@ net_lib = static_library('meseta-net', files(
     'masters_ask.c',
     'member_relay.c',
     'pki.c',
+  'roster_feed.c',
     'request.c',
     'known_head.c', 'request_read.c',
     'response.c',

@@ -47,6 +47,10 @@ struct transport *transport_accept_next(struct env *env, uv_stream_t *listener,
 // addresses are tried in order, with 5 seconds each for connecting and for the handshake.
 struct transport *transport_connect(struct env *env, const char *host, uint16_t port,
                                     const struct transport_callbacks *callbacks, void *ctx);
+// Makes a plain transport of a connected socket, which it takes over. Returns NULL on a failure.
+struct transport *transport_adopt(struct env *env, int fd);
+// Gives the TLS handshake another timeout. Call it right after transport_connect().
+void transport_set_handshake_timeout(struct transport *t, int64_t timeout_ns);
 // Turns TLS off for this connection. Call it right after transport_connect().
 void transport_speak_plainly(struct transport *t);
 // Says whom this connection must reach in a secure cluster (tls_trust.h). The goal is copied. Call

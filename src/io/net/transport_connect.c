@@ -44,6 +44,7 @@ struct connecting {
     struct tls_goal goal;
     struct transport *transport;
     struct timer timer; // timeout for the current address
+    int64_t handshake_timeout_ns;
     char *host;
     uint16_t port;
 };
@@ -134,7 +135,7 @@ static void on_uv_connect(uv_connect_t *request, int status)
         connecting_done(t);
         return;
     }
-    env_timeout_set(t->env, &c->timer, CONNECT_MAX_NS);
+    env_timeout_set(t->env, &c->timer, c->handshake_timeout_ns);
     transport_tls_begin(t, c->host, &c->goal, 0);
 }
 
@@ -234,12 +235,30 @@ static struct connecting *connecting_new(struct transport *t, const char *host, 
     struct connecting *c = mem_zalloc(sizeof(*c));
     c->transport = t;
     c->timer.run = on_timeout;
+    c->handshake_timeout_ns = CONNECT_MAX_NS;
     size_t size = strlen(host);
     bool brackets = size >= 2 && host[0] == '[' && host[size - 1] == ']';
     c->host = brackets ? mem_strndup(host + 1, size - 2) : mem_strdup(host);
     c->port = port;
     t->connecting = c;
     return c;
+}
+
+struct transport *transport_adopt(struct env *env, int fd)
+{
+    struct transport *t = transport_new(env);
+    if (uv_tcp_open(&t->tcp, fd) < 0) {
+        fd_close_at(&fd);
+        return transport_close(t);
+    }
+    t->connected = true;
+    return t;
+}
+
+void transport_set_handshake_timeout(struct transport *t, int64_t timeout_ns)
+{
+    if (t->connecting != NULL)
+        t->connecting->handshake_timeout_ns = timeout_ns;
 }
 
 void transport_speak_plainly(struct transport *t)

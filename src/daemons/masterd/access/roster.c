@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The routes that every master answers from its roster: the roster itself, the authorities, and who
-// the client is. All doors wait here. They share one copy of the answer, and get it in slices.
+// the client is. Doors wait here, and agent links subscribe. They get a new roster in slices.
 
 #include "masterd/access/shell.h"
+#include "net/roster_feed.h"
 
 #define WAIT_NS (30 * NS_PER_S)
 #define LEADERLESS_WAIT_NS (3 * NS_PER_S) // then the door asks again, and may find a leader
+
+enum { SUBSCRIBERS_PER_SLICE = 64 };
 
 struct waiter { // in its request's arena
     struct list link;
@@ -30,16 +33,63 @@ static struct http_request *take_request(struct waiter *w)
     return w->request;
 }
 
+static void encode_roster(struct master_access *s)
+{
+    if (s->roster != NULL)
+        return;
+    s->roster_text = roster_encode(membership_roster());
+    pki_hash_secret(s->roster_text, s->roster_digest);
+    size_t size = strlen(s->roster_text);
+    s->roster = http_blob_new();
+    http_blob_add(s->roster, mem_strdup(s->roster_text), size, size);
+}
+
+static bool client_has_roster(struct master_access *s, const struct http_request *r)
+{
+    encode_roster(s);
+    return text_is_equal(http_get_header(r, ROSTER_DIGEST_HEADER), s->roster_digest);
+}
+
 static void send_roster(struct master_access *s, struct http_request *r)
 {
-    if (s->roster == NULL) {
-        AUTO_BUF struct buf json = BUF_INIT;
-        wire_json_encode(&roster_message(membership_roster())->base, &json);
-        size_t size = json.size;
-        s->roster = http_blob_new();
-        http_blob_add(s->roster, buf_take(&json), size, size);
+    if (client_has_roster(s, r))
+        http_respond(r, 304, NULL, "", 0, NULL, 0);
+    else
+        http_respond_blob(r, 200, "application/json", s->roster, false);
+}
+
+static void mark_stale(struct master_access *s, struct roster_subscriber *subscriber)
+{
+    list_remove(&subscriber->link);
+    list_append(&s->stale_subscribers, &subscriber->link);
+    env_in_background(s->server->env, &s->wake);
+}
+
+void master_roster_subscribe(struct master_server *server, struct http_request *r,
+                             struct roster_subscriber *subscriber)
+{
+    struct master_access *s = server->access;
+    if (membership_roster() == NULL || http_get_header(r, ROSTER_DIGEST_HEADER) == NULL)
+        return;
+    if (client_has_roster(s, r))
+        list_append(&s->subscribers, &subscriber->link);
+    else
+        mark_stale(s, subscriber);
+    http_add_answer_header(r, ROSTER_DIGEST_HEADER, arena_strdup(http_arena(r), s->roster_digest));
+}
+
+// The frames are encrypted and written only at the end of the turn, so their number is the limit.
+static void update_subscribers(struct master_access *s)
+{
+    unsigned count = 0;
+    LIST_FOREACH (&s->stale_subscribers, struct roster_subscriber, link, subscriber) {
+        encode_roster(s);
+        list_remove(&subscriber->link);
+        list_append(&s->subscribers, &subscriber->link);
+        subscriber->send(subscriber, s->roster_text, strlen(s->roster_text));
+        if (++count == SUBSCRIBERS_PER_SLICE || env_piece_is_over())
+            break;
     }
-    http_respond_blob(r, 200, "application/json", s->roster, false);
 }
 
 static void answer_woken(struct env_hook *hook, struct instant now)
@@ -51,7 +101,8 @@ static void answer_woken(struct env_hook *hook, struct instant now)
         if (env_piece_is_over())
             break;
     }
-    if (!list_is_empty(&s->woken))
+    update_subscribers(s);
+    if (!list_is_empty(&s->woken) || !list_is_empty(&s->stale_subscribers))
         env_in_background(s->server->env, hook);
 }
 
@@ -72,6 +123,9 @@ static void on_new_roster(struct membership_follower *follower)
 {
     struct master_access *s = CONTAINER_OF(follower, struct master_access, follower);
     s->roster = http_blob_release(s->roster);
+    mem_free(TAKE_PTR(s->roster_text));
+    LIST_FOREACH (&s->subscribers, struct roster_subscriber, link, subscriber)
+        mark_stale(s, subscriber);
     LIST_FOREACH (&s->waiting, struct waiter, link, w)
         wake(w);
 }
@@ -189,6 +243,8 @@ void access_roster_open(struct master_access *s)
 {
     list_init(&s->waiting);
     list_init(&s->woken);
+    list_init(&s->subscribers);
+    list_init(&s->stale_subscribers);
     list_init(&s->wake.link);
     s->wake.run = answer_woken;
     s->follower.run = on_new_roster;
@@ -200,6 +256,8 @@ void access_roster_free(struct master_access *s)
     membership_unfollow(&s->follower);
     on_new_roster(&s->follower);
     env_hook_cancel(&s->wake);
+    LIST_FOREACH (&s->stale_subscribers, struct roster_subscriber, link, subscriber)
+        list_remove(&subscriber->link);
     LIST_FOREACH (&s->woken, struct waiter, link, w)
         http_respond_text(take_request(w), 503, "This process is ending");
 }

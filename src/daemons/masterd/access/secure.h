@@ -26,3 +26,12 @@ bool master_require_admin(struct http_request *r);
 // For the leader: responds with 403 and returns false if the client is an agent whose key the
 // registry does not list under that name.
 bool master_require_listed_agent(struct master_server *server, struct http_request *r);
+
+// An agent link that gets each new roster (net/roster_feed.h).
+struct roster_subscriber {
+    struct list link; // Call list_init first, and list_remove to unsubscribe.
+    void (*send)(struct roster_subscriber *subscriber, const char *text, size_t size);
+};
+// Does nothing unless the link's opening request asks for the roster. Call it before the response.
+void master_roster_subscribe(struct master_server *server, struct http_request *r,
+                             struct roster_subscriber *subscriber);

@@ -34,6 +34,10 @@ struct master_access {
     struct list waiting;      // for another roster
     struct list woken;        // to be answered
     struct env_hook wake;
+    char *roster_text;                        // It is valid while `roster` is set.
+    char roster_digest[PKI_FINGERPRINT_SIZE]; // It is valid while `roster` is set.
+    struct list subscribers;                  // These links have the newest roster.
+    struct list stale_subscribers;            // These links have yet to get it.
 
     // locking.c
     bool is_in_place; // the folder was made with --in-place

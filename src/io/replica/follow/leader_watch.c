@@ -118,6 +118,14 @@ struct leader_watch *leader_watch_free(struct leader_watch *w)
     return NULL;
 }
 
+struct list_watch *leader_watch_use_list(struct leader_watch *w)
+{
+    env_timer_cancel(w->env, &w->first);
+    if (w->election == NULL && w->list == NULL)
+        watch_list(w);
+    return w->list;
+}
+
 const struct address *leader_watch_address(const struct leader_watch *w)
 {
     return w->has_address ? &w->address : NULL;

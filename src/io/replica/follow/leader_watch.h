@@ -19,6 +19,7 @@
 #include "replica/follow/master_list.h"
 
 struct leader_watch;
+struct list_watch;
 
 // They run from the loop, never inside a call here. Do not call leader_watch_free from them.
 struct leader_watch_callbacks {
@@ -43,6 +44,10 @@ void leader_watch_stay_with(struct leader_watch *watch, const char *cluster, con
 // Logs that the client has connected to the leader of another cluster, and has left it again.
 void leader_watch_met_other(struct leader_watch *watch, const struct address *address,
                             const struct cluster_claim *claim);
+
+// Returns the watch of the list (list_watch.h), which is then used for a single address too. Call
+// it right after leader_watch_new. Returns NULL with ZooKeeper.
+struct list_watch *leader_watch_use_list(struct leader_watch *watch);
 
 // Where each attempt to connect begins. NULL before the first on_leader.
 const struct address *leader_watch_address(const struct leader_watch *watch);

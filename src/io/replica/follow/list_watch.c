@@ -10,6 +10,9 @@
 //
 // The leader is not asked while another master names it, which spares it a second connection from
 // each agent. `review` derives all that from the views, after each response.
+//
+// In a secure cluster each connection costs a master a handshake. So a node's watch *shares* the
+// leader with its owner: the owner may take the connection over, and tells the watch of its loss.
 
 #include "replica/follow/list_watch.h"
 
@@ -19,7 +22,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/http_lasting.h"
 #include "net/membership.h"
+#include "net/roster_feed.h"
 
 #define RETRY_MIN_NS (50 * NS_PER_MS)
 #define RETRY_MAX_NS (1 * NS_PER_S)
@@ -29,6 +34,9 @@
 // A master whom others have elected gets this long to say so, before it is asked on a new
 // connection. Its machine may have restarted without closing the old one.
 #define DOUBT_NS (4 * NS_PER_S)
+// A watch that shares the leader probes the old connection instead, since the master may only be
+// busy.
+#define PROBED_DOUBT_NS (60 * NS_PER_S)
 // The first warning about a missing leader comes after this time; then the interval doubles.
 #define COMPLAINT_NS (3 * NS_PER_S)
 
@@ -49,6 +57,7 @@ struct entry {
     struct timer timer; // sends the next request, in place of any that is under way
     int64_t asked_at;
     int64_t delay_ns;
+    uint64_t roster_version; // 0: it has not responded; UINT64_MAX: it has told no version
     // The response that is arriving.
     int status;
     char *location;
@@ -63,6 +72,10 @@ struct list_watch {
     size_t count;
     char leader[MASTER_ID_SIZE]; // the id that was reported last, or ""
     bool leader_names_cluster;
+    bool shares_leader;
+    bool owes_report;       // The owner has lost its connection to the leader.
+    struct entry *reported; // It is set during on_leader.
+    struct tls_trust *trust;
     const char *cluster; // the client's, or ""
     list_watch_other_fn *on_other;
     struct master_list members; // as that leader or its followers name them
@@ -109,10 +122,13 @@ static void hurry(struct list_watch *w, const char *id)
         struct entry *e = w->entries[i];
         if (e->is_parked)
             continue;
-        if (!answers(e))
+        if (!answers(e) && !(e->is_asked && w->shares_leader)) {
             ask_within(e, e->is_asked ? RETRY_MAX_NS / 2 : 0);
-        else if (strcmp(e->view.self, id) == 0 && e->is_held && !timer_is_set(&e->timer))
-            ask_within(e, DOUBT_NS);
+        } else if (strcmp(e->view.self, id) == 0 && e->is_held && !timer_is_set(&e->timer)) {
+            if (w->shares_leader)
+                http_client_probe(e->client);
+            ask_within(e, w->shares_leader ? PROBED_DOUBT_NS : DOUBT_NS);
+        }
     }
 }
 
@@ -151,9 +167,12 @@ static void take_view(struct entry *e, const struct leader_view *view)
         take_leader(w, view);
     if (!e->is_foreign)
         take_members(w, view, is_rival && names_another);
-    if (takes_over) {
+    if (takes_over || (w->owes_report && !is_rival && leader_view_leads(view))) {
         env_timer_cancel(w->env, &w->complaint);
+        w->owes_report = false;
+        w->reported = e;
         w->on_leader(w->ctx, &e->address);
+        w->reported = NULL;
     } else if (is_rival && names_another) {
         hurry(w, view->leader);
     }
@@ -178,7 +197,8 @@ static void take_failure(struct entry *e, const struct error *why)
     e->trouble = *why;
     e->is_foreign = false; // it may come back upgraded
     e->client = http_client_free(e->client);
-    int64_t most = count_votes(w, w->leader, true) > 0 ? CALM_RETRY_MAX_NS : RETRY_MAX_NS;
+    bool is_calm = !w->owes_report && count_votes(w, w->leader, true) > 0;
+    int64_t most = is_calm ? CALM_RETRY_MAX_NS : RETRY_MAX_NS;
     e->delay_ns = e->delay_ns < most ? e->delay_ns : most;
     ask_within(e, e->delay_ns);
     e->delay_ns *= 2;
@@ -189,6 +209,9 @@ static void on_head(void *ctx, struct http_call *call, int status)
     struct entry *e = ctx;
     e->status = status;
     e->location = mem_strdup(http_call_header(call, "Location"));
+    const char *version = http_call_header(call, ROSTER_VERSION_HEADER);
+    if (version == NULL || text_parse_u64(version, &e->roster_version, NULL) < 0)
+        e->roster_version = UINT64_MAX;
 }
 
 static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
@@ -209,6 +232,7 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
     e->is_asked = e->is_held = e->leads_other = false;
     env_at_turn_end(e->watch->env, &e->watch->review);
     if (err != NULL) {
+        e->roster_version = 0;
         take_failure(e, err);
     } else if (e->is_foreign && (e->status == 307 || e->status == 503)) {
         leader_view_from_redirect(&e->address, e->status == 307 ? e->location : NULL, &view);
@@ -253,10 +277,15 @@ static void ask(struct entry *e, bool may_be_held)
         .target = e->is_held      ? held
                   : e->is_foreign ? "/redirect"
                                   : LEADER_PATH,
-        .timeout_ns = ANSWER_NS + (e->is_held ? LEADER_HOLD_NS : 0),
+        .timeout_ns = ANSWER_NS + (e->is_held ? LEADER_HOLD_NS : 0) +
+                      (e->watch->shares_leader ? HTTP_LONG_HANDSHAKE_NS : 0),
     };
     if (e->client == NULL)
         e->client = address_new_client(e->watch->env, &e->address);
+    if (e->watch->shares_leader) {
+        http_client_use_trust(e->client, e->watch->trust);
+        http_client_allow_long_handshake(e->client);
+    }
     http_client_send(e->client, &options, &callbacks, e);
 }
 
@@ -343,7 +372,7 @@ static void review(struct env_hook *hook, struct instant now)
     (void)now;
     struct list_watch *w = CONTAINER_OF(hook, struct list_watch, review);
     learn(w);
-    bool is_confirmed = count_votes(w, w->leader, true) > 0;
+    bool is_confirmed = w->shares_leader ? !w->owes_report : count_votes(w, w->leader, true) > 0;
     for (size_t i = 0; i < w->count; i++) {
         struct entry *e = w->entries[i];
         bool claims = leader_view_leads(&e->view);
@@ -370,6 +399,40 @@ void list_watch_set_leader(struct list_watch *w, const struct address *address,
         e->view = *view;
     env_timer_cancel(w->env, &w->complaint);
     env_at_turn_end(w->env, &w->review);
+}
+
+// ---- sharing the leader ----
+
+void list_watch_share_leader(struct list_watch *w, struct tls_trust *trust)
+{
+    w->shares_leader = true;
+    w->trust = trust;
+}
+
+struct transport *list_watch_take_connection(struct list_watch *w)
+{
+    return http_client_take_connection(w->reported->client);
+}
+
+void list_watch_review(struct list_watch *w)
+{
+    env_at_turn_end(w->env, &w->review);
+}
+
+void list_watch_ask_leader(struct list_watch *w)
+{
+    w->owes_report = true;
+    list_watch_review(w);
+}
+
+bool list_watch_doubts_roster(const struct list_watch *w, uint64_t version)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        const struct entry *e = w->entries[i];
+        if (!e->is_parked && (e->roster_version > version || e->leads_other))
+            return true;
+    }
+    return false;
 }
 
 // ---- life ----

@@ -28,3 +28,21 @@ void list_watch_set_leader(struct list_watch *watch, const struct address *addre
                            const struct leader_view *view);
 // Appends what each master has said, or why it has not.
 void list_watch_put_obstacle(const struct list_watch *watch, struct buf *out);
+
+// ---- for an owner that has its own connection to the leader ----
+
+struct transport;
+
+// From now on the watch leaves a reported leader alone, until list_watch_ask_leader. It also waits
+// longer for busy masters. `trust` must outlive the watch; NULL means the trust of the process.
+void list_watch_share_leader(struct list_watch *watch, struct tls_trust *trust);
+// In on_leader: takes the connection on which the leader has answered, or returns NULL.
+struct transport *list_watch_take_connection(struct list_watch *watch);
+// The owner has lost its connection. The leader is reported when it answers, even if it is the
+// same.
+void list_watch_ask_leader(struct list_watch *watch);
+// Call it when the roster of the process has changed, so that new masters are asked.
+void list_watch_review(struct list_watch *watch);
+// Whether a master that is being asked has a newer roster, tells no version, or leads another
+// cluster.
+bool list_watch_doubts_roster(const struct list_watch *watch, uint64_t version);
