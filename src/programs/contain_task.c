@@ -29,6 +29,7 @@
 #include <unistd.h>
 
 #include "contain.h"
+#include "container/output_pipe.h"
 #include "supervise.h"
 
 #define NS_PER_S INT64_C(1000000000)
@@ -273,6 +274,11 @@ static bool is_alone(void)
     return pid < 0 && errno == ECHILD;
 }
 
+static bool is_output_saved(void)
+{
+    return output_pipes_flush(PATIENCE_NS / 1000000) && !output_pipe_has_lost(STDOUT_FILENO);
+}
+
 // Notes the processor time of all its processes, and the memory of the largest.
 static bool note_success(void)
 {
@@ -307,7 +313,7 @@ char *contain_start_task(struct order_reader reader, const char *order_start,
         (void)await(pidfd, began + PATIENCE_NS);
         (void)waitpid(pid, &status, WNOHANG);
     }
-    if (status == 0 && is_alone() && note_success()) {
+    if (status == 0 && is_alone() && is_output_saved() && note_success()) {
         if (is_quick)
             contain_tell_agent(ORDER_REPLY_FINISHED);
         _exit(0);

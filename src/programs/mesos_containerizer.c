@@ -24,7 +24,9 @@
 
 #include "contain.h"
 #include "container/order.h"
+#include "container/output_pipe.h"
 #include "container/sandbox_open.h"
+#include "output_copy.h"
 #include "supervise.h"
 
 static _Noreturn void end_with(const struct order_reply *reply)
@@ -397,6 +399,8 @@ static void take_record(struct plan *plan, const struct order_record *record)
     case ORDER_PRCTL:
         if (number_of(record, 0) == ORDER_PRCTL_PROCESSORS)
             take_processors(record);
+        else if (number_of(record, 0) == ORDER_PRCTL_OUTPUT_PIPES)
+            output_copy_prepare();
         else if (prctl((int)number_of(record, 0), number_of(record, 1), 0, 0, 0) < 0)
             contain_fail("Failed to prepare the process", NULL);
         return;

@@ -24,6 +24,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "check/command.h"
+#include "container/output_pipe.h"
 #include "early_task.h"
 #include "env/task_process.h"
 #include "executor_flags.h"
@@ -36,7 +37,7 @@
 
 #define SWEEP_INTERVAL_NS (20 * NS_PER_MS)
 
-enum { CAUSE_SIZE_MAX = 500 };
+enum { CAUSE_SIZE_MAX = 500, FLUSH_TIMEOUT_MS = 2000 };
 
 struct command_executor {
     struct one_task one;
@@ -97,6 +98,12 @@ static void report_end(struct command_executor *e)
     if (!is_done && !e->one.is_killed)
         put_cause(&message);
     log_info("%s (pid: %d)", message.data, (int)e->pid);
+    // Whoever hears of the end finds the whole output. The task could not see that a write failed.
+    (void)output_pipes_flush(FLUSH_TIMEOUT_MS);
+    if (is_done && output_pipe_has_lost(STDOUT_FILENO)) {
+        is_done = false;
+        buf_puts(&message, ": a part of its output was lost, as on a full disk");
+    }
     Mesos__V1__TaskState state = e->one.is_out_of_time ? MESOS__V1__TASK_STATE__TASK_FAILED
                                  : e->one.is_killed    ? MESOS__V1__TASK_STATE__TASK_KILLED
                                  : is_done             ? MESOS__V1__TASK_STATE__TASK_FINISHED

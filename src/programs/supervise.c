@@ -13,10 +13,12 @@
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include "contain.h"
 #include "container/order.h"
+#include "output_copy.h"
 
 static pid_t inner_pid; // of the supervised process, as the agent sees it
 
@@ -56,23 +58,27 @@ static _Noreturn void end_like(int status)
 {
     if (WIFEXITED(status))
         _exit(WEXITSTATUS(status));
-    sigset_t none;
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL); // unblock the watched signals
     setrlimit(RLIMIT_CORE, &(struct rlimit){.rlim_cur = 0});
+    sigset_t fatal;
+    sigemptyset(&fatal);
+    sigaddset(&fatal, WTERMSIG(status));
+    sigprocmask(SIG_UNBLOCK, &fatal, NULL); // it may be a watched signal
     raise(WTERMSIG(status));
     _exit(128 + WTERMSIG(status));
 }
 
-// Returns a signalfd for the agent's end (SIGTERM) and the children's (SIGCHLD), or -1. Both
-// signals are blocked, so none is missed.
-static int watch(void)
+// Returns a signalfd for the children's ends (SIGCHLD) and the agent's (SIGTERM), or -1. The
+// signals are blocked, so none is missed. So is SIGXFSZ, which a log at its size limit would send.
+static int watch(bool watches_agent)
 {
     sigset_t signals;
     sigemptyset(&signals);
-    sigaddset(&signals, SIGTERM);
     sigaddset(&signals, SIGCHLD);
-    if (sigprocmask(SIG_BLOCK, &signals, NULL) < 0 || prctl(PR_SET_PDEATHSIG, SIGTERM + 0UL) < 0)
+    sigaddset(&signals, SIGXFSZ);
+    if (watches_agent)
+        sigaddset(&signals, SIGTERM);
+    if (sigprocmask(SIG_BLOCK, &signals, NULL) < 0 ||
+        (watches_agent && prctl(PR_SET_PDEATHSIG, SIGTERM + 0UL) < 0))
         return -1;
     return signalfd(-1, &signals, SFD_CLOEXEC);
 }
@@ -103,20 +109,25 @@ struct stay {
 static _Noreturn void stay(const struct stay *how)
 {
     pid_t child = how->child, agent = how->agent;
-    for (int fd = 0; fd < ORDER_FD_COUNT; fd++)
-        close(fd);
+    close(STDIN_FILENO);
+    close(ORDER_FD);
+    close(ORDER_REPLY_FD);
+    output_copy_begin();
     (void)chdir("/");
-    int watch_fd = agent > 0 ? watch() : -1;
+    int watch_fd = watch(agent > 0);
+    if (watch_fd < 0)
+        kill(child, SIGKILL); // or it would wait for ever at a full pipe
     int status = 0, child_status = 0;
     bool has_ended = false, is_gone = false;
     for (;;) {
-        bool is_watching = watch_fd >= 0 && getppid() == agent;
+        bool is_watching = watch_fd >= 0 && (agent == 0 || getppid() == agent);
         if (watch_fd >= 0 && !is_watching)
             (void)kill_children();
         pid_t pid = waitpid(-1, &status, is_watching ? WNOHANG : 0);
         if (pid == 0) {
             // Wait until a child or the agent has ended.
             struct signalfd_siginfo news;
+            output_copy_until(watch_fd);
             (void)read(watch_fd, &news, sizeof(news));
             continue;
         }
@@ -129,6 +140,9 @@ static _Noreturn void stay(const struct stay *how)
         if (pid == child) {
             has_ended = true;
             child_status = how->end != NULL && how->end->is_known ? how->end->status : status;
+            // The process could not see that its writes failed.
+            if (!output_copy_flush() && child_status == 0)
+                child_status = EX_IOERR << 8;
             write_end(child_status);
         }
         if (has_ended && waitpid(-1, NULL, WNOHANG | __WALL) < 0 && errno == ECHILD) {
@@ -204,6 +218,7 @@ pid_t supervise_fork(const struct supervision *how)
     pid_t child = fork();
     if (child > 0)
         stay(&(struct stay){.child = child, .agent = agent, .end = end});
+    output_copy_redirect();
     if (how->processes != NULL)
         parent = 0; // getppid() gives 0 for a parent outside the namespace
     if (child == 0 && end != NULL) {

@@ -4,7 +4,8 @@
 // process becomes the container; the old one waits for it, and writes down its exit status for a
 // later agent. The supervisor adopts the container's orphans, and kills them when the container's
 // process has ended. It keeps the agent's user, out of the container's reach, and holds the lock on
-// the run file while it lives. It exits with the same status as the container.
+// the run file while it lives. It exits with the same status as the container. It also copies
+// the container's output to the sandbox (output_copy.h), so logs need no running agent.
 
 #pragma once
 

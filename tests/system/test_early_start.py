@@ -99,7 +99,7 @@ def test_its_parent_does_not_hold_the_run_file(agent, scheduler):
         scheduler.wait_end(task_id)
         seen = (find_sandbox(agent, task_id) / "stdout").read_text()
         assert agent.flags["runtime_dir"] + "/containers/" not in seen
-        return "/stdout\n" in seen and seen.endswith("mesos-container\n")
+        return "pipe:[" in seen and seen.endswith("mesos-container\n")
 
     try_until_quick(attempt)
 

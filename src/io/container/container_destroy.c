@@ -3,6 +3,7 @@
 // Destroying a container: recording why it ends, and repeating the take-down until nothing is left.
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -10,15 +11,19 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "container/container_io.h"
 #include "container/isolators/isolator.h"
+#include "container/output_pipe.h"
 
 // The take-down is repeated after 0.5 ms, then with a growing delay.
 static const int64_t STEP_DELAY_FIRST_NS = 500 * NS_PER_US;
 static const int64_t STEP_DELAY_MAX_NS = 50 * NS_PER_MS;
 static const int64_t STEP_DELAY_OVERDUE_NS = NS_PER_S;
+// A kill waits so long for the supervisor to save the output. A task may never stop writing.
+static const int64_t OUTPUT_WAIT_NS = 250 * NS_PER_MS;
 
 enum { REPLY_READS_MAX = 3 }; // news of an early task, a failure, and the end
 
@@ -120,6 +125,25 @@ void container_on_exit(void *ctx, pid_t pid, int status)
 
 // ---- the take-down ----
 
+// The take-down also kills the supervisor, and the last lines often say why a task has to end.
+static bool waits_for_output(const struct container *container, struct instant now)
+{
+    bool is_alive = container->child != NULL || container->supervisor.fd >= 0;
+    if (!is_alive || !container->is_supervised || container->is_inherited ||
+        now.mono - container->destroy_since > OUTPUT_WAIT_NS)
+        return false;
+    for (int i = 0; i < OUTPUT_PIPE_COUNT; i++) {
+        char path[64], kind[sizeof("pipe:")] = "";
+        snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int)container->pid, OUTPUT_PIPE_FD + i);
+        if (readlink(path, kind, sizeof(kind) - 1) < 0 || strcmp(kind, "pipe:") != 0)
+            continue;
+        AUTO_CLOSE int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+        if (fd >= 0 && output_pipe_has_bytes(fd))
+            return true;
+    }
+    return false;
+}
+
 // Returns 0 if nothing is left but the unreaped first process, 1 to be called again later,
 // CGROUP_MORE to be called again at once, or an error. Without `has_loop` it may block.
 static int take_down(struct container *container, bool has_loop, struct error *err)
@@ -182,8 +206,10 @@ static void on_step(struct timer *timer, struct instant now)
     LIST_FOREACH (&container->children, struct container, sibling, child)
         container_begin_destroy(child);
     int code = ISOLATE(container, clean, &err);
+    if (code == 0 && (!list_is_empty(&container->children) || waits_for_output(container, now)))
+        code = 1;
     if (code == 0)
-        code = list_is_empty(&container->children) ? take_down(container, true, &err) : 1;
+        code = take_down(container, true, &err);
     if (code == 0 && container->child != NULL)
         (void)kill(container->pid, SIGKILL);
     else if (code == 0)

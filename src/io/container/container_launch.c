@@ -23,6 +23,7 @@
 #include "container/isolators/isolator.h"
 #include "container/network/networks.h"
 #include "container/order_write.h"
+#include "container/output_pipe.h"
 #include "container/places.h"
 #include "container/secrets.h"
 
@@ -195,6 +196,12 @@ static bool could_mislead(const struct container *container)
            (info->linux_info != NULL && info->linux_info->bounding_capabilities != NULL);
 }
 
+// The Docker engine gives its containers pipes of its own.
+static bool needs_output_pipes(const struct container *container)
+{
+    return !container->spec->is_docker;
+}
+
 static int write_order(struct container *container, bool is_placed, int *ret_fd, struct error *err)
 {
     AUTO_BUF struct buf order = BUF_INIT;
@@ -202,6 +209,8 @@ static int write_order(struct container *container, bool is_placed, int *ret_fd,
     put_cgroups(container, is_placed, &order);
     if (container->is_supervised)
         order_put_number(&order, ORDER_SUPERVISE, goes_on(container) ? 1 : 0);
+    if (needs_output_pipes(container))
+        order_put_numbers(&order, ORDER_PRCTL, (const int64_t[]){ORDER_PRCTL_OUTPUT_PIPES, 0}, 2);
     int code = ISOLATE(container, enter, &order, err);
     if (code < 0)
         return code;
@@ -332,10 +341,9 @@ static int isolate(struct container *container, struct error *err)
 
 static int start_process(struct container *container, struct error *err)
 {
-    // Without cgroups, a supervisor adopts the container's orphans and kills them. A pid namespace
-    // also needs a parent process outside of it.
+    // A supervisor copies the output. Without cgroups, it also finds and kills the orphans.
     container->is_supervised = container->spec->outlives_agent ||
-                               container->owner->driver == NULL || container->has_processes;
+                               container->owner->driver == NULL || needs_output_pipes(container);
     int code = isolate(container, err);
     if (code < 0)
         return code;

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The supervisor's side of container/output_pipe.h: it copies a container's output from pipes to
+// the files that the agent has opened as descriptors 1 and 2.
+
+#pragma once
+
+#include <stdbool.h>
+
+// Before the fork: makes a pipe for each of the two descriptors that is a regular file. It exits on
+// failure (contain.h). Without this call, the other functions copy nothing.
+void output_copy_prepare(void);
+// In the child: replaces the files by the pipes.
+void output_copy_redirect(void);
+// In the supervisor, once it has closed descriptors 3 and 4. This clears the parent death signal.
+void output_copy_begin(void);
+// Copies until `fd` is readable.
+void output_copy_until(int fd);
+// Copies what the pipes hold now. Returns false if some standard output was ever dropped.
+bool output_copy_flush(void);
