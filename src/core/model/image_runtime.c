@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "wire/wire.h"
 
 static void add(char **arguments, size_t *count, char *const *more, size_t more_count)
@@ -14,8 +15,20 @@ static void add(char **arguments, size_t *count, char *const *more, size_t more_
     *count += more_count;
 }
 
+// An option is no program, so it still goes to the image's.
+static bool names_program(const Mesos__V1__CommandInfo *command)
+{
+    if (command->n_arguments == 0 || command->arguments[0][0] == '-')
+        return false;
+    const Mesos__V1__Environment *all = command->environment;
+    for (size_t i = 0; all != NULL && i < all->n_variables; i++)
+        if (strcmp(all->variables[i]->name, IMAGE_CMD_VARIABLE) == 0)
+            return text_is_equal(all->variables[i]->value, IMAGE_CMD_REPLACE);
+    return false;
+}
+
 // The command's arguments replace the image's. If the image has no entry point, its first argument
-// is the program and stays.
+// is the program and stays, unless the command names a program.
 int image_runtime_complete(const Meseta__ImageRuntime *runtime,
                            const Mesos__V1__CommandInfo *command, struct arena *arena,
                            const Mesos__V1__CommandInfo **ret_command, struct error *err)
@@ -33,9 +46,9 @@ int image_runtime_complete(const Meseta__ImageRuntime *runtime,
     add(arguments, &count, runtime->entrypoint, own_count);
     if (command->n_arguments == 0)
         add(arguments, &count, runtime->cmd, runtime->n_cmd);
-    else if (own_count == 0)
+    else if (own_count == 0 && !names_program(command))
         add(arguments, &count, runtime->cmd, runtime->n_cmd > 0);
-    if (count == 0) {
+    if (count == 0 && !names_program(command)) {
         return error_set(err, -EINVAL,
                          "No executable is found: neither the command nor the image names one");
     }

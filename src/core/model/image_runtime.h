@@ -12,6 +12,10 @@
 
 // This environment variable passes the image's runtime settings, as JSON, to a command executor.
 #define IMAGE_RUNTIME_VARIABLE "MESETA_IMAGE_RUNTIME"
+// With this variable and value, a command's arguments replace the image's whole Cmd, as in `docker
+// run`. By Mesos' rule, the first word of Cmd stays if the image has no entry point.
+#define IMAGE_CMD_VARIABLE "MESOS_IMAGE_CMD"
+#define IMAGE_CMD_REPLACE "replace"
 
 // Returns `command` if it has a value, or else a completed copy in the arena. Returns -EINVAL if
 // neither the command nor the image names a program.

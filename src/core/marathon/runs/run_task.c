@@ -11,6 +11,7 @@
 #include "marathon/instances/status.h"
 #include "marathon/runs/run.h"
 #include "marathon/state/state.h"
+#include "model/image_runtime.h"
 #include "model/task_message.h"
 #include "model/task_start.h"
 
@@ -200,8 +201,9 @@ static void add_file(struct making *t, const Marathon__RunFile *file)
         set(t, name, arena_strndup(t->arena, text, size));
         buf_printf(&t->shell, " \"$%s\"", name);
     }
-    buf_puts(&t->shell,
-             file->text != NULL ? " >\"$MESOS_SANDBOX\"/" : " | base64 -d >\"$MESOS_SANDBOX\"/");
+    if (file->text == NULL) // the job's own PATH may lack the system's directories
+        buf_puts(&t->shell, " | PATH=\"/usr/bin:/bin:$PATH\" base64 -d");
+    buf_puts(&t->shell, " >\"$MESOS_SANDBOX\"/");
     text_put_word(&t->shell, file->name);
     if (file->executable) {
         buf_puts(&t->shell, " && command -p chmod +x \"$MESOS_SANDBOX\"/");
@@ -421,6 +423,23 @@ static void describe_preparation(struct making *t)
     set_preparation(t, TASK_PREPARE_STDERR, t->err);
 }
 
+// An image may have a work directory of its own, but a program that came as a file is in the
+// sandbox.
+static void find_copied_program(struct making *t)
+{
+    const Marathon__Submission *given = t->run->given;
+    if ((given->run->ucr == NULL && given->run->docker == NULL) || given->work_dir != NULL ||
+        t->command->n_arguments == 0 || !text_starts_with(t->command->arguments[0], "./"))
+        return;
+    WIRE_FOREACH (given, files, file) {
+        if (strcmp(file->name, t->command->arguments[0] + 2) != 0)
+            continue;
+        buf_puts(&t->shell, "shift; set -- \"$MESOS_SANDBOX\"/");
+        text_put_word(&t->shell, file->name);
+        buf_puts(&t->shell, " \"$@\"\n");
+    }
+}
+
 static void start_through_shell(struct making *t)
 {
     Mesos__V1__CommandInfo *command = t->command;
@@ -429,6 +448,8 @@ static void start_through_shell(struct making *t)
     size_t count = command->n_arguments;
     if (has_script)
         buf_puts(&t->shell, "set -- \"$MESOS_SANDBOX\"/" SCRIPT_NAME " \"$@\"\n");
+    else
+        find_copied_program(t);
     if (has_script || !command->shell) // the shell of `cmd` would drop them in any case
         restore_odd_variables(t);
     describe_preparation(t);
@@ -484,5 +505,9 @@ void run_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task, s
         give_slurm_mark(&t);
     if (t.shell.size > 0)
         start_through_shell(&t);
+    if (run->given->run->ucr != NULL && t.command->value == NULL) {
+        WIRE_RESERVE(arena, t.command->environment, variables, 1);
+        set(&t, IMAGE_CMD_VARIABLE, IMAGE_CMD_REPLACE);
+    }
     buf_free(&t.shell);
 }
