@@ -41,6 +41,8 @@ def keeps_data(cluster, marathon, agent, container, place):
     wait_for(lambda: os.path.exists(log) and read() == "started\n", what="the first line")
     marathon.change("POST", "/v2/apps/db/restart")
     wait_for(lambda: read() == "started\n" * 2, what="the second line")
+    path = "/frameworks/%s/executors/%s/runs/latest/pgdata/log" % (marathon.get("/v2/info")["frameworkId"], marathon.tasks("db")[0]["id"])
+    assert agent.get("/files/download?path=" + path).text == read()
     marathon.change("DELETE", "/v2/apps/db")
 
 

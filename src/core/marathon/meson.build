@@ -26,7 +26,7 @@ marathon_sources += files('apps/apps.c', 'apps/autoscale.c', 'apps/change.c', 'a
   'apps/deployed_tasks.c', 'apps/deployment.c', 'apps/deployment_store.c', 'apps/endpoints.c', 'apps/events.c', 'apps/group.c',
   'apps/history.c', 'apps/neighbours.c', 'apps/plan.c', 'apps/rest_apps.c', 'apps/rest_change.c', 'apps/rest_deployments.c',
   'apps/rest_groups.c', 'apps/rest_pods.c', 'apps/rest_tasks.c', 'apps/settle.c', 'apps/show.c', 'apps/show_pods.c', 'apps/steps.c',
-  'apps/subscribers.c', 'apps/warnings.c')
+  'apps/subscribers.c', 'apps/volume_warnings.c', 'apps/warnings.c')
 marathon_sources += files('apps/move.c', 'apps/move_order.c', 'apps/rest_drains.c', 'apps/rest_group_guards.c')
 marathon_sources += files('jobs/cron.c', 'jobs/job.c', 'jobs/job_chronos.c', 'jobs/job_definition.c', 'jobs/job_run.c', 'jobs/job_show.c',
   'jobs/job_store.c', 'jobs/job_wait.c', 'jobs/repetition.c', 'jobs/rest_chronos.c', 'jobs/rest_jobs.c', 'jobs/zone.c')

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agentd/v1/v1.h"
+#include "api/file_volumes.h"
 #include "base/text.h"
 
 static const char *user_of(const struct agent_executor *e)
@@ -209,4 +210,24 @@ const char *agent_sandbox_user(void *ctx, struct arena *arena, const char *path)
         return user_of(e);
     // One framework runs the tasks of many people there, so the sandbox's owner has to tell.
     return acls_has_roster(d->agent->options.acls) ? NULL : f->info->user;
+}
+
+const struct api_volumes *agent_sandbox_volumes(void *ctx, struct arena *arena, const char *path)
+{
+    const struct agent_daemon *d = ctx;
+    const char *framework_id, *executor_id;
+    if (!api_files_owner(arena, path, &framework_id, &executor_id))
+        return NULL;
+    const struct agent_framework *f = map_get(&d->agent->frameworks, framework_id);
+    const struct agent_executor *e = f != NULL ? map_get(&f->executors, executor_id) : NULL;
+    if (e == NULL)
+        return NULL;
+    struct container_volume *items;
+    size_t count = agent_executor_volumes(e, arena, &items);
+    // A thread reads the list, and the executor may end meanwhile.
+    for (size_t i = 0; i < count; i++)
+        items[i] = (struct container_volume){.source = arena_strdup(arena, items[i].source),
+                                             .target = arena_strdup(arena, items[i].target)};
+    const struct api_volumes volumes = {arena_strdup(arena, e->container_id), items, count};
+    return count > 0 ? arena_dup(arena, &volumes, sizeof(volumes)) : NULL;
 }

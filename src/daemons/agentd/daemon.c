@@ -601,6 +601,7 @@ static int add_routes(struct agent_daemon *d, struct error *err)
         .before_prometheus = agent_containers_measure,
         .put_files = agent_sandbox_put_all,
         .sandbox_user = agent_sandbox_user,
+        .sandbox_volumes = agent_sandbox_volumes,
         .ctx = d,
     };
     options.flag_table_count = agent_flags_tables(&options.flags);

@@ -75,9 +75,10 @@ struct api_file_look {
     int64_t file_size;
     // files.c's own.
     const char *path, *rest;
-    const char *owner;               // the sandbox must belong to this user; NULL: to anybody
-    bool is_of_owner;                // its executor does; the sandbox may not be made yet
-    const struct attached *attached; // a copy; NULL: there is none
+    const char *owner;                 // the sandbox must belong to this user; NULL: to anybody
+    bool is_of_owner;                  // its executor does; the sandbox may not be made yet
+    const struct attached *attached;   // a copy; NULL: there is none
+    const struct api_volumes *volumes; // NULL: there are none
     int fd;
     int (*look)(struct api_file_look *l);
     void (*tell)(struct api_file_look *l);

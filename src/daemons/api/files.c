@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "api/common.h"
+#include "api/file_volumes.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -243,8 +244,14 @@ static int resolve(struct api_file_look *l, char *ret_path, char *ret_root)
                       "'%s' is in no sandbox of the user '%s'. The sandbox may have been removed: "
                       "after --gc_delay, or when the disk filled",
                       virtual_path, l->owner);
-    AUTO_FREE char *path =
-        *rest == '\0' ? mem_strdup(a->real_path) : mem_printf("%s/%s", a->real_path, rest);
+    const char *volume = api_volumes_find(is_unit ? l->volumes : NULL, ret_root, l->rest,
+                                          a->unit_depth, http_arena(l->http), &rest);
+    if (volume != NULL && realpath(volume, ret_root) == NULL)
+        return refuse(err, 404, "The volume at '%s' is missing on its disk", virtual_path);
+    if (volume != NULL && l->owner != NULL && !belongs_to(ret_root, l->owner))
+        return refuse(err, 403, "'%s' is in a volume of another user", virtual_path);
+    const char *base = volume != NULL ? volume : a->real_path;
+    AUTO_FREE char *path = *rest == '\0' ? mem_strdup(base) : mem_printf("%s/%s", base, rest);
     if (realpath(path, ret_path) == NULL) {
         int code = errno;
         if (code == ENOENT || code == ENOTDIR)
@@ -352,6 +359,8 @@ static struct api_file_look *look_new(struct api_common *common, struct http_req
         copy->real_path = arena_strdup(arena, a->real_path);
         l->attached = copy;
     }
+    if (common->options.sandbox_volumes != NULL)
+        l->volumes = common->options.sandbox_volumes(common->options.ctx, arena, path);
     l->fd = -1;
     l->look = look;
     l->tell = tell;
@@ -528,6 +537,19 @@ static int stat_entry(int directory, const char *directory_path, const char *roo
     return 0;
 }
 
+// The link to a persistent volume is listed as the volume's directory.
+static void stat_volume(struct api_file_look *l, const char *root, const char *name,
+                        struct stat *st)
+{
+    if (l->volumes == NULL || !S_ISLNK(st->st_mode))
+        return;
+    AUTO_FREE char *path = mem_printf("%s/%s", l->rest, name);
+    const char *rest, *volume = api_volumes_find(l->volumes, root, path, l->attached->unit_depth,
+                                                 http_arena(l->http), &rest);
+    if (volume != NULL)
+        (void)stat(volume, st);
+}
+
 static int compare_names(const void *a, const void *b)
 {
     return strcmp(*(char *const *)a, *(char *const *)b);
@@ -578,8 +600,10 @@ static int list(struct api_file_look *l)
     struct names owner = {.is_known = false};
     for (size_t i = 0; i < count; i++) {
         struct stat st;
-        if (stat_entry(directory, real, root, names[i], &st) == 0)
+        if (stat_entry(directory, real, root, names[i], &st) == 0) {
+            stat_volume(l, root, names[i], &st);
             files[file_count++] = make_file(arena, l->path, names[i], &st, &owner);
+        }
         mem_free(names[i]);
     }
     mem_free(names);

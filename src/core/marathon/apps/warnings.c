@@ -10,6 +10,7 @@
 #include "marathon/apps/move.h"
 #include "marathon/apps/rest_change.h"
 #include "marathon/apps/rest_rights.h"
+#include "marathon/apps/volume_warnings.h"
 #include "marathon/definition/maker.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/presence.h"
@@ -70,17 +71,6 @@ static void warn_of_parameter(struct rest_call *c, const struct app *app, const 
     if (why != NULL)
         rest_warn(c, "%s: Docker starts no task with the parameter '%.100s': %s", app->id, key,
                   why);
-}
-
-static void warn_of_volume(struct rest_call *c, const struct app *app, const char *host,
-                           const char *inner)
-{
-    if (host[0] != '\0' && host[0] != '/' && inner[0] != '/')
-        rest_warn(
-            c,
-            "%s: no task starts with the volume at '%.200s': a relative hostPath, '%.200s', needs "
-            "an absolute containerPath",
-            app->id, inner, host);
 }
 
 // ---- service ports ----
@@ -423,9 +413,7 @@ void warn_of_app(struct rest_call *c, const struct app *app)
     warn_of_early_failures(c, app);
     WIRE_FOREACH (docker, parameters, one)
         warn_of_parameter(c, app, one->key);
-    WIRE_FOREACH (container, volumes, one)
-        if (one->host_path != NULL)
-            warn_of_volume(c, app, one->host_path, one->container_path);
+    warn_of_volume_paths(c, app->current.definition);
     WIRE_FOREACH (app->current.definition, dependencies, one)
         warn_of_dependency(c, app->id, one);
 }

@@ -8,6 +8,7 @@
 #include "marathon/definition/constraint.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/definition/secret.h"
+#include "model/volume_path.h"
 #include "wire/wire.h"
 
 #define SOURCE(NAME) MESOS__V1__VOLUME__SOURCE__TYPE__##NAME
@@ -32,6 +33,42 @@ bool volumes_stay(const Marathon__App *app)
     return volumes_have_persistent(app);
 }
 
+// Returns the name in the sandbox for a persistent volume at an absolute path, or NULL if the entry
+// is something else. Stored volumes are found by this name, so the rule must never change.
+static char *name_in_sandbox(struct arena *arena, const Marathon__Volume *volume)
+{
+    char *path = volume_path_clean(arena, volume->container_path);
+    if (volume->persistent == NULL || path[0] != '/' || path[1] == '\0')
+        return NULL;
+    if (volume->host_path != NULL)
+        return strchr(volume->host_path, '/') == NULL ? volume->host_path : NULL;
+    for (char *at = path; (at = strchr(at, '/')) != NULL;)
+        *at = '-';
+    return arena_printf(arena, "volume%s", path);
+}
+
+// A persistent volume at an absolute path becomes Marathon's two entries: the volume in the
+// sandbox, and a mount of it. The mounts come last, so that errors name the entries as they were
+// given.
+static void split_absolute(struct arena *arena, Marathon__Container *container)
+{
+    size_t count = WIRE_GET(container, n_volumes);
+    for (size_t i = 0; i < count && i < VOLUMES_MAX; i++) {
+        Marathon__Volume *volume = container->volumes[i];
+        char *name = name_in_sandbox(arena, volume);
+        if (name == NULL)
+            continue;
+        Marathon__Volume *mount = WIRE_NEW(arena, Marathon__Volume, marathon__volume);
+        mount->container_path = volume->container_path;
+        mount->host_path = name;
+        mount->mode = volume->mode;
+        volume->container_path = name;
+        volume->host_path = NULL;
+        WIRE_RESERVE(arena, container, volumes, 1);
+        WIRE_PUSH(container, volumes, mount);
+    }
+}
+
 // Instances return to their volumes. So the old one must end before the new one starts, and an
 // unreachable one is not replaced.
 void volumes_fit(struct arena *arena, Marathon__App *app)
@@ -44,6 +81,7 @@ void volumes_fit(struct arena *arena, Marathon__App *app)
                 .base = one->base, .container_path = one->container_path, .secret = one->secret};
         else if (one->mode == NULL)
             one->mode = TEXT("RW");
+    split_absolute(arena, app->container);
     if (!upgrade->has_minimum_health_capacity && ends_first)
         WIRE_SET(upgrade, minimum_health_capacity, 0.5);
     if (!upgrade->has_maximum_over_capacity && ends_first)
@@ -83,8 +121,8 @@ static void check_persistent(struct problems *p, const Marathon__Volume *volume,
     if (strchr(path, '/') != NULL || path[0] == '\0' || strcmp(path, ".") == 0 ||
         strcmp(path, "..") == 0)
         problem_add_member(p, at, "containerPath",
-                           "of a persistent volume is a name without '/': the directory is in the "
-                           "sandbox");
+                           "of a persistent volume is the absolute path at which the program "
+                           "writes, or a name without '/' for a directory in the sandbox");
     if (!text_is_equal(volume->mode, "RW"))
         problem_add_member(p, at, "mode", "must be RW for a persistent volume");
     volume_check_persistent(p, volume->persistent, at);
