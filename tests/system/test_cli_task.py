@@ -322,12 +322,12 @@ def test_files_through_the_master():
             cli = command_line.Cli(cluster, master, prefix=desk.prefix)
             wait_for(lambda: cli("task logs t") == "up\n", 10, "its output")
             assert cli("task logs --file=lines -n 2 t") == "4999\n5000\n"
-            text = cli("task logs --file=text t")
+            text = cli("task logs --file=text -n 20000 t")
             whole = ("äöü€𝄞\n" * 20000).encode()[:200001].decode("utf-8", "ignore")
             assert text.rstrip("�") == whole
             assert {"stdout", "bytes"} <= set(cli("task files t -q").split())
             assert cli.run("task files t bytes --get").stdout == b"\xff\x00"
-            assert cli.run("task logs --file=bytes t").stdout == "\ufffd\0".encode()
+            assert cli.run("task logs --file=bytes t").stdout == b"\xff\x00"
             cli.fails("task logs --file=nothing t", NOT_FOUND, "There is no ")
             assert cli.run("task exec t true").returncode == NOT_RUN
             # With the agent away from its master too, both are named.

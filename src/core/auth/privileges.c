@@ -194,3 +194,19 @@ const char *privileges_find_in_task(const Mesos__V1__TaskInfo *task, const char 
         found = privileges_find_in_command(task->check->command->command, user);
     return found;
 }
+
+const char *privileges_find_in_limits(const Mesos__V1__TaskInfo *task)
+{
+    if (task == NULL || task->n_limits == 0)
+        return NULL;
+    double requested = 0.001; // resources are rounded to this
+    for (size_t i = 0; i < task->n_resources; i++)
+        if (text_is_equal(task->resources[i]->name, "mem") && task->resources[i]->scalar != NULL)
+            requested += task->resources[i]->scalar->value;
+    for (size_t i = 0; i < task->n_limits; i++) {
+        const Mesos__V1__Value__Scalar *limit = task->limits[i]->value;
+        if (text_is_equal(task->limits[i]->key, "mem") && limit != NULL && limit->value > requested)
+            return PRIVILEGE_OF_MEMORY;
+    }
+    return NULL;
+}

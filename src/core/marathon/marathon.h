@@ -118,6 +118,10 @@ int marathon_recover(struct marathon *m, const struct marathon_item *items, size
 const char *marathon_framework_id(const struct marathon *m); // "": none yet
 // Whether that is its framework id, or was until the master removed it.
 bool marathon_had_framework(const struct marathon *m, const char *id);
+// Returns whether the task is of a submitted run, with the run's Unix user and the login that has
+// submitted it. Either is NULL if it is not known, as after the run was forgotten.
+bool marathon_find_submitter(const struct marathon *m, const char *task_id, const char **ret_user,
+                             const char **ret_login);
 const char *marathon_cluster_id(const struct marathon *m); // "": none yet
 // Stores the cluster that the service has subscribed in. "" changes nothing.
 void marathon_join_cluster(struct marathon *m, const char *cluster_id);

@@ -114,6 +114,8 @@ static const char *find_privilege(const struct framework *f, const Mesos__V1__Ta
     if (strcmp(f->info->user, user) != 0)
         return "another user's account";
     const char *found = privileges_find_in_task(task, user);
+    if (found == NULL)
+        found = privileges_find_in_limits(task);
     return found != NULL ? found : privileges_find_in_executor(executor, user);
 }
 

@@ -257,6 +257,8 @@ bool ranks_check(struct marathon_server *server, struct http_request *r);
 
 // ---- users.c ----
 bool users_may_write(const struct marathon_server *server, const struct http_request *r);
+// For the leader, and a path in a sandbox without "..". Returns false after it has responded.
+bool users_check_file(struct marathon_server *server, struct http_request *r, const char *path);
 bool users_check(void *ctx, struct http_request *r); // an api_check_fn
 
 // ---- shell.c ----

@@ -115,7 +115,7 @@ void sandbox_look(void *ctx, struct http_request *r)
         http_respond_error(server, r, 404, "There is nothing here");
     } else if (!is_task && !is_ours(server, arena, http_query(r, "path"))) {
         http_respond_error(server, r, 403, "Only sandboxes of this service's tasks are shown");
-    } else {
+    } else if (is_task || users_check_file(server, r, http_query(r, "path"))) {
         sandbox_ask_master(server, r,
                            is_task ? sandbox_task_target(server, r) : make_target(r, view), NULL);
     }

@@ -2,7 +2,8 @@
 //
 // Which users may change something. With --http_writers, all others may only read. They get no
 // shell, and none of the answers that may hold a secret which no definition shows. Those of
-// --http_submitters may also submit runs.
+// --http_submitters may also submit runs. They get all files of their own runs, and none of
+// other runs.
 
 #include <string.h>
 
@@ -27,37 +28,58 @@ bool users_may_write(const struct marathon_server *server, const struct http_req
     return list == NULL || name == NULL || is_listed(list, name);
 }
 
+static bool is_submitter(const struct marathon_server *server, const char *name)
+{
+    const char *list = server->flags->http_submitters;
+    return list != NULL && (strcmp(list, "*") == 0 || is_listed(list, name));
+}
+
 // The core checks what such a user submits, and whose runs they change.
 static bool may_submit(const struct marathon_server *server, struct http_request *r)
 {
-    const char *list = server->flags->http_submitters;
-    return list != NULL && strcmp(api_route_of(r)->path, "/v1/runs") == 0 &&
-           (strcmp(list, "*") == 0 || is_listed(list, api_principal(r)->name));
+    return strcmp(api_route_of(r)->path, "/v1/runs") == 0 &&
+           is_submitter(server, api_principal(r)->name);
 }
 
 // Returns what a reader must not do here, or NULL.
 static const char *find_forbidden(struct http_request *r)
 {
     const struct api_route *route = api_route_of(r);
-    const char *method = http_method(r), *file = http_query(r, "path");
+    const char *method = http_method(r);
     if (!api_is_get(r) && strcmp(method, "HEAD") != 0 && strcmp(method, "OPTIONS") != 0)
         return "change anything";
     if (route->handler == callbacks_serve)
         return "see the subscribers, whose URLs may hold passwords";
     if (route->handler == http_send_backup)
         return "take a backup, which holds secrets";
-    if (route->handler == sandbox_look && file != NULL &&
-        !text_ends_with(http_path(r), "/files/browse") && !text_ends_with(file, "/stdout") &&
-        !text_ends_with(file, "/stderr"))
-        return "read other files than stdout and stderr, because sandboxes hold secrets";
     return NULL;
 }
 
-bool users_check(void *ctx, struct http_request *r)
+// Returns what a reader must not do at this path in a sandbox, or NULL.
+static const char *find_forbidden_file(const struct marathon_server *server, struct http_request *r,
+                                       const char *path)
 {
-    struct marathon_server *server = ctx;
-    const char *what =
-        users_may_write(server, r) || may_submit(server, r) ? NULL : find_forbidden(r);
+    const char *name = api_principal(r)->name, *framework_id, *task_id, *user, *login;
+    if (is_submitter(server, name) &&
+        api_files_owner(http_arena(r), path, &framework_id, &task_id) &&
+        marathon_find_submitter(server->core, task_id, &user, &login)) {
+        if (user == NULL)
+            return "see the files of a job that the service has forgotten";
+        if (!text_is_equal(user, name) && !text_is_equal(login, name))
+            return "see the files of another user's job";
+        // A writer may have given secrets to a job that runs as this user.
+        if (text_is_equal(user, login))
+            return NULL;
+    }
+    if (text_ends_with(http_path(r), "/files/browse") || text_ends_with(path, "/stdout") ||
+        text_ends_with(path, "/stderr"))
+        return NULL;
+    return "read other files than stdout and stderr, because sandboxes hold secrets";
+}
+
+// Responds with 403 and returns false, unless `what` is NULL.
+static bool pass(struct marathon_server *server, struct http_request *r, const char *what)
+{
     if (what != NULL)
         http_respond_error(server, r, 403,
                            arena_printf(http_arena(r),
@@ -65,4 +87,16 @@ bool users_check(void *ctx, struct http_request *r)
                                         "--http_writers",
                                         api_principal(r)->name, what));
     return what == NULL;
+}
+
+bool users_check(void *ctx, struct http_request *r)
+{
+    struct marathon_server *server = ctx;
+    return users_may_write(server, r) || may_submit(server, r) ||
+           pass(server, r, find_forbidden(r));
+}
+
+bool users_check_file(struct marathon_server *server, struct http_request *r, const char *path)
+{
+    return users_may_write(server, r) || pass(server, r, find_forbidden_file(server, r, path));
 }

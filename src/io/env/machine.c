@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <pwd.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/fd.h"
@@ -47,7 +48,12 @@ char *machine_user_name(void)
     uid_t uid = geteuid();
     if (getpwuid_r(uid, &entry, text, sizeof(text), &found) == 0 && found != NULL)
         return mem_strdup(found->pw_name);
-    const char *name = uid == 0 ? "root" : getenv("USER");
+    if (uid == 0)
+        return mem_strdup("root");
+    // A process that has given up root often keeps root's variables.
+    const char *name = getenv("USER");
+    if (name != NULL && strcmp(name, "root") == 0)
+        name = NULL;
     return name != NULL && name[0] != '\0' ? mem_strdup(name) : mem_printf("%u", (unsigned)uid);
 }
 

@@ -2,7 +2,8 @@
 //
 // Reads files of a task's sandbox from its agent. If the agent is unreachable, the master forwards
 // the requests. An agent returns raw bytes (READ_FILE). Through the master they arrive as JSON
-// text, so each piece must end at a character boundary.
+// text, so each piece must end at a character boundary. If `direct` holds a refusal, mesos-marathon
+// takes the place of the master.
 
 #include <errno.h>
 #include <stdio.h>
@@ -12,9 +13,32 @@
 #include "base/text.h"
 #include "cli/cli.h"
 #include "cli/cli_parts.h"
+#include "net/membership_client.h"
 #include "wire/json.h"
 
 enum { PIECE_SIZE = 64 * 1024, CHARACTER_MAX = 4 };
+
+// A submitter may have a login at mesos-marathon only, which shows the sandboxes of her jobs.
+static bool may_ask_service(const struct cli_sandbox *sandbox, int r)
+{
+    struct cli_request request = {0};
+    if (r != CLI_ERROR_DENIED || membership_is_used() ||
+        !text_starts_with(sandbox->task->task_id->value, "Run."))
+        return false;
+    cli_app_log_in(sandbox->cli, &request);
+    return request.principal != NULL;
+}
+
+static int ask_service(struct cli *cli, struct cli_request *request, struct cli_answer *ret_answer,
+                       struct error *err)
+{
+    int r = cli_app_service(cli, &request->address, err);
+    if (r != 0)
+        return r;
+    cli_app_log_in(cli, request);
+    r = cli_http_ask(cli, request, ret_answer, err);
+    return r != 0 ? r : cli_http_check(ret_answer, "The service", CLI_SERVICE_LOGIN, err);
+}
 
 int cli_sandbox_open(struct cli *cli, const Mesos__V1__Task *task, struct cli_sandbox *ret_sandbox,
                      struct error *err)
@@ -26,9 +50,10 @@ int cli_sandbox_open(struct cli *cli, const Mesos__V1__Task *task, struct cli_sa
     Mesos__V1__Master__Response__GetAgents__Agent *agent;
     *ret_sandbox = (struct cli_sandbox){.cli = cli, .task = task};
     int r = cli_agent_of(cli, task->agent_id->value, &agent, err);
-    if (r != 0)
+    if (r != 0 && !may_ask_service(ret_sandbox, r))
         return r;
-    ret_sandbox->has_address = cli_agent_address(agent, &ret_sandbox->agent, NULL) == 0;
+    ret_sandbox->direct.code = r;
+    ret_sandbox->has_address = r == 0 && cli_agent_address(agent, &ret_sandbox->agent, NULL) == 0;
     ret_sandbox->is_by_master = !ret_sandbox->has_address;
     // A nested container's sandbox is a subdirectory of its parent's.
     const char *inner = "";
@@ -45,10 +70,11 @@ static const char *path_of(const struct cli_sandbox *sandbox, const char *file)
                            : sandbox->path;
 }
 
-// Switches to the master if `r` says that the agent is unreachable. Returns true if it did.
+// Switches to the master if `r` says that the agent is unreachable, or to mesos-marathon if the
+// agent refuses. Returns true if it did.
 static bool goes_by_master(struct cli_sandbox *sandbox, int r, const struct error *direct)
 {
-    if (r != CLI_ERROR_UNREACHABLE || sandbox->is_by_master)
+    if (sandbox->is_by_master || (r != CLI_ERROR_UNREACHABLE && !may_ask_service(sandbox, r)))
         return false;
     sandbox->is_by_master = true;
     sandbox->direct = *direct;
@@ -80,9 +106,13 @@ int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const cha
     *ret_answer = (struct cli_answer){0};
     if (!sandbox->is_by_master) {
         r = cli_http_ask(cli, &request, ret_answer, &direct);
-        if (r == 0)
-            return cli_http_check(ret_answer, "The agent", CLI_AGENT_LOGIN, err);
-        if (ret_answer->has_begun || !goes_by_master(sandbox, r, &direct))
+        bool is_final = ret_answer->has_begun;
+        if (r == 0) {
+            if ((r = cli_http_check(ret_answer, "The agent", CLI_AGENT_LOGIN, &direct)) == 0)
+                return 0;
+            is_final = r != CLI_ERROR_DENIED;
+        }
+        if (is_final || !goes_by_master(sandbox, r, &direct))
             return error_set(err, r, "%s", direct.text);
     }
     AUTO_BUF struct buf through = BUF_INIT;
@@ -91,6 +121,8 @@ int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const cha
     buf_puts(&through, target.data);
     request.target = through.data;
     request.connect_ms = 0;
+    if (sandbox->direct.code == CLI_ERROR_DENIED)
+        return ask_service(cli, &request, ret_answer, err);
     r = cli_master_ask(cli, &request, ret_answer, err);
     bool is_away = r == CLI_ERROR_UNREACHABLE || (r < 0 && ret_answer->status == 502);
     if (is_away && sandbox->direct.code != 0) {

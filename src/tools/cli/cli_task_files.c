@@ -67,25 +67,63 @@ static int print_all(struct cli_log *log, struct cli_lines *out, bool *ret_has_n
     return 0;
 }
 
+struct download {
+    struct cli *cli;
+    struct cli_lines *out;
+};
+
+static int print_piece(void *ctx, const void *data, size_t size)
+{
+    const struct download *download = ctx;
+    cli_lines_print(download->cli, download->out, data, size);
+    return 0;
+}
+
+// Through a master or mesos-marathon, pieces of a file arrive as text. Only a download keeps all
+// bytes. The first read finds out which way the files take.
+static int print_file(struct cli_log *log, struct cli_lines *out, struct error *err)
+{
+    AUTO_BUF struct buf piece = BUF_INIT;
+    struct cli_answer answer;
+    uint64_t next, size;
+    bool has_news;
+    int r = cli_sandbox_read(log->sandbox, log->file, 0, &piece, &next, &size, err);
+    if (r != 0)
+        return r;
+    if (!log->sandbox->is_by_master)
+        return print_all(log, out, &has_news, err);
+    return cli_sandbox_get(log->sandbox, "download", log->file, "", print_piece,
+                           &(struct download){log->sandbox->cli, out}, &answer, err);
+}
+
 // Returns true if the task has ended or the master has forgotten it. An unknown task counts only if
 // its agent is registered, because a new master learns of tasks from their agents.
-static bool has_ended(struct cli *cli, const Mesos__V1__Task *task)
+static bool has_ended(struct cli *cli, const struct cli_sandbox *sandbox)
 {
+    const Mesos__V1__Task *task = sandbox->task;
+    bool is_by_service = sandbox->direct.code == CLI_ERROR_DENIED;
+    struct error ignored;
     Mesos__V1__Master__Response__GetAgents__Agent *agent;
     AUTO_BUF struct buf target = BUF_INIT;
     struct cli_answer answer;
     struct json_tree *json;
-    buf_puts(&target, "/tasks?framework_id=");
-    text_percent_encode(&target, task->framework_id->value);
-    buf_puts(&target, "&task_id=");
-    text_percent_encode(&target, task->task_id->value);
-    if (cli_master_get(cli, target.data, &answer, NULL) < 0 ||
-        json_tree_read(cli->arena, answer.body, answer.size, &json, NULL) < 0) {
-        return false; // maybe a failover; the next poll will tell
+    if (is_by_service) {
+        buf_puts(&target, "/agent?task=");
+    } else {
+        buf_puts(&target, "/tasks?framework_id=");
+        text_percent_encode(&target, task->framework_id->value);
+        buf_puts(&target, "&task_id=");
     }
+    text_percent_encode(&target, task->task_id->value);
+    int r = is_by_service ? cli_app_ask(cli, "GET", target.data, NULL, &json, &ignored)
+                          : cli_master_get(cli, target.data, &answer, NULL);
+    if (r == 0 && !is_by_service)
+        r = json_tree_read(cli->arena, answer.body, answer.size, &json, NULL);
+    if (r != 0)
+        return false; // maybe a failover; the next poll will tell
     const struct json_tree *tasks = json_tree_get(json, "tasks");
     if (tasks->count == 0)
-        return cli_agent_of(cli, task->agent_id->value, &agent, NULL) == 0;
+        return is_by_service || cli_agent_of(cli, task->agent_id->value, &agent, NULL) == 0;
     JSON_TREE_FOREACH (tasks, one) {
         int state =
             wire_enum_value(&mesos__v1__task_state__descriptor, json_tree_text(one, "state"));
@@ -110,7 +148,7 @@ static int follow(struct cli *cli, struct cli_log *log, struct cli_lines *out, s
         quiet = has_news ? 0 : quiet + 1;
         bool is_over = r == 0 && was_last && !has_news;
         if (r == 0 && !is_over && quiet % LOOK_EVERY == 1)
-            was_last = has_ended(cli, log->sandbox->task);
+            was_last = has_ended(cli, log->sandbox);
         arena_free(cli->arena);
         cli->arena = arena;
         bool is_rotating = r == CLI_ERROR_NOT_FOUND; // moved away, and not made anew yet
@@ -151,9 +189,12 @@ int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, const int64_t
     struct cli_lines out = {
         .task_id = r == 0 ? sandbox.task->task_id->value : NULL, .index = index, .file = log.file};
     bool has_news;
-    if (r == 0)
-        r = cli_has_flag(cli, "follow") ? follow(cli, &log, &out, err)
-                                        : print_all(&log, &out, &has_news, err);
+    if (r == 0 && cli_has_flag(cli, "follow"))
+        r = follow(cli, &log, &out, err);
+    else if (r == 0 && file != NULL && lines_text == NULL)
+        r = print_file(&log, &out, err);
+    else if (r == 0)
+        r = print_all(&log, &out, &has_news, err);
     AUTO_BUF struct buf rest = BUF_INIT;
     cli_log_end(&log, &rest);
     cli_lines_print(cli, &out, rest.data, rest.size);

@@ -148,6 +148,8 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
         return "another role than the service's";
     if (version->spec.volume_count > 0 && !allows_volumes)
         return MEMBER_VOLUME;
+    if (WIRE_GET(app->resource_limits, has_mem) && app->resource_limits->mem > app->mem)
+        return PRIVILEGE_OF_MEMORY;
     WIRE_FOREACH (app, health_checks, one)
         if (app_health_kind(one) == NULL && one->has_port)
             return "a health check by the service at a 'port' (a 'portIndex' is fine)";

@@ -57,6 +57,17 @@ static bool parse_id(const struct marathon *m, const char *id, struct named_task
     return true;
 }
 
+bool marathon_find_submitter(const struct marathon *m, const char *task_id, const char **ret_user,
+                             const char **ret_login)
+{
+    struct named_task task;
+    if (!parse_id(m, task_id, &task))
+        return false;
+    *ret_user = task.run != NULL ? task.run->user : NULL;
+    *ret_login = task.run != NULL ? task.run->owner : NULL;
+    return true;
+}
+
 static bool is_later_launch(const struct named_task *task)
 {
     return task->run != NULL && task->launch > run_element(task->run, task->position)->launches;

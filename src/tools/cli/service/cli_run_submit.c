@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "cli/cli_parts.h"
 #include "cli/service/cli_runs.h"
+#include "env/machine.h"
 #include "model/gpu_variables.h"
 
 enum { FILES_SIZE_MAX = 512 * 1024 }; // in base64 they still fit into a definition
@@ -279,14 +280,13 @@ static void take_variables(const struct order *o)
 // The elements run as if they had been started from this shell.
 static int take_surroundings(const struct order *o, struct error *err)
 {
-    const struct passwd *user = getpwuid(geteuid());
+    AUTO_FREE char *user = machine_user_name();
     char *here = get_current_dir_name();
     if (here == NULL)
         return error_errno(err, -errno, "Cannot find the current directory");
     json_tree_set(o->body, "workDir", text_of(o, arena_strdup(o->cli->arena, here)));
     free(here);
-    if (user != NULL)
-        json_tree_set(o->run, "user", text_of(o, arena_strdup(o->cli->arena, user->pw_name)));
+    json_tree_set(o->run, "user", text_of(o, arena_strdup(o->cli->arena, user)));
     take_variables(o);
     return 0;
 }
@@ -414,6 +414,25 @@ static int tell_submission(struct cli *cli, const struct json_tree *run, struct 
     return r;
 }
 
+// A uid without a name must still name a user, or the job would run as the service's, often root.
+// Only members and submitters are refused for that, and the service knows their user by the login.
+static int send_submission(const struct order *o, struct json_tree **ret_run, struct error *err)
+{
+    struct cli *cli = o->cli;
+    int r = cli_app_ask(cli, "POST", "/v1/runs", cli_json_text(cli, o->body), ret_run, err);
+    if (o->is_in_sandbox || cli_has_flag(cli, "user") || getpwuid(geteuid()) != NULL)
+        return r;
+    if (r == 0)
+        fprintf(stderr,
+                "Warning: your uid %u has no name here, so the job asks for the user '%s'. If "
+                "the nodes know you by another name, give --user\n",
+                (unsigned)geteuid(), cli_run_text(cli, *ret_run, "user"));
+    if (r != CLI_ERROR_DENIED)
+        return r;
+    json_tree_remove(o->run, "user");
+    return cli_app_ask(cli, "POST", "/v1/runs", cli_json_text(cli, o->body), ret_run, err);
+}
+
 int cli_run_submit(struct cli *cli, struct error *err)
 {
     struct json_tree *answer;
@@ -438,7 +457,7 @@ int cli_run_submit(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     set_plain_flags(&o);
-    r = cli_app_ask(cli, "POST", "/v1/runs", cli_json_text(cli, o.body), &answer, err);
+    r = send_submission(&o, &answer, err);
     return r != 0 ? r : tell_submission(cli, answer, err);
 }
 
