@@ -20,6 +20,7 @@ from lib import cache
 
 RELEASES = {"1": "28090ffaf70b482fa00f6303d5ab2191d6471713", "2": "85b80a32bbd95c0977a97675e53a5cbf185c3eda",
             "3": "a35fbe7dbe1e55b800531f7c9b758a44c1289e8a", "4": "a07df7930bfe26fa195594572c9b4aa4b445d41f"}
+LAST = max(RELEASES, key=int)
 RELEASE = os.environ.get("MESETA_RELEASE", "1")
 FOLDER = os.path.join(ROOT, "build-released", RELEASE)
 SOURCE = os.path.join(FOLDER, "source")
@@ -120,10 +121,10 @@ def programs():
 class Installation:
     """A folder with the programs of a cluster: links, which upgrade() changes one by one, as a package does."""
 
-    def __init__(self, directory):
-        self.directory = directory
+    def __init__(self, directory, release=RELEASE):
+        self.directory, self.former = directory, build(release)
         os.mkdir(directory)
-        self._install(BIN)
+        self._install(self.former)
 
     def _install(self, source):
         for name in PROGRAMS:
@@ -135,4 +136,4 @@ class Installation:
         self._install(harness.BIN)
 
     def downgrade(self):
-        self._install(BIN)
+        self._install(self.former)

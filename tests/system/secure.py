@@ -162,6 +162,7 @@ class Machine:
         self.service = Marathon(self.secure.cluster, None, self.name + "-service", master_flag="none", prefix=self.secure.prefix, **{
             "membership": self.folder, "http_port": self.service_port, **flags})
         del self.service.flags["master"]
+        self.service.programs = self.secure.programs
         self.service.port, self.service.address = self.service_port, "127.0.0.1:%d" % self.service_port
         return self.service.launch(environment)
 
@@ -211,6 +212,7 @@ class Secure:
         self.machines = []
         self.masters = Masters(None)  # a group.Group
         self.contexts = {}
+        self.programs = BIN  # The directory of commands and of new services. Other daemons use the cluster's.
         self.prefix = self._make_users()
 
     def _make_users(self):
@@ -362,7 +364,7 @@ class Secure:
         kept = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
         user = "root" if who == "admin" else who
         return {"args": [*self.prefix, *ids, *words], "cwd": self.home(who), "text": True, "env": {
-            **kept, "PATH": ":".join([BIN, os.path.join(BIN, "slurm"), os.environ["PATH"]]), "HOME": self.home(who), "USER": user,
+            **kept, "PATH": ":".join([self.programs, self.programs + "/slurm", os.environ["PATH"]]), "HOME": self.home(who), "USER": user,
             "LOGNAME": user, "MESOS_MEMBERSHIP": (machine or self.machines[0]).folder, **(environment or {})}}
 
     def run(self, who, *words, stdin="", timeout=60, **options):

@@ -1,17 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster of the first release becomes one of the present programs while its tasks run: master first, agents first.
+"""A cluster of the first or the last release becomes one of the present programs while its tasks run: master first, agents first.
 
 Nothing is lost, nothing is started twice, and all that was stored is there and shown as before. Executors and
-supervisors of the first release go on, and talk to the new agent. released.py builds the old programs.
+supervisors of that release go on, and talk to the new agent. released.py builds the old programs.
 """
 
 import json
 import os
 import re
+import shutil
 import signal
+import subprocess
 
 import pytest
 
+import harness
 import leftovers
 import pods
 import released
@@ -66,15 +69,15 @@ def lasting(shown):
 
 
 class Story:
-    """What runs and is stored on a cluster of the first release."""
+    """What runs and is stored on a cluster of a release."""
 
-    def __init__(self, cluster, ensemble, launcher):
-        self.cluster, self.ensemble = cluster, ensemble
+    def __init__(self, cluster, ensemble, launcher, release):
+        self.cluster, self.ensemble, self.release = cluster, ensemble, release
         self.starts = cluster.path("starts")
         os.mkdir(self.starts)
         os.chmod(self.starts, 0o777)
-        self.old_agents = released.Installation(cluster.path("agents-programs"))
-        self.old_master = released.Installation(cluster.path("master-programs"))
+        self.old_agents = released.Installation(cluster.path("agents-programs"), release)
+        self.old_master = released.Installation(cluster.path("master-programs"), release)
         self.flags = {"registry": "replicated_log"}
         if ensemble is not None:
             self.flags.update(zk=ensemble.url(), quorum=1, zk_session_timeout="2secs")
@@ -175,7 +178,12 @@ class Story:
         self.names = ["runs", "stores", "pod-1", "pod-2"]
         for name in self.names:
             f.wait_update(name, "TASK_RUNNING")
+        wait_for(lambda: f.pump() or self.list_health(), 20, "the first health check")
         self.pids = {name: self.pid_of(name) for name in self.names}
+
+    def list_health(self):
+        statuses = [e["update"]["status"] for e in self.framework.events if e["type"] == "UPDATE"]
+        return [status["healthy"] for status in statuses if "healthy" in status]
 
     def leave_open(self):
         """Updates of a task and of an operation that nobody has acknowledged."""
@@ -256,6 +264,8 @@ class Story:
         self.framework.launch(self.offer(), [make_task(self.command("ends", 7), task_id="ends")], 0)
         self.framework.wait_update("ends", "TASK_RUNNING")
         pid = self.pid_of("ends")
+        if self.release == "1":  # As the manual says: this agent cannot use the new helpers, so a health check would fail.
+            self.worker.stop(signal.SIGTERM)
         self.old_agents.upgrade()
         self.worker.stop(signal.SIGTERM)
         self.drained.stop(signal.SIGKILL)
@@ -280,6 +290,7 @@ class Story:
             assert self.pid_of(name) == self.pids[name] and is_running(self.pids[name])
         self.checks_go_on()
         self.runs_one_more()
+        assert all(self.list_health())
 
     def checks_go_on(self):
         """An old executor asks the agent for a container each time."""
@@ -361,11 +372,9 @@ def test_the_first_release_can_be_built():
         pytest.fail(released.find_obstacle(), pytrace=False)
 
 
-@pytest.mark.root
-@pytest.mark.parametrize("first", ["master", "agents"])
-def test_a_cluster_of_the_first_release_goes_on(programs, cluster, ensemble, first):
+def upgrade_cluster(cluster, ensemble, first, release):
     launcher = LINUX if ensemble is None and leftovers.has_cgroups() else {}
-    story = Story(cluster, ensemble, launcher)
+    story = Story(cluster, ensemble, launcher, release)
     before = story.view()
     for upgrade in ((story.upgrade_master, story.upgrade_agents) if first == "master" else
                     (story.upgrade_agents, story.upgrade_master)):
@@ -373,3 +382,27 @@ def test_a_cluster_of_the_first_release_goes_on(programs, cluster, ensemble, fir
         story.check(before)
     story.are_private()
     story.finish()
+
+
+@pytest.mark.root
+@pytest.mark.parametrize("first", ["master", "agents"])
+def test_a_cluster_of_the_first_release_goes_on(programs, cluster, ensemble, first):
+    upgrade_cluster(cluster, ensemble, first, released.RELEASE)
+
+
+@pytest.mark.root
+@pytest.mark.parametrize("first", ["master", "agents"])
+def test_a_cluster_of_the_last_release_goes_on(cluster, first):
+    upgrade_cluster(cluster, None, first, released.LAST)
+
+
+def test_a_program_that_was_linked_then(programs, cluster):
+    if "asan" in os.path.basename(harness.BUILD):
+        pytest.skip("the library wants the sanitizer in the program too")
+    cluster.start_agent(cluster.start_master())
+    program = shutil.copy(released.EXAMPLE, cluster.path("framework"))
+    library = os.path.join(harness.BUILD, "src", "tools", "libmesos")
+    done = subprocess.run([program, cluster.masters[0].address, "true", "2"], stdin=subprocess.DEVNULL, timeout=60, check=False,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8",
+                          env={**os.environ, "LD_LIBRARY_PATH": library})
+    assert done.returncode == 0 and done.stdout.count("is TASK_FINISHED") == 2, done.stdout

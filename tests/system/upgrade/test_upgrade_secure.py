@@ -1,0 +1,102 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A secure cluster of the last release is upgraded one node at a time, under an app and a batch job."""
+
+import pathlib
+
+import released
+from harness import BIN, is_running, wait_for
+
+
+class Site:
+    """Three nodes have a master and a service, and two nodes have an agent. Each agent runs an instance and a rank of a job."""
+
+    def __init__(self, secure):
+        self.secure, self.cluster, self.old = secure, secure.cluster, released.build(released.LAST)
+        self.cluster.programs = secure.programs = self.old
+        secure.start(masters=3, agents=0, services=True, people=["ann"])
+        for _ in range(2):
+            secure.mesos("admin", "machine", "vouch", self.add_agent(self.old).name)
+        secure.wait_for_roster()
+        self.home = pathlib.Path(secure.home("ann"))
+        app = {"cmd": "echo $$ >>%s/pids; exec sleep 3000" % self.home, "user": "ann", "cpus": 0.1, "mem": 16, "instances": 2,
+               "constraints": [["node", "UNIQUE"]]}
+        assert secure.service.ask("PUT", "/v2/apps/web", app).status == 201
+        self.job = self.submit("srun sh -c 'echo $$ >>pids; until test -e end; do sleep 0.5; done'")
+        wait_for(lambda: len(self.read_pids()) == 4 and len(self.list_tasks()) == 4, 60, "the app and the job")
+        self.pids, self.tasks = self.read_pids(), self.list_tasks()
+        self.rounds = 0
+
+    def add_agent(self, programs):
+        self.cluster.programs = self.secure.programs = programs
+        node = self.secure.join("agent")
+        node.start_door()
+        node.start_agent(hostname=node.name, attributes="node:" + node.name, resources="cpus:4;mem:1024;disk:1024",
+                         docker_store_dir=self.cluster.path(node.name + "-images"))
+        return node
+
+    def submit(self, script):
+        done = self.secure.run("ann", "sbatch", "--parsable", "--nodes=2", "--mem=32", "--wrap=" + script, machine=self.secure["a1"])
+        assert done.returncode == 0, done.stderr
+        return done.stdout.strip()
+
+    def read_pids(self):
+        return (self.home / "pids").read_text().split() if (self.home / "pids").exists() else []
+
+    def list_tasks(self):
+        tasks = self.secure.masters.ask("GET", "/tasks").json()["tasks"]
+        return {(task["id"], task["slave_id"]) for task in tasks if task["state"] == "TASK_RUNNING"}
+
+    def reinstall(self, node, programs):
+        """Restarts the node's daemons from those programs, as the manual does."""
+        for daemon in filter(None, (node.door, node.master, node.agent)):
+            assert daemon.stop() == 0, daemon.read_log()
+            daemon.programs = programs
+        node.start_door()
+        if node.agent:
+            node.agent.flags["launcher_dir"] = programs
+            node.agent.start()
+        if node.master:
+            node.service.process.terminate()
+            wait_for(lambda: node.service.process.poll() is not None, 20, "the service to exit")
+            node.service.programs = programs
+            node.master.start()
+            node.service.launch()
+
+    def check(self):
+        """The tasks are still the same, a new roster reaches each door, and a new job runs on both agents."""
+        secure = self.secure
+        secure.masters.wait_whole()
+        for node in secure.machines:
+            if node.agent:
+                secure.wait_registered(node.agent)
+            else:
+                wait_for(node.service.serves, 60, "the service of " + node.name)
+        self.rounds += 1
+        secure.programs = (self.old, BIN)[self.rounds % 2]  # The commands of both releases take turns.
+        secure.mesos("admin", "user", "add", "user%d" % self.rounds)
+        secure.wait_for_roster()
+        for node in secure.machines:
+            assert "/web" in secure.mesos("ann", "app", "list", machine=node)
+        secure.mesos("ann", "job", "wait", self.submit("srun true"))
+        wait_for(lambda: self.list_tasks() == self.tasks, 30, lambda: "%s, not %s" % (self.tasks, self.list_tasks()))
+        assert self.read_pids() == self.pids and all(is_running(int(pid)) for pid in self.pids)
+        assert secure.request("stranger", "GET", "/state").status == 401
+        assert secure.request("ann", "GET", "/flags").status == 403
+
+
+def test_a_secure_cluster_is_upgraded_node_by_node(secure):
+    site = Site(secure)
+    # The agent a1 is newer than all masters, and a2 is older. The leader is the last of the masters.
+    leader = secure.leader
+    for node in [secure["a1"], *sorted(secure.machines[:3], key=lambda node: node.master is leader), secure["a2"]]:
+        site.reinstall(node, BIN)
+        site.check()
+
+    # A node with the old package still joins, and its removal takes effect.
+    late = site.add_agent(site.old)
+    secure.programs = BIN
+    secure.mesos("admin", "machine", "remove", late.name, "--yes")
+    wait_for(lambda: not secure.cluster.find_registration(late.agent, secure.leader), 30, "the removed node to be cut off")
+
+    (site.home / "end").touch()
+    secure.mesos("ann", "job", "wait", site.job)
