@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Part of mesos-init-wrapper: keeps a daemon that nobody has set up from starting beside a locked one. The package starts a master and
-# an agent at boot. first-settings leaves a mark for each, which goes when that daemon has come up without logins.
+# Part of mesos-init-wrapper: keeps a daemon that nobody has set up from starting beside a locked one. The package enables a master and
+# an agent. first-settings leaves a mark for each, which goes when that daemon has come up without logins.
 # shellcheck shell=bash disable=SC2154 # the parts share their variables
 
 has_any_login() {

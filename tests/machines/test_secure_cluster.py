@@ -221,7 +221,7 @@ def test_refusals_a_purge_and_leaving(lab):
         m1.check("rm " + path)
     try_settings_that_would_fail_later(m1)
 
-    # An open cluster, as after a boot.
+    # An open cluster.
     m1.check("touch /etc/mesos/zk; systemctl start mesos-master mesos-slave")
     m1.check("systemd-run --unit=framework mesos-execute --master=m1:5050 --checkpoint --name=t --command='exec sleep 1d'")
     task = int(m1.wait("pgrep -xf 'sleep 1d'"))

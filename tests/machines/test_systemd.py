@@ -97,6 +97,12 @@ def test_start_reload_and_the_journal(lab):
 def test_a_forgotten_agent_stays_off_until_it_is_started(lab):
     m1 = lab.boot("m1")
     m1.install()
+    m1.reboot()
+    m1.wait("systemctl is-active multi-user.target")
+    assert m1.run("systemctl is-active mesos-master mesos-slave")[1].split() == ["inactive", "inactive"]
+    assert "mesos" not in m1.check("ss -Hlntup")
+
+    m1.check("echo localhost:5050 >/etc/mesos-slave/master")
     m1.check("echo 'agent pw' >/root/logins; cd /etc/mesos-master; echo /root/logins >credentials; touch '?authenticate_agents'")
     m1.reboot()
     m1.wait("systemctl is-active mesos-master && systemctl is-failed mesos-slave")  # not "activating": it waits for no second try
@@ -108,6 +114,11 @@ def test_a_forgotten_agent_stays_off_until_it_is_started(lab):
     m1.check("rm /etc/mesos-master/credentials /etc/mesos-master/?authenticate_agents /etc/mesos-slave/credential")
     assert m1.run("echo bogus >/etc/mesos-slave/port; systemctl restart mesos-slave")[0] == 1
     m1.check("systemctl restart mesos-master; cd /var/lib/meseta; test -e slave-never-ran-open; test ! -e master-never-ran-open")
+
+    # A daemon that has been started needs no setting.
+    m1.check("rm /etc/mesos-slave/{port,master}")
+    m1.reboot()
+    m1.wait("systemctl is-active mesos-master && systemctl is-active mesos-slave")
 
 
 def test_a_shutdown_ends_tasks_and_tells_the_master(lab):

@@ -522,6 +522,45 @@ def test_the_packaged_limit_on_files_is_for_tasks(etc):
     assert etc.start("master").communicate(timeout=20)[0] == "8192\n"
 
 
+# ---- the boot of a new installation ----
+
+def starts_at_boot(etc, role):
+    shutil.rmtree(etc.root + "/run", ignore_errors=True)
+    os.mkdir(etc.root + "/run")
+    return may_start(etc, role)
+
+
+def may_start(etc, role):
+    process = etc.start("--may-start", role, RUNLEVEL="2")
+    complaint = process.communicate(timeout=20)[1]
+    assert process.returncode == 0 or "stays off" in complaint
+    assert not os.path.exists(etc.told)
+    return process.returncode == 0
+
+
+@pytest.mark.parametrize("path, text, started", [
+    ("mesos/masters", "# none\n\n", []), ("mesos-slave/hostname", "n1", []), ("mesos/masters", "m1,m2,m3", ["master", "slave"]),
+    ("default/mesos", "ZK=zk://localhost:2181/mesos\nMASTER=$ZK\n", []), ("default/mesos", "ZK=zk://z1:2181/mesos\nMASTER=$ZK\n", ["master", "slave"]),
+    ("mesos-master/ip", "127.0.0.1", ["master"]), ("mesos-agent/master", "m1:5050", ["slave"]), ("mesos-slave/membership", "/m", ["slave"]),
+    ("systemd/system/mesos-master.service.d/own.conf", "[Service]\nExecStart=\nExecStart=/own\n", ["master"])])
+def test_a_boot_starts_only_what_is_configured(etc, path, text, started):
+    etc.write("etc/mesos/masters", "")
+    etc.write("etc/" + path, text)
+    for role in "master", "slave":
+        etc.write(f"var/lib/meseta/{role}-never-started", "")
+        assert starts_at_boot(etc, role) == (role in started)
+
+
+def test_a_boot_starts_what_somebody_has_started(etc):
+    assert starts_at_boot(etc, "master")  # an upgraded installation has no mark
+    etc.write("var/lib/meseta/master-never-started", "")
+    assert not starts_at_boot(etc, "master")
+    assert may_start(etc, "master")  # as a script does later in the same boot
+    assert not starts_at_boot(etc, "master")
+    etc.start("--started", "master").communicate(timeout=20)
+    assert starts_at_boot(etc, "master")
+
+
 # ---- a daemon that nobody has set up, beside a locked one ----
 
 FORGOTTEN = [("slave", "etc/mesos-master/?authenticate_agents", ""), ("slave", "etc/mesos-master/authenticate_slaves", "true\n"),
