@@ -12,6 +12,7 @@ import harness
 import leftovers
 import test_operations as operations
 from harness import make_task, scalar, wait_for
+from lib.node_faults import list_problems, wait_problem
 from test_operations import apply, create, destroy, offer_with, reserve, reserved
 
 pytestmark = pytest.mark.root
@@ -114,6 +115,13 @@ class World:
             for name in os.listxattr(folder):
                 if ".mesos.disk." in name:
                     os.removexattr(folder, name)
+
+
+def test_a_missing_disk_is_reported_until_it_is_back(cluster, master, slot):
+    World(cluster, master, slot, "MOUNT").fill().restart(slot.unmount)
+    assert "cannot use " + slot.path in wait_problem(master, "agent_part_broken")
+    slot.mount("first")
+    wait_for(lambda: not list_problems(master, "agent_part_broken"), 20, "the problem to end")
 
 
 KINDS = pytest.mark.parametrize("kind", ["MOUNT", "PATH"])

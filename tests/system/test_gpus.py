@@ -11,6 +11,7 @@ import harness
 import imaged
 import registry as registries
 from harness import make_task, scalar, wait_for
+from lib.node_faults import wait_problem
 from marathon_service import Marathon
 from pods import call, id_of
 from test_container_info import output, start
@@ -19,8 +20,8 @@ pytestmark = [pytest.mark.root, pytest.mark.cgroups]
 
 LIBRARY = """
 #include <stdlib.h>
-int nvmlInit_v2(void) { return 0; }
-int nvmlDeviceGetCount_v2(unsigned *count) { *count = 2; return 0; }
+int nvmlInit_v2(void) { return getenv("IS_UPGRADED") != NULL ? 18 : 0; }
+int nvmlDeviceGetCount_v2(unsigned *count) { *count = getenv("SECOND_IS_MISSING") != NULL ? 1 : 2; return 0; }
 int nvmlDeviceGetHandleByIndex_v2(unsigned index, void **device)
 {
     *device = (char *)0 + index;
@@ -109,6 +110,47 @@ def test_a_lost_gpu_that_is_left_out(cluster, master, start_agent):
     none, _ = start(scheduler, LOOK)
     assert seen(cluster, agent, scheduler, none) == [MAY_NOT, MAY_NOT, MAY_NOT]
     scheduler.teardown()
+
+
+@pytest.mark.parametrize("fault, flags", [("IS_UPGRADED", {}), ("SECOND_IS_MISSING", {}), ("FIRST_IS_LOST", {"resources": "gpus:2"})])
+def test_tasks_outlive_broken_gpus(cluster, master, start_agent, fault, flags):
+    agent = start_agent(**flags)
+    scheduler = cluster.scheduler(master, capabilities=[{"type": "GPU_RESOURCES"}], checkpoint=True, failover_timeout=60)
+    first, second = (start(scheduler, LOOK, **take_gpus(1))[0] for _ in range(2))
+    agent.kill()
+    agent.environment[fault] = "1"
+    agent.restart()
+    assert "cannot use gpu/nvidia" in wait_problem(master, "agent_part_broken")
+    scheduler.kill(second)
+    assert scheduler.wait_end(second)["state"] == "TASK_KILLED"
+    none, _ = start(scheduler, LOOK)
+    assert seen(cluster, agent, scheduler, none) == [MAY_NOT, MAY_NOT, MAY_NOT]
+    scheduler.wait_offer()
+    (listed,) = master.state()["slaves"]
+    assert [listed[name]["gpus"] for name in ("resources", "used_resources", "offered_resources")] == [2, 1, 0]
+
+    agent.kill()
+    del agent.environment[fault]
+    agent.restart()
+    wait_for(lambda: master.state()["slaves"][0]["offered_resources"]["gpus"] == 1, what="an offer of the free GPU")
+    scheduler.pump()
+    third, _ = start(scheduler, LOOK, **take_gpus(1))
+    assert seen(cluster, agent, scheduler, third) == [MAY_NOT, MAY, MAY]
+    assert scheduler.states_of(first)[-1] == "TASK_RUNNING"
+    scheduler.teardown()
+
+
+def test_a_job_that_waits_for_broken_gpus_holds_up_no_other(cluster, master, start_agent):
+    agent = start_agent()
+    agent.kill()
+    agent.environment["IS_UPGRADED"] = "1"
+    agent.restart()
+    wait_problem(master, "agent_part_broken")
+    service = Marathon(cluster, master).start()
+    for gpus in 1, 0:
+        assert service.ask("POST", "/v1/runs", {"run": {"cmd": "true", "cpus": 1.5, "mem": 32, "gpus": gpus}}).status < 300
+    wait_for(lambda: service.get("/v1/runs/2")["state"] == "COMPLETED", 15, "the job without GPUs")
+    assert service.get("/v1/runs/1")["state"] == "PENDING"
 
 
 TELL = "echo $MESOS_GPUS/$CUDA_VISIBLE_DEVICES/$CUDA_DEVICE_ORDER/$GPU_DEVICE_ORDINAL; sleep 1000"

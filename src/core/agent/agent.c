@@ -46,6 +46,7 @@ struct agent *agent_new(const struct agent_options *options, const struct agent_
     agent->ops = *ops;
     agent->ctx = ctx;
     agent->total = total;
+    agent->volumes_id = options->volumes_id;
     agent->start_time = (double)now.wall / NS_PER_S;
     copy_options(agent, options);
     prng_seed(&agent->prng, options->seed);
@@ -152,6 +153,16 @@ void agent_keep_address(struct agent *agent)
     }
     if (agent->info->id != NULL)
         agent_checkpoint_self(agent);
+}
+
+void agent_set_duplicate(struct agent *agent, const char *original)
+{
+    agent->duplicate_of = arena_strdup(agent->arena, original);
+}
+
+void agent_withhold(struct agent *agent, const char *name)
+{
+    agent->withheld_resource = arena_strdup(agent->arena, name);
 }
 
 void agent_set_obstacle(struct agent *agent, const char *text)

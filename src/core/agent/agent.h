@@ -124,6 +124,7 @@ struct agent_options {
     uint64_t seed;           // for uuids and jitter
     const char *cluster_id;  // --cluster_id, a valid one; or NULL
     const char *masters;     // --master; or NULL
+    uint64_t volumes_id;     // random; the id that is stored with volumes replaces it
     const char *boot_id;     // changes with each boot; "" when unknown
     const struct acls *acls; // owned by the caller; NULL: every task may run
     bool is_audited;         // report each ACL decision through ops.decided
@@ -160,6 +161,10 @@ struct agent_recovery {
     bool takes_hostname; // the host name is not known yet: use the stored one
     // The boot in which the last agent has stopped with all its records on the disk; or NULL.
     const char *stopped_boot_id;
+    // The name of a detected resource whose detection may have missed some; or NULL. The agent then
+    // keeps its former amount. After a reboot it does so only if `has_detection_failed`.
+    const char *detected_resource;
+    bool has_detection_failed;
 };
 
 // Loads the records; call it before anything else. Afterwards agent->containers has the containers
@@ -255,3 +260,8 @@ void agent_close(struct agent *agent, const char *why, struct instant now);
 bool agent_settle_early_tasks(struct agent *agent);
 // Destroys all containers, without a grace period.
 void agent_destroy_containers(struct agent *agent);
+
+// Later registrations say that a master has found this agent to be a copy of `original`.
+void agent_set_duplicate(struct agent *agent, const char *original);
+// Later registrations ask the master not to offer the resource of that name.
+void agent_withhold(struct agent *agent, const char *name);

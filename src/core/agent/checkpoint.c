@@ -202,6 +202,26 @@ void agent_checkpoint_stream(struct agent *agent, const struct agent_update_plac
 
 // ---- resources, operations and volumes ----
 
+static bool has_volumes(const Meseta__Checkpoint__Resources *record)
+{
+    for (size_t i = 0; i < record->n_resources; i++)
+        if (record->resources[i]->disk != NULL && record->resources[i]->disk->persistence != NULL)
+            return true;
+    return false;
+}
+
+void agent_checkpoint_load_volumes_id(struct agent *agent, const ProtobufCMessage *message)
+{
+    const Meseta__Checkpoint__Resources *record = (const void *)message;
+    if (!has_volumes(record))
+        return;
+    agent->may_be_copy |= agent->info->id == NULL;
+    if (record->has_volumes_id)
+        agent->volumes_id = record->volumes_id;
+    else
+        agent_checkpoint_resources(agent); // an earlier release wrote the record
+}
+
 void agent_checkpoint_resources(struct agent *agent)
 {
     struct arena *arena AUTO_ARENA = arena_new(512, 0);
@@ -211,6 +231,8 @@ void agent_checkpoint_resources(struct agent *agent)
         resources_to_proto(made, arena, RESOURCES_NEW_FORM, false, &message.resources);
     message.cluster_id = agent->cluster.stored[0] != '\0' ? agent->cluster.stored : NULL;
     message.joined_by = (char *)agent->cluster.joined_by;
+    message.has_volumes_id = has_volumes(&message);
+    message.volumes_id = agent->volumes_id;
     bool is_needed = message.n_resources > 0 || message.cluster_id != NULL;
     put(agent, is_needed ? &message.base : NULL, "resources");
 }

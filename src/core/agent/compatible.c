@@ -343,3 +343,20 @@ int agent_check_room(const struct agent *agent, const Mesos__V1__AgentInfo *befo
                      difference(former, agent->total, arena),
                      is_reserved ? "reservations or volumes" : "tasks");
 }
+
+// ---- a resource that was not detected ----
+
+void agent_keep_resource(struct agent *agent, const Mesos__V1__AgentInfo *before, const char *name)
+{
+    struct resources *missing AUTO_RESOURCES = resources_new();
+    for (size_t i = 0; i < before->n_resources; i++)
+        if (strcmp(before->resources[i]->name, name) == 0)
+            add_messages(missing, &before->resources[i], 1);
+    if (resources_scalar(missing, name) <= resources_scalar(agent->total, name))
+        return;
+    resources_subtract_available(missing, agent->total);
+    resources_add(agent->total, missing);
+    wire_unpin(&agent->info->base);
+    agent->info->n_resources = resources_to_proto(
+        agent->total, agent->info_arena, RESOURCES_NEW_FORM, false, &agent->info->resources);
+}

@@ -266,6 +266,8 @@ void agent_checkpoint_update(struct agent *agent, const struct agent_update_plac
 void agent_checkpoint_stream(struct agent *agent, const struct agent_update_place *next,
                              const Mesos__V1__TaskStatus *last, const void *seen, size_t seen_size);
 
+// Takes the record "resources", after the agent has recovered all else of it.
+void agent_checkpoint_load_volumes_id(struct agent *agent, const ProtobufCMessage *message);
 void agent_checkpoint_resources(struct agent *agent);
 // If `is_there` is false, these two remove the record.
 void agent_checkpoint_operation(const struct agent_operation *operation, bool is_there);
@@ -321,6 +323,8 @@ int agent_check_compatible(const struct agent *agent, const Mesos__V1__AgentInfo
 // Fails if the agent has less than in its last run, and its stored tasks or reservations need that.
 int agent_check_room(const struct agent *agent, const Mesos__V1__AgentInfo *before,
                      const struct agent_recovery *recovery, struct error *err);
+// Raises the resource of that name to what the agent had `before`.
+void agent_keep_resource(struct agent *agent, const Mesos__V1__AgentInfo *before, const char *name);
 
 // ---- recover.c ----
 void agent_recovery_init(struct agent *agent);

@@ -415,6 +415,8 @@ static int recover_machine(struct agent *agent, const struct agent_recovery *rec
             r = agent_resources_recover(agent, message, &why);
         else if (r == 0)
             agent_doomed_recover(agent, message, now);
+        if (r == 0 && is_resources)
+            agent_checkpoint_load_volumes_id(agent, message);
         if (r == -EINVAL)
             return error_set(err, r, "%s", why.text);
         if (r < 0 && recovery->is_strict)
@@ -466,6 +468,10 @@ static int recover_self(struct agent *agent, const struct agent_recovery *recove
         *boot_id != '\0' && *self->boot_id != '\0' && strcmp(boot_id, self->boot_id) != 0;
     if (*ret_is_rebooted)
         log_info("Agent host rebooted");
+    agent->may_be_copy = *ret_is_rebooted;
+    if (recovery->detected_resource != NULL &&
+        (recovery->has_detection_failed || !*ret_is_rebooted))
+        agent_keep_resource(agent, self->info, recovery->detected_resource);
     if (recovery->takes_hostname)
         agent->info->hostname = arena_strdup(agent->info_arena, self->info->hostname);
     struct error why = {0};

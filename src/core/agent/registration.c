@@ -123,6 +123,15 @@ static void send_exits(struct agent *agent)
     agent_forget_exits(agent);
 }
 
+// This is FNV-1a, so that all processes and releases agree on the hash. It is never 0.
+static uint64_t hash_boot_id(const char *boot_id)
+{
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+    for (const char *at = boot_id; *at != '\0'; at++)
+        hash = (hash ^ (unsigned char)*at) * UINT64_C(0x100000001b3);
+    return hash | 1;
+}
+
 static Meseta__Link__AgentDescription *describe(struct agent *agent, struct arena *arena)
 {
     Meseta__Link__AgentDescription *d =
@@ -132,6 +141,12 @@ static Meseta__Link__AgentDescription *describe(struct agent *agent, struct aren
     d->pid = agent->pid;
     d->has_gives_receipts = d->gives_receipts = true;
     d->has_reports_troubles = d->reports_troubles = true;
+    d->has_boot = d->has_volumes_id = true;
+    d->boot = hash_boot_id(agent->options.boot_id);
+    d->volumes_id = agent->volumes_id;
+    d->has_may_be_copy = d->may_be_copy = agent->may_be_copy;
+    d->duplicate_of = agent->duplicate_of;
+    d->withheld_resource = agent->withheld_resource;
     d->obstacle = (char *)(uintptr_t)find_obstacle(agent);
     d->n_capabilities = ARRAY_COUNT(capability_types);
     d->capabilities = arena_calloc(arena, d->n_capabilities, sizeof(d->capabilities[0]));
@@ -368,6 +383,7 @@ static void handle_registered(struct agent *agent,
         time_add(registered->ping_timeout_total_ns, registered->ping_timeout_total_ns / 4);
     timer_set_timeout(&agent->timers, &agent->ping, now, agent->ping_timeout_ns);
     agent->state = AGENT_REGISTERED;
+    agent->may_be_copy = false;
     if (agent->rebooted_until == INT64_MAX)
         agent->rebooted_until = now.mono + REBOOTED_NS;
     set_refusal(agent, NULL);
@@ -653,7 +669,8 @@ void agent_receive(struct agent *agent, const Meseta__Link__ToAgent *message, st
         handle_shutdown(agent, message->shutdown, now);
         break;
     case TYPE(PING):
-        agent_send(agent, TO_MASTER(PONG));
+        agent_send(agent, TO_MASTER(PONG, .has_challenge = message->has_challenge,
+                                    .challenge = message->challenge));
         break;
     default:
         if (agent->state == AGENT_REGISTERED)

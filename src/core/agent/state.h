@@ -275,8 +275,12 @@ struct agent {
     int64_t registration_backoff_ns;
     char *refusal;           // the master's answer on the current link; NULL: it has not refused
     bool has_named_obstacle; // in a registration, and no OBSTACLE has followed
-    bool was_asked;          // a registration was sent on the current link
-    struct list exits;       // executors that ended while that registration was pending
+    // These are the fields of AgentDescription with the same names. `arena` holds the texts.
+    uint64_t volumes_id;
+    bool may_be_copy;
+    char *duplicate_of, *withheld_resource;
+    bool was_asked;    // a registration was sent on the current link
+    struct list exits; // executors that ended while that registration was pending
     uint64_t connection_count;
     struct timer ping;
     int64_t ping_timeout_ns;

@@ -153,6 +153,11 @@ static struct resources *bare_of(const struct alloc_agent *agent, const struct r
     return bare;
 }
 
+static bool has_name(const struct resource_entry *entry, const void *name)
+{
+    return strcmp(entry->kind->name, name) == 0;
+}
+
 // Recomputes `available` from the total and all bonds.
 static void agent_recount(struct allocator *a, struct alloc_agent *agent)
 {
@@ -166,6 +171,12 @@ static void agent_recount(struct allocator *a, struct alloc_agent *agent)
         if (!resources_contains(agent->available, bare))
             agent->is_overcommitted = true;
         resources_subtract_available(agent->available, bare);
+    }
+    if (agent->withheld != NULL) {
+        AUTO_RESOURCES struct resources *withheld =
+            resources_filter(agent->available, has_name, agent->withheld);
+        resources_subtract(agent->available, withheld);
+        agent->is_overcommitted = true; // so that each release counts again
     }
     agent_unblock_all(agent);
     agent_note_free(a, agent);
@@ -463,6 +474,17 @@ void allocator_add_agent(struct allocator *a, const char *agent_id, const struct
         a->paused_until = 0;
 }
 
+void allocator_withhold(struct allocator *a, const char *agent_id, const char *name)
+{
+    struct alloc_agent *agent = agent_find(a, agent_id);
+    CHECK(!a->is_running && agent != NULL);
+    if (text_is_equal(agent->withheld, name))
+        return;
+    mem_free(agent->withheld);
+    agent->withheld = mem_strdup(name);
+    agent_recount(a, agent);
+}
+
 void allocator_update_agent(struct allocator *a, const char *agent_id,
                             const struct resources *total)
 {
@@ -537,6 +559,7 @@ void alloc_agent_free(struct allocator *a, struct alloc_agent *agent)
         mem_free(agent->last_refusal);
     }
     resources_unshare(agent->total);
+    mem_free(agent->withheld);
     agent_drop_resources(agent, agent->available);
     resources_free(agent->level);
     if (agent->bonds != agent->own_slots)

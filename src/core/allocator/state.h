@@ -284,7 +284,7 @@ struct alloc_agent {
     bool is_held_rough : 1;    // it was not plain (is_plain) when it was held back
     bool has_shared : 1;       // `total` has shared resources
     bool has_gpus : 1;         // `total` has some
-    bool is_overcommitted : 1; // more is held than there is
+    bool is_overcommitted : 1; // more is held than there is, or something is withheld
     bool is_level_sound : 1;   // `available` contains `level`
     bool is_first_taken : 1;   // own_first is in use
     bool is_second_taken : 1;  // own_second is in use
@@ -304,6 +304,7 @@ struct alloc_agent {
     const Mesos__V1__AgentInfo *info; // owned by the caller; or NULL
     struct alloc_host *host;          // NULL without a whitelist or `info`
     struct list in_host;
+    char *withheld;       // the name of a resource that is never available; or NULL
     double free_part;     // sort key for packing
     uint64_t shared_run;  // the last run that offered its shared resources
     struct bits judged;   // members whose constraints were evaluated

@@ -51,6 +51,7 @@ static void free_admission(struct write *write)
 
 void master_admission_forget_channel(struct master_channel *channel)
 {
+    master_contest_drop(channel);
     if (channel->admission == NULL)
         return;
     channel->admission->channel = NULL;
@@ -205,6 +206,8 @@ void master_agent_register(struct master *m, struct master_channel *channel,
         refuse(m, channel, description, REFUSAL_OF_MAINTENANCE);
         return;
     }
+    if (master_contest_begin(m, channel, description))
+        return;
     const char *id = make_id(m);
     struct master_item items[AGENT_ITEMS];
     if (make_agent_items(m, id, description->info, items, &err) < 0) {
@@ -239,6 +242,10 @@ static void admit_new(struct admission *admission)
         refuse(m, channel, description, REFUSAL_OF_MAINTENANCE);
         return;
     }
+    if (master_contest_begin(m, channel, description)) {
+        master_registry_forget_agent(m, admission->agent_id);
+        return;
+    }
     // Another attempt of the same agent may have been admitted meanwhile, over a stalled link.
     replace_at(m, description->pid, admission->agent_id);
     struct agent *a =
@@ -247,6 +254,8 @@ static void admit_new(struct admission *admission)
     allocator_set_agent_info(m->allocator, a->id, a->info);
     a->active = true; // a new id is not deactivated
     master_agent_connect(a, channel, description->obstacle);
+    master_claims_take(a, description);
+    allocator_withhold(m->allocator, a->id, description->withheld_resource);
     master_absent_replace(a);
     master_agent_enter_maintenance(a);
     master_notice_agent(a, NOTICE_AGENT_ADDED);
@@ -288,8 +297,10 @@ static void take_over(struct master *m, struct master_channel *channel,
     a->channel = channel;
     a->channel_number = channel->number;
     channel->agent = a;
+    master_claims_take(a, message->agent);
     master_count(m, COUNT_SLAVE_REREGISTRATIONS);
     master_agent_take_over(a, message, was_unreachable, was_recovered);
+    allocator_withhold(m->allocator, a->id, message->agent->withheld_resource);
 }
 
 // Whether the registry has exactly this AgentInfo and no write about it is pending. Such an agent
@@ -369,6 +380,8 @@ void master_agent_reregister(struct master *m, struct master_channel *channel,
     if (r == 0)
         master_agent_add_revocable(m, message->reregister, total);
     const char *id = r == 0 ? description->info->id->value : "";
+    if (r == 0 && !map_has(&m->gone, id) && master_contest_begin(m, channel, description))
+        return;
     if (r == 0 && !map_has(&m->gone, id) && master_machine_outlive_down(m, message->reregister)) {
         refuse(m, channel, description, "its machine is leaving the mode DOWN; try again");
         return;
@@ -438,6 +451,10 @@ static void admit_again(struct admission *admission)
         return;
     }
     struct master_channel *channel = admission->channel;
+    if (master_contest_begin(m, channel, message->agent)) {
+        await_return(m, message->agent->info);
+        return;
+    }
     if (close_if_old(m, known, channel))
         return;
     if (master_machine_is_down(m, message->agent)) {

@@ -519,6 +519,7 @@ void master_agent_remove(struct agent *a, enum agent_removal how, const char *me
     timer_cancel(&m->timers, &a->ping);
     master_removal_cancel(m, a->id, "it is removed");
     map_remove(&m->agents, a->id);
+    master_claims_drop(a);
     m->recent_agent = NULL;
     if (map_get(&m->agents_by_pid, a->pid) == a)
         map_remove(&m->agents_by_pid, a->pid);
@@ -681,6 +682,8 @@ void master_agent_message(struct master *m, struct master_channel *channel,
     }
     CHECK(a->magic == AGENT_MAGIC && a->channel == channel);
     note_heard(a);
+    if (message->has_challenge)
+        master_contest_take_answer(a, message->challenge);
     if (message->type == TO_MASTER(PONG))
         return;
     if (message->type == TO_MASTER(STATUS_UPDATE) && message->status_update != NULL) {

@@ -618,3 +618,15 @@ void master_owners_free(struct master *m);
 struct master_item master_owner_add(struct master *m, struct master_item item, const char *machine);
 // Takes the owner out of such an entry, and returns the size of the rest.
 size_t master_owner_load(struct master *m, const char *id, const struct master_item *item);
+
+// ---- duplicates.c ----
+// Returns true if the agent must not be admitted now. It is then refused, or made to try again.
+bool master_contest_begin(struct master *m, struct master_channel *channel,
+                          const Meseta__Link__AgentDescription *description);
+void master_contest_take_answer(const struct agent *a, uint64_t number); // of a challenge
+void master_contest_raise(const struct contest *contest);                // for a survey
+void master_contest_drop(struct master_channel *channel);
+// Records what a connected agent holds.
+void master_claims_take(struct agent *a, const Meseta__Link__AgentDescription *description);
+void master_claims_drop(struct agent *a);
+void master_duplicates_free(struct master *m);

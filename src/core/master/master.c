@@ -259,6 +259,7 @@ static void free_absent_agents(struct master *m)
     map_free(&m->unreachable);
     master_map_free_all(&m->gone);
     map_free(&m->removed);
+    map_free(&m->missed);
 }
 
 struct master *master_free(struct master *m)
@@ -302,6 +303,7 @@ struct master *master_free(struct master *m)
         master_agent_free(entry->value);
     map_free(&m->agents);
     master_owners_free(m);
+    master_duplicates_free(m);
     map_free(&m->agents_by_pid);
     map_free(&m->descriptions);
     free_absent_agents(m);

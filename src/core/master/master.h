@@ -43,6 +43,7 @@ struct acls_decision;
 struct master_channel {
     struct agent *agent;         // once admitted
     struct admission *admission; // while the registry is being written
+    struct contest *contest;     // while it may be, or is, the copy of another node
     const char *principal;       // the agent's login, or NULL; must outlive the master
     const char *machine;         // the same for its name in a secure cluster
     // Links are numbered as they connect (master_number_link), so that a late message on an old

@@ -188,6 +188,8 @@ struct agent {
     int64_t reregistered;    // 0: never
     int64_t returned;        // `reregistered` on the monotonic clock
     struct flaps flaps;
+    uint64_t boot, volumes_id; // as in its description; 0: it has told none
+    const char *key_name;      // the `machine` of its latest channel, or NULL
 };
 
 struct framework {
@@ -416,20 +418,25 @@ struct master {
     struct map agents;                  // id -> struct agent
     struct map agent_owners;            // id -> the name of its machine
     struct map agents_by_pid;           // pid -> struct agent
-    struct map descriptions;            // hash -> struct shared_description
-    struct map recovered;               // id -> struct recovered_agent
-    struct map unreachable;             // id -> struct unreachable_agent
-    struct map unreachable_at;          // pid, else "hostname:port" -> struct unreachable_agent
-    size_t unreachable_asked;           // the sum of all unreachable agents' `asked`
-    struct map newcomers;     // "[machine ]hostname:port" of new agents, while some are recovered
-    struct map gone;          // id -> int64_t *: since when, wall clock
-    struct map removed;       // ids of agents that this master has taken down or seen leave
-    struct map marking_gone;  // ids of agents that are being marked gone
-    struct map deactivations; // agent id -> struct deactivation
-    struct map frameworks;    // id -> struct framework
-    struct map completed_ids; // id -> struct framework
-    struct map removed_ids;   // of frameworks dropped from `completed`
-    struct list completed;    // oldest first
+    struct map volume_holders;          // volumes_id as text -> struct agent
+    struct map key_holders;             // key_name -> the struct agent that came last
+    struct map contests;                // see duplicates.c
+    uint64_t contest_count;             // the last challenge
+    struct map missed;         // ids of unknown agents on which a service has tasks or volumes
+    struct map descriptions;   // hash -> struct shared_description
+    struct map recovered;      // id -> struct recovered_agent
+    struct map unreachable;    // id -> struct unreachable_agent
+    struct map unreachable_at; // pid, else "hostname:port" -> struct unreachable_agent
+    size_t unreachable_asked;  // the sum of all unreachable agents' `asked`
+    struct map newcomers;      // "[machine ]hostname:port" of new agents, while some are recovered
+    struct map gone;           // id -> int64_t *: since when, wall clock
+    struct map removed;        // ids of agents that this master has taken down or seen leave
+    struct map marking_gone;   // ids of agents that are being marked gone
+    struct map deactivations;  // agent id -> struct deactivation
+    struct map frameworks;     // id -> struct framework
+    struct map completed_ids;  // id -> struct framework
+    struct map removed_ids;    // of frameworks dropped from `completed`
+    struct list completed;     // oldest first
     size_t completed_count;
     struct list clearing;       // removed frameworks that still have tasks
     struct timer clearing_turn; // removes the next of those tasks

@@ -65,7 +65,8 @@ static bool admit_from_agent(void *ctx, struct trouble *trouble)
     trouble->more = 0;
     trouble_confine(trouble, a->info->hostname, "mesos-agent", "mesos-slave");
     return trouble_is_of_machine(trouble->kind) || trouble->kind == TROUBLE_AGENT_DISK_FULL ||
-           trouble->kind == TROUBLE_AGENT_CANNOT_START_TASKS;
+           trouble->kind == TROUBLE_AGENT_CANNOT_START_TASKS ||
+           trouble->kind == TROUBLE_AGENT_PART_BROKEN;
 }
 
 void master_troubles_take_agents(struct agent *a, const ProtobufCBinaryData *report)
@@ -174,6 +175,13 @@ static void judge_unreachable(struct master *m, struct master_survey *survey, vo
                                     .values = {u->id, id_for_remedy(u->id)},
                                     .since_ns = u->since_ns};
     raise_absence(m, trouble, u->hostname, u->pid, !list_is_empty(&u->tasks));
+}
+
+static void judge_contest(struct master *m, struct master_survey *survey, void *record)
+{
+    (void)m;
+    (void)survey;
+    master_contest_raise(record);
 }
 
 static void judge_machine(struct master *m, struct master_survey *survey, void *record)
@@ -523,6 +531,7 @@ bool master_survey_step(struct master *m, struct master_survey *survey, struct i
         {&m->recovered, judge_awaited},       {&m->agents, judge_agent},
         {&m->unreachable, judge_unreachable}, {&m->maintenance->machines, judge_machine},
         {&m->frameworks, judge_framework},    {&m->backups, judge_backup},
+        {&m->contests, judge_contest},
     };
     for (size_t count = 0; survey->stage < ARRAY_COUNT(stages); count++) {
         if (count == MASTER_SURVEY_STEP)

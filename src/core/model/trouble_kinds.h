@@ -191,6 +191,16 @@
       "Agent {0} takes no tasks. It says: \"{1}\"",                                                \
       "Mend that on its machine; the agent tries again by itself within 15 seconds.",              \
       "journalctl -u mesos-slave -n 50")                                                           \
+    K(AGENT_PART_BROKEN, "agent_part_broken", WARNING, "agent",                                    \
+      "Agent {0} cannot use {1}, and starts no task that needs it. It says: \"{2}\"",              \
+      "Fix that on its node, and restart the agent. Its tasks survive the restart.",               \
+      "journalctl -u mesos-slave -n 50")                                                           \
+    K(AGENT_DUPLICATE, "agent_duplicate", CRITICAL, "agent",                                       \
+      "Agent {0} is refused, since it has the id, key or volumes of {1}. One of these nodes is "   \
+      "a copy of the other.",                                                                      \
+      "Switch the copy off, or install it anew. If the refused node is the original, then "        \
+      "delete meta/duplicate in its work directory, and restart its agent.",                       \
+      "mesos agent list")                                                                          \
     K(AGENT_NOT_REGISTERED, "agent_not_registered", CRITICAL, "agent",                             \
       "Agent {0} finds no leading master.",                                                        \
       "Start the masters, or mend the network or the agent's flag --master.",                      \

@@ -296,6 +296,7 @@ static void on_link_message(void *ctx, const Meseta__Link__ToAgent *message)
 {
     struct agent_daemon *d = daemon_cast(ctx);
     agent_troubles_hear(d, message);
+    agent_duplicate_hear(d, message);
     if (message->ping != NULL && message->ping->wants_usage)
         agent_measured_report(d);
     else
@@ -469,6 +470,7 @@ static int start_containerizer(struct agent_daemon *d, struct error *err)
     options.docker_store_dir = d->store_dir;
     options.has_images = f->image_providers != NULL;
     options.recovers = true;
+    options.has_run_before = d->has_run_before;
     options.tells_users_apart = tells_users_apart(f);
     struct stat folder;
     if (f->daemon.membership != NULL && stat(f->daemon.membership, &folder) == 0)
@@ -574,6 +576,7 @@ static int start_core(struct agent_daemon *d, struct error *err)
     options.masters = f->master;
     options.ip = ip != NULL ? ip : "127.0.0.1";
     options.seed = env_random_u64();
+    options.volumes_id = env_random_u64();
     options.boot_id = agent_recovery_boot_id(d);
     options.acls = api_router_acls(d->router);
     options.is_audited = api_router_is_audited(d->router);
@@ -698,6 +701,7 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
     default_limits_report(d->containerizer);
     agent_address_start(d);
     agent_identity_note(d);
+    agent_duplicate_load(d);
     agent_disks_check(d);
     agent_privacy_start(d);
     agent_sandbox_sweep(d);
@@ -714,6 +718,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
         return NULL;
     env_timer_cancel(d->env, &d->core_timer);
     env_timer_cancel(d->env, &d->disk_timer);
+    env_timer_cancel(d->env, &d->disk_recheck);
     env_timer_cancel(d->env, &d->leave_timer);
     agent_held_drop(d);
     agent_volumes_drop(d);

@@ -91,6 +91,10 @@ struct agent_daemon {
     struct agent_oversubscription *oversubscription;
     struct agent_readiness *readiness;
     struct agent_troubles *troubles;
+    bool has_run_before;       // it has checkpoints, and is not asked to start as a new agent
+    bool detects_gpus;         // gpu/nvidia counts them, since --resources does not
+    struct timer disk_recheck; // for the broken disks of volumes
+    size_t disk_check_count;   // the checks of such disks that are running
     struct agent_images *images;
     struct agent_measured *usage;      // NULL until the master asks
     struct agent_leftovers *leftovers; // while they are handed to the core
@@ -437,3 +441,7 @@ void agent_v1_add_routes(struct agent_daemon *daemon);
 // ---- metrics.c ----
 void agent_metrics_put(void *ctx, struct api_metric_sink *sink);
 void agent_metrics_put_prometheus(void *ctx, struct buf *out);
+
+// ---- duplicate.c ----
+void agent_duplicate_load(struct agent_daemon *daemon);
+void agent_duplicate_hear(struct agent_daemon *daemon, const Meseta__Link__ToAgent *message);

@@ -3,6 +3,7 @@
 // Knows which disks hold the agent's volumes, and checks the marks of all its disks at the start
 // (container/disk_marks.h). So a disk gets its mark before a reboot can leave it unmounted. The
 // same look names the folders that hold data of volumes which the checkpoints have lost.
+// A disk that fails is a broken part (container/parts.h), and is checked again until it is back.
 
 #include <dirent.h>
 #include <string.h>
@@ -11,6 +12,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "container/disk_marks.h"
+#include "container/parts.h"
+
+#define RECHECK_NS (5 * NS_PER_S)
 
 static char *disk_of_place(const struct agent_place *place)
 {
@@ -45,6 +49,8 @@ bool agent_disks_have_volumes(const struct agent_daemon *d, const char *disk)
 
 struct disk_check {
     struct env_work work;
+    struct agent_daemon *daemon; // not for the thread
+    bool is_repeated;
     char *work_dir, *disk;
     unsigned flags;
     bool is_unmarked;   // it gets its mark only with its first volume
@@ -82,7 +88,7 @@ static void check_on_thread(struct env_work *work)
     if (!check->is_unmarked)
         check->result = disk_mark_check(check->work_dir, check->disk, check->flags, &check->err);
     AUTO_FREE char *roles = mem_printf("%s/roles", check->disk);
-    if ((check->flags & DISK_IS_MOUNT) == 0)
+    if ((check->flags & DISK_IS_MOUNT) == 0 && !check->is_repeated)
         name_strays(check, roles, 0);
 }
 
@@ -98,8 +104,12 @@ static void check_free(struct env_work *work)
 static void on_checked(struct env_work *work)
 {
     const struct disk_check *check = CONTAINER_OF(work, struct disk_check, work);
-    if (check->result < 0)
+    struct agent_daemon *d = check->daemon;
+    if (check->result < 0 && !check->is_repeated)
         log_error("Persistent volumes cannot use a disk: %s", check->err.text);
+    parts_set(d->containerizer, check->disk, check->result < 0 ? &check->err : NULL);
+    if (--d->disk_check_count == 0)
+        env_timer_set(d->env, &d->disk_recheck, RECHECK_NS);
     check_free(work);
 }
 
@@ -114,7 +124,7 @@ static struct disk_check *add_check(const struct agent_daemon *d, struct map *ch
     return check;
 }
 
-void agent_disks_check(struct agent_daemon *d)
+static void check_disks(struct agent_daemon *d, bool only_broken)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct agent_place *places;
@@ -136,7 +146,26 @@ void agent_disks_check(struct agent_daemon *d)
         add_check(d, &checks, main_disk)->is_unmarked = true;
     MAP_FOREACH (&checks, entry) {
         struct disk_check *check = entry->value;
+        if (only_broken && !map_has(parts_broken(d->containerizer), check->disk)) {
+            check_free(&check->work);
+            continue;
+        }
+        check->daemon = d;
+        check->is_repeated = only_broken;
+        d->disk_check_count++;
         env_work_start(d->env, ENV_POOL_PLACES, &check->work);
     }
     map_free(&checks);
+}
+
+static void on_recheck_due(struct timer *timer, struct instant now)
+{
+    (void)now;
+    check_disks(CONTAINER_OF(timer, struct agent_daemon, disk_recheck), true);
+}
+
+void agent_disks_check(struct agent_daemon *d)
+{
+    d->disk_recheck.run = on_recheck_due;
+    check_disks(d, false);
 }

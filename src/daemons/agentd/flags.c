@@ -565,8 +565,7 @@ static int check_values(struct agent_flags *f, struct error *err)
                          "Flags 'gc_delay' and 'executor_shutdown_grace_period' "
                          "must not be negative");
     }
-    if (f->container.secret_resolver != NULL && (f->container.secret_resolver[0] != '/' ||
-                                                 access(f->container.secret_resolver, X_OK) < 0)) {
+    if (f->container.secret_resolver != NULL && f->container.secret_resolver[0] != '/') {
         return error_set(err, -EINVAL,
                          "Flag 'secret_resolver': '%s' is not the absolute path of a program. "
                          "Modules of Mesos cannot be loaded",

@@ -123,6 +123,7 @@ int agent_identity_find(struct agent_daemon *d, struct error *err)
                          "The work directory '%s' is not the right one: %s. No task was ended",
                          d->work_dir, doubt);
     }
+    d->has_run_before = !is_new && has_file(d, "meta/agent.db");
     d->is_upgraded = own.id == NULL && has_file(d, "meta/agent.db");
     if (own.id != NULL && strcmp(own.work_dir, d->work_dir) == 0)
         d->own_id = own.id;

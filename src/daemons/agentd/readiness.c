@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/prng.h"
 #include "base/uuid.h"
+#include "container/parts.h"
 #include "wire/wire.h"
 
 #define LOOK_INTERVAL_NS NS_PER_S
@@ -193,6 +194,8 @@ void agent_readiness_new(struct agent_daemon *d)
 void agent_readiness_start(struct agent_daemon *d)
 {
     env_timer_set(d->env, &d->readiness->look, 0);
+    if (parts_broken(d->containerizer)->count > 0 && !agent_is_last(d))
+        agent_readiness_doubt(d); // every container may need such a part
 }
 
 void agent_readiness_free(struct agent_daemon *d)

@@ -144,6 +144,9 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
     }
     AUTO_FREE char *wish = new_agent_path(d);
     AUTO_FREE char *stopped_boot_id = read_stop_mark(d);
+    bool has_broken_gpus = containerizer_has_broken_gpus(d->containerizer);
+    // A shorter list in --nvidia_gpu_devices is a change of the configuration.
+    bool may_miss_gpus = has_broken_gpus || d->flags->container.nvidia_gpu_devices == NULL;
     struct agent_recovery recovery = {
         .records = records,
         .count = record_count,
@@ -153,6 +156,8 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
         .is_new_agent = !agent_is_last(d) && access(wish, F_OK) == 0,
         .takes_hostname = !d->is_address_known && d->flags->daemon.hostname == NULL,
         .stopped_boot_id = stopped_boot_id,
+        .detected_resource = d->detects_gpus && may_miss_gpus ? "gpus" : NULL,
+        .has_detection_failed = has_broken_gpus,
     };
     loaded->result =
         agent_recover(d->agent, &recovery, &loaded->is_rebooted, env_now(d->env), &loaded->err);
@@ -277,6 +282,10 @@ int agent_recovery_run(struct agent_daemon *d, struct error *err)
         advise(d, loaded.result);
         return error_wrap(err, loaded.result, "Failed to perform recovery");
     }
+    if ((r = containerizer_check_gpus(d->containerizer, d->agent->total, err)) < 0)
+        return r;
+    if (containerizer_has_broken_gpus(d->containerizer))
+        agent_withhold(d->agent, "gpus");
     if ((r = agent_survivors_admit(d, err)) < 0)
         return r;
     AUTO_FREE char *wish = new_agent_path(d);

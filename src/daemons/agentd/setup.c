@@ -51,7 +51,7 @@ static size_t count_gpus(const struct agent_daemon *d)
 
 // Adds the machine's own amount, in the default role, for each resource that --resources does not
 // name.
-static int add_machine(const struct agent_daemon *d, struct resources *total, struct error *err)
+static int add_machine(struct agent_daemon *d, struct resources *total, struct error *err)
 {
     struct arena *arena AUTO_ARENA = arena_new(0, 0);
     const char *text = d->flags->resources != NULL ? d->flags->resources : "";
@@ -81,7 +81,10 @@ static int add_machine(const struct agent_daemon *d, struct resources *total, st
         }
     }
     size_t gpus = count_gpus(d);
-    if (gpus > 0 && !flag_names(text, messages, count, "gpus"))
+    d->detects_gpus = d->containerizer != NULL &&
+                      containerizer_isolates(d->containerizer, "gpu/nvidia") &&
+                      !flag_names(text, messages, count, "gpus");
+    if (gpus > 0 && d->detects_gpus)
         buf_printf(&missing, "gpus:%zu;", gpus);
     if (missing.size == 0)
         return 0;
@@ -114,12 +117,6 @@ static int set_resources(struct agent_daemon *d, Mesos__V1__AgentInfo *info, str
     int r = resources_parse(text, d->flags->default_role, &total, err);
     if (r == 0)
         r = add_machine(d, total, err);
-    size_t gpus = count_gpus(d);
-    if (r == 0 && d->containerizer != NULL &&
-        containerizer_isolates(d->containerizer, "gpu/nvidia") &&
-        resources_scalar(total, "gpus") > (int64_t)gpus * 1000) {
-        r = error_set(err, -EINVAL, "there are only %zu gpus that containers may have", gpus);
-    }
     if (r == 0 && d->containerizer != NULL)
         r = containerizer_set_size(d->containerizer, total, err);
     if (r < 0)

@@ -8,6 +8,7 @@
 #include "api/checkup.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "container/parts.h"
 
 #define SURVEY_NS NS_PER_S
 #define MASTER_WAIT_NS (10 * NS_PER_S) // a failover is over by then
@@ -59,6 +60,16 @@ static void judge_link(struct agent_troubles *t, const char *host, struct instan
     troubles_raise(t->set, &trouble, now);
 }
 
+static void judge_parts(struct agent_troubles *t, const char *host, struct instant now)
+{
+    MAP_FOREACH (parts_broken(t->daemon->containerizer), entry) {
+        const struct broken_part *part = entry->value;
+        const struct trouble trouble = {TROUBLE_AGENT_PART_BROKEN, host, entry->key,
+                                        .values = {entry->key, part->why.text}};
+        troubles_raise(t->set, &trouble, now);
+    }
+}
+
 static bool is_empty(const struct troubles *set)
 {
     for (size_t kind = 0; kind < TROUBLE_KIND_COUNT; kind++)
@@ -95,6 +106,7 @@ static void on_survey_due(struct timer *timer, struct instant now)
     // The agent's own word for a full disk is its obstacle, which may come a moment later.
     checkup_raise(t->checkup, t->set, host, true);
     trouble_judge_obstacle(t->set, host, NULL, d->agent->obstacle, d->work_dir, now);
+    judge_parts(t, host, now);
     judge_link(t, host, now);
     troubles_end_survey(t->set);
     report(t);

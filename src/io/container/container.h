@@ -229,6 +229,7 @@ struct containerizer {
     char *containers_dir; // holds the run files (container_recover.c)
     int files_fd;         // holds the lock on that directory
     struct isolation isolation;
+    struct map broken_parts; // see parts.h
 
     struct cgroup_driver *driver; // NULL: no cgroups; session.h finds the processes
     struct map former_drivers;    // for containers that were started with other flags

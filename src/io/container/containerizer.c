@@ -20,6 +20,7 @@
 #include "container/docker/engine.h"
 #include "container/isolators/disk.h"
 #include "container/isolators/isolator.h"
+#include "container/parts.h"
 #include "container/volume_gids.h"
 #include "wire/wire.h"
 
@@ -227,19 +228,48 @@ const Mesos__V1__ContainerInfo *containerizer_default_info(const struct containe
     return c->default_info;
 }
 
+static int find_resolver(struct containerizer *c, struct error *err)
+{
+    const char *path = c->options.secret_resolver;
+    if (path == NULL || access(path, X_OK) == 0)
+        return 0;
+    return error_set(err, -ENOENT,
+                     "Flag 'secret_resolver': '%s' is not the absolute path of a program", path);
+}
+
+// Sets up the optional parts that are no isolators.
+static int start_plugins(struct containerizer *c, struct error *err)
+{
+    static const struct {
+        const char *name;
+        int (*start)(struct containerizer *c, struct error *err);
+        part_need_fn *is_needed;
+    } plugins[] = {
+        {"container_logger", logger_prepare, parts_need_unless_session},
+        {"secret_resolver", find_resolver, NULL},
+        {"network/cni", networks_find_configs, NULL},
+    };
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < ARRAY_COUNT(plugins); i++) {
+        code = plugins[i].start(c, err);
+        code = parts_take_result(c, plugins[i].name, plugins[i].is_needed, code, err);
+    }
+    return code;
+}
+
 static int prepare(struct containerizer *c, struct error *err)
 {
     int code = isolation_parse(c->options.isolation, &c->isolation, err);
     if (code < 0)
         return code;
-    if ((code = read_default_info(c, err)) < 0 || (code = volume_gids_start(c, err)) < 0 ||
-        (code = logger_prepare(c, err)) < 0)
+    if ((code = read_default_info(c, err)) < 0 || (code = volume_gids_start(c, err)) < 0)
         return code;
     c->containers_dir = mem_printf("%s/containers", c->options.runtime_dir);
     c->helper_path = mem_printf("%s/mesos-containerizer", c->options.launcher_dir);
     if (access(c->helper_path, X_OK) < 0)
         return error_errno(err, -errno, "Failed to find the helper '%s'", c->helper_path);
-    if ((code = networks_new(&c->options, &c->networks, err)) < 0)
+    if ((code = networks_new(&c->options, &c->networks, err)) < 0 ||
+        (code = start_plugins(c, err)) < 0)
         return code;
     c->scope = scope_new(c); // first, because systemd may then rearrange cgroups
     default_limits_choose(c);
@@ -249,11 +279,7 @@ static int prepare(struct containerizer *c, struct error *err)
         (code = container_lock_files(c, err)) < 0)
         return code;
     code = watch_events(c, err);
-    const struct isolator *const *at = c->isolation.isolators;
-    for (; code == 0 && *at != NULL; at++)
-        if ((*at)->start != NULL)
-            code = (*at)->start(c, err);
-    return code;
+    return code < 0 ? code : isolation_start(c, err);
 }
 
 static void on_image_pulled(void *ctx, int64_t took_ns)
@@ -360,6 +386,7 @@ struct containerizer *containerizer_free(struct containerizer *c)
     cgroup_driver_free(c->driver);
     cgroup_driver_free_formers(&c->former_drivers);
     volume_gids_stop(c);
+    parts_free(c);
     lookups_free(c->lookups);
     arena_free(c->arena);
     mem_free(c->helper_path);

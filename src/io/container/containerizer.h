@@ -108,6 +108,7 @@ struct containerizer_options {
     struct logger_options logger;
     // containerizer_recover will be called. If false, containers of earlier agents are destroyed.
     bool recovers;
+    bool has_run_before; // the agent has checkpoints, so a broken part does not stop it (parts.h)
 };
 
 struct containerizer_callbacks {
@@ -312,3 +313,9 @@ struct containerizer_metrics {
     uint64_t disk_projects_total, disk_projects_free; // 0 without disk/xfs
 };
 void containerizer_get_metrics(const struct containerizer *c, struct containerizer_metrics *ret);
+
+// Treats gpu/nvidia as a broken part if it has found fewer GPUs than `total` has. Call it before
+// containerizer_recover.
+int containerizer_check_gpus(struct containerizer *c, const struct resources *total,
+                             struct error *err);
+bool containerizer_has_broken_gpus(const struct containerizer *c);

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/settings.h"
 #include "container/isolators/isolator.h"
+#include "container/parts.h"
 
 #define POINTER(name, help) &isolator_##name,
 #define HELP(name, help) help,
@@ -129,6 +130,8 @@ int isolation_check(struct container *container, struct error *err)
 {
     const Mesos__V1__ContainerInfo *info = container->spec->info;
     int code = check_type(container, err);
+    if (code == 0)
+        code = parts_check(container, err);
     if (code == 0 && info != NULL && !container->spec->is_docker)
         code = refuse_rest(container->owner, info, err);
     return code < 0 ? code : ISOLATE(container, check, err);
@@ -157,16 +160,50 @@ int containerizer_set_size(struct containerizer *c, const struct resources *tota
                            struct error *err)
 {
     affinity_begin(c, resources_scalar(total, "cpus"));
+    if (containerizer_isolates(c, "gpu/nvidia"))
+        return containerizer_check_gpus(c, total, err);
     return gpus_count_plainly(c, resources_scalar(total, "gpus") / 1000, err);
+}
+
+static bool is_enabled(const struct isolation *isolation, size_t index)
+{
+    return (table[index]->is_given || (isolation->named >> index & 1) != 0) &&
+           (isolation->broken >> index & 1) == 0;
 }
 
 static void list_enabled(struct isolation *isolation)
 {
     size_t count = 0;
     for (size_t i = 0; i < ARRAY_COUNT(table); i++)
-        if (table[i]->is_given || (isolation->named >> i & 1) != 0)
+        if (is_enabled(isolation, i))
             isolation->isolators[count++] = table[i];
     isolation->isolators[count] = NULL;
+}
+
+int isolation_give_up(struct containerizer *c, const struct isolator *isolator, int code,
+                      const struct error *err)
+{
+    part_need_fn *is_needed =
+        isolator->is_needed != NULL ? isolator->is_needed : parts_need_unless_session;
+    if (isolator->is_given || parts_take_result(c, isolator->name, is_needed, code, err) < 0)
+        return code;
+    if (isolator->stop != NULL)
+        isolator->stop(c);
+    c->isolation.broken |= find(isolator->name);
+    list_enabled(&c->isolation);
+    return 0;
+}
+
+int isolation_start(struct containerizer *c, struct error *err)
+{
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < ARRAY_COUNT(table); i++) {
+        if (is_enabled(&c->isolation, i) && table[i]->start != NULL)
+            code = table[i]->start(c, err);
+        if (code < 0)
+            code = isolation_give_up(c, table[i], code, err);
+    }
+    return code;
 }
 
 int isolation_parse(const char *text, struct isolation *ret_isolation, struct error *err)

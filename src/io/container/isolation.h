@@ -13,12 +13,14 @@
 enum { ISOLATION_MAX = 64 }; // isolators
 
 struct container;
+struct containerizer;
 struct containerizer_options;
 struct isolator;
 
 struct isolation {
     const struct isolator *isolators[ISOLATION_MAX + 1]; // enabled ones, NULL-terminated
     uint64_t named;         // one bit for each isolator that the flag names
+    uint64_t broken;        // one bit for each isolator that the agent runs without (parts.h)
     bool takes_all_cgroups; // cgroups/all: use every controller that the machine has
 };
 
@@ -38,6 +40,13 @@ int isolation_check_needs(const struct isolation *isolation, bool has_cgroups, s
 // Refuses flags that would have no effect because their isolator is not enabled.
 int isolation_check_promises(const struct containerizer_options *options,
                              const struct isolation *isolation, struct error *err);
+
+// Starts the enabled isolators.
+int isolation_start(struct containerizer *c, struct error *err);
+// Takes an isolator's failure, as parts_take_result does. If the agent can go on, the isolator is
+// stopped and disabled.
+int isolation_give_up(struct containerizer *c, const struct isolator *isolator, int code,
+                      const struct error *err);
 
 // Checks that the container can have what it asks for. Fails with -ENOTSUP or -EINVAL.
 int isolation_check(struct container *container, struct error *err);

@@ -81,6 +81,7 @@ container_lib = static_library('meseta-container', files(
     'machine.c',
     'network/networks.c',
     'order_write.c',
+    'parts.c',
     'places.c',
     'processors.c',
     'run_file.c',

@@ -173,10 +173,18 @@ static int usage(struct container *container, struct arena *arena,
     return 0;
 }
 
+// This isolator only measures.
+static bool is_needed(const struct container *container)
+{
+    (void)container;
+    return false;
+}
+
 const struct isolator isolator_cgroups_perf_event = {
     .name = "cgroups/perf_event",
     .controllers = CGROUP_BIT(PERF_EVENT),
     .start = start,
+    .is_needed = is_needed,
     .stop = stop,
     .usage = usage,
 };

@@ -17,7 +17,7 @@ int device_find(const char *path, unsigned access, struct device *ret_device, st
     if (stat(path, &there) < 0)
         return error_errno(err, -errno, "Failed to find the device '%s'", path);
     if (!S_ISCHR(there.st_mode) && !S_ISBLK(there.st_mode))
-        return error_set(err, -EINVAL, "'%s' is no device", path);
+        return error_set(err, -ENODEV, "'%s' is no device", path);
     *ret_device = (struct device){
         .path = path,
         .mode = there.st_mode,
@@ -57,7 +57,7 @@ int devices_start(struct containerizer *c, struct error *err)
     int code = wire_json_decode(&mesos__v1__device_whitelist__descriptor, arena, text, strlen(text),
                                 &message, err);
     if (code < 0)
-        return error_wrap(err, code, "Flag 'allowed_devices'");
+        return error_wrap(err, -EINVAL, "Flag 'allowed_devices'");
     const Mesos__V1__DeviceWhitelist *list = (const void *)message;
     devices->all = arena_calloc(arena, list->n_allowed_devices + 1, sizeof(devices->all[0]));
     for (; code == 0 && devices->count < list->n_allowed_devices; devices->count++) {

@@ -349,7 +349,7 @@ static int start(struct containerizer *c, struct error *err)
     }
     int code = ask(fd, Q_XGETQSTAT, 0, &state);
     if (code < 0 || (state.qs_flags & FS_QUOTA_PDQ_ACCT) == 0) {
-        return error_set(err, -EINVAL,
+        return error_set(err, -ENODEV,
                          "XFS project quotas are not enabled on the disk of '%s' (mount option "
                          "prjquota)",
                          c->options.work_dir);

@@ -475,10 +475,20 @@ static void forget(struct container *container)
     }
 }
 
+static bool is_needed(const struct container *container)
+{
+    const Mesos__V1__ContainerInfo *info = container->spec->info;
+    for (size_t i = 0; info != NULL && !container->spec->is_docker && i < info->n_volumes; i++)
+        if (info->volumes[i]->source != NULL && info->volumes[i]->source->docker_volume != NULL)
+            return true;
+    return false;
+}
+
 const struct isolator isolator_docker_volume = {
     .name = "docker/volume",
     .needs = ISOLATOR_NEEDS_ROOT | ISOLATOR_NEEDS_MOUNTS,
     .start = start,
+    .is_needed = is_needed,
     .stop = stop,
     .arrange = arrange,
     .recover = recover,

@@ -108,7 +108,7 @@ int gpus_count_plainly(struct containerizer *c, int64_t count, struct error *err
     return code;
 }
 
-static void stop(struct containerizer *c)
+void gpus_end(struct containerizer *c)
 {
     if (c->gpus != NULL)
         arena_free(c->gpus->arena);
@@ -299,7 +299,7 @@ static int enter(struct container *container, struct buf *order, struct error *e
 const struct isolator isolator_gpu_numbers = {
     .name = "gpu/numbers",
     .is_given = true,
-    .stop = stop,
+    .stop = gpus_end,
     .arrange = arrange,
     .enter = enter,
     .update = update,

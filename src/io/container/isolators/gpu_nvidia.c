@@ -149,7 +149,7 @@ static int start(struct containerizer *c, struct error *err)
         code = find_gpus(c, text != NULL ? is_chosen : NULL, err);
     if (code == 0 && text != NULL && gpus->count != chosen) {
         code =
-            error_set(err, -EINVAL,
+            error_set(err, -ENODEV,
                       "Flag 'nvidia_gpu_devices' names GPUs that this machine has not: '%s'", text);
     }
     return code;
@@ -158,6 +158,21 @@ static int start(struct containerizer *c, struct error *err)
 size_t containerizer_gpu_count(const struct containerizer *c)
 {
     return c->gpus != NULL && c->gpus->has_devices ? c->gpus->count : 0;
+}
+
+bool containerizer_has_broken_gpus(const struct containerizer *c)
+{
+    return map_has(&c->broken_parts, isolator_gpu_nvidia.name);
+}
+
+int containerizer_check_gpus(struct containerizer *c, const struct resources *total,
+                             struct error *err)
+{
+    if (c->gpus == NULL || !c->gpus->has_devices ||
+        resources_scalar(total, "gpus") <= (int64_t)c->gpus->count * 1000)
+        return 0;
+    error_set(err, -ENODEV, "there are only %zu gpus that containers may have", c->gpus->count);
+    return isolation_give_up(c, &isolator_gpu_nvidia, -ENODEV, err);
 }
 
 // ---- a container's devices ----
@@ -229,9 +244,16 @@ static int enter(struct container *container, struct buf *order, struct error *e
     return 0;
 }
 
+static bool is_needed(const struct container *container)
+{
+    return container->spec->limits.gpus > 0;
+}
+
 const struct isolator isolator_gpu_nvidia = {
     .name = "gpu/nvidia",
     .needs = ISOLATOR_NEEDS_ROOT | ISOLATOR_NEEDS_CGROUPS | ISOLATOR_NEEDS_MOUNTS,
     .start = start,
+    .stop = gpus_end,
+    .is_needed = is_needed,
     .enter = enter,
 };

@@ -26,6 +26,7 @@ struct gpus {
 
 // ---- gpu_numbers.c ----
 int gpus_begin(struct containerizer *c, struct error *err); // makes c->gpus, with no GPU yet
+void gpus_end(struct containerizer *c);
 // Reads --nvidia_gpu_devices, such as "0,2". The caller has cleared `is_chosen`.
 int gpus_read_choice(const char *text, bool is_chosen[GPUS_MAX], size_t *ret_count,
                      struct error *err);

@@ -58,9 +58,12 @@ struct isolator {
     unsigned needs;       // ISOLATOR_NEEDS_...; checked if --isolation names it
     uint32_t controllers; // the cgroup controllers it needs, as CGROUP_BITs
     bool is_basic;        // cgroups/all requires its controllers; others are optional
-    // Runs when the agent starts. Refuses invalid flags, and a machine that lacks something.
+    // Runs when the agent starts. Refuses invalid flags, and a machine that lacks something. The
+    // error code tells which of the two it is (container/parts.h).
     int (*start)(struct containerizer *c, struct error *err);
     void (*stop)(struct containerizer *c); // also if `start` failed or did not run
+    // Whether the container is refused while the isolator is broken. NULL: all but sessions are.
+    bool (*is_needed)(const struct container *container);
     // Runs when a launch is requested. Refuses what the container cannot have.
     int (*check)(struct container *container, struct error *err);
     // Starts slow work, before the sandbox exists. After returning 1, the isolator must call

@@ -124,7 +124,7 @@ static int start(struct containerizer *c, struct error *err)
         return code;
     AUTO_FREE char *text = read_profile(path, 0, err);
     const struct seccomp_filter *filter;
-    return text != NULL ? compile(c, name, text, UINT64_MAX, &filter, err) : -EINVAL;
+    return text != NULL && compile(c, name, text, UINT64_MAX, &filter, err) == 0 ? 0 : -EBADMSG;
 }
 
 static void stop(struct containerizer *c)
@@ -210,10 +210,18 @@ static int enter(struct container *container, struct buf *order, struct error *e
     return code;
 }
 
+// Not even a session may run without its profile.
+static bool is_needed(const struct container *container)
+{
+    (void)container;
+    return true;
+}
+
 const struct isolator isolator_linux_seccomp = {
     .name = "linux/seccomp",
     .needs = ISOLATOR_NEEDS_ROOT,
     .start = start,
+    .is_needed = is_needed,
     .stop = stop,
     .check = check,
     .arrange = arrange,

@@ -62,7 +62,6 @@ static int read_dns(struct networks *networks, struct error *err)
 // The two CNI directories must be given together or not at all.
 static int check_folders(const struct containerizer_options *o, struct error *err)
 {
-    struct stat there;
     const char *folder = o->network_cni_config_dir;
     if ((folder == NULL) != (o->network_cni_plugins_dir == NULL)) {
         return error_set(err, -EINVAL, "Missing required '--%s' flag",
@@ -72,7 +71,14 @@ static int check_folders(const struct containerizer_options *o, struct error *er
         return 0;
     if (geteuid() != 0)
         return error_set(err, -EPERM, "The 'network/cni' isolator requires root permissions");
-    if (stat(folder, &there) < 0 || !S_ISDIR(there.st_mode)) {
+    return 0;
+}
+
+int networks_find_configs(struct containerizer *c, struct error *err)
+{
+    struct stat there;
+    const char *folder = c->options.network_cni_config_dir;
+    if (folder != NULL && (stat(folder, &there) < 0 || !S_ISDIR(there.st_mode))) {
         return error_set(err, -ENOENT,
                          "The CNI network configuration directory '%s' does not exist", folder);
     }

@@ -62,3 +62,5 @@ const struct container_network *container_find_network(const struct container *c
 // Steps of the isolator network/cni.
 int container_join_networks(struct container *container, struct error *err);
 int container_leave_networks(struct container *container, struct error *err);
+// Fails with -ENOENT if the directory of --network_cni_config_dir is missing.
+int networks_find_configs(struct containerizer *c, struct error *err);
