@@ -11,6 +11,7 @@ marathon_sources += files('instances/app.c', 'instances/environment.c', 'instanc
   'instances/instances.c', 'instances/offers.c', 'instances/outcome.c', 'instances/placing.c', 'instances/pod_launch.c',
   'instances/pod_tasks.c', 'instances/queue.c', 'instances/readiness.c', 'instances/refusal.c', 'instances/reservation.c',
   'instances/reservation_found.c',
+  'instances/reservation_gone.c',
   'instances/reservation_kept.c',
   'instances/reservation_user.c',
   'instances/reservation_make.c', 'instances/reservation_offered.c', 'instances/room.c', 'instances/status.c', 'instances/task.c',

@@ -369,7 +369,7 @@ int master_mark_agent_gone(struct master *m, const char *agent_id, void *waiter,
     const struct recovered_agent *r = map_get(&m->recovered, agent_id);
     if ((a != NULL && a->marking) || (r != NULL && r->marking))
         return REFUSE(503, err, "Agent '%s' is being transitioned to unreachable", agent_id);
-    if (!is_known(m, agent_id))
+    if (!is_known(m, agent_id) && !map_has(&m->removed, agent_id) && !map_has(&m->missed, agent_id))
         return REFUSE(404, err, "Agent '%s' not found", agent_id);
     write_gone(m, agent_id, waiter);
     return 0;

@@ -21,6 +21,15 @@ void master_note_removed(struct master *m, const char *agent_id)
     map_put(&m->removed, agent_id, m);
 }
 
+// The service advises `mesos agent gone` for such an agent, also after a failover.
+static void note_missed(struct master *m, const char *agent_id)
+{
+    if (m->missed.count >= REMOVED_MAX)
+        map_clear(&m->missed);
+    if (!map_has(&m->gone, agent_id) && validate_id(agent_id, NULL) == 0)
+        map_put(&m->missed, agent_id, m);
+}
+
 static void send_known(struct framework *f, const struct task *t)
 {
     struct master *m = f->master;
@@ -66,6 +75,8 @@ static void reconcile_task(struct framework *f, const char *task_id, const char 
     if (u != NULL)
         master_unreachable_note_asked(u, f, task_id);
     const struct agent *a = agent_id != NULL ? master_agent(m, agent_id) : NULL;
+    if (agent_id != NULL && a == NULL && u == NULL && framework_is_service(f->info))
+        note_missed(m, agent_id);
     if (a != NULL && a->rebooted_at != 0) // a task from before that time may have run
         send_unknown(f, task_id, agent_id, STATE(GONE),
                      "Reconciliation: Task is unknown to the agent" END_AFTER_REBOOT,

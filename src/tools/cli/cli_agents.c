@@ -453,9 +453,9 @@ const struct cli_command cli_agent_commands[] = {
      .summary = "Mark an agent as permanently gone.",
      .help = "The agent's tasks become TASK_GONE_BY_OPERATOR at once. The master never accepts its "
              "id again, and tells the agent to shut down if it still runs. You cannot undo this. "
-             "Instances that run there get new, empty persistent volumes. The machine can "
+             "Instances with persistent volumes there get new, empty volumes. The machine can "
              "return as a new agent, with the file `meta/new_agent` in its work directory. "
-             "To name an unreachable agent, give its full id.",
+             "To name an unreachable or replaced agent, give its full id.",
      .words = {ONE("AGENT", CLI_AGENT)},
      .flags = {YES, IN_CLUSTER},
      .examples = {{"agent gone S3", "ask for confirmation first"},

@@ -116,6 +116,7 @@ const struct owner apps_owner = {
     .free = free_deployed,
     .complete_task = task_add_shell_variables,
     .take_end = deployed_take_end,
+    .leave_volumes = deployed_leave_volumes,
     .lose_task = deployed_lose_task,
     .yielder = &autoscale_yielder,
     .note_inherited = deployment_note_inherited,

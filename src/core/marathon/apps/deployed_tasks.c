@@ -112,7 +112,7 @@ static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *
         app_note_failure(i->app, &failure);
 }
 
-static void leave_volumes(struct instance *i)
+void deployed_leave_volumes(struct instance *i)
 {
     const char *agent_id = reservation_agent_with_data(i);
     if (agent_id != NULL)
@@ -167,7 +167,7 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     }
     status_note_end(i, status);
     if (status->state == TASK(GONE_BY_OPERATOR))
-        leave_volumes(i);
+        deployed_leave_volumes(i);
     // A daemon's instance is removed with its agent.
     if (i->is_stopping || (is_agent_gone && i->app->current.spec.is_daemon)) {
         retire(i);

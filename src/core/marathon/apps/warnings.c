@@ -196,7 +196,7 @@ static void warn_of_wishes(struct rest_call *c, const struct app *app)
 
 // ---- volumes ----
 
-// Only a task's status tells that an agent is gone for good. So without a task a person decides.
+// Only a person decides that an agent's volumes are lost.
 static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
 {
     if (app->current.spec.volume_count == 0)

@@ -44,6 +44,8 @@ struct owner {
     // Required: the task has ended. Calls status_note_end, unless it waits for a better status or
     // takes the launch back. May free the instance.
     void (*take_end)(struct instance *i, const Mesos__V1__TaskStatus *status);
+    // Required for apps with volumes: the agent of the instance's volumes was marked as gone.
+    void (*leave_volumes)(struct instance *i);
     // For an owner whose tasks finish, and have few attempts. Returns a name that the app shares
     // with others that probably run the same program. The caller frees it.
     char *(*name_program)(const struct app *app);

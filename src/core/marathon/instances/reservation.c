@@ -26,6 +26,7 @@ struct reservation *reservation_new(struct marathon *m, const char *id)
     r->timer.run = on_timer;
     list_init(&r->in_app);
     CHECK(map_put(&m->reservations->by_id, id, r) == NULL);
+    reservations_watch_agents(m);
     return r;
 }
 
@@ -204,6 +205,7 @@ void reservations_free(struct marathon *m)
     struct reservations *all = m->reservations;
     MAP_FOREACH (&all->by_id, entry)
         reservation_free(entry->value);
+    timer_cancel(&m->timers, &all->probe);
     map_free(&all->by_id);
     map_free(&all->freed);
     map_free(&all->strays);

@@ -93,3 +93,5 @@ void reservation_give(struct reservation *r, struct instance *i); // takes it fr
 void reservation_restore(struct marathon *m, const char *id, const struct json_tree *stored);
 // Takes the status of an operation that creates a reservation.
 void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatus *status);
+// Returns whether the status answers a question about the agent of a reservation, and acts on it.
+bool reservations_take_probe(struct marathon *m, const Mesos__V1__TaskStatus *status);

@@ -66,6 +66,9 @@ struct reservations {
     struct map checks;           // id of an agent -> the number of the question that covers it
     struct map unwiped;          // id of one whose wipe is void -> its app's version at that time
     bool holds_orders;           // until the next answer
+    // These two belong to reservation_gone.c.
+    struct marathon *marathon;
+    struct timer probe;
 };
 
 // ---- reservation.c ----
@@ -118,6 +121,9 @@ bool reservation_is_correction(const struct app *app, const struct spec *spec);
 bool reservation_is_live_and_short(const struct app *app); // no successor could start on one
 // Returns how many instances lack only a task to go on with the volumes that they had.
 size_t reservation_count_resumable(const struct app *app);
+
+// ---- reservation_gone.c ----
+void reservations_watch_agents(struct marathon *m); // goes on while there are reservations
 
 // ---- reservation_kept.c ----
 // Returns whether an order to destroy must wait for the master's list, and asks for that.

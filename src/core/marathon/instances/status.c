@@ -96,6 +96,8 @@ static bool is_end_for_good(const Mesos__V1__TaskStatus *status)
 // its agent was away.
 static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
+    if (reservations_take_probe(m, status))
+        return;
     reservations_take_task(m, status->task_id->value, 0);
     if (inherit_take_status(m, status))
         return;
