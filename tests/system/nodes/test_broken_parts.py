@@ -14,7 +14,8 @@ pytestmark = [pytest.mark.root, pytest.mark.cgroups]
 
 LOGGER = "org_apache_mesos_LogrotateContainerLogger"
 DRIVER_VOLUME = {"mode": "RW", "container_path": "v", "source": {"type": "DOCKER_VOLUME", "docker_volume": {"driver": "d", "name": "v"}}}
-SECRET_VOLUME = {"mode": "RO", "container_path": "s", "source": {"type": "SECRET", "secret": {"type": "REFERENCE", "reference": {"name": "s"}}}}
+SECRET_VOLUME = {"mode": "RO", "container_path": "s",
+                 "source": {"type": "SECRET", "secret": {"type": "REFERENCE", "reference": {"name": "s"}}}}
 
 
 def set_up(part, path):
@@ -27,14 +28,16 @@ def set_up(part, path):
         return {"isolation": part, "seccomp_config_dir": path.parent, "seccomp_profile_name": path.name}, None
     if part == "cgroups/devices":
         path.symlink_to("/dev/null")
-        return {"isolation": part, "allowed_devices": json.dumps({"allowed_devices": [{"device": {"path": str(path)}, "access": {"read": True}}]})}, None
+        devices = [{"device": {"path": str(path)}, "access": {"read": True}}]
+        return {"isolation": part, "allowed_devices": json.dumps({"allowed_devices": devices})}, None
     path.symlink_to("/bin/true")  # the program is only looked for
     if part == "container_logger":
         module = {"name": LOGGER, "parameters": [{"key": "logrotate_path", "value": str(path)}]}
         return {part: LOGGER, "modules": json.dumps({"libraries": [{"file": "built-in", "modules": [module]}]})}, None
     if part == "secret_resolver":
         return {part: path, "isolation": "filesystem/linux,volume/secret"}, {"volumes": [SECRET_VOLUME]}
-    return {"isolation": "filesystem/linux," + part, "environment": {"PATH": f"{path.parent}:{os.environ['PATH']}"}}, {"volumes": [DRIVER_VOLUME]}
+    environment = {"PATH": f"{path.parent}:{os.environ['PATH']}"}
+    return {"isolation": "filesystem/linux," + part, "environment": environment}, {"volumes": [DRIVER_VOLUME]}
 
 
 def run(scheduler, **fields):
@@ -44,7 +47,8 @@ def run(scheduler, **fields):
     return scheduler.wait_end(task["task_id"]["value"])["state"]
 
 
-@pytest.mark.parametrize("part", ["network/cni", "docker/volume", "secret_resolver", "linux/seccomp", "cgroups/devices", "container_logger"])
+@pytest.mark.parametrize("part", ["network/cni", "docker/volume", "secret_resolver", "linux/seccomp", "cgroups/devices",
+                                  "container_logger"])
 def test_tasks_outlive_a_broken_part(cluster, master, part):
     path = Path(cluster.path("dvdcli" if part == "docker/volume" else "part"))
     flags, container = set_up(part, path)

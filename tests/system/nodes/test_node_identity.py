@@ -49,8 +49,8 @@ def test_a_clone_is_refused_and_named(cluster, master, original, way):
     disk = copy_disk(cluster, original)
     if way == "a new id":
         (disk / "meta/new_agent").touch()
-    clone = cluster.start_agent(master, wait=False, work_dir=str(disk), ip="127.0.0.2", port=original.flags["port"], prefix=other_boot(cluster),
-                                advertise_ip="127.0.0.1" if way == "the same address" else "127.0.0.2")
+    clone = cluster.start_agent(master, wait=False, work_dir=str(disk), ip="127.0.0.2", port=original.flags["port"],
+                                prefix=other_boot(cluster), advertise_ip="127.0.0.1" if way == "the same address" else "127.0.0.2")
     text = wait_problem(master, "agent_duplicate")
     assert clone.flags["advertise_ip"] in text and original.address in text
     assert "is a copy of the other" in " ".join(Cli(cluster, master).run("status").stdout.decode().split())
@@ -63,7 +63,8 @@ def test_a_clone_is_refused_and_named(cluster, master, original, way):
 @pytest.mark.root
 def test_a_clone_that_reaches_a_new_leader_first(cluster, master, original):
     disk = copy_disk(cluster, original)
-    clone = cluster.start_agent(master, wait=False, work_dir=str(disk), ip="127.0.0.2", port=original.flags["port"], prefix=other_boot(cluster))
+    clone = cluster.start_agent(master, wait=False, work_dir=str(disk), ip="127.0.0.2", port=original.flags["port"],
+                                prefix=other_boot(cluster))
     wait_for((disk / "meta/duplicate").exists, what="the refusal")
     for daemon in master, original, clone:
         daemon.kill()
@@ -105,7 +106,8 @@ def test_a_node_returns_from_a_power_cut_that_left_its_link_open(cluster, master
         proxy.hold()
         agent.kill()
         wait_for(agent.is_port_free, what="its port")
-        back = cluster.start_agent(master, wait=False, work_dir=agent.flags["work_dir"], port=agent.flags["port"], prefix=other_boot(cluster))
+        back = cluster.start_agent(master, wait=False, work_dir=agent.flags["work_dir"], port=agent.flags["port"],
+                                   prefix=other_boot(cluster))
         wait_for(lambda: "Reregistered with master, agent ID " + agent_id in back.read_log(), 20, "its return")
         back.kill()
     finally:
