@@ -80,7 +80,7 @@ def bundle_theme(static: Path) -> None:
     style, script = static / "styles/furo.css", static / "scripts/furo.js"
     style.write_text(re.sub(r"""@import (?:url\()?["']?/javascript/([\w./-]+)["']?\)?;""",
                             lambda found: Path("/usr/share/javascript", found[1]).read_text("utf-8"), style.read_text("utf-8")), "utf-8")
-    script.write_text(re.sub(r'^import Gumshoe from "(.*)";',
+    script.write_text(re.sub(r'^import (?:\* as )?Gumshoe from "(.*)";',
                              lambda found: (script.parent / found[1]).read_text("utf-8"), script.read_text("utf-8")), "utf-8")
 
 
