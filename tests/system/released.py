@@ -80,7 +80,7 @@ def make_package(release):
     return cache.keep("release-" + RELEASES[release][:8], MAKE_PACKAGE, make)
 
 
-def build(release=RELEASE, targets=None):
+def build(release=RELEASE):
     """Returns a directory with all programs of a release. Beside it are the library, its example, source/ and the unpacked package/.
 
     These are copies in the checkout, because tasks of other users may be unable to reach the cache."""

@@ -26,7 +26,6 @@ from marathon_service import Marathon
 from secure import UIDS, Machine
 from test_group_life import read_pid
 from test_old_wire import make_old_executor
-from test_upgrade_group import PROGRAMS
 
 QUICK = {"registration_backoff_factor": "50ms", "executor_reregistration_timeout": "15secs"}
 
@@ -177,7 +176,7 @@ def list_agents(ask):
 def test_a_cluster_of_the_last_release_keeps_its_tasks(cluster, secure):
     pytest.importorskip("pymesos")
     pids = secure.home("ann")
-    cluster.programs = released.build("3", ["bin/" + name for name in PROGRAMS])
+    cluster.programs = released.build("3")
     masters = Masters(cluster, election_timeout=CALM, prefix=secure.prefix)
     first = masters.wait_leader()
     agent = cluster.start_agent(first, master_flag=masters.list, prefix=secure.prefix, **QUICK)

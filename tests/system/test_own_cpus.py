@@ -117,7 +117,7 @@ def test_an_agent_in_a_container_gives_them_only_when_told(cluster, master, flag
 
 def test_the_helper_of_the_last_release_starts_such_a_job(cluster, master, start_agent):
     """So it is between a downgrade and the agent's restart."""
-    old = released.build("3", ["bin/mesos-containerizer"])
+    old = released.build("3")
     os.mkdir(cluster.path("programs"))
     for name in os.listdir(BIN):
         os.symlink(os.path.join(old if name == "mesos-containerizer" else BIN, name), cluster.path("programs", name))

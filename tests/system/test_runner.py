@@ -107,6 +107,10 @@ def test_steady():
 
 def test_it():
     assert not is_first_try(), "too slow today" """,
+    "left_out": """
+@pytest.mark.skip("left out: not today")
+def test_it():
+    assert False""",
     "broken": """
 def test_it():
     is_first_try()
@@ -155,6 +159,11 @@ def test_a_second_try_is_named_with_the_first_failure(run):
     assert "FAILED web: tests.web.test_unsteady" not in run.screen
     assert "  FAILED web: tests.web.test_broken::test_it\n" in run.screen
     assert run.count_tries("unsteady") == run.count_tries("broken") == 2
+
+
+def test_the_screen_has_the_budget_and_what_was_left_out(run):
+    assert re.search(r"^web .* s of processor, .*budget.* \d+$", run.screen, re.M)
+    assert "  LEFT OUT web: tests.web.test_left_out::test_it: not today\n" in run.screen
 
 
 def test_the_counts(run):

@@ -14,12 +14,11 @@ from test_cluster_id import PATIENT, list_tasks, read_id
 from test_group_life import Task, read_pid, start_again
 
 programs = released.programs
-PROGRAMS = ["mesos-master", "mesos-agent", "mesos-executor", "mesos-containerizer", "mesos-marathon"]
 
 
 @pytest.fixture(scope="module")
 def old():
-    return released.build("3", ["bin/" + name for name in PROGRAMS])
+    return released.build("3")
 
 
 def reinstall(daemon, folder, **flags):
