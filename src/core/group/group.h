@@ -58,6 +58,9 @@ struct group_effects {
 struct group_tuning {
     // Followers that hear nothing from the leader elect another after 1 to 1.5 times this (2 s).
     int64_t election_timeout_ns;
+    // The same for a leader that has just been elected, and may be busy with reading the state. It
+    // counts only if it is the longer time.
+    int64_t start_timeout_ns;
     // A follower votes for nobody else for this long after the leader's last hello (600 ms). So
     // this is about the time of a failover after group_peer_lost. The lease is three quarters of
     // it.

@@ -298,6 +298,7 @@ struct group {
 
     // Elections.
     int64_t promise_end, stand_at, patience_ns;
+    int64_t followed_since; // the first hello of the leader of `promise_term`
     uint64_t promise_term;
     int64_t claimed_until; // the leader of another group lists this member
     bool has_yielded;      // it has put off its own election for another's

@@ -92,9 +92,21 @@ void group_peer_lost(struct group *g, const char *address, int64_t now)
         suspect_leader(g);
 }
 
+// Returns for how long the leader may be silent after the hello that has just come. A leader that
+// still sends hellos an election timeout after its first one has read its state.
+static int64_t note_leaders_hello(struct group *g)
+{
+    const struct group_tuning *t = &g->tuning;
+    if (g->promise_term != g->term)
+        g->followed_since = g->clock;
+    bool is_starting = g->clock - g->followed_since < t->election_timeout_ns;
+    return is_starting && t->start_timeout_ns > t->election_timeout_ns ? t->start_timeout_ns
+                                                                       : t->election_timeout_ns;
+}
+
 static void follow(struct group *g, const struct message *message)
 {
-    int64_t timeout_ns = g->tuning.election_timeout_ns;
+    int64_t timeout_ns = note_leaders_hello(g);
     g->promise_end = g->clock + g->tuning.promise_ns;
     g->promise_term = g->term;
     g->stand_at = g->clock + timeout_ns + draw_ns(g, timeout_ns / 2);

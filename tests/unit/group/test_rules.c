@@ -625,9 +625,31 @@ static void what_a_member_shows(void **state)
     assert_obstacle(follower, "does not answer");
 }
 
+static void a_new_leader_gets_time_to_read_its_state(void **state)
+{
+    (void)state;
+    site_init(site, 1, 3, &result);
+    site->tuning.start_timeout_ns = 10 * NS_PER_S;
+    for (size_t i = 0; i < 3; i++)
+        machine_start(&m[i]);
+    site_settle(site);
+    run_s(3);
+    struct machine *first = site_leader(site);
+    first->paused_until = site->now + 4 * NS_PER_S;
+    assert_in_range(ms_until_next_leader(first), 1000, 3900);
+    run_ms(500);
+    struct machine *second = site_leader(site);
+    uint64_t term = second->group->term;
+    second->paused_until = site->now + 8 * NS_PER_S;
+    run_s(12);
+    assert_ptr_equal(site_leader(site), second);
+    assert_int_equal(second->group->term, term);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        STORY(a_new_leader_gets_time_to_read_its_state),
         STORY(the_lease_ends_before_the_promises),
         STORY(a_clock_that_starts_anew_ends_the_lease),
         STORY(half_of_the_voters_give_no_lease),

@@ -27,6 +27,7 @@
 #include "wire/wire.h"
 
 #define HAND_OVER_NS NS_PER_S
+#define SERVICE_START_NS (10 * NS_PER_S) // a service reads its whole state in one turn
 // The first warning about a missing leader comes after this time; then the interval doubles.
 #define COMPLAINT_MIN_NS (5 * NS_PER_S)
 #define COMPLAINT_MAX_NS (300 * NS_PER_S)
@@ -645,6 +646,7 @@ static int make_group(struct member *m, const struct store_item *items, size_t c
         .founding_count = m->founding_count,
         .left_id = m->left_id,
         .tuning.election_timeout_ns = m->election_timeout_ns,
+        .tuning.start_timeout_ns = m->kind == GROUP_OF_SERVICES ? SERVICE_START_NS : 0,
     };
     return group_new(&options, &effects, m, clock_now(), &m->group, err);
 }
