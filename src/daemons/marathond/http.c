@@ -423,7 +423,10 @@ static void leader(void *ctx, struct http_request *r)
         http_respond_error(server, r, 405, "Method Not Allowed");
         return;
     }
-    if (!server_leader(server, address, sizeof(address))) {
+    // Clients that wait for a group's election send their request as soon as a member names itself.
+    bool is_starting =
+        server->leads && !server->recovered && replica_member(server->replica) != NULL;
+    if ((is_starting && !is_delete) || !server_leader(server, address, sizeof(address))) {
         http_respond_error(server, r, 404, "There is no leader");
         return;
     }

@@ -11,6 +11,9 @@
 
 // Sets the URL (https:// if TLS is on) and the options that all requests share.
 void cli_curl_set_url(CURL *curl, const struct address *address, const char *target);
+// Lets later requests of the command use the handle's connections.
+struct cli;
+void cli_curl_share_connections(CURL *curl, const struct cli *cli);
 // Sets the HTTP Basic login, unless `principal` is NULL.
 void cli_curl_set_user(CURL *curl, const char *principal, const char *secret);
 // Appends "name: value".

@@ -29,6 +29,7 @@
 
 struct cli_http {
     CURL *curl;
+    CURLSH *connections;
 };
 
 struct cli_http *cli_http_new(void)
@@ -36,7 +37,10 @@ struct cli_http *cli_http_new(void)
     CHECK(curl_global_init(CURL_GLOBAL_NOTHING) == CURLE_OK);
     struct cli_http *http = mem_zalloc(sizeof(*http));
     http->curl = curl_easy_init();
-    CHECK(http->curl != NULL);
+    http->connections = curl_share_init();
+    CHECK(http->curl != NULL && http->connections != NULL);
+    curl_share_setopt(http->connections, CURLSHOPT_SHARE, CURL_LOCK_DATA_CONNECT);
+    curl_easy_setopt(http->curl, CURLOPT_SHARE, http->connections);
     return http;
 }
 
@@ -44,6 +48,7 @@ struct cli_http *cli_http_free(struct cli_http *http)
 {
     if (http != NULL) {
         curl_easy_cleanup(http->curl);
+        curl_share_cleanup(http->connections);
         curl_global_cleanup();
         mem_free(http);
     }
@@ -166,6 +171,11 @@ void cli_curl_set_url(CURL *curl, const struct address *address, const char *tar
     curl_easy_setopt(curl, CURLOPT_TCP_KEEPALIVE, 1L);
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, scheme);
     curl_easy_setopt(curl, CURLOPT_USERAGENT, "mesos-cli");
+}
+
+void cli_curl_share_connections(CURL *curl, const struct cli *cli)
+{
+    curl_easy_setopt(curl, CURLOPT_SHARE, cli->http->connections);
 }
 
 void cli_curl_set_user(CURL *curl, const char *principal, const char *secret)

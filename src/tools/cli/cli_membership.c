@@ -10,11 +10,9 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "cli/cli_race.h"
 #include "net/membership_client.h"
 #include "replica/follow/master_list.h"
-#include "wire/json_tree.h"
-
-enum { SERVICE_CONNECT_MS = 2000, SERVICE_ANSWER_MS = 5000 };
 
 static bool has_login;
 
@@ -73,28 +71,6 @@ bool cli_membership_explain_cut(struct error *err)
     return true;
 }
 
-// Any answer will do. A standby that names no leader forwards requests, or says what is wrong.
-static int ask_for_leader(struct cli *cli, const struct address *service,
-                          struct address *ret_leader, struct error *err)
-{
-    struct cli_request request = {.method = "GET",
-                                  .address = service,
-                                  .target = "/v2/leader",
-                                  .connect_ms = SERVICE_CONNECT_MS,
-                                  .timeout_ms = SERVICE_ANSWER_MS};
-    struct cli_answer answer;
-    struct json_tree *json;
-    int r = cli_http_ask(cli, &request, &answer, err);
-    if (r < 0)
-        return r;
-    bool is_named = answer.status == 200 &&
-                    json_tree_read(cli->arena, answer.body, answer.size, &json, NULL) == 0 &&
-                    address_parse(json_tree_text(json, "leader"), 0, ret_leader, NULL) == 0;
-    if (!is_named)
-        *ret_leader = *service;
-    return is_named;
-}
-
 int cli_membership_find_service(struct cli *cli, struct address *ret_service, struct error *err)
 {
     AUTO_FREE char *services = NULL;
@@ -110,13 +86,8 @@ int cli_membership_find_service(struct cli *cli, struct address *ret_service, st
     if (membership_find_services(environ, &services, NULL) < 0 || services == NULL ||
         master_list_parse(services, &list, NULL) < 0)
         return 0;
-    bool has_answered = false;
-    for (size_t i = 0; i < list.count && r != 1; i++) {
-        r = ask_for_leader(cli, &list.items[i], ret_service, err);
-        has_answered = has_answered || r >= 0;
-    }
-    return has_answered
-               ? 1
-               : cli_wrap(err, CLI_ERROR_UNREACHABLE, "Cannot reach a service (%s, from %s)",
-                          services, CLI_FROM_ROSTER);
+    if (cli_race_services(cli, &list, ret_service, err) < 0)
+        return cli_wrap(err, CLI_ERROR_UNREACHABLE, "Cannot reach a service (%s, from %s)",
+                        services, CLI_FROM_ROSTER);
+    return 1;
 }

@@ -2,6 +2,7 @@
 //
 // Finds the leader among several masters by asking all of them at once, so that a dead or paused
 // one delays nothing. This is the one-shot form of replica/follow/list_watch.c, on libcurl.
+// The leading mesos-marathon of a secure cluster is found in the same way.
 
 #include "cli/cli_race.h"
 
@@ -15,15 +16,26 @@
 #include "cli/cli_curl.h"
 #include "cli/cli_progress.h"
 #include "net/tls.h"
+#include "wire/json_tree.h"
 
 #define AGAIN_NS (100 * NS_PER_MS) // between two requests to one master
 // For masters without LEADER_PATH. A standby redirects it, so a leader is recognized under any
 // name.
 #define FOREIGN_PATH "/maintenance/schedule"
 
+#define SERVICE_PATH "/v2/leader"
+// For this long, only the first service and the leader that it names are asked. That saves the
+// other handshakes.
+#define HEAD_START_NS (250 * NS_PER_MS)
+#define SERVICE_ELECTION_NS (20 * NS_PER_S) // the wait for the successor of a leader that was named
+#define LEADERLESS_NS (2 * NS_PER_S)        // the wait if services answer, but name no leader
+
+enum { SERVICE_ANSWER_MS = 5000 };
+
 struct runner {
     CURL *curl;
     const char *target;
+    int64_t not_before; // of its first request
     bool is_running;
     bool has_answered;
     bool has_failed; // its last request got no master's answer
@@ -36,6 +48,10 @@ struct runner {
 
 struct race {
     CURLM *multi;
+    struct cli *cli;       // only in a race of services
+    bool has_named_leader; // some service has
+    // Takes a finished request. Returns true if that daemon leads.
+    bool (*finish)(struct race *race, size_t i, CURLcode code);
     struct master_list masters; // grows as masters name others
     struct runner runners[MASTER_LIST_MAX];
 };
@@ -53,8 +69,12 @@ static void start(struct race *race, size_t i)
     struct address address = race->masters.items[i];
     if (runner->curl == NULL) {
         runner->curl = curl_easy_init();
-        runner->target = LEADER_PATH;
+        runner->target = race->cli != NULL ? SERVICE_PATH : LEADER_PATH;
         CHECK(runner->curl != NULL);
+        if (race->cli != NULL) {
+            cli_curl_share_connections(runner->curl, race->cli);
+            curl_easy_setopt(runner->curl, CURLOPT_TIMEOUT_MS, (long)SERVICE_ANSWER_MS);
+        }
         error_set(&runner->trouble, CLI_ERROR_UNREACHABLE, "%s:%u: no answer in time", address.host,
                   address.port);
     }
@@ -69,8 +89,7 @@ static void start(struct race *race, size_t i)
     curl_multi_add_handle(race->multi, runner->curl);
 }
 
-// Takes a finished request. Returns true if that master leads.
-static bool finish(struct race *race, size_t i, CURLcode code)
+static bool finish_master(struct race *race, size_t i, CURLcode code)
 {
     struct runner *runner = &race->runners[i];
     const struct address *address = &race->masters.items[i];
@@ -116,7 +135,7 @@ static int step(struct race *race)
 {
     int left;
     for (size_t i = 0; i < race->masters.count; i++)
-        if (!race->runners[i].is_running &&
+        if (!race->runners[i].is_running && (int64_t)uv_hrtime() >= race->runners[i].not_before &&
             (int64_t)uv_hrtime() - race->runners[i].ended_at >= AGAIN_NS)
             start(race, i);
     curl_multi_poll(race->multi, NULL, 0, (int)(AGAIN_NS / NS_PER_MS), NULL);
@@ -125,7 +144,7 @@ static int step(struct race *race)
         size_t i = 0;
         while (race->runners[i].curl != done->easy_handle)
             i++;
-        bool leads = finish(race, i, done->data.result);
+        bool leads = race->finish(race, i, done->data.result);
         curl_multi_remove_handle(race->multi, race->runners[i].curl);
         race->runners[i].is_running = false;
         if (leads)
@@ -142,25 +161,16 @@ static bool have_all_failed(const struct race *race)
     return true;
 }
 
-int cli_race(const struct master_list *masters, int64_t wait_ns, struct address *ret_leader,
-             struct error *err)
+// Frees the requests. `leader` is an index, or -1.
+static int end_race(struct race *race, int leader, struct address *ret_leader, struct error *err)
 {
-    AUTO_FREE struct race *race = mem_zalloc(sizeof(*race));
     AUTO_BUF struct buf why = BUF_INIT;
-    race->multi = curl_multi_init();
-    race->masters = *masters;
-    CHECK(race->multi != NULL);
-    int64_t deadline = (int64_t)uv_hrtime() + wait_ns;
-    int leader = -1;
-    while (leader < 0 && !have_all_failed(race) && (int64_t)uv_hrtime() < deadline) {
-        int64_t waited_ns = (int64_t)uv_hrtime() - (deadline - wait_ns);
-        cli_progress_note_request((double)waited_ns / NS_PER_S, "Waiting for a leader");
-        leader = step(race);
-    }
     cli_progress_end_request();
     *ret_leader = (struct address){0};
-    for (size_t i = 0; i < race->masters.count && race->runners[i].curl != NULL; i++) {
+    for (size_t i = 0; i < race->masters.count; i++) {
         struct runner *runner = &race->runners[i];
+        if (runner->curl == NULL)
+            continue;
         buf_printf(&why, "%s%s", i > 0 ? "; " : "", runner->trouble.text);
         if (runner->has_answered && ret_leader->port == 0)
             *ret_leader = race->masters.items[i];
@@ -173,4 +183,85 @@ int cli_race(const struct master_list *masters, int64_t wait_ns, struct address 
         return error_set(err, CLI_ERROR_UNREACHABLE, "%s", why.data);
     *ret_leader = race->masters.items[leader];
     return 0;
+}
+
+int cli_race(const struct master_list *masters, int64_t wait_ns, struct address *ret_leader,
+             struct error *err)
+{
+    AUTO_FREE struct race *race = mem_zalloc(sizeof(*race));
+    race->multi = curl_multi_init();
+    race->masters = *masters;
+    race->finish = finish_master;
+    CHECK(race->multi != NULL);
+    int64_t deadline = (int64_t)uv_hrtime() + wait_ns;
+    int leader = -1;
+    while (leader < 0 && !have_all_failed(race) && (int64_t)uv_hrtime() < deadline) {
+        int64_t waited_ns = (int64_t)uv_hrtime() - (deadline - wait_ns);
+        cli_progress_note_request((double)waited_ns / NS_PER_S, "Waiting for a leader");
+        leader = step(race);
+    }
+    return end_race(race, leader, ret_leader, err);
+}
+
+// ---- services ----
+
+static bool read_leader(const struct buf *body, struct address *ret_leader)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct json_tree *json;
+    return body->size > 0 && json_tree_read(arena, body->data, body->size, &json, NULL) == 0 &&
+           address_parse(json_tree_text(json, "leader"), 0, ret_leader, NULL) == 0;
+}
+
+// A standby names a dead leader until the election, so only a service's own word counts.
+static bool finish_service(struct race *race, size_t i, CURLcode code)
+{
+    struct runner *runner = &race->runners[i];
+    int status = cli_curl_status(runner->curl);
+    struct address leader;
+    runner->ended_at = (int64_t)uv_hrtime();
+    runner->has_answered = code == CURLE_OK;
+    runner->has_failed = code != CURLE_OK || (status != 200 && status != 404);
+    if (code != CURLE_OK)
+        cli_curl_error(code, runner->text, &race->masters.items[i], &runner->trouble);
+    bool is_named = !runner->has_failed && read_leader(&runner->body, &leader);
+    if (is_named)
+        master_list_add(&race->masters, &leader);
+    race->has_named_leader |= is_named;
+    for (size_t k = 0; k < race->masters.count; k++)
+        if (!is_named || address_is_equal(&race->masters.items[k], &leader))
+            race->runners[k].not_before = 0;
+    if (runner->has_answered && runner->has_failed)
+        runner->not_before = INT64_MAX; // It would refuse again.
+    return is_named && address_is_equal(&race->masters.items[i], &leader);
+}
+
+static int64_t find_patience(const struct race *race)
+{
+    for (size_t i = 0; i < race->masters.count && !race->has_named_leader; i++)
+        if (race->runners[i].has_answered)
+            return LEADERLESS_NS;
+    return SERVICE_ELECTION_NS;
+}
+
+int cli_race_services(struct cli *cli, const struct master_list *services,
+                      struct address *ret_service, struct error *err)
+{
+    AUTO_FREE struct race *race = mem_zalloc(sizeof(*race));
+    int64_t began = (int64_t)uv_hrtime(), waited_ns = 0;
+    int leader = -1;
+    race->multi = curl_multi_init();
+    race->masters = *services;
+    race->cli = cli;
+    race->finish = finish_service;
+    CHECK(race->multi != NULL);
+    for (size_t i = 1; i < services->count; i++)
+        race->runners[i].not_before = began + HEAD_START_NS;
+    while (leader < 0 && !have_all_failed(race) && waited_ns < find_patience(race)) {
+        cli_progress_note_request((double)waited_ns / NS_PER_S, "Waiting for a leading service");
+        leader = step(race);
+        waited_ns = (int64_t)uv_hrtime() - began;
+    }
+    int r = end_race(race, leader, ret_service, err);
+    return ret_service->port != 0 ? 0 : r;
 }
