@@ -149,6 +149,7 @@ static void fill_core_options(const struct master_flags *flags, const struct nam
     core->constraints_program_max = (size_t)flags->offer_constraints_re2_max_program_size;
     core->offer_timeout_ns = flags->offer_timeout;
     core->agent_ping_timeout_ns = flags->agent_ping_timeout;
+    core->agent_silence_timeout_ns = flags->agent_silence_timeout;
     core->max_agent_ping_timeouts = flags->max_agent_ping_timeouts;
     core->agent_reregister_timeout_ns = flags->agent_reregister_timeout;
     // master_flags_parse has validated both.

@@ -23,7 +23,8 @@ ROOMS = {
     "state": (["definition"], ALL),
     "instances": (["definition", "state"],
                   "age.h app.h blame.h closing.h health.h inherit.h instance.h instances.h launch.h member.h offers.h owner.h placing.h "
-                  "loss.h node_list.h nodes.h pod_tasks.h presence.h queue.h reservation.h room.h status.h sticky.h vacancy.h yield.h"),
+                  "loss.h node_list.h nodes.h pod_tasks.h presence.h queue.h reservation.h room.h silent.h spread.h status.h "
+                  "sticky.h vacancy.h yield.h"),
     "names": (["definition", "state", "instances"], "dns.h dns_kept.h names.h"),
     "apps": (["definition", "state", "instances", "names"], "apps.h"),
     "jobs": (["definition", "state", "instances"], "jobs.h"),

@@ -262,7 +262,7 @@ static void task_moves(struct timer *timer, struct instant now)
             after(sim, timer, draw_spread(sim, NS_PER_MS, NS_PER_S));
         break;
     case STATE(RUNNING):
-        if (work_has_task(task->id))
+        if (work_has_task(task->id) && !sim->config.is_scripted)
             work_books_begin_command(sim->services, task->id);
         say(task, STATE(RUNNING));
         task->next = STATE(FINISHED);

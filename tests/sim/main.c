@@ -17,7 +17,7 @@
 
 struct options {
     int64_t seed, first, seeds, jobs, failures;
-    bool trace, log, replay, marks, large, services, groups;
+    bool trace, log, replay, marks, large, services, groups, outages;
 };
 
 #define ROW(member, type, text, help)                                                              \
@@ -33,6 +33,7 @@ static const struct flag rows[] = {
     ROW(log, FLAG_BOOL, "false", "Print the log lines of the cores as well."),
     ROW(replay, FLAG_BOOL, "false", "Simulate each seed twice: both must go the same way."),
     ROW(large, FLAG_BOOL, "false", "Simulate only clusters with thousands of tasks."),
+    ROW(outages, FLAG_BOOL, "false", "Simulate power cuts and network outages, with deadlines."),
     ROW(services, FLAG_BOOL, "false", "Simulate mesos-marathon in each cluster, and not in some."),
     ROW(groups, FLAG_BOOL, "false", "Simulate groups that replicate a store, and no clusters."),
     ROW(marks, FLAG_BOOL, "false", "Print which rare things were come across, and how often."),
@@ -50,8 +51,10 @@ static void print_log(void *ctx, enum log_level level, const char *file, int lin
 static void run_seed(void *ctx, uint64_t seed, struct sim_result *result)
 {
     const struct options *options = ctx;
-    struct sim_options sim = {
-        .trace = options->trace, .large = options->large, .services = options->services};
+    struct sim_options sim = {.trace = options->trace,
+                              .large = options->large,
+                              .services = options->services,
+                              .outages = options->outages};
     (options->groups ? sim_run_group : sim_run)(seed, &sim, result);
     if (!options->replay)
         return;
@@ -86,6 +89,7 @@ static int run_all(struct options *options, struct sim_result *result)
         .seconds_max = 600,
         .flags = options->large      ? " --large"
                  : options->services ? " --services"
+                 : options->outages  ? " --outages"
                  : options->groups   ? " --groups"
                                      : "",
         .run = run_seed,

@@ -338,6 +338,7 @@ static void take_subscribe(struct door *door, const char *data, size_t size)
     if (validate_scheduler_call(call, &err) < 0)
         sim_fail(sim, "a SUBSCRIBE is not sound: %s", err.text);
     door->is_stream = true;
+    door->subscriber.takes_use = sim->config.silence_timeout_ns > 0;
     master_subscribe(door->host->core, call->subscribe, &door->subscriber, data, sim->now);
 }
 
@@ -605,6 +606,7 @@ static void make_core(struct master_host *host, struct instant now)
     options.allocation_interval_ns = sim->config.allocation_interval_ns;
     options.offer_timeout_ns = sim->config.offer_timeout_ns;
     options.agent_ping_timeout_ns = sim->config.ping_timeout_ns;
+    options.agent_silence_timeout_ns = sim->config.silence_timeout_ns;
     options.max_agent_ping_timeouts = sim->config.max_ping_timeouts;
     options.agent_reregister_timeout_ns = sim->config.reregister_timeout_ns;
     options.max_completed_frameworks = sim->config.max_completed_frameworks;

@@ -53,7 +53,7 @@ size_t master_framework_count(const struct sim *sim)
 size_t master_timer_count(const struct sim *sim)
 {
     const struct master *m = leading_core(sim);
-    return m->timers.count - timer_is_set(&m->forgetting);
+    return m->timers.count - timer_is_set(&m->forgetting) - timer_is_set(&m->silence.timer);
 }
 
 enum machine_state master_machine_state(const struct sim *sim, const char *hostname)

@@ -14,6 +14,7 @@ struct sim_options {
     bool trace;    // every event on standard output
     bool large;    // only worlds with thousands of tasks, which are rare otherwise
     bool services; // mesos-marathon in each world, and not in some
+    bool outages;  // the scenes of outages.c, in place of random faults
 };
 
 // Sums over seeds; the caller zeroes them.

@@ -315,6 +315,24 @@ void service_books_update(struct service_host *host, const Mesos__V1__TaskStatus
         belief->is_ready = !service_app_has_check(belief->app) || task->is_healthy;
 }
 
+void service_books_silence(struct service_host *host,
+                           const Mesos__V1__Scheduler__Event__SilentAgents *list)
+{
+    for (size_t i = 0; i < list->n_presumed_dead; i++) {
+        TRACE(host->all->sim, "service %zu hears that agent %s is presumed dead", host->index,
+              list->presumed_dead[i]);
+        MAP_FOREACH (&host->beliefs, entry) {
+            struct belief *belief = entry->value;
+            if (strcmp(belief->agent_id, list->presumed_dead[i]) != 0 ||
+                service_app_is_patient(belief->app))
+                continue;
+            mark(host->all->sim, MARK_STAND_IN_DUE);
+            belief->was_away = true;
+            belief->is_there = false;
+        }
+    }
+}
+
 // ---- the end ----
 
 struct census {

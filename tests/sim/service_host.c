@@ -109,7 +109,8 @@ static void on_call(void *ctx, const Mesos__V1__Scheduler__Call *call)
     e->call = call->type;
     wire_encode(&call->base, &e->bytes);
     list_append(&host->effects, &e->link);
-    service_books_call(host, call);
+    if (!host->all->sim->config.is_scripted)
+        service_books_call(host, call);
 }
 
 void service_answer_later(struct service_host *host, service_told_fn *told, uint64_t number)
@@ -306,8 +307,12 @@ static void recover(struct service_host *host, const struct marathon_item *items
     mark(s->sim, MARK_SERVICE_LED);
     host->recovered = true;
     service_restore_resume(host);
-    users_look_at_read(host);
-    service_books_begin(host);
+    if (s->sim->config.is_scripted) {
+        s->owner = host->env->number;
+    } else {
+        users_look_at_read(host);
+        service_books_begin(host);
+    }
     work_queue_read(host);
     service_link_begin(host);
     service_host_touch(host);
@@ -576,6 +581,14 @@ void services_begin(struct sim *sim, bool has_work)
     s->role = service_chance(s, 0.5) ? "*" : "services";
     disk_init(&s->disk, sim, &disk_ops);
     users_init(s);
+    if (sim->config.is_scripted) {
+        s->role = "services";
+        s->failover_timeout = timeouts[0];
+        prng_seed(&s->nodes_prng, sim->seed);
+        prng_seed(&s->restore_prng, sim->seed + 1);
+        init_host(s, 0);
+        return;
+    }
     service_moves_begin(s);
     service_restore_begin(s);
     for (size_t i = 0; i < s->host_count; i++)

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "model/framework.h"
 #include "model/task_state.h"
 #include "sim/ledger.h"
 #include "sim/other_cluster.h"
@@ -82,7 +83,8 @@ static void note_call(struct service_host *host, const struct buf *bytes)
                       bytes->size, &message, NULL) == 0);
     const Mesos__V1__Scheduler__Call *call = (const void *)message;
     const Mesos__V1__Scheduler__Call__Acknowledge *body = call->acknowledge;
-    service_books_sent(host, call);
+    if (!sim->config.is_scripted)
+        service_books_sent(host, call);
     if (body != NULL)
         ledger_update_acknowledged(sim->ledger, marathon_framework_id(host->core),
                                    body->agent_id->value, body->task_id->value, body->uuid.data);
@@ -160,7 +162,8 @@ static void take_update(struct service_host *host, const Mesos__V1__TaskStatus *
     // What comes late to one that was followed by another has no place in the order.
     if (host->env->number == host->all->owner)
         ledger_update_received(sim->ledger, marathon_framework_id(host->core), status);
-    service_books_update(host, status);
+    if (!sim->config.is_scripted)
+        service_books_update(host, status);
 }
 
 static void on_frame(void *ctx, const void *data, size_t size)
@@ -183,6 +186,8 @@ static void on_frame(void *ctx, const void *data, size_t size)
         take_update(host, event->update->status);
     else if (event->offers != NULL)
         service_moves_offers(host, event->offers);
+    else if (event->silent_agents != NULL)
+        service_books_silence(host, event->silent_agents);
     marathon_take_event(host->core, event, sim->now);
     service_host_touch(host);
 }
@@ -221,6 +226,13 @@ static Mesos__V1__FrameworkInfo *make_framework(const struct service_host *host)
         capability->has_type = true;
         capability->type = types[i];
         info->capabilities[info->n_capabilities++] = capability;
+    }
+    if (s->sim->config.silence_timeout_ns > 0) {
+        Mesos__V1__Label *label = WIRE_NEW(arena, Mesos__V1__Label, mesos__v1__label);
+        label->key = arena_strdup(arena, FRAMEWORK_SERVICE_LABEL);
+        info->labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
+        info->labels->labels = arena_calloc(arena, 1, sizeof(*info->labels->labels));
+        info->labels->labels[info->labels->n_labels++] = label;
     }
     if (id[0] != '\0') {
         info->id = WIRE_NEW(arena, Mesos__V1__FrameworkID, mesos__v1__framework_id);

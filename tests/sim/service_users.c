@@ -46,6 +46,11 @@ const char *service_app_id(size_t app)
     return apps[app].id;
 }
 
+bool service_app_is_patient(size_t app)
+{
+    return strstr(apps[app].rest, "unreachableStrategy") != NULL;
+}
+
 bool service_app_has_check(size_t app)
 {
     return apps[app].has_check;

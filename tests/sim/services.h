@@ -173,6 +173,10 @@ struct service_host *service_leading(const struct services *s);
 typedef void service_told_fn(struct service_host *host, uint64_t number);
 void service_answer_later(struct service_host *host, service_told_fn *told, uint64_t number);
 
+// ---- outages.c ----
+void outages_configure(struct sim *sim);
+void outages_play(struct sim *sim);
+
 // ---- service_link.c ----
 void service_link_begin(struct service_host *host); // from now on it is tried until it works
 void service_link_end(struct service_host *host, bool is_crash);
@@ -213,6 +217,7 @@ bool users_are_done(const struct services *s);  // nothing is torn, or is to be 
 size_t service_app_of(const char *instance_id); // SERVICE_APPS: none
 const char *service_app_id(size_t app);
 bool service_app_has_check(size_t app);
+bool service_app_is_patient(size_t app); // it has an unreachableStrategy
 // A GET that has to work; in the scratch arena.
 const struct json_tree *service_get(struct service_host *host, const char *path, const char *query);
 
@@ -223,6 +228,8 @@ void service_books_clear(struct service_host *host); // the framework's tasks ar
 void service_books_call(struct service_host *host, const Mesos__V1__Scheduler__Call *call);
 void service_books_sent(struct service_host *host, const Mesos__V1__Scheduler__Call *call);
 void service_books_update(struct service_host *host, const Mesos__V1__TaskStatus *status);
+void service_books_silence(struct service_host *host,
+                           const Mesos__V1__Scheduler__Event__SilentAgents *list);
 void service_books_change(struct service_host *host, const struct wishes *before);
 void service_books_free_tasks(struct services *s);
 // What runs on the agents is as users want it, or what lacks. NULL: all is well.

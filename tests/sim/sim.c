@@ -249,8 +249,15 @@ static struct sim *begin(uint64_t seed, const struct sim_options *options, uint6
     sim->scratch = arena_new(64 * 1024, 0);
     prng_seed(&sim->prng, seed);
     draw_config(sim, options->large);
-    read_acls(sim);
-    choose_group(sim, options);
+    if (options->outages) {
+        outages_configure(sim);
+        master_group_begin(sim);
+    } else {
+        read_acls(sim);
+        choose_group(sim, options);
+        if (has_services(sim, options) && seed % 7 >= 4)
+            sim->config.silence_timeout_ns = 10 * NS_PER_S;
+    }
     net_init(sim);
     disk_init(&sim->disk, sim, &master_disk_ops);
     zoo_init(sim);
@@ -265,9 +272,9 @@ static struct sim *begin(uint64_t seed, const struct sim_options *options, uint6
     }
     for (size_t i = 0; i < sim->config.framework_count; i++)
         framework_init(sim, i);
-    if (has_services(sim, options))
+    if (options->outages || has_services(sim, options))
         services_begin(sim, has_work(sim, options));
-    if (!options->services)
+    if (!options->services && !options->outages)
         other_cluster_begin(sim);
     faults_begin(sim);
     TRACE(sim, "%zu masters%s, %zu agents, %zu frameworks, %.0f s of trouble",
@@ -308,11 +315,15 @@ static void end(struct sim *sim)
 void sim_run(uint64_t seed, const struct sim_options *options, struct sim_result *result)
 {
     struct sim *sim = begin(seed, options, result->marks);
-    sim_run_until(sim, sim->now.mono + sim->config.trouble_ns);
-    faults_end(sim);
-    checks_calm(sim);
-    checks_drain(sim);
-    checks_leave(sim);
+    if (options->outages) {
+        outages_play(sim);
+    } else {
+        sim_run_until(sim, sim->now.mono + sim->config.trouble_ns);
+        faults_end(sim);
+        checks_calm(sim);
+        checks_drain(sim);
+        checks_leave(sim);
+    }
     result->simulated_ns += sim->now.mono - SIM_BEGIN_NS;
     result->event_count += sim->event_count;
     result->digest = sim->digest;

@@ -52,6 +52,8 @@ struct config {
     int64_t trouble_ns;         // length of the first phase
     int64_t ping_timeout_ns;
     size_t max_ping_timeouts;
+    int64_t silence_timeout_ns; // --agent_silence_timeout; 0: none
+    bool is_scripted;           // outages.c makes the work and the faults
     int64_t reregister_timeout_ns, offer_timeout_ns, allocation_interval_ns;
     int64_t recovery_timeout_ns; // how long executors wait for their agent
     size_t max_completed_frameworks, max_completed_tasks, max_unreachable_tasks;

@@ -52,6 +52,8 @@ bool work_has_task(const char *task_id)
 // only odd seeds have work, and 47 is one of them.
 bool work_has_bad_agent(const struct sim *sim)
 {
+    if (sim->config.is_scripted)
+        return false;
     return (sim->seed % 4 == 0 || sim->seed % 64 == 47) && sim->config.agent_count > 1;
 }
 

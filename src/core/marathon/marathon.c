@@ -21,6 +21,7 @@
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation.h"
 #include "marathon/instances/room.h"
+#include "marathon/instances/silent.h"
 #include "marathon/instances/status.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/names/names.h"
@@ -180,6 +181,7 @@ static void take_subscribed(struct marathon *m, const Mesos__V1__Scheduler__Even
     age_note_subscribed(m);
     closings_take_subscribed(m);
     nodes_note_subscribed(m);
+    silent_forget_list(m);
     roles_repeat(m);
     offers_drop(m);
     struct event e;
@@ -228,6 +230,10 @@ void marathon_take_event(struct marathon *m, const Mesos__V1__Scheduler__Event *
     case MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE_OPERATION_STATUS:
         if (event->update_operation_status != NULL)
             reservation_take_status(m, event->update_operation_status->status);
+        break;
+    case MESOS__V1__SCHEDULER__EVENT__TYPE__HEARTBEAT:
+        if (event->silent_agents != NULL)
+            silent_take_list(m, event->silent_agents);
         break;
     case MESOS__V1__SCHEDULER__EVENT__TYPE__FAILURE:
         if (event->failure != NULL && event->failure->agent_id != NULL &&

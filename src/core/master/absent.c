@@ -26,6 +26,7 @@ void master_recovered_add(struct master *m, const Mesos__V1__AgentInfo *info, in
     r->arena = arena_new(1024, 0);
     r->info = WIRE_COPY(r->arena, Mesos__V1__AgentInfo, info);
     r->timeout.run = give_up_recovered;
+    r->awaited_since = time_listened(m->now);
     r->seen = m->snapshot;
     map_put(&m->recovered, r->id, r);
     if (timeout_ns >= 0)

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "master/internal.h"
+#include "master/silence.h"
 
 // ---- accounting ----
 
@@ -196,11 +197,18 @@ static int64_t time_to_return_ns(const struct agent *a)
 static void arm_ping(struct agent *a)
 {
     struct master *m = a->master;
-    int64_t delay = m->options.agent_ping_timeout_ns;
+    int64_t delay = master_ping_interval_ns(m);
     if (a->channel == NULL && time_to_return_ns(a) > 0 && time_to_return_ns(a) < delay)
         delay = time_to_return_ns(a);
     a->ping_armed = time_listened(m->now);
     timer_set(&m->timers, &a->ping, time_add(m->now.mono, delay));
+}
+
+static void await_answer(struct agent *a)
+{
+    if (!a->ping_open)
+        a->ping_opened = time_listened(a->master->now);
+    a->ping_open = true;
 }
 
 // Any message counts as an answer. The PONG may be queued behind many others.
@@ -210,6 +218,10 @@ static void note_heard(struct agent *a)
     if (a->silence_ns > 0)
         master_removal_cancel(a->master, a->id, "a pong was received!");
     a->silence_ns = 0;
+    bool was_presumed_dead = a->silence == SILENCE_PRESUMED_DEAD;
+    a->silence = SILENCE_NONE;
+    if (was_presumed_dead)
+        master_agent_activate(a);
 }
 
 static void tell_time(const struct agent *a, Meseta__Link__ToAgent *message)
@@ -235,7 +247,7 @@ static void on_ping_due(struct timer *timer, struct instant now)
     Meseta__Link__ToAgent *ping = master_make_to_agent(m->scratch, TO_AGENT(PING));
     tell_time(a, ping);
     master_agent_send(a, ping);
-    a->ping_open = true;
+    await_answer(a);
     arm_ping(a);
 }
 
@@ -355,6 +367,8 @@ void master_agent_activate(struct agent *a)
 {
     if (a->active || a->channel == NULL || a->obstacle != NULL || master_agent_is_deactivated(a))
         return;
+    if (a->silence == SILENCE_PRESUMED_DEAD)
+        return;
     master_before_agent(a);
     a->active = true;
     allocator_activate_agent(a->master->allocator, a->id);
@@ -406,7 +420,7 @@ static void disconnect(struct agent *a)
     a->channel = NULL;
     a->disconnected = time_listened(a->master->now);
     // A disconnected agent counts as not answering pings.
-    a->ping_open = true;
+    await_answer(a);
     if (a->master->options.agent_reregister_timeout_ns < a->master->options.agent_ping_timeout_ns)
         arm_ping(a);
     master_agent_deactivate(a);

@@ -16,6 +16,7 @@
 
 #include "allocator/constraints.h"
 #include "master/internal.h"
+#include "master/silence.h"
 
 #define RECOVERED_PATIENCE_NS (600 * NS_PER_S)
 
@@ -405,6 +406,7 @@ static void connect_framework(struct framework *f, struct master_subscriber *sub
     }
     send_subscribed(f);
     send_heartbeat(&f->heartbeat, m->now);
+    master_silence_note_subscriber(f);
     master_operations_resend(f);
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "master/internal.h"
+#include "master/silence.h"
 #include "model/trouble.h"
 
 void master_options_init(struct master_options *options)
@@ -233,6 +234,7 @@ struct master *master_new(const struct master_options *options, const struct mas
     };
     static const struct allocator_callbacks callbacks = {.offer = master_offer_arrived};
     m->allocator = allocator_new(&allocator, &callbacks, m);
+    master_silence_watch(m);
     return m;
 }
 

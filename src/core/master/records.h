@@ -142,6 +142,19 @@ struct flaps {
     int64_t first, last, count;
 };
 
+// What the master makes of an agent that does not answer (silence.h).
+enum silence { SILENCE_NONE, SILENCE_AWAITED, SILENCE_PRESUMED_DEAD };
+
+// The state of silence.c.
+struct silence_watch {
+    struct timer timer;
+    size_t listed_count;   // the agents in the last list that services got
+    size_t late_count;     // the agents whose answers were late at the last check
+    size_t late_count_min; // the lowest such number during the present hold
+    int64_t held_until;    // on the listening clock: no agent is presumed dead before
+    bool is_majority_late; // at the last check
+};
+
 struct agent {
     uint32_t magic;
     struct master *master;
@@ -175,6 +188,8 @@ struct agent {
     struct timer ping;
     int64_t ping_armed;      // when `ping` was set; on the listening clock
     int64_t silence_ns;      // how long pings have been unanswered; on the same clock
+    int64_t ping_opened;     // when `ping_open` became true; on the same clock
+    enum silence silence;    // by the last check; any message resets it
     bool ping_open;          // nothing has come since the last ping
     struct map inverse;      // framework id -> struct inverse
     struct list unavailable; // master->unavailable, while it is in a maintenance schedule
@@ -253,7 +268,9 @@ struct recovered_agent {
     char *id;
     struct arena *arena;
     Mesos__V1__AgentInfo *info;
-    struct timer timeout; // if unset, master->recovery applies
+    struct timer timeout;  // if unset, master->recovery applies
+    int64_t awaited_since; // on the listening clock
+    enum silence silence;  // by the last check
     bool marking;
     uint32_t seen; // see master_snapshot_take()
 };
@@ -464,6 +481,7 @@ struct master {
     int64_t recovered_at;    // monotonic
     size_t recovered_count;  // agents in the registry at recovery
     struct map removals;     // agent id -> struct removal
+    struct silence_watch silence;
     struct list removal_queue;
     struct timer removal_turn; // for the first in the queue
     int64_t removal_next;      // earliest time of the next removal, monotonic

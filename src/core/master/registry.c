@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "master/internal.h"
+#include "master/silence.h"
 
 enum { BATCH_COUNT_MAX = 1500 };
 
@@ -262,6 +263,7 @@ int master_recover(struct master *m, const struct master_item *items, size_t cou
                         time_add(now.mono, m->options.allocator_recovery_timeout_ns));
     }
     m->recovered_at = now.mono;
+    master_silence_note_recovery(m);
     if (m->recovered_count > 0)
         timer_set_timeout(&m->timers, &m->recovery, now, m->options.agent_reregister_timeout_ns);
     return 0;

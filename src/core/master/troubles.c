@@ -10,6 +10,7 @@
 #include "base/utf8.h"
 #include "master/internal.h"
 #include "master/services.h"
+#include "master/silence.h"
 #include "model/trouble_machine.h"
 
 // A restart or a failover is over within these times.
@@ -124,15 +125,21 @@ static void raise_absence(struct master *m, struct trouble trouble, const char *
         troubles_raise(m->troubles, &trouble, m->now);
 }
 
+// The service reports the apps of a silent agent at once, and their cause must not come later.
+static int64_t absence_wait_ns(enum silence silence)
+{
+    return silence == SILENCE_NONE ? AGENT_WAIT_NS : 0;
+}
+
 static void judge_agent(struct master *m, struct master_survey *survey, void *record)
 {
     const struct agent *a = record;
     const char *host = a->info->hostname;
     if (a->flaps.count >= FLAPS_MIN && m->now.mono - a->flaps.last < calm_ns(&a->flaps))
         raise_absence(m, (struct trouble){TROUBLE_AGENT_FLAPS, .key = a->id}, host, a->pid, false);
-    if (a->channel == NULL || a->silence_ns > 0) {
+    if (a->channel == NULL || a->silence_ns > 0 || a->silence != SILENCE_NONE) {
         const struct trouble trouble = {TROUBLE_AGENT_DISCONNECTED, .key = a->id,
-                                        .wait_ns = AGENT_WAIT_NS};
+                                        .wait_ns = absence_wait_ns(a->silence)};
         raise_absence(m, trouble, host, a->pid, !list_is_empty(&a->tasks));
         return;
     }
@@ -150,7 +157,7 @@ static void judge_awaited(struct master *m, struct master_survey *survey, void *
     (void)survey;
     const struct recovered_agent *r = record;
     const struct trouble trouble = {TROUBLE_AGENT_DISCONNECTED, .key = r->id,
-                                    .wait_ns = AGENT_WAIT_NS};
+                                    .wait_ns = absence_wait_ns(r->silence)};
     if (!master_recovered_is_replaced(r))
         raise_absence(m, trouble, r->info->hostname, NULL, false);
 }
@@ -508,6 +515,13 @@ static void judge_sums(struct master *m, const struct master_survey *survey)
     }
     if (lacks_service) {
         trouble.kind = TROUBLE_SERVICE_MISSING;
+        troubles_raise(m->troubles, &trouble, m->now);
+    }
+    if (master_doubts_itself(m)) {
+        trouble =
+            (struct trouble){TROUBLE_MOST_AGENTS_SILENT, self, .key = "self",
+                             .values = {number_text(m, m->silence.late_count),
+                                        number_text(m, m->agents.count + m->recovered.count)}};
         troubles_raise(m->troubles, &trouble, m->now);
     }
     // Their troubles are shown before this one ends.

@@ -134,6 +134,11 @@
       "Master {0} cannot keep up with its input, and holds offers back.",                          \
       "Give it more processor time, or slow down the client that its log of slow turns names.",    \
       "")                                                                                          \
+    K(MOST_AGENTS_SILENT, "most_agents_silent", CRITICAL, "master",                                \
+      "{1} of {2} agents do not answer master {0}. The fault may be the master's, so their "       \
+      "instances get no stand-ins yet.",                                                           \
+      "Check the network and the load of that master, and then the power of the agents' nodes.",   \
+      "mesos agent list")                                                                          \
     K(AUTHORITY_ENDS_SOON, "authority_ends_soon", WARNING, "cluster",                              \
       "The cluster's authority ends at {1}, and all certificates with it.",                        \
       "Bring a new one of your site with `mesos cluster authority replace --certificate=FILE "     \
@@ -401,6 +406,11 @@
     K(APP_SHORT_NOT_READY, "app_short_not_ready", WARNING, "app",                                  \
       "{0} has only {1} of {2} instances ready, since the others take long to become ready.",      \
       "Mend what they wait for: an image, a download or a check. Then restart the app.",           \
+      "mesos app info {0}")                                                                        \
+    K(APP_NOT_SPREAD, "app_not_spread", WARNING, "app",                                            \
+      "{0} has {1} of its {2} instances on {3}, although {4} has none and could take one.",        \
+      "`mesos app restart` replaces the instances, and spreads them. If they belong on one node, " \
+      "give the app the constraint hostname CLUSTER.",                                             \
       "mesos app info {0}")                                                                        \
     K(APP_NOT_JUDGED, "app_not_judged", UNKNOWN, "app",                                            \
       "{0} is below its number, and the service's new leader does not know yet why.",              \

@@ -43,8 +43,8 @@ static const struct flag rows[] = {
         "into marathon.db there, or with --zk into ZooKeeper. It does nothing once that is done."),
     ROW(election_timeout, FLAG_DURATION, "10secs", 0,
         "Not in Marathon. With --peers: how long the leader may be silent before the others elect "
-        "another. They do not wait for this if its connections close. It must be longer than a new "
-        "leader needs to read the state."),
+        "another. They do not wait for this if its connections close. A new leader gets at least "
+        "10secs to read the state. `mesos cluster init` and `join` set 2secs."),
     ROW(zk, FLAG_TEXT, NULL, FLAG_NOT_EMPTY | FLAG_URL,
         "ZooKeeper for the state of several services, which elect a leader there: "
         "zk://host1:2181,host2:2181/marathon."),

@@ -123,6 +123,11 @@ static const struct flag rows[] = {
           "How long an agent may take to answer a ping."),
     ALIAS(max_agent_ping_timeouts, "max_slave_ping_timeouts", FLAG_SIZE, "5",
           "How many pings may go unanswered before an agent is unreachable."),
+    ROW(agent_silence_timeout, FLAG_DURATION, NULL, 0,
+        "Not in Mesos. An agent that has not answered for this long gets no offers, and "
+        "mesos-marathon starts stand-ins for its stateless instances. No task is killed. "
+        "`mesos cluster init` and `join` set 10secs. Not given, or 0secs: instances wait until "
+        "their agent is unreachable."),
     ALIAS(
         agent_reregister_timeout, "slave_reregister_timeout", FLAG_DURATION, "10mins",
         "How long agents may take to come back, to a new master or after their connection broke."),
@@ -397,6 +402,11 @@ static int check_values(const struct master_flags *f, const bool *given, struct 
     if (f->agent_ping_timeout < NS_PER_S || f->agent_ping_timeout > 900 * NS_PER_S)
         return error_set(err, -EINVAL,
                          "Expected `--agent_ping_timeout` to be between 1secs and 15mins");
+    if (f->agent_silence_timeout != 0 &&
+        (f->agent_silence_timeout < 2 * NS_PER_S || f->agent_silence_timeout > 900 * NS_PER_S))
+        return error_set(
+            err, -EINVAL,
+            "Expected `--agent_silence_timeout` to be 0secs, or between 2secs and 15mins");
     if (f->max_agent_ping_timeouts < 1)
         return error_set(err, -EINVAL, "Expected `--max_agent_ping_timeouts` to be at least 1");
     r = check_recovery(f, err);

@@ -104,7 +104,7 @@ static void test_an_old_instance_counts_with_its_own_size(void **state)
     struct world w;
     open_world(&w, 1, state);
     assert_int_equal(post(&w, "/v2/apps", "{'id':'/web','cmd':'x','cpus':1.5,'instances':2}"), 201);
-    turn(&w, 5);
+    world_turn(&w, 5); // The second instance waits for a new leader's first list of nodes.
     expect_answer(&w, "PUT", "/v2/apps/web", "{'cpus':0.5,'constraints':[['rack','IS','none']]}",
                   200, "");
     turn(&w, 5);

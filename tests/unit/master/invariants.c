@@ -46,8 +46,10 @@ static void check_agent(const struct agent *a)
     }
     CHECK(a->channel != NULL || !a->active);
     CHECK(a->active || list_is_empty(&((struct agent *)a)->offers));
-    CHECK(a->active ==
-          (a->channel != NULL && a->obstacle == NULL && !master_agent_is_deactivated(a)));
+    CHECK(a->silence == SILENCE_PRESUMED_DEAD
+              ? !a->active
+              : a->active ==
+                    (a->channel != NULL && a->obstacle == NULL && !master_agent_is_deactivated(a)));
     CHECK(!map_has(&a->master->gone, a->id));
 }
 

@@ -26,6 +26,7 @@ export function Addresses({ app, task }) {
 
 export function Health({ task }) {
   const checks = task.healthCheckResults ?? [];
+  if (task.agentSilent) return html`<${Pill} kind="warn">${t('Agent silent')}<//>`;
   if (checks.length === 0) return null;
   const isAlive = checks.every((check) => check.alive);
   return html`<${Pill} kind=${isAlive ? 'good' : 'bad'}>${isAlive ? t('Healthy') : t('Unhealthy')}<//>`;

@@ -418,6 +418,7 @@ export default {
   'Try again': 'Tentar de novo',
   'Under way': 'Em andamento',
   'Unhealthy': 'Com falhas',
+  'Agent silent': 'Agente mudo',
   'Unknown': 'Desconhecida',
   'Unless only their number changes, all instances are replaced.': 'A menos que só o número mude, todas as instâncias são substituídas.',
   'Unreachable': 'Inalcançável',

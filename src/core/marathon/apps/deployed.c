@@ -110,6 +110,7 @@ static void settle(struct app *app)
 const struct owner apps_owner = {
     .instance_kind = &stored_instance,
     .shows_unused_offers = true,
+    .has_replicas = true,
     .find = deployed_find,
     .settle = settle,
     .place = deployed_place,

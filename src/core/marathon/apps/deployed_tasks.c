@@ -51,7 +51,7 @@ static size_t place(struct app *app, const struct version *version, size_t count
         move_note_room(app);
     placing_fill(&p, &left);
     placing_end(&p);
-    bool may_go_elsewhere = sticky_count_waiting(app) < app->scheduled_count;
+    bool may_go_elsewhere = sticky_count_waiting(app) < app->scheduled_count && !p.has_refused;
     if (has_old && may_go_elsewhere && left == allowed && placing_has_room(&p, left))
         p.looks += place_beside_old(app, version, &left);
     *room -= allowed - left;

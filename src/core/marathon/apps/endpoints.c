@@ -4,6 +4,7 @@
 // other labels, which may be secret.
 
 #include "marathon/apps/deployed.h"
+#include "marathon/instances/silent.h"
 #include "marathon/state/rest.h"
 
 static void show_endpoints(const struct instance *i, struct json_writer *w)
@@ -12,7 +13,7 @@ static void show_endpoints(const struct instance *i, struct json_writer *w)
     json_object_open(w);
     JSON_KEY_STRING(w, "id", i->id);
     if (!i->is_unheard || i->health != HEALTH_UNKNOWN || i->readiness == READINESS_PENDING)
-        JSON_KEY_BOOL(w, "ready", instance_seems_ready(i));
+        JSON_KEY_BOOL(w, "ready", instance_seems_ready(i) || silent_may_serve(i));
     DOC_OPEN_ARRAY(w, "endpoints");
     for (size_t at = 0; at < i->port_count && at < spec->port_count; at++) {
         bool is_mapped = i->ports[at] > 0;
@@ -57,8 +58,10 @@ static void show_labelled(const struct app *app, const char *prefix, struct json
         json_i64(w, app->current.spec.ports[at].service_port);
     json_array_close(w);
     DOC_OPEN_ARRAY(w, "tasks");
+    bool has_only_silent = silent_are_last_resort(app);
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
-        if (i->state == INSTANCE_RUNNING && !i->is_killing)
+        if ((i->state == INSTANCE_RUNNING && !i->is_killing) ||
+            (has_only_silent && silent_may_serve(i)))
             show_endpoints(i, w);
     json_array_close(w);
     json_object_close(w);

@@ -27,6 +27,15 @@ void show_app_versions(const struct app *app, bool skips_unfinished, struct json
     json_array_close(w);
 }
 
+// marathon-lb takes an empty list of results for a dead task, and without the list it keeps what it
+// knew. An earlier release has stored no results, and a task may serve while its agent is away.
+static bool lacks_results(const struct instance *i)
+{
+    if (instance_shown_health(i, i->health) != i->health)
+        return i->state != INSTANCE_INACTIVE;
+    return i->is_unheard && i->health == HEALTH_UNKNOWN && i->state == INSTANCE_RUNNING;
+}
+
 void show_task(const struct instance *i, bool with_service_ports, struct json_writer *w)
 {
     AUTO_BUF struct buf id = BUF_INIT;
@@ -44,9 +53,9 @@ void show_task(const struct instance *i, bool with_service_ports, struct json_wr
     JSON_KEY_STRING(w, "slaveId", i->agent_id);
     JSON_KEY_STRING(w, "host", i->host);
     JSON_KEY_STRING(w, "role", i->app->current.spec.role);
-    // An earlier release has stored no results. marathon-lb takes an empty list for a dead task,
-    // and without the list it keeps what it knew.
-    if (!i->is_unheard || i->health != HEALTH_UNKNOWN || i->state != INSTANCE_RUNNING) {
+    if (i->is_silent)
+        JSON_KEY_BOOL(w, "agentSilent", true);
+    if (!lacks_results(i)) {
         JSON_KEY(w, "healthCheckResults");
         show_health(i, w);
     }
@@ -121,8 +130,8 @@ static void put_stats(const struct app *app, const char *key,
             continue;
         total++;
         tally.staged += i->state <= INSTANCE_STARTING;
-        tally.running += i->state == INSTANCE_RUNNING;
-        tally.healthy += i->health == HEALTH_GOOD;
+        tally.running += i->state == INSTANCE_RUNNING && !i->is_silent;
+        tally.healthy += instance_shown_health(i, i->health) == HEALTH_GOOD;
         tally.unhealthy += i->health == HEALTH_BAD;
         if (i->started_at != 0)
             ages[count++] = (double)(marathon_now_ms(app->marathon) - i->started_at) / 1000;

@@ -20,16 +20,17 @@ static void put_changes(struct json_writer *w, int64_t since)
 
 // ---- a container ----
 
-static void put_health(const struct pod_task *task, struct json_writer *w)
+static void put_health(const struct instance *i, const struct pod_task *task, struct json_writer *w)
 {
+    enum health health = instance_shown_health(i, task->health);
     DOC_OPEN_ARRAY(w, "conditions");
     if (task->has_check && task->state != TASK(STAGING) && task->state != TASK(STARTING)) {
         json_object_open(w);
         JSON_KEY_STRING(w, "name", "healthy");
-        JSON_KEY_STRING(w, "value", task->health == HEALTH_GOOD ? "true" : "false");
+        JSON_KEY_STRING(w, "value", health == HEALTH_GOOD ? "true" : "false");
         JSON_KEY_STRING(w, "reason",
-                        task->health == HEALTH_UNKNOWN ? "health-unreported-by-mesos"
-                                                       : "health-reported-by-mesos");
+                        health == HEALTH_UNKNOWN ? "health-unreported-by-mesos"
+                                                 : "health-reported-by-mesos");
         DOC_KEY_TIME(w, "lastUpdated", task->since);
         DOC_KEY_TIME(w, "lastChanged", task->since);
         json_object_close(w);
@@ -51,7 +52,8 @@ static void put_endpoints(const struct instance *i, const struct pod_task *task,
         for (size_t at = 0; at < spec->port_count && at < i->port_count; at++)
             if (i->ports[at] > 0 && strcmp(spec->ports[at].name, name) == 0)
                 JSON_KEY_I64(w, "allocatedHostPort", i->ports[at]);
-        if (task->health != HEALTH_UNKNOWN && strcmp(pod_health_endpoint(container), name) == 0)
+        if (instance_shown_health(i, task->health) != HEALTH_UNKNOWN &&
+            strcmp(pod_health_endpoint(container), name) == 0)
             JSON_KEY_BOOL(w, "healthy", task->health == HEALTH_GOOD);
         json_object_close(w);
     }
@@ -70,7 +72,7 @@ static void put_container(const struct instance *i, const struct pod_task *task,
     JSON_KEY_STRING(w, "name", task->name);
     JSON_KEY_STRING(w, "status", task_state_name(task->state));
     JSON_KEY_STRING(w, "containerId", id.data);
-    put_health(task, w);
+    put_health(i, task, w);
     put_endpoints(i, task, container, w);
     if (!pod_task_is_over(task) && container != NULL)
         DOC_KEY_MESSAGE(w, "resources", &shape_resources, container->resources);
@@ -98,7 +100,7 @@ static int64_t last_change(const struct instance *i)
 static const char *state_of(const struct instance *i, const char **ret_message)
 {
     *ret_message = NULL;
-    if (i->state >= INSTANCE_UNREACHABLE) {
+    if (i->state >= INSTANCE_UNREACHABLE || i->is_silent) {
         *ret_message = "pod instance has become unreachable";
         return "DEGRADED";
     }
@@ -181,7 +183,7 @@ void show_pod_instance(const struct instance *i, struct json_writer *w)
     DOC_KEY_TIME(w, "since", last_change(i));
     if (i->started_at != 0)
         DOC_KEY_TIME(w, "activeSince", i->started_at);
-    if (i->health != HEALTH_UNKNOWN)
+    if (instance_shown_health(i, i->health) != HEALTH_UNKNOWN)
         JSON_KEY_BOOL(w, "healthy", i->health == HEALTH_GOOD);
     json_object_close(w);
     DOC_OPEN_OBJECT(w, "agentInfo");
@@ -218,7 +220,7 @@ void show_pod_status(const struct app *pod, struct json_writer *w)
     LIST_FOREACH ((struct list *)&pod->instances, struct instance, in_app, i) {
         int64_t change = last_change(i);
         since = change > since ? change : since;
-        stable += instance_seems_ready(i);
+        stable += instance_seems_ready(i) && !i->is_silent;
     }
     json_object_open(w);
     JSON_KEY_STRING(w, "id", pod->id);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The troubles of apps and deployments. An app has at most one: it is below its number, for some
-// cause, or else its deployment is stuck. While it makes headway, it has none.
+// cause, or its deployment is stuck, or its instances are not spread. While it makes headway, it
+// has none.
 
 #include "marathon/apps/watch.h"
 
@@ -12,6 +13,7 @@
 #include "marathon/instances/nodes.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation.h"
+#include "marathon/instances/spread.h"
 #include "marathon/instances/status.h"
 #include "marathon/instances/sticky.h"
 #include "marathon/state/findings.h"
@@ -19,6 +21,7 @@
 #define PATIENCE_NS (30 * NS_PER_S)       // without headway, if a cause is known
 #define LONG_PATIENCE_NS (600 * NS_PER_S) // for instances that are only slow
 #define LONG_DELAY_NS (10 * NS_PER_S)     // a back-off that takes many failures
+#define PILE_LOOK_NS (30 * NS_PER_S) // between two searches for a node that could relieve a pile
 
 enum {
     MISHAPS_MIN = 3,       // make a loop
@@ -102,6 +105,7 @@ struct look {
     size_t ready;    // in a loop, without those that may be about to crash
     size_t unproven; // those, and all of the current definition that are not ready
     size_t fresh_ready, old;
+    size_t silent, replaced; // on silent agents: those that count, and those that gave way
     size_t sick, away;
     const struct instance *named_away; // one of those
     bool waits_by_design;              // for a grace period or a trial to end
@@ -128,18 +132,20 @@ static void look_at_instance(const struct instance *i, int64_t proof, struct loo
     bool is_old = instance_is_outdated(i);
     look->old += is_old;
     look->waits_by_design |= i->is_killing && instance_kill_end(i) > now;
+    look->replaced += i->is_silent && i->state == INSTANCE_INACTIVE;
     if (!instance_is_alive(i))
         return;
     look->has_relaunch |= !is_old && i->incarnation > 1;
     look->sick += i->state == INSTANCE_RUNNING && i->health == HEALTH_BAD;
-    bool is_unreachable = i->state == INSTANCE_UNREACHABLE;
+    look->silent += i->is_silent;
+    bool is_unreachable = i->state == INSTANCE_UNREACHABLE || i->is_silent;
     if (is_unreachable || awaits_its_agent(i)) {
         look->away++;
         if (look->named_away == NULL || is_unreachable)
             look->named_away = i;
     }
     bool is_young = !is_old && now - i->started_at < proof && now >= i->started_at;
-    bool is_ready = instance_seems_ready(i);
+    bool is_ready = instance_seems_ready(i) && !i->is_silent;
     look->unproven += !is_old && (!is_ready || is_young);
     if (!is_ready || (is_young && look->is_looping))
         return;
@@ -212,6 +218,11 @@ static enum cause find_cause(const struct app *app, const struct look *look, int
     bool has_just_failed = app->marathon->now.mono - mishaps->last_at - app->delay_ns < PATIENCE_NS;
     if (look->is_looping && (has_just_failed || !lacks_room))
         return of_mishaps;
+    // The master has waited for a silent agent already. Failed checks are only an effect of it.
+    if (look->silent > 0)
+        return CAUSE_AWAY;
+    if (look->replaced > 0 && lacks_room)
+        return CAUSE_NO_ROOM;
     if (waited_ns < PATIENCE_NS)
         return CAUSE_NONE;
     if (look->sick > 0)
@@ -415,9 +426,36 @@ static void examine_deployment(struct findings *f, const struct app *app, const 
     raise_about(f, app, trouble, waited_ns);
 }
 
+// ---- an app that is whole ----
+
+static void examine_spread(struct findings *f, struct app *app)
+{
+    struct watch *watch = watch_of(app);
+    struct pile pile;
+    char count[24], total[24];
+    watch->pile_due = 0;
+    if (!spread_find_pile(app, &pile))
+        return;
+    if (pile.free_host == NULL) {
+        f->looks -= (int64_t)nodes_all(f->marathon)->count;
+        // A list that is not current has just been asked for.
+        bool is_sure = nodes_are_answered(f->marathon);
+        watch->pile_due = f->marathon->now.mono + (is_sure ? PILE_LOOK_NS : NS_PER_S);
+        return;
+    }
+    watch->is_well = false;
+    text_format(count, sizeof(count), "%zu", pile.count);
+    text_format(total, sizeof(total), "%zu", pile.total);
+    findings_raise(f, &(struct trouble){.kind = TROUBLE_APP_NOT_SPREAD,
+                                        .subject = app->id,
+                                        .user = findings_user(f, app_user(app)),
+                                        .values = {count, total, pile.host, pile.free_host},
+                                        .wait_ns = PATIENCE_NS});
+}
+
 // ---- all apps ----
 
-static void examine(struct findings *f, const struct app *app)
+static void examine(struct findings *f, struct app *app)
 {
     struct watch *watch = watch_of(app);
     const struct look look = look_at_app(app);
@@ -444,6 +482,8 @@ static void examine(struct findings *f, const struct app *app)
     bool is_deployed = deployed(app)->change != NULL || deployed(app)->scaling != NULL;
     watch->is_well = !is_short && !is_deployed && watch->mishaps.count == 0 &&
                      (app->scheduled_count == 0 || queue_has_only_spare(app));
+    if (watch->is_well)
+        examine_spread(f, app);
 }
 
 static void examine_places(struct findings *f)
@@ -472,8 +512,9 @@ bool apps_find_troubles(struct findings *f)
             examine_places(f);
             return true;
         }
-        const struct app *app = entry->value;
-        if (watch_of(app)->is_well)
+        struct app *app = entry->value;
+        const struct watch *watch = watch_of(app);
+        if (watch->is_well && (watch->pile_due == 0 || f->marathon->now.mono < watch->pile_due))
             f->figures.instances_wanted += app->current.spec.instances;
         else
             examine(f, app);

@@ -24,9 +24,10 @@ struct headway {
 };
 
 struct watch {
-    bool is_well;    // and has not been settled since, so an inspection passes it over
-    bool is_known;   // this leader has seen it whole, or has seen it change
-    bool has_served; // this leader has seen an instance ready, and the app was not stopped since
+    bool is_well;     // and has not been settled since, so an inspection passes it over
+    bool is_known;    // this leader has seen it whole, or has seen it change
+    bool has_served;  // this leader has seen an instance ready, and the app was not stopped since
+    int64_t pile_due; // a well app with a pile is examined again then; 0: it has none
     struct mishaps mishaps;
     int64_t short_since;     // 0: it has its number
     struct headway ready;    // towards its number

@@ -96,6 +96,8 @@ struct app_tally app_count(const struct app *app)
 {
     struct app_tally tally = {0};
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
+        if (i->is_silent)
+            continue;
         tally.staged += i->state >= INSTANCE_PROVISIONED && i->state <= INSTANCE_STARTING;
         tally.running += i->state == INSTANCE_RUNNING;
         tally.healthy += i->state == INSTANCE_RUNNING && i->health == HEALTH_GOOD;

@@ -13,8 +13,6 @@
 #include "model/attributes.h"
 #include "model/value.h"
 
-enum { CROWD = 1000 }; // above this, an app's instances are not counted by agent
-
 // ---- constraints ----
 
 static const char *find_zone(const Mesos__V1__Offer *offer, bool wants_region)
@@ -188,13 +186,13 @@ struct offer *placing_choose(struct placing *p)
 // Counts the app's other instances, by agent and by the values of its constraints.
 static void count_others(struct placing *p)
 {
-    struct map agents = MAP_INIT;
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o) {
         o->here = 0;
         o->is_seen = false;
     }
     bool is_daemon = p->version->spec.is_daemon;
-    if (p->app->instance_count > CROWD && p->version->spec.constraint_count == 0 && !is_daemon)
+    if (p->app->instance_count > PLACING_CROWD && p->version->spec.constraint_count == 0 &&
+        !is_daemon)
         return; // offers come in random order, which spreads instances well enough
     LIST_FOREACH (&p->app->instances, struct instance, in_app, i) {
         const struct reservation *kept = i->state == INSTANCE_SCHEDULED ? i->reservation : NULL;
@@ -205,8 +203,8 @@ static void count_others(struct placing *p)
         const char *agent = kept != NULL ? kept->agent_id : i->agent_id;
         char *const *values = kept != NULL ? kept->values : i->values;
         size_t value_count = kept != NULL ? kept->value_count : i->value_count;
-        size_t count = (size_t)(uintptr_t)map_get(&agents, agent);
-        map_put(&agents, agent, (void *)(uintptr_t)(count + 1));
+        size_t count = (size_t)(uintptr_t)map_get(&p->counts, agent);
+        map_put(&p->counts, agent, (void *)(uintptr_t)(count + 1));
         if (is_old)
             continue;
         // GROUP_BY spreads the instances that will be there when a closed agent is empty.
@@ -220,8 +218,7 @@ static void count_others(struct placing *p)
         }
     }
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, offer)
-        offer->here = (size_t)(uintptr_t)map_get(&agents, offer->offer->agent_id->value);
-    map_free(&agents);
+        offer->here = (size_t)(uintptr_t)map_get(&p->counts, offer->offer->agent_id->value);
 }
 
 void placing_begin(struct placing *p, struct app *app, const struct version *version)
@@ -238,6 +235,7 @@ void placing_end(struct placing *p)
     for (size_t i = 0; i < p->version->spec.constraint_count; i++)
         tally_free(&p->tallies[i]);
     mem_free(p->tallies);
+    map_free(&p->counts);
 }
 
 void placing_count(struct placing *p, struct offer *o)

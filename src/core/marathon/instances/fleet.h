@@ -12,6 +12,7 @@ struct fleet {
     const struct owner *const *owners; // ends with NULL
     struct map instances;              // id -> struct instance
     struct map given_up;               // id of a task -> when (freed.c)
+    struct map silent_agents;          // the ids in the master's last list (silent.c)
     struct list touched;               // struct app
     struct list later;                 // apps that count as touched in the next step
     size_t add_room;                   // how many more instances this step may create
@@ -50,6 +51,7 @@ char *instance_next_task_id(const struct instance *i, size_t *at, struct arena *
 
 // ---- status.c ----
 void reconciler_begin(struct marathon *m);
+void status_mark_unanswered(struct instance *i); // status_ask_unanswered then asks about it
 void status_ask_about_stray(struct marathon *m, const char *task_id, const char *agent_id);
 // Kills a task that belongs to no instance. `agent_id` may be NULL.
 void status_kill_stray(struct marathon *m, const char *task_id, const char *agent_id);

@@ -504,7 +504,7 @@ void show_health(const struct instance *i, struct json_writer *w)
     json_array_open(w);
     for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++) {
         const struct check_state *state = &i->checks[at];
-        if (state->health == HEALTH_UNKNOWN)
+        if (instance_shown_health(i, state->health) == HEALTH_UNKNOWN)
             continue;
         json_object_open(w);
         JSON_KEY_BOOL(w, "alive", state->health == HEALTH_GOOD);

@@ -117,7 +117,7 @@ void instance_clear_task(struct instance *i)
     i->probe_status = 0;
     i->readiness = READINESS_NOT_ASKED;
     health_clear(i);
-    i->is_killing = i->is_unanswered = i->is_reclaimed = false;
+    i->is_killing = i->is_unanswered = i->is_reclaimed = i->is_silent = false;
     i->killed_at = i->due_at = 0;
     i->staged_at = i->started_at = i->told_start = i->unreachable_at = i->unknown_since = 0;
 }
@@ -226,6 +226,12 @@ bool instance_seems_ready(const struct instance *i)
 bool instance_is_ready(const struct instance *i)
 {
     return instance_seems_ready(i) && !i->is_unheard;
+}
+
+enum health instance_shown_health(const struct instance *i, enum health result)
+{
+    bool is_away = i->is_silent || i->state >= INSTANCE_UNREACHABLE;
+    return is_away && result == HEALTH_GOOD ? HEALTH_UNKNOWN : result;
 }
 
 bool instance_differs(const struct instance *i, const struct version *version)
@@ -353,6 +359,11 @@ void instance_kill_again(struct marathon *m, struct instance *i)
 
 void instance_kill(struct marathon *m, struct instance *i, bool for_good)
 {
+    // The master keeps this kill for a silent agent, whose return brings no update of the task.
+    if (for_good && i->is_silent && i->state == INSTANCE_INACTIVE) {
+        i->killed_at = marathon_now_ms(m);
+        send_kill(m, i);
+    }
     // There is no task that a kill could reach. If one comes back, it is killed as unknown.
     if (for_good && (i->state == INSTANCE_SCHEDULED || i->state >= INSTANCE_UNREACHABLE)) {
         event_instance_changed(m, i, "Killed");
@@ -412,7 +423,7 @@ void instance_set_timer(struct marathon *m, struct instance *i)
     if (i->state == INSTANCE_UNREACHABLE || i->state == INSTANCE_INACTIVE) {
         int64_t limit = i->state == INSTANCE_UNREACHABLE ? spec->inactive_ns : spec->expunge_ns;
         int64_t since = marathon_age_ms(m, &i->unreachable_at) * NS_PER_MS;
-        if (!spec->keeps_unreachable)
+        if (!spec->keeps_unreachable && !i->is_silent)
             after = limit > since ? limit - since : 0;
     } else if (i->is_killing) {
         after = KILL_AGAIN_NS;

@@ -26,7 +26,7 @@ enum instance_state {
     INSTANCE_STARTING,
     INSTANCE_RUNNING,
     INSTANCE_UNREACHABLE,
-    INSTANCE_INACTIVE, // unreachable, and replaced
+    INSTANCE_INACTIVE, // unreachable or presumed dead, and replaced
 };
 
 enum health { HEALTH_UNKNOWN, HEALTH_GOOD, HEALTH_BAD };
@@ -53,6 +53,7 @@ struct instance {
     int64_t due_at;     // ms: the task's deadline; 0: its grace period applies
     bool is_loaded;     // it is from the stored state, which may be an older copy
     bool is_unanswered; // the master has not answered its reconciliation yet
+    bool is_silent;     // its agent has fallen silent, and nothing is known since (silent.h)
     bool has_check;     // its task's definition has health checks
     bool is_unheard;    // some check has had no result since our start
     struct health_plan *plan;   // the checks of that definition; NULL: none
@@ -132,6 +133,9 @@ bool instance_seems_ready(const struct instance *i);
 // Returns whether it has a task with another configuration than that version's.
 bool instance_differs(const struct instance *i, const struct version *version);
 bool instance_is_outdated(const struct instance *i); // it differs from the current version
+// Returns a result of the instance's checks as it may be shown. A good result counts only while
+// the agent answers.
+enum health instance_shown_health(const struct instance *i, enum health result);
 const char *instance_condition(const struct instance *i);
 Mesos__V1__TaskState instance_task_state(const struct instance *i);
 

@@ -47,6 +47,8 @@ static char *store_instance(const struct instance *i)
             JSON_KEY_I64(&w, "killed", i->killed_at);
         if (i->due_at != 0)
             JSON_KEY_I64(&w, "due", i->due_at);
+        if (i->is_silent)
+            JSON_KEY_BOOL(&w, "silent", true);
         if (i->is_reclaimed)
             JSON_KEY_BOOL(&w, "reclaimed", true);
         JSON_KEY_BOOL(&w, "check", i->has_check);
@@ -111,6 +113,7 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
     i->killed_at = json_tree_integer(json, "killed");
     i->due_at = json_tree_integer(json, "due");
     i->is_reclaimed = json_tree_is_true(json, "reclaimed");
+    i->is_silent = json_tree_is_true(json, "silent");
     i->has_check = json_tree_is_true(json, "check");
     if (json_tree_is_true(json, "pending"))
         i->readiness = READINESS_PENDING;

@@ -44,6 +44,7 @@ void instances_free(struct marathon *m)
     blame_free(m);
     map_free(&m->fleet->instances);
     map_free(&m->fleet->given_up);
+    map_free(&m->fleet->silent_agents);
 }
 
 struct app *fleet_find_app(const struct marathon *m, const char *id)

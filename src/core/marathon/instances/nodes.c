@@ -46,7 +46,7 @@ struct nodes {
     bool is_asked;
     bool has_failed;     // the last question
     bool is_outdated;    // an offer has shown that
-    bool apps_wait;      // for an answer that tells whether a new agent has GPUs
+    bool apps_wait;      // for an answer that tells of other agents, or of a new agent's GPUs
     int64_t asked_at;    // monotonic
     int64_t answered_at; // monotonic; 0: never
     struct timer timer;  // only makes a step due
@@ -292,6 +292,11 @@ bool nodes_has_gpus(const struct marathon *m, const char *agent_id)
     if (node != NULL && node->total.of[ROOM_GPUS] > 0)
         return true;
     return !m->nodes->is_known && held_in_all(m, agent_id).of[ROOM_GPUS] > 0;
+}
+
+bool node_is_only_for_runs(const struct marathon *m, const struct node *node)
+{
+    return node->total.of[ROOM_GPUS] > 0 && !m->options.has_gpus && !m->nodes->is_open_to_all;
 }
 
 static void note_gpus(struct nodes *all, const struct node_list *list)
@@ -569,6 +574,13 @@ void nodes_renew(struct marathon *m)
     struct nodes *all = m->nodes;
     if (can_ask(m) && !all->is_asked && m->now.mono >= find_end(all, find_period(all)))
         ask(m);
+}
+
+bool nodes_await_first_list(struct marathon *m)
+{
+    bool is_awaited = m->nodes->is_asked && m->nodes->answered_at == 0;
+    m->nodes->apps_wait |= is_awaited;
+    return is_awaited;
 }
 
 bool nodes_are_answered(const struct marathon *m)

@@ -35,6 +35,9 @@ uint64_t nodes_version(const struct marathon *m);
 // seconds.
 void nodes_follow(struct marathon *m, bool is_needed);
 void nodes_renew(struct marathon *m); // asks for the list once, if it is some seconds old
+// Returns whether the first list since the subscription is on its way. Offers are then asked for
+// again when it comes.
+bool nodes_await_first_list(struct marathon *m);
 void nodes_note_subscribed(struct marathon *m);
 void nodes_note_loss(struct marathon *m, const char *agent_id); // the master has given it up
 
@@ -45,6 +48,7 @@ void nodes_note_loss(struct marathon *m, const char *agent_id); // the master ha
 // stay off a new agent until the master has answered. This then has it asked.
 bool nodes_keep_from_apps(struct marathon *m, const char *agent_id);
 bool nodes_has_gpus(const struct marathon *m, const char *agent_id); // free or not
+bool node_is_only_for_runs(const struct marathon *m, const struct node *node);
 
 // ---- a node ----
 enum node_state node_state_of(const struct marathon *m, const struct node *node);

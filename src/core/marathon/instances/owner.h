@@ -23,6 +23,7 @@ struct owner {
     int64_t (*find_deadline)(const struct instance *i);
     bool extends_grace; // a kill's deadline holds even beyond the definition's grace period
     bool has_progress;  // a task that is given up loses work, so its agent gets more time
+    bool has_replicas;  // its instances are spread over nodes, and may get stand-ins
     bool is_planned;    // its tasks count as runs in nodes.h
 
     // ---- its apps ----

@@ -9,6 +9,7 @@
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/offer_parts.h"
 #include "marathon/instances/reservation_parts.h"
+#include "marathon/instances/spread.h"
 #include "marathon/instances/sticky.h"
 #include "marathon/instances/task.h"
 #include "model/value.h"
@@ -234,7 +235,8 @@ static bool reserve(struct placing *p, struct instance *i)
     Mesos__V1__Offer__Operation *operations[RESERVATION_OPERATIONS];
     Mesos__V1__Resource **disks;
     struct offer *o = placing_choose(p);
-    if (o == NULL || !reservation_find_disks(spec, o->offer, o->arena, &disks))
+    if (o == NULL || spread_refuses(p, o) ||
+        !reservation_find_disks(spec, o->offer, o->arena, &disks))
         return false;
     AUTO_FREE int32_t *ports = take_ports(p->marathon, spec, o);
     AUTO_RESOURCES struct resources *found = take_resources(spec, o, ports);
@@ -310,7 +312,7 @@ static void place_at_home(struct placing *p, const struct map *busy, size_t *roo
         if (is_placed)
             count_use(p, room);
     }
-    if (is_full || has_waiting)
+    if ((is_full || has_waiting) && !p->has_refused)
         note_reasons(p, !is_full);
 }
 
@@ -350,7 +352,7 @@ static void place_anywhere(struct placing *p, const struct map *busy, size_t *ro
         struct offer *o = placing_choose(p);
         if (o != NULL && p->version->spec.is_daemon && app->scheduled_count == 1)
             instance_add_as(app, p->version); // the spare, for the next agent
-        if (o == NULL || !launch_on(p, i, o)) {
+        if (o == NULL || spread_refuses(p, o) || !launch_on(p, i, o)) {
             if (!p->has_refused)
                 note_reasons(p, false);
             break;

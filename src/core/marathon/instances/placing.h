@@ -9,16 +9,20 @@
 #include "marathon/instances/instance.h"
 #include "marathon/instances/offers.h"
 
+enum { PLACING_CROWD = 1000 }; // above this, an app's instances are not counted by agent
+
 // The state while instances of one app get one version.
 struct placing {
     struct marathon *marathon;
     struct app *app;
     const struct version *version;
     struct tally *tallies; // one per constraint; the owner may add to them
-    bool asks_readiness;   // new tasks must pass their readiness check; the owner may set it
-    bool may_allow_again;  // GROUP_BY may later allow an agent that it has refused
-    bool is_refused;       // a launch was too large, and the next would be too
-    size_t looks;          // offers that were examined
+    struct map counts;     // agent id -> the version's instances there, when the placing began
+    size_t spread_level, spread_room; // spread.c caches the room below that count on other nodes
+    bool asks_readiness;  // new tasks must pass their readiness check; the owner may set it
+    bool may_allow_again; // GROUP_BY may later allow an agent that it has refused
+    bool is_refused;      // a launch was too large, and the next would be too
+    size_t looks;         // offers that were examined
     // For blame.h. The owner may set the first six.
     const char *failed_on; // the agent that has just failed the next instance; NULL: none
     int64_t failed_at;     // ms

@@ -12,6 +12,7 @@
 #include "marathon/instances/freed.h"
 #include "marathon/instances/pod_tasks.h"
 #include "marathon/instances/reservation.h"
+#include "marathon/instances/silent.h"
 #include "marathon/state/findings.h"
 #include "model/task_state.h"
 
@@ -165,6 +166,8 @@ static void move(struct marathon *m, struct instance *i, enum instance_state sta
     bool was_away = i->state >= INSTANCE_UNREACHABLE;
     if (state < i->state && !was_away)
         return;
+    if (was_away && i->is_silent)
+        return; // The master only repeats what it heard before the silence.
     i->unreachable_at = 0;
     if (state == INSTANCE_RUNNING && i->started_at == 0)
         i->started_at = marathon_now_ms(m);
@@ -299,7 +302,8 @@ void status_take(struct marathon *m, const Mesos__V1__TaskStatus *status)
         Mesos__V1__TaskState known = task != NULL ? task->state : instance_task_state(i);
         bool is_answer = status_has_reason(status, REASON(RECONCILIATION));
         note_answer(i, task, status);
-        if (!is_answer || status->state != known)
+        silent_note_status(i, status);
+        if (!is_answer || (status->state != known && !i->is_silent))
             event_status(m, i, status);
         if (task != NULL) {
             Mesos__V1__TaskStatus whole = pod_take_status(m, i, task, status);
@@ -427,6 +431,13 @@ static void ask_later(struct marathon *m, int64_t pause_ns)
     timer_set(&m->timers, &m->reconciler->ask_timer, m->now.mono + m->reconciler->ask_pause_ns);
 }
 
+void status_mark_unanswered(struct instance *i)
+{
+    i->is_unanswered = true;
+    for (size_t at = 0; at < i->task_count; at++)
+        i->tasks[at].is_unanswered = true;
+}
+
 void status_reconcile(struct marathon *m)
 {
     Mesos__V1__Scheduler__Call__Reconcile all = MESOS__V1__SCHEDULER__CALL__RECONCILE__INIT;
@@ -437,12 +448,8 @@ void status_reconcile(struct marathon *m)
         reconcile_soon(m);
     // The empty list asks about all tasks that the master knows, including any that we do not.
     send_reconcile(m, &all);
-    MAP_FOREACH (&m->fleet->instances, entry) {
-        struct instance *i = entry->value;
-        i->is_unanswered = true;
-        for (size_t at = 0; at < i->task_count; at++)
-            i->tasks[at].is_unanswered = true;
-    }
+    MAP_FOREACH (&m->fleet->instances, entry)
+        status_mark_unanswered(entry->value);
     // An older copy of the state would take the tasks that have finished since for lost.
     if (!m->age->awaits_list)
         ask_unanswered(m, ASK_FIRST_NS);

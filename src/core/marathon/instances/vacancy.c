@@ -29,13 +29,30 @@ static struct amounts find_accepted(const struct node *node, const struct spec *
     return spec->takes_unreserved ? all : amounts_rest(all, unreserved);
 }
 
+static struct amounts find_unused(const struct marathon *m, const struct node *node,
+                                  const struct spec *spec)
+{
+    struct amounts taken = amounts_sum(node_others(m, node, spec->role), node_by_runs(m, node));
+    return amounts_rest(node_most(node, spec->role), taken);
+}
+
+size_t vacancy_count(const struct marathon *m, const struct node *node, const struct spec *spec,
+                     size_t most)
+{
+    struct amounts size = amounts_of_spec(spec);
+    struct amounts usable = amounts_least(find_unused(m, node, spec), find_accepted(node, spec));
+    for (size_t kind = 0; kind < ROOM_KINDS; kind++)
+        if (size.of[kind] > 0 && (size_t)(usable.of[kind] / size.of[kind]) < most)
+            most = (size_t)(usable.of[kind] / size.of[kind]);
+    return most;
+}
+
 static bool has_room(const struct node *node, const struct instance *i)
 {
     const struct marathon *m = i->marathon;
     const struct spec *spec = &i->app->current.spec;
     struct amounts size = amounts_of_spec(spec);
-    struct amounts taken = amounts_sum(node_others(m, node, spec->role), node_by_runs(m, node));
-    struct amounts unused = amounts_rest(node_most(node, spec->role), taken);
+    struct amounts unused = find_unused(m, node, spec);
     return amounts_are_zero(amounts_rest(size, find_accepted(node, spec))) &&
            amounts_are_zero(amounts_rest(amounts_rest(size, i->held), unused));
 }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "marathon/instances/instance.h"
+#include "marathon/instances/node_list.h"
 
 // Returns whether the master's word is recent enough for vacancy_follows. If not, asks the master,
 // and touches the app afterwards.
@@ -13,3 +14,6 @@ bool vacancy_is_known(struct app *app);
 // Returns whether nothing speaks against it, by the app's current definition. Only an offer can
 // tell of ports and quotas.
 bool vacancy_follows(const struct instance *i);
+// Returns how many more instances of the spec fit into what seems free on the node, up to `most`.
+size_t vacancy_count(const struct marathon *m, const struct node *node, const struct spec *spec,
+                     size_t most);

@@ -10,6 +10,7 @@
 
 #include "marathon/definition/id.h"
 #include "marathon/instances/pod_tasks.h"
+#include "marathon/instances/silent.h"
 #include "marathon/names/names_text.h"
 
 enum {
@@ -258,8 +259,9 @@ static void find(struct lookup *l, const char *name, const char *task)
         l->exists = l->exists || task == NULL;
         l->found_capacity += named->app->instance_count;
         l->found = mem_realloc_array(l->found, l->found_capacity + 1, sizeof(*l->found));
+        bool takes_silent = task != NULL || silent_are_last_resort(named->app);
         LIST_FOREACH (&named->app->instances, struct instance, in_app, i)
-            if (i->state == INSTANCE_RUNNING &&
+            if ((i->state == INSTANCE_RUNNING || (takes_silent && silent_may_serve(i))) &&
                 (task != NULL ? has_task(l->arena, i, task) : !i->is_killing))
                 l->found[l->found_count++] = (struct found){named, i};
     }

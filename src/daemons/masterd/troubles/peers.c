@@ -28,6 +28,7 @@ enum { PEERS_MAX = 16, PEER_REPORT_MAX = 16, ANSWER_SIZE_MAX = 128 * 1024 };
 static const char *const compared_values[] = {
     "agent_ping_timeout",
     "agent_reregister_timeout",
+    "agent_silence_timeout",
     "allowed_origins",
     "authenticate_agents",
     "authenticate_frameworks",

@@ -57,6 +57,8 @@ static bool is_current(const struct app_view *view, const struct map *outdated, 
 static bool is_healthy(const struct json_tree *app, const struct json_tree *task)
 {
     size_t passed = 0;
+    if (json_tree_is_true(task, "agentSilent"))
+        return false;
     JSON_TREE_FOREACH (json_tree_get(task, "healthCheckResults"), result)
         passed += json_tree_is_true(result, "alive");
     return passed >= json_tree_get(app, "healthChecks")->count;
@@ -69,6 +71,8 @@ static const char *name_health(const struct json_tree *app, const struct json_tr
 {
     const struct json_tree *results = json_tree_get(task, "healthCheckResults");
     size_t wanted = has_current_checks ? json_tree_get(app, "healthChecks")->count : 0;
+    if (json_tree_is_true(task, "agentSilent"))
+        return "agent silent";
     if (results->count == 0 && wanted == 0)
         return NULL;
     JSON_TREE_FOREACH (results, result)

@@ -426,6 +426,40 @@ static bool hides_work(const struct roll_call *roll)
            json_tree_has(roll->leader->troubles, "hides_work");
 }
 
+// Returns whether the item says that a node does not answer.
+static bool is_outage(const struct json_tree *item)
+{
+    return has(item, "kind", "agent_disconnected") || has(item, "kind", "agent_unreachable");
+}
+
+static bool is_of_work(const struct json_tree *item)
+{
+    return has(item, "part", "app") || has(item, "part", "job") || has(item, "part", "run");
+}
+
+static void put_entry(const struct report *report, const struct roll_call *roll, size_t at)
+{
+    put_item(roll, items_of(report)[at], count_omitted(report, at));
+    if (is_last_of_kind(report, at))
+        put_manual_link(roll, json_tree_text(items_of(report)[at], "kind"));
+}
+
+// A lost node comes before the troubles of work, which may be its effects, even if those are worse.
+// Programs get the worst item first.
+static void put_causes_first(const struct report *report, const struct roll_call *roll)
+{
+    const struct json_tree **items = items_of(report);
+    size_t count = count_items(report), first = 0;
+    for (; first < count && !is_of_work(items[first]); first++)
+        put_entry(report, roll, first);
+    for (size_t i = first; i < count; i++)
+        if (is_outage(items[i]))
+            put_entry(report, roll, i);
+    for (size_t i = first; i < count; i++)
+        if (!is_outage(items[i]))
+            put_entry(report, roll, i);
+}
+
 static void put_text(const struct report *report, const struct roll_call *roll)
 {
     struct cli *cli = report->cli;
@@ -437,11 +471,7 @@ static void put_text(const struct report *report, const struct roll_call *roll)
     else
         cli_field(cli, "Troubles",
                   count_items(report) > 0 ? tell_counts(report) : "none; all is well");
-    for (size_t i = 0; i < count_items(report); i++) {
-        put_item(roll, items_of(report)[i], count_omitted(report, i));
-        if (is_last_of_kind(report, i))
-            put_manual_link(roll, json_tree_text(items_of(report)[i], "kind"));
-    }
+    put_causes_first(report, roll);
 }
 
 // ---- for programs ----

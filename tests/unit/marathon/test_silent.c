@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Instances on silent agents, their stand-ins, and how instances are spread.
+
+#include "trouble_stories.h"
+
+#define APP "'cmd':'serve','cpus':0.1,'instances':2"
+#define VOLUME(members)                                                                            \
+    ",'container':{'type':'MESOS','volumes':[{'containerPath':'d'," members "}]}"
+
+enum verdict { ANSWERS, AWAITED, DEAD };
+
+// The master tells what it makes of the first agent.
+static void tell(struct world *w, enum verdict verdict)
+{
+    Mesos__V1__Scheduler__Event event = MESOS__V1__SCHEDULER__EVENT__INIT;
+    Mesos__V1__Scheduler__Event__SilentAgents list =
+        MESOS__V1__SCHEDULER__EVENT__SILENT_AGENTS__INIT;
+    char *id = w->agents[0].name;
+    list.awaited = list.presumed_dead = &id;
+    list.n_awaited = verdict == AWAITED;
+    list.n_presumed_dead = verdict == DEAD;
+    event.type = MESOS__V1__SCHEDULER__EVENT__TYPE__HEARTBEAT;
+    event.silent_agents = &list;
+    w->agents[0].is_inactive = verdict != ANSWERS;
+    marathon_take_event(w->core, &event, w->now);
+    play(w, 3);
+}
+
+static size_t count_on(struct world *w, unsigned agent)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < world_count(w, "/web"); i++)
+        count += world_task(w, "/web", i)->agent == agent;
+    return count;
+}
+
+static void deploy(struct world *w, const char *members)
+{
+    put_app(w, "web", members);
+    play(w, 5);
+}
+
+static void a_stand_in_comes_and_goes(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    deploy(&w, APP HEALTH(3) VOLUME("'hostPath':'/etc','mode':'RO'"));
+    tell(&w, DEAD);
+    restart(&w); // The master's answers still call the silent task running.
+    tell(&w, DEAD);
+    assert_int_equal(count_on(&w, 1), 2);
+    expect_at(&w, "/v2/apps/web", "{'app':{'tasksRunning':2,'tasksHealthy':2}}");
+    tell(&w, ANSWERS);
+    assert_int_equal(count_on(&w, 0), 1);
+    assert_int_equal(count_on(&w, 1), 1);
+    assert_int_equal(w.task_count, 3);
+    finish(&w);
+}
+
+static void an_unreachable_instance_is_forgotten_as_usual(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    deploy(&w, APP);
+    tell(&w, DEAD);
+    world_lose_agent(&w, 0);
+    play(&w, 1);
+    expect_at(&w, "/v2/apps/web", "{'app':{'tasks':[{'host':'a1'},{'host':'a1'}]}}");
+    finish(&w);
+}
+
+static void a_deletion_reaches_the_silent_task(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    deploy(&w, APP);
+    tell(&w, DEAD);
+    assert_int_equal(world_ask(&w, "DELETE", "/v2/apps/web", ""), 200);
+    play(&w, 2);
+    assert_int_equal(world_count(&w, NULL), 0);
+    finish(&w);
+}
+
+static void some_apps_wait_for_their_agent(void **state)
+{
+    static const char *const definitions[] = {
+        "'cmd':'x','unreachableStrategy':'disabled'",
+        "'cmd':'x','unreachableStrategy':{'inactiveAfterSeconds':0,'expungeAfterSeconds':60}",
+        "'cmd':'x','upgradeStrategy':{'minimumHealthCapacity':0,'maximumOverCapacity':0}",
+        ("'cmd':'x'" VOLUME("'hostPath':'/nfs/db'")),
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(definitions); i++) {
+        struct world w;
+        begin(&w, 1, state);
+        deploy(&w, definitions[i]);
+        world_add_agent(&w);
+        tell(&w, DEAD);
+        NAMES(&w, "app_down_agent_away /web");
+        tell(&w, ANSWERS);
+        NAMES(&w, "");
+        assert_int_equal(w.task_count, 1);
+        finish(&w);
+    }
+}
+
+static void a_silent_instance_is_neither_healthy_nor_blamed(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    deploy(&w, "'cmd':'serve'" HEALTH(0));
+    tell(&w, AWAITED);
+    expect_at(&w, "/v2/apps/web",
+              "{'app':{'tasksRunning':0,'tasksHealthy':0,'tasks':[{'agentSilent':true,'"
+              "healthCheckResults':null}]}}");
+    w.is_cut_off = true;
+    play(&w, 40);
+    NAMES(&w, "app_down_agent_away /web");
+    finish(&w);
+}
+
+static void the_last_instance_keeps_its_traffic_until_a_stand_in_is_ready(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    deploy(&w, "'cmd':'serve','labels':{'LB':'x'}");
+    tell(&w, DEAD);
+    for (int agent = 0; agent < 2; agent++) {
+        marathon_answer_free(&w.answer);
+        w.answer = (struct marathon_answer){0};
+        marathon_show_endpoints(w.core, "LB", &w.answer);
+        expect_json(&w, doc_parse(w.arena, w.answer.body.data),
+                    FORMAT(&w, "{'apps':[{'tasks':[{'ready':true,'endpoints':[{'host':'a%d'}]}]}]}",
+                           agent));
+        world_add_agent(&w);
+        play(&w, 2);
+    }
+    finish(&w);
+}
+
+static void instances_wait_briefly_for_nodes_that_are_on_offer_elsewhere(void **state)
+{
+    struct world w;
+    begin(&w, 3, state);
+    w.agents[1].is_offered = w.agents[2].is_offered = true;
+    put_app(&w, "web", "'cmd':'serve','cpus':0.1,'instances':6");
+    play(&w, 1);
+    assert_int_equal(count_on(&w, 0), 2);
+    w.agents[1].is_offered = false;
+    world_turn(&w, 5);
+    assert_int_equal(count_on(&w, 1), 2);
+    play(&w, 2); // The third node never comes.
+    assert_int_equal(count_on(&w, 0), 3);
+    assert_int_equal(count_on(&w, 1), 3);
+    finish(&w);
+}
+
+static void a_pile_is_named_once_another_node_could_help(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    deploy(&w, APP);
+    put_app(&w, "together", APP ",'constraints':[['hostname','CLUSTER']]");
+    play(&w, 70);
+    NAMES(&w, "");
+    world_add_agent(&w);
+    play(&w, 70);
+    NAMES(&w, "app_not_spread /web");
+    assert_int_equal(post(&w, "/v2/apps/web/restart", ""), 200);
+    play(&w, 70);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_stand_in_comes_and_goes),
+        cmocka_unit_test(an_unreachable_instance_is_forgotten_as_usual),
+        cmocka_unit_test(a_deletion_reaches_the_silent_task),
+        cmocka_unit_test(some_apps_wait_for_their_agent),
+        cmocka_unit_test(a_silent_instance_is_neither_healthy_nor_blamed),
+        cmocka_unit_test(the_last_instance_keeps_its_traffic_until_a_stand_in_is_ready),
+        cmocka_unit_test(instances_wait_briefly_for_nodes_that_are_on_offer_elsewhere),
+        cmocka_unit_test(a_pile_is_named_once_another_node_could_help),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
