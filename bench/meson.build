@@ -26,5 +26,6 @@ foreach name, target : program_targets
 endforeach
 bench_needs += slurm_commands # for bench_arrays.py
 bench_needs += libmesos # for bench_jvm.py
+bench_needs += libmesos_pages # for the packages of bench_outage.py
 # All that `make bench` runs, without the tests: linking those takes long in a build that optimizes when it links.
 alias_target('benchmarks', bench_needs)

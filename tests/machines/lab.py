@@ -246,12 +246,12 @@ class Lab:
         with self.network.inside(netns.Machine(0, self.network.home)):
             yield
 
-    def boot(self, name, release=None, cgroups=2, has_clone=False, for_kubelet=False):
+    def boot(self, name, release=None, cgroups=2, has_clone=False, for_kubelet=False, has_cpuset=False):
         """A new machine, by default of this host's Debian. With `has_clone`, ann has built this checkout there, in disks.CLONE.
-        With `for_kubelet`, it can run a node of Kubernetes."""
+        With `for_kubelet`, it can run a node of Kubernetes. `has_cpuset` adds only that tree to version 1 of cgroups."""
         assert cgroups == 1 or not for_kubelet, "for_kubelet needs cgroups=1"
         release = release or disks.read_own_release()
-        trees = KUBELET_TREES if for_kubelet else VERSION_1_TREES if cgroups == 1 else []
+        trees = KUBELET_TREES if for_kubelet or has_cpuset else VERSION_1_TREES if cgroups == 1 else []
         if not has_version_1(trees):
             pytest.skip("this kernel's controllers are not in version 1 of cgroups")
         with self.outside():
