@@ -5,7 +5,11 @@
 #include "base/check.h"
 #include "env/thread.h"
 
+#define REPLY_NS (2 * NS_PER_S)
+
 enum {
+    // These keep a thread busy at a round-trip time of 200 ms.
+    REPLIES_PER_THREAD = 128,
     // A step takes about a millisecond, so these last a thread through a long turn of the loop.
     STEPS_PER_THREAD = 16,
     // A loop that is behind must first serve the clients that it has.
@@ -17,16 +21,47 @@ static _Thread_local struct {
     struct list waiting;  // handshake_entry.link, newest first
     struct env_hook hook; // begins handshakes
     unsigned step_count;  // steps that the threads have been given
+    struct list replies;  // handshake_entry.reply_link, oldest first; valid while reply_count > 0
+    unsigned reply_count;
+    struct timer timer; // runs the hook when the oldest reply is overdue
 } queue;
+
+static void stop_awaiting(struct handshake_entry *entry)
+{
+    list_remove(&entry->reply_link);
+    queue.reply_count--;
+}
+
+static void on_reply_overdue(struct timer *timer, struct instant now)
+{
+    (void)timer;
+    (void)now;
+    env_at_turn_end(queue.env, &queue.hook);
+}
+
+// Returns true if too many clients have yet to reply. The timer is then set.
+static bool wait_for_replies(struct instant now)
+{
+    while (queue.reply_count >= env_handshake_thread_count() * REPLIES_PER_THREAD) {
+        struct handshake_entry *oldest =
+            LIST_ENTRY(queue.replies.next, struct handshake_entry, reply_link);
+        if (oldest->reply_due > now.mono) {
+            queue.timer.run = on_reply_overdue;
+            env_timer_set(queue.env, &queue.timer, oldest->reply_due - now.mono);
+            return true;
+        }
+        stop_awaiting(oldest);
+    }
+    return false;
+}
 
 static void begin_newest(struct env_hook *hook, struct instant now)
 {
     (void)hook;
-    (void)now;
     struct env *env = queue.env;
     unsigned step_count_max = env_handshake_thread_count() *
                               (env_is_behind(env) ? STEPS_PER_THREAD_BEHIND : STEPS_PER_THREAD);
-    while (queue.env != NULL && queue.step_count < step_count_max) {
+    while (queue.env != NULL && queue.step_count < step_count_max && !wait_for_replies(now)) {
         struct handshake_entry *entry =
             LIST_ENTRY(queue.waiting.next, struct handshake_entry, link);
         handshake_queue_remove(entry);
@@ -49,13 +84,28 @@ void handshake_queue_add(struct env *env, struct handshake_entry *entry)
     env_at_turn_end(env, &queue.hook);
 }
 
+void handshake_queue_await_reply(struct env *env, struct handshake_entry *entry)
+{
+    CHECK(list_is_empty(&entry->reply_link));
+    if (queue.reply_count++ == 0)
+        list_init(&queue.replies);
+    entry->reply_due = env_now(env).mono + REPLY_NS;
+    list_append(&queue.replies, &entry->reply_link);
+}
+
 void handshake_queue_remove(struct handshake_entry *entry)
 {
+    if (!list_is_empty(&entry->reply_link)) {
+        stop_awaiting(entry);
+        if (queue.env != NULL)
+            env_at_turn_end(queue.env, &queue.hook);
+    }
     if (list_is_empty(&entry->link))
         return;
     list_remove(&entry->link);
     if (list_is_empty(&queue.waiting)) {
         env_hook_cancel(&queue.hook);
+        env_timer_cancel(queue.env, &queue.timer);
         queue.env = NULL;
     }
 }

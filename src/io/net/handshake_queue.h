@@ -6,6 +6,7 @@
 //
 //   - A handshake that has begun is finished first. Its further steps do not wait here.
 //   - A new handshake begins only while the threads have little to do, and the newest goes first.
+//   - A new handshake also waits while many clients have yet to reply, each for a limited time.
 //   - A waiting handshake has no TLS session, so a client that leaves has cost next to nothing.
 //
 // Each thread with a loop has one queue for all its servers.
@@ -15,7 +16,10 @@
 #include "env/env.h"
 
 struct handshake_entry {
-    struct list link; // unlinked while it does not wait; call list_init first
+    struct list
+        reply_link;    // Call list_init first. It is linked while the client's reply is awaited.
+    int64_t reply_due; // From this monotonic time on, the entry delays no other handshake.
+    struct list link;  // unlinked while it does not wait; call list_init first
     void (*begin)(struct handshake_entry *entry);
 };
 
@@ -27,3 +31,7 @@ void handshake_queue_remove(struct handshake_entry *entry);
 // Count the servers' steps that the threads have been given. A cancelled step is finished too.
 void handshake_queue_step_started(void);
 void handshake_queue_step_finished(void);
+
+// The server has sent its part of the handshake. Such a session is large, so few may wait for their
+// clients at a time. handshake_queue_remove ends the wait.
+void handshake_queue_await_reply(struct env *env, struct handshake_entry *entry);

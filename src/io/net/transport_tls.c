@@ -85,6 +85,7 @@ void transport_tls_begin(struct transport *t, const char *host, const struct tls
     s->timeout_ns = timeout_ns;
     s->timer.run = on_timeout;
     list_init(&s->entry.link);
+    list_init(&s->entry.reply_link);
     s->is_client = host != NULL;
     t->tls = s;
     if (host != NULL) {
@@ -250,6 +251,8 @@ static void on_step(struct env_work *work)
     if (step->in.size > step->used)
         buf_append(&s->in, step->in.data + step->used, step->in.size - step->used);
     int result = step->result;
+    if (!s->is_client && result == TLS_NEEDS_MORE && step->out.size > 0)
+        handshake_queue_await_reply(t->env, &s->entry);
     struct error err = step->err;
     drop_step(work);
     if (result < 0) {
@@ -272,6 +275,7 @@ static void begin_step(struct transport *t)
     step->session = TAKE_PTR(s->session);
     step->in = s->in;
     s->in = BUF_INIT;
+    handshake_queue_remove(&s->entry);
     if (tls_session_is_nearly_open(step->session)) {
         run_step(&step->work);
         on_step(&step->work);

@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "net/tls_context.h"
 
-enum { THREADS = 2, CLIENTS = 200 };
+enum { THREADS = 2, CLIENTS = 320 };
 
 static struct tls_settings settings;
 
@@ -101,6 +101,16 @@ static void test_the_newest_client_goes_first(void **state)
         assert_int_equal(read(s->fds[i], &type, 1), 1);
         assert_int_equal(type, SSL3_RT_HANDSHAKE);
     }
+}
+
+static void test_silent_clients_delay_further_handshakes_only_for_a_while(void **state)
+{
+    struct storm *s = *state;
+    uint64_t began = uv_hrtime();
+    pthread_mutex_unlock(&busy);
+    for (int i = 0; i < CLIENTS; i++)
+        HARNESS_UNTIL(&s->h, is_readable(s->fds[i]));
+    assert_true(uv_hrtime() - began > (uint64_t)NS_PER_S); // The last clients waited for a timeout.
 }
 
 static void test_a_client_that_has_left_gets_no_handshake(void **state)
@@ -194,6 +204,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORM_TEST(test_a_server_closes_under_waiting_handshakes),
         STORM_TEST(test_the_newest_client_goes_first),
+        STORM_TEST(test_silent_clients_delay_further_handshakes_only_for_a_while),
         STORM_TEST(test_a_client_that_has_left_gets_no_handshake),
         cmocka_unit_test(test_the_cheap_group_is_taken_where_it_is_allowed),
     };
