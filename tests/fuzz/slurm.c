@@ -6,6 +6,11 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/fd.h"
+#include "base/mem.h"
+#include "env/program.h"
+#include "mpirun/mpirun.h"
+#include "slurm/pmi.h"
 #include "slurm/submit.h"
 #include "slurm/views.h"
 
@@ -108,6 +113,27 @@ static void try_link(const uint8_t *data, size_t size)
     slurm_link_close(&link);
 }
 
+static void check_response(void *ctx, size_t task, const char *lines)
+{
+    CHECK(task < 2 && strlen(lines) < PMI_LINE_SIZE_MAX && lines[strlen(lines) - 1] == '\n');
+}
+
+static void try_pmi(const struct words *requests)
+{
+    struct pmi_server *server = pmi_server_new((int64_t[]){1, 1}, 2, check_response, NULL);
+    for (size_t i = 0; i < requests->count; i++)
+        pmi_server_handle(server, i % 2, requests->items[i], strlen(requests->items[i]), NULL);
+    pmi_server_note_exit(server, 0, NULL);
+    pmi_server_free(server);
+}
+
+static void try_program(const uint8_t *data, size_t size)
+{
+    AUTO_CLOSE int fd = -1;
+    CHECK(program_open_memory(data, size, &fd, NULL) == 0);
+    mem_free(mpirun_read_loader(fd));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -127,6 +153,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     try_order(text);
     try_settings(arena, text);
     try_link(data, size);
+    try_pmi(&parts);
+    try_program(data, size);
     if (slurm_parse_id(arena, text, &id) && id.indices != NULL)
         CHECK(slurm_parse_indices(id.indices, 0, &indices) && indices.min <= indices.max);
     slurm_parse_time(text, 1800000000, &time);

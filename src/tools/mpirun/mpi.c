@@ -64,6 +64,16 @@ static bool is_own_program(const struct stat *info)
            own.st_ino == info->st_ino;
 }
 
+static bool find_library_name(const char *data, size_t size, enum mpirun_kind *ret_kind)
+{
+    // Libraries with MPICH's ABI are named libmpi.so.12.
+    bool is_mpich = has_text(data, size, "libmpich.so") || has_text(data, size, "libmpi.so.12");
+    if (!is_mpich && !has_text(data, size, "libmpi.so"))
+        return false;
+    *ret_kind = is_mpich ? MPIRUN_MPICH : MPIRUN_OPENMPI;
+    return true;
+}
+
 bool mpirun_find_kind(const char *program, enum mpirun_kind *ret_kind)
 {
     AUTO_FREE char *file = find_file(program);
@@ -76,12 +86,14 @@ bool mpirun_find_kind(const char *program, enum mpirun_kind *ret_kind)
         return false;
     if (is_own_program(&info)) // it has the names below, as in `srun squeue`
         return false;
-    // Libraries with MPICH's ABI are named libmpi.so.12.
-    bool is_mpich = has_text(data, size, "libmpich.so") || has_text(data, size, "libmpi.so.12");
-    if (!is_mpich && !has_text(data, size, "libmpi.so"))
-        return false;
-    *ret_kind = is_mpich ? MPIRUN_MPICH : MPIRUN_OPENMPI;
-    return true;
+    return find_library_name(data, size, ret_kind);
+}
+
+bool mpirun_find_loaded_kind(const char *program, enum mpirun_kind *ret_kind)
+{
+    AUTO_FREE char *file = find_file(program);
+    AUTO_FREE char *list = file != NULL ? mpirun_list_libraries(file) : NULL;
+    return list != NULL && find_library_name(list, strlen(list), ret_kind);
 }
 
 // Asks an mpiexec what it is. Before the loop runs.
@@ -158,7 +170,8 @@ int mpirun_mpi_find(const struct mpirun_options *o, struct mpirun_mpi *ret_mpi, 
         mpi.kind = strcmp(o->mpi, "mpich") == 0 ? MPIRUN_MPICH : MPIRUN_OPENMPI;
     // After "--", any word may be the program.
     for (size_t i = 0; i < o->word_count && !is_known && (i == 0 || o->has_own_options); i++)
-        is_known = mpirun_find_kind(o->words[i], &mpi.kind);
+        is_known = mpirun_find_kind(o->words[i], &mpi.kind) ||
+                   mpirun_find_loaded_kind(o->words[i], &mpi.kind);
     if (o->mpiexec != NULL) {
         AUTO_FREE char *path = find_file(o->mpiexec);
         if (path == NULL || access(path, X_OK) < 0)
@@ -281,15 +294,18 @@ static bool is_in_the_way(const char *variable)
 
 static void put_openmpi_variables(const struct mpirun_job_spec *spec, struct list_of_texts *list)
 {
+    // Each daemon gets this list too, and crashes unless its node has one of the programs. Only
+    // this machine has the launcher. A daemon starts no other daemon, so it never runs its choice.
+    const char *launchers = arena_printf(list->arena, "%s:/bin/false", spec->launcher);
     const struct {
         const char *name;
         const char *value;
     } rows[] = {
-        {"OMPI_MCA_plm_rsh_agent", spec->launcher},
+        {"OMPI_MCA_plm_rsh_agent", launchers},
         {"OMPI_MCA_plm_rsh_no_tree_spawn", "1"},
         {"OMPI_MCA_orte_keep_fqdn_hostnames", "1"},
         {"PRTE_MCA_plm", "ssh"},
-        {"PRTE_MCA_plm_ssh_agent", spec->launcher},
+        {"PRTE_MCA_plm_ssh_agent", launchers},
         {"PRTE_MCA_plm_ssh_no_tree_spawn", "1"},
         {"PRTE_MCA_prte_keep_fqdn_hostnames", "1"},
         // Don't bind: every daemon would pick the first processors, which other tasks may be using.

@@ -57,6 +57,12 @@ struct mpirun_host {
 int mpirun_hostfile_parse(const char *text, struct arena *arena, struct mpirun_host **ret_hosts,
                           size_t *ret_count, struct error *err);
 
+// ---- a program's libraries (libraries.c) ----
+// Both return a text that the caller frees, or NULL unless the file is a dynamically linked
+// program.
+char *mpirun_read_loader(int fd);
+char *mpirun_list_libraries(const char *file);
+
 // ---- the two MPIs (mpi.c) ----
 enum mpirun_kind { MPIRUN_MPICH, MPIRUN_OPENMPI };
 
@@ -67,6 +73,9 @@ struct mpirun_mpi {
 // Detects the MPI by searching the executable for library names. Returns false if there are none,
 // as in a script.
 bool mpirun_find_kind(const char *program, enum mpirun_kind *ret_kind);
+// Detects the MPI among all libraries that the loader gives the program. A Fortran program, or a
+// program that uses PETSc, gets its MPI through another library.
+bool mpirun_find_loaded_kind(const char *program, enum mpirun_kind *ret_kind);
 // Chooses the MPI: by --mpi and --mpiexec, else by the program's libraries, else by PATH.
 int mpirun_mpi_find(const struct mpirun_options *options, struct mpirun_mpi *ret_mpi,
                     struct error *err);

@@ -3,7 +3,7 @@
 slurm_node_deps = [net_dep]
 slurm_node_lib = static_library('meseta-slurm-node',
   files('columns.c', 'hosts.c', 'node.c', 'node_memory.c', 'node_signals.c', 'node_steps.c', 'step_link.c', 'step_place.c', 'step_process.c',
-    'values.c', 'words.c'),
+    'pmi_relay.c', 'values.c', 'words.c'),
   include_directories: inc, dependencies: slurm_node_deps)
 slurm_node_dep = declare_dependency(link_with: slurm_node_lib, include_directories: inc, dependencies: slurm_node_deps)
 
@@ -12,7 +12,7 @@ slurm_lib = static_library('meseta-slurm',
   files('filters.c', 'job_options.c', 'jobs.c', 'main.c', 'options.c', 'sacct.c', 'sbatch.c', 'scancel.c', 'scontrol.c', 'sinfo.c', 'squeue.c',
     'srun.c', 'srun_tasks.c', 'submit.c'),
   files('callback.c', 'foreign_lines.c', 'job_needs.c', 'job_size.c', 'salloc.c', 'srun_command.c', 'srun_mpi.c', 'srun_room.c', 'submit_trial.c'),
-  files('cluster.c'),
+  files('cluster.c', 'pmi_server.c'),
   files('job_values.c', 'sacctmgr.c', 'scontrol_reservation.c', 'scontrol_update.c', 'seff.c', 'settings.c', 'sprio.c', 'sshare.c', 'sstat.c', 'tables.c'),
   include_directories: inc, dependencies: slurm_deps)
 slurm_dep = declare_dependency(link_with: slurm_lib, include_directories: inc, dependencies: slurm_deps)

@@ -20,6 +20,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "slurm/node.h"
+#include "slurm/pmi.h"
 
 enum {
     READ_SIZE = 65536,
@@ -55,6 +56,8 @@ struct node_step {
     bool is_terminal;
     struct buf warned; // the process groups that have had SIGTERM for the step's end
     int64_t kill_ms;   // when their grace period is over; 0: the step is not ending
+
+    struct pmi_relay *pmi; // It is NULL if the step has no PMI server.
 };
 
 static void close_stream(struct task *task, int stream)
@@ -282,10 +285,24 @@ static void become_task(const struct node *node, const struct node_step *step, s
     words_putf(&environment, "SLURM_PROCID=%zu", step->first + index);
     words_putf(&environment, "SLURM_LOCALID=%zu", index);
     words_putf(&environment, "SLURM_TASK_PID=%d", (int)getpid());
+    if (step->pmi != NULL)
+        pmi_relay_put_variables(step->pmi, index, &environment);
     put_gpus(node, &step->spec, index, &environment);
     if (words_get(&step->spec, "devices") != NULL)
         slurm_put_devices(&node->own, words_get(&step->spec, "devices"), &environment);
     node_execute(node, NULL, &step->spec, &environment);
+}
+
+// Most steps have no MPI, so a failure is only a warning.
+static void start_pmi(const struct node *node, struct node_step *step, size_t count)
+{
+    step->pmi = pmi_relay_new(&step->link, step->first, count);
+    if (step->pmi != NULL)
+        return;
+    const char *line = arena_printf(
+        step->arena, "srun: warning: %s cannot listen on 127.0.0.1, so MPICH needs --mpi=pmi2\n",
+        node->name);
+    slurm_link_send(&step->link, SLURM_NOTICE, 0, line, strlen(line));
 }
 
 static void start_tasks(struct node *node, struct node_step *step, uint32_t first)
@@ -298,6 +315,8 @@ static void start_tasks(struct node *node, struct node_step *step, uint32_t firs
     errno = E2BIG;
     bool is_good = count > 0 && count <= TASKS_MAX;
     step->tasks = arena_calloc(step->arena, is_good ? (size_t)count : 1, sizeof(*step->tasks));
+    if (is_good && words_get(&step->spec, "pmi") != NULL)
+        start_pmi(node, step, (size_t)count);
     while (is_good && step->task_count < (size_t)count) {
         size_t index = step->task_count++;
         struct task *task = &step->tasks[index];
@@ -400,6 +419,8 @@ static void take_frame(struct node *node, struct node_step *step, const struct s
         }
     } else if (frame->type == SLURM_SIGNAL) {
         take_signal(node, step, frame);
+    } else if (frame->type == SLURM_PMI && step->pmi != NULL) {
+        pmi_relay_respond(step->pmi, frame);
     } else if (frame->type == SLURM_BROKEN) {
         node->has_broken_step = true;
         node->hears_of_end = true;
@@ -448,6 +469,7 @@ static void remove_step(struct node *node, struct node_step **at)
         node->status = SIGKILL;
     }
     change_room(node, step, 1);
+    pmi_relay_free(step->pmi);
     slurm_link_close(&step->link);
     buf_free(&step->input);
     buf_free(&step->warned);
@@ -491,6 +513,9 @@ bool node_steps_watch(struct node *node, struct buf *polls)
         write_input(step);
         struct pollfd item = {.fd = step->link.fd, .events = slurm_link_events(&step->link)};
         buf_append(polls, &item, sizeof(item));
+        bool has_pmi = step->pmi != NULL && step->link.out.size < BACKLOG_SIZE;
+        item = (struct pollfd){.fd = has_pmi ? pmi_relay_fd(step->pmi) : -1, .events = POLLIN};
+        buf_append(polls, &item, sizeof(item));
         for (size_t i = 0; i < 3 * step->task_count; i++) {
             const struct task *task = &step->tasks[i / 3];
             bool is_wanted =
@@ -508,6 +533,8 @@ void node_steps_run(struct node *node, const struct pollfd *polls)
     bool has_room = false;
     for (struct node_step **at = &node->steps, *step; (step = *at) != NULL;) {
         bool is_ready = (polls++)->revents != 0;
+        if ((polls++)->revents != 0)
+            pmi_relay_run(step->pmi);
         for (size_t i = 0; i < 3 * step->task_count; i++, polls++)
             if (i % 3 > 0 && polls->revents != 0)
                 read_output(step, i / 3, (int)(i % 3));

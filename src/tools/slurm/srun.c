@@ -32,6 +32,8 @@ struct words slurm_step_variables(const struct slurm_step *step)
     const char *counts = slurm_text_counts(s->arena, step->counts, step->count);
     words_remove(&v, SLURM_OWN_JOB);
     words_remove(&v, GUEST);
+    words_remove(&v, "PMI_PORT"); // This srun may be a task of another step.
+    words_remove(&v, "PMI_ID");
     words_putf(&v, "SLURM_STEP_NODELIST=%s", slurm_hosts_fold(&hosts));
     words_putf(&v, "SLURM_STEP_TASKS_PER_NODE=%s", counts);
     words_putf(&v, "SLURM_STEP_NUM_NODES=%zu", step->count);
@@ -103,6 +105,8 @@ static int start_tasks(struct slurm_step *step, struct error *err)
         words_putf(&spec, "cwd=%s%s%s", folder[0] != '/' ? words_get(&spec, "cwd") : "",
                    folder[0] != '/' ? "/" : "", folder);
     words_addf(&spec, "step=%s", step->number);
+    if (slurm_step_has_pmi(step))
+        words_add(&spec, "pmi=1");
     if (step->has_gpus)
         words_add(&spec, "has_gpus=1");
     if (step->devices != NULL)

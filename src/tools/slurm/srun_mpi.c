@@ -14,23 +14,68 @@
 #include "mpirun/mpirun.h"
 #include "slurm/submit.h"
 
-int slurm_find_mpi(const struct slurm *s, const char *program, struct mpirun_mpi *ret_mpi,
-                   struct error *err)
+static const char *find_type(const struct slurm *s)
 {
     const char *type = slurm_option(&s->options, "mpi");
-    type = type != NULL ? type : words_get(&s->environment, "SLURM_MPI_TYPE");
-    if (text_is_equal(type, "none"))
-        return 0;
-    if (type != NULL && !text_starts_with(type, "pmix") && strcmp(type, "pmi2") != 0)
-        return error_set(err, -EINVAL, "Invalid MPI type '%s': none, pmi2 or pmix", type);
-    enum mpirun_kind kind = text_is_equal(type, "pmi2") ? MPIRUN_MPICH : MPIRUN_OPENMPI;
-    // The daemons of both MPIs are no MPI programs, whatever the user has set.
-    if (slurm_is_mpi_daemon(program) || (!mpirun_find_kind(program, &kind) && type == NULL))
-        return 0;
+    return type != NULL ? type : words_get(&s->environment, "SLURM_MPI_TYPE");
+}
+
+bool slurm_step_has_pmi(const struct slurm_step *step)
+{
+    return step->tasks > 1 && find_type(step->s) == NULL &&
+           !slurm_is_mpi_daemon(step->s->options.words.items[0]);
+}
+
+static bool differs_by_task(const struct slurm *s, const char *option)
+{
+    const char *pattern = slurm_option(&s->options, option);
+    struct words none = {.arena = s->arena}, of_task = words_split(s->arena, "t=x n=x N=x", ' ');
+    return pattern != NULL &&
+           strcmp(slurm_expand(&none, pattern), slurm_expand(&of_task, pattern)) != 0;
+}
+
+static bool has_options_that_mpiexec_lacks(const struct slurm *s)
+{
+    return slurm_has(&s->options, "epilog") || slurm_has(&s->options, "pty") ||
+           differs_by_task(s, "input") || differs_by_task(s, "output") ||
+           differs_by_task(s, "error");
+}
+
+static int find_mpiexec(const struct slurm *s, enum mpirun_kind kind, struct mpirun_mpi *ret_mpi,
+                        struct error *err)
+{
     const struct mpirun_options options = {
         .mpi = arena_strdup(s->arena, kind == MPIRUN_MPICH ? "mpich" : "openmpi")};
     int r = mpirun_mpi_find(&options, ret_mpi, err);
     return r < 0 ? r : 1;
+}
+
+int slurm_find_mpi(const struct slurm *s, const char *program, struct mpirun_mpi *ret_mpi,
+                   struct error *err)
+{
+    const char *type = find_type(s);
+    if (text_is_equal(type, "none"))
+        return 0;
+    if (type != NULL && !text_starts_with(type, "pmix") && strcmp(type, "pmi2") != 0)
+        return error_set(err, -EINVAL, "Invalid MPI type '%s': none, pmi2 or pmix", type);
+    // The daemons of both MPIs are no MPI programs, whatever the user has set.
+    if (slurm_is_mpi_daemon(program))
+        return 0;
+    enum mpirun_kind kind = text_is_equal(type, "pmi2") ? MPIRUN_MPICH : MPIRUN_OPENMPI;
+    bool is_named = mpirun_find_kind(program, &kind);
+    bool is_loaded = !is_named && mpirun_find_loaded_kind(program, &kind);
+    if (is_named || type != NULL)
+        return find_mpiexec(s, kind, ret_mpi, err);
+    if (!is_loaded || kind == MPIRUN_MPICH) // The step's PMI server is enough for MPICH.
+        return 0;
+    // A program may get Open MPI through another library and never use it, so it is not refused.
+    if (!has_options_that_mpiexec_lacks(s) && find_mpiexec(s, kind, ret_mpi, NULL) > 0)
+        return 1;
+    slurm_say(s,
+              "warning: %s loads Open MPI, but starts without mpiexec; choose by --mpi=pmix or "
+              "--mpi=none",
+              program);
+    return 0;
 }
 
 static int redirect(const struct slurm_step *step, const char *option, int to, struct error *err)
@@ -40,10 +85,7 @@ static int redirect(const struct slurm_step *step, const char *option, int to, s
         return 0;
     struct words values = slurm_pattern_values(&step->s->environment, step->number);
     const char *path = strcmp(pattern, "none") == 0 ? "/dev/null" : slurm_expand(&values, pattern);
-    words_add(&values, "t=");
-    words_add(&values, "n=");
-    words_add(&values, "N=");
-    if (strcmp(pattern, "none") != 0 && strcmp(path, slurm_expand(&values, pattern)) != 0)
+    if (differs_by_task(step->s, option))
         return error_set(err, -EINVAL,
                          "--%s: the ranks of an MPI program share one file, so "
                          "%%t, %%n and %%N are not possible",

@@ -20,9 +20,10 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "slurm/pmi.h"
 #include "slurm/submit.h"
 
-enum { INPUT_SIZE = 65536, LINE_SIZE_MAX = 65536, TICK_MS = 1000 };
+enum { INPUT_SIZE = 65536, LINE_SIZE_MAX = 65536, TICK_MS = 1000, PMI_WARNING_S = 60 };
 
 struct stream {
     int fd;
@@ -56,6 +57,10 @@ struct tasks {
     const char *loss;   // of the first connection that has broken; NULL: none has
     const struct slurm_binding *binding;
     int status;
+
+    struct pmi_server *pmi; // It is NULL if the step has no PMI server.
+    double pmi_warning_at;  // It is 0 unless ranks wait for another task's MPI_Init.
+    bool has_pmi_warning;
 };
 
 int slurm_output_flags(const struct slurm *s, const struct slurm_needs *needs)
@@ -152,6 +157,33 @@ static void end_step(struct tasks *t, const char *why)
     t->deadline = cli_now() + SLURM_KILL_WAIT_S;
 }
 
+// The other ranks would wait forever.
+static void abort_ranks(struct tasks *t, const struct error *cause)
+{
+    t->status = t->status > 0 ? t->status : EXIT_FAILURE;
+    if (!t->has_killed)
+        end_step(t, arena_printf(t->s->arena, ", because %s", cause->text));
+}
+
+static void send_pmi(void *ctx, size_t task, const char *lines)
+{
+    const struct tasks *t = ctx;
+    slurm_link_send(&t->items[task].part->link, SLURM_PMI, (uint32_t)task, lines, strlen(lines));
+}
+
+static void warn_of_missing_ranks(struct tasks *t)
+{
+    if (t->pmi == NULL || t->has_pmi_warning || !pmi_server_is_incomplete(t->pmi)) {
+        t->pmi_warning_at = 0;
+    } else if (t->pmi_warning_at == 0) {
+        t->pmi_warning_at = cli_now() + PMI_WARNING_S;
+    } else if (cli_now() >= t->pmi_warning_at) {
+        slurm_say(t->s, "warning: MPI ranks wait for tasks that have not called MPI_Init. If the "
+                        "tasks are independent programs, give --mpi=none");
+        t->has_pmi_warning = true;
+    }
+}
+
 static void end_task(struct tasks *t, size_t index, int status)
 {
     struct task *task = &t->items[index];
@@ -161,6 +193,9 @@ static void end_task(struct tasks *t, size_t index, int status)
     t->running--;
     int code = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
     t->status = code > t->status ? code : t->status;
+    struct error cause;
+    if (t->pmi != NULL && pmi_server_note_exit(t->pmi, index, &cause) < 0)
+        abort_ranks(t, &cause);
     double end = cli_now() + (double)t->wait;
     if (t->wait > 0 && !t->has_killed && (t->deadline == 0 || end < t->deadline)) {
         t->deadline = end;
@@ -237,6 +272,10 @@ static int take_frames(struct tasks *t, struct slurm_part *part, struct error *e
             struct stream *stream = &task->streams[frame.type == SLURM_ERROR];
             buf_append(&stream->line, frame.data, frame.size);
             write_lines(t, frame.task, stream, false);
+        } else if (frame.type == SLURM_PMI && t->pmi != NULL) {
+            struct error cause;
+            if (pmi_server_handle(t->pmi, frame.task, frame.data, frame.size, &cause) < 0)
+                abort_ranks(t, &cause);
         } else if (frame.type == SLURM_EXIT) {
             end_task(t, frame.task,
                      (int)strtol(arena_strndup(t->s->arena, frame.data, frame.size), NULL, 10));
@@ -329,7 +368,8 @@ static int carry(struct tasks *t, int signals, struct error *err)
         own[2] = (struct pollfd){.fd = -1};
         if (t->room != NULL)
             own[2] = (struct pollfd){.fd = t->room->fd, .events = slurm_link_events(t->room)};
-        poll(polls, t->part_count + 3, t->deadline > 0 ? TICK_MS : -1);
+        warn_of_missing_ranks(t);
+        poll(polls, t->part_count + 3, t->deadline > 0 || t->pmi_warning_at > 0 ? TICK_MS : -1);
         if (own[0].revents != 0)
             take_signal(t, signals);
         if (own[1].revents != 0)
@@ -428,8 +468,13 @@ int slurm_run_tasks(struct slurm *s, const struct slurm_needs *needs, const char
                       .wait = needs->wait,
                       .binding = &needs->binding,
                       .deadline = needs->limit > 0 ? cli_now() + (double)needs->limit : 0};
-    for (size_t i = 0; i < count; i++)
+    int64_t *counts = arena_calloc(s->arena, count, sizeof(*counts));
+    for (size_t i = 0; i < count; i++) {
+        counts[i] = parts[i].tasks;
         t.count += (size_t)parts[i].tasks;
+    }
+    if (words_get(spec, "pmi") != NULL)
+        t.pmi = pmi_server_new(counts, count, send_pmi, &t);
     t.running = t.count;
     t.items = arena_calloc(s->arena, t.count, sizeof(*t.items));
     bool has_terminal = slurm_has(&s->options, "pty");
@@ -464,5 +509,6 @@ int slurm_run_tasks(struct slurm *s, const struct slurm_needs *needs, const char
     MAP_FOREACH (&t.files, file)
         fd_close_at(file->value);
     map_free(&t.files);
+    pmi_server_free(t.pmi);
     return r < 0 ? r : t.status;
 }

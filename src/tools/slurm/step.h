@@ -82,6 +82,9 @@ enum slurm_frame_type {
     // From a first node that is ending, to each srun that holds room. srun passes it on to the
     // step's nodes, which end too. `task` is 1 at the time limit. An earlier release ignores it.
     SLURM_END,
+    // A task's PMI request from its node, or the response from srun (pmi.h). A node sends it only
+    // if the step's spec has `pmi`.
+    SLURM_PMI,
 };
 
 struct slurm_frame {

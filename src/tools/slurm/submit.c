@@ -426,9 +426,10 @@ static int put_dependency(struct job *job, struct error *err)
 struct words slurm_without_job(const struct slurm *s, bool gets_gpus)
 {
     static const char *const kept[] = {"SLURM_CONF=", "SLURM_TIME_FORMAT=", "SLURM_MPI_TYPE="};
-    static const char *const always[] = {"MESOS_JOB_",    "CUDA_VISIBLE_DEVICES=", SLURM_KEY,
-                                         SLURM_NODES "=", SLURM_HOSTS "=",         SLURM_PARENT "=",
-                                         SLURM_DEVICES,   SLURM_OWN_JOB "="};
+    static const char *const always[] = {
+        "PMI_PORT=",   "PMI_ID=",        "MESOS_JOB_",    "CUDA_VISIBLE_DEVICES=",
+        SLURM_KEY,     SLURM_NODES "=",  SLURM_HOSTS "=", SLURM_PARENT "=",
+        SLURM_DEVICES, SLURM_OWN_JOB "="};
     struct words own = {.arena = s->arena};
     bool is_in_job = words_get(&s->environment, SLURM_TASKS) != NULL;
     bool drops_gpus = gets_gpus || words_get(&s->environment, GPUS_VARIABLE) != NULL;

@@ -137,7 +137,9 @@ int slurm_step_get_room(struct slurm_step *step, struct error *err);
 struct words slurm_step_variables(const struct slurm_step *step); // of its tasks
 
 struct mpirun_mpi;
-// Returns 1 if `program` is an MPI program.
+// Returns whether the step's tasks get a PMI server, if srun starts them by itself.
+bool slurm_step_has_pmi(const struct slurm_step *step);
+// Returns 1 if an mpiexec has to start `program`.
 int slurm_find_mpi(const struct slurm *s, const char *program, struct mpirun_mpi *ret_mpi,
                    struct error *err);
 // Replaces this process. The connection that holds the step's room stays open.

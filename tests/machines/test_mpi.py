@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: Apache-2.0
+"""MPI across machines that share no files, in a cluster of `mesos cluster init`, as an ordinary user."""
+
+import os
+import re
+import resource
+
+import disks
+
+KINDS = "mpich", "openmpi"
+# These machines share a kernel, so UCX would try shared memory between them.
+SETTINGS = "export UCX_TLS=tcp,self OMPI_MCA_mpi_yield_when_idle=1; "
+
+
+def check_ranks(machine, command):
+    lines = machine.check(SETTINGS + command, "ann", timeout=300).splitlines()
+    assert {"m1", "m2", "sum 1 ring 1"} <= set(lines), lines
+
+
+def check_limits(machine):
+    """The machines cannot exceed the hard limits of this process, so the unit has to show the limit of locked memory."""
+    assert machine.check("systemctl show --value -p LimitMEMLOCK mesos-slave") == "infinity\n"
+    limits = machine.check(f"srun -Q -w {machine.address} --propagate=NONE sh -c 'ulimit -Sn; ulimit -Hn'", "ann")
+    soft, hard = map(int, limits.split())
+    assert soft == 8192 and hard >= min(resource.getrlimit(resource.RLIMIT_NOFILE)[1], 524288)
+
+
+def test_both_mpis_span_machines(lab, tmp_path):
+    m1, m2 = machines = lab.boot("m1"), lab.boot("m2")
+    for machine in machines:
+        machine.install("/srv/meseta/meseta-slurm_*.deb", "mpich", "openmpi-bin")
+    m1.check("mesos cluster init; mesos user add ann")
+    m2.check("mesos cluster join " + re.search(r"meseta1-\S+", m1.check("mesos cluster token agent")).group())
+    m1.wait("squeue", "ann")
+    for kind in KINDS:
+        disks.run("mpicc." + kind, "-o", str(tmp_path / kind), os.path.join(disks.ROOT, "tests/system/mpi_program.c"))
+        m1.put(str(tmp_path / kind), "/home/ann/")
+        program = f"sh -c 'hostname; exec ./{kind} sum'"
+        check_ranks(m1, f"mesos-mpirun --mpi={kind} -n 2 -ppn 1 --copy={kind} {program}")
+        m2.put(str(tmp_path / kind), "/home/ann/")
+        check_ranks(m1, f"srun -N2 {'--mpi=pmix' if kind == 'openmpi' else ''} {program}")
+    for machine in machines:
+        check_limits(machine)
