@@ -30,6 +30,20 @@ put_kubeconfig() {
     esac
 }
 
+# Aggregated APIs believe the user names in the apiserver's requests. That certificate has a CA of its own, which signs nothing else.
+# Kubernetes would merge our lists with those of a front proxy in the option apiserver_flags, so that proxy stays the only one.
+set_up_front_proxy() {
+    case $FLAGS in *--requestheader[-_]* | *--proxy[-_]client[-_]*) return 0 ;; esac
+    make_authority front-proxy
+    sign front-proxy front-proxy-client /CN=front-proxy-client
+    rm keys/front-proxy.key
+    FLAGS="--requestheader-client-ca-file=keys/front-proxy.crt --requestheader-allowed-names=front-proxy-client
+        --requestheader-username-headers=X-Remote-User --requestheader-group-headers=X-Remote-Group
+        --requestheader-extra-headers-prefix=X-Remote-Extra-
+        --proxy-client-cert-file=keys/front-proxy-client.crt --proxy-client-key-file=keys/front-proxy-client.key $FLAGS"
+}
+
+set_up_front_proxy
 make_authority store
 make_authority cluster
 make_common_key accounts
@@ -89,9 +103,26 @@ drop_dead_members() {
     done
 }
 
+# create_admission RESOURCE SPEC: an object that exists stays as it is, since a person may have edited it.
+create_admission() {
+    curl -s --noproxy '*' --max-time 3 --cacert keys/cluster.crt --cert keys/admin.crt --key keys/admin.key -o /dev/null -w '%{http_code}' \
+        -H 'Content-Type: application/json' -d '{"metadata": {"name": "meseta-network-policy"}, "spec": '"$2}" \
+        "https://$ip:$PORT_HTTPS/apis/admissionregistration.k8s.io/v1/$1" | grep -qx -e 201 -e 409
+}
+
+# Kubernetes accepts a NetworkPolicy even though nothing here enforces it.
+add_policy_warning() {
+    create_admission validatingadmissionpolicies '{"failurePolicy": "Ignore",
+        "matchConstraints": {"resourceRules": [{"apiGroups": ["networking.k8s.io"], "apiVersions": ["*"],
+            "resources": ["networkpolicies"], "operations": ["CREATE", "UPDATE"]}]},
+        "validations": [{"expression": "false", "message": "This cluster does not enforce NetworkPolicy. The policy is stored, but blocks no traffic."}]}' &&
+        create_admission validatingadmissionpolicybindings '{"policyName": "meseta-network-policy", "validationActions": ["Warn"]}'
+}
+
 tend() {
     drop_dead_members
     keep_routes
+    [ -z "$server" ] || [ -n "$has_policy_warning" ] || ! add_policy_warning || has_policy_warning=yes
     [ -z "$server" ] || [ $((round % 2)) -eq 0 ] || return 0
     look_up etcd
     [ -n "$now" ] || return 0
@@ -103,11 +134,11 @@ tend() {
         echo "Waiting for etcd: it has no quorum, or an alarm, as when it is full" >&2
         return 0
     fi
-    store=$(read_answer cluster_id) due=
+    store=$(read_answer cluster_id) due='' has_policy_warning=''
     { read_answer clientURLs; find_addresses etcd | sed 's|^|https://|'; } | sort -u >used-etcd
     launch
 }
 
-store='' due=''
+store='' due='' has_policy_warning=''
 await_app etcd
 serve
