@@ -513,12 +513,15 @@ static void on_refused_plain(void *ctx)
     conn->request = request_new(&conn->server->options);
     conn->request->conn = conn;
     conn->request->env = conn->server->env;
-    http_add_answer_header(conn->request, "Upgrade", "TLS/1.2");
+    // There is no Upgrade header: a plain connection cannot switch to TLS here, and the parser of
+    // pymesos stops at that header.
     refuse(conn, 426,
            tls_active_trust() == NULL
                ? "This port speaks TLS only: ask it by https://"
                : "This port speaks TLS only: ask it by https://. In a browser, open the link that "
-                 "`mesos dashboard` prints");
+                 "`mesos dashboard` prints. A client without TLS can use mesos-door on a node of "
+                 "the cluster: by default localhost:5049 for the master, and localhost:8079 for "
+                 "mesos-marathon");
 }
 
 static const struct transport_callbacks conn_callbacks = {
