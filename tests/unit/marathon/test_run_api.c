@@ -45,7 +45,6 @@ static void test_limits_are_exact(void **state)
             {"'cmd':'x'", FORMAT(&w, ",'array':'%zu'", (size_t)INT32_MAX + over), "/array"},
             {"'cmd':'x'", FORMAT(&w, ",'array':'1-500000,500001-%zu'", 1000000 + over), "/array"},
             {"'cmd':'x'", over ? ",'stdout':'%100a'" : ",'stdout':'%99a'", "/stdout"},
-            {"'cmd':'x'", over ? ",'array':'9,1-9:4'" : ",'array':'10,1-10:4'", "overlap"},
         };
         for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
             expect_submission(&w, rows[i][0], rows[i][1], over ? 422 : 201, over ? rows[i][2] : "");

@@ -449,7 +449,7 @@ static void test_refusals(void **state)
         {",'array':'1,'", "/array"},
         {",'array':'5-1'", "/array"},
         {",'array':'1-9:0'", "/array"},
-        {",'array':'1-5,5'", "overlap"},
+        {",'array':'0-999999:2,0-999999:3'", "overlap"},
         {",'array':'2147483648'", "/array"},
         {",'array':'0-1000000'", "more than 1000000"},
         {",'after':[{'run':9}]", "no run 9"},

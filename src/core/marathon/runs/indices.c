@@ -7,6 +7,9 @@
 
 #include "base/mem.h"
 
+// Merging may add so many ranges. Without a limit, a short text could fill megabytes of the state.
+enum { ADDED_RANGES_MAX = 10000 };
+
 static bool take_number(const char **at, uint32_t *ret_number)
 {
     const char *begin = *at;
@@ -46,6 +49,64 @@ static int compare(const void *left, const void *right)
     return (a->first > b->first) - (a->first < b->first);
 }
 
+static uint32_t last_of(const struct index_range *range)
+{
+    return range->first + (range->count - 1) * range->step;
+}
+
+// Restores the order of a min-heap whose top has changed.
+static void sift_down(struct index_range *heap, uint32_t count)
+{
+    struct index_range top = heap[0];
+    uint32_t at = 0;
+    for (uint32_t child; (child = 2 * at + 1) < count; at = child) {
+        child += child + 1 < count && heap[child + 1].first < heap[child].first;
+        if (top.first <= heap[child].first)
+            break;
+        heap[at] = heap[child];
+    }
+    heap[at] = top;
+}
+
+// The index is at least as large as all indices of the set, which has room for a further range.
+static void append_index(struct indices *set, uint32_t index)
+{
+    struct index_range *last = set->range_count > 0 ? &set->ranges[set->range_count - 1] : NULL;
+    uint32_t step = last != NULL ? index - last_of(last) : 1;
+    if (step == 0)
+        return;
+    if (last != NULL && (last->count == 1 || last->step == step)) {
+        last->step = step;
+        last->count++;
+    } else {
+        set->ranges[set->range_count++] =
+            (struct index_range){.first = index, .step = 1, .count = 1, .position = set->count};
+    }
+    set->count++;
+}
+
+// Replaces sorted ranges that overlap by their union. A sorted array is already a heap.
+static int merge_ranges(struct indices *set, struct error *err)
+{
+    AUTO_FREE struct index_range *heap = set->ranges;
+    uint32_t left = set->range_count, range_count_max = left + ADDED_RANGES_MAX;
+    *set = (struct indices){.ranges = mem_calloc(range_count_max + 1, sizeof(*heap)),
+                            .is_merged = true};
+    while (left > 0) {
+        append_index(set, heap[0].first);
+        if (set->range_count > range_count_max)
+            return error_set(
+                err, -EINVAL,
+                "The ranges overlap in more than %d places. Use each range in a request of its own",
+                ADDED_RANGES_MAX);
+        heap[0].first += heap[0].step;
+        if (--heap[0].count == 0)
+            heap[0] = heap[--left];
+        sift_down(heap, left);
+    }
+    return 0;
+}
+
 static int read_ranges(const char *text, struct indices *set, struct error *err)
 {
     for (uint32_t i = 0; i < set->range_count; i++) {
@@ -57,16 +118,16 @@ static int read_ranges(const char *text, struct indices *set, struct error *err)
                              INT32_MAX, begin);
     }
     qsort(set->ranges, set->range_count, sizeof(*set->ranges), compare);
+    bool has_overlap = false;
     for (uint32_t i = 0; i < set->range_count; i++) {
         struct index_range *range = &set->ranges[i];
-        if (i > 0 && range[-1].first + (range[-1].count - 1) * range[-1].step >= range->first)
-            return error_set(err, -EINVAL, "Two ranges overlap at %u", range->first);
+        has_overlap |= i > 0 && last_of(&range[-1]) >= range->first;
         if (range->count > INDICES_COUNT_MAX - set->count)
             return error_set(err, -EINVAL, "There are more than %d indices", INDICES_COUNT_MAX);
         range->position = set->count;
         set->count += range->count;
     }
-    return 0;
+    return has_overlap ? merge_ranges(set, err) : 0;
 }
 
 int indices_read(const char *text, struct indices *ret_indices, struct error *err)
@@ -79,6 +140,18 @@ int indices_read(const char *text, struct indices *ret_indices, struct error *er
     if (r < 0)
         indices_free(ret_indices);
     return r;
+}
+
+void indices_put(const struct indices *indices, struct buf *out)
+{
+    for (uint32_t i = 0; i < indices->range_count; i++) {
+        const struct index_range *range = &indices->ranges[i];
+        buf_printf(out, "%s%u", i > 0 ? "," : "", range->first);
+        if (range->count > 1)
+            buf_printf(out, "-%u", last_of(range));
+        if (range->count > 1 && range->step > 1)
+            buf_printf(out, ":%u", range->step);
+    }
 }
 
 void indices_free(struct indices *indices)

@@ -196,6 +196,11 @@ void run_check_elements(struct marathon *m, struct problems *p, Marathon__Submis
     size_t each_count = 0;
     if (indices_read(given->array != NULL ? given->array : "0", &indices, &err) < 0)
         problem_add_member(p, NULL, "array", "%s", err.text);
+    if (indices.is_merged) { // A master of an earlier release could not load the given text.
+        AUTO_BUF struct buf text = BUF_INIT;
+        indices_put(&indices, &text);
+        given->array = arena_strdup(p->arena, text.data);
+    }
     WIRE_FOREACH (given, after, one)
         each_count += one->each;
     if (given->n_after > CONDITIONS_MAX || each_count > EACH_MAX)
