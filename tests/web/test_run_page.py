@@ -8,6 +8,7 @@ import looks
 from harness import request, wait_for
 from marathon_service import Marathon
 from runs import act, elements, submit, wait_ended
+from slurm_cluster import SlurmCluster
 from test_services import fill, press
 
 COMMAND = """case $MESOS_JOB_INDEX in
@@ -47,6 +48,14 @@ def test_failures_and_running_them_again(cluster, master, agent, pages):
     page.resize(360, 780, phone=True)
     looks.settle(page)
     looks.check_width(page)
+
+
+def test_a_job_of_sbatch_has_its_output_in_a_file(cluster, pages):
+    slurm = SlurmCluster(cluster, 1)
+    slurm.shell("sbatch -W --wrap='echo result; false'")
+    page = pages(slurm.service, "/#/runs/1")
+    page.wait_text("Its output is in a file", CAUSES)
+    assert "wrote nothing" not in page.text("#causes")
 
 
 def test_what_never_started_and_the_search_for_the_page_s_words(cluster, master, agent, pages):

@@ -40,11 +40,17 @@ function shareReads(causes) {
   return share;
 }
 
+/** @type {(run: Run) => boolean} A job of sbatch names its files in labels. */
+const writesToFile = (run) => Boolean(run.stdout || run.stderr || run.labels?.['slurm.stdout']);
+
+/** @type {(run: Run) => boolean} The output of srun and salloc is not in the sandbox either. */
+const isOfSlurm = (run) => Boolean(run.labels?.['slurm.tasks']);
+
 /** @type {(run: Run, cause: Record<string, any>) => Element[]} those whose output is read, evenly spread */
 function chooseExamples(run, cause) {
   /** @type {Element[]} */
   const all = cause.examples.filter((/** @type {Element} */ one) => one.taskId && one.started && !one.notStarted);
-  if (cause.state === 'CANCELLED' || cause.state === 'NODE_FAIL' || run.stdout || run.stderr) return [];
+  if (cause.state === 'CANCELLED' || cause.state === 'NODE_FAIL' || writesToFile(run) || isOfSlurm(run)) return [];
   const count = Math.min(all.length, cause.state === 'FAILED' ? shareReads(run.summary.causes) : 1);
   return Array.from({ length: count }, (_, i) => all[Math.floor((i * all.length) / count)]);
 }
@@ -139,7 +145,7 @@ function Cause({ run, cause, examples, tails }) {
       read=${read} all=${cause.count} />`)}
     ${others > 0 && html`<p class="muted">${t('{0} more that were read end in other ways.', others)}</p>`}
     ${error && html`<p class="muted">${t('Its output cannot be read: {0}', whyUnread(error))}</p>`}
-    ${(run.stdout || run.stderr) && cause.state === 'FAILED' && !first.notStarted
+    ${writesToFile(run) && cause.state === 'FAILED' && !first.notStarted
       && html`<p class="muted">${t('Its output is in a file. This command prints it: {0}', html`<code>${`mesos job logs --stderr ${idOf(run, first.index)}`}</code>`)}</p>`}
     <${Advice} run=${run} cause=${cause} />
   </div>`;

@@ -214,6 +214,7 @@ static int run_job_list(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
+        cli_run_add_active(cli, jobs);
         cli_app_put_json(cli, jobs);
         return 0;
     }
@@ -710,9 +711,10 @@ const struct cli_command cli_job_commands[] = {
      .summary = "List the jobs.",
      .help = "NEXT is the time of the job's next run. LAST is the result of its last run. A line "
              "below tells of each job's pending runs, and why they wait. A second table has the "
-             "batch jobs that have not ended.",
+             "batch jobs that have not ended. In JSON these come last, with an id like "
+             "run:17, and with their state in `submittedRun`. -q prints only the first table.",
      .flags = {AT_SERVICE},
-     .examples = {{"job list", "all jobs"}, {"job list -o json", "the JSON from mesos-marathon"}},
+     .examples = {{"job list", "all jobs"}, {"job list -o json", "both tables as one list"}},
      .has_output = true,
      .has_ids = true,
      .run = run_job_list},

@@ -24,12 +24,32 @@ enum {
     TROUBLES_SHOWN = 10,
     PADDING_MAX = 20,     // as at the service
     CLOCKS_APART_S = 300, // those of the file system and the service
+    SBATCH_PADDING_MAX = 10,
+    SBATCH_LAUNCH_FAILURE = 53, // A job that could not start reports this signal.
 };
 
 // ---- files that a run names ----
 
+// A job of sbatch opens its files by itself, and names them in labels. Returns NULL if it has none.
+static const char *label_of(const struct json_tree *run, const char *name)
+{
+    return json_tree_get(json_tree_get(run, "labels"), name)->text;
+}
+
+static bool is_of_sbatch(const struct json_tree *run)
+{
+    return label_of(run, "slurm.stdout") != NULL;
+}
+
+bool cli_run_is_interactive(const struct json_tree *run)
+{
+    return label_of(run, "slurm.tasks") != NULL && !is_of_sbatch(run);
+}
+
 static const char *pattern_of(const struct json_tree *run, bool is_stderr)
 {
+    if (is_of_sbatch(run))
+        return label_of(run, is_stderr ? "slurm.stderr" : "slurm.stdout");
     const char *key = is_stderr && json_tree_has(run, "stderr") ? "stderr" : "stdout";
     return json_tree_get(run, key)->text;
 }
@@ -39,11 +59,11 @@ bool cli_run_shares_output(const struct json_tree *run, bool is_stderr)
     const char *at = pattern_of(run, is_stderr);
     while (at != NULL && (at = strchr(at, '%')) != NULL) {
         at += 1 + strspn(at + 1, "0123456789");
-        if (*at == 'a' || *at == 'j')
+        if (*at == 'a' || *at == 'j' || *at == 'J')
             return false;
         at += *at != '\0';
     }
-    return json_tree_integer(run, "count") > 1;
+    return pattern_of(run, is_stderr) != NULL && json_tree_integer(run, "count") > 1;
 }
 
 // Appends what a letter of a pattern stands for, in the task of that rank.
@@ -68,6 +88,48 @@ static void put_letter(const struct json_tree *run, const struct json_tree *elem
         buf_putc(out, letter);
 }
 
+// Appends what a letter stands for in a pattern of sbatch. Returns false if it has no meaning.
+static bool put_sbatch_letter(const struct json_tree *run, const struct json_tree *element,
+                              char letter, int width, struct buf *out)
+{
+    const char *first_name = label_of(run, "slurm.first-name");
+    if (letter == 'x' && first_name != NULL)
+        buf_puts(out, first_name);
+    else if (letter == 'a' && !json_tree_has(run, "array"))
+        buf_puts(out, "4294967294");
+    else if (letter == 's')
+        buf_puts(out, "batch");
+    else if (letter == 'J' || letter == 'n')
+        put_letter(run, element, 0, letter == 'J' ? 'j' : 't', width, out);
+    else if (letter != '\0' && strchr("%AaNjtux", letter) != NULL)
+        put_letter(run, element, 0, letter, width, out);
+    else
+        return false;
+    return true;
+}
+
+// This follows slurm_expand(), by which the job's first node has named the file.
+static const char *path_of_script(struct arena *arena, const struct json_tree *run,
+                                  const struct json_tree *element, const char *pattern)
+{
+    const char *directory = label_of(run, "slurm.chdir");
+    bool is_literal = strchr(pattern, '\\') != NULL;
+    AUTO_BUF struct buf path = BUF_INIT;
+    for (const char *at = pattern; *at != '\0'; at++) {
+        const char *letter = at + 1;
+        int width = 0;
+        for (; *at == '%' && *letter >= '0' && *letter <= '9'; letter++)
+            width = MIN(width * 10 + (*letter - '0'), SBATCH_PADDING_MAX);
+        if (*at == '%' && !is_literal && put_sbatch_letter(run, element, *letter, width, &path))
+            at = letter;
+        else if (*at != '\\')
+            buf_putc(&path, *at);
+    }
+    if (path.size == 0 || path.data[0] == '/' || directory == NULL)
+        return arena_strdup(arena, path.data);
+    return arena_printf(arena, "%s/%s", directory, path.data);
+}
+
 static const char *path_of_rank(struct cli *cli, const struct json_tree *run,
                                 const struct json_tree *element, int rank, bool is_stderr)
 {
@@ -75,6 +137,11 @@ static const char *path_of_rank(struct cli *cli, const struct json_tree *run,
     AUTO_BUF struct buf path = BUF_INIT;
     if (pattern == NULL)
         return NULL;
+    if (is_of_sbatch(run)) { // If the script could not start, the sandbox has the reason.
+        bool has_failed = json_tree_is_true(element, "notStarted") ||
+                          json_tree_integer(element, "signal") == SBATCH_LAUNCH_FAILURE;
+        return has_failed ? NULL : path_of_script(cli->arena, run, element, pattern);
+    }
     for (const char *at = pattern; *at != '\0'; at++) {
         int width = 0;
         if (*at != '%') {

@@ -134,7 +134,8 @@ static void put_endings(struct cli *cli, const struct json_tree *run, const stru
         JSON_TREE_FOREACH (json_tree_get(ending, "lines"), line)
             buf_printf(out, "    %s\n", cli_clean(cli->arena, line->text));
         if (json_tree_get(ending, "lines")->count == 0)
-            buf_puts(out, "    (the program wrote nothing)\n");
+            buf_puts(out, cli_run_is_interactive(run) ? "    (its output went to srun or salloc)\n"
+                                                      : "    (the program wrote nothing)\n");
         const struct json_tree *other = json_tree_get(ending, "other");
         if (json_tree_has(ending, "other"))
             buf_printf(out, "    (%s different texts; %s has: %s)\n",
@@ -239,10 +240,10 @@ void cli_run_put_causes(struct cli *cli, const struct json_tree *run, const char
                    cli_run_text(cli, run, "number"));
     if (!has_hope || is_outline)
         return;
-    bool is_shared = json_tree_has(run, "stdout") || json_tree_has(run, "stderr");
-    is_shared = is_shared && cli_run_shares_output(run, true);
-    buf_printf(out, "For the whole output: mesos job logs %s --stderr%s\n", id,
-               is_shared ? "" : " --state=failed");
+    bool is_shared = cli_run_shares_output(run, true);
+    if (!cli_run_is_interactive(run))
+        buf_printf(out, "For the whole output: mesos job logs %s --stderr%s\n", id,
+                   is_shared ? "" : " --state=failed");
     if (shows_stdout(summary))
         buf_printf(out, "For the standard output: mesos job logs %s --state=failed\n", id);
     put_requeue_advice(run, id, out);

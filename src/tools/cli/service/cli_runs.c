@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_parts.h"
@@ -192,17 +193,48 @@ int cli_run_list(struct cli *cli, struct error *err)
 }
 
 // Metronome and earlier releases have no such runs, so an error is no failure.
-bool cli_run_put_active(struct cli *cli, bool is_below)
+static const struct json_tree *get_active(struct cli *cli)
 {
     struct json_tree *answer;
     struct error err;
-    if (get_pages(cli, "/v1/runs?state=active&embed=firstWaiting", "runs", &answer, &err) != 0 ||
-        json_tree_get(answer, "runs")->count == 0)
+    if (get_pages(cli, "/v1/runs?state=active&embed=firstWaiting", "runs", &answer, &err) != 0)
+        return json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    return json_tree_get(answer, "runs");
+}
+
+bool cli_run_put_active(struct cli *cli, bool is_below)
+{
+    const struct json_tree *runs = get_active(cli);
+    if (runs->count == 0)
         return false;
     if (is_below)
         cli_print("\n");
-    put_runs(cli, json_tree_get(answer, "runs"));
+    put_runs(cli, runs);
     return true;
+}
+
+// The id cannot be that of a defined job, so `job remove` and `job stop` never act on it.
+void cli_run_add_active(struct cli *cli, struct json_tree *jobs)
+{
+    static const char blank[] =
+        "{\"id\":\"\",\"description\":\"\",\"dependencies\":[],\"labels\":{},\"schedules\":[],"
+        "\"run\":{},\"activeRuns\":[],\"historySummary\":{\"successCount\":0,\"failureCount\":0,"
+        "\"lastSuccessAt\":null,\"lastFailureAt\":null}}";
+    static const char *const of_run[] = {"cpus", "mem", "disk", "gpus", "user"};
+    struct arena *arena = cli->arena;
+    JSON_TREE_FOREACH (get_active(cli), run) {
+        struct json_tree *job;
+        CHECK(json_tree_read(arena, blank, strlen(blank), &job, NULL) == 0);
+        const char *id = arena_printf(arena, CLI_RUN_PREFIX "%s", json_tree_text(run, "number"));
+        json_tree_set(job, "id", json_tree_new(arena, JSON_TREE_TEXT, id));
+        json_tree_set(job, "description",
+                      json_tree_new(arena, JSON_TREE_TEXT, json_tree_text(run, "name")));
+        for (size_t i = 0; i < ARRAY_COUNT(of_run); i++)
+            json_tree_set(json_tree_find(job, "run"), of_run[i],
+                          json_tree_copy(arena, json_tree_get(run, of_run[i])));
+        json_tree_set(job, "submittedRun", json_tree_copy(arena, run));
+        json_tree_add(jobs, job);
+    }
 }
 
 int cli_run_elements(struct cli *cli, struct error *err)

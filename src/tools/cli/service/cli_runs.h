@@ -42,6 +42,8 @@ int cli_run_act(struct cli *cli, struct error *err); // the command's name is th
 int cli_run_list(struct cli *cli, struct error *err);
 // Prints a table of the runs that have not ended, if there are any. Returns whether it did.
 bool cli_run_put_active(struct cli *cli, bool is_below);
+// Appends the same runs to a list of jobs, each with the members that a job has there.
+void cli_run_add_active(struct cli *cli, struct json_tree *jobs);
 // These take the run that the first word names.
 int cli_run_info(struct cli *cli, struct error *err);
 int cli_run_elements(struct cli *cli, struct error *err);
@@ -114,6 +116,8 @@ const char *cli_run_output_path(struct cli *cli, const struct json_tree *run,
                                 const struct json_tree *element, bool is_stderr);
 bool cli_run_shares_output(const struct json_tree *run,
                            bool is_stderr); // several elements may have one file
+// Returns true for a job of srun or salloc, whose output goes to that command.
+bool cli_run_is_interactive(const struct json_tree *run);
 // Opens that file, if this machine has it. Returns a descriptor, or a negative code.
 int cli_run_open_output(const struct json_tree *run, const struct json_tree *element,
                         const char *path, struct error *err);
