@@ -148,6 +148,10 @@ for name in "${settings[@]}"; do
     fi
     # Scripts that set the address of master and agent expect the service at localhost too.
     [[ $role != marathon || $name != mesos ]] || unset IP
+    # The packaged value would lower the hard limit that `mesos cluster init` and `join` have given to the agent's unit.
+    if [[ "$role $name ${ULIMIT:-}" == "slave mesos -n 8192" && -e $root/etc/systemd/system/mesos-slave.service.d/00-task-limits.conf ]]; then
+        unset ULIMIT
+    fi
     # The packages of Mesos and Meseta have this line for the agent's tasks. A master needs a file for each agent.
     if [ "$role" != slave ] && [ "$name" = mesos ] && [ "${ULIMIT:-}" = "-n 8192" ]; then
         unset ULIMIT

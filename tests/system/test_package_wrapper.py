@@ -517,7 +517,11 @@ def test_the_packaged_limit_on_files_is_for_tasks(etc):
     if hard <= 8192:
         pytest.skip("needs a hard limit above 8192 open files")
     assert int(etc.start("master").communicate(timeout=20)[0]) >= hard
-    assert etc.run("slave")["files"] == 8192
+    assert etc.run("slave")["files"] == etc.run("slave")["files_hard"] == 8192
+    etc.write("etc/systemd/system/mesos-slave.service.d/00-task-limits.conf", "")  # as `mesos cluster init` does
+    assert etc.run("slave")["files_hard"] == hard
+    etc.write("etc/default/mesos-slave", 'ULIMIT="-n 8192"\n')
+    assert etc.run("slave")["files_hard"] == 8192
     etc.write("etc/default/mesos-master", 'ULIMIT="-n 8192"\n')
     assert etc.start("master").communicate(timeout=20)[0] == "8192\n"
 
