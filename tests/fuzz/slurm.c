@@ -115,6 +115,7 @@ static void try_link(const uint8_t *data, size_t size)
 
 static void check_response(void *ctx, size_t task, const char *lines)
 {
+    (void)ctx;
     CHECK(task < 2 && strlen(lines) < PMI_LINE_SIZE_MAX && lines[strlen(lines) - 1] == '\n');
 }
 

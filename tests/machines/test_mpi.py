@@ -8,19 +8,17 @@ import resource
 import disks
 
 KINDS = "mpich", "openmpi"
-# These machines share a kernel, so UCX would try shared memory between them.
-SETTINGS = "export UCX_TLS=tcp,self OMPI_MCA_mpi_yield_when_idle=1; "
 
 
 def check_ranks(machine, command):
-    lines = machine.check(SETTINGS + command, "ann", timeout=300).splitlines()
+    lines = machine.check("timeout -k 10 120 " + command, "ann").splitlines()
     assert {"m1", "m2", "sum 1 ring 1"} <= set(lines), lines
 
 
-def check_limits(machine):
+def check_limits(machine, login_node):
     """The machines cannot exceed the hard limits of this process, so the unit has to show the limit of locked memory."""
     assert machine.check("systemctl show --value -p LimitMEMLOCK mesos-slave") == "infinity\n"
-    limits = machine.check(f"srun -Q -w {machine.address} --propagate=NONE sh -c 'ulimit -Sn; ulimit -Hn'", "ann")
+    limits = login_node.check(f"srun -Q -w {machine.address} --propagate=NONE sh -c 'ulimit -Sn; ulimit -Hn'", "ann")
     soft, hard = map(int, limits.split())
     assert soft == 8192 and hard >= min(resource.getrlimit(resource.RLIMIT_NOFILE)[1], 524288)
 
@@ -35,9 +33,10 @@ def test_both_mpis_span_machines(lab, tmp_path):
     for kind in KINDS:
         disks.run("mpicc." + kind, "-o", str(tmp_path / kind), os.path.join(disks.ROOT, "tests/system/mpi_program.c"))
         m1.put(str(tmp_path / kind), "/home/ann/")
-        program = f"sh -c 'hostname; exec ./{kind} sum'"
+        # Without the pause, MPICH 4.0 can hang in MPI_Finalize over TCP, also under its own mpiexec with ssh.
+        program = f"sh -c 'hostname; exec ./{kind} pause'"
         check_ranks(m1, f"mesos-mpirun --mpi={kind} -n 2 -ppn 1 --copy={kind} {program}")
         m2.put(str(tmp_path / kind), "/home/ann/")
         check_ranks(m1, f"srun -N2 {'--mpi=pmix' if kind == 'openmpi' else ''} {program}")
     for machine in machines:
-        check_limits(machine)
+        check_limits(machine, m1)

@@ -3,6 +3,7 @@
 // A program for mesos-mpirun, compiled for each MPI. Its first argument says what it does after all
 // ranks have met:
 //   sum               each rank tells where it is; rank 0 the sum over all and the way round a ring
+//   pause             the same, and then each rank sleeps before MPI_Finalize
 //   until FILE        the same, once that file is there
 //   status RANK N     that rank ends with status N, after all have finished
 //   wait              tells each rank's process, and waits for a signal
@@ -89,6 +90,9 @@ int main(int argc, char **argv)
     MPI_Barrier(MPI_COMM_WORLD);
     if (strcmp(what, "sum") == 0) {
         sum();
+    } else if (strcmp(what, "pause") == 0) {
+        sum();
+        sleep(2);
     } else if (strcmp(what, "until") == 0) {
         while (access(argv[2], F_OK) != 0)
             usleep(100000);

@@ -19,6 +19,7 @@ from kubernetes_service import HOME, wait_slowly
 pytestmark = kubernetes_service.MARKS
 CATALOGUE = os.path.join(harness.ROOT, "catalogue")
 DENY_ALL = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "deny"}, "spec": {"podSelector": {}}}
+GROUP = '{"apps": ["${json:etcd.json}", "${json:apiserver.json}"]}'
 WARNING = "does not enforce NetworkPolicy"
 
 
@@ -28,7 +29,8 @@ class Extension(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.send_response(200 if self.path.startswith("/apis/test.example/v1") else 404)
         self.end_headers()
-        self.wfile.write(json.dumps({"client": self.connection.getpeercert()["subject"][0][0][1], "user": self.headers["X-Remote-User"]}).encode())
+        client = self.connection.getpeercert()["subject"][0][0][1]
+        self.wfile.write(json.dumps({"client": client, "user": self.headers["X-Remote-User"]}).encode())
 
 
 @contextlib.contextmanager
@@ -51,7 +53,8 @@ def check_policy_warning(kubernetes):
         result = kubernetes.run("apply", "-f-", given=policy)
         assert result.returncode == 0 and result.stderr.startswith("Warning: ") and WARNING in result.stderr
     assert kubernetes.run("delete", "networkpolicy", "deny").stderr == ""
-    kubernetes.ask("patch", "validatingadmissionpolicybinding", "meseta-network-policy", "--type=merge", '-p={"spec": {"validationActions": ["Audit"]}}')
+    kubernetes.ask("patch", "validatingadmissionpolicybinding", "meseta-network-policy", "--type=merge",
+                   '-p={"spec": {"validationActions": ["Audit"]}}')
     wait_slowly(lambda: kubernetes.run("create", "--dry-run=server", "-f-", given=DENY_ALL).stderr == "", 30, "the warning to stop")
 
 
@@ -62,13 +65,14 @@ def check_aggregation(kubernetes, keys):
     with serve_extension(keys, published["requestheader-client-ca-file"]) as port:
         kubernetes.ask("create", "service", "clusterip", "extension", f"--tcp={port}")
         kubernetes.ask("create", "-f-", given={
-            "apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4", "ports": [{"name": str(port), "port": port}],
+            "apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4",
+            "ports": [{"name": str(port), "port": port}],
             "metadata": {"name": "extension", "labels": {"kubernetes.io/service-name": "extension"}},
             "endpoints": [{"addresses": [HOME], "conditions": {"ready": True}}]})
         kubernetes.ask("create", "-f-", given={
             "apiVersion": "apiregistration.k8s.io/v1", "kind": "APIService", "metadata": {"name": "v1.test.example"},
-            "spec": {"group": "test.example", "version": "v1", "groupPriorityMinimum": 100, "versionPriority": 100, "insecureSkipTLSVerify": True,
-                     "service": {"namespace": "default", "name": "extension", "port": port}}})
+            "spec": {"group": "test.example", "version": "v1", "groupPriorityMinimum": 100, "versionPriority": 100,
+                     "insecureSkipTLSVerify": True, "service": {"namespace": "default", "name": "extension", "port": port}}})
         response = wait_slowly(lambda: kubernetes.run("get", "--raw=/apis/test.example/v1/who").stdout, 60, "the extension")
         assert json.loads(response) == {"client": name, "user": "admin"}
 
@@ -90,7 +94,7 @@ def test_the_policy_warning_and_aggregated_apis():
     with kubernetes_world.open_world() as world:
         kubernetes, catalogue = world.kubernetes, world.cluster.path("catalogue")
         shutil.copytree(CATALOGUE, catalogue)
-        pathlib.Path(catalogue, "kubernetes/group.json").write_text('{"apps": ["${json:etcd.json}", "${json:apiserver.json}"]}', encoding="utf-8")
+        pathlib.Path(catalogue, "kubernetes/group.json").write_text(GROUP, encoding="utf-8")
         kubernetes.log_in(kubernetes.package("install", "kubernetes", "--catalogue=" + catalogue, *kubernetes.options))
         [task] = world.marathon.tasks("kubernetes/apiserver")
         [keys] = pathlib.Path(world.disk).glob("agent-0/slaves/*/frameworks/*/executors/%s/runs/latest/keys" % task["id"])

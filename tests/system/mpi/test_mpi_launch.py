@@ -13,7 +13,8 @@ from slurm_cluster import SlurmCluster
 HERE = os.path.dirname(os.path.abspath(__file__))
 BUILD = f"mpicc.mpich -o program {HERE}/../mpi_program.c\n"
 pytestmark = [pytest.mark.root, pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces"),
-              pytest.mark.skipif(not all(map(shutil.which, ["mpicc.mpich", "mpicc.openmpi", "gfortran"])), reason="needs both MPIs and gfortran")]
+              pytest.mark.skipif(not all(map(shutil.which, ["mpicc.mpich", "mpicc.openmpi", "gfortran"])),
+                                 reason="needs both MPIs and gfortran")]
 
 
 @pytest.fixture

@@ -40,7 +40,7 @@ def test_the_list_in_json_has_what_the_tables_have(slurm):
 def test_ranges_of_an_array_may_overlap(slurm):
     for given, stored, indices in (("1-9:2,2", "1-3,5-9:2", "1 2 3 5 7 9"), ("4,1-3,2-5,4", "1-5", "1 2 3 4 5"), ("7,1", "7,1", "1 7"),
                                    ("0-12:4,0-12:6,11", "0-4:4,6-8:2,11-12", "0 4 6 8 11 12")):
-        number, listed = slurm.shell(f"id=$(submit --hold -a {given} --wrap=true); echo $id; squeue -hr -j $id -o %K | xargs").split("\n", 1)
+        number, listed = slurm.shell(f"id=$(submit -H -a {given} --wrap=true); echo $id; squeue -hr -j $id -o %K | xargs").split("\n", 1)
         assert listed.strip() == indices
         assert slurm.service.get("/v1/runs/" + number)["array"] == stored, "earlier releases load only ranges without overlap"
     assert slurm.shell("scancel '1_[1-7:2,2,3]'; squeue -hr -j 1 -o %K") == "9\n"
