@@ -34,6 +34,7 @@ from secure import Secure  # noqa: E402
 
 NODES_PER_SWARM = 5000  # With three masters, these take 15,000 open files.
 WAIT_SECONDS = 1800
+SILENCE_TIMEOUT = "10secs"  # `mesos cluster init` gives this setting to the package's masters.
 TRIM_SECONDS = 5  # A master returns the memory of its handshakes to the kernel after two seconds.
 COLUMNS = ("all back, s", "CPU/node, ms", "handshake, ms", "ratio", "kB/node", "5 s later", "files/node")
 
@@ -61,7 +62,7 @@ class Bench:
     def start_master(self, machine: Any) -> None:
         machine.start_door()
         machine.start_master(prefix=["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(self.cgroup.path / "cgroup.procs")],
-                             election_timeout=self.options.election_timeout)
+                             election_timeout=self.options.election_timeout, agent_silence_timeout=SILENCE_TIMEOUT)
         self.secure.masters.wait_whole()
         self.secure.wait_for_roster()
 
