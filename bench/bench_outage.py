@@ -220,7 +220,7 @@ def measure(name: str, options: argparse.Namespace) -> list[Row]:
         machines = [lab.boot(f"m{number}", cgroups=1 if is_version_1 else 2, has_cpuset=is_version_1) for number in (1, 2, 3)]
         cluster = Meseta(machines) if name == "Meseta" else Nomad(machines)
         spared = list(machines)
-        for scene in ["power"] if options.quick else ["power", "power", "power", "network"]:
+        for scene in ["power"] * (1 if options.quick else options.cuts) + ["network"] * (not options.quick):
             row = cut_power(cluster, spared, options.limit) if scene == "power" else cut_network(cluster, lab)
             print(f"{name:7} {scene:8}", ", ".join(f"{key} {value}" for key, value in row.items()), flush=True)
             rows.append({"scene": scene, **row})
@@ -231,11 +231,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", choices=["Meseta", "Nomad"])
     parser.add_argument("--quick", action="store_true", help="only the leader's power cut")
+    parser.add_argument("--cuts", type=int, choices=range(4), default=3, help="how many machines lose power")
     parser.add_argument("--limit", type=int, default=90, help="seconds to wait for a whole app; whole_s is None after that")
     parser.add_argument("--json", type=pathlib.Path)
     options = parser.parse_args()
     if os.geteuid() != 0:
         raise RuntimeError("this benchmark needs root")
+    os.environ.setdefault("MANUAL", "none")  # The packages need no manual, whose build takes long.
     names = [options.only] if options.only else ["Meseta", "Nomad"]
     if "Nomad" in names and not NOMAD.exists():
         print("Nomad is not here. `make bench` fetches it where micromamba is installed.")
