@@ -114,7 +114,7 @@ fuzz:
 
 # On programs as users get them. Nomad and Kubernetes are fetched only for their own benchmarks.
 BENCHES = $(or $(filter-out --quick,$(ARGS)),nomad sharing)
-bench: $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(if $(filter nomad,$(BENCHES)),$(NOMAD)) $(if $(filter sharing,$(BENCHES)),$(KUBERNETES))
+bench: $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(if $(filter nomad outage,$(BENCHES)),$(NOMAD)) $(if $(filter sharing,$(BENCHES)),$(KUBERNETES))
 	[ -f build-release/build.ninja ] || meson setup build-release -Db_lto=true
 	ninja -C build-release benchmarks
 	$(PYTHON) bench/run $(ARGS)
