@@ -179,7 +179,6 @@ $(SLURM)/.peers: tests/system/fetch-slurm $(VENV)/.ready $(SLURM)/.ready
 
 # Not where micromamba is missing: the script says so, and leaves no mark.
 $(KUBERNETES): tests/system/fetch-kubernetes
-	rm -rf $(@D)
 	$(call fetch,Kubernetes and etcd from conda-forge,tests/cached $(@D) '$< "$$OUT"' $<)
 	touch -c $@
 
