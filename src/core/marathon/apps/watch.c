@@ -370,7 +370,7 @@ static void examine_shortage(struct findings *f, const struct app *app, const st
     text_format(wanted, sizeof(wanted), "%zu", look->wanted);
     struct trouble trouble = {.kind = kinds[cause][look->ready > 0],
                               .values = {ready, wanted, tell_detail(app, cause)}};
-    if (cause == CAUSE_AWAY)
+    if (cause == CAUSE_AWAY && look->named_away != NULL)
         name_away_agent(look->named_away, &trouble);
     if (cause == CAUSE_AWAY && closed != NULL)
         trouble = (struct trouble){.kind = look->ready > 0 ? TROUBLE_APP_SHORT_AGENT_CLOSED
