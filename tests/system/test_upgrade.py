@@ -280,6 +280,7 @@ class Story:
     def check(self, before):
         """All is there as before, and works."""
         def differences():
+            self.framework.pump()  # A killed master may have lost an acknowledgement, and the executor is listed until the next.
             return find_missing(before, self.view())
         found = []
         try:
