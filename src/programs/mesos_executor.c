@@ -26,6 +26,7 @@
 #include "check/command.h"
 #include "container/output_pipe.h"
 #include "early_task.h"
+#include "env/log_redirect.h"
 #include "env/task_process.h"
 #include "executor_flags.h"
 #include "model/framework.h"
@@ -52,6 +53,20 @@ struct command_executor {
     struct timer release_timer;
     struct task_hold hold;
 };
+
+// The task can lock the supervisor's pipe. A log line would then block the kill of that task.
+static void log_to_sandbox(void)
+{
+    const char *sandbox = getenv("MESOS_SANDBOX");
+    struct stat about;
+    if (sandbox == NULL || fstat(STDERR_FILENO, &about) < 0 || !S_ISFIFO(about.st_mode) ||
+        (about.st_mode & ACCESSPERMS) != OUTPUT_PIPE_MODE)
+        return;
+    AUTO_FREE char *path = mem_printf("%s/stderr", sandbox);
+    AUTO_CLOSE int fd = open(path, O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd >= 0 && fstat(fd, &about) == 0 && S_ISREG(about.st_mode) && about.st_nlink == 1)
+        env_log_redirect(TAKE_FD(fd));
+}
 
 // ---- the last update ----
 
@@ -97,9 +112,10 @@ static void report_end(struct command_executor *e)
     bool is_done = WIFEXITED(e->status) && WEXITSTATUS(e->status) == 0;
     if (!is_done && !e->one.is_killed)
         put_cause(&message);
-    log_info("%s (pid: %d)", message.data, (int)e->pid);
     // Whoever hears of the end finds the whole output. The task could not see that a write failed.
-    (void)output_pipes_flush(FLUSH_TIMEOUT_MS);
+    if (!task_process_has_children())
+        (void)output_pipes_flush(FLUSH_TIMEOUT_MS);
+    log_info("%s (pid: %d)", message.data, (int)e->pid);
     if (is_done && output_pipe_has_lost(STDOUT_FILENO)) {
         is_done = false;
         buf_puts(&message, ": a part of its output was lost, as on a full disk");
@@ -498,6 +514,7 @@ int main(int argc, char **argv)
     }
     if (e.launcher_dir == NULL)
         e.launcher_dir = path_own_directory();
+    log_to_sandbox();
     int r = executor_environment_read(environ, &e.one.environment, &err);
     if (r == 0)
         r = task_process_adopt_orphans(&err);

@@ -162,8 +162,11 @@ bool output_copy_flush(void)
 {
     for (struct stream *s = streams; s < streams + OUTPUT_PIPE_COUNT; s++) {
         int left = 0; // a process that still writes must not keep the supervisor here
-        if (s->ends[0] < 0 || ioctl(s->ends[0], FIONREAD, &left) < 0)
+        if (s->ends[0] < 0)
             continue;
+        // An orphan may hold the lock of an empty pipe.
+        if (poll(&(struct pollfd){.fd = s->ends[0], .events = POLLIN}, 1, 0) != 0)
+            (void)ioctl(s->ends[0], FIONREAD, &left);
         for (ssize_t n; left > 0 && (n = copy_piece(s)) > 0;)
             left -= (int)n;
         mention_gap(s);

@@ -125,7 +125,19 @@ void container_on_exit(void *ctx, pid_t pid, int status)
 
 // ---- the take-down ----
 
+static bool is_busy(pid_t pid)
+{
+    char path[64], text[256] = "";
+    snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
+    AUTO_CLOSE int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 || read(fd, text, sizeof(text) - 1) <= 0)
+        return false;
+    return strstr(text, "\nState:\tS") == NULL && strstr(text, "\nState:\tZ") == NULL;
+}
+
 // The take-down also kills the supervisor, and the last lines often say why a task has to end.
+// The supervisor sleeps only while its pipes are empty. The agent must never hold such a pipe,
+// because even closing it can block (output_pipe.h).
 static bool waits_for_output(const struct container *container, struct instant now)
 {
     bool is_alive = container->child != NULL || container->supervisor.fd >= 0;
@@ -135,11 +147,8 @@ static bool waits_for_output(const struct container *container, struct instant n
     for (int i = 0; i < OUTPUT_PIPE_COUNT; i++) {
         char path[64], kind[sizeof("pipe:")] = "";
         snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int)container->pid, OUTPUT_PIPE_FD + i);
-        if (readlink(path, kind, sizeof(kind) - 1) < 0 || strcmp(kind, "pipe:") != 0)
-            continue;
-        AUTO_CLOSE int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-        if (fd >= 0 && output_pipe_has_bytes(fd))
-            return true;
+        if (readlink(path, kind, sizeof(kind) - 1) > 0 && strcmp(kind, "pipe:") == 0)
+            return is_busy(container->pid);
     }
     return false;
 }

@@ -358,6 +358,12 @@ int containerizer_nested_end(const struct containerizer *c, const char *containe
 
 // ---- the other calls ----
 
+static void on_kill_overdue(struct timer *timer, struct instant now)
+{
+    (void)now;
+    container_begin_destroy(CONTAINER_OF(timer, struct container, step_timer));
+}
+
 int containerizer_kill(struct containerizer *c, const char *container_id, int signal,
                        struct error *err)
 {
@@ -377,7 +383,12 @@ int containerizer_kill(struct containerizer *c, const char *container_id, int si
     log_info("Sending %s to container %s", strsignal(signal), container_id);
     if (kill(pid, signal) < 0 && errno != ESRCH)
         return error_errno(err, -errno, "Unable to send signal to container");
-    container->is_killed |= signal == SIGKILL;
+    if (signal == SIGKILL && !container->is_killed) {
+        // An orphan can block the supervisor (output_pipe.h), which then reports no exit.
+        container->is_killed = true;
+        container->step_timer.run = on_kill_overdue;
+        env_timer_set(c->env, &container->step_timer, 2 * NS_PER_S);
+    }
     return 0;
 }
 

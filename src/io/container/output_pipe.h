@@ -6,6 +6,9 @@
 //
 // Bytes leave a pipe only after they were written to the file. So whoever holds the pipe can tell
 // whether the file is complete, without a message to the supervisor.
+//
+// A process that sleeps in splice(2) or sendfile(2) holds its pipe's lock. Opening, reading,
+// writing, FIONREAD and the last close then block, even with O_NONBLOCK. poll and fstat do not.
 
 #pragma once
 
@@ -38,6 +41,7 @@ static inline bool output_pipe_has_bytes(int fd)
 }
 
 // Waits until this process's output and errors are in their files. Returns false after the timeout.
+// Call it only when no process of the task is left.
 static inline bool output_pipes_flush(long timeout_ms)
 {
     long waited_us = 0, pause_us = 50;

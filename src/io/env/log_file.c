@@ -31,6 +31,7 @@
 #include "base/text.h"
 #include "env/env.h"
 #include "env/line_queue.h"
+#include "env/log_redirect.h"
 #include "env/service.h"
 
 // Each start makes new files; the newest LOGS_KEPT of each severity are kept.
@@ -258,17 +259,24 @@ static void tell_dropped(int fd, int severity, struct loss *loss, const unsigned
     (void)tell_loss(fd, severity, loss);
 }
 
+static int stderr_fd = STDERR_FILENO;
+
+void env_log_redirect(int fd)
+{
+    stderr_fd = fd;
+}
+
 static void write_to_stderr(void *ctx, unsigned severity, const char *line, size_t size)
 {
     (void)ctx;
     (void)severity;
-    write_to(STDERR_FILENO, 0, &log_file.lost_to_stderr, line, size);
+    write_to(stderr_fd, 0, &log_file.lost_to_stderr, line, size);
 }
 
 static void on_stderr_dropped(void *ctx, const unsigned counts[LINE_QUEUE_KINDS])
 {
     (void)ctx;
-    tell_dropped(STDERR_FILENO, 0, &log_file.lost_to_stderr, counts);
+    tell_dropped(stderr_fd, 0, &log_file.lost_to_stderr, counts);
 }
 
 static void write_to_files(void *ctx, unsigned severity, const char *line, size_t size)

@@ -4,6 +4,7 @@
 import os
 import pathlib
 import signal
+import sys
 
 import pytest
 
@@ -122,3 +123,50 @@ def test_a_task_whose_output_is_lost_fails(cluster, agent, scheduler):
 
     task_id, _ = scheduler.run("seq 5000; until [ -k /dev/stdout ]; do sleep 0.02; done; : >stdout; echo more", container=limited)
     assert "bytes of output are missing here: File too large]" in (sandbox_of(cluster, scheduler, task_id) / "stdout").read_text()
+
+
+def splices(fd, first=""):
+    """A command that sleeps in splice(2), and so holds the lock of the pipe at `fd`."""
+    return ("%s -c 'import os, signal, socket; signal.alarm(100); idle = socket.socketpair(); open(\"ready\", \"w\"); "
+            "os.write(%d, b\"%s\"); os.splice(idle[0].fileno(), %d, 1)'" % (sys.executable, fd, first, fd))
+
+
+@pytest.mark.parametrize("flags", [{}, pytest.param(CGROUPS, marks=needs_root)], ids=["posix", "cgroups"])
+def test_the_agent_destroys_a_container_that_locks_its_pipe(cluster, master, flags):
+    agent = cluster.start_agent(master, executor_registration_timeout="3secs", **flags)
+    scheduler = cluster.scheduler(master)
+    _, end = scheduler.run(None, executor={"executor_id": {"value": "own"}, "command": {"value": splices(1, "line")}})
+    assert end["reason"] == "REASON_EXECUTOR_REGISTRATION_TIMEOUT"
+    assert agent.get("/containers").json() == []
+
+
+@pytest.mark.parametrize("fd", [1, 2])
+def test_a_task_that_locks_its_pipe_is_killed(cluster, agent, scheduler, fd):
+    task_id, sandbox = start(cluster, scheduler, splices(fd, "line"))
+    (sandbox / "go").touch()
+    wait_for((sandbox / "ready").exists)
+    scheduler.kill(task_id)
+    assert scheduler.wait_end(task_id)["state"] == "TASK_KILLED"
+
+
+def test_a_task_ends_though_its_orphan_locks_its_pipe(agent, scheduler):
+    task = make_task(splices(1) + " & until [ -e ready ]; do sleep 0.05; done; sleep 0.2")
+    pods.launch(scheduler, [task], offer=scheduler.wait_offer())
+    assert scheduler.wait_end(pods.id_of(task))["state"] == "TASK_FINISHED"
+
+
+def test_a_pods_task_that_blocks_its_supervisor_is_killed(agent, scheduler):
+    task = make_task("echo $PPID >parent; until [ -e go ]; do sleep 0.05; done; %s & wait" % splices(1, "line"))
+    executor = pods.launch(scheduler, [task], offer=scheduler.wait_offer())
+    scheduler.wait_update(pods.id_of(task), "TASK_RUNNING")
+    sandbox = pathlib.Path(pods.sandbox(agent, executor), "tasks", pods.id_of(task))
+    wait_for_text(sandbox / "parent", "\n")
+    supervisor = int((sandbox / "parent").read_text())
+    os.kill(supervisor, signal.SIGSTOP)  # so the line is still in the pipe when the task locks it
+    try:
+        (sandbox / "go").touch()
+        wait_for((sandbox / "ready").exists)
+    finally:
+        os.kill(supervisor, signal.SIGCONT)
+    scheduler.kill(pods.id_of(task), 0.1)
+    assert scheduler.wait_end(pods.id_of(task))["state"] == "TASK_KILLED"
