@@ -228,6 +228,14 @@ const struct api_volumes *agent_sandbox_volumes(void *ctx, struct arena *arena, 
     for (size_t i = 0; i < count; i++)
         items[i] = (struct container_volume){.source = arena_strdup(arena, items[i].source),
                                              .target = arena_strdup(arena, items[i].target)};
-    const struct api_volumes volumes = {arena_strdup(arena, e->container_id), items, count};
+    const struct api_volumes volumes = {
+        .container_id = arena_strdup(arena, e->container_id),
+        .items = items,
+        .count = count,
+        .user = arena_strdup(arena, user_of(e)),
+        .allows_exec = !d->flags->serve_only_executors,
+        .allows_member_exec =
+            count > 0 && agent_member_find_privilege(e, user_of(e), false, NULL, NULL) == NULL,
+    };
     return count > 0 ? arena_dup(arena, &volumes, sizeof(volumes)) : NULL;
 }

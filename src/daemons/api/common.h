@@ -79,6 +79,7 @@ struct api_file_look {
     bool is_of_owner;                  // its executor does; the sandbox may not be made yet
     const struct attached *attached;   // a copy; NULL: there is none
     const struct api_volumes *volumes; // NULL: there are none
+    bool may_read_volumes;
     int fd;
     int (*look)(struct api_file_look *l);
     void (*tell)(struct api_file_look *l);

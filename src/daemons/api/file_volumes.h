@@ -6,14 +6,28 @@
 
 #pragma once
 
+#include "api/api.h"
 #include "base/arena.h"
 #include "model/container.h"
+
+// A relay adds this query parameter for a client that must not see volumes.
+#define API_NO_VOLUMES "no_volumes"
 
 struct api_volumes {
     const char *container_id;             // the name of the sandbox's directory
     const struct container_volume *items; // only `source` and `target` are set
     size_t count;
+    const char *user;                     // of the container
+    bool allows_exec, allows_member_exec; // whatever the ACLs say
 };
+
+// Whether this daemon's logins, ACLs and firewall rules let the client run a command in a container
+// of `user`. NULL stands for every user. It does not respond.
+bool api_volumes_may_exec(const struct api_router *router, const struct http_request *r,
+                          const char *user);
+// Only a client that could read the volumes with `mesos task exec` gets their files.
+bool api_volumes_may_read(const struct api_volumes *volumes, const struct api_router *router,
+                          const struct http_request *r);
 
 // `sandbox` is a canonical directory, and `path` names it by its first `depth` parts. Returns the
 // directory of the volume that holds the path, and the rest of the path in it ("." for the volume

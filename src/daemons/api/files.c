@@ -246,6 +246,11 @@ static int resolve(struct api_file_look *l, char *ret_path, char *ret_root)
                       virtual_path, l->owner);
     const char *volume = api_volumes_find(is_unit ? l->volumes : NULL, ret_root, l->rest,
                                           a->unit_depth, http_arena(l->http), &rest);
+    if (volume != NULL && !l->may_read_volumes)
+        return refuse(err, 403,
+                      "'%s' is in a persistent volume. Its files need a login that may run `mesos "
+                      "task exec` in this container",
+                      virtual_path);
     if (volume != NULL && realpath(volume, ret_root) == NULL)
         return refuse(err, 404, "The volume at '%s' is missing on its disk", virtual_path);
     if (volume != NULL && l->owner != NULL && !belongs_to(ret_root, l->owner))
@@ -361,6 +366,7 @@ static struct api_file_look *look_new(struct api_common *common, struct http_req
     }
     if (common->options.sandbox_volumes != NULL)
         l->volumes = common->options.sandbox_volumes(common->options.ctx, arena, path);
+    l->may_read_volumes = l->volumes != NULL && api_volumes_may_read(l->volumes, common->router, r);
     l->fd = -1;
     l->look = look;
     l->tell = tell;
@@ -541,7 +547,7 @@ static int stat_entry(int directory, const char *directory_path, const char *roo
 static void stat_volume(struct api_file_look *l, const char *root, const char *name,
                         struct stat *st)
 {
-    if (l->volumes == NULL || !S_ISLNK(st->st_mode))
+    if (!l->may_read_volumes || !S_ISLNK(st->st_mode))
         return;
     AUTO_FREE char *path = mem_printf("%s/%s", l->rest, name);
     const char *rest, *volume = api_volumes_find(l->volumes, root, path, l->attached->unit_depth,

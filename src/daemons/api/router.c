@@ -186,6 +186,13 @@ void api_router_disable(struct api_router *router, const char *path)
         map_put(&router->disabled, path, router);
 }
 
+bool api_router_is_disabled(const struct api_router *router, const char *path)
+{
+    bool is_exact;
+    const struct entry *entry = find_longest(router, path, &is_exact);
+    return entry != NULL && entry->is_disabled;
+}
+
 int api_router_set_firewall(struct api_router *router, const char *rules, struct error *err)
 {
     if (rules == NULL)

@@ -65,3 +65,6 @@ bool api_router_call(const struct api_router *router, const struct api_route *ro
 void api_gate_free(struct api_router *router);
 // Audits a request that was refused before any ACL was checked.
 void api_gate_refused(const struct api_router *router, struct http_request *r, const char *why);
+
+// Whether --firewall_rules disables the route of that path.
+bool api_router_is_disabled(const struct api_router *router, const char *path);

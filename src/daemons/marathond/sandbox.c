@@ -10,6 +10,7 @@
 
 #include <string.h>
 
+#include "api/file_volumes.h"
 #include "auth/credentials.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -44,7 +45,8 @@ static bool is_ours(const struct marathon_server *server, struct arena *arena, c
 }
 
 // Rebuilds the query, so that the agent sees exactly the path that was checked.
-static const char *make_target(struct http_request *r, const char *view)
+static const char *make_target(const struct marathon_server *server, struct http_request *r,
+                               const char *view)
 {
     static const char *const names[] = {"path", "offset", "length"};
     const char *slash = strchr(view, '/');
@@ -59,6 +61,8 @@ static const char *make_target(struct http_request *r, const char *view)
         buf_printf(&target, "%c%s=", i == 0 ? '?' : '&', names[i]);
         text_percent_encode(&target, value);
     }
+    if (!users_may_write(server, r))
+        buf_puts(&target, "&" API_NO_VOLUMES "=1");
     return arena_strdup(http_arena(r), target.data);
 }
 
@@ -117,6 +121,7 @@ void sandbox_look(void *ctx, struct http_request *r)
         http_respond_error(server, r, 403, "Only sandboxes of this service's tasks are shown");
     } else if (is_task || users_check_file(server, r, http_query(r, "path"))) {
         sandbox_ask_master(server, r,
-                           is_task ? sandbox_task_target(server, r) : make_target(r, view), NULL);
+                           is_task ? sandbox_task_target(server, r) : make_target(server, r, view),
+                           NULL);
     }
 }

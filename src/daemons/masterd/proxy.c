@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // GET /agent/AGENT_ID/...: an agent's sandboxes and other views, for clients that reach only the
-// master. The request is forwarded with its query unchanged (api/relay.h). Only the paths in the
+// master. The request is forwarded with its query (api/relay.h). Only the paths in the
 // table are forwarded. The master's ACLs apply: what they hide is left out of the agent's lists.
 //
 // POST /agent/AGENT_ID/api/v1 forwards only KILL_CONTAINER. The dashboard needs it: the master has
@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/file_volumes.h"
 #include "api/relay.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -267,6 +268,14 @@ static const char *authorization_for_agent(const struct master_server *server,
                : NULL;
 }
 
+// Only in a secure cluster does the agent always learn who asks. Elsewhere it may rely on a
+// firewall and on the master's rules.
+static bool hides_volumes(const struct master_server *server, const struct http_request *r)
+{
+    return api_router_roster(server->router) == NULL &&
+           !api_volumes_may_exec(server->router, r, NULL);
+}
+
 static void forward(void *ctx, struct http_request *r)
 {
     struct master_server *server = ctx;
@@ -304,6 +313,9 @@ static void forward(void *ctx, struct http_request *r)
     const char *query = strchr(http_raw_target(r), '?');
     if (is_filtered && query != NULL)
         query = without_jsonp(http_arena(r), query);
+    if (!is_call && target->action == ACTION_ACCESS_SANDBOX && query != NULL &&
+        hides_volumes(server, r))
+        query = arena_printf(http_arena(r), "?" API_NO_VOLUMES "=1&%s", query + 1);
     struct relay_order order = {
         .host = host,
         .port = port,

@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """As which user a job runs, who gets its files, and how much memory a member gets."""
 
+import json
 import os
 import pathlib
 
 import pytest
 
 from cli import DENIED, Cli
-from harness import request
+from harness import request, wait_for
 from marathon_service import Marathon
 from runs import submit, wait_ended
 
@@ -99,3 +100,65 @@ def test_a_member_gets_only_the_memory_that_she_requests(cluster, secure):
         scheduler = cluster.scheduler(secure.leader, user="ann", principal="ann")
         _, end = scheduler.run("true", limits={"mem": {"value": 1e6}})
     assert end["state"] == "TASK_ERROR" and "memory limit above" in end["message"], end
+
+
+def test_a_members_stored_app_keeps_its_memory_limit(secure):
+    secure.start(services=True, people=("ann",))
+    app = {"cmd": "sleep 1000", "user": "ann", "instances": 0, "cpus": 0.1, "mem": 32, "resourceLimits": {"mem": 64}}
+    first = secure.service.change("POST", "/v2/apps", {**app, "id": "/a"}, 201)["version"]
+    secure.service.change("POST", "/v2/apps", {**app, "id": "/b", "resourceLimits": {"mem": "unlimited"}}, 201)
+
+    def put(name, **change):
+        with secure.acting_as("ann"):
+            return secure.service.ask("PUT", "/v2/apps/%s?force=true" % name, change).status
+
+    assert [put("a", cmd="sleep 999"), put("a", instances=1), put("a", version=first)] == [200] * 3
+    assert [put("a", resourceLimits={"mem": 65}), put("a", mem=16, resourceLimits={"mem": 64}),
+            put("b", cmd="true"), put("c", **app)] == [403] * 4
+
+
+def start_with_volume(service, **more):
+    """Returns the prefix of the relays' routes, and the path of the sandbox."""
+    volume = {"containerPath": "data", "persistent": {"size": 10}}
+    service.change("POST", "/v2/apps", {"id": "/db", "cpus": 0.1, "mem": 32, "cmd": "echo row >data/stdout; exec sleep 1000",
+                                        "container": {"type": "MESOS", "volumes": [volume]}, **more}, 201)
+    task, = service.tasks("db")
+    relay = "/agent/" + task["slaveId"]
+    sandbox = "/frameworks/%s/executors/%s/runs/latest" % (service.get("/v2/info")["frameworkId"], task["id"])
+    wait_for(lambda: service.ask("GET", "%s/files/download?path=%s/data/stdout" % (relay, sandbox)).text == "row\n", what="the row")
+    return relay, sandbox
+
+
+@pytest.mark.parametrize("is_agent_locked", [True, False])
+def test_a_volumes_files_need_the_right_to_exec(cluster, is_agent_locked):
+    logins = write_secret(cluster, "credentials", "service pw\nreader pw\n")
+    locks = {"authenticate_http_readonly": "true", "authenticate_http_readwrite": "true"}
+    rules = {"acls": json.dumps({"launch_nested_container_sessions_under_parent_with_user": [
+        {"principals": {"values": ["reader"]}, "users": {"type": "NONE"}}]})}
+    master = cluster.start_master(login="service:pw", credentials=logins, authenticate_agents="true",
+                                  **locks, **({} if is_agent_locked else rules))
+    agent = cluster.start_agent(master, credential=write_secret(cluster, "own", "service pw\n"),
+                                **({"http_credentials": logins, **locks, **rules} if is_agent_locked else {}))
+    service = start_with_logins(cluster, master, mesos_role="eng", mesos_authentication_principal="service",
+                                mesos_authentication_secret_file=write_secret(cluster, "secret", "pw"))
+    relay, sandbox = start_with_volume(service)
+    for daemon, prefix in [(service, relay), (master, relay)] + [(agent, "")] * is_agent_locked:
+        for view, name, status in ("read", "stdout", 200), ("browse", "data", 403), ("read", "data/stdout", 403), ("download", "./data/stdout", 403):
+            answer = request("GET", daemon.address, "%s/files/%s?path=%s/%s" % (prefix, view, sandbox, name), login="reader:pw")
+            assert answer.status == status and ("persistent volume" in answer.text) == (status == 403), answer.text
+    service.change("DELETE", "/v2/apps/db")
+
+
+def test_a_member_reads_no_volume_of_another_user(secure):
+    secure.start(services=True, service_flags={"mesos_role": "eng"})
+    relay, sandbox = start_with_volume(secure.service, user="ann")
+
+    def read(who):
+        return {secure.request(who, "GET", "%s/files/download?path=%s/data/stdout" % (prefix, sandbox), to=daemon).status
+                for daemon, prefix in ((secure.service, relay), (secure.leader, relay), (secure.agent, ""))}
+
+    assert [read(who) for who in ("admin", "ann", "bob", "vic")] == [{200}, {200}, {403}, {403}]
+    volume, = pathlib.Path(secure.agent.flags["work_dir"], "volumes", "roles", "eng").iterdir()
+    os.chown(volume, 1, 1)
+    assert read("ann") == {403}
+    secure.service.change("DELETE", "/v2/apps/db")

@@ -244,11 +244,12 @@ static bool check_number(struct rest_call *c, const struct app *app, const Marat
         return false;
     const char *found = find_foreign_measure(c, next) != NULL
                             ? "`autoscale` by another user's app"
-                            : member_find_forbidden(c, next, true);
+                            : member_find_forbidden(c, next, app->current.definition, true);
     if (found == NULL) {
         if (reservation_count(app) > most)
             most = reservation_count(app);
-        found = member_find_forbidden(c, next, next->instances <= (int64_t)most);
+        found = member_find_forbidden(c, next, app->current.definition,
+                                      next->instances <= (int64_t)most);
     }
     return found == NULL ||
            asker_refuse(c, "scale '%s' above %zu, since it has %s", app->id, most, found);
@@ -264,7 +265,11 @@ static bool check_definition(struct rest_call *c, const char *id, const Marathon
     const char *measured = find_foreign_measure(c, next);
     if (measured != NULL)
         return asker_refuse(c, "scale by '%s', which is another user's", measured);
-    return member_may_pass_queue(c) && member_check(c, next);
+    if (!member_may_pass_queue(c))
+        return false;
+    const char *found =
+        member_find_forbidden(c, next, app != NULL ? app->current.definition : NULL, false);
+    return found == NULL || asker_refuse(c, "ask for %s", found);
 }
 
 // An app keeps its maker while its definition stays, but for the number. A rollback to an admin's

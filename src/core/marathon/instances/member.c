@@ -5,6 +5,7 @@
 
 #include "marathon/instances/member.h"
 
+#include <math.h>
 #include <strings.h>
 
 #include "auth/privileges.h"
@@ -131,9 +132,22 @@ static const char *find_label(const Mesos__V1__TaskInfo *task)
 
 // ---- the definition ----
 
+// A stored app keeps a finite limit above `mem`, as long as both figures stay as they are.
+static bool has_new_memory_limit(const struct rest_call *c, const Marathon__App *app,
+                                 const Marathon__App *stored)
+{
+    if (!WIRE_GET(app->resource_limits, has_mem) || app->resource_limits->mem <= app->mem)
+        return false;
+    if (stored == NULL || !WIRE_GET(stored->resource_limits, has_mem) ||
+        !text_is_equal(definition_user(stored), c->request->user))
+        return true;
+    return !isfinite(app->resource_limits->mem) || app->mem != stored->mem ||
+           app->resource_limits->mem != stored->resource_limits->mem;
+}
+
 // Returns what the member may not ask for, or NULL.
 static const char *find_forbidden(struct rest_call *c, const struct version *version,
-                                  bool allows_volumes)
+                                  const Marathon__App *stored, bool allows_volumes)
 {
     const Marathon__App *app = version->definition;
     if (version->spec.is_pod)
@@ -148,7 +162,7 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
         return "another role than the service's";
     if (version->spec.volume_count > 0 && !allows_volumes)
         return MEMBER_VOLUME;
-    if (WIRE_GET(app->resource_limits, has_mem) && app->resource_limits->mem > app->mem)
+    if (has_new_memory_limit(c, app, stored))
         return PRIVILEGE_OF_MEMORY;
     WIRE_FOREACH (app, health_checks, one)
         if (app_health_kind(one) == NULL && one->has_port)
@@ -157,20 +171,20 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
 }
 
 const char *member_find_forbidden(struct rest_call *c, const Marathon__App *definition,
-                                  bool allows_volumes)
+                                  const Marathon__App *stored, bool allows_volumes)
 {
     struct version version = {0};
     if (!asker_is_member(c))
         return NULL;
     version_define(&version, definition);
-    const char *found = find_forbidden(c, &version, allows_volumes);
+    const char *found = find_forbidden(c, &version, stored, allows_volumes);
     version_clear(&version);
     return found;
 }
 
 bool member_check(struct rest_call *c, const Marathon__App *definition)
 {
-    const char *found = member_find_forbidden(c, definition, false);
+    const char *found = member_find_forbidden(c, definition, NULL, false);
     return found == NULL || asker_refuse(c, "ask for %s", found);
 }
 

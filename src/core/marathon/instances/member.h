@@ -34,6 +34,6 @@ bool member_check(struct rest_call *c, const Marathon__App *definition);
 // For work that the queue does not count. Returns false after it has answered 403.
 bool member_may_pass_queue(struct rest_call *c);
 // Returns what member_check would refuse, or NULL. It does not answer. `allows_volumes` lets
-// persistent volumes pass.
+// persistent volumes pass. `stored` is the definition that would be replaced, or NULL.
 const char *member_find_forbidden(struct rest_call *c, const Marathon__App *definition,
-                                  bool allows_volumes);
+                                  const Marathon__App *stored, bool allows_volumes);
