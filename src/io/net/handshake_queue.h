@@ -16,10 +16,10 @@
 #include "env/env.h"
 
 struct handshake_entry {
-    struct list
-        reply_link;    // Call list_init first. It is linked while the client's reply is awaited.
-    int64_t reply_due; // From this monotonic time on, the entry delays no other handshake.
-    struct list link;  // unlinked while it does not wait; call list_init first
+    // Call list_init on both links first.
+    struct list link;       // linked while the handshake waits to begin
+    struct list reply_link; // linked while the client's reply is awaited
+    int64_t reply_due;      // from this monotonic time on, the entry delays no other handshake
     void (*begin)(struct handshake_entry *entry);
 };
 
