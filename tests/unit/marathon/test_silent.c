@@ -82,6 +82,20 @@ static void a_deletion_reaches_the_silent_task(void **state)
     finish(&w);
 }
 
+static void a_scale_down_keeps_the_instance_that_answers(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    deploy(&w, "'cmd':'serve','cpus':0.1");
+    world_add_agent(&w);
+    deploy(&w, APP);
+    assert_int_equal(count_on(&w, 1), 1);
+    tell(&w, AWAITED);
+    deploy(&w, "'instances':1");
+    assert_int_equal(count_on(&w, 1), 1);
+    finish(&w);
+}
+
 static void some_apps_wait_for_their_agent(void **state)
 {
     static const char *const definitions[] = {
@@ -178,6 +192,7 @@ int main(void)
         cmocka_unit_test(a_stand_in_comes_and_goes),
         cmocka_unit_test(an_unreachable_instance_is_forgotten_as_usual),
         cmocka_unit_test(a_deletion_reaches_the_silent_task),
+        cmocka_unit_test(a_scale_down_keeps_the_instance_that_answers),
         cmocka_unit_test(some_apps_wait_for_their_agent),
         cmocka_unit_test(a_silent_instance_is_neither_healthy_nor_blamed),
         cmocka_unit_test(the_last_instance_keeps_its_traffic_until_a_stand_in_is_ready),

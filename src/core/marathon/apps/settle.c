@@ -36,11 +36,11 @@ bool instance_is_abandoned(const struct instance *i)
            i->configured_at > former->version.configured_at;
 }
 
-// Lower ranks are killed first: unreachable, then without a task or already being killed, then
-// starting, then unhealthy, then not yet ready, then ready.
+// Lower ranks are killed first: unreachable, or silent without volumes; then without a task or
+// already being killed, then starting, then unhealthy, then not yet ready, then ready.
 static int rank(const struct instance *i)
 {
-    if (i->state >= INSTANCE_UNREACHABLE)
+    if (i->state >= INSTANCE_UNREACHABLE || (i->is_silent && i->reservation == NULL))
         return 0;
     if (i->state == INSTANCE_SCHEDULED || i->is_killing)
         return 1;
