@@ -47,7 +47,7 @@ def tidy(engine, cluster):
 def agent(engine, cluster, master):
     """As an agent of root is by default; test_docker.py has the posix launcher."""
     flags = {"launcher": "linux", "isolation": "cgroups/cpu,cgroups/mem"} if harness.leftovers.has_cgroups() else {}
-    return cluster.start_agent(master, **flags, **engine.flags)
+    return cluster.start_agent(master, browse_volumes="true", **flags, **engine.flags)
 
 
 def read_output(cluster, agent, scheduler, task_id, name="stdout"):

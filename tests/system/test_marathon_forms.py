@@ -53,7 +53,7 @@ def test_a_persistent_volume_at_a_second_path(cluster, master, has_image):
     os.mkdir(cluster.path("images"))
     os.mkdir(cluster.path("mysql"))
     registry.save(cluster.path("images"), "plain", [make_base()])
-    agent = start_agent(cluster, master, cluster.path("images"))
+    agent = start_agent(cluster, master, cluster.path("images"), browse_volumes="true")
     marathon = Marathon(cluster, master, mesos_role="eng").start()
     keeps_data(cluster, marathon, agent, {"type": "MESOS", "docker": {"image": "plain"} if has_image else None},
                "/var/lib/mysql" if has_image else cluster.path("mysql"))

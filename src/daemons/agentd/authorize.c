@@ -233,6 +233,7 @@ const struct api_volumes *agent_sandbox_volumes(void *ctx, struct arena *arena, 
         .items = items,
         .count = count,
         .user = arena_strdup(arena, user_of(e)),
+        .is_shown = d->flags->browse_volumes || acls_has_roster(d->agent->options.acls),
         .allows_exec = !d->flags->serve_only_executors,
         .allows_member_exec =
             count > 0 && agent_member_find_privilege(e, user_of(e), false, NULL, NULL) == NULL,

@@ -214,6 +214,9 @@ static const struct flag rows[] = {
     ROW(serve_only_executors, FLAG_BOOL, "false", 0,
         "With --recover=cleanup or end_tasks: answer only the requests that executors need to end "
         "their tasks."),
+    ROW(browse_volumes, FLAG_BOOL, "false", 0,
+        "Show the files of persistent volumes in sandboxes, to those who may run `mesos task "
+        "exec`. A secure cluster always does. Upgrade masters and mesos-marathon to 0.5.0 first."),
     ROW(strict, FLAG_BOOL, "true", 0,
         "Whether checkpoints that cannot be understood keep the agent from starting. Otherwise "
         "they are left out. Likewise for settings that would lock out a running executor."),

@@ -25,6 +25,7 @@ struct agent_flags {
     char *recover, *reconfiguration_policy;
     bool strict;
     bool give_back, dry_run, serve_only_executors;
+    bool browse_volumes;
     int64_t disk_watch_interval;
     int64_t http_heartbeat_interval;
     uint64_t max_event_stream_size;

@@ -27,7 +27,7 @@ bool api_volumes_may_exec(const struct api_router *router, const struct http_req
 bool api_volumes_may_read(const struct api_volumes *volumes, const struct api_router *router,
                           const struct http_request *r)
 {
-    if (!volumes->allows_exec || http_query(r, API_NO_VOLUMES) != NULL)
+    if (!volumes->is_shown || !volumes->allows_exec || http_query(r, API_NO_VOLUMES) != NULL)
         return false;
     enum rank rank = acls_find_standing(api_router_acls(router), api_principal(r)->name).rank;
     return (rank != RANK_MEMBER || volumes->allows_member_exec) &&

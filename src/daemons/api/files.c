@@ -247,10 +247,11 @@ static int resolve(struct api_file_look *l, char *ret_path, char *ret_root)
     const char *volume = api_volumes_find(is_unit ? l->volumes : NULL, ret_root, l->rest,
                                           a->unit_depth, http_arena(l->http), &rest);
     if (volume != NULL && !l->may_read_volumes)
-        return refuse(err, 403,
-                      "'%s' is in a persistent volume. Its files need a login that may run `mesos "
-                      "task exec` in this container",
-                      virtual_path);
+        return refuse(
+            err, 403,
+            "The path is in a persistent volume. Its files need a login that may run `mesos "
+            "task exec` in this container%s",
+            l->volumes->is_shown ? "" : ", and the agent's --browse_volumes");
     if (volume != NULL && realpath(volume, ret_root) == NULL)
         return refuse(err, 404, "The volume at '%s' is missing on its disk", virtual_path);
     if (volume != NULL && l->owner != NULL && !belongs_to(ret_root, l->owner))

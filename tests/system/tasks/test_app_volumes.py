@@ -48,7 +48,7 @@ def test_warnings_of_volumes_that_keep_nothing(cluster, master):
 @pytest.mark.skipif(os.geteuid() != 0, reason="images need root")
 def test_a_persistent_volume_at_an_absolute_path(cluster, master):
     save(cluster.path("images"), "plain:1", [imaged.make_base()])
-    imaged.start_agent(cluster, master, cluster.path("images"))
+    imaged.start_agent(cluster, master, cluster.path("images"), browse_volumes="true")
     service = Marathon(cluster, master, mesos_role="eng").start()
     app = make_app([{"containerPath": "/var/db", **PERSISTENT}], cmd="echo row >>/var/db/f; exec sleep 1000")
     assert not service.change("POST", "/v2/apps", app, 201).get("warnings")
@@ -61,7 +61,16 @@ def test_a_persistent_volume_at_an_absolute_path(cluster, master):
     service.change("DELETE", "/v2/apps/a")
 
 
-def test_the_browser_shows_a_volume_and_stays_in_it(cluster, master, agent):
+def test_an_open_cluster_shows_no_volume_unasked(cluster, master, agent):
+    service = Marathon(cluster, master, mesos_role="eng").start()
+    service.change("POST", "/v2/apps", make_app([{"containerPath": "data", **PERSISTENT}], None, cmd="exec sleep 1000"), 201)
+    answer = look(service, "browse", "data")
+    assert answer.status == 403 and "--browse_volumes" in answer.text
+    service.change("DELETE", "/v2/apps/a")
+
+
+def test_the_browser_shows_a_volume_and_stays_in_it(cluster, master):
+    agent = cluster.start_agent(master, browse_volumes="true")
     service = Marathon(cluster, master, mesos_role="eng").start()
     script = "ln -s %s data/out; echo row >data/f; exec sleep 1000" % cluster.path("marathon.log")
     service.change("POST", "/v2/apps", make_app([{"containerPath": "data", **PERSISTENT}], None, cmd=script), 201)

@@ -137,7 +137,7 @@ def test_a_volumes_files_need_the_right_to_exec(cluster, is_agent_locked):
         {"principals": {"values": ["reader"]}, "users": {"type": "NONE"}}]})}
     master = cluster.start_master(login="service:pw", credentials=logins, authenticate_agents="true",
                                   **locks, **({} if is_agent_locked else rules))
-    agent = cluster.start_agent(master, credential=write_secret(cluster, "own", "service pw\n"),
+    agent = cluster.start_agent(master, credential=write_secret(cluster, "own", "service pw\n"), browse_volumes="true",
                                 **({"http_credentials": logins, **locks, **rules} if is_agent_locked else {}))
     service = start_with_logins(cluster, master, mesos_role="eng", mesos_authentication_principal="service",
                                 mesos_authentication_secret_file=write_secret(cluster, "secret", "pw"))
