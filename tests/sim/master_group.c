@@ -224,7 +224,9 @@ void master_group_start(struct master_host *host)
         .seed = prng_u64(&sim->prng),
         .disk = disk,
         .disk_count = count,
-        .tuning = {10 * NS_PER_S, 3 * NS_PER_S, .compact_entries = 16},
+        .tuning = {.election_timeout_ns = 10 * NS_PER_S,
+                   .promise_ns = 3 * NS_PER_S,
+                   .compact_entries = 16},
     };
     CHECK(group_new(&options, &effects, member, sim->now.mono, &member->group, NULL) == 0);
     touch(member);

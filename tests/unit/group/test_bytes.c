@@ -21,7 +21,10 @@ static void options_have_limits(void **state)
         options.tuning = wrong[i];
         assert_refused(&options, -EINVAL, i < 3 ? "election timeout" : "too large");
     }
-    options.tuning = (struct group_tuning){3600 * NS_PER_S, 30 * NS_PER_MS, 1 << 20, PART_SIZE_MAX};
+    options.tuning = (struct group_tuning){.election_timeout_ns = 3600 * NS_PER_S,
+                                           .promise_ns = 30 * NS_PER_MS,
+                                           .compact_entries = 1 << 20,
+                                           .part_size = PART_SIZE_MAX};
     struct group *group;
     assert_int_equal(group_new(&options, &(struct group_effects){0}, NULL, 0, &group, NULL), 0);
     group_free(group);
