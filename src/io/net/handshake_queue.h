@@ -29,7 +29,7 @@ void handshake_queue_add(struct env *env, struct handshake_entry *entry);
 void handshake_queue_remove(struct handshake_entry *entry);
 
 // Count the servers' steps that the threads have been given. A cancelled step is finished too.
-void handshake_queue_step_started(void);
+void handshake_queue_step_started(struct env *env);
 void handshake_queue_step_finished(void);
 
 // The server has sent its part of the handshake. Such a session is large, so few may wait for their

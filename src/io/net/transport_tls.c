@@ -283,7 +283,7 @@ static void begin_step(struct transport *t)
     }
     s->step = step;
     if (!s->is_client)
-        handshake_queue_step_started();
+        handshake_queue_step_started(t->env);
     uv_read_stop((uv_stream_t *)&t->tcp);
     env_work_start(t->env, ENV_POOL_HANDSHAKES, &step->work);
 }
