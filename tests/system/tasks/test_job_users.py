@@ -143,7 +143,8 @@ def test_a_volumes_files_need_the_right_to_exec(cluster, is_agent_locked):
                                 mesos_authentication_secret_file=write_secret(cluster, "secret", "pw"))
     relay, sandbox = start_with_volume(service)
     for daemon, prefix in [(service, relay), (master, relay)] + [(agent, "")] * is_agent_locked:
-        for view, name, status in ("read", "stdout", 200), ("browse", "data", 403), ("read", "data/stdout", 403), ("download", "./data/stdout", 403):
+        for view, name, status in [("read", "stdout", 200), ("browse", "data", 403), ("read", "data/stdout", 403),
+                                   ("download", "./data/stdout", 403)]:
             answer = request("GET", daemon.address, "%s/files/%s?path=%s/%s" % (prefix, view, sandbox, name), login="reader:pw")
             assert answer.status == status and ("persistent volume" in answer.text) == (status == 403), answer.text
     service.change("DELETE", "/v2/apps/db")
