@@ -258,3 +258,15 @@ def test_refusals_a_purge_and_leaving(lab):
     assert m1.check("grep -rl 'mesos cluster' /etc/mesos* || true; ls /etc/systemd/system/*.wants | grep mesos || true") == ""
     m1.check("systemctl stop web")
     try_disks_of_their_own(m1)
+
+
+def test_a_refused_clone_leaves_without_removing_its_original(lab):
+    m1, m2 = lab.boot("m1"), lab.boot("m2")
+    m1.install()
+    m2.install()
+    token = re.search(r"meseta1-\S+", m1.check("mesos cluster init")).group()
+    m2.check("mesos cluster join " + token)
+    m2.write("/var/lib/mesos/meta/duplicate", "m2")  # as after the refusal in test_node_identity.py
+    assert "remove" not in m2.check("mesos cluster leave --yes; test ! -e /var/lib/mesos-member").lower()
+    roster = json.loads(m1.check("cat /var/lib/mesos-member/roster.json"))
+    assert sorted(one["name"] for one in roster["masters"]) == ["m1", "m2"]

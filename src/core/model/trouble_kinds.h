@@ -203,8 +203,8 @@
     K(AGENT_DUPLICATE, "agent_duplicate", CRITICAL, "agent",                                       \
       "Agent {0} is refused, since it has the id, key or volumes of {1}. One of these nodes is "   \
       "a copy of the other.",                                                                      \
-      "Switch the copy off, or install it anew. If the refused node is the original, then "        \
-      "delete meta/duplicate in its work directory, and restart its agent.",                       \
+      "Switch the copy off. If the refused node is the original, first give it the copy's newer "  \
+      "volume data. Then delete meta/duplicate in its work directory, and restart its agent.",     \
       "mesos agent list")                                                                          \
     K(AGENT_NOT_REGISTERED, "agent_not_registered", CRITICAL, "agent",                             \
       "Agent {0} finds no leading master.",                                                        \

@@ -24,6 +24,7 @@ enum duty {
     DUTY_REMOVE,   // this command asks for the removal
     DUTY_OF_ADMIN, // this machine cannot ask
     DUTY_UNKNOWN,  // the cluster refuses its key, but a restore may have left its name listed
+    DUTY_KEEP,     // another node has the same name and key, and must stay in the cluster
 };
 
 struct leaving {
@@ -117,7 +118,10 @@ static int ask_cluster(struct cli *cli, struct leaving *l, struct error *err)
 static int confirm(struct cli *cli, const struct leaving *l, struct error *err)
 {
     return cli_confirm(
-        cli, err, "%s%s%s",
+        cli, err, "%s%s%s%s",
+        l->duty == DUTY_KEEP
+            ? "This node was refused as a copy. The other node stays in the cluster. "
+            : "",
         l->is_last_master ? "This is the last master, so its cluster ends. " : "",
         l->duty == DUTY_REMOVE ? "The authority must change, which ends all people's connections "
                                  "and `mesos task exec` commands. "
@@ -188,6 +192,10 @@ int cli_cluster_leave(struct cli *cli, struct error *err)
     l.has_services = is_of_package && (!l.is_member || join_has_services(l.folder));
     int r = l.has_services ? join_services_run(cli, "check-leave", NULL, err)
                            : membership_lock(l.folder, &lock_fd, err);
+    if (r == 0 && l.has_services && join_services_run(cli, "is-duplicate", NULL, err) == 0) {
+        l.duty = DUTY_KEEP;
+        l.is_last_master = false;
+    }
     if (r == 0 && l.duty == DUTY_REMOVE)
         r = ask_cluster(cli, &l, err);
     if (r == 0)
