@@ -182,7 +182,7 @@ LAUNCHERS = [{"launcher": "posix"}, pytest.param(
     {"launcher": "linux", "isolation": "cgroups/cpu,cgroups/mem"}, marks=[pytest.mark.root, pytest.mark.cgroups])]
 
 
-# Without checkpoint nothing outlives the agent, and with cgroups there is no supervisor.
+# Without checkpoint nothing outlives the agent.
 SITUATIONS = [(victim, checkpoint, is_away) for victim in ("supervisor", "executor", "task")
               for checkpoint in (False, True) for is_away in (False, True)
               if checkpoint or (victim != "supervisor" and not is_away)]
@@ -202,7 +202,7 @@ def test_kill_of_a_process(cluster, master, victim, checkpoint, is_away, launche
     scheduler.launch(scheduler.wait_offer(), [task], refuse_seconds=0)
     scheduler.wait_update(task_id, "TASK_RUNNING")
     first = agent.get("/containers").json()[0]["status"]["executor_pid"]
-    executor = first_child(first) if checkpoint or launcher["launcher"] == "posix" else first
+    executor = first_child(first)
     wait_for(lambda: len(leftovers.find_processes_in(agent.flags["work_dir"])) >= 4, what="the task's processes")
     if is_away:
         agent.kill()
