@@ -201,7 +201,7 @@ def test_the_status_leads_from_a_lost_state_to_an_app_that_has_died(cluster, mas
     status.cli("group accept-loss", NOT_FOUND)
 
 
-def test_a_lost_state_of_jobs_outlasts_a_failover_and_ends_with_an_earlier_backup(cluster, master):
+def test_a_lost_state_of_jobs_outlasts_a_failover_and_ends_with_an_earlier_backup(cluster, master, agent):
     services, status = Services(cluster, master, election_timeout="2secs"), Status(cluster, master)
     earlier, later = cluster.path("earlier.db"), cluster.path("later.db")
 
