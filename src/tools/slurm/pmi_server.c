@@ -168,7 +168,7 @@ int pmi_server_handle(struct pmi_server *server, size_t task, const char *line, 
         return check_finalized(server, task, err);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct words request = {.arena = arena};
-    char *rest = arena_strndup(arena, line, size);
+    char *first_word = arena_strndup(arena, line, size), *rest = first_word;
     for (const char *word; (word = strsep(&rest, " \n")) != NULL;)
         words_add(&request, word);
     if (words_has(&request, "cmd=barrier_in"))
@@ -179,7 +179,7 @@ int pmi_server_handle(struct pmi_server *server, size_t task, const char *line, 
     if (response == NULL)
         return error_set(err, -ENOTSUP,
                          "rank %zu has sent the PMI request '%.40s', which needs --mpi=pmi2", task,
-                         request.items[0]);
+                         first_word);
     server->send(server->ctx, task, response);
     return 0;
 }

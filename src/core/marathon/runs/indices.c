@@ -71,11 +71,12 @@ static void sift_down(struct index_range *heap, uint32_t count)
 // The index is at least as large as all indices of the set, which has room for a further range.
 static void append_index(struct indices *set, uint32_t index)
 {
-    struct index_range *last = set->range_count > 0 ? &set->ranges[set->range_count - 1] : NULL;
-    uint32_t step = last != NULL ? index - last_of(last) : 1;
+    bool is_first = set->range_count == 0;
+    struct index_range *last = &set->ranges[is_first ? 0 : set->range_count - 1];
+    uint32_t step = is_first ? 1 : index - last_of(last);
     if (step == 0)
         return;
-    if (last != NULL && (last->count == 1 || last->step == step)) {
+    if (!is_first && (last->count == 1 || last->step == step)) {
         last->step = step;
         last->count++;
     } else {
