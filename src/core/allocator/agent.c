@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "allocator/state.h"
+#include "allocator/withheld.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -483,6 +484,12 @@ void allocator_withhold(struct allocator *a, const char *agent_id, const char *n
     mem_free(agent->withheld);
     agent->withheld = mem_strdup(name);
     agent_recount(a, agent);
+}
+
+const char *allocator_withheld(const struct allocator *a, const char *agent_id)
+{
+    const struct alloc_agent *agent = agent_find(a, agent_id);
+    return agent != NULL ? agent->withheld : NULL;
 }
 
 void allocator_update_agent(struct allocator *a, const char *agent_id,

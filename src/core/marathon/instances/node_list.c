@@ -126,6 +126,16 @@ static void read_resources(struct arena *arena, const struct json_tree *json, st
     add_to_pools(node, json_tree_get(json, "used_resources_full"), true);
 }
 
+// Broken GPUs count as another framework's. The queue then holds no node for a job that needs them.
+static void read_withheld(const struct json_tree *json, struct node *node)
+{
+    if (strcmp(json_tree_text(json, "withheld"), "gpus") != 0)
+        return;
+    node->foreign.of[ROOM_GPUS] = node->total.of[ROOM_GPUS];
+    for (size_t i = 0; i < node->pool_count; i++)
+        node->pools[i].foreign.of[ROOM_GPUS] = node->pools[i].total.of[ROOM_GPUS];
+}
+
 // ---- an agent ----
 
 static int64_t read_ms(const struct json_tree *json, const char *key)
@@ -215,6 +225,7 @@ static void read_agents(struct node_list *list, const struct json_tree *agents, 
         read_state(arena, json, node);
         read_attributes(arena, json_tree_get(json, "attributes"), node);
         read_resources(arena, json, node);
+        read_withheld(json, node);
         read_window(json_tree_get(json, "unavailability"), node);
     }
 }
