@@ -103,7 +103,7 @@ def test_the_life_of_the_package(debian):
                  " /usr/libexec/mesos/mesos-containerizer /usr/libexec/mesos/mesos-fetcher"
                  " /usr/include/mesos/scheduler.h /usr/lib/*/libmesos.so.1 /usr/lib/*/pkgconfig/mesos.pc"
                  " /usr/share/man/man3/mesos_scheduler.3.gz /usr/lib/libmesos.so /usr/include/mesos/proto/scheduler.proto"
-                 " /usr/share/doc/meseta/docs/admin/operating.md /usr/share/doc/meseta/images/dashboard.png"
+                 " /usr/share/doc/meseta/docs/admin/logs.md /usr/share/doc/meseta/images/dashboard.png"
                  " /etc/rc2.d/S??mesos-master /etc/rc2.d/S??mesos-slave"
                  " /etc/systemd/system/multi-user.target.wants/mesos-master.service"
                  " /etc/systemd/system/multi-user.target.wants/mesos-slave.service")

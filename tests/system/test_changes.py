@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The table "What can change under running tasks" of docs/admin/operating.md, row by row.
+"""The table "What can change under running tasks" of docs/reference/agent.md, row by row.
 
 Each row starts an agent with a command task, a pod, an executor on the old driver and a task in an image. It makes its
 change and restarts the agent. Then the same processes must still run, new tasks must start, and each old task must be killed by
@@ -37,7 +37,7 @@ ROWS = {}
 
 def read_table():
     """{change: outcome}"""
-    with open(os.path.join(harness.ROOT, "docs/admin/operating.md"), encoding="utf-8") as file:
+    with open(os.path.join(harness.ROOT, "docs/reference/agent.md"), encoding="utf-8") as file:
         section = file.read().partition("## What can change under running tasks")[2].partition("\n## ")[0]
     return dict(re.findall(r"^\| (.+?) \| (%s|%s|%s) \|" % (GOES_ON, NEW_TASKS, REFUSED), section, re.M))
 

@@ -288,7 +288,7 @@ static const struct flag rows[] = {
     CONTAINER(container_logger, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
               "What limits the stdout and stderr of containers: "
               "org_apache_mesos_LogrotateContainerLogger, with its parameters in --modules "
-              "(docs/admin/operating.md). Not given: they grow without limit."),
+              "(docs/admin/logs.md). Not given: they grow without limit."),
     ROW(modules, FLAG_TEXT, NULL, FLAG_CLUSTER,
         "Parameters of --resource_estimator, --qos_controller and --container_logger, as JSON in "
         "Mesos' form: {\"libraries\":[{\"modules\":[{"

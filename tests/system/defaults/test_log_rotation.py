@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The supervisor rotates the logs of apps and pods (docs/admin/operating.md)."""
+"""The supervisor rotates the logs of apps and pods (docs/admin/logs.md)."""
 
 import os
 import pathlib

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The master's part in a secure cluster: the shell of src/core/access, and the routes below
-// /meseta that docs/admin/cluster.md lists.
+// /meseta that docs/reference/authentication.md lists.
 
 #pragma once
 
