@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each input has a bound above what people bring, and a quick refusal with words beyond it.
 
-BOUNDS is the one table of them: it drives the test here, and the table in docs/admin/production.md, which
+BOUNDS is the one table of them: it drives the test here, and the table in docs/reference/limits.md, which
 `python tests/system/test_bounds.py` writes. An attempt gets a number of the bound's unit and returns the text with which
 that much is refused, or None when it is taken.
 """
@@ -25,7 +25,7 @@ import test_fetcher
 import test_slow_readers
 from harness import BIN, ROOT, Scheduler, Stream, make_task, send_raw, wait_for
 
-PAGE = os.path.join(ROOT, "docs/admin/production.md")
+PAGE = os.path.join(ROOT, "docs/reference/limits.md")
 MB = 1024 * 1024
 JSON = {"Content-Type": "application/json"}
 

@@ -16,7 +16,7 @@
 
 struct resources;
 
-// Limits for one call, well above normal use. docs/admin/production.md lists all limits.
+// Limits for one call, well above normal use. docs/reference/limits.md lists all limits.
 enum {
     VALIDATE_ROLE_SIZE_MAX = 1024,         // bytes of a name
     VALIDATE_FRAMEWORK_SIZE_MAX = 4 << 20, // bytes of a FrameworkInfo
