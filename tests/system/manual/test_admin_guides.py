@@ -34,7 +34,8 @@ def find_fault(secure, page, heading):
 def test_the_examples_show_what_is_printed(secure):
     secure.start(services=True, people=(), agent_flags={"hostname": "node7"})
     for page, heading in [("admin/users.md", "Users"), ("admin/users.md", "Service accounts"), ("admin/permissions.md", "Permissions"),
-                          ("admin/security.md", "Security"), ("admin/upgrading.md", "Upgrade"), ("packages/overview.md", "Install")]:
+                          ("admin/security.md", "Security"), ("admin/upgrading.md", "Upgrade"), ("packages/overview.md", "Install"),
+                          ("admin/certificates.md", "Certificates")]:
         assert find_fault(secure, page, heading) is None
 
     def wait_until_shown(*place):
@@ -48,3 +49,4 @@ def test_the_examples_show_what_is_printed(secure):
     wait_until_shown("troubleshooting/status.md", "Is it safe")
     secure.mesos("ann", "app", "delete", "/shop/web", "--yes")
     secure.run("ann", "scancel", "--me")
+    assert find_fault(secure, "admin/quotas.md", "Quotas") is None  # last, since its guarantee holds the agent back
