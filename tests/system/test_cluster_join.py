@@ -90,6 +90,18 @@ def test_the_address_is_not_debians_loopback_name(secure):
     assert "node7.site.example" in master["hosts"]
 
 
+def test_a_machine_with_only_ipv6_is_refused(secure):
+    if not shutil.which("ip") or not os.path.exists("/proc/net/if_inet6"):
+        pytest.skip("needs iproute2 and IPv6")
+    machine = Machine(secure, "six")
+    script = """ip link set lo up && ip link add v0 type veth peer name v1 && ip address add 2001:db8::7/64 dev v0 nodad &&
+        ip link set v0 up && ip link set v1 up && exec mesos cluster init "$@" """
+    command = ["unshare", "--net", "sh", "-c", script, "sh", *machine.flags()[:2]]
+    done = secure.run("admin", *command)
+    assert done.returncode != 0 and "only IPv6" in done.stderr and not os.path.exists(machine.folder), done.stderr
+    assert secure.run("admin", *command, "--address=127.0.0.1").returncode == 0
+
+
 def test_a_member_refuses_both_commands(secure):
     other, token = Machine(secure, "other"), secure.token("agent")
     secure.mesos("admin", "cluster", "init", *other.flags())

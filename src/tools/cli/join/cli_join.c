@@ -6,6 +6,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <ifaddrs.h>
 #include <limits.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -168,6 +169,35 @@ static bool is_own_address(const char *host)
     }
     freeaddrinfo(all);
     return is_own;
+}
+
+// Addresses of loopback and of the link do not count.
+static bool has_only_ipv6(void)
+{
+    struct ifaddrs *all;
+    struct sockaddr_in ipv4;
+    bool has_ipv6 = false;
+    if (own_address_list(&ipv4, 1) > 0 || getifaddrs(&all) < 0)
+        return false;
+    for (const struct ifaddrs *one = all; one != NULL; one = one->ifa_next) {
+        if (one->ifa_addr == NULL || one->ifa_addr->sa_family != AF_INET6)
+            continue;
+        const struct in6_addr *ip =
+            &((const struct sockaddr_in6 *)(void *)one->ifa_addr)->sin6_addr;
+        has_ipv6 = has_ipv6 || (!IN6_IS_ADDR_LOOPBACK(ip) && !IN6_IS_ADDR_LINKLOCAL(ip));
+    }
+    freeifaddrs(all);
+    return has_ipv6;
+}
+
+// No other machine could join a cluster on 127.0.0.1.
+static int check_ipv4(struct cli *cli, const struct member_machine *m, struct error *err)
+{
+    if (m->address_is_given || cli_has_flag(cli, "in-place") || !has_only_ipv6())
+        return 0;
+    return error_set(err, CLI_ERROR_FAILED,
+                     "This machine has only IPv6 addresses, and a master needs IPv4. Give it an "
+                     "IPv4 address. For a cluster of this machine alone, add --address=127.0.0.1");
 }
 
 // Behind NAT, another address is right. Only the operator knows that.
@@ -445,6 +475,8 @@ int cli_cluster_init(struct cli *cli, struct error *err)
         r = check_services(cli, &plan, err);
     if (r == 0)
         r = confirm_address(cli, &plan.request.machine, err);
+    if (r == 0)
+        r = check_ipv4(cli, &plan.request.machine, err);
     if (r == 0)
         r = make_first_folder(cli, &plan, err);
     if (r == 0)
