@@ -4,12 +4,13 @@
 import os
 import pathlib
 import shutil
+import sys
 
 import pytest
 
 import imaged
 import netns
-from harness import make_task, scalar, wait_for
+from harness import ROOT, make_task, scalar, wait_for
 from lib import mock_gpus
 from lib.node_faults import list_problems, wait_problem
 from marathon_service import Marathon
@@ -19,6 +20,13 @@ pytestmark = [pytest.mark.root, pytest.mark.cgroups]
 
 ALL = "images,gpus,bridge,dns"
 CANNOT_MOUNT = ["setpriv", "--bounding-set=-sys_admin", "--inh-caps=-sys_admin"]
+# A seccomp filter answers ENOSYS to mount_setattr, system call 442, as Linux does before 5.12.
+OLD_KERNEL = [sys.executable, "-c", """
+import ctypes, errno, os, struct, sys
+steps = [(0x20, 0, 0, 0), (0x15, 0, 1, 442), (6, 0, 0, 0x50000 + errno.ENOSYS), (6, 0, 0, 0x7fff0000)]
+program = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
+assert ctypes.CDLL(None).prctl(22, ctypes.c_ulong(2), struct.pack("HP", len(steps), ctypes.addressof(program))) == 0
+os.execv(sys.argv[1], sys.argv[1:])"""]
 
 
 def list_states(agent):
@@ -52,6 +60,13 @@ def test_only_a_node_that_can_gets_images(cluster, master):
     assert "lastTaskFailure" not in service.get("/v2/apps/imaged")["app"]
     assert pathlib.Path(cluster.path("seen")).read_text() == "yes"
     assert list_states(able)["images"] == "on" and "iptables, and restart the agent" in tell(able, "bridge")
+
+
+def test_images_need_the_kernel_that_the_manual_names(cluster, master):
+    agent = cluster.start_agent(master, prefix=OLD_KERNEL, node_features="images")
+    assert list_states(agent)["images"] == "missing" and "Linux 5.12" in tell(agent, "images")
+    for page in "start/install.md", "admin/defaults.md":
+        assert "Linux 5.12" in pathlib.Path(ROOT, "docs", page).read_text(encoding="utf-8")
 
 
 def test_gpus_whose_driver_comes_later(cluster, master):
