@@ -40,6 +40,7 @@ cp -a %{_topdir}/tree/. %{buildroot}
 if [ "$1" = 1 ] && [ ! -e /etc/mesos/zk ] && [ ! -e /var/lib/mesos/meta ]; then
     /usr/libexec/mesos/first-settings
 fi
+/usr/libexec/mesos/package-users
 [ -e /etc/mesos/zk ] || install -m 644 /dev/null /etc/mesos/zk
 ldconfig || :
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || :

@@ -275,9 +275,9 @@ class Secure:
         """A new token for a "master" or an "agent"."""
         return next(word for word in self.mesos("admin", "cluster", "token", kind, *flags).split() if word.startswith("meseta1-"))
 
-    def join(self, kind, token=None, *flags, name=None):
+    def join(self, kind, token=None, *flags, name=None, address="127.0.0.1"):
         """Makes the folder of a further machine, and starts nothing."""
-        machine = Machine(self, name or "%s%d" % (kind[0], 1 + sum(other.name[0] == kind[0] for other in self.machines)))
+        machine = Machine(self, name or "%s%d" % (kind[0], 1 + sum(other.name[0] == kind[0] for other in self.machines)), address)
         self.mesos("admin", "cluster", "join", token or self.token(kind), *machine.flags(kind == "master"), *flags)
         self.machines.append(machine)
         return machine

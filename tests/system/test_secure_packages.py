@@ -38,13 +38,46 @@ def test_a_members_framework_on_libmesos(secure):
     assert re.search(r"^Subscribed as \S+\.ann$", done.stdout, re.M) and os.stat(mark).st_uid == UIDS["ann"]
 
 
+def try_a_service_account(secure):
+    """It comes and goes with Spark, whose dispatcher is too large to start."""
+    def spark(verb, *words):
+        done = secure.run("admin", "mesos", "package", verb, *words)
+        return done.returncode, done.stdout + done.stderr
+
+    def list_logins():
+        return [(one["name"], one["role"], one["user"]) for one in json.loads(secure.mesos("admin", "logins", "list", "-o", "json"))]
+
+    install = ["spark", "--no-wait", "--set=id=/team/spark", "--set=cpus=99", "--set=shuffle=false", "--set=folder=/nowhere"]
+    assert "package-team_spark:SECRET" in spark("install", *install, "--dry-run")[1]
+    status, said = spark("install", *install, "--set=role=no role")
+    assert status != 0 and "Removed the service account" in said and list_logins() == [], said
+    status, said = spark("install", *install)
+    assert status == 0 and "can run programs as mesos-spark" in said, said
+    assert list_logins() == [("package-team_spark", "member", "mesos-spark")]
+    assert "runs work only as mesos-spark" in spark("update", "spark", "--set=user=eve", "--force")[1]
+
+    # A framework keeps the account, and nobody replaces its secret.
+    login = secure.service.get("/v2/apps/team/spark/dispatcher")["app"]["env"]["LOGIN"]
+    master = secure.leader
+    with secure.acting_as("stranger"):
+        secure.cluster.scheduler(master, login=login, user="mesos-spark")
+    assert "install with --set login=" + login in spark("uninstall", "spark", "--yes", "--force")[1]
+    assert "exists already" in spark("install", *install)[1]
+    assert spark("install", *install, "--set=login=" + login)[0] == 0
+    (framework,) = [one["id"] for one in master.state()["frameworks"] if one["name"] != "marathon"]
+    secure.mesos("admin", "framework", "teardown", framework, "--yes")
+    assert spark("uninstall", "spark", "--yes", "--force")[0] == 0 and list_logins() == []
+
+
 @pytest.mark.skipif(shutil.which("curl") is None, reason="needs curl")
 def test_what_a_package_needs(secure):
     secure.start(services=True, people=[])
-    for name, advice in ("spark", "mesos logins add spark"), ("spark", "--set user=spark"), ("hadoop", "--set user=hadoop"):
-        done = secure.run("admin", "mesos", "package", "install", name, "--no-wait")
+    for name, option, advice in (("spark", "login=", "mesos logins add spark"), ("spark", "user=", "--set user=mesos-spark"),
+                                 ("hadoop", "user=", "--set user=mesos-hadoop"), ("spark", "user=root", "set the option 'login'")):
+        done = secure.run("admin", "mesos", "package", "install", name, "--set=" + option, "--no-wait")
         assert done.returncode != 0 and advice in done.stderr, done.stderr
     assert secure.service.get("/v2/apps")["apps"] == []
+    try_a_service_account(secure)
 
     # With its token, a task of an ordinary user finds its package's tasks.
     catalogue, answer = secure.cluster.path("catalogue"), os.path.join(secure.home("eve"), "answer")

@@ -37,7 +37,7 @@ command_lib = static_library('meseta-command', files(
   'status/cli_status.c', 'status/may_stop.c', 'status/roll_call.c', 'status/service_list.c',
   'status/inquiry_machines.c', 'status/inquiry_quorums.c', 'status/inquiry_service.c', 'status/inquiry_tasks.c',
   'packages/cli_package_changes.c', 'packages/cli_package_get.c', 'packages/cli_package_needs.c', 'packages/cli_package_remove.c',
-  'packages/cli_package_warnings.c',
+  'packages/cli_package_accounts.c', 'packages/cli_package_warnings.c',
   'packages/cli_package_checks.c', 'packages/cli_package_endings.c', 'packages/cli_package_probe.c', 'packages/cli_package_update.c', 'packages/cli_packages.c',
   'cli_log.c', 'service/cli_app_change.c', 'service/cli_app_diff.c', 'service/cli_app_exec.c', 'service/cli_app_failure.c',
   'service/cli_app_file.c', 'service/cli_app_logs.c', 'service/cli_app_places.c', 'service/cli_app_preview.c',

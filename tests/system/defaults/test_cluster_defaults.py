@@ -12,6 +12,7 @@ import pytest
 import imaged
 import netns
 from harness import ROOT, wait_for
+from lib.new_cluster import found, run_hub
 from registry import save
 
 pytestmark = [pytest.mark.root, pytest.mark.cgroups, pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")]
@@ -19,12 +20,7 @@ pytestmark = [pytest.mark.root, pytest.mark.cgroups, pytest.mark.skipif(not netn
 SMALL = {"cpus": 0.1, "mem": 32}
 LOOK_UP = "until getent hosts old.marathon.mesos >~/%s; do sleep 0.2; done; exec sleep 1000"
 
-
-@pytest.fixture(autouse=True)
-def hub():
-    """The defaults name fixed ports."""
-    with netns.Network() as network:
-        yield network
+hub = pytest.fixture(autouse=True)(run_hub)
 
 
 def list_settings(secure):
@@ -38,22 +34,15 @@ def preview(secure):
     return [{line.partition("=")[0] for line in answer[key]} for key in ("changes", "leftOut")]
 
 
-def found(secure):
-    first = secure.init("--with-defaults")
-    first.start_door()
-    first.start_master()
-    secure.masters.wait_leader()
-    wait_for(first.launch_service().serves, 30, "the service")
-
-
 def test_a_new_cluster_takes_the_packages(secure):
     found(secure)
     page = pathlib.Path(ROOT, "docs/admin/defaults.md").read_text(encoding="utf-8")
     assert set(list_settings(secure)) == set(re.findall(r"`((?:master|marathon|agent)\.\w+)`", page))
     assert preview(secure) == [set(), set()]
-    for name, *options in ["kubernetes"], ["hadoop", "--set=user=eve"], ["spark", "--set=user=eve", "--set=login=spark:secret"]:
-        secure.mesos("admin", "package", "install", name, *options, "--no-wait", "--ignore-checks")
-    assert {app["id"].split("/")[1] for app in secure.service.get("/v2/apps")["apps"]} == {"kubernetes", "hadoop", "spark"}
+    for name in "kubernetes", "hadoop", "spark":
+        secure.mesos("admin", "package", "install", name, "--no-wait", "--ignore-checks")
+    users = {(app["id"].split("/")[1], app.get("user") or "root") for app in secure.service.get("/v2/apps")["apps"]}
+    assert users == {("kubernetes", "root"), ("hadoop", "mesos-hadoop"), ("spark", "mesos-spark")}
 
 
 def test_a_taken_port_leaves_dns_off(secure):

@@ -195,6 +195,34 @@ static void random_values_stay(void **state)
     assert_string_equal(json_tree_text(given[0], "key"), keys[0]);
 }
 
+static void secure_values_need_secure_options(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *members, *error;
+    } cases[] = {
+        {"\"secure\":\"S.\",\"secureDefault\":\"u\"", ""},
+        {"\"secure\":\"S.\",\"loginFor\":\"user\"", ""},
+        {"\"secureDefault\":\"u\"", "'secureDefault' is a text, for a text option with 'secure'"},
+        {"\"secure\":\"S.\",\"secureDefault\":[]", "'secureDefault' is a text"},
+        {"\"secure\":\"S.\",\"loginFor\":\"usr\"", "its 'loginFor' has to name an option"},
+    };
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        const char *json = arena_printf(
+            arena,
+            "{\"name\":\"p\",\"title\":\"P\",\"description\":\"A p.\",\"notes\":\"\",\"options\":{"
+            "\"user\":{\"type\":\"text\",\"help\":\"U.\",\"secure\":\"S.\"},"
+            "\"one\":{\"type\":\"text\",\"help\":\"O.\",%s}}}",
+            cases[i].members);
+        struct package package;
+        struct error err = {0};
+        int r = package_parse(arena, "p", NULL, json, &package, &err);
+        assert_int_equal(r < 0, cases[i].error[0] != '\0');
+        assert_non_null(strstr(err.text, cases[i].error));
+    }
+}
+
 static void a_number_has_its_place(void **state)
 {
     (void)state;
@@ -264,10 +292,14 @@ static void the_catalogue_is_whole(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(options_take_their_places), cmocka_unit_test(values_have_bounds),
-        cmocka_unit_test(notes_leave_addresses),     cmocka_unit_test(notes_depend_on_options),
-        cmocka_unit_test(random_values_stay),        cmocka_unit_test(a_number_has_its_place),
+        cmocka_unit_test(options_take_their_places),
+        cmocka_unit_test(values_have_bounds),
+        cmocka_unit_test(notes_leave_addresses),
+        cmocka_unit_test(notes_depend_on_options),
+        cmocka_unit_test(random_values_stay),
+        cmocka_unit_test(a_number_has_its_place),
         cmocka_unit_test(the_catalogue_is_whole),
+        cmocka_unit_test(secure_values_need_secure_options),
     };
     if (argc < 2) {
         fprintf(stderr, "usage: %s CATALOGUE\n", argv[0]);

@@ -271,6 +271,9 @@ int cli_package_keep_options(struct cli *cli, const struct package *package,
                              const struct json_tree *before, struct json_tree *given,
                              struct error *err)
 {
+    int r = cli_package_check_account(cli, package, before, given, err);
+    if (r != 0)
+        return r;
     JSON_TREE_FOREACH (given, one) {
         const struct json_tree *option = package_option(package, one->key);
         const struct json_tree *value = json_tree_get(before, one->key);
@@ -364,6 +367,8 @@ int cli_package_fill_group(struct cli *cli, const struct package *package, struc
                            enum cli_package_past past, struct json_tree **ret_group,
                            struct error *err)
 {
+    if (past == CLI_PACKAGE_NEW)
+        cli_package_add_secure_defaults(cli, package, given);
     int r = check_secure(cli, package, given, past, err);
     if (r != 0)
         return r;
@@ -395,17 +400,26 @@ int cli_package_put_result(struct cli *cli, const struct package *package,
     return put_notes_and_warnings(cli, package, given, id, err);
 }
 
-static int start_group(struct cli *cli, const struct package *package,
-                       const struct json_tree *given, const struct json_tree *group,
-                       struct error *err)
+static int start_group(struct cli *cli, const struct package *package, enum cli_package_past past,
+                       struct json_tree *given, struct json_tree *group, struct error *err)
 {
     const char *target = cli_app_path(cli, "/v2/groups", json_tree_text(group, "id"), "");
+    int r = past == CLI_PACKAGE_NEW ? cli_package_add_account(cli, package, given, err) : 0;
+    bool has_new_account = r == CLI_PACKAGE_ACCOUNT_ADDED;
+    if (r < 0)
+        return r;
+    if (has_new_account && package_make_group(cli->arena, package, given, NULL, &group, err) < 0)
+        return CLI_ERROR_USAGE;
     const char *body = cli_json_text(cli, group);
     bool waits = !cli_has_flag(cli, "no-wait");
     struct json_tree *json;
     cli_package_warn_of_agents(cli, group);
     cli_package_warn_of_downloads(cli, group);
-    int r = cli_app_ask(cli, "PUT", target, body, &json, err);
+    r = cli_app_ask(cli, "PUT", target, body, &json, err);
+    struct error ignored; // the next `install` names an account that stays
+    // Without a response, the apps may have been stored.
+    if (has_new_account && r != 0 && r != CLI_ERROR_UNREACHABLE)
+        (void)cli_package_remove_account(cli, json_tree_text(group, "id"), given, &ignored);
     if (r == 0 && waits)
         r = cli_app_wait(cli, json_tree_text(json, "deploymentId"), err);
     if (r == 0 && waits)
@@ -508,7 +522,7 @@ int cli_package_install(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     return is_dry ? cli_package_show_dry_run(cli, group, group, err)
-                  : start_group(cli, &package, given, group, err);
+                  : start_group(cli, &package, past, given, group, err);
 }
 
 // ---- deployments ----

@@ -361,6 +361,8 @@ int cli_package_uninstall(struct cli *cli, struct error *err)
         r = remove_group(cli, installed, err);
     if (r == 0)
         r = end_all_frameworks(cli, installed, json, err);
+    if (r == 0 && !has_left)
+        r = cli_package_remove_account(cli, id, json_tree_get(installed, "options"), err);
     if (r == 0) {
         cli_story_note("id", id);
         cli_story_note("done", has_left ? "stopped" : "removed");

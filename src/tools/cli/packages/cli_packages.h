@@ -70,6 +70,23 @@ struct json_tree *cli_package_relabel(struct cli *cli, const struct json_tree *i
 // is a list of {"id", "deployment", "grace"}. A pod needs no deployment, and "grace" is optional.
 int cli_package_wait_for_ends(struct cli *cli, const struct json_tree *endings, struct error *err);
 
+// ---- accounts in a secure cluster (cli_package_accounts.c) ----
+
+// Gives a new installation each "secureDefault", and a placeholder for a login with "loginFor".
+void cli_package_add_secure_defaults(struct cli *cli, const struct package *package,
+                                     struct json_tree *given);
+// If `given` has that placeholder, creates the service account and stores its login in `given`.
+enum { CLI_PACKAGE_ACCOUNT_ADDED = 1 };
+int cli_package_add_account(struct cli *cli, const struct package *package, struct json_tree *given,
+                            struct error *err);
+// Refuses a change of the user that would leave this account with the former user.
+int cli_package_check_account(struct cli *cli, const struct package *package,
+                              const struct json_tree *before, const struct json_tree *given,
+                              struct error *err);
+// Removes the group's service account if `options` have its login, and no framework uses it.
+int cli_package_remove_account(struct cli *cli, const char *group, const struct json_tree *options,
+                               struct error *err);
+
 // ---- what labels ask for (cli_package_warnings.c); it goes to standard error ----
 
 void cli_package_show_warnings(struct cli *cli, const char *group);

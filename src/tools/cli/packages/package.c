@@ -110,8 +110,8 @@ int package_check_value(const struct json_tree *option, const struct json_tree *
 
 static int check_option(const struct json_tree *option, struct error *err)
 {
-    const char *const known[] = {"default", "help", "type", "choices", "fixed",
-                                 "random",  "min",  "max",  "secure"};
+    const char *const known[] = {"default", "help", "type",   "choices",       "fixed",   "random",
+                                 "min",     "max",  "secure", "secureDefault", "loginFor"};
     if (!is_name(option->key))
         return error_set(err, -EINVAL, "a name has small letters, digits, '-' and '_' only");
     if (option->type != JSON_TREE_OBJECT)
@@ -145,6 +145,22 @@ static int check_option(const struct json_tree *option, struct error *err)
         (strcmp(type, "text") != 0 || value->type != JSON_TREE_NULL))
         return error_set(err, -EINVAL, "'random' is for a text without a default");
     return value->type == JSON_TREE_NULL ? 0 : package_check_value(option, value, err);
+}
+
+// Checks the members that fill an option in a secure cluster.
+static int check_secure_value(const struct json_tree *options, const struct json_tree *option,
+                              struct error *err)
+{
+    const char *key = json_tree_has(option, "loginFor") ? "loginFor" : "secureDefault";
+    if (!json_tree_has(option, key))
+        return 0;
+    if (json_tree_text(option, key)[0] == '\0' || !json_tree_has(option, "secure") ||
+        strcmp(package_option_type(option), "text") != 0)
+        return error_set(err, -EINVAL, "'%s' is a text, for a text option with 'secure'", key);
+    if (strcmp(key, "loginFor") == 0 &&
+        !json_tree_has(json_tree_get(options, json_tree_text(option, key)), "secure"))
+        return error_set(err, -EINVAL, "its 'loginFor' has to name an option with 'secure'");
+    return 0;
 }
 
 // Adds an option that every package has, unless package.json defines it.
@@ -251,7 +267,7 @@ int package_parse(struct arena *arena, const char *name, const char *folder, con
     add_common(arena, options, "master", NULL,
                "Where its apps reach the master: HOST:PORT or zk://... Not set: likewise.");
     JSON_TREE_FOREACH (options, option)
-        if (check_option(option, err) < 0)
+        if (check_option(option, err) < 0 || check_secure_value(options, option, err) < 0)
             return error_wrap(err, -EINVAL, "%s/package.json: option '%s'", name, option->key);
     struct package package = {
         .name = arena_strdup(arena, name), .folder = arena_strdup(arena, folder), .json = json};
