@@ -1,10 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A secure cluster of the last release is upgraded one node at a time, under an app and a batch job."""
+"""A secure cluster of the last release is upgraded one node at a time, under an app and a batch job. Then it adopts the defaults."""
 
+import json
 import pathlib
+import re
+
+import pytest
 
 import released
 from harness import BIN, is_running, wait_for
+from lib import new_cluster
+
+pytestmark = [pytest.mark.cgroups, new_cluster.NEEDS_NAMESPACES]
+hub = pytest.fixture(autouse=True)(new_cluster.run_hub)
 
 
 class Site:
@@ -22,16 +30,23 @@ class Site:
                "constraints": [["node", "UNIQUE"]]}
         assert secure.service.ask("PUT", "/v2/apps/web", app).status == 201
         self.job = self.submit("srun sh -c 'echo $$ >>pids; until test -e end; do sleep 0.5; done'")
-        wait_for(lambda: len(self.read_pids()) == 4 and len(self.list_tasks()) == 4, 60, "the app and the job")
+        # Without DNS, that release shows a node's address as its host name.
+        self.hosts = sorted(one["agent_info"]["hostname"] for one in json.loads(secure.mesos("admin", "agent", "list", "-o", "json")))
+        assert self.hosts == [secure["a1"].address, secure["a2"].address]
+        self.pinned = {"is": (["IS", self.hosts[0]], self.hosts[0]), "like": (["LIKE", re.escape(self.hosts[1])], self.hosts[1]),
+                       "unlike": (["UNLIKE", re.escape(self.hosts[1])], self.hosts[0])}
+        for name, (rule, _) in self.pinned.items():
+            secure.service.change("PUT", "/v2/apps/" + name, {**app, "instances": 1, "constraints": [["hostname", *rule]]}, 201)
+        wait_for(lambda: len(self.read_pids()) == 7 and len(self.list_tasks()) == 7, 60, "the apps and the job")
         self.pids, self.tasks = self.read_pids(), self.list_tasks()
         self.rounds = 0
 
     def add_agent(self, programs):
         self.cluster.programs = self.secure.programs = programs
-        node = self.secure.join("agent")
+        node = self.secure.join("agent", address="127.0.0.%d" % (10 + len(self.secure.machines)))
         node.start_door()
-        node.start_agent(hostname=node.name, attributes="node:" + node.name, resources="cpus:4;mem:1024;disk:1024",
-                         docker_store_dir=self.cluster.path(node.name + "-images"))
+        node.start_agent(ip=node.address, hostname=None, attributes="node:" + node.name, resources="cpus:4;mem:1024;disk:1024",
+                         docker_store_dir=self.cluster.path(node.name + "-images"), launcher="linux" if node.name == "a1" else "posix")
         return node
 
     def submit(self, script):
@@ -59,6 +74,7 @@ class Site:
             node.service.process.terminate()
             wait_for(lambda: node.service.process.poll() is not None, 20, "the service to exit")
             node.service.programs = programs
+            node.service.flags["dns_address"] = "127.0.1." + node.name[1:]  # here the three share a machine
             node.master.start()
             node.service.launch()
 
@@ -83,6 +99,33 @@ class Site:
         assert secure.request("stranger", "GET", "/state").status == 401
         assert secure.request("ann", "GET", "/flags").status == 403
 
+    def describe(self):
+        """The stored settings, the features of a1, and the role of new apps."""
+        settings = json.loads(self.secure.mesos("admin", "cluster", "settings", "-o", "json"))["settings"]
+        features = self.secure["a1"].agent.state().get("node_features", {})
+        return ({one["name"] for one in settings}, {name for name, one in features.items() if one["state"] == "on"},
+                self.secure.service.get("/v2/info")["marathon_config"].get("mesos_role") or "*")
+
+    def adopt_defaults(self):
+        self.secure.programs = BIN
+        assert self.describe() == (set(), set(), "*")
+        preview = self.secure.mesos("admin", "cluster", "adopt-defaults", "--dry-run")
+        assert "agent.node_features=" in preview and "marathon.mesos_role=services" in preview and "Left out" not in preview, preview
+        assert self.describe() == (set(), set(), "*")
+        self.secure.mesos("admin", "cluster", "adopt-defaults", "--yes", timeout=180)
+        settings, features, role = self.describe()
+        assert settings == set(re.findall(r"^  \w+\.(\w+)=", preview, re.M)) and "images" in features and role == "services"
+
+    def check_constraints(self):
+        """A further instance finds its node, and so does a new app."""
+        service = self.secure.service
+        for name, (rule, host) in self.pinned.items():
+            service.change("PUT", "/v2/apps/" + name, {"instances": 2})
+            service.change("PUT", "/v2/apps/new-" + name, {"cmd": "sleep 3000", "cpus": 0.1, "mem": 16,
+                                                           "constraints": [["hostname", *rule]]}, 201)
+            assert [task["host"] for task in service.tasks(name) + service.tasks("new-" + name)] == [host] * 3
+        assert all(is_running(int(pid)) for pid in self.pids)
+
 
 def test_a_secure_cluster_is_upgraded_node_by_node(secure):
     site = Site(secure)
@@ -91,6 +134,9 @@ def test_a_secure_cluster_is_upgraded_node_by_node(secure):
     for node in [secure["a1"], *sorted(secure.machines[:3], key=lambda node: node.master is leader), secure["a2"]]:
         site.reinstall(node, BIN)
         site.check()
+    site.adopt_defaults()
+    site.check()
+    site.check_constraints()
 
     # A node with the old package still joins, and its removal takes effect.
     late = site.add_agent(site.old)
