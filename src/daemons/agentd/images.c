@@ -91,7 +91,8 @@ static void on_disk(struct agent_daemon *d, const struct agent_disk *disk)
     struct agent_images *images = d->images;
     const Meseta__ImageGcConfig *config = images->config;
     if (disk->error != 0) {
-        log_error("Failed to get disk usage of '%s': %s", d->store_dir, strerror(disk->error));
+        if (disk->error != ENOENT) // the first pull creates the store
+            log_error("Failed to get disk usage of '%s': %s", d->store_dir, strerror(disk->error));
         wait_on(images);
         return;
     }

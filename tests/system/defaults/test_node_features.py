@@ -62,6 +62,15 @@ def test_only_a_node_that_can_gets_images(cluster, master):
     assert list_states(able)["images"] == "on" and "iptables, and restart the agent" in tell(able, "bridge")
 
 
+def test_a_node_that_has_pulled_nothing_logs_no_error(cluster, master):
+    often = '{"image_disk_headroom": 0.1, "image_disk_watch_interval": {"nanoseconds": 1000000}}'
+    agent = cluster.start_agent(master, node_features="images", image_gc_config=often)
+    scheduler, task = cluster.scheduler(master), make_task("sleep 0.1")
+    scheduler.launch(scheduler.take_offer(), [task])
+    scheduler.wait_end(task["task_id"]["value"])
+    assert "Failed to get disk usage" not in agent.read_log()
+
+
 def test_images_need_the_kernel_that_the_manual_names(cluster, master):
     agent = cluster.start_agent(master, prefix=OLD_KERNEL, node_features="images")
     assert list_states(agent)["images"] == "missing" and "Linux 5.12" in tell(agent, "images")
