@@ -126,7 +126,7 @@ def test_the_services_page(cluster, master, pages):
 
     os.kill(master.pid, signal.SIGSTOP)
     try:
-        page.wait_text("The master does not answer", "document.querySelector('#notice')", 30)
+        page.wait_text("The master does not respond", "document.querySelector('#notice')", 30)
     finally:
         os.kill(master.pid, signal.SIGCONT)
     master.kill()

@@ -109,9 +109,9 @@ def test_a_deletion_spares_what_was_made_anew(marathon, pages):
     page.wait_text("No run is active.")
     assert marathon.ask("DELETE", "/v1/jobs/tick").status == 200
     assert marathon.ask("POST", "/v1/scheduled-jobs", {**JOB, "description": "another"}).status == 201
-    asks_anew(page, "Delete this job")
+    asks_anew(page, "Delete this cron job")
     run = marathon.ask("POST", "/v1/jobs/tick/runs").json()["id"]
-    press(page, "Delete this job", ASKED)
+    press(page, "Delete this cron job", ASKED)
     page.wait_text(run, "document.querySelector('#active-runs')")
     press(page, "Cancel", ASKED)
     assert marathon.ask("POST", "/v1/jobs", {"id": "next", "run": JOB["run"], "dependencies": [{"id": "tick"}]}).status == 201
@@ -186,12 +186,12 @@ def test_the_questions_of_a_run_name_elements_and_followers(marathon, pages):
     press(page, "Release", ASKED)
     page.wait("!document.querySelector('main dialog')")
     assert [one["reason"] == "Held" for one in elements(marathon, first)] == [True, False]
-    press(page, "Cancel the run")
+    press(page, "Cancel the job")
     page.wait_text("3 (second), 4 (third)", "document.querySelector('#lost-runs')")
     submit(marathon, "true", name="tidy", afterAny=True, after=[{"run": first}, {"run": first, "on": "failure"}])
-    asks_anew(page, "Cancel the run")
+    asks_anew(page, "Cancel the job")
     assert "5 (tidy)" in page.text("#freed-runs") and "tidy" not in page.text("#lost-runs")
-    press(page, "Cancel the run", ASKED)
+    press(page, "Cancel the job", ASKED)
     press(page, "Run all again")
     page.wait_text("stay cancelled: 3 (second), 4 (third)")
 
@@ -231,7 +231,7 @@ def test_the_masters_questions_name_the_work_that_ends(master, marathon, pages):
     marathon.change("POST", "/v2/apps", {**IDLE, "instances": 1}, status=201)
     wait_for(lambda: len(running()) == 4)
     asks_anew(page, "Drain this agent")
-    assert "/e, /pair" in page.text("#victims") and "Run 1 (early)" in page.text("#victims")
+    assert "/e, /pair" in page.text("#victims") and "Job 1 (early)" in page.text("#victims")
     act(marathon, 1, "cancel")
     assert marathon.ask("POST", "/v1/scheduled-jobs", JOB).status == 201
     assert marathon.ask("POST", "/v1/jobs/tick/runs").status == 201

@@ -28,7 +28,7 @@ def test_failures_and_running_them_again(cluster, master, agent, pages):
     number = submit(service, COMMAND, {"maxCompletionTime": 2}, array="0-5")
     wait_ended(service, number)
     page = pages(service, "/#/runs/1")
-    for text in ("3 elements", "2 end like 1_1", "<b>NotFoundError</b>: in.1", "1_2 ends with", "(stdout) ValueError",
+    for text in ("3 tasks", "2 end like 1_1", "<b>NotFoundError</b>: in.1", "1_2 ends with", "(stdout) ValueError",
                  "2 different texts; 1_3 has: <b>NotFoundError</b>: in.3", "--time, and --array=4"):
         page.wait_text(text, CAUSES)
     assert "executor" not in page.text("#causes") and COMMAND in page.text("#command")
@@ -41,7 +41,7 @@ def test_failures_and_running_them_again(cluster, master, agent, pages):
     wait_rows(page, "1,2,3,4")
     assert page.rows("#elements")[3][1::4] == ["Failed", "Timeout (limit 2 s)"]
     press(page, "Run failed again")
-    page.wait_text("Run 4 failed elements again?")
+    page.wait_text("Run 4 failed tasks again?")
     press(page, "Run them again", "dialog[open]")
     wait_rows(page, "2")
     assert [one["attempt"] for one in wait_ended(service, number)] == [0, 1, 1, 1, 1, 0]
@@ -102,7 +102,7 @@ def test_the_picture_and_the_search_cover_all_elements(cluster, master, pages):
     submit(service, "true", array="2-200000:2", hold=True)
     act(service, 1, "cancel", indices="199982-200000", by="ann")
     page = pages(service, "/#/runs/1")
-    page.wait_text("Each square stands for 10 elements")
+    page.wait_text("Each square stands for 10 tasks")
     assert page.text("#waits") == "Is held"
     service.get("/v1/queue/nodes")  # a held run does not keep the list of nodes fresh
     page.wait_text("the cluster has no agents", "document.querySelector('#obstacle')")
@@ -121,7 +121,7 @@ def test_the_picture_and_the_search_cover_all_elements(cluster, master, pages):
     press(page, "Release", "dialog[open]")
     page.wait_text("Fits on no agents", "document.querySelector('#elements')")
     page.run("localStorage.setItem('meseta.language', 'pt'); location.hash = '#/runs'; location.reload()")
-    page.wait_text("Elementos encerrados")  # "concluídos" would not count failures
+    page.wait_text("Tarefas terminadas")  # "concluídas" would not count failures
     page.wait_text("Pendente", "document.querySelector('#runs')")
     page.run("localStorage.clear()")
 
@@ -144,9 +144,9 @@ def test_a_submitter_cancels_her_own_run(cluster, master, pages):
     page.wait_text("Pending", "document.querySelector('#elements')")
     assert page.run("document.querySelectorAll('.page-head button, #command').length") == 0
     page.run("location.hash = '#/runs/1'")
-    for answer in "Keep the run", "Cancel the run":
+    for answer in "Keep the job", "Cancel the job":
         page.wait("!document.querySelector('main dialog')")
-        press(page, "Cancel the run")
+        press(page, "Cancel the job")
         press(page, answer, "dialog[open]")
     page.wait_text("By ann", "document.querySelector('#elements')")
     assert [elements(service, number)[0]["state"] for number in (1, 2)] == ["CANCELLED", "PENDING"]
@@ -165,13 +165,13 @@ def test_a_submitter_cancels_her_own_run(cluster, master, pages):
 
     number = request("POST", service.address, "/v1/runs", {"run": {"cmd": "true"}, "hold": True}, login="ann:b").json()["number"]
     page.run("location.hash = '#/runs/%d'" % number)
-    page.wait_text("Run %d" % number)
+    page.wait_text("Job %d" % number)
     press(page, "Release")
     page.wait_text("Is held", "document.querySelector('#asked-elements')")
     act(service, number, "hold")
     page.wait("![...document.querySelectorAll('button')].some((one) => one.textContent === 'Release…')")
     press(page, "Release", "dialog[open]")
-    page.wait_text("No element is held that you may release.")
+    page.wait_text("No task is held that you may release.")
 
 
 def test_release_tells_of_a_failure_after_the_backup(cluster, master, agent, pages):

@@ -215,8 +215,8 @@ def test_a_change_in_steps(marathon, pages):
 
 def test_a_job(marathon, pages):
     page = pages(marathon, "/#/jobs")
-    page.wait_text("No job yet")
-    press(page, "New job")
+    page.wait_text("No cron job yet")
+    press(page, "New cron job")
     job = {"id": "report", "run": {"cmd": "echo all is well", "cpus": 0.1, "mem": 16, "disk": 0}}
     fill(page, "dialog[open] textarea", json.dumps(job))
     press(page, "Make it", "dialog[open]")
@@ -238,7 +238,7 @@ def test_a_job(marathon, pages):
 
 def test_an_array(marathon, pages):
     page = pages(marathon, "/#/runs")
-    page.wait_text("No run yet")
+    page.wait_text("No batch job yet")
     command = "echo element $MESOS_JOB_INDEX; test $MESOS_JOB_INDEX = 1 && exec sleep 300; exit 3"
     run = {"name": "<b>fit</b>", "array": "0-1", "run": {"cmd": command, "cpus": 0.1, "mem": 16}}
     assert marathon.ask("POST", "/v1/runs", run).status == 201
@@ -249,8 +249,8 @@ def test_an_array(marathon, pages):
     page.wait_text("Exit code 3", "document.querySelector('#elements')")
     looks.check_barriers(page)
     looks.keep(page, "services-run")
-    press(page, "Cancel the run")
-    press(page, "Cancel the run", "dialog[open]")
+    press(page, "Cancel the job")
+    press(page, "Cancel the job", "dialog[open]")
     page.wait_text("Cancelled", "document.querySelector('#elements')", timeout=30)
     page.run("document.querySelector('#elements a[href*=browse]').click()")
     page.wait("[...document.querySelectorAll('a.row-link')].some((a) => a.innerText == 'stdout')")
@@ -437,8 +437,8 @@ def test_the_preview_warns_and_the_navigation_outlives_the_service(master, marat
 
     page.expected = ["ERR_", "Failed to load resource"]  # this tab loses the service too
     page = pages(marathon, "/#/runs")
-    page.wait_text("No run yet")
-    assert page.run("document.querySelector('form.search input').placeholder") == "Search runs"
+    page.wait_text("No batch job yet")
+    assert page.run("document.querySelector('form.search input').placeholder") == "Search batch jobs"
     page.wait("import('/assets/services/data.js').then((data) => data.status.get() && data.info.get())")
     page.expected = ["ERR_", "Failed to load resource"]
     page.masters.append(master.address)

@@ -48,13 +48,13 @@ def test_one_navigation_from_either_port(cluster, master, agent, pages):
     page = pages(master)
     page.masters.append(marathon.address)
     page.expected = ["404.*/members"]  # neither is in a group
-    for section, daemon, title in (("apps", marathon, "Apps"), ("usage", master, "Usage in"), ("queue", marathon, "Pending runs"),
-                                   ("members", master, "Masters"), ("jobs", marathon, "Jobs"), ("cluster", master, "Cluster")):
+    for section, daemon, title in (("apps", marathon, "Apps"), ("usage", master, "Usage in"), ("queue", marathon, "Pending jobs"),
+                                   ("members", master, "Masters"), ("jobs", marathon, "Cron jobs"), ("cluster", master, "Cluster")):
         page.click("#to-" + section)
         arrive(page, daemon, title)
         assert links(page, ".sections") == SECTIONS and page.text(".sections [aria-current]").lower() == section
     page.run("history.back()")
-    arrive(page, marathon, "Jobs")
+    arrive(page, marathon, "Cron jobs")
     assert page.run("document.querySelector('.brand').hash") == "#/"
     page.run("location.hash = '#/members/services'")
     page.wait_text(marathon.address, "document.querySelector('#group')")
@@ -73,7 +73,7 @@ def test_one_navigation_from_either_port(cluster, master, agent, pages):
     page.wait("document.querySelector('#to-queue')?.innerText == 'Fila'")
     page.press("g")
     page.press("q")
-    arrive(page, marathon, "Execuções pendentes")
+    arrive(page, marathon, "Jobs pendentes")
     assert page.run("[location.hash, document.documentElement.dataset.theme]") == ["#/queue", "light"]
 
 
@@ -91,7 +91,7 @@ def test_without_a_service_and_with_two(cluster, master, pages):
     page.wait("document.querySelectorAll('#services .member').length == 2")
     looks.check_barriers(page)
     page.click("a[aria-label='Open green']")
-    arrive(page, second, "Jobs")
+    arrive(page, second, "Cron jobs")
     page.wait_text("green", "document.querySelector('#which-service')")
     # A link to one service's run never opens another's.
     page.run("location.hash = '#/runs/1?service=%s'" % first.get("/v2/info")["frameworkId"])
@@ -105,7 +105,7 @@ def test_without_a_service_and_with_two(cluster, master, pages):
     page.run("location.hash = '#/runs/1?service=gone'")
     page.wait("location.host == '%s' && !!document.querySelector('#other-service')" % master.address)
     page.click("#to-apps")
-    page.wait_text("its pages may not answer", "document.querySelector('#services')")
+    page.wait_text("its pages may not respond", "document.querySelector('#services')")
     page.click("a[aria-label='Open blue']")
     arrive(page, first, "Apps")
 
@@ -121,7 +121,7 @@ def test_the_night(cluster, pages):
     page.expected = AWAY
     wait_troubles(page)
     page.click("#to-members")
-    page.wait_text("survives the loss of 1 member", "document.querySelector('#verdict')")
+    page.wait_text("survives the loss of 1 replica", "document.querySelector('#verdict')")
     down, last = masters.others(leader)
     down.kill()
     run = submit(marathon, "<b>huge</b>", 64)
@@ -131,7 +131,7 @@ def test_the_night(cluster, pages):
     looks.keep(page, "members")
 
     page.click("#to-queue")
-    arrive(page, marathon, "Pending runs")
+    arrive(page, marathon, "Pending jobs")
     page.wait_text(" problems", "document.querySelector('#trouble-badge')", 120)
     page.click("#trouble-badge")
     arrive(page, leader, "Cluster")

@@ -30,7 +30,7 @@ export class ApiError extends Error {
 
 /** The error of a request that changes something. Without an answer, or after a failure on its way, the change may have been made. */
 export function errorOfChange(error) {
-  if (error.status === 0) return Object.assign(new ApiError(0, t('No answer came. Look before you try again.')), { isUnsure: true });
+  if (error.status === 0) return Object.assign(new ApiError(0, t('No response came. Look before you try again.')), { isUnsure: true });
   error.isUnsure = error.status >= 500 && !/Nothing was changed/.test(error.text);
   return error;
 }
@@ -60,11 +60,11 @@ export async function request(url, options = {}) {
     answer = await fetch(url, options);
   } catch (error) {
     if (error.name === 'AbortError') throw error;
-    throw new ApiError(0, t('The server was not reached. It is asked again as soon as it answers.'));
+    throw new ApiError(0, t('The server was not reached. It is asked again as soon as it responds.'));
   }
   if (!answer.ok) {
     const text = sentence(await answer.text().catch(() => '')).trim().slice(0, 500);
-    throw new ApiError(answer.status, text || t('The server answered with status {0}.', answer.status));
+    throw new ApiError(answer.status, text || t('The server responded with status {0}.', answer.status));
   }
   return answer;
 }

@@ -74,7 +74,7 @@ function open() {
 
 async function ask(origin) {
   const answer = await fetch(`${origin}/dashboard/leader`, { signal: AbortSignal.timeout(3000), cache: 'no-store' });
-  if (!answer.ok) throw new Error(t('The server answered with status {0}.', answer.status));
+  if (!answer.ok) throw new Error(t('The server responded with status {0}.', answer.status));
   return answer.json();
 }
 
@@ -98,7 +98,7 @@ async function findLeader() {
       const answer = await ask(origin);
       if (answer.leads && answer.ready && origin === '') return { here: true };
       if (answer.leads && !answer.ready) {
-        text = t('A new leader was elected and reads its registry');
+        text = t('A new leader was elected and reads the cluster state');
       } else if (answer.leads) {
         return { there: origin };
       } else if (answer.leader) {
@@ -157,7 +157,7 @@ function forget(address) {
   return new Promise((resolve, reject) => {
     const call = new XMLHttpRequest();
     call.open('GET', address, true, 'signed-out', 'signed-out');
-    call.onload = () => (call.status === 200 ? resolve() : reject(new Error(t('The server answered with status {0}.', call.status))));
+    call.onload = () => (call.status === 200 ? resolve() : reject(new Error(t('The server responded with status {0}.', call.status))));
     call.onerror = () => reject(new Error(t('The server was not reached.')));
     call.send();
   });

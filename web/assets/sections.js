@@ -24,11 +24,11 @@ export const SECTIONS = [
     { path: '/deployments', title: t('Deployments') },
   ] },
   { id: 'jobs', title: t('Jobs'), tabs: [
-    { path: '/jobs', title: t('Jobs') },
-    { path: '/runs', title: t('Runs') },
+    { path: '/jobs', title: t('Cron jobs') },
+    { path: '/runs', title: t('Batch jobs') },
   ] },
   { id: 'queue', title: t('Queue'), tabs: [
-    { path: '/queue', title: t('Pending runs') },
+    { path: '/queue', title: t('Pending jobs') },
     { path: '/queue/shares', title: t('Shares') },
     { path: '/queue/nodes', title: t('Nodes') },
     { path: '/queue/reservations', title: t('Reservations') },
@@ -38,7 +38,7 @@ export const SECTIONS = [
   ] },
   { id: 'members', title: t('Members'), tabs: [
     { path: '/members', title: t('Masters') },
-    { path: '/members/services', title: t('Services'), under: ['/services'] },
+    { path: '/members/services', title: t('Schedulers'), under: ['/services'] },
     { path: '/members/machines', title: t('Machines') },
     { path: '/members/people', title: t('Users') },
   ] },

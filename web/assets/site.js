@@ -30,7 +30,7 @@ function Page({ route, params, query }) {
     route.page().then((module) => {
       loaded.set(route.path, module[route.part ?? 'default']);
       draw((n) => n + 1);
-    }, (reason) => setError(reason instanceof TypeError ? new Error(t('The server does not answer, so this page cannot be loaded.')) : reason));
+    }, (reason) => setError(reason instanceof TypeError ? new Error(t('The server does not respond, so this page cannot be loaded.')) : reason));
   }, [route.path]);
   if (error) return html`<${Failure} error=${error} retry=${() => location.reload()} />`;
   const Component = loaded.get(route.path);

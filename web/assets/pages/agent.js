@@ -84,7 +84,7 @@ function Images({ id }) {
 
 const STATE_TEXTS = {
   unreachable: t('The master does not hear of this agent any more: its tasks are marked unreachable until it comes back.'),
-  awaited: t('The registry knows this agent; it has not come back yet since this master was elected.'),
+  awaited: t('The cluster knows this agent; it has not come back yet since this master was elected.'),
   disconnected: t('The connection to this agent broke. It is given time to come back.'),
   disk_full: t('This agent takes no tasks, since its disk is full. Free space on its machine.'),
   blocked: t('This agent takes no tasks, since something on its machine is in the way.'),

@@ -33,7 +33,7 @@ function answers(statuses = []) {
 function Answers({ of }) {
   const { accepted, declined, silent } = of;
   if (accepted + declined + silent === 0) return html`<span class="muted">${t('nobody is asked')}</span>`;
-  return html`<span class="ends">${[[accepted, t('agreed'), 'good'], [declined, t('declined'), 'bad'], [silent, t('no answer'), 'quiet']]
+  return html`<span class="ends">${[[accepted, t('agreed'), 'good'], [declined, t('declined'), 'bad'], [silent, t('no response'), 'quiet']]
     .filter(([count]) => count > 0).map(([count, text, kind]) => html`<${Pill} key=${text} kind=${kind}>${count} ${text}<//>`)}</span>`;
 }
 

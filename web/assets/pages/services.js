@@ -49,7 +49,7 @@ function Card({ service: one, hash }) {
     <p class="muted small">${new URL(one.url).host}</p>
     <h2>${one.name}</h2>
     <p><${FrameworkState} state=${one.state} /></p>
-    ${one.state !== 'active' && html`<p class="small">${t('It is not connected to the master, so its pages may not answer. Its tasks go on.')}</p>`}
+    ${one.state !== 'active' && html`<p class="small">${t('It is not connected to the master, so its pages may not respond. Its tasks go on.')}</p>`}
     ${!one.is_vouched && html`<p class="small">${t('The principal {0} has registered this address, and may not run tasks as everybody. Give a password there only if you know the address.',
     html`<b>${one.principal || '–'}</b>`)}</p>`}
     <p class="under"><a class="button" href=${`${one.url}${carry(hash)}`} onClick=${() => noteOpened(one.url)} aria-label=${t('Open {0}', one.name)}>${t('Open')}</a>
@@ -62,27 +62,27 @@ function List({ services, hash }) {
   const relay = useStore(otherSite);
   const { services_hidden: isHidden, services_omitted: omitted } = useStore(overview);
   if (services.length === 0 && isHidden) {
-    return html`<div class="card" id="hidden-service"><${Empty} title=${t('The access rules hide the services from you')}>
-      ${t('Ask an admin for the address of the service.')}<//></div>`;
+    return html`<div class="card" id="hidden-service"><${Empty} title=${t('The access rules hide mesos-marathon from you')}>
+      ${t('Ask an admin for the address of mesos-marathon.')}<//></div>`;
   }
   if (services.length === 0) {
-    return html`<div class="card" id="no-service"><${Empty} title=${t('No service is connected')}>
-      ${t('Apps, jobs and the queue need the service mesos-marathon.')}${' '}
+    return html`<div class="card" id="no-service"><${Empty} title=${t('mesos-marathon is not connected')}>
+      ${t('Apps, jobs and the queue need mesos-marathon.')}${' '}
       ${relay ? t('An admin starts it on a master: {0}', html`<code>systemctl enable --now mesos-marathon</code>`)
     : t('Start one: {0}', html`<code>mesos-marathon --master=${location.host} --work_dir=/var/lib/mesos-marathon</code>`)}<//></div>`;
   }
   return html`<ul id="services" class="plain members">${services.map((one) => html`<${Card} key=${one.id} service=${one} hash=${hash} />`)}</ul>
-    ${omitted > 0 && html`<p class="muted" id="more-services">${tn(omitted, '{0} more service is not listed.', '{0} more services are not listed.')}</p>`}`;
+    ${omitted > 0 && html`<p class="muted" id="more-services">${tn(omitted, '{0} more scheduler is not listed.', '{0} more schedulers are not listed.')}</p>`}`;
 }
 
 function Waiting() {
   const isLost = useStore(link, (state) => state.kind === 'lost');
-  return isLost ? html`<div class="card"><${Empty} title=${t('Only the leading master knows where the services are')} /></div>` : html`<${Skeleton} lines=${4} />`;
+  return isLost ? html`<div class="card"><${Empty} title=${t('Only the leading master knows where mesos-marathon is')} /></div>` : html`<${Skeleton} lines=${4} />`;
 }
 
 export function Services() {
   const services = useServices();
-  return html`<${PageHead} title=${t('Services')} />${services ? html`<${List} services=${services} hash="#/apps" />` : html`<${Waiting} />`}`;
+  return html`<${PageHead} title=${t('Schedulers')} />${services ? html`<${List} services=${services} hash="#/apps" />` : html`<${Waiting} />`}`;
 }
 
 export function ToService() {
@@ -101,6 +101,6 @@ export function ToService() {
   if (target) return html`<${Skeleton} lines=${6} />`;
   if (named && services?.length === 0) return html`<${PageHead} title=${route.title} /><${OtherService} />`;
   return html`<${PageHead} title=${route.title}>
-      ${services && services.length > 1 && html`<p class="muted">${t('Each service has its own apps, jobs and queue. Choose one.')}</p>`}<//>
+      ${services && services.length > 1 && html`<p class="muted">${t('Each scheduler has its own apps, jobs and queue. Choose one.')}</p>`}<//>
     ${services ? html`<${List} services=${services} hash=${hash} />` : html`<${Waiting} />`}`;
 }

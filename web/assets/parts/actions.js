@@ -9,7 +9,7 @@ import { othersIn, ownerOf, workIn } from './victims.js';
 import { taskName } from '../format.js';
 import { t } from '../words.js';
 
-const JOBS_FAIL = t('A job that loses a task fails, also on its other nodes. Unless it is retried, the runs that wait for it are cancelled or start.');
+const JOBS_FAIL = t('A job that loses a task fails, also on its other nodes. Unless it is retried, the jobs that wait for it are cancelled or start.');
 
 // ---- agents: out of service, drained, back again ----
 

@@ -35,13 +35,13 @@ export function MemberCard({ member }) {
 /** @param {Status} status */
 function judge(status) {
   if (status.conflict) return ['bad', said(status.conflict)];
-  if (!status.has_quorum) return ['bad', `${t('No member leads.')} ${said(status.obstacle ?? '')}`];
+  if (!status.has_quorum) return ['bad', `${t('There is no leader.')} ${said(status.obstacle ?? '')}`];
   // Only the leader hears from all.
   if (status.leader !== status.name) return ['quiet', t('This is the view of {0}, which does not lead.', status.name)];
   const voters = status.members.filter((one) => one.role !== 'joining');
   const spare = voters.filter((one) => one.reachable && !one.problem).length - (Math.floor(voters.length / 2) + 1);
-  if (spare <= 0) return ['warn', t('One more failure leaves the group without a leader.')];
-  return ['good', tn(spare, 'The group survives the loss of {0} member.', 'The group survives the loss of {0} members.')];
+  if (spare <= 0) return ['warn', t('One more failure loses the quorum.')];
+  return ['good', tn(spare, 'The quorum survives the loss of {0} replica.', 'The quorum survives the loss of {0} replicas.')];
 }
 
 /** @param {{children: unknown}} props `children` stand for a daemon that is in no group */

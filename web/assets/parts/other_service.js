@@ -7,4 +7,4 @@ import { t } from '../words.js';
 import { Empty } from './bits.js';
 
 export const OtherService = () => html`<div class="card" id="other-service">
-  <${Empty} title=${t('This belongs to a service that cannot be opened from here')}><a href=${href('/services')}>${t('All services of the cluster')}</a><//></div>`;
+  <${Empty} title=${t('This belongs to a scheduler that cannot be opened from here')}><a href=${href('/services')}>${t('All schedulers of the cluster')}</a><//></div>`;

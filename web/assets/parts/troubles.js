@@ -99,7 +99,7 @@ export function Troubles({ isQuiet }) {
   const omitted = state.list?.omitted ?? 0;
   return html`<section id="troubles" class=${`card troubles ${state.kind}`} aria-labelledby="troubles-title">
     <header class="trouble-sum"><h2 id="troubles-title" class=${`pill ${state.kind}`} aria-live="polite">${state.text}</h2>
-      <p class="muted">${state.error?.message ?? (state.kind === 'good' && t('No master, service, agent, app or job has a problem.'))}
+      <p class="muted">${state.error?.message ?? (state.kind === 'good' && t('No daemon, node, app or job has a problem.'))}
         ${state.list?.hides_work && t('This covers the cluster and your work. The problems of other users’ work are not shown to you.')}</p>
       <p class="muted small">${t('The same in a terminal:')} <code>mesos status</code></p></header>
     ${all.length > 0 && html`<ul class="plain">${(isFolded ? first : all).map((one) => html`<${Item} key=${one.id} trouble=${one} />`)}</ul>`}

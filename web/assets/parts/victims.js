@@ -19,7 +19,7 @@ export function ownerOf(task) {
 /** @type {(task: Task) => {kind: 'app' | 'run' | 'framework', name: string}} its app, pod or run, or else its framework */
 function workOf(task) {
   const [, run] = /^Run\.(\d+)\./.exec(task.id) ?? [];
-  if (run) return { kind: 'run', name: `${t('Run')} ${run} (${task.name})` };
+  if (run) return { kind: 'run', name: `${t('Job')} ${run} (${task.name})` };
   const owner = ownerOf(task.id);
   if (!owner) return { kind: 'framework', name: `${task.framework} (${task.framework_id})` };
   return { kind: /\/\d{14}\w{5}$/.test(owner) ? 'run' : 'app', name: owner }; // a defined job's run ends with a time and five letters or digits
@@ -47,7 +47,7 @@ export const workIn = (query) => ({
   say: ({ apps, frameworks, runs, isCut }) => html`<div id="victims">
     ${apps.length > 0 && html`<p class="problem">${t('These apps and pods are hit: {0}', apps.join(', '))}</p>`}
     ${frameworks.length > 0 && html`<p class="problem">${t('Tasks of these frameworks are hit: {0}', frameworks.join(', '))}</p>`}
-    <p class=${runs.length > 0 ? 'problem' : ''}>${t('All runs and other tasks that it has when you confirm are hit.')}${' '}
+    <p class=${runs.length > 0 ? 'problem' : ''}>${t('All jobs and other tasks that it has when you confirm are hit.')}${' '}
       ${runs.length > 0 && t('At present: {0}', listOf(runs))}</p>
     ${isCut && html`<p><b>${t('There is more than can be listed here. Apps and pods that are not listed are hit too.')}</b></p>`}</div>`,
 });

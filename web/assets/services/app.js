@@ -18,7 +18,7 @@ import * as toMaster from './to_master.js'; // at once: it is needed most when t
 function Aside() {
   const name = useStore(info)?.marathon_config.framework_name;
   const isAlone = useStore(overview, (state) => state?.serviceCount <= 1);
-  return name && !isAlone && html`<a id="which-service" href=${href('/services')} title=${t('All services of the cluster')}>${t('Service: {0}', name)}</a>`;
+  return name && !isAlone && html`<a id="which-service" href=${href('/services')} title=${t('All schedulers of the cluster')}>${t('Scheduler: {0}', name)}</a>`;
 }
 
 /** A link to another service's run must not open this service's run of the same number. */

@@ -37,7 +37,7 @@ class Refusal extends ApiError {
   constructor(status, json, text) {
     const details = Array.isArray(json?.details) ? json.details : [];
     const rest = typeof json?.details === 'string' ? `\n${json.details}` : '';
-    super(status, json?.message ? `${said(json.message)}${rest}` : text.trim() || t('The server answered with status {0}.', status));
+    super(status, json?.message ? `${said(json.message)}${rest}` : text.trim() || t('The server responded with status {0}.', status));
     this.text = json?.message ?? text;
     this.details = details;
     this.isLocked = status === 409 && json?.deployments?.length > 0;
@@ -59,7 +59,7 @@ export async function call(method, path, body) {
     answer = await fetch(path, { method, headers, body: text });
     said = await answer.text();
   } catch {
-    throw judged(new ApiError(0, t('The service was not reached.')));
+    throw judged(new ApiError(0, t('mesos-marathon was not reached.')));
   }
   let json = null;
   try {
@@ -201,7 +201,7 @@ export async function askTroubles(signal) {
   const known = status.get() ?? await getJson('/page/status', {}, { signal });
   const own = async () => ({ ...await getJson('/v1/troubles', {}, { signal }), isPartial: true });
   if (!known.showsCluster) return own();
-  let cause = warning.get()?.text ?? t('The service is not connected to a master.');
+  let cause = warning.get()?.text ?? t('mesos-marathon is not connected to a master.');
   if (known.hasMaster && !warning.get()) {
     try {
       return await getJson('/page/troubles', {}, { signal });
@@ -211,18 +211,18 @@ export async function askTroubles(signal) {
   }
   const list = await own();
   const gap = { kind: 'no_whole_list', id: 'no_whole_list', severity: 'unknown', part: 'master', subject: '', since: Date.now(), values: [], command: 'mesos status',
-    text: t('The master’s list is missing, so these are only the problems of this service.'), remedy: cause };
+    text: t('The master’s list is missing, so these are only the problems of mesos-marathon.'), remedy: cause };
   return { ...list, unknown: [...list.unknown, gap] };
 }
 
 /** The service notices a frozen master only after missed heartbeats, so the page asks the master itself. */
 async function findTrouble(isConnected) {
-  if (!isConnected) return t('The service is not connected to a master.');
+  if (!isConnected) return t('mesos-marathon is not connected to a master.');
   try {
     await request('/page/master', { signal: AbortSignal.timeout(MASTER_PATIENCE_MS) });
     return null;
   } catch {
-    return t('The master does not answer.');
+    return t('The master does not respond.');
   }
 }
 
@@ -259,7 +259,7 @@ async function goToLeader() {
     controller.abort();
     if (answer.type !== 'opaqueredirect') return answer.status === 401;
     const { leader } = await getJson('/v2/leader');
-    link.set({ kind: 'moving', text: t('Another service leads now: going to {0}', leader) });
+    link.set({ kind: 'moving', text: t('Another mesos-marathon leads now: going to {0}', leader) });
     setTimeout(() => location.replace(`${location.protocol}//${leader}/${carry(location.hash)}`), 1200);
     return true;
   } catch {
@@ -282,7 +282,7 @@ function open() {
   source.onerror = async () => {
     if (store.get().apps === null) reload(); // it tells what is wrong
     if (link.get().kind === 'out') return;
-    link.set({ kind: 'lost', text: t('Reconnecting: the connection to the service broke') });
+    link.set({ kind: 'lost', text: t('Reconnecting: the connection to mesos-marathon broke') });
     const ended = otherSite.get() && (await findRelay()).text;
     if (ended && link.get().kind === 'lost') link.set({ kind: 'lost', text: ended });
     if (source.readyState === EventSource.CLOSED && !await goToLeader()) setTimeout(open, 3000);

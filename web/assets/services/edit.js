@@ -22,7 +22,7 @@ const pretty = (value) => JSON.stringify(value, null, 2);
 function Rest({ error, shown }) {
   if (!error) return null;
   const rest = (error.details ?? []).filter((one) => !shown.has(one.path));
-  return html`<${Failure} error=${error} title=${t('The service refuses this')} />
+  return html`<${Failure} error=${error} title=${t('mesos-marathon refuses this')} />
     ${rest.length > 0 && html`<ul class="problems">${rest.map((one) => html`<li key=${one.path}><code>${one.path}</code> ${wrong(one.errors)}</li>`)}</ul>`}`;
 }
 
@@ -104,7 +104,7 @@ function Editor({ id, opened, first, isChanging }) {
       <${Changes} before=${before} after=${value} />
       <h3>${t('Steps')}</h3>
       ${plan.steps.length > 0 ? html`<${Steps} steps=${plan.steps} />` : html`<p class="muted">${t('None: nothing has to be started or ended.')}</p>`}
-      ${error && html`<${Failure} error=${error} title=${t('The service refuses this')} />`}${force.box}
+      ${error && html`<${Failure} error=${error} title=${t('mesos-marathon refuses this')} />`}${force.box}
       <${Newer} key=${JSON.stringify(before)} first=${original} present=${before} />
       ${!isNew && html`<${Leap} from=${before.instances} to=${value.instances} />`}
       <p class="buttons"><button type="button" id="apply" class="primary" disabled=${isSent} onClick=${() => send(false)}>${isNew ? t('Start it') : t('Change it')}</button></p>

@@ -22,8 +22,8 @@ export default function Files({ params, query }) {
   const { data: jobs } = useLive(apps && task && !isApp && !isPods(task) ? '/v1/jobs' : null);
   const job = jobs?.find((one) => keyOfJob(one.id) === keyOf(owner).replace(/_[^_]*$/, ''));
   const run = /^Run\.(\d+)\./.exec(task)?.[1];
-  const head = run ? [[t('Runs'), href('/runs')], [run, runHref(run)]] : isPods(task) ? [[t('Pods'), href('/pods')], [owner, podHref(owner)]]
-    : job ? [[t('Jobs'), href('/jobs')], [job.id, jobHref(job.id)]]
+  const head = run ? [[t('Batch jobs'), href('/runs')], [run, runHref(run)]] : isPods(task) ? [[t('Pods'), href('/pods')], [owner, podHref(owner)]]
+    : job ? [[t('Cron jobs'), href('/jobs')], [job.id, jobHref(job.id)]]
       : [[t('Apps'), href('/')], ...(isApp ? [[owner, appHref(owner)], [shortTask(task), instanceHref(task)]] : [])];
   const isFile = location.hash.split('?')[0].endsWith('/file');
   return html`<${isFile ? File : Browse} params=${params} query=${query} head=${head} />`;

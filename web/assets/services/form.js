@@ -144,7 +144,7 @@ function setCheck(form, protocol) {
 function HealthCheck({ form }) {
   const path = ['healthChecks', 0];
   const protocol = get(form.value, [...path, 'protocol']) ?? '';
-  const options = OLD_CHECKS[protocol] ? [...CHECKS, [protocol, `${protocol} (${t('by the service')})`]] : CHECKS;
+  const options = OLD_CHECKS[protocol] ? [...CHECKS, [protocol, `${protocol} (${t('by mesos-marathon')})`]] : CHECKS;
   const problem = problemAt(form, ['healthChecks']) || problemAt(form, path);
   return html`<fieldset><legend>${t('Health check')}</legend>
     <label class="field" for="field-check"><span>${t('Kind')}</span><select id="field-check" value=${protocol} onInput=${(event) => setCheck(form, event.target.value)}>

@@ -95,9 +95,9 @@ export default function Jobs() {
   const { data, error, reload } = useLive('/v1/jobs?embed=activeRuns&embed=schedules&embed=historySummary', {}, { topics: ['apps', 'link'], keep: true });
   const sums = useSums(data?.some((job) => job.activeRuns?.length > 0) ?? false);
   const rows = useMemo(() => data?.map((job) => ({ ...job, measured: sumOf((job.activeRuns ?? []).map((run) => usedByRun(sums, job.id, run))) })) ?? null, [data, sums]);
-  return html`<${PageHead} title=${t('Jobs')}>
-      <div class="agent-actions beside"><${DefinitionButton} text=${t('New job')} title=${t('New job')} submit=${t('Make it')} value=${EXAMPLE}
+  return html`<${PageHead} title=${t('Cron jobs')}>
+      <div class="agent-actions beside"><${DefinitionButton} text=${t('New cron job')} title=${t('New cron job')} submit=${t('Make it')} value=${EXAMPLE}
         method="POST" path="/v1/scheduled-jobs" done=${reload} /></div><//>
-    <div id="jobs"><${DataTable} label=${t('Jobs')} rows=${rows} error=${error} retry=${reload} columns=${columns(reload)} sort="id" tall
-      search=${(data?.length ?? 0) > 10} rowHref=${(job) => jobHref(job.id)} empty=${t('No job yet')} emptyNote=${t('A job runs a program to its end, when it is due or when somebody says so.')} /></div>`;
+    <div id="jobs"><${DataTable} label=${t('Cron jobs')} rows=${rows} error=${error} retry=${reload} columns=${columns(reload)} sort="id" tall
+      search=${(data?.length ?? 0) > 10} rowHref=${(job) => jobHref(job.id)} empty=${t('No cron job yet')} emptyNote=${t('A cron job runs a program on a schedule, or on request.')} /></div>`;
 }

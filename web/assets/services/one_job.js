@@ -52,8 +52,8 @@ export default function OneJob({ params }) {
   const path = jobPath(id);
   const { data, error, reload } = useLive(`${path}?embed=activeRuns&embed=schedules&embed=history`, {}, { topics: ['apps', 'link'], keep: true });
   const sums = useSums(data?.activeRuns.length > 0);
-  const trail = [[t('Jobs'), href('/jobs')]];
-  if (error?.status === 404) return html`<${PageHead} title=${id} trail=${trail} /><${Empty} title=${t('There is no such job')} />`;
+  const trail = [[t('Cron jobs'), href('/jobs')]];
+  if (error?.status === 404) return html`<${PageHead} title=${id} trail=${trail} /><${Empty} title=${t('There is no such cron job')} />`;
   if (!data) return html`<${PageHead} title=${id} trail=${trail} />${error ? html`<${Failure} error=${error} retry=${reload} />` : html`<${Skeleton} lines=${8} />`}`;
   const definition = definitionOf(data);
   const [schedule] = data.schedules ?? [];
@@ -64,7 +64,7 @@ export default function OneJob({ params }) {
       <div class="agent-actions"><${ForOwner} user=${data.run.user}><${RunNow} job=${data} done=${reload} />
         <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${editableOf(data)}
           read=${() => getJson(path, { embed: 'schedules' }).then(editableOf)} path=${`/v1/scheduled-jobs/${seg(id)}`} done=${reload} />
-        <${AskButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this job')} send=${() => call('DELETE', `${path}?stopCurrentJobRuns=true`).then(() => go('/jobs'))}
+        <${AskButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this cron job')} send=${() => call('DELETE', `${path}?stopCurrentJobRuns=true`).then(() => go('/jobs'))}
           subject=${deletionOfJob(id)} /><//></div><//>
     <${Facts} of=${[
       [t('Schedule'), schedule && html`<${Schedule} of=${schedule} />`], [t('Next run'), nextRunAt && html`<${Moment} at=${seconds(nextRunAt)} />`],

@@ -35,7 +35,7 @@ const ELEMENTS_PER_MS = 100; // each look is a pass over all elements, so a larg
 function Action({ run, text, isOffered = true, children, ...rest }) {
   const [isOpen, setOpen] = useState(false);
   return html`${isOffered && html`<button type="button" onClick=${() => setOpen(true)}>${text}…</button>`}
-    ${isOpen && html`<${Ask} ...${rest} close=${() => setOpen(false)}><p><b>${t('Run')} ${run.number} (${run.name})</b></p>${children}<//>`}`;
+    ${isOpen && html`<${Ask} ...${rest} close=${() => setOpen(false)}><p><b>${t('Job')} ${run.number} (${run.name})</b></p>${children}<//>`}`;
 }
 
 /** @type {(props: {run: Run, path: string, every: number, done: (answer: {warnings?: string[]} | null) => void}) => unknown} */
@@ -51,19 +51,19 @@ function Actions({ run, path, every, done }) {
   const hasHitLimit = Boolean(run.counts.TIMEOUT || run.counts.OUT_OF_MEMORY);
   return html`<div class="agent-actions">
     ${failed > 0 && html`<${Action} run=${run} key="failed" text=${t('Run failed again')} subject=${failuresOf(run, path)}
-      title=${({ count } = { count: failed }) => tn(count, 'Run {0} failed element again?', 'Run {0} failed elements again?')}
+      title=${({ count } = { count: failed }) => tn(count, 'Run {0} failed task again?', 'Run {0} failed tasks again?')}
       submit=${t('Run them again')} send=${sendForShown('requeue', { states: FAILED_STATES })}>
-      <p>${t('They start with the same command and the same limits. The other elements stay as they are.')}</p>
+      <p>${t('They start with the same command and the same limits. The other tasks stay as they are.')}</p>
       ${hasHitLimit && html`<p>${t('Some have hit a limit, and will probably hit it again.')}</p>`}<//>`}
-    <${Action} run=${run} key="release" isOffered=${Boolean(firstHeld)} text=${t('Release')} title=${t('Let the held elements start?')}
+    <${Action} run=${run} key="release" isOffered=${Boolean(firstHeld)} text=${t('Release')} title=${t('Let the held tasks start?')}
       submit=${t('Release')} subject=${holdsOf(run, path, isAdmin)} send=${sendForShown('release')}>
       <p>${t('If a restore from a backup has held them, they may have run already, and would then run twice.')}</p><//>
-    ${run.ended ? html`<${Action} run=${run} key="all" subject=${endOf(run, path)} text=${t('Run all again')} title=${tn(run.count, 'Run {0} element again?', 'Run all {0} elements again?')}
+    ${run.ended ? html`<${Action} run=${run} key="all" subject=${endOf(run, path)} text=${t('Run all again')} title=${tn(run.count, 'Run {0} task again?', 'Run all {0} tasks again?')}
       submit=${t('Run them again')} send=${send('requeue', { states: ENDED_STATES })}>
       <p>${t('Those that have completed start again too, and may overwrite their results.')}</p><//>`
-    : html`<${Action} run=${run} key="cancel" subject=${cancelOf(run)} text=${t('Cancel the run')} title=${t('Cancel this run?')}
-      submit=${t('Cancel the run')} dismiss=${t('Keep the run')} send=${send('cancel')}>
-      <p>${t('Pending elements end at once, and running ones are killed.')}</p><//>`}
+    : html`<${Action} run=${run} key="cancel" subject=${cancelOf(run)} text=${t('Cancel the job')} title=${t('Cancel this job?')}
+      submit=${t('Cancel the job')} dismiss=${t('Keep the job')} send=${send('cancel')}>
+      <p>${t('Pending tasks are cancelled at once, and running tasks are killed.')}</p><//>`}
   </div>`;
 }
 
@@ -106,7 +106,7 @@ function Waits({ run: { firstWaiting: first, summary, ...run } }) {
 
 /** @type {(props: {run: Run}) => unknown} */
 function Progress({ run }) {
-  const label = t('{0} of {1} elements have ended', number(countEnded(run)), number(run.count));
+  const label = t('{0} of {1} tasks have ended', number(countEnded(run)), number(run.count));
   const counts = Object.keys(STATES).filter((state) => countOf(run, state) > 0).map((state) => [
     html`<i class=${`cell ${state.toLowerCase()}`}></i>${STATES[state][1]}`, html`<a href=${runHref(run.number, { state })}>${number(countOf(run, state))}</a>`]);
   return html`<${Section} id="progress" title=${t('Progress')} count=${percent(countEnded(run), run.count)} note=${label}><div class="card stack">
@@ -140,7 +140,7 @@ function Elements({ run, path, mayRead, query: { state, like, search } }) {
   useEffect(() => { // links far above choose what the table shows
     if (state || like || search) document.querySelector('#elements')?.scrollIntoView({ block: 'nearest' });
   }, [state, like, search]);
-  const title = like ? t('Elements that ended like {0}', idOf(run, like)) : STATES[state]?.[1] ?? t('Elements');
+  const title = like ? t('Tasks that ended like {0}', idOf(run, like)) : STATES[state]?.[1] ?? t('Tasks');
   return html`<${Section} id="elements" title=${title} actions=${(state || like) && html`<a href=${runHref(run.number)}>${t('Show all')}</a>`}>
     <${DataTable} label=${`${run.number} ${run.name}`} source=${`${path}/elements`} params=${{ state: state && statesOf(state).join(), like, names: search && SEARCH_NAMES }} topics=${['link']}
       columns=${columnsOf(run, mayRead)} sort="index" search=${run.count > 10 || Boolean(search)} empty=${t('Nothing matches')}
@@ -164,7 +164,7 @@ function LiveRun({ first, query, trail }) {
     setWarnings(answer?.warnings ?? []);
     reload();
   };
-  return html`<${PageHead} title=${`${t('Run')} ${run.number} (${run.name})`} trail=${trail}>
+  return html`<${PageHead} title=${`${t('Job')} ${run.number} (${run.name})`} trail=${trail}>
       ${first.definition && html`<${Actions} run=${run} path=${path} every=${every} done=${done} />`}<//>
     <${Warnings} of=${warnings} />
     ${error && html`<${Failure} error=${error} retry=${reload} />`}
@@ -188,8 +188,8 @@ export function OneRun({ id, query }) {
   useEffect(() => {
     if (isElement) location.replace(runHref(first.number, { search: String(first.elements[0].index) }));
   }, [isElement]);
-  const trail = [[t('Runs'), href('/runs')]];
-  if (error?.status === 404) return html`<${PageHead} title=${id} trail=${trail} /><${Empty} title=${t('There is no such run')} />`;
+  const trail = [[t('Batch jobs'), href('/runs')]];
+  if (error?.status === 404) return html`<${PageHead} title=${id} trail=${trail} /><${Empty} title=${t('There is no such batch job')} />`;
   if (first && !isElement) return html`<${LiveRun} first=${first} query=${query} trail=${trail} />`;
   return html`<${PageHead} title=${id} trail=${trail} />${error ? html`<${Failure} error=${error} retry=${reload} />` : html`<${Skeleton} lines=${8} />`}`;
 }

@@ -45,7 +45,7 @@ function reasonCell(run) {
 
 /** @type {Columns<Run>} */
 const RUN_COLUMNS = [
-  { key: 'number', title: t('Run'), sort: true, cell: (run) => `${run.number} ${run.name ?? ''}` },
+  { key: 'number', title: t('Job'), sort: true, cell: (run) => `${run.number} ${run.name ?? ''}` },
   { key: 'place', title: t('Place'), width: '6rem', phone: '4.6rem', align: 'end', sort: (run) => run.firstWaiting?.place ?? Number.MAX_SAFE_INTEGER,
     cell: (run) => number(run.firstWaiting?.place) },
   { key: 'user', title: t('User'), width: '8rem', hide: 'phone', sort: true, cell: (run) => run.user },
@@ -61,11 +61,11 @@ const RUN_COLUMNS = [
 export function Pending() {
   const { data, error, reload } = useLive('/v1/runs', { state: 'PENDING', embed: 'firstWaiting', limit: RUNS_MAX }, LIVE);
   const apps = useStore(store, (state) => state.queue.length);
-  return html`<${Head} title=${t('Pending runs')} command="mesos queue list">${t('Whoever has used little goes first. Places and starts are estimates.')}<//>
+  return html`<${Head} title=${t('Pending jobs')} command="mesos queue list">${t('Whoever has used little goes first. Places and starts are estimates.')}<//>
     ${apps > 0 && html`<p><a href=${href('/deployments')}>${tn(apps, '{0} app waits too, and goes first.', '{0} apps wait too, and go first.')}</a></p>`}
-    ${data?.next && html`<p class="verdict warn">${t('These are the {0} oldest runs. The command lists all.', number(data.runs.length))}</p>`}
-    <div id="pending"><${DataTable} label=${t('Pending runs')} rows=${data?.runs} error=${error} retry=${reload} columns=${RUN_COLUMNS} sort="place" tall
-      search=${data?.runs.length > 10} rowHref=${(/** @type {Run} */ run) => runHref(run.number)} empty=${t('No run is pending')}
+    ${data?.next && html`<p class="verdict warn">${t('These are the {0} oldest jobs. The command lists all.', number(data.runs.length))}</p>`}
+    <div id="pending"><${DataTable} label=${t('Pending jobs')} rows=${data?.runs} error=${error} retry=${reload} columns=${RUN_COLUMNS} sort="place" tall
+      search=${data?.runs.length > 10} rowHref=${(/** @type {Run} */ run) => runHref(run.number)} empty=${t('No job is pending')}
       emptyNote=${t('The command “mesos job submit” starts one.')} /></div>`;
 }
 

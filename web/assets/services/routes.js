@@ -9,8 +9,8 @@ const queue = () => import('./queue.js');
 const files = () => import('./files.js');
 
 // Where the frame's search looks from these pages.
-const JOBS = { path: '/jobs', text: t('Search jobs'), label: t('Search jobs'), help: t('Search on this page, or the jobs') };
-const RUNS = { path: '/runs', text: t('Search runs'), label: t('Search runs'), help: t('Search on this page, or the runs') };
+const JOBS = { path: '/jobs', text: t('Search cron jobs'), label: t('Search cron jobs'), help: t('Search on this page, or the cron jobs') };
+const RUNS = { path: '/runs', text: t('Search batch jobs'), label: t('Search batch jobs'), help: t('Search on this page, or the batch jobs') };
 
 export const routes = [
   { path: '/', tab: '/apps', title: t('Apps'), key: 'a', css: 'pages/tasks.css', page: list },
@@ -20,16 +20,16 @@ export const routes = [
   { path: '/instances/:task', title: t('Instance'), css: 'pages/files.css', page: () => import('./instance.js') },
   { path: '/pods', title: t('Pods'), key: 'p', page: () => import('./pods.js') },
   { path: '/pods/:pod*', title: t('Pod'), page: () => import('./pods.js') },
-  { path: '/jobs', title: t('Jobs'), key: 'j', search: JOBS, page: () => import('./jobs.js') },
-  { path: '/jobs/:job', title: t('Job'), search: JOBS, page: () => import('./one_job.js') },
-  { path: '/runs', title: t('Runs'), key: 'u', search: RUNS, page: () => import('./runs.js') },
-  { path: '/runs/:run', title: t('Run'), search: RUNS, page: () => import('./runs.js') },
+  { path: '/jobs', title: t('Cron jobs'), key: 'j', search: JOBS, page: () => import('./jobs.js') },
+  { path: '/jobs/:job', title: t('Cron job'), search: JOBS, page: () => import('./one_job.js') },
+  { path: '/runs', title: t('Batch jobs'), key: 'u', search: RUNS, page: () => import('./runs.js') },
+  { path: '/runs/:run', title: t('Job'), search: RUNS, page: () => import('./runs.js') },
   { path: '/deployments', title: t('Deployments'), key: 'd', page: () => import('./deployments.js') },
   { path: '/queue', title: t('Queue'), key: 'q', part: 'Pending', search: RUNS, page: queue },
   { path: '/queue/shares', title: t('Shares'), part: 'Shares', search: RUNS, page: queue },
   { path: '/queue/nodes', title: t('Nodes'), part: 'Nodes', search: RUNS, page: queue },
   { path: '/queue/reservations', title: t('Reservations'), part: 'Reservations', search: RUNS, page: queue },
-  { path: '/members/services', title: t('Services'), page: () => import('./members.js') },
+  { path: '/members/services', title: t('Schedulers'), page: () => import('./members.js') },
   { path: '/new', title: t('New app'), page: () => import('./edit.js') },
   { path: '/edit/:app*', title: t('Edit'), page: () => import('./edit.js') },
   { path: '/agents/:agent/browse', tab: '/apps', title: t('Files'), css: 'pages/files.css', page: files },

@@ -139,7 +139,7 @@ function Cause({ run, cause, examples, tails }) {
   const others = groups.slice(ENDINGS_SHOWN).flat().length;
   const error = read === 0 && examples.map((one) => tails.get(one.taskId)?.error).find(Boolean);
   return html`<div class="card stack cause">
-    <p class="under"><${State} of=${first} /> <a href=${runHref(run.number, { like: String(first.index) })}>${tn(cause.count, '{0} element', '{0} elements')}</a>
+    <p class="under"><${State} of=${first} /> <a href=${runHref(run.number, { like: String(first.index) })}>${tn(cause.count, '{0} task', '{0} tasks')}</a>
       <span class="failure-message">${why(run, first)}</span> ${cause.host && html`<b>${t('all on {0}', cause.nodeName ?? cause.host)}</b>`}</p>
     ${groups.slice(0, ENDINGS_SHOWN).map((group) => html`<${Ending} key=${group[0].taskId} run=${run} group=${group} tails=${tails}
       read=${read} all=${cause.count} />`)}

@@ -128,9 +128,9 @@ export function Picture({ run }) {
     event.preventDefault();
     setAt(Math.max(0, Math.min(cells.length - 1, next)));
   };
-  const legend = step === 1 ? t('Each square is one element.') : t('Each square stands for {0} elements. It shows a failure if one of them has failed.', number(step));
+  const legend = step === 1 ? t('Each square is one task.') : t('Each square stands for {0} tasks. It shows a failure if one of them has failed.', number(step));
   return html`<div class="heat">
-    <canvas ref=${canvas} id="picture" tabindex="0" role="img" aria-label=${t('All elements by their state. Arrow keys move, Enter shows them in the table.')}
+    <canvas ref=${canvas} id="picture" tabindex="0" role="img" aria-label=${t('All tasks by their state. Arrow keys move, Enter shows them in the table.')}
       onPointerMove=${(/** @type {MouseEvent} */ event) => setAt(find(event))} onPointerLeave=${() => setAt(null)}
       onClick=${(/** @type {MouseEvent} */ event) => open(find(event))} onKeyDown=${press}
       onBlur=${() => setAt(null)}></canvas>

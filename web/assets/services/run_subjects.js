@@ -72,7 +72,7 @@ function freedBy(chain, others) {
 }
 
 /** @type {(props: {isCut: boolean}) => unknown} */
-const Cut = ({ isCut }) => isCut && html`<p>${t('There are too many runs to search. Others may wait for it too.')}</p>`;
+const Cut = ({ isCut }) => isCut && html`<p>${t('There are too many jobs to search. Others may wait for it too.')}</p>`;
 
 /** @type {(shown: {isCut: boolean}, present: {isCut: boolean}) => boolean} */
 const isNewlyCut = (shown, present) => present.isCut && !shown.isCut;
@@ -86,8 +86,8 @@ export const cancelOf = (run) => ({
   },
   covers: (shown, present) => !isNewlyCut(shown, present) && hasAll(shown.lost, present.lost) && hasAll(shown.freed, present.freed),
   say: ({ lost, freed, isCut }) => html`
-    ${lost.length > 0 && html`<p id="lost-runs" class="problem"><b>${t('These runs need its success, and may be cancelled with it: {0}', listOf(lost))}</b></p>`}
-    ${freed.length > 0 && html`<p id="freed-runs" class="problem"><b>${t('These runs wait for it, and may start now: {0}', listOf(freed))}</b></p>`}
+    ${lost.length > 0 && html`<p id="lost-runs" class="problem"><b>${t('These jobs need its success, and may be cancelled with it: {0}', listOf(lost))}</b></p>`}
+    ${freed.length > 0 && html`<p id="freed-runs" class="problem"><b>${t('These jobs wait for it, and may start now: {0}', listOf(freed))}</b></p>`}
     <${Cut} isCut=${isCut} />`,
 });
 
@@ -107,8 +107,8 @@ const hasAllFollowers = (shown, present) => !isNewlyCut(shown, present) && hasAl
 
 /** @type {(followers: Followers) => unknown} */
 const sayFollowers = ({ waiting, cancelled, isCut }) => html`
-  ${waiting.length > 0 && html`<p id="waiting-runs">${t('These runs wait for it, and go by its new outcome: {0}', listOf(waiting))}</p>`}
-  ${cancelled.length > 0 && html`<p id="lost-runs">${t('These runs needed its success. Their cancelled elements stay cancelled: {0}', listOf(cancelled))}</p>`}
+  ${waiting.length > 0 && html`<p id="waiting-runs">${t('These jobs wait for it, and go by its new outcome: {0}', listOf(waiting))}</p>`}
+  ${cancelled.length > 0 && html`<p id="lost-runs">${t('These jobs needed its success. Their cancelled tasks stay cancelled: {0}', listOf(cancelled))}</p>`}
   <${Cut} isCut=${isCut} />`;
 
 // ---- its elements ----
@@ -155,7 +155,7 @@ export const holdsOf = (run, path, isAdmin) => ({
   covers: (shown, present) => areUnchanged(shown, present) && (present.count > 0 || shown.count === 0),
   say: ({ count, elements }) => html`
     <p id="asked-elements">${listOf(elements.map((/** @type {Element} */ one) => `${idOf(run, one.index)} (${tellHold(one)})`), count)}</p>
-    ${count === 0 && html`<p class="problem">${t('No element is held that you may release.')}</p>`}
+    ${count === 0 && html`<p class="problem">${t('No task is held that you may release.')}</p>`}
     ${sayUnlimited({ count, elements })}`,
 });
 

@@ -14,12 +14,12 @@ const SHOWN = 1000;
 const LIVE = { topics: ['link'], keep: true, every: 3000 }; // no event tells of a submission
 
 const COLUMNS = [
-  { key: 'number', title: t('Run'), width: '7rem', sort: true, descends: true, cell: (run) => run.number },
+  { key: 'number', title: t('Job'), width: '7rem', sort: true, descends: true, cell: (run) => run.number },
   { key: 'name', title: t('Name'), sort: true, cell: (run) => run.name },
   { key: 'user', title: t('User'), width: '9rem', hide: 'phone', sort: true, cell: (run) => run.user },
   { key: 'state', title: t('State'), width: '9rem', sort: stateOf, cell: (run) => html`<${State} of=${run} />` },
   { key: 'why', title: t('Why'), hide: 'narrow', cell: (run) => (run.state === 'PENDING' && run.firstWaiting ? why(run, run.firstWaiting) : '') },
-  { key: 'count', title: t('Elements ended'), width: '12rem', align: 'end', hide: 'phone', sort: true, cell: (run) => `${number(countEnded(run))} / ${number(run.count)}` },
+  { key: 'count', title: t('Tasks ended'), width: '12rem', align: 'end', hide: 'phone', sort: true, cell: (run) => `${number(countEnded(run))} / ${number(run.count)}` },
   { key: 'failed', title: t('Failed'), width: '6rem', align: 'end', hide: 'phone', descends: true, sort: (run) => countOf(run, 'FAILED'),
     cell: (run) => (countOf(run, 'FAILED') > 0 ? number(countOf(run, 'FAILED')) : '') },
   { key: 'submitted', title: t('Submitted'), width: '9rem', hide: 'phone', cell: (run) => html`<${Time} at=${run.submitted / 1000} />` },
@@ -30,9 +30,9 @@ function Runs() {
   const active = useLive('/v1/runs', { state: 'active', embed: 'firstWaiting' }, LIVE);
   const all = new Map((active.data?.runs ?? []).map((run) => [run.number, run]));
   for (const run of newest.data?.runs ?? []) all.set(run.number, { ...run, firstWaiting: all.get(run.number)?.firstWaiting });
-  return html`<${PageHead} title=${t('Runs')} />
-    <div id="runs"><${DataTable} label=${t('Runs')} rows=${newest.data && [...all.values()]} error=${newest.error} retry=${newest.reload} columns=${COLUMNS}
-      sort="number" order="desc" tall search=${all.size > 10} rowHref=${(run) => runHref(run.number)} empty=${t('No run yet')}
+  return html`<${PageHead} title=${t('Batch jobs')} />
+    <div id="runs"><${DataTable} label=${t('Batch jobs')} rows=${newest.data && [...all.values()]} error=${newest.error} retry=${newest.reload} columns=${COLUMNS}
+      sort="number" order="desc" tall search=${all.size > 10} rowHref=${(run) => runHref(run.number)} empty=${t('No batch job yet')}
       emptyNote=${t('The command “mesos job submit” starts one.')} /></div>`;
 }
 

@@ -38,7 +38,7 @@ export default function ToMaster() {
   }, [target]);
   if (target || (!isReady && !isAway)) return html`<${Skeleton} lines=${6} />`;
   return html`<${PageHead} title=${route.title} /><${Troubles} isQuiet />
-    <div class="card" id="no-master"><${Empty} title=${t('This page is at the leading master, and none answers')}>
+    <div class="card" id="no-master"><${Empty} title=${t('This page is at the leading master, and none responds')}>
       ${masters.length > 0 ? t('A master that runs says what it knows:') : t('{0} asks each master.', html`<code>mesos status</code>`)}
       ${masters.map((url) => html`${' '}<a key=${url} href=${`${url}${hash}`}>${new URL(url).host}</a>`)}<//></div>`;
 }
