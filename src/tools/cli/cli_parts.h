@@ -47,7 +47,7 @@ void cli_warn_of_runs(struct cli *cli, const char *agent_id);
 const char *cli_tasks_at_stake(struct cli *cli, const char *framework_id,
                                const char *const *agent_ids, size_t agent_count);
 
-// ---- services (cli_apps.c) ----
+// ---- services (cli_service.c, cli_apps.c) ----
 
 int cli_app_service(struct cli *cli, const struct address **ret_service, struct error *err);
 // HOST[:PORT], perhaps after http:// or https://.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the service says of itself in /v2/info (cli_apps.c).
+// What the service says of itself in /v2/info (cli_service.c).
 
 #pragma once
 

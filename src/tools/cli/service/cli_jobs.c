@@ -201,7 +201,7 @@ static void put_pending(struct cli *cli, const struct json_tree *job)
     }
 }
 
-static int run_job_list(struct cli *cli, struct error *err)
+int cli_job_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {{"JOB", CLI_COLUMN_TEXT},
                                                 {"RUNNING", CLI_COLUMN_NUMBER},
@@ -292,7 +292,7 @@ static void put_failure(struct cli *cli, const struct json_tree *history)
     }
 }
 
-static int run_job_info(struct cli *cli, struct error *err)
+int cli_job_info(struct cli *cli, struct error *err)
 {
     struct json_tree *job;
     int r = find_job(cli, &job, err);
@@ -322,7 +322,7 @@ static int run_job_info(struct cli *cli, struct error *err)
     return 0;
 }
 
-static int run_job_runs(struct cli *cli, struct error *err)
+int cli_job_runs(struct cli *cli, struct error *err)
 {
     struct json_tree *job;
     if (cli->word_count == 0)
@@ -356,7 +356,7 @@ static int run_job_runs(struct cli *cli, struct error *err)
 
 // ---- changing ----
 
-static int run_job_add(struct cli *cli, struct error *err)
+int cli_job_add(struct cli *cli, struct error *err)
 {
     AUTO_FREE char *text = NULL;
     struct json_tree *json, *jobs;
@@ -427,7 +427,7 @@ static int look_at_run(struct cli *cli, void *ctx, bool *ret_is_over, struct err
                      cli_run_text(cli, run, "message"));
 }
 
-static int run_job_run(struct cli *cli, struct error *err)
+int cli_job_run(struct cli *cli, struct error *err)
 {
     struct json_tree *run;
     int r = cli_app_ask(cli, "POST", path_of(cli, "/runs"), NULL, &run, err);
@@ -447,7 +447,7 @@ static int run_job_run(struct cli *cli, struct error *err)
     return r;
 }
 
-static int run_job_stop(struct cli *cli, struct error *err)
+int cli_job_stop(struct cli *cli, struct error *err)
 {
     struct json_tree *runs;
     struct json_tree *stopped = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
@@ -476,7 +476,7 @@ static int run_job_stop(struct cli *cli, struct error *err)
     return 0;
 }
 
-static int run_job_remove(struct cli *cli, struct error *err)
+int cli_job_remove(struct cli *cli, struct error *err)
 {
     int r = cli_confirm(cli, err, "Remove %s and end its runs?", cli->words[0]);
     if (r == 0)
@@ -513,7 +513,7 @@ static const char *find_task(const struct cli *cli, const struct json_tree *job,
     return task;
 }
 
-static int run_job_logs(struct cli *cli, struct error *err)
+int cli_job_logs(struct cli *cli, struct error *err)
 {
     struct json_tree *job;
     int r = find_job(cli, &job, err);
@@ -542,271 +542,3 @@ static int run_job_logs(struct cli *cli, struct error *err)
         return error_set(err, r, "The job is another user's, so you may not read its output");
     return r;
 }
-
-// ---- the commands ----
-
-#define INDICES {'i', "indices", "LIST", "Only these array tasks, such as 1,5,10-20.", NULL, 0}
-#define BEGIN {0, "begin", "TIME", "Start no earlier: now, 2hrs, or 2026-12-01T08:00:00.", NULL, 0}
-#define PRIORITY {0, "priority", "NUMBER", "Higher goes first. Above 0 it is for admins.", NULL, 0}
-
-const struct cli_command cli_job_commands[] = {
-    {.name = "job submit",
-     .summary = "Submit a batch job or a job array.",
-     .help = "The command prints the job's number. Each array task finds its index in "
-             "$MESOS_JOB_INDEX, and in place of {index} in its arguments. The program runs in the "
-             "current directory, as you and with your environment, so the agents must share that "
-             "file system. With --sandbox, --copy, --fetch or --image it runs in a sandbox "
-             "instead, and a program with a relative path is copied there.",
-     .words = {ONE("PROGRAM", CLI_FILE), MANY("ARGUMENT", CLI_FILE, true)},
-     .flags =
-         {AT_SERVICE,
-          {'n', "count", "NUMBER", "Run that many array tasks, with indices from 0.", NULL, 0},
-          {'a', "array", "LIST", "Run the array tasks with these indices, such as 1,5,10-20:2.",
-           NULL, 0},
-          {0, "max-running", "NUMBER", "Run at most that many array tasks at once.", NULL, 0},
-          {0, "name", "NAME", "The run's name. Default: the program's.", NULL, 0},
-          {'c', "cpus", "NUMBER", "CPUs for each task. Default: 1.", NULL, 0},
-          {0, "mem", "SIZE", "Memory for each task, in MB or like 2GB. Default: 128.", NULL, 0},
-          {0, "gpus", "NUMBER", "GPUs for each task.", NULL, 0},
-          {0, "gpu-type", "TYPE", "Take only GPUs of this type.", NULL, 0},
-          {0, "nodes", "NUMBER", "Start each array task on that many agents together.", NULL, 0},
-          {'t', "time", "DURATION", "Kill a job or array task after that time, such as 2hrs.", NULL,
-           0},
-          {0, "grace", "DURATION",
-           "The time from SIGTERM to SIGKILL at a cancel or a drain, but not at the time "
-           "limit. Default: 3secs.",
-           NULL, 0},
-          {0, "retries", "NUMBER", "Retry a job or array task that fails, at most that often.",
-           NULL, 0},
-          {0, "requeue", NULL, "Start a job or array task again if its node is lost.", NULL, 0},
-          {0, "after", "RUN",
-           "Wait for that job's success. Or failure:RUN, end:RUN, start:RUN; each:RUN waits index "
-           "by index.",
-           NULL, CLI_TEXTS},
-          {0, "singleton", NULL, "Wait for your earlier runs of the same name.", NULL, 0},
-          {0, "hold", NULL, "Start nothing before `mesos job release`.", NULL, 0},
-          BEGIN,
-          PRIORITY,
-          {0, "account", "NAME", "Count the run for this account.", NULL, 0},
-          {0, "reservation", "NAME", "Run in this reservation.", NULL, 0},
-          {0, "stdout", "PATH",
-           "Write the output to this file. It may contain {id}, {index} and {rank}.", NULL,
-           CLI_FILE},
-          {0, "stderr", "PATH", "Write standard error to a file of its own.", NULL, CLI_FILE},
-          {'e', "env", "NAME=VALUE", "Set a variable. NAME alone passes yours on.", NULL,
-           CLI_TEXTS},
-          {0, "sandbox", NULL, "Run in a sandbox: the agents lack your file system.", NULL, 0},
-          {0, "copy", "FILE", "Copy a file into each sandbox, up to 512 kB in all.", NULL,
-           CLI_TEXTS},
-          {0, "fetch", "URL", "Download a file into each sandbox, and unpack an archive.", NULL,
-           CLI_TEXTS},
-          {0, "image", "IMAGE", "Run in this container image.", NULL, 0},
-          {0, "user", "USER", "Run as this user.", NULL, 0},
-          {0, "role", "ROLE", "Use this role's resources.", NULL, CLI_ROLE},
-          {0, "yields", NULL, "Make room for other roles' guarantees, and start again later.", NULL,
-           0},
-          {'w', "wait", NULL, "Wait for the end, and fail unless all array tasks completed.", NULL,
-           0}},
-     .examples = {{"job submit -n 10000 -- ./prog in.{index}", "ten thousand array tasks"},
-                  {"job submit --after=17 --mem=2GB -- ./sum", "run when run 17 has succeeded"},
-                  {"job submit -n 10 --copy=data.csv -- ./fit.sh data.csv {index}",
-                   "without a shared file system"}},
-     .passes_rest = true,
-     .has_output = true,
-     .has_ids = true,
-     .run = cli_run_submit},
-    {.name = "job wait",
-     .summary = "Wait for batch jobs to finish.",
-     .help = "RUN is a batch job's number, or an array task such as 17_3. The command shows the "
-             "progress, and then the failures by their cause, and the peak memory. It fails unless "
-             "all array tasks completed.",
-     .words = {MANY("RUN", CLI_TEXT, false)},
-     .flags = {AT_SERVICE},
-     .examples = {{"job wait 17 18", "wait for two runs"}},
-     .has_output = true,
-     .has_ids = true,
-     .run = cli_run_wait},
-    {.name = "job cancel",
-     .summary = "Cancel batch jobs, or single array tasks.",
-     .help = "Pending jobs end at once. Running ones get SIGTERM, and then SIGKILL.",
-     .words = {MANY("RUN", CLI_TEXT, false)},
-     .flags = {AT_SERVICE, INDICES},
-     .examples = {{"job cancel 17 20_3", "a whole job, and one array task of another"}},
-     .has_output = true,
-     .has_ids = true,
-     .run = cli_run_act},
-    {.name = "job hold",
-     .summary = "Keep pending batch jobs from starting.",
-     .help = "Running jobs go on.",
-     .words = {MANY("RUN", CLI_TEXT, false)},
-     .flags = {AT_SERVICE, INDICES},
-     .examples = {{"job hold 17", "pause an array"}},
-     .has_output = true,
-     .has_ids = true,
-     .run = cli_run_act},
-    {.name = "job release",
-     .summary = "Let held batch jobs start.",
-     .help = "They keep their place in the queue.",
-     .words = {MANY("RUN", CLI_TEXT, false)},
-     .flags = {AT_SERVICE, INDICES},
-     .examples = {{"job release 17 -i 0-9", "try the first ten"}},
-     .has_output = true,
-     .has_ids = true,
-     .run = cli_run_act},
-    {.name = "job requeue",
-     .summary = "Run batch jobs or array tasks again.",
-     .help = "Running jobs are killed first. The job keeps its number.",
-     .words = {MANY("RUN", CLI_TEXT, false)},
-     .flags = {AT_SERVICE,
-               INDICES,
-               {0, "failed", NULL,
-                "Only array tasks that failed, also at a limit or with their node.", NULL, 0},
-               {0, "state", "LIST", "Only array tasks in these states, as `job runs` takes them.",
-                NULL, 0},
-               {'w', "wait", NULL, "Then wait, as `job wait` does.", NULL, 0}},
-     .examples = {{"job requeue 17 --failed --wait", "repeat what went wrong"}},
-     .has_output = true,
-     .has_ids = true,
-     .run = cli_run_act},
-    {.name = "job update",
-     .summary = "Change batch jobs.",
-     .help = "A change applies to all array tasks. A new time limit also reaches those that run, "
-             "and counts from their start. Only an admin may extend it then.",
-     .words = {MANY("RUN", CLI_TEXT, false)},
-     .flags =
-         {AT_SERVICE,
-          {'t', "time", "DURATION", "The time limit of a job or array task, or none.", NULL, 0},
-          BEGIN,
-          PRIORITY,
-          {0, "max-running", "NUMBER", "Run at most that many array tasks at once; 0 for no limit.",
-           NULL, 0},
-          {0, "after", "RUN", "Wait for these runs instead, as in `job submit`, or for none.", NULL,
-           CLI_TEXTS},
-          {0, "account", "NAME", "Count the run for this account, or for none.", NULL, 0},
-          {0, "reservation", "NAME", "Run in this reservation, or in none.", NULL, 0},
-          {0, "requeue", NULL, "Start a job or array task again if its node is lost.", NULL, 0},
-          {0, "no-requeue", NULL, "Let it end then.", NULL, 0},
-          {0, "name", "NAME", "The run's name.", NULL, 0},
-          {0, "label", "NAME=VALUE", "Set a label. An empty value removes it.", NULL, CLI_TEXTS}},
-     .examples = {{"job update 17 --time=48hrs", "give a running job more time"},
-                  {"job update 17 --max-running=200 --begin=now",
-                   "let more of an array start, at once"}},
-     .has_output = true,
-     .has_ids = true,
-     .run = cli_run_update},
-    {.name = "job signal",
-     .summary = "Send a signal to the tasks of batch jobs.",
-     .help = "The signal goes to the first process of each running task. In a job of sbatch, "
-             "TERM cancels all steps, also later ones, and a job with such a step fails. "
-             "`scancel -s TERM` only signals their tasks.",
-     .words = {ONE("SIGNAL", CLI_TEXT), MANY("RUN", CLI_TEXT, false)},
-     .flags = {AT_SERVICE,
-               INDICES,
-               {0, "all", NULL, "Send it to all processes of each task.", NULL, 0}},
-     .examples = {{"job signal USR1 17_3", "ask one array task to save its state"}},
-     .has_output = true,
-     .has_ids = true,
-     .run = cli_run_act},
-    {.name = "job list",
-     .summary = "List the jobs.",
-     .help = "NEXT is the time of the job's next run. LAST is the result of its last run. A line "
-             "below tells of each job's pending runs, and why they wait. A second table has the "
-             "batch jobs that have not ended. In JSON these come last, with an id like "
-             "run:17, and with their state in `submittedRun`. -q prints only the first table.",
-     .flags = {AT_SERVICE},
-     .examples = {{"job list", "all jobs"}, {"job list -o json", "both tables as one list"}},
-     .has_output = true,
-     .has_ids = true,
-     .run = run_job_list},
-    {.name = "job info",
-     .summary = "Show a batch job or a cron job, with its results.",
-     .help = "Times are in UTC. JOB may also be the number of a batch job. The command then shows "
-             "why it waits, its failures by their cause, and what it has used.",
-     .words = {ONE("JOB", CLI_TEXT)},
-     .flags = {AT_SERVICE},
-     .examples = {{"job info prod.report", "show its current state"},
-                  {"job info 17", "sum up a batch job"}},
-     .has_output = true,
-     .run = run_job_info},
-    {.name = "job add",
-     .summary = "Create or update a cron job from a file.",
-     .help = "FILE contains a job as JSON or YAML, in the format of Metronome or Chronos. Give a "
-             "dash to read standard input. Omitted fields get their defaults.",
-     .words = {ONE("FILE", CLI_FILE)},
-     .flags = {AT_SERVICE},
-     .examples = {{"job add report.json", "the job then runs on its schedule"}},
-     .has_output = true,
-     .has_ids = true,
-     .run = run_job_add},
-    {.name = "job run",
-     .summary = "Start a run of a cron job now.",
-     .help = "The command prints the run's id. With --wait, it waits for the run to end, and fails "
-             "if the run failed.",
-     .words = {ONE("JOB", CLI_TEXT)},
-     .flags = {AT_SERVICE, {'w', "wait", NULL, "Wait until the run has ended.", NULL, 0}},
-     .examples = {{"job run prod.report --wait", "run the job once, and wait"}},
-     .has_output = true,
-     .has_ids = true,
-     .run = run_job_run},
-    {.name = "job runs",
-     .summary = "List the runs of a job, active runs first.",
-     .help = "The list shows how each run has ended. The history keeps the last fifty successful "
-             "runs and the last fifty other runs. Without JOB, the command lists the batch jobs. "
-             "With the number of one, it lists its array tasks.",
-     .words = {OPTIONAL("JOB", CLI_TEXT)},
-     .flags = {AT_SERVICE,
-               {0, "state", "LIST",
-                "Only batch jobs or array tasks in these states: pending, running, completed, "
-                "failed, cancelled or active. Kinds of failed are timeout, out_of_memory, "
-                "node_fail, and FAILED in capitals for all others.",
-                NULL, 0},
-               {0, "user", "USER", "Only batch jobs of this user.", NULL, 0},
-               {0, "name", "NAME", "Only batch jobs with this name.", NULL, 0}},
-     .examples = {{"job runs prod.report", "active and ended runs"},
-                  {"job runs --user=ann", "what ann has submitted"},
-                  {"job runs 17 --state=failed", "the failed tasks of an array"}},
-     .has_output = true,
-     .has_ids = true,
-     .run = run_job_runs},
-    {.name = "job logs",
-     .summary = "Print a job's output.",
-     .help = "RUN defaults to the newest run. With --follow, the command prints new output until "
-             "the run's task ends. JOB may also be a batch job or one of its array tasks. The "
-             "output of an array's tasks comes in the order of their indices.",
-     .words = {ONE("JOB", CLI_TEXT), OPTIONAL("RUN", CLI_TEXT)},
-     .flags = {AT_SERVICE,
-               {'f', "follow", NULL, "Keep printing as the file grows.", NULL, 0},
-               {'n', "lines", "NUMBER", "Start with the last NUMBER lines.", NULL, 0},
-               {'e', "stderr", NULL, "Print standard error instead of standard output.", NULL, 0},
-               {0, "file", "PATH", "Print this file from the sandbox.", NULL, 0},
-               {0, "state", "LIST", "Only array tasks in these states, each under a heading.", NULL,
-                0},
-               OF_FRAMEWORK},
-     .examples = {{"job logs prod.report", "standard output of the newest run"},
-                  {"job logs -e prod.report", "standard error instead"},
-                  {"job logs -e 17 --state=failed", "the errors of all that failed"},
-                  {"job logs -f 17_3", "follow one task of an array"}},
-     .has_output = true,
-     .has_ids = true,
-     .run = run_job_logs},
-    {.name = "job stop",
-     .summary = "Stop runs of a cron job.",
-     .help = "Without RUN, the command stops all active runs. The job and its schedule remain.",
-     .words = {ONE("JOB", CLI_TEXT), OPTIONAL("RUN", CLI_TEXT)},
-     .flags = {AT_SERVICE},
-     .examples = {{"job stop prod.report", "stop all active runs"}},
-     .has_output = true,
-     .has_ids = true,
-     .run = run_job_stop},
-    {.name = "job remove",
-     .summary = "Stop a cron job's runs and delete it.",
-     .help = "The job's history is deleted too. You cannot remove a job that other jobs depend on.",
-     .words = {ONE("JOB", CLI_TEXT)},
-     .flags = {AT_SERVICE, YES},
-     .examples = {{"job remove prod.report", "ask for confirmation first"},
-                  {"job remove prod.report -y", "skip the confirmation"}},
-     .has_output = true,
-     .has_ids = true,
-     .run = run_job_remove},
-    {0},
-};

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The `mesos job` commands for submitted runs (/v1/runs). Their rows are in cli_jobs.c.
+// The `mesos job` commands for submitted runs (/v1/runs). Their rows are in cli_job_commands.c.
 
 #pragma once
 
@@ -11,6 +11,16 @@ struct app_places; // cli_app.h
 
 // What "failed" stands for, in each list, filter and action.
 #define CLI_FAILED_STATES "FAILED,TIMEOUT,OUT_OF_MEMORY,NODE_FAIL"
+
+// ---- cli_jobs.c: the commands for defined jobs, of which some also take a run ----
+int cli_job_list(struct cli *cli, struct error *err);
+int cli_job_info(struct cli *cli, struct error *err);
+int cli_job_add(struct cli *cli, struct error *err);
+int cli_job_run(struct cli *cli, struct error *err);
+int cli_job_runs(struct cli *cli, struct error *err);
+int cli_job_logs(struct cli *cli, struct error *err);
+int cli_job_stop(struct cli *cli, struct error *err);
+int cli_job_remove(struct cli *cli, struct error *err);
 
 // ---- cli_run_submit.c ----
 int cli_run_submit(struct cli *cli, struct error *err);
