@@ -5,7 +5,7 @@
 //
 // The C library would load modules of the machine for users, hosts and character sets. They belong
 // to another version of it and crash a static program, so this file keeps it from loading any.
-// accounts.c reaches the machine's users in another way.
+// src/programs/static_accounts.c does that for users, and reaches them in another way.
 
 #include <errno.h>
 #include <iconv.h>
@@ -72,10 +72,8 @@ int __wrap_archive_read_support_format_xar(void *reader)
 
 static void use_built_in_name_services(void)
 {
-    static const char *const databases[] = {"passwd", "group", "initgroups", "services",
-                                            "protocols"};
-    for (size_t i = 0; i < ARRAY_COUNT(databases); i++)
-        __nss_configure_lookup(databases[i], "files");
+    __nss_configure_lookup("services", "files");
+    __nss_configure_lookup("protocols", "files");
     __nss_configure_lookup("hosts", "files dns");
 }
 

@@ -2,9 +2,8 @@
 # -Dstatic=true: two static files hold all programs but those that say 'is_apart'. packaging/build-dist has the libraries.
 # Executors start once for each task, so they do without the relocations that random addresses cost.
 static_files = {'programs': '-static-pie', 'executors': '-static'}
-static_args = ['-Wl,--gc-sections']
-foreach function : ['X509_get_default_cert_file', 'iconv_open', 'nl_langinfo', 'archive_read_support_format_xar',
-  'getpwnam', 'getpwnam_r', 'getpwuid', 'getpwuid_r', 'getgrnam', 'getgrnam_r', 'getgrgid', 'getgrgid_r', 'getgrouplist']
+static_args = ['-Wl,--gc-sections'] + static_accounts_args
+foreach function : ['X509_get_default_cert_file', 'iconv_open', 'nl_langinfo', 'archive_read_support_format_xar']
   static_args += '-Wl,--wrap=' + function
 endforeach
 
@@ -23,7 +22,7 @@ foreach file, how : static_files
       names += parts.get('install_dir', get_option('bindir')) / name
     endif
   endforeach
-  user_programs += executable('static-' + file, 'main.c', 'accounts.c', c_args: '-DSTATIC_PROGRAMS(X)=' + ' '.join(rows), link_with: mains,
+  user_programs += executable('static-' + file, 'main.c', static_accounts, c_args: '-DSTATIC_PROGRAMS(X)=' + ' '.join(rows), link_with: mains,
     dependencies: deps, include_directories: inc, link_args: [how] + static_args, install: true, install_dir: helper_dir)
   meson.add_install_script('sh', '-ec',
     'cd "$MESON_INSTALL_DESTDIR_PREFIX"; for name; do mkdir -p "${name%/*}"; ln -f "$0" "$name"; done; rm "$0"',

@@ -7,6 +7,12 @@ programs = {}
 helper_dir = get_option('libexecdir') / 'mesos'
 # Other names of a program (symbolic links beside it).
 program_aliases = {}
+# A static program that looks up users is linked with these.
+static_accounts = files('static_accounts.c')
+static_accounts_args = []
+foreach function : ['getpwnam', 'getpwnam_r', 'getpwuid', 'getpwuid_r', 'getgrnam', 'getgrnam_r', 'getgrgid', 'getgrgid_r', 'getgrouplist']
+  static_accounts_args += '-Wl,--wrap=' + function
+endforeach
 # Started once for each command task: linked statically it starts in half the time and touches a third of the
 # pages. That needs the libraries as archives; without them, and under a sanitizer, it is linked as the others are.
 executor_sources = files('mesos_executor.c', 'executor_flags.c', 'early_task.c', 'one_task.c')
@@ -57,12 +63,15 @@ if executor_is_static
     # An archive, so that only what is needed is linked.
     'link_with': static_library('executor-parts', objects: executor_objects),
     'dependencies': executor_archives,
-    # The warnings are about looking up names of hosts and users, which these programs do not.
+    # The warnings are about looking up names of hosts and users, for which these programs load no modules.
     'link_args': ['-static'] + cc.get_supported_link_arguments('-Wl,--no-warnings'),
   }
   executor_row = {'sources': executor_sources} + executor_common
   pod_row = {'sources': pod_sources} + executor_common
-  slurm_node_row += executor_common
+  slurm_node_row += executor_common + {
+    'sources': slurm_node_row['sources'] + static_accounts,
+    'link_args': executor_common['link_args'] + static_accounts_args,
+  }
 endif
 programs += {'mesos-executor': executor_row + {'install_dir': helper_dir}}
 programs += {'mesos-default-executor': pod_row + {'install_dir': helper_dir}}

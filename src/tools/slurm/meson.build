@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# mesos-slurm-node starts once for each job and node, so it is linked statically (src/programs). It must look up no names.
+# mesos-slurm-node starts once for each job and node, so it is linked statically (src/programs). It must look up no host names.
 slurm_node_deps = [net_dep]
 slurm_node_lib = static_library('meseta-slurm-node',
   files('columns.c', 'hosts.c', 'node.c', 'node_firewall.c', 'node_memory.c', 'node_signals.c', 'node_steps.c', 'step_link.c', 'step_place.c', 'step_process.c',

@@ -108,29 +108,12 @@ static size_t ask_shell(const char *shell, const char *name, const char *command
     return size;
 }
 
-// Stands in for getpwuid, with which a static program does not safely reach LDAP and the like.
-static const struct passwd *find_user(const struct words *variables)
-{
-    const char *command = arena_printf(variables->arena, "{ getent passwd %u || cat /etc/passwd; }",
-                                       (unsigned)getuid());
-    AUTO_FREE char *lines = NULL;
-    size_t size = ask_shell("/bin/sh", "sh", command, variables, &lines);
-    FILE *stream = size > 0 ? fmemopen(lines, size, "r") : NULL;
-    if (stream == NULL)
-        return NULL;
-    const struct passwd *user = fgetpwent(stream);
-    while (user != NULL && user->pw_uid != getuid())
-        user = fgetpwent(stream);
-    fclose(stream);
-    return user;
-}
-
 // What the user's login shell sets.
 static struct words read_login(struct node *node)
 {
     struct words found = {.arena = node->arena};
     words_add(&found, "PATH=" PATH_DEFAULT);
-    const struct passwd *user = find_user(&found);
+    const struct passwd *user = getpwuid(getuid());
     if (user == NULL)
         return found;
     words_addf(&found, "HOME=%s", user->pw_dir);

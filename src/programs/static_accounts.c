@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <nss.h>
 #include <pwd.h>
 #include <spawn.h>
 #include <stdio.h>
@@ -25,6 +26,14 @@ enum {
     ID_TEXT_SIZE = 16,
     ENTRY_SIZE_MAX = 1024 * 1024, // a group's entry lists all its members
 };
+
+// The modules belong to another version of the C library, and would crash the program.
+__attribute__((constructor)) static void load_no_modules(void)
+{
+    static const char *const databases[] = {"passwd", "group", "initgroups"};
+    for (size_t i = 0; i < ARRAY_COUNT(databases); i++)
+        __nss_configure_lookup(databases[i], "files");
+}
 
 // ---- getent ----
 
