@@ -17,10 +17,12 @@ int access_find_person(const struct access *a, const char *name,
                        const Meseta__Roster__Roster__Account **ret_account, struct error *err)
 {
     const Meseta__Roster__Roster__Account *account = find_live(a, name);
-    if (account == NULL)
+    if (account == NULL) {
+        AUTO_FREE char *word = shell_word(name);
         return error_set(err, -EACCES,
-                         "'%.80s' is no user of this cluster: an admin runs 'mesos user add %.80s'",
-                         name, name);
+                         "'%.80s' is no user of this cluster: an admin runs `mesos user add %.80s`",
+                         name, word);
+    }
     if (account->secret_hash != NULL)
         return error_set(err, -EACCES,
                          "'%s' is a named login, not a person: it logs in with its secret", name);
@@ -193,10 +195,11 @@ static int check_laptop(const struct access *a, const char *user,
     MAP_FOREACH (&a->tables[ACCESS_LAPTOPS], entry)
         if (strcmp(((const Meseta__Access__Laptop *)entry->value)->user, user) == 0)
             count++;
+    AUTO_FREE char *word = shell_word(user);
     if (count >= LAPTOPS_OF_PERSON_MAX)
         return error_set(err, -EPERM,
-                         "'%s' has %d laptops: an admin runs 'mesos user remove %s --laptop=ID'",
-                         user, LAPTOPS_OF_PERSON_MAX, user);
+                         "'%s' has %d laptops: an admin runs `mesos user remove %s --laptop=ID`",
+                         user, LAPTOPS_OF_PERSON_MAX, word);
     int r = access_find_person(a, user, &account, err);
     if (r == 0)
         r = access_check_name(newcomer->name, "a laptop", 64, err);

@@ -87,11 +87,12 @@ int access_put_group(struct access *a, const char *name, const char *role, struc
     // Earlier releases took "@NAME" for the name of a person.
     const char *marked = arena_printf(a->scratch, ACCESS_GROUP_PREFIX "%s", name);
     const Meseta__Roster__Roster__Account *namesake;
+    AUTO_FREE char *word = shell_word(marked);
     if (access_find_person(a, marked, &namesake, NULL) == 0)
         return error_set(err, -EEXIST,
-                         "'%s' is the name of a user, who is no group: run 'mesos user remove %s' "
+                         "'%s' is the name of a user, who is no group: run `mesos user remove %s` "
                          "first",
-                         marked, marked);
+                         marked, word);
     access_put(a, ACCESS_GROUPS, name, &group.base);
     review_enrolled(a);
     return 0;
@@ -126,11 +127,12 @@ int access_enroll(struct access *a, const char *user, const char *const *groups,
     const char *role = find_role(a, groups, count);
     if (role == NULL && access_get(a, ACCESS_ENROLLED, user) != NULL)
         access_withdraw_tokens_of(a, user);
+    AUTO_FREE char *word = shell_word(user);
     if (role == NULL)
         return error_set(err, -EACCES,
                          "'%.60s' is no user of this cluster, and the leading master finds her in "
-                         "none of its groups: an admin runs 'mesos user add %.60s'",
-                         user, user);
+                         "none of its groups: an admin runs `mesos user add %.60s`",
+                         user, word);
     int r = give_role(a, user, role, err);
     if (r >= 0)
         note_groups(a, user, groups, count);

@@ -10,6 +10,7 @@
 #include "access/access.h"
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/shell_word.h"
 #include "base/text.h"
 #include "wire/wire.h"
 

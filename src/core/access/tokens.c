@@ -27,12 +27,13 @@ static int check_person_wish(const struct access *a, const Meseta__Access__NewTo
         return error_set(err, -EPERM,
                          "'%s' has got %d tokens lately: each counts until a week after its end",
                          wish->user, TOKENS_OF_PERSON_MAX);
+    AUTO_FREE char *word = shell_word(wish->user);
     // A laptop's login would outlast her time in the group.
     if (access_get(a, ACCESS_ENROLLED, wish->user) != NULL)
         return error_set(err, -EPERM,
-                         "'%s' is a user only through a group. For a laptop, first run 'mesos user "
-                         "add %s'",
-                         wish->user, wish->user);
+                         "'%s' is a user only through a group. For a laptop, first run `mesos user "
+                         "add %s`",
+                         wish->user, word);
     return access_find_person(a, wish->user, &account, err);
 }
 
@@ -125,9 +126,9 @@ int access_check_token(const struct access *a, const Meseta__Access__Token *toke
     const char *flaw = find_flaw(a, token, now).sentence;
     if (flaw == NULL)
         return 0;
-    return error_set(err, -EACCES, "%s: an admin makes a new one with 'mesos %s token %s'", flaw,
-                     token->user != NULL ? "user" : "cluster",
-                     token->user != NULL ? token->user : token->kind);
+    AUTO_FREE char *word = shell_word(token->user != NULL ? token->user : token->kind);
+    return error_set(err, -EACCES, "%s: an admin makes a new one with `mesos %s token %s`", flaw,
+                     token->user != NULL ? "user" : "cluster", word);
 }
 
 void access_use_token(struct access *a, const Meseta__Access__Token *token)

@@ -8,6 +8,7 @@
 #include <stdarg.h>
 
 #include "base/log.h"
+#include "base/shell_word.h"
 #include "base/uuid.h"
 #include "marathon/apps/apps.h"
 #include "marathon/instances/age.h"
@@ -101,8 +102,9 @@ static void check_framework(struct adopting *a)
                     "and save that file again");
     if (strcmp(principal, options->principal != NULL ? options->principal : "") != 0)
         complain(a, "Give Marathon's principal: --mesos_authentication_principal=%s", principal);
+    AUTO_FREE char *user = shell_word(json_tree_text(a->framework, "user"));
     if (!doc_is(a->framework, "user", options->user))
-        complain(a, "Give Marathon's user: --mesos_user=%s", json_tree_text(a->framework, "user"));
+        complain(a, "Give Marathon's user: --mesos_user=%s", user);
     if (json_tree_is_true(a->framework, "checkpoint") != a->adoption->has_checkpoint)
         complain(a, "Give Marathon's --%s",
                  a->adoption->has_checkpoint ? "disable_checkpoint" : "checkpoint");

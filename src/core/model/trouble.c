@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/shell_word.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "model/trouble_machine.h"
@@ -81,16 +82,6 @@ static bool is_whole(const char *value)
     return value[0] != '\0' && !is_cut && strchr(visible.data, '\\') == NULL;
 }
 
-static void put_word(struct buf *out, const char *text)
-{
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,:/@";
-    if (text[strspn(text, plain)] == '\0')
-        buf_puts(out, text);
-    else
-        text_put_word(out, text);
-}
-
 // Appends a space and one word of a pattern. Returns false if one of its values is not whole.
 static bool put_filled_word(struct buf *out, const char *word, const struct trouble *trouble)
 {
@@ -99,7 +90,7 @@ static bool put_filled_word(struct buf *out, const char *word, const struct trou
         if (!is_place(at))
             buf_putc(out, *at);
         else if (is_whole(value_at(at, trouble)))
-            put_word(out, value_at(at, trouble));
+            shell_word_put(out, value_at(at, trouble));
         else
             return false;
     return true;

@@ -13,6 +13,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/shell_word.h"
 #include "base/text.h"
 #include "net/pki.h"
 
@@ -123,10 +124,11 @@ void identities_refresh(struct identities *all)
 
 static int refuse_account(const char *name, struct error *err)
 {
-    int size = (int)strcspn(name, ":");
+    AUTO_FREE char *user = mem_strndup(name, strcspn(name, ":"));
+    AUTO_FREE char *word = shell_word(user);
     return error_set(err, -EACCES,
-                     "%.*s is not a user of this cluster: ask an admin for `mesos user add %.*s`",
-                     size, name, size, name);
+                     "%s is not a user of this cluster: ask an admin for `mesos user add %s`", user,
+                     word);
 }
 
 int identity_check_file_login(const struct roster *roster, const char *name, struct error *err)

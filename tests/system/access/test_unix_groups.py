@@ -45,7 +45,8 @@ def test_a_user_of_a_domain(secure, monkeypatch):
     with open(secure.cluster.path("passwd"), "a", encoding="utf-8") as file:
         file.write(f"{name}:x:{uid}:{uid}::{secure.home(name)}:/bin/sh\n")
     secure.start(services=True, people=())
-    secure.mesos("admin", "user", "add", name)
+    advice = secure.run(name, "squeue").stderr.split("`")[1]
+    assert secure.run("admin", "sh", "-c", advice).returncode == 0
     secure.mesos("admin", "queue", "user", name, "--max-cpus=4")
     done = secure.run(name, "srun", "-Q", "id", "-un")
     assert done.stdout == name + "\n", done.stderr

@@ -485,6 +485,18 @@ static void test_a_user_of_an_earlier_release_is_no_group(void **state)
     REFUSED(access_put_group(a, "students", NULL, &err), "mesos user remove @students");
 }
 
+static void test_advice_quotes_the_name_of_a_domains_user(void **state)
+{
+    (void)state;
+    const char *wish = "{'kind':'person','user':'CORP\\\\bob'}";
+    REFUSED(add_token("one", wish), "`mesos user add 'CORP\\bob'`");
+    OK(access_put_group(a, "staff", NULL, &err));
+    REFUSED(enroll("CORP\\bob", "others", NULL), "`mesos user add 'CORP\\bob'`");
+    OK(enroll("CORP\\bob", "staff", NULL));
+    REFUSED(add_token("one", wish), "`mesos user add 'CORP\\bob'`");
+    REFUSED(enroll("ann", "others", NULL), "`mesos user add ann`");
+}
+
 static void test_a_removed_master_can_learn_it_years_later(void **state)
 {
     (void)state;
@@ -551,6 +563,7 @@ int main(void)
         TEST(test_a_groups_role_is_not_kept),
         TEST(test_no_user_is_named_like_the_role_of_the_apps),
         TEST(test_a_user_of_an_earlier_release_is_no_group),
+        TEST(test_advice_quotes_the_name_of_a_domains_user),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/shell_word.h"
 #include "cli/access/cli_access.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
@@ -191,11 +192,12 @@ static int run_user_add(struct cli *cli, struct error *err)
     int r = check_keys(wish.name, err);
     if (r != 0)
         return r;
+    AUTO_FREE char *word = shell_word(wish.name);
     if (local != NULL && users_check_person(local->pw_uid, NULL) < 0)
         return error_set(err, CLI_ERROR_FAILED,
                          "'%s' is a system account of this machine, and no person: give it a "
                          "named login with `mesos logins add %s`",
-                         wish.name, wish.name);
+                         wish.name, word);
     r = add_account(cli, &wish, &account, err);
     if (r != 0)
         return r;
@@ -246,11 +248,12 @@ static void warn_of_logins(struct cli *cli, const struct json_tree *accounts, co
     cli_flush();
     JSON_TREE_FOREACH (select_accounts(cli, accounts, true), login) {
         const char *name = cli_clean(cli->arena, json_tree_text(login, "name"));
+        AUTO_FREE char *word = shell_word(name);
         if (strcmp(json_tree_text(login, "user"), user) == 0)
             fprintf(stderr,
                     "mesos: the login '%s' still counts, and has the Unix account '%s'. "
                     "`mesos logins remove %s` ends it\n",
-                    name, user, name);
+                    name, user, word);
     }
 }
 

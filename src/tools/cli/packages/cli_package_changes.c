@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/shell_word.h"
 #include "base/text.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
@@ -318,9 +319,10 @@ static int refuse_left_data(struct cli *cli, const struct package *package, cons
                             struct error *err)
 {
     const char *or_else = "";
-    if (strcmp(option, "user") == 0)
-        or_else = arena_printf(cli->arena, ". To run it as before anyway, add --set user=%s",
-                               find_default_user(cli));
+    if (strcmp(option, "user") == 0) {
+        AUTO_FREE char *user = shell_word(find_default_user(cli));
+        or_else = arena_printf(cli->arena, ". To run it as before anyway, add --set user=%s", user);
+    }
     return error_set(err, CLI_ERROR_USAGE,
                      "In a secure cluster, %s needs the option '%s', and its data were made "
                      "without it. Install another one by --set id=/NAME, or first delete the data "
