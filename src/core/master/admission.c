@@ -446,6 +446,8 @@ void master_agent_reregister(struct master *m, struct master_channel *channel,
         refuse(m, channel, description, err.text);
         return;
     }
+    if (!is_owned)
+        master_labels_hand_over(m, id, channel->machine);
     struct admission *admission =
         begin(m, known != NULL ? UPDATE_KNOWN : ADMIT_AGAIN, id, channel, message);
     admission->total = TAKE_PTR(total);

@@ -104,12 +104,10 @@ const char *master_unreachable_name(const struct master *m, const struct unreach
     return owner != NULL ? owner : u->hostname;
 }
 
-// Returns the key of the agent's labels. Labels from before the cluster was secured are stored
-// under the host name, until they next change.
-static const char *find_key(const struct master *m, const Mesos__V1__AgentInfo *info)
+static const char *find_node(const struct master *m, const Mesos__V1__AgentInfo *info)
 {
     const char *owner = master_agent_owner(m, info->id->value);
-    return owner != NULL && map_has(&m->labels, owner) ? owner : info->hostname;
+    return owner != NULL ? owner : info->hostname;
 }
 
 // An agent cannot name its node itself.
@@ -134,7 +132,7 @@ static void put_name(struct labeled *l, char *name)
 struct labeled *master_labels_apply(const struct master *m, Mesos__V1__AgentInfo *info)
 {
     const char *owner = master_agent_owner(m, info->id->value);
-    const struct node_labels *labels = map_get(&m->labels, find_key(m, info));
+    const struct node_labels *labels = map_get(&m->labels, find_node(m, info));
     if (owner == NULL && labels == NULL &&
         node_name_find(info->attributes, info->n_attributes) == NULL)
         return NULL;
@@ -178,18 +176,18 @@ static void apply_again(const struct master *m, Mesos__V1__AgentInfo *info,
     *labeled = master_labels_apply(m, info);
 }
 
-static bool is_called(const struct master *m, const Mesos__V1__AgentInfo *info, const char *name)
+// An agent that has just got its owner still points to the labels of its host name.
+static bool may_show(const struct master *m, const Mesos__V1__AgentInfo *info, const char *node)
 {
-    return strcmp(info->hostname, name) == 0 ||
-           text_is_equal(master_agent_owner(m, info->id->value), name);
+    return strcmp(info->hostname, node) == 0 || strcmp(find_node(m, info), node) == 0;
 }
 
-// Renews the attributes of all agents that may show the labels under that key.
-static void show_again(struct master *m, const char *key)
+// Renews the attributes of all agents that may show the node's labels.
+static void show_again(struct master *m, const char *node)
 {
     MAP_FOREACH (&m->agents, entry) {
         struct agent *a = entry->value;
-        if (!is_called(m, a->info, key))
+        if (!may_show(m, a->info, node))
             continue;
         master_before_agent(a);
         master_agent_rescind_offers(a);
@@ -200,7 +198,7 @@ static void show_again(struct master *m, const char *key)
     }
     MAP_FOREACH (&m->recovered, entry) {
         struct recovered_agent *r = entry->value;
-        if (!is_called(m, r->info, key))
+        if (!may_show(m, r->info, node))
             continue;
         master_before_change(m, RECORD_RECOVERED_AGENT, r, &r->seen);
         apply_again(m, r->info, &r->labeled);
@@ -257,24 +255,83 @@ static bool is_changing(const struct master *m, const char *node)
     return false;
 }
 
+// With `former_key`, the labels under that key go in the same write.
+static void write_labels(struct master *m, const char *node, const Mesos__V1__Labels *labels,
+                         const char *former_key, void *waiter)
+{
+    const char *key = arena_printf(m->scratch, "labels/%s", node);
+    const struct master_item items[] = {
+        labels->n_labels > 0 ? master_item_put(m, key, &labels->base)
+                             : (struct master_item){.key = key},
+        {.key = former_key != NULL ? arena_printf(m->scratch, "labels/%s", former_key) : NULL},
+    };
+    struct change *change = mem_zalloc(sizeof(*change));
+    change->write =
+        (struct write){.waiter = waiter, .on_durable = on_durable, .release = free_change};
+    change->node = mem_strdup(node);
+    change->former_key = mem_strdup(former_key);
+    change->labels = node_labels_new(labels);
+    master_write(m, &change->write, items, former_key != NULL ? 2 : 1);
+}
+
+static int change_labels(struct master *m, const char *node, const Mesos__V1__Labels *labels,
+                         void *waiter, struct error *err)
+{
+    if (is_changing(m, node))
+        return REFUSE(409, err, "The labels of %s are being changed: try again", node);
+    write_labels(m, node, labels, NULL, waiter);
+    return 0;
+}
+
+// Returns the host name that the registry has for the agent, or NULL.
+static const char *find_stored_host(const struct master *m, const char *id)
+{
+    const struct agent *a = master_agent(m, id);
+    const struct recovered_agent *r = map_get(&m->recovered, id);
+    const struct unreachable_agent *u = map_get(&m->unreachable, id);
+    if (a != NULL || r != NULL)
+        return a != NULL ? a->info->hostname : r->info->hostname;
+    return u != NULL ? u->hostname : NULL;
+}
+
+// Whether another agent without an owner has that host name, and so is still to get the labels.
+static bool is_host_shared(const struct master *m, const char *host, const char *id)
+{
+    const struct map *const lists[] = {&m->agents, &m->recovered, &m->unreachable};
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
+        MAP_FOREACH (lists[i], entry)
+            if (strcmp(entry->key, id) != 0 && master_agent_owner(m, entry->key) == NULL &&
+                text_is_equal(find_stored_host(m, entry->key), host))
+                return true;
+    return false;
+}
+
+void master_labels_hand_over(struct master *m, const char *id, const char *machine)
+{
+    const char *host = find_stored_host(m, id);
+    const struct node_labels *labels = host != NULL ? map_get(&m->labels, host) : NULL;
+    if (labels == NULL || map_has(&m->labels, machine) || is_changing(m, machine))
+        return;
+    MAP_FOREACH (&m->agent_owners, entry)
+        if (strcmp(entry->value, host) == 0)
+            return; // The labels belong to the node of that name.
+    write_labels(m, machine, labels->labels, is_host_shared(m, host, id) ? NULL : host, NULL);
+}
+
 // What the master knows of a node.
 struct sighting {
     const char *node;
-    const char *key;           // under which its labels are stored now
-    bool is_key_shared;        // other nodes show the labels under `key`, too
     bool has_agent;            // whose own attributes are known
     struct map own_attributes; // their names
 };
 
-static void sight(const struct master *m, const Mesos__V1__AgentInfo *info,
-                  const struct labeled *labeled, struct sighting *s)
+static void sight(const Mesos__V1__AgentInfo *info, const struct labeled *labeled,
+                  struct sighting *s)
 {
     if (strcmp(node_name_of_agent(info), s->node) != 0)
         return;
     const Mesos__V1__AgentInfo own = master_labels_strip(info, labeled);
     s->has_agent = true;
-    if (map_has(&m->labels, find_key(m, info)))
-        s->key = find_key(m, info);
     for (size_t i = 0; i < own.n_attributes; i++)
         map_put(&s->own_attributes, own.attributes[i]->name, s);
 }
@@ -282,50 +339,16 @@ static void sight(const struct master *m, const Mesos__V1__AgentInfo *info,
 // The caller frees `own_attributes`.
 static struct sighting sight_node(const struct master *m, const char *node)
 {
-    struct sighting s = {.node = node, .key = node};
+    struct sighting s = {.node = node};
     MAP_FOREACH (&m->agents, entry) {
         const struct agent *a = entry->value;
-        sight(m, a->info, a->labeled, &s);
+        sight(a->info, a->labeled, &s);
     }
     MAP_FOREACH (&m->recovered, entry) {
         const struct recovered_agent *r = entry->value;
-        sight(m, r->info, r->labeled, &s);
-    }
-    MAP_FOREACH (&m->unreachable, entry) {
-        const struct unreachable_agent *u = entry->value;
-        if (!map_has(&m->labels, s.key) && u->hostname != NULL &&
-            text_is_equal(master_unreachable_name(m, u), node) && map_has(&m->labels, u->hostname))
-            s.key = u->hostname;
-    }
-    MAP_FOREACH (&m->agent_owners, entry) {
-        const struct agent *a = master_agent(m, entry->key);
-        if (strcmp(s.key, node) != 0 && strcmp(entry->value, node) != 0)
-            s.is_key_shared |=
-                strcmp(entry->value, s.key) == 0 || (a != NULL && is_called(m, a->info, s.key));
+        sight(r->info, r->labeled, &s);
     }
     return s;
-}
-
-static int write_labels(struct master *m, const struct sighting *s, const Mesos__V1__Labels *labels,
-                        void *waiter, struct error *err)
-{
-    if (is_changing(m, s->node))
-        return REFUSE(409, err, "The labels of %s are being changed: try again", s->node);
-    const char *key = arena_printf(m->scratch, "labels/%s", s->node);
-    const struct master_item items[] = {
-        labels->n_labels > 0 ? master_item_put(m, key, &labels->base)
-                             : (struct master_item){.key = key},
-        {.key = arena_printf(m->scratch, "labels/%s", s->key)},
-    };
-    struct change *change = mem_zalloc(sizeof(*change));
-    change->write =
-        (struct write){.waiter = waiter, .on_durable = on_durable, .release = free_change};
-    change->node = mem_strdup(s->node);
-    change->former_key =
-        strcmp(s->key, s->node) != 0 && !s->is_key_shared ? mem_strdup(s->key) : NULL;
-    change->labels = node_labels_new(labels);
-    master_write(m, &change->write, items, change->former_key != NULL ? 2 : 1);
-    return 0;
 }
 
 static bool is_word(const char *text, const char *allowed, size_t size_max)
@@ -358,8 +381,7 @@ static int apply_change(const struct sighting *s, Mesos__V1__Label *label,
 {
     size_t at = find_label(labels, label->key);
     bool is_stored = at < labels->n_labels;
-    if (label->value != NULL || !s->has_agent || s->is_key_shared ||
-        map_has(&s->own_attributes, label->key)) {
+    if (label->value != NULL || !s->has_agent || map_has(&s->own_attributes, label->key)) {
         labels->labels[at] = label;
         labels->n_labels += !is_stored;
         return 0;
@@ -375,7 +397,7 @@ static int apply_change(const struct sighting *s, Mesos__V1__Label *label,
 static int merge(struct master *m, const struct sighting *s, const Mesos__V1__Labels *changes,
                  Mesos__V1__Labels *labels, struct error *err)
 {
-    const struct node_labels *former = map_get(&m->labels, s->key);
+    const struct node_labels *former = map_get(&m->labels, s->node);
     size_t former_count = former != NULL ? former->labels->n_labels : 0;
     if (former == NULL && m->labels.count >= LABELED_NODES_MAX)
         return error_set(err, -EINVAL, "At most %d nodes can have labels", LABELED_NODES_MAX);
@@ -404,8 +426,9 @@ int master_label_node(struct master *m, const char *node, const Mesos__V1__Label
         return REFUSE(400, err, "A node with the name '%.80s' cannot have labels", node);
     struct sighting s = sight_node(m, node);
     Mesos__V1__Labels labels = MESOS__V1__LABELS__INIT;
-    int status =
-        merge(m, &s, changes, &labels, err) < 0 ? 400 : write_labels(m, &s, &labels, waiter, err);
+    int status = merge(m, &s, changes, &labels, err) < 0
+                     ? 400
+                     : change_labels(m, node, &labels, waiter, err);
     map_free(&s.own_attributes);
     return status;
 }
@@ -415,6 +438,5 @@ int master_unlabel_node(struct master *m, const char *node, void *waiter, struct
 {
     static const Mesos__V1__Labels none = MESOS__V1__LABELS__INIT;
     master_enter(m, now);
-    const struct sighting s = {.node = node, .key = node};
-    return map_has(&m->labels, node) ? write_labels(m, &s, &none, waiter, err) : 200;
+    return map_has(&m->labels, node) ? change_labels(m, node, &none, waiter, err) : 200;
 }

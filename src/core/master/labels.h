@@ -48,6 +48,9 @@ struct labeled *master_labels_apply(const struct master *m, Mesos__V1__AgentInfo
 // Returns the info as the agent has sent it. `labeled` may be NULL.
 Mesos__V1__AgentInfo master_labels_strip(const Mesos__V1__AgentInfo *info,
                                          const struct labeled *labeled);
+// Call before an agent from before the lock gets its owner. Its node is named `machine` from now
+// on, so this stores the labels of its host name under that name, unless `machine` has labels.
+void master_labels_hand_over(struct master *m, const char *id, const char *machine);
 int master_labels_load(struct master *m, const char *node, ProtobufCMessage *message,
                        struct error *err);
 void master_labels_free(struct master *m);

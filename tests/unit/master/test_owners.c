@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#include "master/labels.h"
+
 #define TO_AGENT(name) MESETA__LINK__TO_AGENT__TYPE__##name
 #define DESCRIPTION                                                                                \
     "\"hostname\":\"h\",\"resources\":%s},\"version\":\"1.11.0\",\"pid\":\"slave(1)@10.0.0.1:"     \
@@ -68,6 +70,55 @@ static void test_an_id_from_before_the_lock_gets_an_owner(void **state)
     world_fail_over(&w);
     assert_false(may_return_as(&w, "a2", id));
     assert_true(may_return_as(&w, "a1", id));
+    world_end(&w);
+}
+
+static void set_rack(struct world *w, const char *node)
+{
+    Mesos__V1__Label rack = MESOS__V1__LABEL__INIT, *all[] = {&rack};
+    rack.key = (char *)"rack";
+    rack.value = (char *)"r7";
+    Mesos__V1__Labels labels = MESOS__V1__LABELS__INIT;
+    labels.labels = all;
+    labels.n_labels = 1;
+    assert_int_equal(master_label_node(w->master, node, &labels, NULL, w->now, NULL), 0);
+    world_settle(w);
+}
+
+static bool has_rack(struct world *w, const char *id)
+{
+    const struct agent *a = map_get(&w->master->agents, id);
+    return strcmp(a->info->attributes[0]->name, "rack") == 0;
+}
+
+static void test_a_host_name_gets_no_labels_of_another_node(void **state)
+{
+    (void)state;
+    struct world w;
+    world_begin(&w, NULL);
+    const char *named = register_as(&w, "h")->agent_id, *other = register_as(&w, "a2")->agent_id;
+    set_rack(&w, "h");
+    assert_true(has_rack(&w, named));
+    assert_false(has_rack(&w, other));
+    world_fail_over(&w);
+    assert_true(may_return_as(&w, "a3", "invented"));
+    assert_false(has_rack(&w, "invented"));
+    world_end(&w);
+}
+
+static void test_labels_from_before_the_lock_move_to_the_name(void **state)
+{
+    (void)state;
+    struct world w;
+    world_begin(&w, NULL);
+    const char *id = register_as(&w, NULL)->agent_id;
+    set_rack(&w, "h");
+    for (int i = 0; i < 2; i++) {
+        world_fail_over(&w);
+        assert_true(may_return_as(&w, "a1", id));
+        assert_true(has_rack(&w, id));
+        assert_false(map_has(&w.master->labels, "h"));
+    }
     world_end(&w);
 }
 
@@ -163,6 +214,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_an_id_stays_with_its_machine),
         cmocka_unit_test(test_an_id_from_before_the_lock_gets_an_owner),
+        cmocka_unit_test(test_a_host_name_gets_no_labels_of_another_node),
+        cmocka_unit_test(test_labels_from_before_the_lock_move_to_the_name),
         cmocka_unit_test(test_only_its_own_machine_replaces_an_agent),
         cmocka_unit_test(test_nobody_awaits_the_agent_of_a_removed_machine),
         cmocka_unit_test(test_nobody_awaits_a_machines_former_agent),

@@ -26,7 +26,6 @@ struct cli_node {
     const struct json_tree *machine; // in a secure cluster, as /meseta/machines has it; or NULL
     const struct json_tree *down;    // its MachineID while it is down for maintenance; or NULL
     const struct json_tree *labels;  // that the master has stored; a null value if there are none
-    const char *labels_key;          // under which it has stored them; NULL: there are none
 };
 #define NODE_AGENTS_FOREACH(node, agent)                                                           \
     for (const struct node_agent *agent = (node)->agents; agent != NULL; agent = agent->next)

@@ -171,12 +171,11 @@ static int remove_agents(struct cli *cli, const struct cli_node *node, struct er
     return r;
 }
 
-// The labels may be stored under the host name, which the master no longer links to the node.
 static int remove_labels(struct cli *cli, const struct cli_node *node, struct error *err)
 {
     struct cli_answer answer;
-    struct cli_request request = {
-        .method = "DELETE", .target = cli_access_query(cli, "/labels", "node", node->labels_key)};
+    struct cli_request request = {.method = "DELETE",
+                                  .target = cli_access_query(cli, "/labels", "node", node->name)};
     return cli_master_ask(cli, &request, &answer, err);
 }
 
@@ -227,7 +226,7 @@ int cli_node_remove(struct cli *cli, struct error *err)
     r = confirm(cli, &cost, err);
     if (r == 0)
         r = remove_agents(cli, node, err);
-    if (r == 0 && node->labels_key != NULL)
+    if (r == 0 && node->labels->count > 0)
         r = remove_labels(cli, node, err);
     if (r != 0)
         return r;

@@ -111,34 +111,12 @@ static void add_down_machines(struct survey *s)
     map_free(&idle);
 }
 
-// Labels from before the cluster was secured are stored under the host name. Labels whose node the
-// master has forgotten count as a node, so that they can be removed.
+// Labels whose node the master has forgotten count as a node, so that they can be removed.
 static void add_labels(struct survey *s)
 {
-    struct map unused = MAP_INIT, stored = MAP_INIT;
-    JSON_TREE_FOREACH (get_member(s->cli, "/labels", "nodes", NULL), one) {
-        if (one->key != NULL) {
-            map_put(&stored, one->key, one);
-            map_put(&unused, one->key, one);
-        }
-    }
-    MAP_FOREACH (&s->nodes, entry) {
-        struct cli_node *node = entry->value;
-        const char *key = map_has(&stored, node->name) ? node->name : node->hostname;
-        if (key != NULL && map_has(&stored, key)) {
-            node->labels = json_tree_get(map_get(&stored, key), "labels");
-            node->labels_key = key;
-            map_remove(&unused, key);
-        }
-    }
-    MAP_FOREACH (&unused, entry) {
-        const struct json_tree *one = entry->value;
-        struct cli_node *node = add_node(s, one->key);
-        node->labels = json_tree_get(one, "labels");
-        node->labels_key = one->key;
-    }
-    map_free(&unused);
-    map_free(&stored);
+    JSON_TREE_FOREACH (get_member(s->cli, "/labels", "nodes", NULL), one)
+        if (one->key != NULL)
+            add_node(s, one->key)->labels = json_tree_get(one, "labels");
 }
 
 static int compare_nodes(const void *a, const void *b)
