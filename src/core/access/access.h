@@ -185,9 +185,16 @@ int access_grant_pass(struct access *a, const struct access_pass_wish *wish,
 // Adds a group, or changes its role. `name` has no prefix. `role` is NULL for the present role.
 int access_put_group(struct access *a, const char *name, const char *role, struct error *err);
 int access_remove_group(struct access *a, const char *name, struct error *err);
+// Whether there are groups, and no admin has added or removed the user by her name.
+bool access_may_enroll(const struct access *a, const char *user);
 // Whether the shell has to look up the user's groups, and call access_enroll, before each pass.
 bool access_needs_groups(const struct access *a, const struct access_pass_wish *wish);
 // `groups` are those of the table that list the user. Returns 1 if her account is new or has
 // another role now, and 0 if it stays. -EACCES: she gets no pass.
 int access_enroll(struct access *a, const char *user, const char *const *groups, size_t count,
                   struct error *err);
+// So often, the shell looks up the groups of each enrolled user, and calls access_review.
+int64_t access_review_interval(const struct access *a);
+// `count` is 0 also if the lookup has failed. Returns whether she has another role now.
+bool access_review(struct access *a, const char *user, const char *const *groups, size_t count,
+                   int64_t now);

@@ -152,12 +152,10 @@ int access_remove_account(struct access *a, const char *name, bool is_login, int
                           struct error *err)
 {
     const Meseta__Roster__Roster__Account *former = find_live(a, name);
-    if (former == NULL && !is_login && a->tables[ACCESS_GROUPS].count > 0 &&
-        access_get(a, ACCESS_ACCOUNTS, name) == NULL)
-        return error_set(err, -ENOENT,
-                         "There is no account '%.80s', but a group may still admit that user. To "
-                         "keep her out, add her with --role=viewer, and then remove her",
-                         name);
+    if (former == NULL && !is_login && access_get(a, ACCESS_ENROLLED, name) != NULL) {
+        end_enrollment(a, name); // Her account is closed, but a group could open it again.
+        return 0;
+    }
     if (former == NULL)
         return error_set(err, -ENOENT, "There is no account '%.80s': see 'mesos %s list'", name,
                          is_login ? "logins" : "user");

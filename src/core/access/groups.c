@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Unix groups as members. A user of such a group is *enrolled* at her first pass: she gets an
-// ordinary account, so nothing outside this core knows of groups. Each later pass checks her groups
-// again. A failed check keeps the account, since a directory that is away lists nobody.
+// ordinary account, so nothing outside this core knows of groups. Each later pass needs her groups
+// again, and the shell *reviews* all enrolled users regularly.
+//
+// A directory that is away lists nobody, and a closed account stops its user's work. So a user whom
+// a review misses is no admin from then on, but her account is closed only some reviews later.
 
 #include "access/internal.h"
 
-enum { GROUPS_MAX = 100 };
+enum { GROUPS_MAX = 100, MISSED_REVIEWS_MAX = 10 };
 
 // Returns the highest role of these groups, or NULL if the table has none of them.
 static const char *find_role(const struct access *a, const char *const *names, size_t count)
@@ -39,34 +42,39 @@ static int give_role(struct access *a, const char *user, const char *role, struc
     return r < 0 ? r : 1;
 }
 
-// Stores those of the groups that the table has, unless that changes nothing.
-static void note_groups(struct access *a, const char *user, const char *const *names, size_t count)
+// Gives the user the role that follows from the enrollment, and stores that with those of its
+// groups that the table has. Returns as give_role.
+static int apply(struct access *a, Meseta__Access__Enrollment enrollment, struct error *err)
 {
-    const Meseta__Access__Enrollment *former = access_get(a, ACCESS_ENROLLED, user);
-    Meseta__Access__Enrollment enrollment = MESETA__ACCESS__ENROLLMENT__INIT;
-    enrollment.user = (char *)user;
+    char *const *names = enrollment.groups;
+    size_t count = enrollment.n_groups;
+    const char *role = find_role(a, (const char *const *)names, count);
+    if (enrollment.has_missing_since && text_is_equal(role, "admin"))
+        role = "member";
+    int r = give_role(a, enrollment.user, role, err);
+    if (r < 0)
+        return r;
     enrollment.groups = arena_calloc(a->scratch, count + 1, sizeof(*enrollment.groups));
+    enrollment.n_groups = 0;
     for (size_t i = 0; i < count; i++)
         if (access_get(a, ACCESS_GROUPS, names[i]) != NULL)
-            enrollment.groups[enrollment.n_groups++] = (char *)names[i];
+            enrollment.groups[enrollment.n_groups++] = names[i];
+    const Meseta__Access__Enrollment *former = access_get(a, ACCESS_ENROLLED, enrollment.user);
     if (former == NULL || !wire_is_equal(&former->base, &enrollment.base))
-        access_put(a, ACCESS_ENROLLED, user, &enrollment.base);
+        access_put(a, ACCESS_ENROLLED, enrollment.user, &enrollment.base);
+    return r;
 }
 
 // Call after the table of groups has changed.
-static void review_enrolled(struct access *a)
+static void apply_all(struct access *a)
 {
     const struct map *table = &a->tables[ACCESS_ENROLLED];
     const void **all = arena_calloc(a->scratch, table->count + 1, sizeof(*all));
     size_t count = 0;
     MAP_FOREACH (table, entry)
         all[count++] = entry->value;
-    for (size_t i = 0; i < count; i++) {
-        const Meseta__Access__Enrollment *one = all[i];
-        const char *const *groups = (const char *const *)one->groups;
-        CHECK(give_role(a, one->user, find_role(a, groups, one->n_groups), NULL) >= 0);
-        note_groups(a, one->user, groups, one->n_groups);
-    }
+    for (size_t i = 0; i < count; i++)
+        CHECK(apply(a, *(const Meseta__Access__Enrollment *)all[i], NULL) >= 0);
 }
 
 int access_put_group(struct access *a, const char *name, const char *role, struct error *err)
@@ -94,7 +102,7 @@ int access_put_group(struct access *a, const char *name, const char *role, struc
                          "first",
                          marked, word);
     access_put(a, ACCESS_GROUPS, name, &group.base);
-    review_enrolled(a);
+    apply_all(a);
     return 0;
 }
 
@@ -103,7 +111,7 @@ int access_remove_group(struct access *a, const char *name, struct error *err)
     if (access_get(a, ACCESS_GROUPS, name) == NULL)
         return error_set(err, -ENOENT, "There is no group '%.80s': see 'mesos user list'", name);
     access_delete(a, ACCESS_GROUPS, name);
-    review_enrolled(a);
+    apply_all(a);
     return 0;
 }
 
@@ -113,10 +121,14 @@ static bool follows_groups(const struct access *a, const char *user)
            access_get(a, ACCESS_ENROLLED, user) != NULL;
 }
 
+bool access_may_enroll(const struct access *a, const char *user)
+{
+    return a->tables[ACCESS_GROUPS].count > 0 && follows_groups(a, user);
+}
+
 bool access_needs_groups(const struct access *a, const struct access_pass_wish *wish)
 {
-    return a->tables[ACCESS_GROUPS].count > 0 && follows_groups(a, wish->user) &&
-           access_check_voucher(a, wish, NULL) == 0;
+    return access_may_enroll(a, wish->user) && access_check_voucher(a, wish, NULL) == 0;
 }
 
 int access_enroll(struct access *a, const char *user, const char *const *groups, size_t count,
@@ -124,17 +136,38 @@ int access_enroll(struct access *a, const char *user, const char *const *groups,
 {
     if (!follows_groups(a, user)) // an admin has decided meanwhile
         return 0;
-    const char *role = find_role(a, groups, count);
-    if (role == NULL && access_get(a, ACCESS_ENROLLED, user) != NULL)
-        access_withdraw_tokens_of(a, user);
-    AUTO_FREE char *word = shell_word(user);
-    if (role == NULL)
+    if (find_role(a, groups, count) == NULL) {
+        AUTO_FREE char *word = shell_word(user);
         return error_set(err, -EACCES,
                          "'%.60s' is no user of this cluster, and the leading master finds her in "
                          "none of its groups: an admin runs `mesos user add %.60s`",
                          user, word);
-    int r = give_role(a, user, role, err);
-    if (r >= 0)
-        note_groups(a, user, groups, count);
-    return r;
+    }
+    Meseta__Access__Enrollment enrollment = MESETA__ACCESS__ENROLLMENT__INIT;
+    enrollment.user = (char *)user;
+    enrollment.groups = (char **)groups;
+    enrollment.n_groups = count;
+    return apply(a, enrollment, err);
+}
+
+int64_t access_review_interval(const struct access *a)
+{
+    return access_pass_lifetime(a);
+}
+
+bool access_review(struct access *a, const char *user, const char *const *groups, size_t count,
+                   int64_t now)
+{
+    const Meseta__Access__Enrollment *stored = access_get(a, ACCESS_ENROLLED, user);
+    if (stored == NULL)
+        return false;
+    if (find_role(a, groups, count) != NULL)
+        return access_enroll(a, user, groups, count, NULL) > 0;
+    Meseta__Access__Enrollment enrollment = *stored;
+    if (!enrollment.has_missing_since)
+        enrollment.missing_since = now;
+    enrollment.has_missing_since = true;
+    if (now - enrollment.missing_since >= MISSED_REVIEWS_MAX * access_review_interval(a))
+        enrollment.n_groups = 0;
+    return apply(a, enrollment, NULL) > 0;
 }

@@ -74,13 +74,13 @@ static bool leave(void *ctx)
 
 void server_add_locking(struct marathon_server *server)
 {
-    static const struct api_route of_locked[] = {
+    static const struct api_route of_secure[] = {
         {LOCKING_PATH, ACTION_ADMINISTER, "GET", api_locking_serve_logins,
          "The logins of this service's own settings that still count."},
         {0},
     };
-    if (membership_roster() != NULL && roster_message(membership_roster())->was_open)
-        api_router_add(server->router, of_locked, server->router);
+    if (membership_roster() != NULL)
+        api_router_add(server->router, of_secure, server->router);
     if (locking_roster() == NULL)
         return;
     const char *address = becomes_group(server->flags) ? api_locking_own_address(true) : NULL;

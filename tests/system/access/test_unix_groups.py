@@ -5,6 +5,7 @@ import os
 
 import pytest
 
+from harness import wait_for
 from secure import UIDS, run_secure
 
 secure = pytest.fixture(run_secure)
@@ -20,8 +21,8 @@ def write_students(secure, names):
 
 
 def test_a_group_is_a_member(secure):
-    write_students(secure, "ann,bob,daemon")
-    secure.start(services=True, people=())
+    write_students(secure, "ann,bob,daemon,ada,vic")
+    secure.start(services=True, people=(), service_flags={"http_credentials": "ada:secret"})
     assert "students have the role member" in secure.mesos("admin", "user", "add", "@students")
     done = secure.run("ann", "srun", "-Q", "id", "-un")
     assert done.stdout == "ann\n", done.stderr
@@ -30,7 +31,19 @@ def test_a_group_is_a_member(secure):
     listed = " ".join(secure.mesos("admin", "user", "list").split())
     assert "ann member by @students" in listed and "@students member" in listed and "bob" not in listed
 
+    assert "'ada' is a login of mesos-marathon" in secure.run("ada", "squeue").stderr
+    assert secure.request("stranger", "GET", "/v2/apps", to=secure.service, login="ada:secret").status == 200
+
+    secure.mesos("admin", "user", "remove", "vic")  # before her first login
+    assert "no user of this cluster" in secure.run("vic", "squeue").stderr
+    assert "There is no account 'vik'" in secure.run("admin", "mesos", "user", "remove", "vik").stderr
+
+    secure.mesos("admin", "user", "add", "@students", "--role=admin")
+    secure.mesos("ann", "cluster", "token", "master")
     write_students(secure, "bob")
+    secure.mesos("admin", "user", "add", "@students")  # The review begins now, and not in five minutes.
+    wait_for(lambda: [token["state"] for token in secure.leader.get("/meseta/tokens").json()["tokens"] if token.get("maker") == "ann"]
+             == ["withdrawn"], what="the end of her token")
     assert secure.run("bob", "squeue").returncode == 0  # the new roster makes the door ask anew for ann too
     assert "none of its groups" in secure.run("ann", "squeue").stderr
     secure.mesos("admin", "user", "remove", "@students")

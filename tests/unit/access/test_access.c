@@ -457,7 +457,37 @@ static void test_a_groups_role_is_not_kept(void **state)
     REFUSED(enroll("ann", "others", NULL), "none of its groups");
     OK(put_account("{'name':'ann'}"));
     assert_int_equal(roster_find_standing(roster, "ann").rank, RANK_MEMBER);
-    REFUSED(access_remove_account(a, "bob", false, now, &err), "a group may still admit");
+}
+
+// Returns her rank after a review that finds her in that group, or with NULL in none.
+static enum rank review(const char *user, const char *group, int minutes)
+{
+    access_review(a, user, &group, group != NULL, START + minutes * 60);
+    OK(0);
+    return roster_find_standing(roster, user).rank;
+}
+
+static void test_a_user_who_has_left_loses_her_role_without_a_login(void **state)
+{
+    (void)state;
+    OK(access_put_group(a, "admins", "admin", &err));
+    OK(enroll("ops", "admins", NULL));
+    OK(add_token("hers", "{'kind':'master'}"));
+    assert_int_equal(review("ops", "admins", 0), RANK_ADMIN);
+    assert_int_equal(change_count, 0);
+    assert_int_equal(review("ops", NULL, 5), RANK_MEMBER);
+    REFUSED(join("hers", "m2", "2", "m2", 5050), "withdrawn");
+    OK(access_put_group(a, "others", NULL, &err));
+    assert_int_equal(roster_find_standing(roster, "ops").rank, RANK_MEMBER);
+    assert_int_equal(review("ops", NULL, 50), RANK_MEMBER);
+    assert_int_equal(change_count, 0);
+    assert_int_equal(review("ops", NULL, 55), RANK_NONE);
+    // The directory was only away.
+    assert_int_equal(review("ops", "admins", 60), RANK_ADMIN);
+    assert_int_equal(review("ops", NULL, 65), RANK_MEMBER);
+    assert_int_equal(review("ops", NULL, 120), RANK_NONE);
+    OK(access_remove_account(a, "ops", false, now, &err));
+    assert_int_equal(review("ops", "admins", 125), RANK_NONE);
 }
 
 static void test_no_user_is_named_like_the_role_of_the_apps(void **state)
@@ -561,6 +591,7 @@ int main(void)
         TEST(test_a_removed_person_keeps_nothing),
         TEST(test_accounts_follow_their_groups),
         TEST(test_a_groups_role_is_not_kept),
+        TEST(test_a_user_who_has_left_loses_her_role_without_a_login),
         TEST(test_no_user_is_named_like_the_role_of_the_apps),
         TEST(test_a_user_of_an_earlier_release_is_no_group),
         TEST(test_advice_quotes_the_name_of_a_domains_user),

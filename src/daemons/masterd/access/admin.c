@@ -356,6 +356,7 @@ static void add_group(struct master_access *s, struct http_request *r,
         map_get(access_table(s->core, ACCESS_GROUPS), group_of(wish->name));
     note_change(r, 0, NULL,
                 arena_printf(http_arena(r), "give %s the role %s", wish->name, group->role));
+    s->wants_review = true;
     put_group(s, open_answer(&answer), group);
     send_answer(s, r, &answer);
 }
@@ -411,6 +412,35 @@ static void add_account(struct master_access *s, struct http_request *r)
     send_answer(s, r, &answer);
 }
 
+static void close_account(struct master_access *s, struct http_request *r, const char *name,
+                          bool is_login)
+{
+    struct error err;
+    finish_change(s, r, access_remove_account(s->core, name, is_login, access_now(s), &err), &err,
+                  arena_printf(http_arena(r), "remove the account %.80s", name));
+}
+
+static void on_enrolled_for_removal(struct access_job *job)
+{
+    struct master_access *s = job->shell;
+    const char *name = http_query(job->request, "name");
+    if (job->result == -EAGAIN)
+        access_job_refuse(job, name);
+    else
+        close_account(s, access_job_end(job), name, false);
+}
+
+// A group's user who has never logged in gets an account that is closed at once, and keeps her out.
+// Any other name gets none, so a misspelled name is still an error.
+static void remove_newcomer(struct master_access *s, struct http_request *r, const char *name)
+{
+    struct access_job *job = access_job_new(s, r, false);
+    if (job == NULL)
+        return;
+    access_job_follow_client(job);
+    access_job_enroll(job, name, on_enrolled_for_removal);
+}
+
 static void remove_account(struct master_access *s, struct http_request *r)
 {
     const char *name = http_query(r, "name"), *laptop = http_query(r, "laptop");
@@ -426,10 +456,11 @@ static void remove_account(struct master_access *s, struct http_request *r)
              map_has(access_table(s->core, ACCESS_GROUPS), group_of(name)))
         finish_change(s, r, access_remove_group(s->core, group_of(name), &err), &err,
                       arena_printf(http_arena(r), "remove the group %.80s", name));
+    else if (login == NULL && !map_has(access_table(s->core, ACCESS_ACCOUNTS), name) &&
+             access_may_enroll(s->core, name))
+        remove_newcomer(s, r, name);
     else
-        finish_change(s, r,
-                      access_remove_account(s->core, name, login != NULL, access_now(s), &err),
-                      &err, arena_printf(http_arena(r), "remove the account %.80s", name));
+        close_account(s, r, name, login != NULL);
 }
 
 static void serve_accounts(void *ctx, struct http_request *r)

@@ -4,7 +4,6 @@
 //
 //   thread: verify the requests -> loop: the core decides -> thread: sign -> loop: respond
 
-#include "env/users.h"
 #include "masterd/access/shell.h"
 
 #define ROSTER_SPREAD_NS (2 * NS_PER_S) // until the daemons of all nodes know a new account
@@ -20,8 +19,6 @@ struct issue {
     struct pki_hosts *hosts; // that the request claims; only for a renewal
     struct pki_order orders[MEMBER_KIND_COUNT];
     const char *certificates[MEMBER_KIND_COUNT];
-    const char **groups; // for a pass: the cluster's groups, and then those that list the user
-    size_t group_count;
     int64_t began;
     bool is_join, shows_roster;
 };
@@ -304,46 +301,20 @@ static void issue_pass(struct access_job *job)
     access_job_run(job, verify_requests, decide);
 }
 
-// The leader asks its own name service. So a login node cannot make up a user or her groups.
-static void look_up_groups(struct access_job *job)
+static void on_enrolled(struct access_job *job)
 {
-    struct issue *issue = job->state;
-    job->result = users_keep_groups(issue->object, issue->groups, &issue->group_count, &job->err);
-}
-
-static void enroll(struct access_job *job)
-{
-    struct master_access *s = job->shell;
     const struct issue *issue = job->state;
-    int r = job->result;
-    if (r == 0)
-        r = access_enroll(s->core, issue->object, issue->groups, issue->group_count, &job->err);
-    if (r < 0) {
-        access_commit(s); // her tokens may have been withdrawn
+    if (job->result < 0) {
         access_job_refuse(job, issue->object);
         return;
     }
-    if (r > 0) {
-        const char *what =
-            arena_printf(job->arena, "user %s by the group %s", issue->object, issue->groups[0]);
-        log_info("Admitted the %s", what);
-        api_audit(job->request, what, NULL);
-    }
-    access_commit(s);
-    if (r > 0)
+    bool has_new_role = job->result > 0;
+    job->result = 0;
+    access_commit(job->shell);
+    if (has_new_role)
         access_job_pause(job, ROSTER_SPREAD_NS, issue_pass);
     else
         issue_pass(job);
-}
-
-static void check_groups(struct master_access *s, struct issue *issue)
-{
-    const struct map *groups = access_table(s->core, ACCESS_GROUPS);
-    struct arena *arena = issue->job->arena;
-    issue->groups = arena_calloc(arena, groups->count, sizeof(*issue->groups));
-    MAP_FOREACH (groups, entry)
-        issue->groups[issue->group_count++] = arena_strdup(arena, entry->key);
-    access_job_look_up(issue->job, look_up_groups, enroll);
 }
 
 static void serve_pass(void *ctx, struct http_request *r)
@@ -356,11 +327,7 @@ static void serve_pass(void *ctx, struct http_request *r)
         return;
     struct master_access *s = ctx;
     const struct access_pass_wish wish = make_wish(r, pass->user, NULL);
-    bool is_hashed;
-    // An account would lock out the login of that name in the file of --credentials.
-    bool needs_groups = access_needs_groups(s->core, &wish) &&
-                        (api_router_secret(s->server->router, pass->user, &is_hashed) == NULL ||
-                         map_has(access_table(s->core, ACCESS_ACCOUNTS), pass->user));
+    bool needs_groups = access_needs_groups(s->core, &wish);
     if (!needs_groups && access_grant_pass(s->core, &wish, &grant, &err) < 0) {
         access_refuse(r, pass->user, &err);
         return;
@@ -375,7 +342,7 @@ static void serve_pass(void *ctx, struct http_request *r)
     issue->object = pass->user;
     issue->requests[0] = pass->request;
     if (needs_groups)
-        check_groups(s, issue);
+        access_job_enroll(issue->job, pass->user, on_enrolled);
     else
         issue_pass(issue->job);
 }

@@ -327,6 +327,7 @@ static void do_chores(struct timer *timer, struct instant now)
     if (s->server->failed || replica_must_wait(s->server->replica))
         return;
     access_tidy(s->core, access_now(s));
+    access_tend_groups(s);
     access_tend_seats(s);
     access_tend_authority(s);
     access_settings_tend(s);
@@ -446,6 +447,8 @@ void master_access_free(struct master_server *server)
         return;
     env_timer_cancel(server->env, &s->chores);
     access_jobs_free(s);
+    access_groups_free(s);
+    access_logins_free(s);
     access_seats_free(s);
     access_roster_free(s);
     access_settings_free(s);

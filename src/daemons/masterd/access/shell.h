@@ -49,6 +49,17 @@ struct master_access {
     size_t job_count, anonymous_count, running_count;
     struct map jobs_by_peer; // IP address -> the number of its anonymous jobs
 
+    // groups.c
+    struct group_review *review; // NULL: none is under way
+    int64_t next_review;         // monotonic; 0: this master has not led yet
+    bool wants_review;           // before that time
+
+    // logins.c
+    struct map services; // address -> struct service
+    size_t asked_service_count;
+    uint64_t logins_round;   // counts the rounds of questions
+    int64_t logins_deadline; // of the last round; monotonic
+
     // seats.c
     struct map standbys; // address -> struct standby; only while a new master waits for its seat
     bool is_changing_group;
@@ -97,6 +108,7 @@ struct access_job {
     struct pki_authority authority;
     int result; // of the thread
     struct error err;
+    struct group_lookup *lookup; // of groups.c
 
     // Private to jobs.c.
     struct env_work work;
@@ -122,6 +134,24 @@ void access_job_pause(struct access_job *job, int64_t pause_ns, access_step_fn *
 struct http_request *access_job_end(struct access_job *job);
 void access_job_refuse(struct access_job *job, const char *object); // ends it with its `err`
 void access_jobs_free(struct master_access *s);
+
+// ---- groups.c ----
+
+// Looks up the user's groups, and enrolls her. `then` finds the result of access_enroll, or an
+// earlier error, in the job.
+void access_job_enroll(struct access_job *job, const char *user, access_step_fn *then);
+void access_tend_groups(struct master_access *s); // reviews the enrolled users; once a second
+void access_groups_free(struct master_access *s);
+
+// ---- logins.c ----
+
+// Asks all services for their logins, unless that is under way. Returns the number of the round.
+uint64_t access_logins_ask(struct master_access *s);
+bool access_logins_are_in(const struct master_access *s, uint64_t round);
+// Returns -EEXIST for the name of a login, and -EAGAIN if there are logins that no service has
+// told.
+int access_logins_check(const struct master_access *s, const char *name, struct error *err);
+void access_logins_free(struct master_access *s);
 
 // ---- roster.c ----
 
@@ -164,6 +194,8 @@ void access_cancel_change(struct master_access *s);
 // For the request of a new master. If its "settings" lack some of the site's, it responds with 412
 // and their list, and returns false. A request without that key passes.
 bool access_require_settings(struct master_access *s, struct http_request *r);
+// Whether the settings or the local flags of mesos-marathon give it logins with passwords.
+bool access_services_have_logins(const struct master_access *s);
 
 // ---- masters.c ----
 

@@ -29,6 +29,18 @@ static void put_services_settings(const struct master_access *s, struct buf *out
     }
 }
 
+bool access_services_have_logins(const struct master_access *s)
+{
+    const Meseta__Settings__Stored *stored = access_settings(s->core);
+    AUTO_BUF struct buf flags = BUF_INIT;
+    put_services_settings(s, &flags);
+    for (size_t i = 0; stored != NULL && i < stored->n_settings; i++)
+        buf_printf(&flags, "mesos-%s --%s\n", stored->settings[i]->daemon,
+                   stored->settings[i]->name);
+    return flags.size > 0 && (strstr(flags.data, "mesos-marathon --http_users\n") != NULL ||
+                              strstr(flags.data, "mesos-marathon --http_credentials\n") != NULL);
+}
+
 bool access_require_settings(struct master_access *s, struct http_request *r)
 {
     struct arena *arena = http_arena(r);

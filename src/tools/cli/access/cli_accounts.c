@@ -315,8 +315,7 @@ const struct cli_command cli_user_commands[] = {
      .summary = "Add a user to a secure cluster, or change a user's role.",
      .help = "NAME is her Unix account. On a machine that vouches for its users, she then needs no "
              "password. Root and system accounts cannot be users. @NAME adds all users of a Unix "
-             "group, "
-             "as the leading master finds them, also in LDAP.",
+             "group, as the leading master finds them, also in LDAP.",
      .words = {ONE("NAME", CLI_TEXT)},
      .flags = {ROLE},
      .examples = {{"user add ann", "a member"},
