@@ -406,7 +406,6 @@ def test_a_kill_for_memory_on_the_second_node_and_after_a_restart(cluster):
 
 
 def test_a_job_may_exclude_a_node_that_is_not_listed(slurm):
-    """A machine that is down for maintenance is such a node."""
     assert lines(slurm.shell("""id=$(sbatch --parsable -H -x away --wrap=true 2>err); cat err; squeue -h -j $id -o %x; scancel $id""")) == [
         "sbatch: warning: --exclude names away, which sinfo does not list now", "away"]
 

@@ -343,6 +343,6 @@ def test_a_reservation_may_name_its_host_that_is_down(cluster):
     window = {"machine_ids": machines, "unavailability": {"start": {"nanoseconds": 0}}}
     assert slurm.master.post("/maintenance/schedule", {"windows": [window]}).status == 200
     assert slurm.master.post("/machine/down", machines).status == 200
-    assert lines(slurm.shell("""await '[ "$(sinfo -h -N -o %N | sort -u)" = n2 ]'
+    assert lines(slurm.shell("""await '[ "$(sinfo -h -t down -o %N)" = n1 ]'
         scontrol update res rr Nodes=n1,n2; scontrol update res rr Nodes=n1,n9 2>&1 | grep -o 'Invalid.*'""")) == [
             "Reservation updated.", "Invalid node name specified: n9"]

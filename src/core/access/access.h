@@ -71,6 +71,8 @@ void access_put_roster(const struct access *a, struct buf *out); // as JSON
 // The daemons' settings, which src/core/rollout changes. NULL: the cluster has never had any.
 const Meseta__Settings__Stored *access_settings(const struct access *a);
 void access_put_settings(struct access *a, const Meseta__Settings__Stored *stored); // copies it
+// The machine that has this host name or IP address, or NULL. `host` may be NULL.
+const Meseta__Access__Machine *access_find_machine_at(const struct access *a, const char *host);
 
 // ---- authorities and settings (authority.c) ----
 

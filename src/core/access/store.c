@@ -74,6 +74,23 @@ void access_put_settings(struct access *a, const Meseta__Settings__Stored *store
     access_put(a, ACCESS_SETTINGS, "", &stored->base);
 }
 
+const Meseta__Access__Machine *access_find_machine_at(const struct access *a, const char *host)
+{
+    if (host == NULL || !host_is_loopback(host))
+        return host != NULL ? map_get(&a->by_host, host) : NULL;
+    // Each machine has loopback hosts, so only the host by which it is reached counts.
+    const Meseta__Access__Machine *found = NULL;
+    size_t count = 0;
+    MAP_FOREACH (&a->tables[ACCESS_MACHINES], entry) {
+        const Meseta__Access__Machine *machine = entry->value;
+        if (machine->n_hosts > 0 && strcmp(machine->hosts[0], host) == 0) {
+            found = machine;
+            count++;
+        }
+    }
+    return count == 1 ? found : NULL;
+}
+
 // ---- records ----
 
 static void set_or_remove(struct map *map, const char *key, const void *value)

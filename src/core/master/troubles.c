@@ -206,7 +206,6 @@ static void judge_contest(struct master *m, struct master_survey *survey, void *
 
 static void judge_machine(struct master *m, struct master_survey *survey, void *record)
 {
-    (void)survey;
     const struct machine *machine = record;
     int64_t end = window_end_ns(machine);
     if (end == 0 || end > m->now.wall)
@@ -214,10 +213,14 @@ static void judge_machine(struct master *m, struct master_survey *survey, void *
     const char *host = machine->id->hostname != NULL ? machine->id->hostname : "";
     const char *ip = machine->id->ip != NULL ? machine->id->ip : "";
     const char *whole = arena_printf(m->scratch, "%s/%s", host, ip);
+    const char *name =
+        survey->name_machine != NULL ? survey->name_machine(survey->ctx, machine->id) : NULL;
     char time[TROUBLE_TIME_SIZE];
     const struct trouble trouble = {
         .kind = machine->is_down ? TROUBLE_MAINTENANCE_OVERDUE : TROUBLE_MAINTENANCE_MISSED,
-        .subject = host[0] != '\0' ? host : ip,
+        .subject = name != NULL      ? name
+                   : host[0] != '\0' ? host
+                                     : ip,
         .key = whole,
         .values = {trouble_time_text(end / NS_PER_S, time), whole},
         .since_ns = end,

@@ -13,6 +13,8 @@
 struct master_survey {
     // Whether an admin has removed that machine from a secure cluster. May be NULL.
     bool (*is_removed)(const void *ctx, const char *machine);
+    // The node's name in a secure cluster, or NULL. May be NULL.
+    const char *(*name_machine)(const void *ctx, const Mesos__V1__MachineID *id);
     const void *ctx;
     unsigned stage;
     size_t position, moves; // in the stage's map

@@ -8,7 +8,9 @@
 
 #include "api/understood.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "masterd/v1.h"
+#include "masterd/views/scheduled_nodes.h"
 #include "model/schedule_tag.h"
 #include "wire/wire.h"
 
@@ -176,10 +178,26 @@ static void call_get_maintenance_status(struct api_v1_request *q)
     api_v1_respond(q, &body->base);
 }
 
+static void respond_nodes(const struct master_server *server, struct http_request *r)
+{
+    AUTO_BUF struct buf out = BUF_INIT;
+    struct json_writer w;
+    json_begin(&w, &out);
+    json_object_open(&w);
+    json_key(&w, "nodes");
+    master_put_scheduled_nodes(&w, server, api_principal(r), false);
+    json_object_close(&w);
+    api_respond_json(r, &out);
+}
+
 static void status_endpoint(void *ctx, struct http_request *r)
 {
     struct master_server *server = ctx;
-    if (master_require_recovery(server, r) && api_require_method(r, "GET"))
+    if (!master_require_recovery(server, r) || !api_require_method(r, "GET"))
+        return;
+    if (text_is_equal(http_query(r, "nodes"), "true"))
+        respond_nodes(server, r);
+    else
         api_respond_json_message(r, &make_status(server->core, r)->base);
 }
 

@@ -52,6 +52,34 @@ static const char *name_of(struct arena *arena, const Mesos__V1__MachineID *mach
     return arena_printf(arena, "%s%s%s", host, host[0] != '\0' && ip[0] != '\0' ? "/" : "", ip);
 }
 
+static const char *key_of(struct arena *arena, const Mesos__V1__MachineID *machine)
+{
+    return text_lower(arena_strdup(arena, name_of(arena, machine)));
+}
+
+// Returns the names of the scheduled machines' nodes by key_of(), where those are not their host
+// names. The caller frees the map.
+static struct map get_node_names(struct cli *cli)
+{
+    struct map names = MAP_INIT;
+    struct cli_answer answer;
+    struct json_tree *json;
+    struct error ignored; // The host names are shown then.
+    if (cli->output == CLI_JSON || cli->ids_only ||
+        cli_master_get(cli, "/maintenance/status?nodes=true", &answer, &ignored) != 0 ||
+        json_tree_read(cli->arena, answer.body, answer.size, &json, NULL) != 0)
+        return names;
+    JSON_TREE_FOREACH (json_tree_get(json, "nodes"), node) {
+        Mesos__V1__MachineID id = MESOS__V1__MACHINE_ID__INIT;
+        id.hostname = arena_strdup(cli->arena, json_tree_text(node, "hostname"));
+        id.ip = arena_strdup(cli->arena, json_tree_text(node, "ip"));
+        const char *name = cli_clean(cli->arena, json_tree_text(node, "name"));
+        if (!text_is_equal_nocase(name, id.hostname) && strcmp(name, id.ip) != 0)
+            map_put(&names, key_of(cli->arena, &id), (void *)name);
+    }
+    return names;
+}
+
 static int get_schedule(struct cli *cli, schedule_message **ret, struct error *err)
 {
     Mesos__V1__Master__Response *response;
@@ -98,7 +126,8 @@ static const char *mode_of(const Mesos__V1__Maintenance__ClusterStatus *status,
 
 static void add_machine(struct cli *cli, struct cli_table *table, const window_message *window,
                         const Mesos__V1__MachineID *machine,
-                        const Mesos__V1__Maintenance__ClusterStatus *status)
+                        const Mesos__V1__Maintenance__ClusterStatus *status,
+                        const struct map *names)
 {
     struct arena *arena = cli->arena;
     const Mesos__V1__Maintenance__ClusterStatus__DrainingMachine *draining;
@@ -110,16 +139,16 @@ static void add_machine(struct cli *cli, struct cli_table *table, const window_m
     cli_table_add(table, duration != NULL ? cli_text_age(arena, (double)duration->nanoseconds / 1e9)
                                           : "without end");
     cli_table_add(table, answers_of(arena, draining));
+    if (names->count > 0)
+        cli_table_add(table, map_get(names, key_of(arena, machine)));
 }
 
 // The table is the same for both commands. As JSON, `is_status` picks status or schedule.
 static int show(struct cli *cli, bool is_status, struct error *err)
 {
-    static const struct cli_column columns[] = {{"MACHINE", CLI_COLUMN_TEXT},
-                                                {"MODE", CLI_COLUMN_STATE},
-                                                {"START", CLI_COLUMN_TEXT},
-                                                {"FOR", CLI_COLUMN_NUMBER},
-                                                {"ANSWERS", CLI_COLUMN_TEXT}};
+    static const struct cli_column columns[] = {
+        {"MACHINE", CLI_COLUMN_TEXT}, {"MODE", CLI_COLUMN_STATE},   {"START", CLI_COLUMN_TEXT},
+        {"FOR", CLI_COLUMN_NUMBER},   {"ANSWERS", CLI_COLUMN_TEXT}, {"NODE", CLI_COLUMN_TEXT}};
     schedule_message *schedule = NULL;
     Mesos__V1__Master__Response *response;
     int r = get_schedule(cli, &schedule, err);
@@ -134,15 +163,19 @@ static int show(struct cli *cli, bool is_status, struct error *err)
         cli_json_put(is_status ? &status->base : &schedule->base);
         return 0;
     }
-    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    // Scripts count the columns before NODE.
+    struct map names = get_node_names(cli);
+    struct cli_table *table =
+        cli_table_new(cli, columns, ARRAY_COUNT(columns) - (names.count == 0));
     for (size_t i = 0; i < schedule->n_windows; i++) {
         const window_message *window = schedule->windows[i];
         for (size_t j = 0; j < window->n_machine_ids; j++)
             if (cli->ids_only)
                 cli_print("%s\n", name_of(cli->arena, window->machine_ids[j]));
             else
-                add_machine(cli, table, window, window->machine_ids[j], status);
+                add_machine(cli, table, window, window->machine_ids[j], status, &names);
     }
+    map_free(&names);
     if (!cli->ids_only)
         cli_table_print_or(table, "No maintenance is scheduled.");
     return 0;
@@ -302,12 +335,17 @@ static int read_machines(struct cli *cli, schedule_message **ret_schedule,
     return 0;
 }
 
-static void report(struct cli *cli, const struct machines *machines, const char *verb,
-                   const char *text)
+// `names` are those of get_node_names().
+static void report(struct cli *cli, const struct machines *machines, const struct map *names,
+                   const char *verb, const char *text)
 {
     for (size_t i = 0; i < machines->count; i++) {
         const char *name = name_of(cli->arena, machines->items[i]);
-        cli_done(cli, "machine", name, verb, "Machine %s %s", name, text);
+        const char *node = map_get(names, key_of(cli->arena, machines->items[i]));
+        if (node != NULL)
+            cli_done(cli, "machine", name, verb, "Machine %s (%s) %s", node, name, text);
+        else
+            cli_done(cli, "machine", name, verb, "Machine %s %s", name, text);
     }
 }
 
@@ -316,9 +354,11 @@ static int send_call(struct cli *cli, const Mesos__V1__Master__Call *call,
                      const struct machines *machines, const char *verb, const char *text,
                      struct error *err)
 {
+    struct map names = get_node_names(cli);
     int r = cli_master_call(cli, call, NULL, err);
     if (r == 0)
-        report(cli, machines, verb, text);
+        report(cli, machines, &names, verb, text);
+    map_free(&names);
     return r;
 }
 
@@ -416,10 +456,14 @@ static int change_schedule(struct cli *cli, int64_t start_ns, const int64_t *dur
         .body = body.data,
         .body_size = body.size,
     };
+    struct map names = removes ? get_node_names(cli) : MAP_INIT;
     r = cli_master_ask(cli, &request, ret_answer, err);
+    if (r == 0 && !removes)
+        names = get_node_names(cli);
     if (r == 0)
-        report(cli, &machines, removes ? "unschedule" : "schedule",
+        report(cli, &machines, &names, removes ? "unschedule" : "schedule",
                removes ? "is out of the schedule" : "is scheduled");
+    map_free(&names);
     return r;
 }
 
@@ -543,7 +587,7 @@ const struct cli_command cli_maintenance_commands[] = {
          "Without MACHINE, the command shows the schedule. With machines, it adds a maintenance "
          "window for them, and moves them there if they were already scheduled. The master then "
          "sends inverse offers that ask frameworks to move their tasks. MACHINE is an agent's id, "
-         "part of its id, or its hostname. For a machine without an agent, give HOSTNAME/IP.",
+         "part of its id, or its node's name. For a machine without an agent, give HOSTNAME/IP.",
      .words = {MANY("MACHINE", CLI_AGENT, true)},
      .flags = {{'s', "start", "TIME",
                 "The start of the window: now, a duration from now (2hrs), or a local time "
@@ -573,7 +617,7 @@ const struct cli_command cli_maintenance_commands[] = {
     {.name = "maintenance stop",
      .summary = "Bring machines back.",
      .help = "The machines are removed from the schedule, and their agents may register again. The "
-             "master forgets the agents of a machine that is down, so give its hostname or IP, not "
+             "master forgets the agents of a machine that is down, so give its name or IP, not "
              "an agent's id.",
      .words = {MANY("MACHINE", CLI_AGENT, false)},
      .examples = {{"maintenance stop node7.example.org/10.0.0.7",

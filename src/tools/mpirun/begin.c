@@ -234,6 +234,7 @@ int job_take_places(struct job *job, struct place *const *chosen, size_t count,
     for (size_t i = 0; i < count; i++) {
         job->seats[i] = (struct seat){
             .agent_id = arena_strdup(job->arena, chosen[i]->agent_id),
+            .node = arena_strdup(job->arena, chosen[i]->name),
             .hostname = arena_strdup(job->arena, chosen[i]->hostname),
             .ip = arena_strdup(job->arena, chosen[i]->ip != NULL ? chosen[i]->ip : ""),
             .task_id = arena_printf(job->arena, "mpi-%u-%zu", job->attempt, i),

@@ -26,6 +26,7 @@ enum job_phase { JOB_WAITING, JOB_PAUSED, JOB_BEGINNING, JOB_RUNNING, JOB_ENDING
 // A place that the job has taken; it runs one task. The strings are in job->arena.
 struct seat {
     const char *agent_id;
+    const char *node; // its name, for messages
     const char *hostname;
     const char *ip;
     const char *task_id;

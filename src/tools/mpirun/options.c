@@ -31,7 +31,8 @@ static const struct flag rows[] = {
     ALIAS(ranks_per_host, "ppn", FLAG_INT, NULL, 0,
           "How many ranks an agent gets at most; also -ppn 2. Without it: as many as fit."),
     ALIAS(hostfile, "machinefile", FLAG_TEXT, NULL, FLAG_OWN_FILE,
-          "A file that names the agents to use, one a line, by host name or address, with the "
+          "A file that names the agents to use, one a line, by node name, host name or address, "
+          "with the "
           "number of their ranks behind it: 'host:4' or 'host slots=4'. Also -f."),
     ROW(cpus, FLAG_DOUBLE, "1", 0, "Processors for each rank."),
     ROW(mem, FLAG_BYTES, "256MB", 0, "Memory for each rank."),

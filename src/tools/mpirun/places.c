@@ -56,6 +56,7 @@ struct places *places_free(struct places *p)
     LIST_FOREACH (&p->agents, struct place, link, place) {
         place_forget_offers(place);
         mem_free(place->agent_id);
+        mem_free(place->name);
         mem_free(place->hostname);
         mem_free(place->ip);
         mem_free(place);
@@ -123,6 +124,7 @@ static struct place *find_place(struct places *p, const Mesos__V1__Offer *offer)
         return NULL;
     struct place *place = mem_zalloc(sizeof(*place));
     place->agent_id = mem_strdup(offer->agent_id->value);
+    place->name = mem_strdup(node_name_of_offer(offer));
     place->hostname = mem_strdup(offer->hostname);
     place->ip = mem_strdup(ip);
     place->host = host;

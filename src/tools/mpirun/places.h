@@ -30,6 +30,7 @@ struct places_needs {
 struct place {
     struct list link;
     char *agent_id;
+    char *name; // of its node
     char *hostname;
     char *ip;           // "" when the offer did not say
     size_t host;        // its line in the hostfile

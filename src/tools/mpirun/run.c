@@ -300,7 +300,7 @@ static void run_begin(struct timer *timer, struct instant now)
             continue;
         job_say("%s has not connected to %s port %u; a firewall may block that port, and --ip sets "
                 "the address; %s",
-                job->seats[i].hostname, job->ip, serve_port(job->serve),
+                job->seats[i].node, job->ip, serve_port(job->serve),
                 is_late ? "trying again" : "still waiting");
         if (is_late)
             pause_job(job);
@@ -365,7 +365,7 @@ static void lose_beginning(struct job *job, const struct seat *seat,
         status->state == MESOS__V1__TASK_STATE__TASK_ERROR) {
         // Copying the files counts against the executor's registration timeout.
         bool is_slow = job->files->count > 0 && strstr(message, "did not register") != NULL;
-        job_say("the agent on %s could not begin: %s%s", seat->hostname, message,
+        job_say("the agent on %s could not begin: %s%s", seat->node, message,
                 is_slow ? "; the files were not there in time, for which agents have "
                           "--executor_registration_timeout"
                         : "");
@@ -373,11 +373,11 @@ static void lose_beginning(struct job *job, const struct seat *seat,
             strstr(message, "fetch") != NULL)
             job_say("%s could not connect to %s port %u; a firewall may block that port, and --ip "
                     "sets the address",
-                    seat->hostname, job->ip, serve_port(job->serve));
+                    seat->node, job->ip, serve_port(job->serve));
         end(job, EXIT_FAILURE);
         return;
     }
-    job_say("the agent on %s was lost before the ranks began, trying again: %s %s", seat->hostname,
+    job_say("the agent on %s was lost before the ranks began, trying again: %s %s", seat->node,
             task_state_name(status->state), message);
     pause_job(job);
 }
@@ -405,8 +405,8 @@ static void lose_running(struct job *job, const struct seat *seat,
                  "but not for MPICH";
     job->is_loss_usual = is_usual_end(status);
     job->loss =
-        mem_printf("the ranks on %s are lost: %s%s%s%s", seat->hostname,
-                   task_state_name(status->state), message[0] != '\0' ? ", " : "", message, advice);
+        mem_printf("the ranks on %s are lost: %s%s%s%s", seat->node, task_state_name(status->state),
+                   message[0] != '\0' ? ", " : "", message, advice);
     if (job->mpiexec > 0)
         env_timer_set(job->env, &job->stop_timer, LOSS_PATIENCE_NS);
 }
@@ -453,7 +453,7 @@ static void run_rest(struct timer *timer, struct instant now)
         if (job->seats[i].has_ended)
             job_say("the ranks on %s have ended, and others go on; if one was killed, MPICH may "
                     "not have seen it, and ^C ends the rest",
-                    job->seats[i].hostname);
+                    job->seats[i].node);
 }
 
 // Reconciles after a subscription: a new master may not know the tasks, or they may have ended.

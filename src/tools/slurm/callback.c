@@ -322,7 +322,7 @@ static int find_target(struct slurm *s, const char *text, struct target *t, stru
     if (words_get(&t->spec, "key") == NULL)
         return error_set(err, -EINVAL, "Only the jobs of sbatch, salloc and srun have steps");
     t->number = json_tree_integer(element, "number");
-    const struct json_tree *first = json_tree_get(element, "hosts")->first;
+    const struct json_tree *first = cli_run_node_names(element)->first;
     t->host = first != NULL && first->text != NULL ? first->text : "its first node";
     t->id = (struct slurm_id){
         .number = json_tree_integer(run, "number"),

@@ -72,10 +72,23 @@ static struct slurm_node read_node(const struct slurm *s, const struct json_tree
     node.is_resting = strcmp(state, "active") == 0 && json_tree_has(json, "rest");
     if (node.is_resting)
         node.reason = cli_clean(s->arena, json_tree_text(json, "rest"));
-    if (json_tree_has(window, "start") && s->now >= json_tree_integer(window, "start") / 1000)
-        node.is_in_maintenance =
-            !json_tree_has(window, "end") || s->now < json_tree_integer(window, "end") / 1000;
+    if (json_tree_has(window, "start")) {
+        node.window_start = json_tree_integer(window, "start") / 1000;
+        node.window_end =
+            json_tree_has(window, "end") ? json_tree_integer(window, "end") / 1000 : INT64_MAX;
+    }
+    node.is_in_maintenance = node.window_start <= s->now && s->now < node.window_end;
     complete(&node, json_tree_number(used, "cpus"), json_tree_is_true(json, "busy"));
+    return node;
+}
+
+static struct slurm_node read_down_node(const struct slurm *s, const struct json_tree *json)
+{
+    struct slurm_node node = read_node(s, json);
+    node.is_closed = false;
+    node.is_down = node.lacks_agent = true;
+    node.state = "down";
+    node.reason = "Maintenance";
     return node;
 }
 
@@ -203,10 +216,14 @@ int slurm_get_nodes(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_
         s->has_partial_nodes = true;
     }
     const struct json_tree *list = json_tree_get(answer, "nodes");
-    struct slurm_node *nodes = arena_calloc(s->arena, list->count + 1, sizeof(*nodes));
+    const struct json_tree *down = json_tree_get(answer, "down");
+    struct slurm_node *nodes =
+        arena_calloc(s->arena, list->count + down->count + 1, sizeof(*nodes));
     size_t count = 0;
     JSON_TREE_FOREACH (list, one)
         nodes[count++] = read_node(s, one);
+    JSON_TREE_FOREACH (down, one)
+        nodes[count++] = read_down_node(s, one);
     name_and_sort(nodes, count);
     *ret_nodes = nodes;
     *ret_count = count;

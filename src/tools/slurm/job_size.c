@@ -236,6 +236,15 @@ static bool fit(const struct fitting *f)
     return true;
 }
 
+// Nobody knows the size of a node that is down for maintenance, and --mem=0 needs it.
+static bool may_fit_after_maintenance(const struct fitting *f)
+{
+    bool has_such = false;
+    for (const struct slurm_node *node = f->nodes; node < f->end; node++)
+        has_such = has_such || node->lacks_agent;
+    return has_such && f->end - f->nodes >= f->size->nodes && !f->needs->takes_all_memory;
+}
+
 enum slurm_fit slurm_size_fit(const struct slurm_needs *needs, const struct slurm_node *nodes,
                               size_t count, struct slurm_size *size)
 {
@@ -250,5 +259,5 @@ enum slurm_fit slurm_size_fit(const struct slurm_needs *needs, const struct slur
     }
     if (count_fitting(&present) == 0)
         *size = later;
-    return SLURM_MISFITS;
+    return may_fit_after_maintenance(&present) ? SLURM_FITS_LATER : SLURM_MISFITS;
 }

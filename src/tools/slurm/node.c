@@ -73,7 +73,9 @@ static int read_spec(struct node *node, struct error *err)
     node->count = hosts.count;
     if (node->key == NULL || node->rank >= node->count)
         return error_set(err, -EINVAL, "This program is a part of the jobs of sbatch and srun");
-    node->name = hosts.items[node->rank];
+    struct words names = words_split(node->arena, getenv("MESOS_JOB_NODE_NAMES"), ',');
+    node->host = hosts.items[node->rank];
+    node->name = names.count == hosts.count ? names.items[node->rank] : node->host;
     node->context = arena_printf(node->arena, "%s %zu", node->job, node->rank);
     node->cpus = words_get_number(&node->spec, "cpus");
     // The processes of a job with one node may still connect to an mpiexec under salloc.
@@ -143,7 +145,7 @@ static void make_own_variables(struct node *node)
         for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++)
             if (text_starts_with(*at, prefixes[i]))
                 words_add(own, *at);
-    words_addf(own, "SLURMD_NODENAME=%s", node->name);
+    words_addf(own, "SLURMD_NODENAME=%s", node->host);
     words_addf(own, "SLURM_CPUS_ON_NODE=%" PRId64, node->cpus);
     words_addf(own, SLURM_PARENT "=%d", (int)getpid());
     const char *ports = words_get(&node->spec, "ports");
@@ -186,7 +188,7 @@ static void make_facts(struct node *node, const struct words *addresses)
     words_addf(all, "SLURM_JOBID=%s", node->job);
     words_addf(all, "SLURM_JOB_UID=%u", (unsigned)getuid());
     words_addf(all, "SLURM_JOB_GID=%u", (unsigned)getgid());
-    words_addf(all, "HOSTNAME=%s", node->name);
+    words_addf(all, "HOSTNAME=%s", node->host);
     if (node->key_file == NULL)
         words_addf(all, SLURM_KEY "=%s", node->key);
     words_addf(all, SLURM_HOSTS "=%s", words_join(&hosts, ","));
@@ -287,7 +289,7 @@ void node_execute(const struct node *node, const char *program, const struct wor
 static int open_stream(struct node *node, const char *name, int flags, struct error *err)
 {
     struct words values = slurm_pattern_values(&node->environment, "batch");
-    words_addf(&values, "N=%s", node->name);
+    words_addf(&values, "N=%s", node->host);
     words_add(&values, "n=0");
     words_add(&values, "t=0");
     const char *path = slurm_expand(&values, words_get(&node->spec, name));

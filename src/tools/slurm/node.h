@@ -25,6 +25,7 @@ struct node {
     struct words environment; // of the script
     struct words own;         // the variables that describe this node; every task gets them
     struct words facts;       // those that describe the running job; only the first node has them
+    const char *host;         // for connections, variables and file names; `name` is for messages
     const char *name, *job, *key, *context;
     bool needs_tls;
     const char *key_file; // NULL: a variable has the key

@@ -183,7 +183,8 @@ static int check_hosts(struct slurm *s, const char **text, const struct json_tre
         return r;
     if (text_is_equal_nocase(*text, "ALL")) {
         for (size_t i = 0; i < count; i++)
-            if (all.count == 0 || strcmp(all.items[all.count - 1], nodes[i].name) != 0)
+            if (!nodes[i].lacks_agent &&
+                (all.count == 0 || strcmp(all.items[all.count - 1], nodes[i].name) != 0))
                 words_add(&all, nodes[i].name);
         *text = words_join(&all, ",");
         return 0;

@@ -349,6 +349,8 @@ static void print_nodes(struct slurm *s, struct view *v, const struct slurm_node
 
 // ---- reservations ----
 
+#define MAINTENANCE "maintenance"
+
 static bool is_under_way(const struct slurm *s, const struct json_tree *reservation)
 {
     return json_tree_integer(reservation, "start") / 1000 <= s->now &&
@@ -370,31 +372,71 @@ static void mark_reserved(const struct slurm *s, const struct json_tree *reserva
     map_free(&hosts);
 }
 
-static void print_reservations(struct slurm *s, const struct json_tree *all)
+// A reservation, or a maintenance window. The times are in seconds; INT64_MAX is an open end.
+struct period {
+    const char *name;
+    int64_t start, end;
+    struct words hosts;
+};
+
+static void print_period(struct slurm *s, int width, const struct period *p)
 {
-    int width = (int)strlen("RESV_NAME");
+    bool is_open = p->end == INT64_MAX;
+    cli_print("%-*s  %8s  %19s  %19s  %11s  %s\n", width, cli_clean(s->arena, p->name),
+              p->start <= s->now && s->now < p->end ? "ACTIVE" : "INACTIVE",
+              slurm_text_time(s->arena, p->start, "Unknown"),
+              slurm_text_time(s->arena, is_open ? 0 : p->end, "Unknown"),
+              is_open ? "UNLIMITED" : slurm_text_span(s->arena, p->end - p->start, true),
+              cli_clean(s->arena, slurm_hosts_fold(&p->hosts)));
+}
+
+// Slurm has maintenance as reservations. Returns the windows that are not over; the caller frees
+// the map.
+static struct map find_windows(struct slurm *s, const struct slurm_node *nodes, size_t count)
+{
+    struct map windows = MAP_INIT;
+    for (const struct slurm_node *node = nodes; node < nodes + count; node++) {
+        if (node->window_end <= s->now)
+            continue;
+        const char *key =
+            arena_printf(s->arena, "%" PRId64 " %" PRId64, node->window_start, node->window_end);
+        struct period *window = map_get(&windows, key);
+        if (window == NULL) {
+            window = arena_alloc(s->arena, sizeof(*window));
+            *window = (struct period){
+                MAINTENANCE, node->window_start, node->window_end, {.arena = s->arena}};
+            map_put(&windows, key, window);
+        }
+        words_add(&window->hosts, node->name);
+    }
+    return windows;
+}
+
+static void print_reservations(struct slurm *s, const struct json_tree *all,
+                               const struct slurm_node *nodes, size_t count)
+{
+    struct map windows = find_windows(s, nodes, count);
+    int width = (int)strlen(windows.count > 0 ? MAINTENANCE : "RESV_NAME");
     JSON_TREE_FOREACH (all, one)
         if ((int)strlen(json_tree_text(one, "name")) > width)
             width = (int)strlen(json_tree_text(one, "name"));
-    if (all->count == 0)
+    if (all->count + windows.count == 0)
         cli_print("No reservations in the system\n");
     else if (!slurm_has(&s->options, "noheader"))
         cli_print("%-*s  %8s  %19s  %19s  %11s  %s\n", width, "RESV_NAME", "STATE", "START_TIME",
                   "END_TIME", "DURATION", "NODELIST");
     JSON_TREE_FOREACH (all, one) {
-        struct words hosts = {.arena = s->arena};
+        struct period p = {json_tree_text(one, "name"),
+                           json_tree_integer(one, "start") / 1000,
+                           json_tree_integer(one, "end") / 1000,
+                           {.arena = s->arena}};
         JSON_TREE_FOREACH (json_tree_get(one, "hosts"), host)
-            words_add(&hosts, host->text != NULL ? host->text : "");
-        int64_t start = json_tree_integer(one, "start") / 1000;
-        int64_t end = json_tree_integer(one, "end") / 1000;
-        cli_print("%-*s  %8s  %19s  %19s  %11s  %s\n", width,
-                  cli_clean(s->arena, json_tree_text(one, "name")),
-                  is_under_way(s, one) ? "ACTIVE" : "INACTIVE",
-                  slurm_text_time(s->arena, start, "Unknown"),
-                  slurm_text_time(s->arena, end, "Unknown"),
-                  slurm_text_span(s->arena, end - start, true),
-                  cli_clean(s->arena, slurm_hosts_fold(&hosts)));
+            words_add(&p.hosts, host->text != NULL ? host->text : "");
+        print_period(s, width, &p);
     }
+    MAP_FOREACH (&windows, entry)
+        print_period(s, width, entry->value);
+    map_free(&windows);
 }
 
 // ---- the command ----
@@ -467,6 +509,8 @@ static int show(struct slurm *s, void *view, struct error *err)
     int r = slurm_has(o, "reservation")
                 ? slurm_get_reservations(s, &reservations, err)
                 : slurm_look_at_nodes(s, &reservations, &nodes, &count, err);
+    if (r == 0 && slurm_has(o, "reservation"))
+        r = slurm_get_nodes(s, &nodes, &count, err);
     if (r != 0)
         return r;
     struct view v = *(const struct view *)view; // each call has an arena of its own
@@ -481,7 +525,7 @@ static int show(struct slurm *s, void *view, struct error *err)
         slurm_print_date();
     mark_reserved(s, reservations, nodes, count);
     if (slurm_has(o, "reservation"))
-        print_reservations(s, reservations);
+        print_reservations(s, reservations, nodes, count);
     else
         print_nodes(s, &v, nodes, count);
     return 0;

@@ -234,15 +234,19 @@ struct slurm_node {
     const char *state;
     bool is_down, is_closed; // the second: draining or drained
     bool is_in_maintenance;  // its window has begun
+    bool lacks_agent;        // it is down for maintenance
     bool is_resting;         // from some work
     const char *reason;      // why it is down, closed or resting; else NULL
     int64_t since;           // seconds since 1970: in that state; 0: not known
+    // Its maintenance window, likewise. An end of 0: it has none. INT64_MAX: an open end.
+    int64_t window_start, window_end;
     struct words partitions, features;
     const char *gpu_type;             // NULL: it names none
     int64_t cpus, memory, gpus, disk; // all 0 if it is down and its size is not known
     int64_t used_cpus, used_memory, used_gpus;
 };
-// All agents, sorted by name. This asks the master only if the service cannot tell.
+// All agents, and the nodes that are down for maintenance, sorted by name.
+// This asks the master only if the service cannot tell.
 int slurm_get_nodes(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_count,
                     struct error *err);
 // The same for a command that only shows them: it waits for a service that is away only if the

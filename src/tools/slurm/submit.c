@@ -326,7 +326,7 @@ static int resolve_names(struct job *job, struct error *err)
         return r;
     if (unknown != NULL)
         return error_set(err, -EINVAL, "Invalid node name specified: %s", unknown);
-    // A machine that is down for maintenance is not listed, and scripts avoid just such machines.
+    // Scripts go on avoiding a node after it was removed.
     if (unknown_excluded != NULL)
         slurm_say(s, "warning: --exclude names %s, which sinfo does not list now",
                   unknown_excluded);

@@ -16,10 +16,14 @@
 
 #define NEVER INT64_MAX
 
-// What a running job will give back on one node.
+enum { UNLIMITED_S = 24 * 3600 }; // so long a job without a limit must stay clear of maintenance
+
+// What a running job will give back on one node, or an edge of its maintenance window.
 struct ending {
     struct slurm_node *node;
     int64_t time, cpus, memory, gpus;
+    bool begins_maintenance; // from then on, the job would reach into the window
+    bool ends_maintenance;
 };
 
 struct trial {
@@ -158,9 +162,21 @@ static int look_at_queue(struct trial *t, struct error *err)
     return slurm_walk(s, &running, on_job, t, err);
 }
 
+static void add_window(struct trial *t, struct slurm_node *node)
+{
+    const struct ending edges[] = {{node,
+                                    node->window_start - (t->length > 0 ? t->length : UNLIMITED_S),
+                                    .begins_maintenance = true},
+                                   {node, node->window_end, .ends_maintenance = true}};
+    node->is_in_maintenance = false;
+    if (node->window_end > t->s->now)
+        buf_append(&t->endings, edges, sizeof(edges[0]) * (node->window_end != NEVER ? 2 : 1));
+}
+
 static bool has_room(const struct trial *t, const struct slurm_node *node)
 {
-    return !node->is_down && !node->is_closed && slurm_size_fits(t->size, node);
+    return !node->is_down && !node->is_closed && !node->is_in_maintenance &&
+           slurm_size_fits(t->size, node);
 }
 
 static int compare_endings(const void *a, const void *b)
@@ -179,12 +195,14 @@ static int64_t find_start(struct trial *t)
     int64_t start = t->earliest, fitting = 0;
     MAP_FOREACH (&t->nodes, entry)
         fitting += has_room(t, entry->value);
-    for (size_t i = 0; i < count && fitting < t->size->nodes; i++) {
+    for (size_t i = 0; i < count && (fitting < t->size->nodes || endings[i].time <= start); i++) {
         struct slurm_node *node = endings[i].node;
         fitting -= has_room(t, node);
         node->cpus += endings[i].cpus;
         node->memory += endings[i].memory;
         node->gpus += endings[i].gpus;
+        if (endings[i].begins_maintenance || endings[i].ends_maintenance)
+            node->is_in_maintenance = endings[i].begins_maintenance;
         fitting += has_room(t, node);
         start = endings[i].time > start ? endings[i].time : start;
     }
@@ -232,6 +250,7 @@ int slurm_try(struct slurm *s, const struct slurm_needs *needs, const struct slu
         free[i].memory -= nodes[i].used_memory;
         free[i].gpus -= nodes[i].used_gpus;
         map_put(&t.nodes, free[i].name, &free[i]);
+        add_window(&t, &free[i]);
     }
     int r = apply_rules(&t, err);
     if (r == 0)

@@ -3,6 +3,8 @@
 
 import json
 import re
+import shutil
+import subprocess
 
 import pytest
 
@@ -22,7 +24,7 @@ def named(shared_cluster):
     for secure in run_secure(shared_cluster):
         secure.start(agents=0, services=True, people=("ann",))
         for number in 1, 2:
-            machine = secure.join("agent")
+            machine = secure.join("agent", address="127.0.0.1%d" % number)
             machine.start_door()
             machine.start_agent(hostname="127.0.0.1%d" % number, advertise_ip="127.0.0.1", resources="cpus:8;mem:4096;disk:1000")
         wait_for(lambda secure=secure: run(secure, "sinfo -h -o %N") == "a[1-2]\n", 30, "the nodes")
@@ -93,12 +95,43 @@ def test_a_constraint_matches_the_name_and_the_host(named, number, constraint):
     named.service.change("DELETE", "/v2/apps/%s?force=true" % app)
 
 
+def test_messages_have_the_name(named):
+    job, _ = wait_placed(named, "-wa2", "-o", "killed.out")
+    run(named, "scancel " + job)
+    wait_for(lambda: " ON a2 CANCELLED" in run(named, "cat killed.out"), 30, "the notice")
+
+
 def test_lists_and_problems_have_the_name(named):
     assert named.mesos("ann", "node", "list", "-q").split() == ["a1", "a2", "m1"]
     assert sorted(line.split()[-1] for line in named.mesos("ann", "agent", "list").splitlines()) == ["NODE", "a1", "a2"]
     assert json.loads(named.mesos("ann", "agent", "info", "A1", "-o", "json"))["agent_info"]["hostname"] == "127.0.0.11"
     assert sorted(row["host"] for row in named.leader.get("/dashboard/agents").json()["rows"]) == ["a1", "a2"]
+    mpirun = None
+    if shutil.which("mpiexec.mpich"):
+        run(named, "echo a1:1 >hosts")
+        mpirun = named.popen("ann", "mesos-mpirun", "--mpi=mpich", "-f", "hosts", "sh", "-c", "echo began; exec sleep 1000",
+                             stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        assert mpirun.stdout.readline() == "began\n"
     named["a1"].agent.kill()
     problems = wait_for(lambda: [one for one in named.leader.get("/troubles").json()["troubles"] if one["kind"] == "agent_disconnected"],
                         30, "the problem")
     assert problems[0]["text"].startswith("Agent a1 ")
+    assert mpirun is None or "the ranks on a1 are lost" in mpirun.communicate(timeout=60)[1]
+
+
+def test_a_node_keeps_its_name_and_labels_in_maintenance(named):
+    named.mesos("admin", "node", "label", "a2", "partition=fast")
+    said = named.mesos("admin", "maintenance", "schedule", "a2", "--start=2037-01-01T12:00:00", "--duration=1hrs")
+    assert "Machine a2 (127.0.0.12/" in said
+    assert named.mesos("ann", "maintenance", "status").split()[-1] == "a2"
+    wait_for(lambda: run(named, "TZ=UTC sinfo -hT").split()[-1:] == ["a2"], 30, "the window")
+    trial = "sbatch --test-only -wa2 --mem=32 --begin=2037-01-01T11:30:00 -t%d --wrap=true 2>&1"
+    assert "start at 2037-01-01T11:30:00" in run(named, trial % 10) and "start at 2037-01-01T13:00:00" in run(named, trial % 60)
+
+    assert "Machine a2 (" in named.mesos("admin", "maintenance", "start", "a2", "--yes", "--now")
+    assert named.mesos("ann", "maintenance", "status").split()[-1] == "a2"
+    assert json.loads(named.mesos("ann", "node", "info", "a2", "-o", "json"))["state"] == "maintenance"
+    wait_for(lambda: run(named, "sinfo -h -p fast -o '%N %T %E'") == "a2 down Maintenance\n", 30, "the node")
+    done = named.run("ann", "sbatch", "-wa2", "-pfast", "--wrap=true")
+    assert done.returncode == 0 and "waits for nodes that are down" in done.stderr, done
+    assert "Machine a2 (" in named.mesos("admin", "maintenance", "stop", "a2")

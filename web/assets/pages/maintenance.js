@@ -10,7 +10,7 @@ import { date, duration } from '../format.js';
 import { t, tn } from '../words.js';
 
 const keyOf = (machine) => `${(machine.hostname ?? '').toLowerCase()}|${machine.ip ?? ''}`;
-const nameOf = (machine) => [...new Set([machine.hostname, machine.ip])].filter(Boolean).join(', ');
+const nameOf = (machine, node) => [...new Set([node, machine.hostname, machine.ip])].filter(Boolean).join(', ');
 const secondsOf = (time) => (time ? Number(time.nanoseconds) / 1e9 : null);
 
 /** "from 3 Dec, for 2 h", and how far it is. */
@@ -48,8 +48,10 @@ const columns = [
   { key: 'answers', title: t('Frameworks'), width: '26%', hide: 'phone', cell: (m) => (m.state === 'draining' ? html`<${Answers} of=${m.answers} />` : '') },
 ];
 
-function MaintenanceWindow({ of, index, states }) {
-  const machines = of.machine_ids.map((machine) => ({ machine, name: nameOf(machine), ...(states.get(keyOf(machine)) ?? { state: 'up', answers: answers() }) }));
+function MaintenanceWindow({ of, index, states, nodes }) {
+  const machines = of.machine_ids.map((machine) => ({
+    machine, name: nameOf(machine, nodes.get(keyOf(machine))), ...(states.get(keyOf(machine)) ?? { state: 'up', answers: answers() }),
+  }));
   const [text, relative] = windowText(of.unavailability);
   return html`<${Section} id=${`window-${index}`} title=${text} count=${tn(machines.length, '{0} machine', '{0} machines')} note=${relative}>
     <${DataTable} label=${t('Machines of window {0}', index + 1)} prefix=${`w${index}`} rows=${machines} columns=${columns} sort="name" search=${machines.length > 12} /><//>`;
@@ -58,6 +60,7 @@ function MaintenanceWindow({ of, index, states }) {
 export default function Maintenance() {
   const schedule = useLive('/maintenance/schedule', {}, { topics: ['maintenance'] });
   const status = useLive('/maintenance/status', {}, { topics: ['maintenance'] });
+  const named = useLive('/maintenance/status', { nodes: true }, { topics: ['maintenance'] });
   const error = schedule.error ?? status.error;
   const head = html`<${PageHead} title=${t('Maintenance')}><p class="muted">
     ${t('Agents on machines in the schedule are offered with their window; frameworks are asked to leave by inverse offers. Down machines have no agent.')}</p><//>`;
@@ -66,9 +69,10 @@ export default function Maintenance() {
   const states = new Map();
   for (const one of status.data.draining_machines ?? []) states.set(keyOf(one.id), { state: 'draining', answers: answers(one.statuses) });
   for (const one of status.data.down_machines ?? []) states.set(keyOf(one), { state: 'down', answers: answers() });
+  const nodes = new Map((named.data?.nodes ?? []).map((one) => [keyOf(one), one.name]));
   const windows = schedule.data.windows ?? [];
   return html`${head}
     ${windows.length === 0 && html`<div class="card"><${Empty} title=${t('No maintenance is scheduled')}>
       ${t('An operator schedules it with {0} or {1}.', html`<code>mesos maintenance schedule</code>`, html`<code>POST /maintenance/schedule</code>`)}<//></div>`}
-    ${windows.map((one, i) => html`<${MaintenanceWindow} key=${i} of=${one} index=${i} states=${states} />`)}`;
+    ${windows.map((one, i) => html`<${MaintenanceWindow} key=${i} of=${one} index=${i} states=${states} nodes=${nodes} />`)}`;
 }

@@ -236,6 +236,21 @@ static void read_agents(struct node_list *list, const struct json_tree *agents, 
     }
 }
 
+static void read_down_nodes(struct node_list *list, const struct json_tree *all)
+{
+    struct arena *arena = list->arena;
+    list->down = arena_calloc(arena, all->count + 1, sizeof(*list->down));
+    JSON_TREE_FOREACH (all, json) {
+        struct node *node = &list->down[list->down_count++];
+        node->name = arena_strdup(arena, json_tree_text(json, "name"));
+        node->host = arena_strdup(arena, json_tree_text(json, "hostname"));
+        node->host = node->host[0] != '\0' ? node->host : node->name;
+        node->address = arena_strdup(arena, json_tree_get(json, "ip")->text);
+        read_attributes(arena, json_tree_get(json, "labels"), node);
+        read_window(json_tree_get(json, "unavailability"), node);
+    }
+}
+
 // A flag's value is a text, and the list's a boolean.
 static void read_gpu_rule(struct node_list *list, const struct json_tree *json)
 {
@@ -262,6 +277,7 @@ int node_list_read(struct node_list *list, const char *text, size_t size, struct
     read_gpu_rule(list, json);
     for (size_t i = 0; i < ARRAY_COUNT(keys); i++)
         read_agents(list, json_tree_get(json, keys[i]), strcmp(keys[i], "unreachable_slaves") == 0);
+    read_down_nodes(list, json_tree_get(json, "down_nodes"));
     return 0;
 }
 

@@ -59,6 +59,9 @@ struct node_list {
     struct arena *arena; // of all its parts
     size_t count;
     struct node *nodes;
+    // Machines that are down for maintenance. They have no agent, so no id and no amounts.
+    size_t down_count;
+    struct node *down;
     // The master has left this framework out of `foreign`. An older one does not, nor one whose
     // ACLs hide the framework from its own principal.
     bool is_without_own;

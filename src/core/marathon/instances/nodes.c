@@ -102,6 +102,12 @@ const struct map *nodes_all(const struct marathon *m)
     return &m->nodes->by_id;
 }
 
+const struct node *nodes_down(const struct marathon *m, size_t *ret_count)
+{
+    *ret_count = m->nodes->list->down_count;
+    return m->nodes->list->down;
+}
+
 const struct node *nodes_find(const struct marathon *m, const char *agent_id)
 {
     return map_get(&m->nodes->by_id, agent_id);

@@ -41,11 +41,8 @@ static void show_state(const struct marathon *m, const struct node *node, struct
         JSON_KEY_BOOL(w, "busy", node->is_busy || !amounts_are_zero(node_allocated(m, node)));
 }
 
-static void show_node(const struct marathon *m, const struct node *node, const char *rest,
-                      struct json_writer *w)
+static void show_machine(const struct node *node, struct json_writer *w)
 {
-    json_object_open(w);
-    JSON_KEY_STRING(w, "id", node->id);
     JSON_KEY_STRING(w, "name", node->name);
     JSON_KEY_STRING(w, "host", node->host);
     DOC_KEY_OPTIONAL(w, "address", node->address);
@@ -53,20 +50,49 @@ static void show_node(const struct marathon *m, const struct node *node, const c
     for (size_t i = 0; i < node->attribute_count; i++)
         json_key_string(w, node->attributes[i].name, node->attributes[i].value);
     json_object_close(w);
+}
+
+static void show_window(const struct node *node, struct json_writer *w)
+{
+    if (node->window_end == 0)
+        return;
+    DOC_OPEN_OBJECT(w, "unavailability");
+    JSON_KEY_I64(w, "start", node->window_start);
+    if (node->window_end != NODE_NO_END)
+        JSON_KEY_I64(w, "end", node->window_end);
+    json_object_close(w);
+}
+
+static void show_node(const struct marathon *m, const struct node *node, const char *rest,
+                      struct json_writer *w)
+{
+    json_object_open(w);
+    JSON_KEY_STRING(w, "id", node->id);
+    show_machine(node, w);
     show_state(m, node, w);
     DOC_KEY_OPTIONAL(w, "rest", rest);
     show_amounts(w, "total", node->total);
     show_amounts(w, "allocated", node_allocated(m, node));
     show_amounts(w, "byRuns", node_by_runs(m, node));
     DOC_KEY_OPTIONAL(w, "gpuType", node_value_of(node, NODE_GPU_TYPE));
-    if (node->window_end != 0) {
-        DOC_OPEN_OBJECT(w, "unavailability");
-        JSON_KEY_I64(w, "start", node->window_start);
-        if (node->window_end != NODE_NO_END)
-            JSON_KEY_I64(w, "end", node->window_end);
+    show_window(node, w);
+    json_object_close(w);
+}
+
+static void show_down(const struct marathon *m, struct json_writer *w)
+{
+    size_t count;
+    const struct node *nodes = nodes_down(m, &count);
+    if (count == 0)
+        return;
+    DOC_OPEN_ARRAY(w, "down");
+    for (size_t i = 0; i < count; i++) {
+        json_object_open(w);
+        show_machine(&nodes[i], w);
+        show_window(&nodes[i], w);
         json_object_close(w);
     }
-    json_object_close(w);
+    json_array_close(w);
 }
 
 void rest_nodes(struct rest_call *c)
@@ -92,5 +118,6 @@ void rest_nodes(struct rest_call *c)
         show_node(m, entry->value, map_get(&rests, entry->key), &w);
     map_free(&rests);
     json_array_close(&w);
+    show_down(m, &w);
     json_object_close(&w);
 }

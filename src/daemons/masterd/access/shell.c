@@ -46,6 +46,15 @@ bool master_access_lacks_machine(const void *ctx, const char *name)
     return !map_has(access_table(server->access->core, ACCESS_MACHINES), name);
 }
 
+const char *master_access_name_machine(const void *ctx, const Mesos__V1__MachineID *id)
+{
+    const struct access *core = ((const struct master_server *)ctx)->access->core;
+    const Meseta__Access__Machine *machine = access_find_machine_at(core, id->hostname);
+    if (machine == NULL)
+        machine = access_find_machine_at(core, id->ip);
+    return machine != NULL ? machine->name : NULL;
+}
+
 void master_access_judge(const struct master_server *server, struct instant now)
 {
     const struct master_access *s = server->access;

@@ -69,7 +69,9 @@ static void go_on(struct env_hook *hook, struct instant now)
 static void on_survey_due(struct timer *timer, struct instant now)
 {
     struct master_troubles *t = CONTAINER_OF(timer, struct master_troubles, timer);
-    t->survey = (struct master_survey){.is_removed = master_access_lacks_machine, .ctx = t->server};
+    t->survey = (struct master_survey){.is_removed = master_access_lacks_machine,
+                                       .name_machine = master_access_name_machine,
+                                       .ctx = t->server};
     t->spent_ns = 0;
     troubles_begin_survey(t->set);
     go_on(&t->step, now);

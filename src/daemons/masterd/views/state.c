@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "masterd/views/answers.h"
+#include "masterd/views/scheduled_nodes.h"
 #include "masterd/views/sight.h"
 #include "masterd/views/v0.h"
 #include "wire/wire.h"
@@ -430,6 +431,9 @@ static struct http_blob *finish_brief(void *made)
     put_text(&out, ",\"unreachable_slaves\":");
     json_begin(&w, &out.buf);
     put_unreachable_agents(&w, shown->server->core);
+    put_text(&out, ",\"down_nodes\":");
+    json_begin(&w, &out.buf);
+    master_put_scheduled_nodes(&w, shown->server, shown->who, true);
     buf_printf(&out.buf, ",\"filter_gpu_resources\":%s",
                shown->server->core->options.filter_gpu_resources ? "true" : "false");
     if (shown->framework_id != NULL) {

@@ -86,29 +86,25 @@ static void add_machines(struct survey *s, struct error *refusal)
     }
 }
 
-// The master has no agent of a machine that is down, and so only its host name and address.
-static void add_down_machines(struct survey *s)
+// A master without "down_nodes" tells only the host name and address of a machine that is down.
+static void add_down_machines(struct survey *s, const struct json_tree *agents)
 {
-    struct map idle = MAP_INIT; // name or address -> the node without agents that has it
-    MAP_FOREACH (&s->nodes, entry) {
-        struct cli_node *node = entry->value;
-        if (node->agents != NULL || node->machine == NULL)
-            continue;
-        JSON_TREE_FOREACH (json_tree_get(node->machine, "hosts"), host)
-            if (host->text != NULL && (host->text == node->address || !map_has(&idle, host->text)))
-                map_put(&idle, host->text, node);
-    }
-    JSON_TREE_FOREACH (get_member(s->cli, "/maintenance/status", "down_machines", NULL), id) {
+    const struct json_tree *all =
+        json_tree_has(agents, "down_nodes")
+            ? json_tree_get(agents, "down_nodes")
+            : get_member(s->cli, "/maintenance/status", "down_machines", NULL);
+    JSON_TREE_FOREACH (all, id) {
         const char *hostname = json_tree_text(id, "hostname"), *ip = json_tree_text(id, "ip");
-        struct cli_node *node = map_get(&idle, map_has(&idle, hostname) ? hostname : ip);
-        node = node != NULL ? node : add_node(s, hostname[0] != '\0' ? hostname : ip);
+        const char *name = json_tree_get(id, "name")->text;
+        struct cli_node *node = add_node(s, name != NULL          ? name
+                                            : hostname[0] != '\0' ? hostname
+                                                                  : ip);
         node->down = id;
         if (node->hostname == NULL && hostname[0] != '\0')
             node->hostname = hostname;
         if (node->address == NULL && ip[0] != '\0')
             node->address = ip;
     }
-    map_free(&idle);
 }
 
 // Labels whose node the master has forgotten count as a node, so that they can be removed.
@@ -139,7 +135,7 @@ int cli_nodes_get(struct cli *cli, struct cli_nodes *ret_nodes, struct error *er
         JSON_TREE_FOREACH (json_tree_get(agents, lists[i]), one)
             add_agent(&s, one, (enum agent_presence)i);
     add_machines(&s, &nodes.machines_error);
-    add_down_machines(&s);
+    add_down_machines(&s, agents);
     add_labels(&s);
     nodes.items = arena_calloc(cli->arena, s.nodes.count + 1, sizeof(struct cli_node *));
     MAP_FOREACH (&s.nodes, entry)

@@ -185,7 +185,7 @@ static const char *name_hosts(struct cli *cli, package_agent **agents)
     AUTO_BUF struct buf names = BUF_INIT;
     struct map seen = MAP_INIT;
     for (package_agent **at = agents; *at != NULL; at++) {
-        const char *host = (*at)->agent_info->hostname;
+        const char *host = node_name_of_agent((*at)->agent_info);
         if (map_put(&seen, host, *at) == NULL && seen.count <= HOSTS_NAMED)
             buf_printf(&names, "%s%s", seen.count > 1 ? ", " : "", host);
     }
@@ -249,7 +249,7 @@ static void warn_of_volumes(struct cli *cli, const struct json_tree *app, packag
             fprintf(stderr,
                     "Warning: %s has a volume on %s. An instance that uses it runs there, although "
                     "that host name is not %s. See docs/services/volumes.md\n",
-                    path, cli_clean(cli->arena, (*at)->agent_info->hostname),
+                    path, cli_clean(cli->arena, node_name_of_agent((*at)->agent_info)),
                     cli_clean(cli->arena, rules));
     }
 }
@@ -303,7 +303,8 @@ static const char *find_held_port(struct cli *cli, const struct json_tree *app, 
         return arena_printf(
             cli->arena,
             "the port %lld on %zu machine%s, and %s holds it on %s. Add an agent, or %s",
-            (long long)port, wanted, wanted == 1 ? "" : "s", holder, host, way);
+            (long long)port, wanted, wanted == 1 ? "" : "s", holder,
+            cli_app_node_name(task, "host"), way);
     }
     return NULL;
 }

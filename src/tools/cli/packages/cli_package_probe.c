@@ -19,6 +19,7 @@
 #include "cli/cli_progress.h"
 #include "cli/packages/cli_packages.h"
 #include "cli/service/cli_app.h"
+#include "model/node_name.h"
 
 #define PROBE_LABEL "MESOS_PACKAGE_PROBE"
 #define PATIENCE_S 15.0 // for all answers
@@ -252,7 +253,8 @@ static void tell_lacks(struct cli *cli, const struct probe *p, const struct json
             continue;
         map_put(&told, host, *at);
         if (told.count <= HOSTS_NAMED)
-            fprintf(stderr, "Warning: the agent %s has %s\n", cli_clean(cli->arena, host),
+            fprintf(stderr, "Warning: the agent %s has %s\n",
+                    cli_clean(cli->arena, node_name_of_agent((*at)->agent_info)),
                     cli_clean(cli->arena, lack));
     }
     if (told.count > HOSTS_NAMED)
