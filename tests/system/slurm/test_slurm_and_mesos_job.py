@@ -33,6 +33,8 @@ def test_logs_lead_to_a_file_that_only_the_node_has(cluster):
     error = slurm.shell("mesos job logs $(submit -W -w n2 -o '/dev/shm/my out' --wrap='echo result')")
     assert "in a file on n2, which this machine lacks" in error
     assert slurm.shell(error.partition("gets it with: ")[2]).endswith("result\n")
+    assert slurm.shell("""id=$(submit -w n2 -o '/dev/shm/my log' --wrap='echo so far; touch began; sleep 1000')
+        await '[ -e began ]'; mesos job logs $id; scancel $id""") == "so far\n"
 
 
 def test_the_list_in_json_has_what_the_tables_have(slurm):

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `mesos job logs` for submitted runs. Their output is in sandboxes, or in files that they name.
-// Such a file is read on this machine. Without a shared file system, the error names its node.
+// Such a file is read on this machine. Without a shared file system, a command in the running job's
+// container reads it. After the job's end nothing has its user's rights there, so the error names
+// the node.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,12 +19,14 @@
 #include "cli/cli_lines.h"
 #include "cli/cli_parts.h"
 #include "cli/cli_progress.h"
+#include "cli/service/cli_app.h"
 #include "cli/service/cli_runs.h"
 #include "model/trouble.h"
 #include "net/membership_client.h"
 
 enum {
     TROUBLES_SHOWN = 10,
+    SIGNAL_BASE = 128,
     PADDING_MAX = 20,     // as at the service
     CLOCKS_APART_S = 300, // those of the file system and the service
     HINT_SIZE_MAX = sizeof(((struct error *)NULL)->text) - 80, // leaves room for the fixed words
@@ -222,6 +226,26 @@ int cli_run_open_output(const struct json_tree *run, const struct json_tree *ele
     return open_output(run, element, 0, path, err);
 }
 
+// Returns 0 if the file was printed, or the exit status after a signal. Any failure is negative.
+static int print_from_container(struct cli *cli, const struct json_tree *element, const char *path)
+{
+    static char shell[] = "sh", option[] = "-c", script[] = "test -f \"$0\" && exec cat -- \"$0\"";
+    char *words[] = {shell, option, script, arena_strdup(cli->arena, path), NULL};
+    const struct app_task task = {.id = json_tree_text(element, "taskId")};
+    struct app_places places = {0};
+    struct app_place place;
+    struct error ignored;
+    int r = cli_app_find_place(cli, &places, &task, true, &place, &ignored);
+    if (r == 0 && !place.agent->sandbox.has_address)
+        r = CLI_ERROR_UNREACHABLE;
+    cli_flush();
+    if (r == 0)
+        r = cli_task_exec_in(cli, &place.agent->sandbox.agent, place.container,
+                             &(struct cli_exec){.words = words}, &ignored);
+    cli_app_places_free(&places);
+    return r > 0 && r <= SIGNAL_BASE ? CLI_ERROR_FAILED : r;
+}
+
 static int print_file(struct cli *cli, const struct json_tree *run, const struct json_tree *element,
                       int rank, const char *path, struct error *err)
 {
@@ -232,8 +256,12 @@ static int print_file(struct cli *cli, const struct json_tree *run, const struct
     ssize_t size;
     if (!cli_run_shares_output(run, cli_has_flag(cli, "stderr")))
         lines.index = &index;
-    if (fd < 0)
-        return cli_wrap(err, fd, "The output cannot be read");
+    bool has_container = rank == 0 && strcmp(json_tree_text(element, "state"), "RUNNING") == 0;
+    if (fd < 0) {
+        int r = has_container && cli->output != CLI_JSON ? print_from_container(cli, element, path)
+                                                         : fd;
+        return r >= 0 ? r : cli_wrap(err, fd, "The output cannot be read");
+    }
     while ((size = read(fd, piece, sizeof(piece))) > 0)
         cli_lines_print(cli, &lines, piece, (size_t)size);
     int r = size < 0 ? error_set(err, CLI_ERROR_FAILED, "Cannot read %s: %s", path, strerror(errno))
@@ -410,7 +438,7 @@ static int print_logs(struct cli *cli, const struct json_tree *run, const char *
             cli_progress_bar(cli, printed, elements->count, "Reading the output of %s",
                              cli_run_id(cli, run, element));
         int r = print_element(cli, run, element, framework, seen, err);
-        bool is_final = r == CLI_ERROR_USAGE || elements->count == 1 ||
+        bool is_final = r > 0 || r == CLI_ERROR_USAGE || elements->count == 1 ||
                         (r == CLI_ERROR_DENIED && is_closed(cli, run));
         bool is_early = r == CLI_ERROR_NOT_FOUND && !json_tree_has(element, "ended");
         if (r != 0 && !is_final && !is_early && ++failures <= TROUBLES_SHOWN) {
