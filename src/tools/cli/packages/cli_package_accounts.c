@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/mem.h"
+#include "base/shell_word.h"
 #include "base/text.h"
 #include "cli/access/cli_access.h"
 #include "cli/cli_parts.h"
@@ -127,11 +129,12 @@ int cli_package_check_account(struct cli *cli, const struct package *package,
             strcmp(json_tree_text(given, user), json_tree_text(before, user)) == 0 ||
             !is_login_of(json_tree_get(before, option->key), account))
             continue;
+        AUTO_FREE char *word = shell_word(json_tree_text(given, user));
         return error_set(err, CLI_ERROR_USAGE,
                          "The service account %s runs work only as %s. Run `mesos logins add %s "
                          "--user=%s`, and add --set %s=%s:… with the new secret",
                          account, cli_clean(cli->arena, json_tree_text(before, user)), account,
-                         json_tree_text(given, user), option->key, account);
+                         word, option->key, account);
     }
     return 0;
 }
