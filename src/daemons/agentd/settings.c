@@ -4,6 +4,7 @@
 // carries them.
 
 #include "agentd/daemon.h"
+#include "agentd/fitness/health.h"
 #include "agentd/hold.h"
 #include "base/text.h"
 #include "container/parts.h"
@@ -55,10 +56,24 @@ static void put_obstacle(void *ctx, bool is_forced, struct buf *out)
         wait_for_starts(d, out);
 }
 
-// An agent that has run before starts although an isolator does not, but then refuses tasks.
-static void put_faults(void *ctx, struct buf *out)
+static bool is_checking(void *ctx)
 {
-    MAP_FOREACH (parts_broken(((const struct agent_daemon *)ctx)->containerizer), entry) {
+    const struct agent_health *health = ((const struct agent_daemon *)ctx)->health;
+    return agent_health_obstacle(health) != NULL && agent_health_failure(health) == NULL;
+}
+
+// An agent that has run before starts although an isolator does not, but then refuses tasks. It
+// also refuses them while a health check fails, and only that may be what the operator wants.
+static void put_faults(void *ctx, bool is_forced, struct buf *out)
+{
+    const struct agent_daemon *d = ctx;
+    if (!is_forced && agent_health_obstacle(d->health) != NULL) {
+        buf_puts(out, "Its health check would block it, which only --force allows: ");
+        text_put_visible(out, is_checking(ctx) ? "The check has not finished in two minutes"
+                                               : agent_health_failure(d->health));
+        buf_putc(out, '\n');
+    }
+    MAP_FOREACH (parts_broken(d->containerizer), entry) {
         buf_printf(out, "%s: ", entry->key);
         text_put_visible(out, ((const struct broken_part *)entry->value)->why.text);
         buf_putc(out, '\n');
@@ -76,6 +91,7 @@ void agent_settings_follow(struct agent_daemon *d)
                                        .leave = leave,
                                        .put_obstacle = put_obstacle,
                                        .put_faults = put_faults,
+                                       .is_checking = is_checking,
                                        .send = send_report,
                                        .ctx = d};
     if (!agent_is_last(d))

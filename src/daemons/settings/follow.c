@@ -21,6 +21,8 @@
 // A daemon that waits for others has started too. These are the times of env/service.h.
 #define WAIT_NS (5 * NS_PER_S)
 #define PREPARE_NS (30 * NS_PER_S)
+// For the first result of a check. The next start must still fit into the leader's three minutes.
+#define CHECK_NS (120 * NS_PER_S)
 #define END_NS (5 * NS_PER_S)
 
 enum step {
@@ -188,12 +190,12 @@ static void on_saved(struct env_work *work)
 
 // ---- new values ----
 
-static char *list_faults(struct arena *arena)
+static char *list_faults(struct arena *arena, const Meseta__Settings__Values *values)
 {
     AUTO_BUF struct buf faults = BUF_INIT;
     buf_putc(&faults, '\n');
     if (follow.part.put_faults != NULL)
-        follow.part.put_faults(follow.part.ctx, &faults);
+        follow.part.put_faults(follow.part.ctx, values->is_forced, &faults);
     utf8_repair(faults.data, faults.size);
     return arena_strdup(arena, faults.data);
 }
@@ -204,7 +206,8 @@ static char *find_new_fault(const struct settings_own *own)
     if (own->phase != SETTINGS_ON_TRIAL || own->values->former_faults == NULL)
         return NULL;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    for (char *rest = list_faults(arena), *line; (line = strsep(&rest, "\n")) != NULL;) {
+    for (char *rest = list_faults(arena, own->values), *line;
+         (line = strsep(&rest, "\n")) != NULL;) {
         const char *part = arena_printf(arena, "\n%.*s:", (int)strcspn(line, ":"), line);
         if (line[0] != '\0' && strstr(own->values->former_faults, part) == NULL)
             return mem_strdup(line);
@@ -238,7 +241,7 @@ void settings_follow_take(const char *text, size_t size)
         return;
     }
     Meseta__Settings__Values *values = (Meseta__Settings__Values *)(void *)message;
-    values->former_faults = list_faults(arena);
+    values->former_faults = list_faults(arena, values);
     follow.revision = values->revision;
     follow.is_forced = values->is_forced;
     if (settings_check_values(&own->program, values, &err) < 0)
@@ -258,6 +261,15 @@ static bool has_started(struct instant now)
     enum service_state state = follow.part.describe(follow.part.ctx, &ignored);
     return state == SERVICE_SERVES ||
            now.mono - follow.began >= (state == SERVICE_WAITS ? WAIT_NS : PREPARE_NS);
+}
+
+// Only the result of a check can tell whether the values on trial are good.
+static bool awaits_check(struct instant now)
+{
+    if (follow.part.is_checking == NULL || !follow.part.is_checking(follow.part.ctx))
+        return false;
+    AUTO_FREE char *fault = find_new_fault(settings_own());
+    return fault != NULL && now.mono - follow.began < CHECK_NS;
 }
 
 static void become_ready(void)
@@ -281,7 +293,7 @@ static void become_ready(void)
 static void on_look_due(struct timer *timer, struct instant now)
 {
     bool is_idle = follow.is_ready && follow.saving == NULL && !follow.has_left;
-    if (!follow.is_ready && has_started(now))
+    if (!follow.is_ready && has_started(now) && !awaits_check(now))
         become_ready();
     else if (is_idle &&
              ((follow.obstacle != NULL && !find_obstacle()) || leads() != follow.told_leads))

@@ -13,9 +13,11 @@ struct settings_part {
     void (*leave)(void *ctx);      // stops the loop in order, and keeps the tasks
     // Appends a sentence if a restart would do harm now. `is_forced`: it may kill tasks.
     void (*put_obstacle)(void *ctx, bool is_forced, struct buf *out);
-    // Appends a line "PART: why" for each part without which the daemon has started. May be NULL.
-    void (*put_faults)(void *ctx, struct buf *out);
-    bool (*leads)(void *ctx); // may be NULL
+    // Appends a line "PART: why" for each part that does not work, or is still being checked.
+    // `is_forced`: the operator accepts some faults, which it leaves out. May be NULL.
+    void (*put_faults)(void *ctx, bool is_forced, struct buf *out);
+    bool (*is_checking)(void *ctx); // a part has no first result yet; may be NULL
+    bool (*leads)(void *ctx);       // may be NULL
     // Sends a report, or drops it while there is no connection. NULL: ask.c sends it.
     void (*send)(void *ctx, const char *report);
     void *ctx;

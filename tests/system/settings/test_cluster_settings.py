@@ -168,6 +168,31 @@ def test_a_value_that_does_not_start_is_taken_back(secure):
     wait_applied(secure, marathon=1, agent=2)
 
 
+def test_a_value_that_blocks_a_node_is_taken_back(secure, cluster):
+    secure.start(agents=2, people=())
+    wait_applied(secure, agent=2)
+    script = pathlib.Path(cluster.path("check"))
+    script.write_text("#!/bin/sh\nsleep 1; echo too late; exit 1\n")
+    script.chmod(0o755)
+
+    def list_blocked():
+        return sorted(node["name"] for node in json.loads(secure.mesos("admin", "node", "list", "-o", "json")) if node["state"] == "blocked")
+
+    status, text = cluster_command(secure, "set", "required_mounts=/hoem")
+    assert status == 1 and "was taken back" in text and "--force allows: /hoem is not mounted" in text, text
+    assert sorted("Starting again" in secure[name].agent.read_log() for name in ("a1", "a2")) == [False, True]
+    status, text = cluster_command(secure, "set", "health_script=%s" % script)
+    assert status == 1 and "was taken back" in text and "too late" in text, text
+    assert read_settings(secure)["settings"] == [] and list_blocked() == []
+
+    script.write_text("#!/bin/sh\nsleep 1\n")
+    secure.mesos("admin", "cluster", "set", "health_script=%s" % script, "--node=a1")
+    secure.mesos("admin", "cluster", "set", "required_mounts=", "--node=a1")
+    secure.mesos("admin", "cluster", "set", "required_mounts=/hoem", "--force")
+    wait_for(lambda: list_blocked() == ["a2"], what="the node without the mount")
+    secure.mesos("admin", "cluster", "set", "gc_delay=3days", "--node=a2")
+
+
 def test_an_agent_waits_for_tasks_that_a_restart_would_kill(secure, cluster):
     secure.start(people=())
     wait_applied(secure, agent=1)

@@ -27,7 +27,8 @@ int cli_cluster_settings(struct cli *cli, struct error *err);
 #define CLI_SETTING_FLAGS                                                                          \
     {{0, "node", "NODE", "Only for this node.", NULL, 0},                                          \
      {0, "no-wait", NULL, "Return once the change is stored.", NULL, 0},                           \
-     {0, "force", NULL, "Restart agents even if that kills tasks.", NULL, 0},                      \
+     {0, "force", NULL, "Restart agents even if that kills tasks, or fails their health checks.",  \
+      NULL, 0},                                                                                    \
      YES}
 
 #define CLI_CLUSTER_SET                                                                            \
