@@ -126,7 +126,7 @@ def test_the_protocol(cluster, master):
     for one in idle:
         one.close()
 
-    for flag, words in (("--dns_port=%d" % port, "--dns_address and --dns_port: cannot listen"), ("--dns_domain=a..b", "'a..b' is not a domain")):
+    for flag, words in (("--dns_address=nowhere", "is not an IP address"), ("--dns_domain=a..b", "'a..b' is not a domain")):
         done = subprocess.run([os.path.join(BIN, "mesos-marathon"), "--master=" + master.address, "--http_address=127.0.0.1", "--http_port=0",
                                "--work_dir=" + cluster.path("other"), flag], env={**os.environ, "MARATHON_DNS_PORT": str(port)},
                               capture_output=True, text=True, timeout=30 * PATIENCE, check=False)

@@ -73,6 +73,11 @@
       "The clock of {0} differs from that of the leading master by {1} seconds.",                  \
       "Turn time synchronization on, on the machine whose clock is wrong.",                        \
       "sudo timedatectl set-ntp true")                                                             \
+    K(DNS_PORT_CLOSED, "dns_port_closed", WARNING, "machine",                                      \
+      "mesos-marathon on {0} answers no DNS queries: {1}.",                                        \
+      "Free the port on that machine, and the daemon takes it by itself. Or choose another "       \
+      "`dns_port`, with `mesos cluster set` or as a flag.",                                        \
+      "sudo ss -tulpn")                                                                            \
     K(ZOOKEEPER_AWAY, "zookeeper_away", CRITICAL, "machine",                                       \
       "{1} on {0} cannot use ZooKeeper: {2}.",                                                     \
       "Start a majority of ZooKeeper's servers, or mend the network or the flag --zk.",            \

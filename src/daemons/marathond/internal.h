@@ -280,6 +280,8 @@ void name_server_show_hosts(void *ctx, struct http_request *r); // GET /mesos_dn
 void name_server_forget_leader(struct marathon_server *server); // call when the leader changes
 char *name_server_key(const struct marathon_server *server);    // for its znode; NULL: DNS is off
 void name_server_note_master(struct marathon_server *server, const Mesos__V1__MasterInfo *master);
+// Why the port for DNS is not open. NULL: it is, or DNS is off.
+const char *name_server_failure(const struct marathon_server *server);
 void name_server_free(struct marathon_server *server);
 
 // ---- zones.c ----

@@ -6,8 +6,12 @@
 // group's leader remembers its own responses, and keeps them when it starts again as a standby.
 //
 // A standby may know no user's password. It shows a random key from the leader's znode instead.
+//
+// A service that cannot have the port runs without it, and keeps trying. As the leader it still
+// answers its standbys.
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -25,12 +29,15 @@
 #define PATIENCE_NS NS_PER_S       // for the leader's response; clients wait two to five seconds
 #define PAUSE_NS NS_PER_S          // after a failure, the leader is not asked for this long
 #define STALE_NS (3600 * NS_PER_S) // how long a response is remembered
+#define RETRY_NS NS_PER_S          // between two tries to open the port
 
 enum { RELAYS_MAX = 1000, MEMORY_MAX = 16 * 1024 * 1024 };
 
 struct name_server {
     struct marathon_server *server;
-    struct dns_socket *socket;
+    struct dns_socket *socket; // NULL: the port is not open, and `failure` says why
+    struct error failure;
+    struct timer retry;
     char *key;
     char *master_ip; // of the last subscription; NULL: there was none yet
     uint16_t master_port;
@@ -314,10 +321,36 @@ void name_server_note_master(struct marathon_server *server, const Mesos__V1__Ma
     server->names->master_port = (uint16_t)master->address->port;
 }
 
+const char *name_server_failure(const struct marathon_server *server)
+{
+    const struct name_server *names = server->names;
+    return names != NULL && names->socket == NULL ? names->failure.text : NULL;
+}
+
+static int open_port(struct name_server *names)
+{
+    struct marathon_server *server = names->server;
+    const struct marathon_flags *flags = server->flags;
+    const char *ip = flags->dns_address != NULL ? flags->dns_address : flags->http_address;
+    int r = dns_socket_new(server->env, ip, (uint16_t)flags->dns_port, on_request, server,
+                           &names->socket, &names->failure);
+    if (r < 0)
+        env_timer_set(server->env, &names->retry, RETRY_NS);
+    else
+        log_info("Answering DNS queries for '%s' at %s:%u", flags->dns_domain, ip,
+                 (unsigned)flags->dns_port);
+    return r;
+}
+
+static void on_retry_due(struct timer *timer, struct instant now)
+{
+    (void)now;
+    (void)open_port(CONTAINER_OF(timer, struct name_server, retry));
+}
+
 int name_server_begin(struct marathon_server *server, struct error *err)
 {
     const struct marathon_flags *flags = server->flags;
-    const char *ip = flags->dns_address != NULL ? flags->dns_address : flags->http_address;
     if (flags->dns_port == 0)
         return 0;
     int r = marathon_begin_names(server->core, flags->dns_domain, flags->framework_name,
@@ -328,12 +361,12 @@ int name_server_begin(struct marathon_server *server, struct error *err)
     names->server = server;
     names->key = mem_printf("%016" PRIx64 "%016" PRIx64, env_random_u64(), env_random_u64());
     list_init(&names->relays);
-    r = dns_socket_new(server->env, ip, (uint16_t)flags->dns_port, on_request, server,
-                       &names->socket, err);
+    names->retry.run = on_retry_due;
+    r = open_port(names);
+    if (r == -EINVAL) // no later try would take that address
+        return error_set(err, r, "--dns_address and --dns_port: %s", names->failure.text);
     if (r < 0)
-        return error_wrap(err, r, "--dns_address and --dns_port");
-    log_info("Answering DNS queries for '%s' at %s:%u", flags->dns_domain, ip,
-             (unsigned)flags->dns_port);
+        log_warning("Running without DNS until its port can be opened: %s", names->failure.text);
     return 0;
 }
 
@@ -343,6 +376,7 @@ void name_server_free(struct marathon_server *server)
     if (names == NULL)
         return;
     name_server_forget_leader(server);
+    env_timer_cancel(server->env, &names->retry);
     dns_socket_free(names->socket);
     MAP_FOREACH (&names->memories, entry)
         mem_free(entry->value);

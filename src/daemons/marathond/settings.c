@@ -25,9 +25,16 @@ static void put_obstacle(void *ctx, bool is_forced, struct buf *out)
                       "Repeat the command with --force to take that risk");
 }
 
+static void put_faults(void *ctx, bool is_forced, struct buf *out)
+{
+    (void)is_forced;
+    if (name_server_failure(ctx) != NULL)
+        buf_printf(out, "--dns_address and --dns_port: %s\n", name_server_failure(ctx));
+}
+
 void marathon_server_follow_settings(struct marathon_server *server)
 {
-    const struct settings_part part = {marathon_server_describe, leave, put_obstacle,
-                                       .leads = leads, .ctx = server};
+    const struct settings_part part = {
+        marathon_server_describe, leave, put_obstacle, put_faults, .leads = leads, .ctx = server};
     settings_follow_start(server->env, &part);
 }

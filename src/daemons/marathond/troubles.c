@@ -73,6 +73,9 @@ static void examine_process(struct service_troubles *t)
     struct marathon_server *server = t->server;
     AUTO_BUF struct buf why = BUF_INIT;
     checkup_raise(t->machine, inspection_troubles(t->inspection), t->name, false);
+    if (name_server_failure(server) != NULL)
+        raise_own(t, (struct trouble){.kind = TROUBLE_DNS_PORT_CLOSED,
+                                      .values = {name_server_failure(server)}});
     fellows_examine(t->fellows);
     if (server->leads)
         examine_leader(t);

@@ -13,6 +13,7 @@ import imaged
 import netns
 from harness import ROOT, wait_for
 from lib.new_cluster import found, run_hub
+from lib.node_faults import wait_problem
 from registry import save
 
 pytestmark = [pytest.mark.root, pytest.mark.cgroups, pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")]
@@ -50,6 +51,22 @@ def test_a_taken_port_leaves_dns_off(secure):
         other.bind(("127.0.0.1", 8053))
         found(secure)
     assert preview(secure) == [{"agent.dns_port", "marathon.dns_port"}, set()]
+
+
+def test_a_master_joins_while_the_port_is_taken(secure):
+    """Both masters are on this machine, so the first has the port."""
+    found(secure)
+    second = secure.join("master", None, "--ignore-settings")
+    second.start_door()
+    second.start_master()
+    secure.masters.wait_whole()
+    wait_for(second.launch_service().serves, 30, "the second service")
+    assert re.search(r":%d answers no DNS queries: .*8053" % second.service_port, wait_problem(secure.leader, "dns_port_closed"))
+
+    secure["m1"].service.kill()
+    wait_for(lambda: "Answering DNS queries" in second.service.read_log(), what="the port")
+    socket.create_connection(("127.0.0.1", 8053)).close()
+    wait_for(lambda: "dns_port_closed" not in second.service.ask("GET", "/v1/troubles").text, what="the end of the problem")
 
 
 def test_the_operators_choices_and_rules_stay(secure):

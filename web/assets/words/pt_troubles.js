@@ -29,6 +29,8 @@ export default {
     'Inicie o mesos-door naquela máquina.'],
   clocks_apart: ['O relógio de {0} difere do relógio do master líder em {1} segundos.',
     'Ative a sincronização de horário na máquina cujo relógio está errado.'],
+  dns_port_closed: ['O mesos-marathon em {0} não responde a consultas DNS: {1}.',
+    'Libere a porta naquela máquina, e o daemon a ocupa sozinho. Ou escolha outra `dns_port`, com `mesos cluster set` ou como flag.'],
   zookeeper_away: ['O {1} em {0} não consegue usar o ZooKeeper: {2}.',
     'Inicie a maioria dos servidores do ZooKeeper, ou corrija a rede ou a flag --zk.'],
   no_leader: ['O master {0} não conhece nenhum líder, então nenhuma tarefa inicia: {1}.',
