@@ -138,6 +138,7 @@ network_lib = static_library('meseta-network', files(
     'network/cni_config.c',
     'network/cni_result.c',
     'network/cni_run.c',
+    'network/firewall.c',
     'network/network.c',
     'network/network_files.c',
     'network/network_reach.c',

@@ -4,6 +4,8 @@
 import os
 import pathlib
 import shutil
+import socket
+import subprocess
 import sys
 
 import pytest
@@ -134,3 +136,41 @@ def hub():
 def test_a_subnet_that_the_node_uses(cluster, master):
     agent = cluster.start_agent(master, node_features="bridge", bridge_subnet=netns.SUBNET + "128/25")
     assert list_states(agent)["bridge"] == "missing" and "overlaps a route of bridge0" in tell(agent, "bridge")
+
+
+@pytest.mark.skipif(not os.path.exists("/usr/lib/cni/bridge"), reason="needs containernetworking-plugins")
+@pytest.mark.skipif(shutil.which("iptables") is None, reason="needs iptables")
+def test_the_bridge_works_where_the_policy_drops(hub, cluster):
+    """The node has the rules of ufw: it admits only responses, and its agent's port from the cluster."""
+    node, outside = hub.add(), netns.SUBNET + "1"
+
+    def iptables(*words):
+        return subprocess.check_output([*node.prefix, "iptables", *words], text=True)
+
+    for rule in ("-P FORWARD DROP", "-P INPUT DROP", "-A INPUT -i lo -j ACCEPT", f"-A INPUT -s {outside} -j ACCEPT",
+                 "-A INPUT -m conntrack --ctstate ESTABLISHED -j ACCEPT", "-A FORWARD -p tcp --dport 82 -j REJECT"):
+        iptables(*rule.split())
+    before = iptables("-S")
+    master = cluster.start_master(ip=outside)
+    cluster.start_agent(master, prefix=node.prefix, ip=node.ip, node_features="bridge")
+    scheduler = cluster.scheduler(master)
+    mappings = [{"host_port": 31080, "container_port": 80}, {"host_port": 31082, "container_port": 82}]
+    serve = "import socket, time; ports = [socket.create_server(('', port)) for port in (80, 81, 82)]; time.sleep(1000)"
+    task = make_task(f'bash -c "echo >/dev/tcp/{master.address.replace(":", "/")}" && exec python3 -c "{serve}"',
+                     container={"type": "MESOS", "network_infos": [{"name": "mesos-bridge", "port_mappings": mappings}]})
+    scheduler.launch(scheduler.take_offer(), [task])
+    status = scheduler.wait_update(task["task_id"]["value"], "TASK_RUNNING", 20)
+    address = status["container_status"]["network_infos"][0]["ip_addresses"][0]["ip_address"]
+
+    def connects(ip, port):
+        with socket.socket() as client:
+            client.settimeout(0.5)
+            return client.connect_ex((ip, port)) == 0
+
+    wait_for(lambda: connects(node.ip, 31080), 20, "the mapped port")
+    subprocess.run(["ip", "route", "add", address, "via", node.ip], check=True)
+    assert not connects(address, 81) and not connects(node.ip, 31082)
+
+    iptables("-D", "FORWARD", "2")  # one of the task's rules
+    scheduler.kill(task["task_id"]["value"])
+    wait_for(lambda: iptables("-S") == before, 20, "the former rules")

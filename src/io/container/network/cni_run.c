@@ -17,13 +17,13 @@
 
 enum { COMPLAINT_SIZE_MAX = 500 }; // bytes of a plugin's errors that a message quotes
 
-static char *cni_find_plugin(const char *path, const char *type)
+char *cni_find_program(const char *path, const char *name)
 {
     AUTO_FREE char *folders = mem_strdup(path);
     char *save = NULL;
     for (const char *folder = strtok_r(folders, ":", &save); folder != NULL;
          folder = strtok_r(NULL, ":", &save)) {
-        char *file = mem_printf("%s/%s", folder, type);
+        char *file = mem_printf("%s/%s", folder, name);
         if (access(file, X_OK) == 0)
             return file;
         mem_free(file);
@@ -82,7 +82,7 @@ int cni_run(const struct cni_call *call, const struct cni_plugin *plugin, const 
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_BUF struct buf input = BUF_INIT;
-    AUTO_FREE char *file = cni_find_plugin(call->path, plugin->type);
+    AUTO_FREE char *file = cni_find_program(call->path, plugin->type);
     if (file == NULL) {
         return error_set(err, -ENOENT,
                          "There is no CNI plugin '%s' in %s (--network_cni_plugins_dir)",

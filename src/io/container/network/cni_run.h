@@ -17,6 +17,9 @@ struct cni_call {
     int64_t patience_ms;   // timeout; then the plugin and its children are killed
 };
 
+// Searches a colon-separated list of directories. Returns NULL, or a path that the caller frees.
+char *cni_find_program(const char *path, const char *name);
+
 // `previous` is the previous plugin's result, or NULL. The plugin's output is appended to `answer`.
 // Fails if the plugin fails, times out or prints too much.
 int cni_run(const struct cni_call *call, const struct cni_plugin *plugin, const char *previous,

@@ -22,6 +22,7 @@
 #include "container/network/cni_config.h"
 #include "container/network/cni_result.h"
 #include "container/network/cni_run.h"
+#include "container/network/firewall.h"
 #include "wire/wire.h"
 
 enum {
@@ -157,8 +158,9 @@ static int write_file(const char *folder, const char *name, const char *text, st
                : r;
 }
 
-// Saves what a DEL needs: the configuration, and with `config` NULL the result.
-static int save(const struct joining *j, const char *config, struct error *err)
+// Saves a file that leaving needs, for the whole network or for this interface.
+static int save(const struct joining *j, bool is_of_interface, const char *name, const char *text,
+                struct error *err)
 {
     const char *const places[] = {j->order->folder, j->order->lasting_folder};
     int r = 0;
@@ -166,10 +168,8 @@ static int save(const struct joining *j, const char *config, struct error *err)
         const char *folder = arena_printf(j->arena, "%s/%s", places[i], j->network->name);
         const char *inner = arena_printf(j->arena, "%s/%s", folder, j->interface);
         r = path_make_directories(inner, 0700, err);
-        if (r == 0) {
-            r = config != NULL ? write_file(folder, "network.conf", config, err)
-                               : write_file(inner, "network.info", j->answer, err);
-        }
+        if (r == 0)
+            r = write_file(is_of_interface ? inner : folder, name, text, err);
     }
     return r;
 }
@@ -178,10 +178,22 @@ static int call_plugins(struct joining *j, struct error *err)
 {
     AUTO_BUF struct buf config = BUF_INIT;
     cni_config_put(j->network, j->order->plugins_dir, &config);
-    int r = save(j, config.data, err);
+    int r = save(j, false, "network.conf", config.data, err);
     for (size_t i = 0; i < j->network->count && r == 0; i++)
         r = add_plugin(j, &j->network->plugins[i], err);
-    return r == 0 ? save(j, NULL, err) : r;
+    return r == 0 ? save(j, true, "network.info", j->answer, err) : r;
+}
+
+// Most nodes pass the traffic without these rules, so the container starts even if they fail.
+static int open_firewall(const struct joining *j, const char *address, struct error *err)
+{
+    AUTO_BUF struct buf rules = BUF_INIT;
+    struct error why;
+    firewall_put_rules(j->order, address, &rules);
+    int r = save(j, true, "firewall", rules.data, err);
+    if (r == 0 && firewall_add(j->order, rules.data, &why) < 0)
+        log_warning("A firewall may block container %s: %s", j->order->container_id, why.text);
+    return r;
 }
 
 // Joins one network, and puts the container's addresses into `info`.
@@ -193,9 +205,12 @@ static int join(const Meseta__NetworkOrder *order, size_t number, const char *ns
     bool maps_ports = false;
     snprintf(j.interface, sizeof(j.interface), "eth%zu", number);
     int r = find_config(order->config_dir, info->name, arena, &j.network, err);
+    bool is_own = text_is_equal(order->config_dir, order->own_config_dir);
     if (r == -ENOENT && order->own_config_dir != NULL &&
-        find_config(order->own_config_dir, info->name, arena, &j.network, NULL) == 0)
+        find_config(order->own_config_dir, info->name, arena, &j.network, NULL) == 0) {
+        is_own = true;
         r = 0;
+    }
     if (r == 0)
         r = cni_config_complete(j.network, info, arena, &maps_ports, err);
     if (r == 0 && !maps_ports) {
@@ -218,7 +233,9 @@ static int join(const Meseta__NetworkOrder *order, size_t number, const char *ns
         if (names->address == NULL)
             names->address = info->ip_addresses[i]->ip_address;
     }
-    return 0;
+    return is_own && info->n_ip_addresses > 0
+               ? open_firewall(&j, info->ip_addresses[0]->ip_address, err)
+               : 0;
 }
 
 static int join_all(const Meseta__NetworkOrder *order, Mesos__V1__ContainerStatus *status,
@@ -322,15 +339,16 @@ static int leave(const Meseta__NetworkOrder *order, const char *folder, const ch
     AUTO_FREE char *config = read_kept(folder, "network.conf", KEPT_SIZE_MAX);
     AUTO_FREE char *inner = mem_printf("%s/%s", folder, interface);
     AUTO_FREE char *result = read_kept(inner, "network.info", CNI_ANSWER_SIZE_MAX);
+    AUTO_FREE char *rules = read_kept(inner, "firewall", KEPT_SIZE_MAX);
     struct cni_network *network;
+    int r = rules != NULL ? firewall_delete(order, rules, err) : 0;
     if (config == NULL)
-        return 0;
+        return r;
     struct error unread = {0};
     if (cni_config_read(config, strlen(config), arena, &network, &unread) != 0) {
         log_warning("'%s/network.conf' is damaged, and forgotten: %s", folder, unread.text);
-        return 0;
+        return r;
     }
-    int r = 0;
     const char *now = order->plugins_dir != NULL ? order->plugins_dir : "";
     const struct cni_call call = {
         .command = "DEL",

@@ -7,6 +7,7 @@
 //     ns                                 its namespace, mounted
 //     NETWORK/network.conf               the plugins' input
 //     NETWORK/INTERFACE/network.info     their result
+//     NETWORK/INTERFACE/firewall         its rules of firewall.h
 //     hosts, hostname, resolv.conf       for its /etc
 //     status                             its ContainerStatus as JSON
 // The configuration is saved before a plugin is called. So a later process can always take the

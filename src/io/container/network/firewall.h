@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Lets a container of mesos-bridge through a node whose iptables drop by policy, as Docker and ufw
+// arrange. The rules go at the ends of their chains, so each rule of the operator's still wins.
+//
+// CNI's plugin `firewall` does not do this job: it admits no connection to a mapped port and none
+// to the node, overrides the operator's rules, and leaves its chains behind.
+
+#pragma once
+
+#include "base/buf.h"
+#include "container/network/network.h"
+
+// Appends the rules for the container with that IPv4 address, one in each line.
+void firewall_put_rules(const Meseta__NetworkOrder *order, const char *address, struct buf *out);
+// Both block. Adding is all or nothing. A rule that is gone already is no error.
+int firewall_add(const Meseta__NetworkOrder *order, const char *rules, struct error *err);
+int firewall_delete(const Meseta__NetworkOrder *order, const char *rules, struct error *err);
