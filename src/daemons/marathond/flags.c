@@ -14,6 +14,7 @@
 #include "marathond/pieces.h"
 #include "model/cluster_id.h"
 #include "model/task_wishes.h"
+#include "net/launch_ports.h"
 #include "net/locking.h"
 
 #define ROW(member, type, text, options, help)                                                     \
@@ -98,6 +99,10 @@ static const struct flag rows[] = {
         "Not in Marathon. The size at which agents rotate stdout and stderr of apps and pods: at "
         "least 64KB. They keep four older files of each. 0B: never. `mesos cluster init` sets "
         "10MB."),
+    ROW(launch_ports, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
+        "Not in Marathon. The TCP ports of srun, salloc and MPI in their jobs, as FIRST-LAST or "
+        "'any', unless the user chooses others. `mesos cluster init` sets " LAUNCH_PORTS_DEFAULT
+        ". Not given: MPI chooses its own."),
     ROW(dns_port, FLAG_INT, "0", FLAG_CLUSTER,
         "Not in Marathon. The port, UDP and TCP, for DNS queries about apps and pods, such as "
         "web.marathon.mesos. 0: none are answered."),
@@ -329,6 +334,8 @@ static int check(struct marathon_flags *f, struct error *err)
     };
     if (f->app_log_size > INT64_MAX || (f->app_log_size > 0 && f->app_log_size < TASK_LOG_SIZE_MIN))
         return error_set(err, -EINVAL, "Flag 'app_log_size' must be 0B, or at least 64KB");
+    if (launch_ports_check_flag(f->launch_ports, err) < 0)
+        return -EINVAL;
     if (strcmp(f->run_order, "fair") != 0 && strcmp(f->run_order, "arrival") != 0)
         return error_set(err, -EINVAL, "Flag 'run_order' must be 'fair' or 'arrival', not '%s'",
                          f->run_order);

@@ -16,6 +16,7 @@
 #include "marathond/internal.h"
 #include "marathond/metrics.h"
 #include "marathond/troubles.h"
+#include "net/launch_ports.h"
 #include "net/transport.h"
 
 #define JSON_TYPE "application/json"
@@ -349,11 +350,17 @@ static void put_config(const struct marathon_server *server, struct json_writer 
     JSON_KEY_I64(w, "decline_offer_duration", flags->decline_offer_duration);
     put_text(w, "default_network_name", flags->default_network_name);
     put_text(w, "env_vars_prefix", flags->env_vars_prefix);
-    // `mesos package` then fixes no addresses. A member of its own would break the Python client.
+    // For any of these, a member of its own would break the Python client.
+    json_key(w, "features");
+    json_array_open(w);
+    json_string(w, "package_contact"); // `mesos package` then fixes no addresses
     if (flags->daemon.membership != NULL)
-        DOC_KEY_RAW(w, "features", "[\"package_contact\",\"secure_cluster\"]");
-    else
-        DOC_KEY_RAW(w, "features", "[\"package_contact\"]");
+        json_string(w, "secure_cluster");
+    if (flags->launch_ports != NULL) {
+        AUTO_FREE char *ports = mem_printf(LAUNCH_PORTS_FEATURE "%s", flags->launch_ports);
+        json_string(w, ports);
+    }
+    json_array_close(w);
     json_object_close(w);
 }
 

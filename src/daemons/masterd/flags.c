@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "masterd/places.h"
+#include "net/launch_ports.h"
 
 #define ROW(member, type, text, options, help)                                                     \
     FLAG_ROW(struct master_flags, member, #member, NULL, type, text, options, help)
@@ -133,6 +134,10 @@ static const struct flag rows[] = {
           "How long an agent may take to answer a ping."),
     ALIAS(max_agent_ping_timeouts, "max_slave_ping_timeouts", FLAG_SIZE, "5", FLAG_CLUSTER,
           "How many pings may go unanswered before an agent is unreachable."),
+    ROW(launch_ports, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
+        "Not in Mesos. The TCP ports of mesos-mpirun and its ranks, as FIRST-LAST or 'any', unless "
+        "the user chooses others. `mesos cluster init` sets " LAUNCH_PORTS_DEFAULT
+        ". Not given: MPI chooses its own."),
     ROW(agent_silence_timeout, FLAG_DURATION, NULL, FLAG_CLUSTER,
         "Not in Mesos. An agent that has not answered for this long gets no offers, and "
         "mesos-marathon starts stand-ins for its stateless instances. No task is killed. "
@@ -426,6 +431,8 @@ static int check_values(const struct master_flags *f, const bool *given, struct 
     r = check_recovery(f, err);
     if (r == 0)
         r = check_allocator(f, err);
+    if (r == 0)
+        r = launch_ports_check_flag(f->launch_ports, err);
     if (r < 0)
         return r;
     if (f->registry_gc_interval <= 0 || f->registry_max_agent_age <= 0)

@@ -23,6 +23,7 @@ struct master_flags {
     struct replica_options place; // the flags of the registry's place; places.c fills in the rest
     char *cluster;
     char *cluster_id;
+    char *launch_ports; // NULL: the cluster has chosen none
     char *roles;
     char *weights;
     bool root_submissions;

@@ -56,6 +56,7 @@ struct master_server {
     struct api_members *members;
     struct master_access *access;
     struct master_troubles *troubles;
+    const char *launch_ports; // NULL: none
     size_t event_stream_size_max;
     int64_t event_stream_timeout_ns;
     uint64_t slow_streams_closed;        // for exceeding that size

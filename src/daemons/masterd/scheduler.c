@@ -15,6 +15,7 @@
 #include "model/validate.h"
 #include "net/goodbye.h"
 #include "net/http_origin.h"
+#include "net/launch_ports.h"
 
 struct scheduler_stream {
     struct master_listener base;
@@ -118,9 +119,11 @@ static void subscribe(struct master_server *server, struct http_request *r,
     stream->server = server;
     stream->type = type;
     list_append(&server->streams, &stream->link);
-    struct http_header header = {"Mesos-Stream-Id", id};
+    const struct http_header headers[] = {{"Mesos-Stream-Id", id},
+                                          {LAUNCH_PORTS_HEADER, server->launch_ports}};
+    size_t count = ARRAY_COUNT(headers) - (server->launch_ports == NULL);
     master_leader_add_header(server, r);
-    stream->http = api_respond_stream(r, type, recordio, &header, 1, on_stream_closed, stream);
+    stream->http = api_respond_stream(r, type, recordio, headers, count, on_stream_closed, stream);
     master_subscribe(server->core, call->subscribe, &stream->base.base, id, env_now(server->env));
     master_server_touch(server);
 }

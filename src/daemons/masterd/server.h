@@ -50,6 +50,7 @@ struct master_server_options {
     bool is_advertised;                     // others reach us at master.ip, which need not be ours
     bool trusts_driver_addresses;           // --trust_driver_addresses
     const char *cluster;                    // shown by /state; NULL: none
+    const char *launch_ports;               // told to frameworks; outlives the server; NULL: none
     const char *log_dir;                    // also shown; its log is readable as /master/log
     const char *external_log_file;          // readable as /master/log instead; NULL: none
     size_t event_stream_count_max;          // of the operator API; 0: 1000

@@ -9,6 +9,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 
+#define OR_ANY_PORT ",0" // ends a list of Open MPI's ports
+
 enum {
     FIRST_MIN = 1024, // lower ports need root
     DAEMON_PORTS = 32,
@@ -24,7 +26,8 @@ static bool parse_port(const char *text, size_t size, uint16_t *ret_port)
     return true;
 }
 
-int launch_ports_parse(const char *text, struct launch_ports *ret_ports, struct error *err)
+static int parse(const char *name, const char *text, struct launch_ports *ret_ports,
+                 struct error *err)
 {
     struct launch_ports ports = {.is_default = text == NULL || text[0] == '\0'};
     if (ports.is_default)
@@ -35,10 +38,20 @@ int launch_ports_parse(const char *text, struct launch_ports *ret_ports, struct 
                     ports.first <= ports.last;
     if (!is_range && strcmp(text, "any") != 0)
         return error_set(err, -EINVAL,
-                         "%s takes 'any', or a range within %d-%d such as %s, but not '%s'",
-                         LAUNCH_PORTS_VARIABLE, FIRST_MIN, UINT16_MAX, LAUNCH_PORTS_DEFAULT, text);
+                         "%s takes 'any', or a range within %d-%d such as %s, but not '%s'", name,
+                         FIRST_MIN, UINT16_MAX, LAUNCH_PORTS_DEFAULT, text);
     *ret_ports = ports;
     return 0;
+}
+
+int launch_ports_parse(const char *text, struct launch_ports *ret_ports, struct error *err)
+{
+    return parse(LAUNCH_PORTS_VARIABLE, text, ret_ports, err);
+}
+
+int launch_ports_check_flag(const char *text, struct error *err)
+{
+    return parse("Flag 'launch_ports'", text, &(struct launch_ports){0}, err);
 }
 
 int launch_ports_listen(struct launch_ports ports, unsigned start, launch_listen_fn *listen,
@@ -60,7 +73,7 @@ static bool has_variable(const char *const *environment, const char *pattern)
 {
     for (; environment != NULL && *environment != NULL; environment++) {
         AUTO_FREE char *name = mem_strndup(*environment, strcspn(*environment, "="));
-        if (fnmatch(pattern, name, 0) == 0)
+        if (fnmatch(pattern, name, 0) == 0 && !text_ends_with(*environment, OR_ANY_PORT))
             return true;
     }
     return false;
@@ -109,5 +122,14 @@ const char **launch_ports_daemon_variables(struct arena *arena, struct launch_po
     for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++)
         variables[i] = arena_printf(arena, "%s_MCA_oob_tcp_dynamic_ipv4_ports=%u-%u", prefixes[i],
                                     last - count + 1, last);
+    return variables;
+}
+
+const char **launch_ports_script_variables(struct arena *arena, struct launch_ports ports,
+                                           unsigned seed, const char *const *environment)
+{
+    const char **variables = launch_ports_daemon_variables(arena, ports, seed, environment);
+    for (const char **at = variables; *at != NULL; at++)
+        *at = arena_printf(arena, "%s" OR_ANY_PORT, *at);
     return variables;
 }

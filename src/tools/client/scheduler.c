@@ -20,6 +20,7 @@
 #include "client/stream.h"
 #include "net/address.h"
 #include "net/http_client.h"
+#include "net/launch_ports.h"
 #include "net/membership_client.h"
 #include "net/tls.h"
 #include "replica/follow/leader_watch.h"
@@ -58,6 +59,7 @@ struct scheduler {
     struct event_stream *stream;  // SUBSCRIBING, SUBSCRIBED
     struct poster *poster;        // SUBSCRIBED
     char *stream_id;              // SUBSCRIBED
+    char *launch_ports;           // SUBSCRIBED; may be NULL
     struct reporter *reporter;    // after scheduler_report_troubles()
     bool is_named;                // the SUBSCRIBED event has come on this stream
     struct timer retry_timer;     // WAITING: until the next try; also breaks a stream
@@ -76,6 +78,7 @@ static void scheduler_drop_connection(struct scheduler *s)
     s->stream = event_stream_free(s->stream);
     s->poster = poster_free(s->poster);
     mem_free(TAKE_PTR(s->stream_id));
+    mem_free(TAKE_PTR(s->launch_ports));
     s->is_named = false;
     if (s->reporter != NULL)
         reporter_disconnect(s->reporter);
@@ -185,6 +188,7 @@ static void scheduler_on_open(void *ctx, const struct http_call *call)
     };
     s->poster = poster_new(s->env, &order);
     s->stream_id = mem_strdup(order.stream_id);
+    s->launch_ports = mem_strdup(http_call_header(call, LAUNCH_PORTS_HEADER));
     s->state = SCHEDULER_SUBSCRIBED;
     s->redirects = 0;
     s->silence_max_ns = 0;
@@ -529,6 +533,11 @@ const char *scheduler_framework_id(const struct scheduler *s)
 const char *scheduler_cluster_id(const struct scheduler *s)
 {
     return s->cluster;
+}
+
+const char *scheduler_launch_ports(const struct scheduler *s)
+{
+    return s->launch_ports;
 }
 
 bool scheduler_is_in_cluster(const struct scheduler *s, const char *cluster_id)

@@ -109,6 +109,8 @@ const char *scheduler_framework_id(const struct scheduler *scheduler); // "" bef
 const char *scheduler_cluster_id(const struct scheduler *scheduler);
 // Whether its master leads that cluster, perhaps under a new id. Ask from SUBSCRIBED on.
 bool scheduler_is_in_cluster(const struct scheduler *scheduler, const char *cluster_id);
+// The master's --launch_ports. NULL if it has none, and while not subscribed.
+const char *scheduler_launch_ports(const struct scheduler *scheduler);
 // Gets the current master's address. Returns false while not subscribed.
 bool scheduler_master(const struct scheduler *scheduler, struct address *ret_address);
 // Appends the masters that the leader has named, with commas. With ZooKeeper there are none.

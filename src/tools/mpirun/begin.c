@@ -241,6 +241,9 @@ int job_take_places(struct job *job, struct place *const *chosen, size_t count,
             .ranks = chosen[i]->ranks,
         };
     }
+    job->ports = job->options->ports;
+    if (job->ports.is_default)
+        (void)launch_ports_parse(scheduler_launch_ports(job->scheduler), &job->ports, NULL);
     find_ip(job);
     set_labels(job);
     AUTO_FREE char *socket_path = mem_printf("%s/" MPIRUN_SOCKET_NAME, job->directory);
@@ -248,7 +251,7 @@ int job_take_places(struct job *job, struct place *const *chosen, size_t count,
     struct serve_options options = {
         .has_tls = membership_is_used(),
         .ip = job->ip,
-        .ports = job->options->ports,
+        .ports = job->ports,
         .socket_path = socket_path,
         .place_count = count,
         .files = job->files,
@@ -306,6 +309,7 @@ int job_start_mpiexec(struct job *job, void (*on_exit)(void *ctx, pid_t pid, int
         .slots = slots,
         .slot_count = job->seat_count,
         .ranks = job->ranks,
+        .ports = job->ports,
     };
     char **arguments, **environment;
     int r = mpirun_mpi_command(&spec, job->arena, environ, &arguments, &environment, err);

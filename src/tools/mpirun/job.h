@@ -58,6 +58,7 @@ struct job {
     size_t seat_count;
     struct serve *serve;
     const char *ip;
+    struct launch_ports ports;
     bool has_false_labels;
     bool was_told_of_port; // begin_timer has run once
 

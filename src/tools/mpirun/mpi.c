@@ -353,10 +353,10 @@ int mpirun_mpi_command(const struct mpirun_job_spec *spec, struct arena *arena,
     else
         put_openmpi_variables(spec, &variables);
     const char **ports =
-        launch_ports_mpi_variables(arena, spec->options->ports, (const char *const *)environment);
+        launch_ports_mpi_variables(arena, spec->ports, (const char *const *)environment);
     for (; *ports != NULL; ports++)
         put(&variables, *ports);
-    ports = launch_ports_daemon_variables(arena, spec->options->ports, (unsigned)env_random_u64(),
+    ports = launch_ports_daemon_variables(arena, spec->ports, (unsigned)env_random_u64(),
                                           (const char *const *)environment);
     for (; *ports != NULL; ports++)
         put(&variables, *ports);

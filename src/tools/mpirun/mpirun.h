@@ -99,6 +99,7 @@ struct mpirun_job_spec {
     const struct mpirun_slot *slots;
     size_t slot_count;
     int64_t ranks;
+    struct launch_ports ports;
 };
 // Builds mpiexec's NULL-terminated arguments and environment in the arena, and writes its hostfile.
 int mpirun_mpi_command(const struct mpirun_job_spec *spec, struct arena *arena,

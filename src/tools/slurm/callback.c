@@ -72,12 +72,35 @@ static int listen_on(void *ip, uint16_t port, struct error *err)
     return slurm_listen(address, err);
 }
 
+const char *slurm_launch_ports(const struct slurm *s)
+{
+    const char *range = words_get(&s->environment, LAUNCH_PORTS_VARIABLE);
+    return range != NULL ? range : "";
+}
+
+int slurm_find_launch_ports(struct slurm *s, struct error *err)
+{
+    struct json_tree *info;
+    if (slurm_launch_ports(s)[0] != '\0')
+        return 0;
+    int r = slurm_ask(s, "/v2/info", NULL, &info, err);
+    if (r != 0) // a proxy may pass only the API of runs
+        return r == CLI_ERROR_UNREACHABLE ? r : 0;
+    JSON_TREE_FOREACH (json_tree_get(json_tree_get(info, "marathon_config"), "features"), one)
+        if (one->type == JSON_TREE_TEXT && text_starts_with(one->text, LAUNCH_PORTS_FEATURE))
+            words_putf(&s->environment, LAUNCH_PORTS_VARIABLE "=%s",
+                       one->text + strlen(LAUNCH_PORTS_FEATURE));
+    return 0;
+}
+
 // Listens on the address by which this machine reaches the service.
 static int listen_for_job(struct slurm *s, const char **ret_address, struct error *err)
 {
     const struct address *service;
     struct launch_ports ports;
-    int r = launch_ports_parse(slurm_launch_ports(s), &ports, err);
+    int r = slurm_find_launch_ports(s, err);
+    if (r == 0)
+        r = launch_ports_parse(slurm_launch_ports(s), &ports, err);
     if (r == 0)
         r = slurm_ask(s, "/v1/runs?id=0", NULL, NULL, err);
     if (r != 0 || (r = cli_app_service(&s->cli, &service, err)) != 0)

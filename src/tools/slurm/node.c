@@ -215,7 +215,7 @@ static void make_environment(struct node *node, const struct words *addresses)
     *all = without_keys(all);
     WORDS_FOREACH (&node->own, pair)
         words_put(all, pair);
-    slurm_put_mpi_ports(words_get(&node->own, LAUNCH_PORTS_VARIABLE), all);
+    slurm_put_script_ports(words_get(&node->own, LAUNCH_PORTS_VARIABLE), all);
     // Scripts call srun and scontrol, whatever PATH they have got.
     AUTO_FREE char *folder = path_own_directory();
     const char *path = words_get(all, "PATH"),

@@ -159,7 +159,7 @@ static int use(struct allocation *a, struct error *err)
     int r = start_holder(a, &environment, err);
     if (r != 0)
         return r;
-    slurm_put_mpi_ports(slurm_launch_ports(a->s), &environment); // mpiexec may run on this machine
+    slurm_put_script_ports(slurm_launch_ports(a->s), &environment); // mpiexec may run here
     tell(a->s, "Granted", a->number);
     sigset_t set;
     sigemptyset(&set);

@@ -146,7 +146,7 @@ static void put_ports(const char *range, struct words *v)
     const char **pairs =
         launch_ports_daemon_variables(v->arena, ports, (unsigned)env_random_u64(), v->items);
     for (; *pairs != NULL; pairs++)
-        words_add(v, *pairs);
+        words_put(v, *pairs);
 }
 
 static struct words make_variables(const struct slurm_step *step)

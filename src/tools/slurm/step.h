@@ -160,6 +160,8 @@ void slurm_set_limits(const struct words *spec);             // as far as the ha
 void slurm_put_devices(const struct words *of_job, const char *list, struct words *environment);
 // Adds the variables that keep MPI to the ports that `range` names. A NULL `range` adds none.
 void slurm_put_mpi_ports(const char *range, struct words *environment);
+// The same for a job's script, which may also start Open MPI's own mpirun.
+void slurm_put_script_ports(const char *range, struct words *environment);
 // Like open, but a file that is to be created gets its folders, too. Returns -errno.
 int slurm_open(const char *path, int flags);
 // Whether this is a daemon of mpiexec. Its step needs all of its job, whatever the variables say.

@@ -103,6 +103,18 @@ void slurm_put_mpi_ports(const char *range, struct words *environment)
         words_add(environment, *pairs);
 }
 
+void slurm_put_script_ports(const char *range, struct words *environment)
+{
+    struct launch_ports ports;
+    if (range == NULL || launch_ports_parse(range, &ports, NULL) < 0)
+        return;
+    slurm_put_mpi_ports(range, environment);
+    const char **pairs = launch_ports_script_variables(environment->arena, ports,
+                                                       (unsigned)getpid(), environment->items);
+    for (; *pairs != NULL; pairs++)
+        words_put(environment, *pairs);
+}
+
 int slurm_open(const char *path, int flags)
 {
     int fd = open(path, flags, 0666);

@@ -439,12 +439,6 @@ static int put_dependency(struct job *job, struct error *err)
 
 // ---- what it finds ----
 
-const char *slurm_launch_ports(const struct slurm *s)
-{
-    const char *range = words_get(&s->environment, LAUNCH_PORTS_VARIABLE);
-    return range != NULL ? range : "";
-}
-
 struct words slurm_without_job(const struct slurm *s, bool gets_gpus)
 {
     static const char *const kept[] = {"SLURM_CONF=", "SLURM_TIME_FORMAT=", "SLURM_MPI_TYPE="};
@@ -763,7 +757,6 @@ int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *n
     if (words_get(spec, "cwd") == NULL)
         words_addf(spec, "cwd=%s", here);
     job.variables.arena = s->arena;
-    words_addf(spec, "ports=%s", slurm_launch_ports(s));
     r = launch_ports_parse(slurm_launch_ports(s), &(struct launch_ports){0}, err);
     if (r == 0)
         r = put_array(&job, spec, err);
@@ -773,12 +766,15 @@ int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *n
         r = resolve_names(&job, err);
     if (r == 0)
         r = choose_size(&job, err);
+    if (r == 0 && job.size.nodes > 1)
+        r = slurm_find_launch_ports(s, err);
     if (r == 0)
         r = export_variables(&job, err);
     if (r == 0)
         r = put_master(&job, err);
     if (r != 0)
         return r;
+    words_addf(spec, "ports=%s", slurm_launch_ports(s));
     put_variables(&job, name, here);
     put_run(&job, name, spec);
     put_place_in_queue(&job);

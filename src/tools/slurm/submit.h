@@ -74,13 +74,16 @@ int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *n
 // This process's variables, without those that describe a job that it is in. Those that choose
 // GPUs go too, if they are that job's or if the new one may get its own.
 struct words slurm_without_job(const struct slurm *s, bool gets_gpus);
-// The ports that this process's variables choose, as launch_ports_parse takes them. Never NULL.
-const char *slurm_launch_ports(const struct slurm *s);
 // --test-only, for a job that may use these nodes.
 int slurm_try(struct slurm *s, const struct slurm_needs *needs, const struct slurm_size *size,
               const struct slurm_node *nodes, size_t count, struct error *err);
 
 // ---- jobs that call a command back (callback.c) ----
+
+// The ports that this process's variables choose, as launch_ports_parse takes them. Never NULL.
+const char *slurm_launch_ports(const struct slurm *s);
+// If they choose none, this adds the cluster's range to them.
+int slurm_find_launch_ports(struct slurm *s, struct error *err);
 
 // Submits a job, and waits until its first node calls. That node then runs one task as the job's
 // script, and the job ends with the link. A signal withdraws the job. With --test-only,

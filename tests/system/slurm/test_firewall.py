@@ -24,12 +24,12 @@ pytestmark = [pytest.mark.root, pytest.mark.skipif(not netns.is_possible() or no
 class Site:
     """A login node with the master and the service, and the nodes n1 and n2. Their kernels choose no port of the range by chance."""
 
-    def __init__(self, cluster, network):
+    def __init__(self, cluster, network, **flags):
         self.cluster, self.nodes = cluster, [network.add(), network.add()]
         hosts = Path(cluster.path("hosts"))
         hosts.write_text(f"127.0.0.1 localhost\n{LOGIN} login\n{self.nodes[0].ip} n1\n{self.nodes[1].ip} n2\n", encoding="ascii")
-        self.master = cluster.start_master(ip=LOGIN, allocation_interval="50ms")
-        service = Marathon(cluster, self.master, http_address="0.0.0.0").start()
+        self.master = cluster.start_master(ip=LOGIN, allocation_interval="50ms", **flags)
+        service = Marathon(cluster, self.master, http_address="0.0.0.0", **flags).start()
         self.daemon_ports = [daemon.address.rpartition(":")[2] for daemon in (self.master, service)]
         for name, node in zip(["n1", "n2"], self.nodes, strict=True):
             apart = ["unshare", "--uts", "--mount", "sh", "-c", f'hostname {name} && mount --bind "$0" /etc/hosts && exec "$@"', str(hosts)]
@@ -60,6 +60,13 @@ def site(cluster):
         yield Site(cluster, network)
 
 
+@pytest.fixture
+def set_site(cluster):
+    """Its daemons have a range, as after `mesos cluster init`."""
+    with netns.Network() as network:
+        yield Site(cluster, network, launch_ports="20000-20999")
+
+
 def test_the_manual_lists_these_ranges():
     table = (TESTS.parents[1] / "docs/admin/production.md").read_text(encoding="utf-8")
     assert all(ports.replace(":", " to ") in table for ports in (TASK_PORTS, LAUNCH_PORTS))
@@ -74,18 +81,19 @@ def test_srun_and_salloc(site):
 
 
 @pytest.mark.parametrize("kind", ["mpich", "openmpi"])
-def test_mpi(site, kind):
+def test_mpi(set_site, kind):
     if not shutil.which("mpicc." + kind):
         pytest.skip("needs " + kind)
-    site.allow(TASK_PORTS, LAUNCH_PORTS)
+    set_site.allow(TASK_PORTS, "20000:20999")
     # MPICH may hang in MPI_Finalize over TCP, so the ranks are killed before it.
-    output = site.shell(f"""mpicc.{kind} -o program {TESTS}/mpi_program.c
-        export MESOS_LAUNCH_PORTS={LAUNCH_PORTS.replace(":", "-")}
+    output = set_site.shell(f"""mpicc.{kind} -o program {TESTS}/mpi_program.c
+        export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
         try() {{ "$@" pause > out 2>&1 & await "grep ^sum out || ! kill -0 $!"; grep ^sum out || cat out; kill $!; wait; rm out; }}
         try srun -Q -N2 ./program
         try srun -Q -N2 {"env" if kind == "mpich" else "--export=NONE"} ./program
-        try mesos-mpirun --master=$MESOS_MASTER -n 2 --ranks_per_host=1 ./program""")
-    assert output == "sum 1 ring 1\n" * 3
+        try mesos-mpirun --master=$MESOS_MASTER -n 2 --ranks_per_host=1 ./program
+        job=$(submit -N2 -n2 -o out --wrap='mpirun.{kind} ./program pause'); await 'grep ^sum out'; scancel $job; grep ^sum out""")
+    assert output == "sum 1 ring 1\n" * 4
 
 
 def test_blocked_ports_are_named(site):

@@ -84,10 +84,23 @@ static void test_daemons_get_a_part_of_the_upper_half(void **state)
     }
 }
 
+static void test_a_scripts_part_is_nobodys_choice(void **state)
+{
+    (void)state;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct launch_ports ports = {5000, 5009, false};
+    const char **script = launch_ports_script_variables(arena, ports, 0, NULL);
+    assert_string_equal(strchr(script[0], '='), "=5005-5009,0");
+    const char **step = launch_ports_daemon_variables(arena, ports, 0, script);
+    assert_string_equal(strchr(step[0], '='), "=5005-5009");
+    assert_null(launch_ports_script_variables(arena, ports, 0, step)[0]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bad_ranges_are_refused),
+        cmocka_unit_test(test_a_scripts_part_is_nobodys_choice),
         cmocka_unit_test(test_each_port_is_tried),
         cmocka_unit_test(test_the_users_choice_stays),
         cmocka_unit_test(test_daemons_get_a_part_of_the_upper_half),

@@ -5,6 +5,7 @@
 #include "cli/join/defaults.h"
 
 #include "base/mem.h"
+#include "net/launch_ports.h"
 
 #define QUOTE(word) #word
 #define TEXT_OF(macro) QUOTE(macro)
@@ -39,6 +40,10 @@ const struct cluster_default cluster_defaults[] = {
      .effect = "Apps and cron jobs may ask for GPUs."},
     {"marathon", "election_timeout", "2secs",
      .effect = "A standby mesos-marathon takes over after 2 seconds of silence."},
+    {"marathon", "launch_ports", LAUNCH_PORTS_DEFAULT,
+     .effect = "MPI in new jobs listens only on these TCP ports. That overrides ports in MPI's own "
+               "configuration files, so a firewall must open this range between the nodes."},
+    {"master", "launch_ports", LAUNCH_PORTS_DEFAULT, .effect = "The same for mesos-mpirun."},
     {"master", "filter_gpu_resources", "false", "true", .risk = DEFAULT_OPENS_GPUS,
      .effect = "A node whose GPUs are found stays open to all frameworks."},
     {"master", "agent_silence_timeout", "10secs",
