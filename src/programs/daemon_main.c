@@ -120,10 +120,18 @@ static int run_until_removal(const struct daemon_program *program, struct env *e
     return r == REPLICA_RESTART && membership_is_removed() ? 0 : r;
 }
 
+// Root writes this file, so only a local flag may choose its directory.
+static void name_audit_log(const struct daemon_program *program, struct daemon_flags *flags)
+{
+    if (flags->audit && flags->audit_log == NULL && flags->log_dir != NULL)
+        flags->audit_log = mem_printf("%s/%s.audit", flags->log_dir, program->kind);
+}
+
 static int run(const struct daemon_program *program, struct daemon_flags *flags, char *argv[],
                struct error *err)
 {
     struct env *env = NULL;
+    name_audit_log(program, flags);
     int r = first_process_leave(err);
     if (r == 0 && program->enter_account != NULL)
         r = program->enter_account(program, flags, argv, err);
@@ -139,6 +147,8 @@ static int run(const struct daemon_program *program, struct daemon_flags *flags,
                          err);
     if (r == 0)
         settings_own_log();
+    if (r == 0 && flags->audit && flags->audit_log == NULL)
+        r = error_set(err, -EINVAL, "Flag 'audit' needs the local flag --log_dir");
     if (r == 0 && !machine_has_left_root())
         r = env_discover_ip(flags->ip_discovery_command, &flags->ip, err);
     if (r == 0 && flags->membership != NULL)

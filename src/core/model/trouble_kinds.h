@@ -283,9 +283,9 @@
       "A service {0} is connected, but not as the framework {1} of that name. Nobody looks "       \
       "after the work of that framework.",                                                         \
       "If that framework has a service of its own, start that. If the service has lost its "       \
-      "state, restart it with `--take_over_framework` and that id, before you define apps. With "  \
-      "the packages, write the id into /etc/mesos-marathon/take_over_framework. If the flag has "  \
-      "no effect, the log of the leading service says why. Only if nobody needs that work, use "   \
+      "state, restart it with `--take_over_framework` and that id, before you define apps. In a "  \
+      "secure cluster, use `mesos cluster set take_over_framework=ID`. If the flag has no "        \
+      "effect, the log of the leading service says why. Only if nobody needs that work, use "      \
       "`mesos framework teardown`, which ends all apps, jobs and runs of that framework.",         \
       "mesos framework info {1}")                                                                  \
     K(SERVICE_MISSING, "service_missing", CRITICAL, "service",                                     \
@@ -368,9 +368,9 @@
       "but no service.",                                                                           \
       "If that framework has a service of its own, start that. If the state was lost, restart "    \
       "all services with `--take_over_framework` and that id, before you define apps. Otherwise "  \
-      "those would run twice, and get new, empty volumes. With the packages, write the id into "   \
-      "/etc/mesos-marathon/take_over_framework. If the flag has no effect, the log of the "        \
-      "leading service says why.",                                                                 \
+      "those would run twice, and get new, empty volumes. In a secure cluster, use `mesos "        \
+      "cluster set take_over_framework=ID`. If the flag has no effect, the log of the leading "    \
+      "service says why.",                                                                         \
       "mesos framework list")                                                                      \
     K(STATE_LOST, "state_lost", CRITICAL, "service",                                               \
       "{0} has lost its state, and noticed that at {1}. Its earlier apps, jobs, schedules and "    \

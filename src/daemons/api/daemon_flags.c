@@ -53,6 +53,9 @@ const struct flag daemon_flag_rows[] = {
         "or "
         "refused it, a line of JSON each: all that was refused, and all that changes something. "
         "SIGHUP opens it anew."),
+    ROW(audit, FLAG_BOOL, "false", FLAG_CLUSTER,
+        "Not in Mesos. Write that log to master.audit or agent.audit in --log_dir, unless "
+        "--audit_log is given."),
     ROW(audit_looks, FLAG_BOOL, "false", FLAG_CLUSTER,
         "Not in Mesos. Whether --audit_log is told also of what only reads."),
     ROW(ip_discovery_command, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,

@@ -32,6 +32,7 @@ struct daemon_flags {
     char *credentials; // a path; each daemon has its own row for this and `acls`
     char *acls;        // JSON, or a path
     char *audit_log;   // a path; NULL: none
+    bool audit;        // without a path, the daemon's start fills one in
     bool audit_looks;
     bool authenticate_http_readwrite;
     bool authenticate_http_readonly;
@@ -52,7 +53,7 @@ enum {
     DAEMON_TABLE_TLS,
     DAEMON_TABLE_COUNT
 };
-extern const struct flag daemon_flag_rows[20];
+extern const struct flag daemon_flag_rows[21];
 #define DAEMON_FLAG_TABLES(own, missing)                                                           \
     {                                                                                              \
         {daemon_flag_rows, ARRAY_COUNT(daemon_flag_rows)},                                         \

@@ -120,7 +120,7 @@ static const struct flag rows[] = {
     ROW(cluster_id, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
         "Not in Marathon. The id of the cluster to run in, as 'mesos cluster-id' prints it. Not "
         "given: the one that the service first ran in. With another id, it starts its apps there."),
-    ROW(take_over_framework, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
+    ROW(take_over_framework, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. The id of a framework whose state was lost. A service without instances "
         "takes it over with its tasks. Only needed if --zk, --work_dir or --hostname has changed, "
         "or if the record 'framework' was deleted."),

@@ -34,6 +34,9 @@ static const char *find_hindrance(const struct flag *row, enum settings_daemon d
 {
     if (row->options & (FLAG_NOT_YET | FLAG_REFUSED | FLAG_IDLE))
         return "is a flag of Apache Mesos or Marathon that has no effect here";
+    if (strcmp(row->name, "audit_log") == 0)
+        return "names a file that root writes, so only a local flag may give it. Set audit=true "
+               "for an audit log in the log directory";
     if (row->options & FLAG_LOCAL)
         return "is not stored by the cluster. Give it as a local flag on each machine";
     if ((row->options & FLAG_MACHINE) && node == NULL)

@@ -95,6 +95,8 @@ def test_bad_changes_are_refused(secure, cluster):
             (["logging_level=LOUD"], "not a log level"),
             (["members_queue_only="], "needs a value"),
             (["work_dir=/tmp"], "local flag"),
+            (["audit_log=/etc/passwd"], "audit=true"),
+            (["launch_ports=80"], "Flag 'launch_ports' takes"),
             (["attributes=rack:1"], "--node"),
             (["members_queue_only=true", "--node=m1"], "same on all masters"),
             (["gc_delay=1days", "--node=a9"], "a9"),
@@ -320,9 +322,14 @@ def test_a_packaged_master_takes_a_setting(secure, cluster):
     assert marks == [None, "agent_silence_timeout"]
 
     machine = secure.init()
-    machine.start_master(environment={"MESETA_USER": "nobody", "MESETA_PACKAGE_DEFAULTS": marks[1]}, agent_silence_timeout="10secs")
+    machine.start_master(environment={"MESETA_USER": "nobody", "MESETA_PACKAGE_DEFAULTS": marks[1]}, agent_silence_timeout="10secs",
+                         log_dir=root / "log")
     secure.masters.wait_leader()
     wait_applied(secure, master=1)
-    status, text = cluster_command(secure, "set", "agent_silence_timeout=20secs")
+    status, text = cluster_command(secure, "set", "agent_silence_timeout=20secs", "master.audit=true")
     assert status == 0 and "The change is in effect" in text, text
     assert flag_of(secure.leader, "agent_silence_timeout") == "20secs"
+    secure.mesos("admin", "cluster", "set", "take_over_framework=lost")
+    audit = root / "log/master.audit"
+    wait_for(lambda: "set take_over_framework" in audit.read_text(), what="the audit log")
+    assert (audit.stat().st_uid, audit.stat().st_mode & 0o777) == (0, 0o600)
