@@ -263,8 +263,10 @@ class Secure:
                 wait_for(service.serves, 30, lambda service=service: "a service; its log:\n" + service.read_log())
         return self
 
-    def init(self, *flags, address="127.0.0.1"):
-        """Makes the folder of m1, and starts nothing."""
+    def init(self, *flags, address="127.0.0.1", defaults=False):
+        """Makes the folder of m1, and starts nothing. Without `defaults` or --with-defaults, it stores no settings."""
+        if not defaults and "--with-defaults" not in flags and self.programs == BIN:
+            flags += ("--no-defaults",)
         machine = Machine(self, "m1", address)
         self.machines.append(machine)
         self.mesos("admin", "cluster", "init", *machine.flags(), *flags)

@@ -46,6 +46,20 @@ def test_a_new_cluster_takes_the_packages(secure):
     assert users == {("kubernetes", "root"), ("hadoop", "mesos-hadoop"), ("spark", "mesos-spark")}
 
 
+def test_daemons_of_ones_own_run_images_and_keep_their_role(secure):
+    cluster = secure.cluster
+    save(cluster.path("images"), "plain:1", [imaged.make_base()])
+    first = secure.init(defaults=True)
+    first.start_door()
+    first.start_master(roles="web")
+    secure.masters.wait_leader()
+    first.start_agent(docker_registry=cluster.path("images"), launcher_dir=imaged.find_programs(cluster))
+    wait_for(first.launch_service().serves, 30, "the service")
+    secure.mesos("admin", "job", "submit", "--image=plain:1", "--wait", "--", "/bin/busybox", "true")
+    assert set(list_settings(secure)) == {"agent.node_features", "agent.image_gc_config"}
+    assert "agent.node_features" in preview(secure)[0]
+
+
 def test_a_taken_port_leaves_dns_off(secure):
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as other:
         other.bind(("127.0.0.1", 8053))

@@ -165,8 +165,9 @@ static size_t plan_changes(const struct site *site, struct cli_setting *changes)
             site->has_gpus && row->beside_gpus != NULL ? row->beside_gpus : row->value;
         if (text_is_equal(stored, value) || text_is_equal(stored, row->value))
             continue;
-        const char *why = stored != NULL ? arena_printf(arena, "You have set it to %s.", stored)
-                                         : judge(site, row);
+        const char *why = stored != NULL && !text_is_equal(stored, row->unstarted)
+                              ? arena_printf(arena, "You have set it to %s.", stored)
+                              : judge(site, row);
         put_entry(why != NULL ? &kept : &changed, name, value,
                   why != NULL ? cli_clean(arena, why) : row->effect);
         buf_printf(why != NULL ? &kept_names : &changed_names, "%s=%s\n", name, value);

@@ -392,18 +392,22 @@ static bool is_port_free(int type, uint16_t port)
     return fd >= 0 && bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0;
 }
 
-// Daemons that somebody else starts, or that run already, get no defaults unasked.
+// Daemons that run already get no defaults, and those that somebody else starts get only a few.
 static int choose_defaults(const struct cli *cli, struct founding_options *o, struct error *err)
 {
     if (o->is_locking && cli_has_flag(cli, "with-defaults"))
         return error_set(err, CLI_ERROR_USAGE,
                          "--with-defaults is for a new cluster. After the lock, run `mesos cluster "
                          "adopt-defaults`");
-    o->has_defaults =
-        !o->is_locking && (!cli_has_flag(cli, "no-start") || cli_has_flag(cli, "with-defaults"));
-    o->has_dns = o->has_defaults && is_port_free(SOCK_DGRAM, DEFAULT_DNS_PORT) &&
-                 is_port_free(SOCK_STREAM, DEFAULT_DNS_PORT);
-    if (o->has_defaults && !o->has_dns)
+    if (cli_has_flag(cli, "no-defaults") && cli_has_flag(cli, "with-defaults"))
+        return error_set(err, CLI_ERROR_USAGE, "Give --with-defaults or --no-defaults, not both");
+    o->has_defaults = !o->is_locking && !cli_has_flag(cli, "no-defaults");
+    o->is_unstarted = cli_has_flag(cli, "no-start") && !cli_has_flag(cli, "with-defaults");
+    if (!o->has_defaults || o->is_unstarted)
+        return 0;
+    o->has_dns =
+        is_port_free(SOCK_DGRAM, DEFAULT_DNS_PORT) && is_port_free(SOCK_STREAM, DEFAULT_DNS_PORT);
+    if (!o->has_dns)
         fprintf(stderr,
                 "mesos: Another program has the port %d, so DNS names stay off. To choose a port: "
                 "mesos cluster set dns_port=PORT\n",

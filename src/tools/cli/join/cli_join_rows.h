@@ -30,8 +30,9 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
      .summary = "Create a secure cluster, with this node as its first master.", \
      .help = "It makes the cluster's CA and this machine's keys, starts the daemons under systemd, and prints the tokens for further machines. Each node runs images, GPU jobs, bridge networks and DNS names if it can, and says what it lacks. On a machine that is in a cluster, it refuses and changes nothing. For an open one, give --in-place.", \
      .flags = {CLI_MEMBER_FLAGS, \
-               {0, "with-defaults", NULL, "With --no-start: store the settings that switch on images, " \
-                                          "volumes, GPUs and DNS names all the same.", NULL, 0}, \
+               {0, "with-defaults", NULL, "With --no-start, which switches on only images and the bridge: " \
+                                          "also volumes, GPUs, DNS names and the other defaults.", NULL, 0}, \
+               {0, "no-defaults", NULL, "Store no settings, so that the daemons have only their own flags.", NULL, 0}, \
                {0, "locksmith-port", "PORT", "With --in-place: where the other machines join, until " \
                                              "the lock. Default: 5052.", NULL, 0}, \
                {0, "certificate-life", "DURATION", "How long the certificates of machines last. " \

@@ -9,9 +9,12 @@
 
 #define QUOTE(word) #word
 #define TEXT_OF(macro) QUOTE(macro)
+#define IMAGE_GC                                                                                   \
+    "{\"image_disk_headroom\":0.1,\"image_disk_watch_interval\":{\"nanoseconds\":300000000000}}"
 
 const struct cluster_default cluster_defaults[] = {
     {"agent", "node_features", "images,gpus,bridge,dns", .beside_gpus = "images,bridge,dns",
+     .unstarted = "images,bridge",
      .effect =
          "Each node that can runs images, for members too. With 'gpus' it offers its NVIDIA GPUs. "
          "It has the "
@@ -20,8 +23,7 @@ const struct cluster_default cluster_defaults[] = {
     {"agent", "reconfiguration_policy", "any",
      .effect =
          "An agent restarts with its tasks after its resources have changed, as by new GPUs."},
-    {"agent", "image_gc_config",
-     "{\"image_disk_headroom\":0.1,\"image_disk_watch_interval\":{\"nanoseconds\":300000000000}}",
+    {"agent", "image_gc_config", IMAGE_GC, .unstarted = IMAGE_GC,
      .effect = "When a node's disk is 90% full, it deletes the images that no container uses."},
     {"agent", "dns_port", TEXT_OF(DEFAULT_DNS_PORT), .risk = DEFAULT_TAKES_DNS_PORT,
      .effect = "Nodes run dnsmasq, and ask the masters at this port. New instances of apps get "

@@ -26,7 +26,9 @@ struct cluster_default {
     const char *usual;  // of a master: what /flags shows if nobody has set it, or NULL for nothing
     enum default_risk risk;
     const char *beside_gpus; // the value for a cluster that has GPU nodes already; NULL: `value`
-    const char *effect;      // sentences for the preview, with the cost
+    // The value of `init --no-start`, which must suit any flags that a script gives its daemons.
+    const char *unstarted; // NULL: none is stored
+    const char *effect;    // sentences for the preview, with the cost
 };
 
 extern const struct cluster_default cluster_defaults[];

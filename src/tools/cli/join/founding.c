@@ -80,18 +80,20 @@ static int put_texts(const Meseta__Access__Founding *message, struct founding *m
     return r;
 }
 
-static void add_defaults(struct arena *arena, bool has_dns, Meseta__Access__Founding *message)
+static void add_defaults(struct arena *arena, const struct founding_options *options,
+                         Meseta__Access__Founding *message)
 {
     message->settings = arena_calloc(arena, cluster_default_count, sizeof(*message->settings));
     for (size_t i = 0; i < cluster_default_count; i++) {
         const struct cluster_default *row = &cluster_defaults[i];
-        if (row->risk == DEFAULT_TAKES_DNS_PORT && !has_dns)
+        const char *value = options->is_unstarted ? row->unstarted : row->value;
+        if (value == NULL || (row->risk == DEFAULT_TAKES_DNS_PORT && !options->has_dns))
             continue;
         Meseta__Settings__Setting *setting =
             WIRE_NEW(arena, Meseta__Settings__Setting, meseta__settings__setting);
         setting->daemon = arena_strdup(arena, row->daemon);
         setting->name = arena_strdup(arena, row->name);
-        setting->value = arena_strdup(arena, row->value);
+        setting->value = arena_strdup(arena, value);
         message->settings[message->n_settings++] = setting;
     }
 }
@@ -115,7 +117,7 @@ static int found_with(const struct founding_options *options, struct pki_authori
     Meseta__Access__Founding message = MESETA__ACCESS__FOUNDING__INIT;
     message.cluster = &cluster;
     if (options->has_defaults)
-        add_defaults(arena, options->has_dns, &message);
+        add_defaults(arena, options, &message);
     made->authority_certificate = mem_strdup(authority->certificate);
     int r = draft_machine(arena, options, &message, err);
     if (r == 0)

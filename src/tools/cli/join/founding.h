@@ -16,6 +16,7 @@ struct founding_options {
     int64_t lifetime_s;                                // of machines' certificates; 0: 30 days
     bool is_locking;
     bool has_defaults, has_dns; // it gets the settings of defaults.h; and among them, those for DNS
+    bool is_unstarted;          // it gets only their `unstarted` values
     int64_t now;
 };
 
