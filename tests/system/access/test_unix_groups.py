@@ -2,6 +2,7 @@
 """A Unix group is a member, and the names and uids of directories are accepted."""
 
 import os
+import subprocess
 
 import pytest
 
@@ -36,7 +37,8 @@ def test_a_group_is_a_member(secure):
 
     secure.mesos("admin", "user", "remove", "vic")  # before her first login
     assert "no user of this cluster" in secure.run("vic", "squeue").stderr
-    assert "There is no account 'vik'" in secure.run("admin", "mesos", "user", "remove", "vik").stderr
+    said = secure.run("admin", "mesos", "user", "remove", "vik").stderr
+    assert "There is no account 'vik'" in said and "`mesos user add vik --role=viewer`" in said
 
     secure.mesos("admin", "user", "add", "@students", "--role=admin")
     secure.mesos("ann", "cluster", "token", "master")
@@ -48,6 +50,24 @@ def test_a_group_is_a_member(secure):
     assert "none of its groups" in secure.run("ann", "squeue").stderr
     secure.mesos("admin", "user", "remove", "@students")
     assert "no user of this cluster" in secure.run("bob", "squeue").stderr
+
+
+def test_the_review_outlasts_a_lookup_that_never_returns(secure):
+    def review_until(role):
+        secure.mesos("admin", "user", "add", "@students", "--role=admin")
+        wait_for(lambda: [one["role"] for one in secure.leader.get("/meseta/accounts").json()["accounts"] if one["name"] == "ann"]
+                 == [role], 40, "her role " + role)
+
+    write_students(secure, "ann")
+    secure.start(agents=0, people=(), life="1mins")  # A lookup gets a fifth of that.
+    secure.mesos("admin", "user", "add", "@students", "--role=admin")
+    secure.mesos("ann", "user", "list")
+    at_master = ["nsenter", "--mount", f"--target={secure.leader.process.pid}"]
+    os.mkfifo(secure.cluster.path("silent"))
+    subprocess.run([*at_master, "mount", "--bind", secure.cluster.path("silent"), "/etc/group"], check=True)
+    review_until("member")
+    subprocess.run([*at_master, "umount", "--lazy", "/etc/group"], check=True)
+    review_until("admin")
 
 
 def test_a_user_of_a_domain(secure, monkeypatch):

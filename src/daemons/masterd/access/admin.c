@@ -4,6 +4,7 @@
 // DELETE removes.
 
 #include "api/understood.h"
+#include "base/shell_word.h"
 #include "masterd/access/shell.h"
 #include "net/http_origin.h"
 
@@ -424,10 +425,18 @@ static void on_enrolled_for_removal(struct access_job *job)
 {
     struct master_access *s = job->shell;
     const char *name = http_query(job->request, "name");
-    if (job->result == -EAGAIN)
-        access_job_refuse(job, name);
-    else
+    if (map_has(access_table(s->core, ACCESS_ACCOUNTS), name)) {
         close_account(s, access_job_end(job), name, false);
+        return;
+    }
+    // A directory that is away often just lists nobody.
+    AUTO_FREE char *word = shell_word(name);
+    error_set(
+        &job->err, job->result == -EAGAIN ? -EAGAIN : -ENOENT,
+        "There is no account '%.60s', and no group admits her now. The name service may be "
+        "away: to keep her out, run `mesos user add %.60s --role=viewer`, and remove her again",
+        name, word);
+    access_job_refuse(job, name);
 }
 
 // A group's user who has never logged in gets an account that is closed at once, and keeps her out.

@@ -85,12 +85,15 @@ void access_job_enroll(struct access_job *job, const char *user, access_step_fn 
 
 // ---- the review ----
 
-// It looks up one user at a time, so that it takes only one of the threads.
+// It looks up one user at a time, so that it takes only one of the threads. A lookup that takes too
+// long is *stalled*: the review misses that user, and goes on. A thread cannot be stopped, so the
+// job stays in `stalled_lookups` until the name service responds.
 struct group_review {
     struct arena *arena;
     const char **users;
     size_t count, next;
-    bool has_advanced; // since the last review was due
+    struct access_job *job; // the present lookup
+    int64_t deadline;       // of that job; monotonic
 };
 
 static void take_finding(struct master_access *s, const char *user, const char *const *groups,
@@ -109,20 +112,50 @@ static void review_next(struct master_access *s);
 static void on_reviewed(struct access_job *job)
 {
     struct master_access *s = job->shell;
+    for (size_t i = 0; i < s->stalled_count; i++) {
+        if (s->stalled_lookups[i] == job) { // Its finding may be hours old.
+            s->stalled_lookups[i] = s->stalled_lookups[--s->stalled_count];
+            access_job_end(job);
+            return;
+        }
+    }
     const struct group_lookup *l = job->lookup;
     take_finding(s, l->user, l->groups, job->result == 0 ? l->count : 0);
     access_job_end(job);
-    s->review->has_advanced = true;
     review_next(s);
+}
+
+// One user whose lookups always stall must leave a thread for the others.
+static bool may_look_up(const struct master_access *s, const char *user)
+{
+    size_t own = 0;
+    for (size_t i = 0; i < s->stalled_count; i++)
+        own += strcmp(s->stalled_lookups[i]->lookup->user, user) == 0;
+    return s->stalled_count < STALLED_LOOKUPS_MAX && own < STALLED_LOOKUPS_MAX - 1;
 }
 
 static void review_next(struct master_access *s)
 {
     struct group_review *review = s->review;
-    if (review->next < review->count)
-        look_up(access_job_new(s, NULL, false), review->users[review->next++], on_reviewed);
-    else
+    while (review->next < review->count && !may_look_up(s, review->users[review->next]))
+        take_finding(s, review->users[review->next++], NULL, 0);
+    if (review->next == review->count) {
         access_groups_free(s);
+        return;
+    }
+    review->job = access_job_new(s, NULL, false);
+    review->deadline =
+        env_now(s->server->env).mono + time_from_s(access_review_interval(s->core)) / 5;
+    look_up(review->job, review->users[review->next++], on_reviewed);
+}
+
+static void give_up_lookup(struct master_access *s)
+{
+    const char *user = s->review->job->lookup->user;
+    log_warning("The name service does not respond for the user %s", user);
+    s->stalled_lookups[s->stalled_count++] = s->review->job;
+    take_finding(s, user, NULL, 0);
+    review_next(s);
 }
 
 static const char **list_enrolled(const struct master_access *s, struct arena *arena,
@@ -138,21 +171,14 @@ static const char **list_enrolled(const struct master_access *s, struct arena *a
 
 static void begin_review(struct master_access *s)
 {
+    if (s->stalled_count == STALLED_LOOKUPS_MAX)
+        log_warning("The name service hangs, so it confirms no user of a Unix group. If it works "
+                    "again and this warning stays, restart this master");
     struct arena *arena = arena_new(0, 0);
     s->review = arena_zalloc(arena, sizeof(*s->review));
     s->review->arena = arena;
     s->review->users = list_enrolled(s, arena, &s->review->count);
     review_next(s);
-}
-
-static void miss_all(struct master_access *s)
-{
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    size_t count;
-    const char **users = list_enrolled(s, arena, &count);
-    log_warning("The name service hangs, so it confirms no user of a Unix group");
-    for (size_t i = 0; i < count; i++)
-        take_finding(s, users[i], NULL, 0);
 }
 
 void access_tend_groups(struct master_access *s)
@@ -161,18 +187,14 @@ void access_tend_groups(struct master_access *s)
     int64_t interval = time_from_s(access_review_interval(s->core));
     if (s->next_review == 0) // After a boot, the name service may need a while.
         s->next_review = now + interval / 5;
-    bool is_wanted = s->wants_review && s->review == NULL;
-    if ((now < s->next_review && !is_wanted) || access_table(s->core, ACCESS_GROUPS)->count == 0)
+    if (s->review != NULL && now >= s->review->deadline)
+        give_up_lookup(s);
+    bool is_due = now >= s->next_review || s->wants_review;
+    if (!is_due || s->review != NULL || access_table(s->core, ACCESS_GROUPS)->count == 0)
         return;
     s->next_review = now + interval;
-    if (s->review == NULL) {
-        s->wants_review = false;
-        begin_review(s);
-    } else if (s->review->has_advanced) {
-        s->review->has_advanced = false;
-    } else {
-        miss_all(s);
-    }
+    s->wants_review = false;
+    begin_review(s);
 }
 
 void access_groups_free(struct master_access *s)

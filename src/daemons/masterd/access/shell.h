@@ -17,6 +17,8 @@
 #include "rollout/rollout.h"
 #include "wire/wire.h"
 
+enum { STALLED_LOOKUPS_MAX = 3 }; // of the 4 threads for users, one stays for logins
+
 struct master_access {
     struct master_server *server;
     struct access *core;
@@ -53,6 +55,8 @@ struct master_access {
     struct group_review *review; // NULL: none is under way
     int64_t next_review;         // monotonic; 0: this master has not led yet
     bool wants_review;           // before that time
+    struct access_job *stalled_lookups[STALLED_LOOKUPS_MAX];
+    size_t stalled_count;
 
     // logins.c
     struct map services; // address -> struct service
