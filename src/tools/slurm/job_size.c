@@ -236,13 +236,18 @@ static bool fit(const struct fitting *f)
     return true;
 }
 
-// Nobody knows the size of a node that is down for maintenance, and --mem=0 needs it.
+// Nobody knows the size of a node that is down for maintenance. It counts only if the job may use
+// no node of a known size. --mem=0 and --exclusive need the size.
 static bool may_fit_after_maintenance(const struct fitting *f)
 {
     bool has_such = false;
-    for (const struct slurm_node *node = f->nodes; node < f->end; node++)
+    for (const struct slurm_node *node = f->nodes; node < f->end; node++) {
+        if (node->memory > 0)
+            return false;
         has_such = has_such || node->lacks_agent;
-    return has_such && f->end - f->nodes >= f->size->nodes && !f->needs->takes_all_memory;
+    }
+    return has_such && f->end - f->nodes >= f->size->nodes && !f->needs->takes_all_memory &&
+           !f->needs->is_exclusive;
 }
 
 enum slurm_fit slurm_size_fit(const struct slurm_needs *needs, const struct slurm_node *nodes,
@@ -260,4 +265,33 @@ enum slurm_fit slurm_size_fit(const struct slurm_needs *needs, const struct slur
     if (count_fitting(&present) == 0)
         *size = later;
     return may_fit_after_maintenance(&present) ? SLURM_FITS_LATER : SLURM_MISFITS;
+}
+
+// The size of a node that is down may be unknown. It may be large enough if a new master still
+// expects it. A node that is lost or in maintenance counts only if the job may use no other.
+bool slurm_may_have_memory(const struct slurm_needs *n, const struct slurm_node *nodes,
+                           size_t count)
+{
+    bool knows_a_size = false;
+    for (const struct slurm_node *node = nodes; node < nodes + count; node++) {
+        if (node->memory >= n->memory + n->memory_per_cpu + n->memory_per_gpu)
+            return true;
+        bool is_expected = node->is_down && node->since == 0; // a loss has a time
+        if (node->memory == 0 && is_expected && !node->lacks_agent)
+            return true;
+        knows_a_size = knows_a_size || node->memory > 0;
+    }
+    return count > 0 && !knows_a_size;
+}
+
+bool slurm_needs_unknown_node(const struct slurm_size *size, const struct slurm_node *nodes,
+                              size_t count)
+{
+    bool has_unknown = count == 0;
+    for (const struct slurm_node *node = nodes; node < nodes + count; node++) {
+        if (node->cpus >= size->cpus && node->gpus >= size->gpus)
+            return false;
+        has_unknown = has_unknown || node->cpus == 0;
+    }
+    return has_unknown;
 }

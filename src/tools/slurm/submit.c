@@ -244,31 +244,22 @@ static int check_names(const struct job *job, const struct slurm_node *nodes, si
     return check_gpu_type(job, nodes, count, err);
 }
 
-// The size of a node that is down may be unknown. It may be large enough if a new master still
-// expects it. One that a master has given up counts only if the job may use no other.
-static bool may_have_memory(const struct job *job)
-{
-    const struct slurm_needs *n = job->needs;
-    bool knows_a_size = false;
-    for (const struct slurm_node *node = job->nodes; node < job->nodes + job->node_count; node++) {
-        if (node->memory >= n->memory + n->memory_per_cpu + n->memory_per_gpu)
-            return true;
-        if (node->memory == 0 && node->is_down && node->since == 0) // a loss has a time
-            return true;
-        knows_a_size = knows_a_size || node->memory > 0;
-    }
-    return job->node_count > 0 && !knows_a_size;
-}
-
-// Too little memory is an error, as in Slurm. For anything else the job waits.
+// Too little memory is an error, as in Slurm. So is a size that must be taken from an unknown node.
+// For anything else the job waits.
 static int judge_misfit(struct job *job, bool has_agents, struct error *err)
 {
     const struct slurm_needs *n = job->needs;
-    bool has_memory = job->s->has_partial_nodes || may_have_memory(job);
+    bool has_memory =
+        job->s->has_partial_nodes || slurm_may_have_memory(n, job->nodes, job->node_count);
     if (job->node_count > 0 && !has_memory)
         slurm_say(job->s, "error: Memory specification can not be satisfied");
+    bool lacks_size =
+        n->is_exclusive && slurm_needs_unknown_node(&job->size, job->nodes, job->node_count);
+    if (lacks_size)
+        slurm_say(job->s, "error: --exclusive needs the size of a node, so submit the job when a "
+                          "node for it is up");
     const char *reservation = filled(job, "reservation");
-    bool is_refused = (has_agents && !has_memory) || n->takes_all_memory ||
+    bool is_refused = (has_agents && !has_memory) || n->takes_all_memory || lacks_size ||
                       slurm_has(&job->s->options, "test-only");
     if (is_refused && reservation != NULL)
         return error_set(err, -EINVAL, NO_SUCH_NODES " in the reservation %s", reservation);

@@ -60,6 +60,12 @@ enum slurm_fit {
 // others are not enough, since they may never return and a job's size cannot change.
 enum slurm_fit slurm_size_fit(const struct slurm_needs *needs, const struct slurm_node *nodes,
                               size_t count, struct slurm_size *size);
+// Whether one of these nodes may have the memory that the job asks for.
+bool slurm_may_have_memory(const struct slurm_needs *n, const struct slurm_node *nodes,
+                           size_t count);
+// Whether only a node of an unknown size could run the job.
+bool slurm_needs_unknown_node(const struct slurm_size *size, const struct slurm_node *nodes,
+                              size_t count);
 bool slurm_size_fits(const struct slurm_size *size, const struct slurm_node *node);
 
 // ---- submitting (submit.c, submit_trial.c) ----
