@@ -306,9 +306,8 @@ static bool is_host_shared(const struct master *m, const char *host, const char 
     return false;
 }
 
-void master_labels_hand_over(struct master *m, const char *id, const char *machine)
+static void hand_over(struct master *m, const char *host, const char *id, const char *machine)
 {
-    const char *host = find_stored_host(m, id);
     const struct node_labels *labels = host != NULL ? map_get(&m->labels, host) : NULL;
     if (labels == NULL || map_has(&m->labels, machine) || is_changing(m, machine))
         return;
@@ -316,6 +315,18 @@ void master_labels_hand_over(struct master *m, const char *id, const char *machi
         if (strcmp(entry->value, host) == 0)
             return; // The labels belong to the node of that name.
     write_labels(m, machine, labels->labels, is_host_shared(m, host, id) ? NULL : host, NULL);
+}
+
+void master_labels_hand_over(struct master *m, const char *id, const char *machine)
+{
+    hand_over(m, find_stored_host(m, id), id, machine);
+}
+
+void master_labels_hand_over_host(struct master *m, const char *host, const char *machine,
+                                  struct instant now)
+{
+    master_enter(m, now);
+    hand_over(m, host, "", machine);
 }
 
 // What the master knows of a node.

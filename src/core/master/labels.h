@@ -51,6 +51,10 @@ Mesos__V1__AgentInfo master_labels_strip(const Mesos__V1__AgentInfo *info,
 // Call before an agent from before the lock gets its owner. Its node is named `machine` from now
 // on, so this stores the labels of its host name under that name, unless `machine` has labels.
 void master_labels_hand_over(struct master *m, const char *id, const char *machine);
+// The same for an agent that registers anew. The shell calls it before it passes that message on,
+// unless a machine of the cluster is named `host`.
+void master_labels_hand_over_host(struct master *m, const char *host, const char *machine,
+                                  struct instant now);
 int master_labels_load(struct master *m, const char *node, ProtobufCMessage *message,
                        struct error *err);
 void master_labels_free(struct master *m);

@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/shared_bytes.h"
 #include "base/text.h"
+#include "master/labels.h"
 #include "masterd/access/secure.h"
 #include "masterd/move/old_agents.h"
 #include "masterd/usage/ended.h"
@@ -344,6 +345,18 @@ static struct agent_channel *channel_get(struct agent_link *l, uint32_t number,
     return c;
 }
 
+// Labels from before a lock in place are stored under the host name.
+static void hand_over_labels(struct master_server *server, const char *machine,
+                             const Meseta__Link__ToMaster *message)
+{
+    if (machine == NULL || message->type != MESETA__LINK__TO_MASTER__TYPE__REGISTER ||
+        message->register_ == NULL)
+        return;
+    const char *host = message->register_->agent->info->hostname;
+    if (master_access_lacks_machine(server, host))
+        master_labels_hand_over_host(server->core, host, machine, env_now(server->env));
+}
+
 static void on_frame(void *ctx, struct link *net, uint32_t number, const void *data, size_t size)
 {
     struct agent_link *l = ctx;
@@ -386,6 +399,7 @@ static void on_frame(void *ctx, struct link *net, uint32_t number, const void *d
             server->page->usage(server, c->base.agent, usage);
         return;
     }
+    hand_over_labels(server, c->base.machine, (Meseta__Link__ToMaster *)message);
     server->frame_arena =
         master_agent_message_in(server->core, &c->base, (Meseta__Link__ToMaster *)message,
                                 server->frame_arena, env_now(server->env));

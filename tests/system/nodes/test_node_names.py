@@ -134,4 +134,21 @@ def test_a_node_keeps_its_name_and_labels_in_maintenance(named):
     wait_for(lambda: run(named, "sinfo -h -p fast -o '%N %T %E'") == "a2 down Maintenance\n", 30, "the node")
     done = named.run("ann", "sbatch", "-wa2", "-pfast", "--wrap=true")
     assert done.returncode == 0 and "waits for nodes that are down" in done.stderr, done
+    for words, why in (["-wa2", "--exclusive"], "--exclusive needs the size"), (["--mem=100T"], "Memory specification"):
+        done = named.run("ann", "sbatch", *words, "--wrap=true")
+        assert done.returncode != 0 and why in done.stderr, done
     assert "Machine a2 (" in named.mesos("admin", "maintenance", "stop", "a2")
+
+
+def test_a_new_agent_gets_the_labels_of_its_host_name(named):
+    """A lock in place leaves such labels. Here, maintenance makes the host name known."""
+    machines = [{"hostname": "127.0.0.13"}]
+    window = {"machine_ids": machines, "unavailability": {"start": {"nanoseconds": 0}}}
+    for path, body in (("/maintenance/schedule", {"windows": [window]}), ("/machine/down", machines),
+                       ("/labels?node=127.0.0.13", {"labels": [{"key": "rack", "value": "r7"}]}), ("/machine/up", machines)):
+        assert named.leader.post(path, body).status == 200
+    machine = named.join("agent", address="127.0.0.13")
+    machine.start_door()
+    machine.start_agent(hostname="127.0.0.13", advertise_ip="127.0.0.1")
+    nodes = named.leader.get("/labels").json()["nodes"]
+    assert nodes.get("a3") == {"labels": [{"key": "rack", "value": "r7"}]} and "127.0.0.13" not in nodes
