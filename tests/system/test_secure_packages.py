@@ -51,8 +51,9 @@ def try_a_service_account(secure):
     assert "package-team_spark:SECRET" in spark("install", *install, "--dry-run")[1]
     status, said = spark("install", *install, "--set=role=no role")
     assert status != 0 and "Removed the service account" in said and list_logins() == [], said
+    assert "ports have no login" in said  # before the apps are sent
     status, said = spark("install", *install)
-    assert status == 0 and "can run programs as mesos-spark" in said, said
+    assert status == 0 and "can run programs as mesos-spark" in said and "gets the secret of its service account" in said, said
     assert list_logins() == [("package-team_spark", "member", "mesos-spark")]
     assert "runs work only as mesos-spark" in spark("update", "spark", "--set=user=eve", "--force")[1]
 

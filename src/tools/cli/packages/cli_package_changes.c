@@ -406,6 +406,13 @@ static int start_group(struct cli *cli, const struct package *package, enum cli_
                        struct json_tree *given, struct json_tree *group, struct error *err)
 {
     const char *target = cli_app_path(cli, "/v2/groups", json_tree_text(group, "id"), "");
+    const char *warning;
+    if (package_make_warning(cli->arena, package, given, &warning, err) < 0)
+        return CLI_ERROR_USAGE;
+    for (char *rest = arena_strdup(cli->arena, warning), *line;
+         (line = strsep(&rest, "\n")) != NULL;)
+        if (line[0] != '\0')
+            fprintf(stderr, "Warning: %s\n", cli_clean(cli->arena, line));
     int r = past == CLI_PACKAGE_NEW ? cli_package_add_account(cli, package, given, err) : 0;
     bool has_new_account = r == CLI_PACKAGE_ACCOUNT_ADDED;
     if (r < 0)

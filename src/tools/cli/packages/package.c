@@ -211,17 +211,19 @@ static bool is_line(const struct json_tree *line)
     return json_tree_get(line, "text")->type == JSON_TREE_TEXT;
 }
 
-static int check_notes(const char *name, const struct json_tree *notes, struct error *err)
+static int check_notes(const char *name, const struct json_tree *json, const char *key,
+                       struct error *err)
 {
+    const struct json_tree *notes = json_tree_get(json, key);
     if (notes->type != JSON_TREE_TEXT && notes->type != JSON_TREE_ARRAY)
-        return error_set(err, -EINVAL, "%s/package.json: 'notes' is missing, or is no text or list",
-                         name);
+        return error_set(err, -EINVAL, "%s/package.json: '%s' is missing, or is no text or list",
+                         name, key);
     JSON_TREE_FOREACH (notes, line)
         if (!is_line(line))
             return error_set(err, -EINVAL,
-                             "%s/package.json: a line of 'notes' has to be a text, or an object "
+                             "%s/package.json: a line of '%s' has to be a text, or an object "
                              "with 'text' and 'when' or 'unless'",
-                             name);
+                             name, key);
     return 0;
 }
 
@@ -241,7 +243,8 @@ int package_parse(struct arena *arena, const char *name, const char *folder, con
     if (json->type != JSON_TREE_OBJECT)
         return error_set(err, -EINVAL, "%s/package.json: it has to be an object", name);
     JSON_TREE_FOREACH (json, member) {
-        bool is_known = strcmp(member->key, "scale") == 0 || strcmp(member->key, "notes") == 0;
+        bool is_known = strcmp(member->key, "scale") == 0 || strcmp(member->key, "notes") == 0 ||
+                        strcmp(member->key, "warning") == 0;
         for (size_t i = 0; i < ARRAY_COUNT(members); i++)
             is_known = is_known || strcmp(member->key, members[i].name) == 0;
         if (!is_known)
@@ -252,7 +255,8 @@ int package_parse(struct arena *arena, const char *name, const char *folder, con
         if (json_tree_get(json, members[i].name)->type != members[i].type)
             return error_set(err, -EINVAL, "%s/package.json: '%s' is missing, or is no %s", name,
                              members[i].name, type_names[members[i].type]);
-    if (check_notes(name, json_tree_get(json, "notes"), err) < 0)
+    if (check_notes(name, json, "notes", err) < 0 ||
+        (json_tree_has(json, "warning") && check_notes(name, json, "warning", err) < 0))
         return -EINVAL;
     if (strcmp(json_tree_text(json, "name"), name) != 0)
         return error_set(err, -EINVAL, "%s/package.json: its 'name' is '%s'", name,

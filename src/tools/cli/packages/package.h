@@ -65,6 +65,9 @@ int package_make_group(struct arena *arena, const struct package *package,
 // Expands the notes in the same way. `${address:APP}` is left for the caller.
 int package_make_notes(struct arena *arena, const struct package *package,
                        const struct json_tree *given, const char **ret_notes, struct error *err);
+// The same for what users must know before the apps start. It may be "".
+int package_make_warning(struct arena *arena, const struct package *package,
+                         const struct json_tree *given, const char **ret_text, struct error *err);
 
 // ---- checks.json (package_checks.c) ----
 

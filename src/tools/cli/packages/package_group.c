@@ -379,13 +379,13 @@ static void put_lines(const struct json_tree *lines, struct buf *out)
     }
 }
 
-int package_make_notes(struct arena *arena, const struct package *package,
-                       const struct json_tree *given, const char **ret_notes, struct error *err)
+static int make_lines(struct arena *arena, const struct package *package, const char *key,
+                      const struct json_tree *given, const char **ret_notes, struct error *err)
 {
     struct filling f = {
-        .arena = arena, .package = package, .given = given, .file = "notes", .err = err};
+        .arena = arena, .package = package, .given = given, .file = key, .err = err};
     AUTO_BUF struct buf text = BUF_INIT;
-    const struct json_tree *notes = json_tree_get(package->json, "notes");
+    const struct json_tree *notes = json_tree_get(package->json, key);
     struct json_tree *filled;
     int r = fill(&f, notes, &filled);
     if (r < 0)
@@ -396,4 +396,19 @@ int package_make_notes(struct arena *arena, const struct package *package,
         put_value(filled, &text);
     *ret_notes = arena_strdup(arena, text.size > 0 ? text.data : "");
     return 0;
+}
+
+int package_make_notes(struct arena *arena, const struct package *package,
+                       const struct json_tree *given, const char **ret_notes, struct error *err)
+{
+    return make_lines(arena, package, "notes", given, ret_notes, err);
+}
+
+int package_make_warning(struct arena *arena, const struct package *package,
+                         const struct json_tree *given, const char **ret_text, struct error *err)
+{
+    *ret_text = "";
+    return json_tree_has(package->json, "warning")
+               ? make_lines(arena, package, "warning", given, ret_text, err)
+               : 0;
 }
