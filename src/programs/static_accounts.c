@@ -3,27 +3,32 @@
 // Users and groups in static programs. The linker's --wrap sends the C library's lookups here.
 //
 // A static program cannot load the machine's modules for LDAP, SSSD or Winbind. So it reads
-// /etc/passwd and /etc/group itself, and asks the machine's getent for what they lack. A lookup may
-// block, as the C library's does, and any thread may make one.
+// /etc/passwd and /etc/group itself, and asks the machine's getent for what they lack. Each call of
+// getent may block for a minute, and any thread may make a lookup.
 
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
 #include <nss.h>
+#include <poll.h>
 #include <pwd.h>
+#include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 
 enum {
     ID_TEXT_SIZE = 16,
+    GETENT_MS = 60 * 1000,
     ENTRY_SIZE_MAX = 1024 * 1024, // a group's entry lists all its members
 };
 
@@ -38,12 +43,39 @@ __attribute__((constructor)) static void load_no_modules(void)
 // ---- getent ----
 
 struct getent {
-    pid_t pid;
-    FILE *output; // NULL if getent has not started
+    struct buf text;
+    FILE *output; // reads `text`; NULL if getent has failed, or has printed nothing
 };
 
+static int64_t now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+// Returns 0 or an errno code.
+static int read_in_time(int fd, struct buf *text)
+{
+    int64_t deadline = now_ms() + GETENT_MS;
+    for (int64_t left; (left = deadline - now_ms()) > 0;) {
+        char piece[4096];
+        int ready = poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, (int)left);
+        if (ready == 0)
+            break;
+        ssize_t size = ready > 0 ? read(fd, piece, sizeof(piece)) : -1;
+        if (size == 0)
+            return 0;
+        if (size > 0)
+            buf_append(text, piece, (size_t)size);
+        else if (errno != EINTR)
+            return errno;
+    }
+    return ETIMEDOUT;
+}
+
 // Returns 0 or an errno code. A machine without getent has no other accounts: `output` is NULL.
-static int getent_start(const char *database, const char *key, struct getent *ret_getent)
+static int getent_run(const char *database, const char *key, struct getent *ret_getent)
 {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) < 0)
@@ -55,20 +87,29 @@ static int getent_start(const char *database, const char *key, struct getent *re
     posix_spawn_file_actions_t actions;
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_adddup2(&actions, to, STDOUT_FILENO);
-    int code = posix_spawn(&ret_getent->pid, "/usr/bin/getent", &actions, NULL, (char *const *)argv,
-                           environment);
+    pid_t pid;
+    int code =
+        posix_spawn(&pid, "/usr/bin/getent", &actions, NULL, (char *const *)argv, environment);
     posix_spawn_file_actions_destroy(&actions);
-    if (code == 0)
-        ret_getent->output = fdopen(TAKE_FD(from), "r");
-    return code == ENOENT ? 0 : code;
+    if (code != 0)
+        return code == ENOENT ? 0 : code;
+    close(TAKE_FD(to));
+    code = read_in_time(from, &ret_getent->text);
+    if (code != 0)
+        kill(pid, SIGKILL);
+    while (waitpid(pid, NULL, 0) < 0 && errno == EINTR) {
+    }
+    if (code != 0 || ret_getent->text.size == 0)
+        return code;
+    ret_getent->output = fmemopen(ret_getent->text.data, ret_getent->text.size, "r");
+    return ret_getent->output != NULL ? 0 : errno;
 }
 
 static void getent_end(struct getent *getent)
 {
     if (getent->output != NULL)
         fclose(getent->output);
-    while (getent->pid > 0 && waitpid(getent->pid, NULL, 0) < 0 && errno == EINTR) {
-    }
+    buf_free(&getent->text);
 }
 
 #define AUTO_GETENT __attribute__((cleanup(getent_end)))
@@ -85,20 +126,20 @@ static int ask_for_user(const char *key, struct passwd *entry, char *text, size_
                         struct passwd **ret_found)
 {
     struct getent getent AUTO_GETENT = {0};
-    int code = getent_start("passwd", key, &getent);
+    int code = getent_run("passwd", key, &getent);
     if (getent.output != NULL)
         code = fgetpwent_r(getent.output, entry, text, size, ret_found);
-    return code == ENOENT ? 0 : code == ESPIPE ? ERANGE : code;
+    return code == ENOENT ? 0 : code;
 }
 
 static int ask_for_group(const char *key, struct group *entry, char *text, size_t size,
                          struct group **ret_found)
 {
     struct getent getent AUTO_GETENT = {0};
-    int code = getent_start("group", key, &getent);
+    int code = getent_run("group", key, &getent);
     if (getent.output != NULL)
         code = fgetgrent_r(getent.output, entry, text, size, ret_found);
-    return code == ENOENT ? 0 : code == ESPIPE ? ERANGE : code; // it seeks back after ERANGE
+    return code == ENOENT ? 0 : code;
 }
 
 // ---- one user or group ----
@@ -183,7 +224,7 @@ int __wrap_getgrouplist(const char *user, gid_t own, gid_t *groups, int *count)
 {
     struct getent getent AUTO_GETENT = {0};
     if (!has_only_local_groups() || !is_local_user(user))
-        (void)getent_start("initgroups", user, &getent);
+        (void)getent_run("initgroups", user, &getent);
     // Its line has the user's name, and then the ids of her groups.
     char name[256];
     size_t length = strlen(user);
