@@ -109,6 +109,14 @@ def test_gpus_whose_driver_comes_later(cluster, master):
     assert [one["state"] for one in master.get("/tasks").json()["tasks"] if one["id"] == task["task_id"]["value"]] == ["TASK_RUNNING"]
 
 
+def test_a_dead_gpu_is_left_out_by_a_setting(cluster, master):
+    mock_gpus.build_library(cluster.directory)
+    cluster.start_agent(master, launcher="linux", node_features="gpus", environment={"LD_LIBRARY_PATH": cluster.directory},
+                        prefix=mock_gpus.with_devices(cluster.directory, "export FIRST_IS_LOST=1"))
+    text = wait_problem(master, "agent_part_broken")
+    assert "mesos cluster set nvidia_gpu_devices=" in text and "--resources" not in text and "driver" not in text, text
+
+
 def test_the_operators_number_of_gpus_stays(cluster, master):
     mock_gpus.build_library(cluster.directory)
     cluster.start_agent(master, launcher="linux", node_features="gpus", resources="cpus:1;mem:64;gpus:8",

@@ -42,8 +42,9 @@ static bool is_wanted(unsigned index, const bool *is_chosen)
 }
 
 // "gpu INDEX MINOR", "lost INDEX WHY" or "file NAME PATH".
-static int take_line(struct gpus *gpus, char *line, const bool *is_chosen, struct error *err)
+static int take_line(struct containerizer *c, char *line, const bool *is_chosen, struct error *err)
 {
+    struct gpus *gpus = c->gpus;
     unsigned index, minor;
     char name[256], path[1024], why[128] = "";
     if (sscanf(line, "file %255s %1023s", name, path) == 2) {
@@ -54,6 +55,11 @@ static int take_line(struct gpus *gpus, char *line, const bool *is_chosen, struc
         return 0;
     }
     if (sscanf(line, "lost %u %127[^\n]", &index, why) >= 1 && is_wanted(index, is_chosen)) {
+        if (c->features.seeks_gpus) // GPUs in --resources would switch this isolator off
+            return error_set(err, -ENXIO,
+                             "GPU %u does not answer: %s. Repair it, or name only the others: "
+                             "`mesos cluster set nvidia_gpu_devices=... --node=NODE`",
+                             index, why);
         return error_set(err, -EIO,
                          "GPU %u does not answer: %s. Repair it, or name only the others in "
                          "--nvidia_gpu_devices and count only those in --resources. "
@@ -93,14 +99,16 @@ static void load_uvm(void)
     }
 }
 
-static int take_report(struct gpus *gpus, char *report, const bool *is_chosen, struct error *err)
+static int take_report(struct containerizer *c, char *report, const bool *is_chosen,
+                       struct error *err)
 {
+    struct gpus *gpus = c->gpus;
     static const char *const others[] = {"/dev/nvidiactl", UVM_DEVICE, "/dev/nvidia-uvm-tools"};
     char *save = NULL;
     int code = 0;
     for (char *line = strtok_r(report, "\n", &save); line != NULL && code == 0;
          line = strtok_r(NULL, "\n", &save)) {
-        code = take_line(gpus, line, is_chosen, err);
+        code = take_line(c, line, is_chosen, err);
     }
     if (code == 0 && gpus->count > 0)
         load_uvm();
@@ -130,7 +138,7 @@ static int find_gpus(struct containerizer *c, const bool *is_chosen, struct erro
         return error_set(err, -EIO, "The GPUs cannot be listed: %s",
                          result.output_size > 0 ? text_trim(result.output) : "mesos-gpus failed");
     }
-    return take_report(c->gpus, result.output, is_chosen, err);
+    return take_report(c, result.output, is_chosen, err);
 }
 
 static int start(struct containerizer *c, struct error *err)
@@ -148,7 +156,8 @@ static int start(struct containerizer *c, struct error *err)
     if (code < 0 || (c->features.seeks_gpus && !features_see_nvidia_gpu()))
         return code;
     code = find_gpus(c, text != NULL ? is_chosen : NULL, err);
-    if (code < 0 && c->features.seeks_gpus && gpus->file_count == 0 && gpus->count == 0)
+    bool has_driver = code == -ENXIO || gpus->file_count > 0 || gpus->count > 0; // it lists a GPU
+    if (code < 0 && c->features.seeks_gpus && !has_driver)
         return error_wrap(err, -EIO, "Install or repair NVIDIA's driver, and restart the agent");
     if (code == 0 && text != NULL && gpus->count != chosen) {
         code =
