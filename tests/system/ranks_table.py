@@ -153,6 +153,7 @@ COMMANDS = {
     "cluster join": (ROOT, "TOKEN --no-start --membership FOLDER", "already a member"),
     "cluster lock": (ROOT, "--yes --membership FOLDER", "has not joined in place"),
     "cluster start": (ROOT, "", "no membership|root"), "cluster leave": (ROOT, "--yes --membership FOLDER", "denied|root"),
+    "cluster readdress": (ROOT, "127.0.0.1:1 --membership FOLDER", "without a port|root"),
     "group restore": (ROOT, "BACKUP --yes --work-dir WORK_DIR", "denied|still serve"),
     "login": (set(), "TOKEN", "not a person"), "logout": (set(), "", "belongs to a machine"),
     # These end work.

@@ -83,6 +83,7 @@ ROWS = [
     ("cluster token", "agent", {}),
     ("cluster init", "{other}", {"name": "other", "kind": "master", "done": "founded"}),
     ("cluster join", "{token} {newcomer}", {"name": "newcomer", "kind": "agent", "done": "joined"}),
+    ("cluster readdress", "127.0.0.1 --membership={newcomer_folder}", {"name": "newcomer", "done": "readdressed"}),
     ("cluster leave", "--yes --membership={newcomer_folder}", {"done": "left"}),
     ("cluster lock", "--check", "has not joined in place"),
     ("cluster start", "", "membership"),

@@ -133,9 +133,12 @@ int access_draft_machine(struct arena *arena, const struct access_newcomer *newc
 // Admits a machine or laptop.
 int access_join(struct access *a, const struct access_newcomer *newcomer, int64_t now,
                 struct access_grant ret_grants[MEMBER_KIND_COUNT], struct error *err);
-// For the key of a machine or laptop. Without `hosts`, a machine keeps those that it has.
+// For the key of a machine or laptop. Without `hosts`, a machine keeps those that it has. The
+// first host is the machine's address. That of a master changes only by its master's key.
 int access_renew(struct access *a, const char *key, const char *const *hosts, size_t host_count,
                  int64_t now, struct access_grant *ret_grant, struct error *err);
+// Replaces the first host of the master with this key. Returns 1 if it had another one.
+int access_move_master(struct access *a, const char *key, const char *host, struct error *err);
 int access_find_removable(const struct access *a, const char *name,
                           const Meseta__Access__Machine **ret_machine, struct error *err);
 // A master knew the authority's key. So `next` replaces the cluster's own authority at once, and a

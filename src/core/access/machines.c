@@ -3,6 +3,7 @@
 // Admits, renews and removes machines.
 
 #include "access/internal.h"
+#include "auth/roster_address.h"
 
 enum {
     NAME_SIZE_MAX = 64,
@@ -43,16 +44,33 @@ static int add_hosts(struct arena *arena, Meseta__Access__Machine *machine,
     return 0;
 }
 
-// Many machines have one address in common, such as that of Docker's bridge. The first keeps it.
+// Many machines have one address in common, such as that of Docker's bridge. The first keeps it. A
+// master keeps its first host in any case, since two masters may swap their addresses.
 static void drop_hosts_of_others(const struct access *a, Meseta__Access__Machine *machine)
 {
-    size_t count = 0;
-    for (size_t i = 0; i < machine->n_hosts; i++) {
+    size_t count = machine->master != NULL ? 1 : 0;
+    for (size_t i = count; i < machine->n_hosts; i++) {
         const Meseta__Access__Machine *holder = map_get(&a->by_host, machine->hosts[i]);
         if (holder == NULL || strcmp(holder->name, machine->name) == 0)
             machine->hosts[count++] = machine->hosts[i];
     }
     machine->n_hosts = count;
+}
+
+static int check_master_host(const char *host, struct error *err)
+{
+    if (strchr(host, ':') == NULL)
+        return 0;
+    return error_set(err, -EINVAL,
+                     "The masters cannot reach each other at '%s': give a host name or an IPv4 "
+                     "address",
+                     host);
+}
+
+// Where the master or the service with this seat is now.
+static struct roster_address locate(const Meseta__Access__Machine *machine, const char *seat)
+{
+    return roster_address_at(seat, machine->hosts, machine->n_hosts);
 }
 
 // ---- certificates ----
@@ -105,11 +123,8 @@ static int draft_addresses(struct arena *arena, const struct access_newcomer *ne
     const char *host = machine->hosts[0];
     if (newcomer->port == 0 || newcomer->port > UINT16_MAX || newcomer->service_port > UINT16_MAX)
         return error_set(err, -EINVAL, "A master needs ports between 1 and 65535");
-    if (strchr(host, ':') != NULL)
-        return error_set(err, -EINVAL,
-                         "The masters cannot reach each other at '%s': give a host name or an IPv4 "
-                         "address",
-                         host);
+    if (check_master_host(host, err) < 0)
+        return -EINVAL;
     if (strcmp(newcomer->keys[MEMBER_KIND_MASTER], newcomer->keys[MEMBER_KIND_AGENT]) == 0)
         return error_set(err, -EINVAL, "The master and its agent each need a key of their own");
     machine->address = arena_printf(arena, "%s:%u", host, newcomer->port);
@@ -176,7 +191,7 @@ static int check_new_master(const struct access *a, const Meseta__Access__Machin
 {
     MAP_FOREACH (&a->tables[ACCESS_MACHINES], entry) {
         const Meseta__Access__Machine *other = entry->value;
-        if (text_is_equal(other->address, machine->address))
+        if (strcmp(locate(other, other->address).text, machine->address) == 0)
             return refuse_taken("address", machine->address, other->name, err);
     }
     if (count_masters(a) >= ACCESS_MASTERS_MAX)
@@ -203,6 +218,28 @@ static int check_new_machine(const struct access *a, const Meseta__Access__Machi
     return r == 0 && machine->master != NULL ? check_new_master(a, machine, err) : r;
 }
 
+// A master that has moved away keeps its seats. A newcomer at its former address gets others.
+static void avoid_taken_seats(struct access *a, Meseta__Access__Machine *machine)
+{
+    bool is_taken = false;
+    MAP_FOREACH (&a->tables[ACCESS_MACHINES], entry) {
+        const Meseta__Access__Machine *other = entry->value;
+        if (other->master == NULL ||
+            strcmp(locate(other, other->address).text, other->address) == 0)
+            continue;
+        is_taken = is_taken || strcmp(other->address, machine->address) == 0 ||
+                   (other->service != NULL && text_is_equal(other->service, machine->service));
+    }
+    if (!is_taken)
+        return;
+    char *host =
+        arena_printf(a->scratch, "seat-%.*s", ACCESS_ID_SIZE, machine->master->fingerprint);
+    machine->address = arena_strdup(a->scratch, roster_address_at(machine->address, &host, 1).text);
+    if (machine->service != NULL)
+        machine->service =
+            arena_strdup(a->scratch, roster_address_at(machine->service, &host, 1).text);
+}
+
 // The newcomer may have lost the answer. It has proven its keys, so it could also renew them.
 static const Meseta__Access__Machine *find_repeated(const struct access *a,
                                                     const struct access_newcomer *newcomer)
@@ -222,13 +259,15 @@ static int check_repeated(struct access *a, const Meseta__Access__Machine *known
     int r = access_draft_machine(a->scratch, newcomer, access_cluster(a), now, &draft, err);
     if (r < 0)
         return r;
-    if (text_is_equal(draft->address, known->address) &&
-        text_is_equal(draft->service, known->service))
+    const struct roster_address address = locate(known, known->address);
+    const struct roster_address service = locate(known, known->service);
+    if (strcmp(locate(draft, draft->address).text, address.text) == 0 &&
+        strcmp(locate(draft, draft->service).text, service.text) == 0)
         return 0;
     return error_set(err, -EEXIST,
                      "'%s' has joined already, with its master at %s and its service at %s: give "
                      "that address and those ports again",
-                     known->name, known->address, known->service != NULL ? known->service : "none");
+                     known->name, address.text, known->service != NULL ? service.text : "none");
 }
 
 static int admit_machine(struct access *a, const Meseta__Access__Token *token,
@@ -246,6 +285,8 @@ static int admit_machine(struct access *a, const Meseta__Access__Token *token,
     if (r < 0)
         return r;
     drop_hosts_of_others(a, machine);
+    if (machine->master != NULL)
+        avoid_taken_seats(a, machine);
     machine->has_may_vouch = machine->may_vouch = token->may_vouch;
     machine->has_awaits_group = machine->awaits_group = machine->master != NULL;
     access_use_token(a, token);
@@ -327,14 +368,16 @@ int access_find_holder(const struct access *a, const char *principal, const char
 
 // ---- renewing ----
 
-// A master keeps the host by which its group knows it. No machine is refused for a host that
-// another has: the other may have yet to tell that its own has changed.
+// No machine is refused for a host that another has: the other may have yet to tell that its own
+// has changed.
 static int change_hosts(struct access *a, Meseta__Access__Machine *machine,
                         const char *const *hosts, size_t count, struct error *err)
 {
     Meseta__Access__Machine changed = *machine;
-    changed.n_hosts = machine->master != NULL ? 1 : 0;
+    changed.n_hosts = 0;
     int r = add_hosts(a->scratch, &changed, hosts, count, err);
+    if (r == 0 && machine->master != NULL)
+        r = check_master_host(changed.hosts[0], err);
     if (r < 0)
         return r;
     drop_hosts_of_others(a, &changed);
@@ -366,6 +409,22 @@ int access_renew(struct access *a, const char *key, const char *const *hosts, si
     access_put(a, ACCESS_MACHINES, machine->name, &machine->base);
     *ret_grant = make_grant(a, machine, is_agent ? MEMBER_KIND_AGENT : MEMBER_KIND_MASTER);
     return 0;
+}
+
+int access_move_master(struct access *a, const char *key, const char *host, struct error *err)
+{
+    const Meseta__Access__Machine *known = map_get(&a->by_key, key);
+    if (known == NULL || known->master == NULL || strcmp(known->master->fingerprint, key) != 0)
+        return error_set(err, -ENOENT, "No master has this key");
+    if (text_is_equal_nocase(known->hosts[0], host))
+        return 0;
+    Meseta__Access__Machine *machine = copy_machine(a, known);
+    machine->hosts[0] = (char *)host;
+    int r = change_hosts(a, machine, (const char *const *)machine->hosts, machine->n_hosts, err);
+    if (r < 0)
+        return r;
+    access_put(a, ACCESS_MACHINES, machine->name, &machine->base);
+    return 1;
 }
 
 // ---- what admins change ----

@@ -110,9 +110,15 @@ static void index_machine(struct access *a, const Meseta__Access__Machine *machi
     set_or_remove(&a->by_key, machine->agent->fingerprint, value);
     if (machine->master != NULL)
         set_or_remove(&a->by_key, machine->master->fingerprint, value);
-    for (size_t i = 0; i < machine->n_hosts; i++)
-        if (!host_is_loopback(machine->hosts[i]))
+    for (size_t i = 0; i < machine->n_hosts; i++) {
+        // A master may have moved to a host that this machine still lists.
+        const Meseta__Access__Machine *holder = map_get(&a->by_host, machine->hosts[i]);
+        bool is_masters = holder != NULL && holder != machine && holder->master != NULL &&
+                          strcmp(holder->hosts[0], machine->hosts[i]) == 0;
+        if (!host_is_loopback(machine->hosts[i]) && !is_masters &&
+            (value != NULL || holder == machine))
             set_or_remove(&a->by_host, machine->hosts[i], value);
+    }
 }
 
 // Takes the arena. It and the message are NULL for a deletion.

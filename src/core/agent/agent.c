@@ -139,8 +139,10 @@ void agent_set_address(struct agent *agent, const char *ip, const char *hostname
     mem_free(agent->pid);
     agent->pid =
         mem_printf("slave(1)@%s%s%s:%d", is_v6 ? "[" : "", ip, is_v6 ? "]" : "", agent->info->port);
-    if (hostname != NULL)
-        agent->info->hostname = arena_strdup(agent->info_arena, hostname);
+    if (hostname == NULL || strcmp(hostname, agent->info->hostname) == 0)
+        return;
+    agent->info->hostname = arena_strdup(agent->info_arena, hostname);
+    mem_free(TAKE_PTR(agent->kept_ip)); // so agent_keep_address stores the name too
 }
 
 void agent_keep_address(struct agent *agent)

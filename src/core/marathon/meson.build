@@ -21,7 +21,7 @@ marathon_sources += files('instances/blame.c', 'instances/blame_place.c', 'insta
 marathon_sources += files('instances/loss.c')
 marathon_sources += files('instances/silent.c', 'instances/spread.c', 'instances/sticky.c', 'instances/vacancy.c')
 marathon_sources += files('instances/closing.c', 'instances/doubt.c', 'instances/presence.c')
-marathon_sources += files('instances/node_list.c', 'instances/nodes.c', 'instances/nodes_show.c')
+marathon_sources += files('instances/moved.c', 'instances/node_list.c', 'instances/nodes.c', 'instances/nodes_show.c')
 marathon_sources += files('names/dns.c', 'names/dns_kept.c', 'names/names.c', 'names/names_text.c')
 marathon_sources += files('apps/apps.c', 'apps/autoscale.c', 'apps/change.c', 'apps/daemon.c', 'apps/deployed.c', 'apps/deployed_store.c',
   'apps/deployed_tasks.c', 'apps/deployment.c', 'apps/deployment_store.c', 'apps/endpoints.c', 'apps/events.c', 'apps/group.c',

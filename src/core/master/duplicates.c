@@ -24,9 +24,9 @@
 #include "model/trouble.h"
 
 #define POLL_NS (100 * NS_PER_MS)
-// How long a holder may take to answer. Two live nodes seldom share an address.
-#define SAME_ADDRESS_PATIENCE_NS (5 * NS_PER_S)
-#define OTHER_ADDRESS_PATIENCE_NS (15 * NS_PER_S)
+// How long a holder may take to answer. Two live nodes seldom share an address or a boot id.
+#define ALIKE_PATIENCE_NS (5 * NS_PER_S)
+#define OTHER_PATIENCE_NS (15 * NS_PER_S)
 
 // A registration that waits for a holder's answer, or that was refused as a duplicate.
 struct contest {
@@ -117,7 +117,7 @@ static struct agent *find_rival(struct master *m, const struct master_channel *c
     holder = channel->machine != NULL ? map_get(&m->key_holders, channel->machine) : NULL;
     if (is_rival(holder, channel, description) && holder->boot != description->boot)
         return holder;
-    // A copy at another address that shares only the id gets a new id (admission.c).
+    // In an open cluster, a copy at another address that shares only the id gets a new id.
     const Mesos__V1__AgentID *id = description->info->id;
     holder = id != NULL ? master_agent(m, id->value) : NULL;
     if (is_rival(holder, channel, description) && !master_agent_is_elsewhere(holder, description))
@@ -201,14 +201,14 @@ static void wait_at_most(struct contest *contest, int64_t patience_ns)
     timer_set(&m->timers, &contest->poll, m->now.mono + POLL_NS);
 }
 
-static void challenge(struct contest *contest, struct agent *holder, bool is_same_address)
+static void challenge(struct contest *contest, struct agent *holder, bool is_alike)
 {
     Meseta__Link__ToAgent *ping = master_make_to_agent(contest->master->scratch, TO_AGENT(PING));
     ping->has_challenge = true;
     ping->challenge = contest->challenge;
     contest->holder_id = mem_strdup(holder->id);
     contest->holder_link = holder->channel_number;
-    wait_at_most(contest, is_same_address ? SAME_ADDRESS_PATIENCE_NS : OTHER_ADDRESS_PATIENCE_NS);
+    wait_at_most(contest, is_alike ? ALIKE_PATIENCE_NS : OTHER_PATIENCE_NS);
     master_agent_send(holder, ping);
 }
 
@@ -261,7 +261,7 @@ bool master_contest_begin(struct master *m, struct master_channel *channel,
         refuse_duplicate(contest_new(m, channel, description), original);
     else if (rival != NULL)
         challenge(contest_new(m, channel, description), rival,
-                  strcmp(rival->pid, description->pid) == 0);
+                  strcmp(rival->pid, description->pid) == 0 || rival->boot == description->boot);
     return channel->contest != NULL;
 }
 

@@ -100,6 +100,11 @@ bool master_agent_is_elsewhere(const struct agent *a,
                                const Meseta__Link__AgentDescription *description)
 {
     struct arena *arena = a->master->scratch;
+    // In a secure cluster a node is its key, at any address. duplicates.c refuses its clones, but
+    // cannot challenge an agent of an earlier release.
+    if (master_agent_owner(a->master, a->id) != NULL && description->boot != 0 &&
+        (a->boot != 0 || a->channel == NULL))
+        return false;
     // An agent that has left loopback for its machine's real address is no copy.
     if (a->channel == NULL && text_starts_with(ip_of(arena, a->pid), "127.") &&
         !text_starts_with(ip_of(arena, description->pid), "127."))

@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "auth/roster_address.h"
 #include "base/utf8.h"
 #include "master/internal.h"
 #include "master/labels.h"
@@ -278,8 +279,9 @@ static const char *find_listed_service(const struct master *m, const char *addre
         return NULL;
     const Meseta__Roster__Roster *roster = roster_message(acls_roster(m->options.acls));
     for (size_t i = 0; i < roster->n_masters; i++)
-        if (text_is_equal(roster->masters[i]->service, address))
-            return roster->masters[i]->service;
+        if (roster->masters[i]->service != NULL &&
+            text_is_equal(roster_service_address(roster->masters[i]).text, address))
+            return arena_strdup(m->scratch, address);
     return NULL;
 }
 

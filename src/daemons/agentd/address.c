@@ -10,6 +10,11 @@
 //   4. our end of the link, if that is not loopback
 //   5. the machine's address (env/own_address.h), if the master beside us listens there too
 //   6. our end of the link: no other machine can reach this master
+//
+// In a secure cluster a node is its key. Its agent starts as it was known, also with other flags.
+// When a link opens to a leader that allows it, the agent moves: to what its flags say, or to our
+// end of the link if the machine has lost its address. If that address comes back, so does the
+// agent.
 
 #include <string.h>
 
@@ -19,6 +24,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/own_address.h"
+#include "net/membership.h"
 #include "replica/follow/master_list.h"
 #include "replica/zookeeper/zk.h"
 
@@ -28,14 +34,34 @@ static void tell_core(struct agent_daemon *d)
     agent_daemon_touch(d);
 }
 
+static bool may_move(const struct agent_daemon *d)
+{
+    return membership_roster() != NULL &&
+           (d->agent->info->id == NULL || agent_link_takes_moves(d->link));
+}
+
+// An executor that cannot use a socket finds the agent's address in its contact file.
+static void tell_executors(struct agent_daemon *d)
+{
+    MAP_FOREACH (&d->agent->containers, entry) {
+        const struct agent_executor *e = entry->value;
+        struct error err;
+        if (e->state != EXECUTOR_TERMINATED && agent_contacts_renew(d, e, &err) < 0)
+            log_warning("Executor '%s' cannot be told of the new address: %s", e->id, err.text);
+    }
+}
+
 static void on_name(void *ctx, const char *name)
 {
     struct agent_daemon *d = ctx;
+    bool has_moved = d->agent->kept_ip != NULL && strcmp(d->agent->kept_ip, d->local_ip) != 0;
     d->name_lookup = NULL;
     d->is_address_known = true;
     agent_set_address(d->agent, d->local_ip, name != NULL ? name : d->local_ip);
     agent_keep_address(d->agent);
     agent_survivors_note_ip(d);
+    if (has_moved && membership_roster() != NULL)
+        tell_executors(d);
     api_router_add_name(d->router, d->agent->info->hostname);
     log_info("This agent is %s at %s", d->agent->info->hostname, d->local_ip);
     tell_core(d);
@@ -45,7 +71,8 @@ static void take_ip(struct agent_daemon *d, const char *ip)
 {
     const struct daemon_flags *flags = &d->flags->daemon;
     d->local_ip = arena_strdup(d->arena, ip);
-    if (flags->hostname == NULL && text_is_equal(ip, d->agent->kept_ip))
+    if (flags->hostname != NULL ? membership_roster() != NULL && !may_move(d)
+                                : text_is_equal(ip, d->agent->kept_ip))
         on_name(d, d->agent->info->hostname);
     else if (flags->hostname == NULL && flags->hostname_lookup)
         d->name_lookup = env_find_name(d->env, d->local_ip, on_name, d);
@@ -103,8 +130,56 @@ static char *list_peers(const char *flag)
     return buf_take(&peers);
 }
 
+static bool is_lost_ip_back(const struct agent_daemon *d)
+{
+    return d->lost_ip != NULL && strcmp(d->lost_ip, d->agent->ip) != 0 &&
+           own_address_is_here(d->lost_ip);
+}
+
+// Nothing ends a connection whose own address is gone, until the master's pings are missed.
+static void look_for_loss(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct agent_daemon *d = CONTAINER_OF(timer, struct agent_daemon, address_timer);
+    env_timer_set(d->env, timer, NS_PER_S);
+    if (d->link_ip[0] == '\0')
+        return;
+    if (!own_address_is_here(d->link_ip))
+        log_warning("This machine has lost the address %s. The agent connects anew", d->link_ip);
+    else if (!is_lost_ip_back(d) || !may_move(d) || d->name_lookup != NULL)
+        return;
+    d->link_ip[0] = '\0';
+    agent_link_connect_anew(d->link);
+}
+
+// The address at which a member's agent should be, or NULL if it is not time to change anything.
+static const char *find_move(struct agent_daemon *d, const char *link_ip)
+{
+    const char *present = d->is_address_known ? d->agent->ip : find_former_ip(d, link_ip);
+    const char *wanted = agent_setup_ip(d->flags), *name = d->flags->daemon.hostname;
+    if (present == NULL)
+        return NULL;
+    if (wanted == NULL && is_lost_ip_back(d))
+        wanted = d->lost_ip;
+    if (wanted == NULL && *link_ip != '\0' && !host_is_loopback(link_ip) &&
+        !own_address_is_here(present)) {
+        wanted = link_ip;
+        d->lost_ip = arena_strdup(d->arena, present);
+    }
+    if (wanted != NULL && strcmp(wanted, present) != 0)
+        return wanted;
+    bool is_renamed = name != NULL && !text_is_equal_nocase(name, d->agent->info->hostname);
+    return d->is_address_known && is_renamed ? present : NULL;
+}
+
 void agent_address_start(struct agent_daemon *d)
 {
+    if (membership_roster() != NULL) {
+        d->address_timer.run = look_for_loss;
+        env_timer_set(d->env, &d->address_timer, NS_PER_S);
+        if (d->is_address_known && d->agent->kept_ip != NULL)
+            agent_set_address(d->agent, d->agent->kept_ip, NULL);
+    }
     if (d->is_address_known) {
         agent_keep_address(d->agent);
         return;
@@ -115,6 +190,17 @@ void agent_address_start(struct agent_daemon *d)
 
 void agent_address_link_opened(struct agent_daemon *d, const char *link_ip, uint16_t master_port)
 {
+    const char *wanted = membership_roster() != NULL ? find_move(d, link_ip) : NULL;
+    if (membership_roster() != NULL)
+        text_format(d->link_ip, sizeof(d->link_ip), "%s",
+                    own_address_is_here(link_ip) ? link_ip : "");
+    if (wanted != NULL && may_move(d)) {
+        take_ip(d, wanted);
+        return;
+    }
+    if (wanted != NULL)
+        log_warning("The leader's release cannot move this agent to %s. Upgrade the masters",
+                    wanted);
     if (d->is_address_known || *link_ip == '\0') {
         tell_core(d);
         return;

@@ -730,6 +730,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     env_timer_cancel(d->env, &d->disk_recheck);
     map_free(&d->disk_checks);
     env_timer_cancel(d->env, &d->leave_timer);
+    env_timer_cancel(d->env, &d->address_timer);
     agent_held_drop(d);
     agent_volumes_drop(d);
     agent_duplicate_stop(d);

@@ -70,6 +70,9 @@ struct agent_daemon {
     uint16_t master_port;
     struct own_address_search *address_search; // while it runs
     struct env_lookup *name_lookup;            // reverse lookup of local_ip, while it runs
+    char link_ip[TRANSPORT_NAME_SIZE]; // our end of the last link; "": the machine has lost it
+    const char *lost_ip;               // the last address that the agent has had to leave, or NULL
+    struct timer address_timer;        // looks at both, in a secure cluster
 
     struct env_hook hook;    // at the turn's end: timers, a new agent id
     struct timer core_timer; // the core's next deadline

@@ -4,6 +4,7 @@
 
 #include <netdb.h>
 
+#include "auth/roster_address.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/features/features.h"
@@ -76,8 +77,7 @@ static void on_due(struct timer *timer, struct instant now)
     all->count = 0;
     for (size_t i = 0; i < roster->n_masters && all->count < SERVERS_MAX; i++) {
         struct address address;
-        if (roster->masters[i]->service == NULL ||
-            address_parse(roster->masters[i]->service, 1, &address, NULL) < 0)
+        if (address_parse(roster_service_address(roster->masters[i]).text, 1, &address, NULL) < 0)
             continue;
         struct name_server *one = &all->list[all->count++];
         if (!text_is_equal(one->host, address.host)) {

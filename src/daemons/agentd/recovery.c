@@ -21,6 +21,7 @@
 #include "base/text.h"
 #include "container/parts.h"
 #include "env/thread.h"
+#include "net/membership.h"
 #include "store/sqlite_file.h"
 #include "store/store_threaded.h"
 
@@ -162,7 +163,8 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
         .is_any = strcmp(d->flags->reconfiguration_policy, "any") == 0,
         .is_cleanup = strcmp(d->flags->recover, "cleanup") == 0,
         .is_new_agent = !agent_is_last(d) && access(wish, F_OK) == 0,
-        .takes_hostname = !d->is_address_known && d->flags->daemon.hostname == NULL,
+        .takes_hostname = membership_roster() != NULL || // see address.c
+                          (!d->is_address_known && d->flags->daemon.hostname == NULL),
         .stopped_boot_id = stopped_boot_id,
         .detected_resource = d->detects_gpus && may_miss_gpus ? "gpus" : NULL,
         .has_detection_failed = has_broken_gpus,

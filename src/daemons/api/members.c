@@ -76,7 +76,8 @@ static void send_on(const struct api_members *m, struct http_request *r)
     const char *leader = member_leader(m->member);
     if (leader != NULL) {
         struct http_header header = {
-            "Location", arena_printf(http_arena(r), "//%s%s", leader, http_raw_target(r))};
+            "Location",
+            arena_printf(http_arena(r), "//%s%s", member_locate(leader).text, http_raw_target(r))};
         http_respond(r, 307, NULL, NULL, 0, &header, 1);
         return;
     }
@@ -139,7 +140,9 @@ static void put_member(struct api_members *m, const struct group_member *one, st
     bool is_cut_off =
         one->is_foreign || member_links_problem(member_links_of(m->member), one->address) != NULL;
     json_object_open(w);
-    json_key_string(w, "name", one->address);
+    json_key_string(w, "name", member_locate(one->address).text);
+    if (strcmp(member_locate(one->address).text, one->address) != 0)
+        json_key_string(w, "seat", one->address);
     json_key_string(w, "role",
                     one->is_leader             ? "leader"
                     : one->role == GROUP_VOTER ? "voter"
@@ -164,10 +167,10 @@ static void respond_status(struct api_members *m, struct http_request *r)
     member_status(m->member, &status);
     json_begin(&w, &out);
     json_object_open(&w);
-    json_key_string(&w, "name", member_own_name(m->member)->text);
+    json_key_string(&w, "name", member_locate(member_own_name(m->member)->text).text);
     json_key(&w, "leader");
     if (leader != NULL) {
-        json_string(&w, leader);
+        json_string(&w, member_locate(leader).text);
     } else {
         json_null(&w);
         member_put_obstacle(m->member, &why);
@@ -232,13 +235,16 @@ static void on_changed(void *ctx, int result, const struct error *err)
 static bool read_name(const struct api_members *m, struct http_request *r, const char *field,
                       struct member_name *ret_name)
 {
+    struct member_name typed;
     struct error err;
     if (field == NULL)
         return true;
     const char *text = http_form(r, field);
     if (text == NULL)
         error_set(&err, -EINVAL, "it is missing from the request's body");
-    else if (member_name_parse(text, member_own_name(m->member)->port, ret_name, &err) == 0)
+    else if (member_name_parse(text, member_own_name(m->member)->port, &typed, &err) == 0 &&
+             member_name_parse(roster_seat_of(membership_roster(), typed.text), 0, ret_name,
+                               &err) == 0)
         return true;
     http_respond_text(r, 400, "Parameter '%s': %s", field, err.text);
     return false;

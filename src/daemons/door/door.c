@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "auth/roster_address.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -29,8 +30,14 @@ struct address door_pick_master(const struct door *door, unsigned attempt)
     const Meseta__Roster__Roster *message = roster_message(door->roster);
     size_t index = (door->has_leader ? attempt / 2 : attempt) % message->n_masters;
     struct address address = {0};
-    (void)address_parse(message->masters[index]->address, ADDRESS_PORT_MASTER, &address, NULL);
+    (void)address_parse(roster_master_address(message->masters[index]).text, ADDRESS_PORT_MASTER,
+                        &address, NULL);
     return address;
+}
+
+const Meseta__Roster__Roster__Master *door_own_master(const struct door *door)
+{
+    return roster_find_master(door->roster, door->master_key);
 }
 
 void door_note_leader(struct door *door, const struct address *leader)
@@ -66,12 +73,19 @@ static void watch_masters(struct door *door)
     struct master_list masters = {0};
     for (size_t i = 0; i < message->n_masters; i++) {
         struct address address;
-        if (address_parse(message->masters[i]->address, ADDRESS_PORT_MASTER, &address, NULL) == 0)
+        if (address_parse(roster_master_address(message->masters[i]).text, ADDRESS_PORT_MASTER,
+                          &address, NULL) == 0)
             master_list_add(&masters, &address);
     }
     door->watch = list_watch_free(door->watch);
     if (!door->relies_on_agent)
         door->watch = list_watch_new(door->env, &masters, on_leader, door);
+}
+
+void door_connect_anew(struct door *door)
+{
+    watch_masters(door);
+    follower_ask_again(door->follower);
 }
 
 void door_rely_on_agent(struct door *door, bool relies)
@@ -218,6 +232,8 @@ static int read_kind(struct door *door, enum member_kind kind, struct error *err
     if (r < 0)
         return r;
     r = pki_read_certificate(door->certificates[kind], &facts, err);
+    if (r == 0 && kind == MEMBER_KIND_MASTER)
+        text_format(door->master_key, sizeof(door->master_key), "%s", facts.key);
     return r < 0
                ? error_wrap(err, r, "%s/%s/" MEMBERSHIP_CERTIFICATE, folder, member_kind_name(kind))
                : 0;

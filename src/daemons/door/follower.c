@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "auth/roster_address.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "door/internal.h"
@@ -41,7 +42,10 @@ void follower_note_failure(struct follower *f, const char *why)
         f->failing_since = now;
     if (why != NULL && now - f->failing_since > TROUBLE_AFTER_NS) {
         bool is_new = f->trouble.code == 0;
-        error_set(&f->trouble, -1, "No master gives the roster: %s", why);
+        error_set(&f->trouble, -1,
+                  "No master gives the roster: %.800s. If most masters have new addresses, run "
+                  "`mesos cluster readdress` on each machine",
+                  why);
         if (is_new)
             log_warning("%s", f->trouble.text);
     }
@@ -70,6 +74,22 @@ static void take_success(struct follower *f, int64_t pause_ns)
     env_timer_set(f->door->env, &f->timer, pause_ns);
 }
 
+// Whether the master that was asked has yet to learn its new address. Its roster would undo `mesos
+// cluster readdress` on this machine.
+static bool is_unaware_of_move(const struct follower *f, const struct roster *roster)
+{
+    const Meseta__Roster__Roster *own = roster_message(f->door->roster);
+    char asked[ADDRESS_TEXT_SIZE];
+    address_text(&f->address, asked);
+    for (size_t i = 0; i < own->n_masters; i++) {
+        const Meseta__Roster__Roster__Master *told =
+            roster_find_master(roster, own->masters[i]->key);
+        if (told != NULL && strcmp(roster_master_address(own->masters[i]).text, asked) == 0)
+            return strcmp(roster_master_address(told).text, asked) != 0;
+    }
+    return false;
+}
+
 static void take_roster(struct follower *f, const char *text)
 {
     struct door *door = f->door;
@@ -87,7 +107,7 @@ static void take_roster(struct follower *f, const char *text)
         take_success(f, SAME_PAUSE_NS);
         return;
     }
-    if (!is_newer && !is_leaders) {
+    if (!is_leaders && (!is_newer || is_unaware_of_move(f, roster))) {
         roster_free(roster);
         take_failure(f, "a master that does not lead has an older one");
         return;

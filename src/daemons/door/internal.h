@@ -25,9 +25,11 @@ struct door {
     struct roster *roster;
     char *roster_text;
     // Both accept only the roster's masters.
-    struct tls_trust *own_trust;  // shows the certificate of machine.kind
-    struct tls_trust *bare_trust; // shows none
+    struct tls_trust *own_trust;           // shows the certificate of machine.kind
+    struct tls_trust *bare_trust;          // shows none
+    char master_key[PKI_FINGERPRINT_SIZE]; // "" on an agent machine
     bool is_removed;
+    bool is_duplicate;    // see ROSTER_DUPLICATE_FILE
     bool relies_on_agent; // The watch and the follower ask no master meanwhile.
     bool has_leader;
     struct address leader; // the last one that was known
@@ -54,6 +56,10 @@ int door_take_roster(struct door *door, struct roster *roster, const char *text,
 // From now on, own_trust shows this certificate.
 int door_show_certificate(struct door *door, const char *certificate, struct error *err);
 void door_note_removal(struct door *door); // for good
+// This machine in the roster. NULL: it is no master.
+const Meseta__Roster__Roster__Master *door_own_master(const struct door *door);
+// Gives up the connections to the masters, which an address that is gone has left open.
+void door_connect_anew(struct door *door);
 void door_note_leader(struct door *door, const struct address *leader);
 void door_rely_on_agent(struct door *door, bool relies);
 // Where to ask at that attempt. Every second one goes to the leader, and the rest to all masters.
@@ -91,7 +97,7 @@ void errand_cancel(struct errand *errand); // NULL is fine
 struct saver *saver_new(struct door *door);
 void saver_free(struct saver *saver);
 // machine.json goes with the certificates.
-enum saver_part { SAVE_ROSTER = 1, SAVE_CERTIFICATES = 2, SAVE_REMOVAL = 4 };
+enum saver_part { SAVE_ROSTER = 1, SAVE_CERTIFICATES = 2, SAVE_REMOVAL = 4, SAVE_DUPLICATE = 8 };
 void saver_save(struct saver *saver, enum saver_part part);
 const char *saver_trouble(const struct saver *saver); // NULL: none; likewise below
 

@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "auth/roster_address.h"
 #include "base/arena.h"
 #include "base/text.h"
 #include "door/internal.h"
@@ -19,7 +20,6 @@
 
 struct lookout {
     struct door *door;
-    char key[PKI_FINGERPRINT_SIZE];
     size_t index; // of the master that is asked, in the roster
     struct http_client *client;
     struct http_answer answer;
@@ -55,16 +55,17 @@ static void on_timer(struct timer *timer, struct instant now)
     struct address address;
     if (door->is_removed)
         return;
-    if (l->index < roster->n_masters && strcmp(roster->masters[l->index]->key, l->key) == 0)
+    if (l->index < roster->n_masters &&
+        strcmp(roster->masters[l->index]->key, door->master_key) == 0)
         l->index++;
     if (roster->is_locking || l->index >= roster->n_masters ||
-        address_parse(roster->masters[l->index]->address, ADDRESS_PORT_MASTER, &address, NULL) <
-            0) {
+        address_parse(roster_master_address(roster->masters[l->index]).text, ADDRESS_PORT_MASTER,
+                      &address, NULL) < 0) {
         l->index = 0;
         env_timer_set(door->env, timer, ROUND_PAUSE_NS);
         return;
     }
-    AUTO_FREE char *target = mem_printf("/meseta/authority?key=%s", l->key);
+    AUTO_FREE char *target = mem_printf("/meseta/authority?key=%s", door->master_key);
     const struct http_call_options options = {
         .method = "GET", .target = target, .timeout_ns = ANSWER_NS};
     l->client = http_client_new(door->env, address.host, address.port);
@@ -75,9 +76,6 @@ static void on_timer(struct timer *timer, struct instant now)
 struct lookout *lookout_new(struct door *door)
 {
     struct lookout *l = mem_zalloc(sizeof(*l));
-    struct pki_facts facts = {0}; // the door has read the certificate before
-    (void)pki_read_certificate(door->certificates[MEMBER_KIND_MASTER], &facts, NULL);
-    text_format(l->key, sizeof(l->key), "%s", facts.key);
     l->door = door;
     l->timer.run = on_timer;
     buf_init(&l->answer.body, ROSTER_SIZE_MAX);

@@ -3,16 +3,18 @@
 // Renews the machine's certificates, one at a time. The request proves the key by itself, so the
 // connection shows no certificate, and one that has long expired is no obstacle.
 //
-//   due -> find the address, if the old one is gone -> sign the request -> ask the leader
+//   due -> find the address, if the old one is gone (mover.h) -> sign the request -> ask the leader
 
 #include <arpa/inet.h>
 #include <string.h>
 
 #include "access/access.h"
+#include "auth/roster_address.h"
 #include "base/arena.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "door/internal.h"
+#include "door/mover.h"
 #include "env/own_address.h"
 #include "net/membership.h"
 #include "wire/json_tree.h"
@@ -47,6 +49,7 @@ struct signing {
 
 struct renewer {
     struct door *door;
+    struct mover *mover;
     struct plan plans[MEMBER_KIND_COUNT];
     struct timer timer; // not set during an attempt
     int64_t pause_ns;   // after the next failure
@@ -60,7 +63,6 @@ struct renewer {
     enum member_kind kind;
     bool has_new_roster;
     char address[PKI_HOST_SIZE];
-    struct own_address_search *search;
     struct signing *signing;
     char *body, *bare_body;
     struct errand *errand;
@@ -104,6 +106,20 @@ static bool names_host(const struct door *door, enum member_kind kind, const cha
     return false;
 }
 
+// The leader puts a master's listed address first.
+static bool is_master_listed_here(const struct door *door)
+{
+    AUTO_FREE struct pki_hosts *hosts = mem_zalloc(sizeof(*hosts));
+    (void)pki_read_hosts(door->certificates[MEMBER_KIND_MASTER], hosts, NULL);
+    return text_is_equal_nocase(hosts->names[0], door->machine.address);
+}
+
+static bool names_own_address(const struct door *door, enum member_kind kind)
+{
+    return kind == MEMBER_KIND_MASTER ? is_master_listed_here(door)
+                                      : names_host(door, kind, door->machine.address);
+}
+
 // It is due after a quarter to a third of its life.
 static void plan_next(struct renewer *n, enum member_kind kind, bool is_fresh)
 {
@@ -121,7 +137,10 @@ void renewer_on_roster(struct renewer *n)
 {
     struct door *door = n->door;
     const char *signer = roster_message(door->roster)->authorities[0];
+    const Meseta__Roster__Roster__Master *own = door_own_master(door);
     n->has_new_roster = true;
+    if (own != NULL && !text_is_equal_nocase(roster_master_host(own).text, door->machine.address))
+        force(n, MEMBER_KIND_MASTER, PAUSE_MIN_NS);
     for (enum member_kind kind = 0; kind < MEMBER_KIND_PERSON; kind++) {
         if (door->keys[kind] == NULL)
             continue;
@@ -139,14 +158,6 @@ void renewer_on_refusal(struct renewer *n)
     bool is_fresh = n->renewed_at != 0 && env_now(n->door->env).mono - n->renewed_at < PAUSE_MIN_NS;
     n->is_refused = true;
     force(n, n->door->machine.kind, is_fresh ? PAUSE_MIN_NS : 0);
-}
-
-static bool has_moved(const struct door *door)
-{
-    char other[INET_ADDRSTRLEN];
-    if (door->machine.address_is_given)
-        return false;
-    return !own_address_is_here(door->machine.address) && own_address_guess(other);
 }
 
 // An address that the operator has given stands alone.
@@ -235,17 +246,22 @@ static int take_certificate(struct renewer *n, const char *certificate, struct e
 static void check_address(struct renewer *n)
 {
     const struct door *door = n->door;
-    if (names_host(door, n->kind, door->machine.address)) {
+    if (names_own_address(door, n->kind)) {
         n->lack.code = 0;
         n->lack_pause_ns = PAUSE_MIN_NS;
         return;
     }
     bool is_new = n->lack.code == 0;
-    error_set(
-        &n->lack, -1,
-        "The certificate lacks this machine's address %s, which another machine holds, or the "
-        "site's authority forbids: see `mesos machine list` and `mesos cluster authority`",
-        door->machine.address);
+    if (names_host(door, n->kind, door->machine.address))
+        error_set(&n->lack, -1,
+                  "The leader's release cannot move this master to %s. Upgrade all masters",
+                  door->machine.address);
+    else
+        error_set(
+            &n->lack, -1,
+            "The certificate lacks this machine's address %s, which another machine holds, or the "
+            "site's authority forbids: see `mesos machine list` and `mesos cluster authority`",
+            door->machine.address);
     if (is_new)
         log_warning("%s", n->lack.text);
     force(n, n->kind, n->lack_pause_ns);
@@ -261,9 +277,11 @@ static void succeed(struct renewer *n)
         log_warning("This machine's address has changed from %s to %s", door->machine.address,
                     n->address);
         text_format(door->machine.address, sizeof(door->machine.address), "%s", n->address);
-        force_both(n);
     }
     plan_next(n, n->kind, true);
+    if (n->kind == MEMBER_KIND_MASTER &&
+        !names_host(door, MEMBER_KIND_AGENT, door->machine.address))
+        force(n, MEMBER_KIND_AGENT, 0); // it gets the hosts that the master's key has named
     if (n->has_new_roster)
         renewer_on_roster(n); // the leader may have signed before it
     check_address(n);
@@ -441,15 +459,16 @@ static void begin_signing(struct renewer *n, const char *address)
     env_work_start(n->door->env, ENV_POOL_SECRETS, &s->work);
 }
 
-// A guess could take the address of a bridge, while the network is gone for a moment.
-static void on_route(void *ctx, const char *source)
+// The network may return at any time, and a master's group waits for it. So the pause stays short.
+static void on_address(void *ctx, const char *address, const char *why)
 {
     struct renewer *n = ctx;
-    n->search = NULL;
-    if (source != NULL)
-        begin_signing(n, source);
+    if (address == NULL || n->kind == MEMBER_KIND_MASTER)
+        n->pause_ns = PAUSE_MIN_NS;
+    if (address != NULL)
+        begin_signing(n, address);
     else
-        fail(n, "this machine has lost its address, and no route leads to a master");
+        fail(n, why);
 }
 
 static void on_timer(struct timer *timer, struct instant now)
@@ -460,11 +479,8 @@ static void on_timer(struct timer *timer, struct instant now)
         return;
     n->kind = door->machine.kind;
     notice_new_addresses(n);
-    if (has_moved(door)) {
-        AUTO_FREE char *masters = membership_list_masters(door->roster);
-        n->search = own_address_search_route(door->env, masters, on_route, n);
+    if (mover_look(n->mover))
         return;
-    }
     if (!is_due(n, n->kind, now))
         n->kind = MEMBER_KIND_AGENT;
     if (is_due(n, n->kind, now)) {
@@ -488,6 +504,7 @@ struct renewer *renewer_new(struct door *door)
 {
     struct renewer *n = mem_zalloc(sizeof(*n));
     n->door = door;
+    n->mover = mover_new(door, on_address, n);
     n->pause_ns = n->lack_pause_ns = PAUSE_MIN_NS;
     n->seen = list_addresses(door);
     n->timer.run = on_timer;
@@ -496,7 +513,7 @@ struct renewer *renewer_new(struct door *door)
             continue;
         plan_next(n, kind, false);
         // An operator may have written another address into machine.json.
-        if (!names_host(door, kind, door->machine.address))
+        if (!names_own_address(door, kind))
             force(n, kind, 0);
     }
     renewer_on_roster(n);
@@ -507,7 +524,7 @@ struct renewer *renewer_new(struct door *door)
 void renewer_free(struct renewer *n)
 {
     env_timer_cancel(n->door->env, &n->timer);
-    own_address_forget(n->search);
+    mover_free(n->mover);
     env_work_forget(n->signing != NULL ? &n->signing->work : NULL);
     errand_cancel(n->errand);
     mem_free(n->body);

@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#include "auth/roster_address.h"
+#include "base/fd.h"
 #include "base/log.h"
 #include "door/internal.h"
 
@@ -53,6 +55,9 @@ static void save(struct env_work *work)
     struct saving *s = CONTAINER_OF(work, struct saving, work);
     if ((s->parts & SAVE_REMOVAL) && membership_write_removal(DOOR_FOLDER, &s->err) == 0)
         s->parts &= ~(unsigned)SAVE_REMOVAL;
+    if ((s->parts & SAVE_DUPLICATE) &&
+        file_replace(DOOR_FOLDER "/" ROSTER_DUPLICATE_FILE, "", 0, 0644, &s->err) == 0)
+        s->parts &= ~(unsigned)SAVE_DUPLICATE;
     if ((s->parts & SAVE_ROSTER) && save_roster(s->roster_text, &s->err) == 0)
         s->parts &= ~(unsigned)SAVE_ROSTER;
     if ((s->parts & SAVE_CERTIFICATES) && save_certificates(s, &s->err) == 0)

@@ -208,7 +208,8 @@ static bool examine_member(struct fellows *f, struct member *member, const struc
 {
     const char *problem = member_problem(member, one);
     bool is_behind = one->trouble == GROUP_BEHIND;
-    struct trouble trouble = {.subject = one->address, .wait_ns = RESTART_NS};
+    const struct roster_address address = member_locate(one->address);
+    struct trouble trouble = {.subject = address.text, .wait_ns = RESTART_NS};
     if (member_is_down(member, one)) {
         trouble.kind = TROUBLE_SERVICE_DOWN;
         raise_trouble(f, trouble);
@@ -216,7 +217,7 @@ static bool examine_member(struct fellows *f, struct member *member, const struc
     }
     if (problem == NULL && one->role == GROUP_VOTER) {
         if (!one->is_self)
-            follow_standby(f, one->address);
+            follow_standby(f, address.text);
         return true;
     }
     trouble.kind = TROUBLE_SERVICE_UNFIT;

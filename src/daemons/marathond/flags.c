@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "auth/roster_address.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -553,7 +554,7 @@ void marathon_flags_take_roster(struct marathon_flags *f)
     f->has_peers_of_roster =
         own != NULL && own->service != NULL && f->peers == NULL && f->zk == NULL && !f->leave_group;
     if (f->has_peers_of_roster)
-        f->peers = membership_list_services(membership_roster());
+        f->peers = roster_list_seats(membership_roster(), true);
 }
 
 // MESOS_MEMBERSHIP counts here too, as for all other programs.

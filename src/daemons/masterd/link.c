@@ -515,7 +515,7 @@ static void accept_link(void *ctx, struct http_request *r)
     master_roster_subscribe(server, r, &l->subscriber);
     l->settings = (struct rollout_peer){.node = machine, .send = send_settings};
     if (machine != NULL)
-        http_add_answer_header(r, SETTINGS_HEADER, "1");
+        http_add_answer_header(r, SETTINGS_HEADER, SETTINGS_AND_MOVES);
     l->net = link_accept(server->env, r, &callbacks, l);
     if (l->net == NULL)
         link_drop(l);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "auth/roster_address.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/locking.h"
@@ -125,7 +126,7 @@ void master_place_take_roster(struct master_flags *flags)
         describe(flags).is_in_memory)
         return;
     if (place->members == NULL && place->zk == NULL && !place->leaves_group)
-        place->members = membership_list_masters(membership_roster());
+        place->members = roster_list_seats(membership_roster(), false);
 }
 
 int master_place_open(struct env *env, const struct master_flags *flags,

@@ -2,6 +2,7 @@
 
 #include "settings/ask.h"
 
+#include "auth/roster_address.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/jitter.h"
@@ -54,8 +55,9 @@ static void ask(struct timer *timer, struct instant now)
     const Meseta__Roster__Roster *roster = roster_message(membership_roster());
     if (a->client == NULL) {
         struct address address = {0};
-        (void)address_parse(roster->masters[a->index % roster->n_masters]->address,
-                            ADDRESS_PORT_MASTER, &address, NULL);
+        (void)address_parse(
+            roster_master_address(roster->masters[a->index % roster->n_masters]).text,
+            ADDRESS_PORT_MASTER, &address, NULL);
         a->client = http_client_new(a->env, address.host, address.port);
     }
     const struct http_call_options options = {

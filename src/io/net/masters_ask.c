@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "auth/roster_address.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -23,7 +24,7 @@ enum { PIECE_SIZE = 16 * 1024 };
 // The talk with one master. Its steps return one of these, or a negative code with `trouble`.
 enum { GOES_ON = 0, IS_ANSWERED = 1 };
 struct talk {
-    const char *name; // HOST:PORT
+    struct roster_address name;
     struct address address;
     struct addrinfo *found;
     const struct addrinfo *next;
@@ -76,7 +77,7 @@ static int begin(struct talk *t, struct tls_trust *trust, const char *target, co
     static const struct answer_callbacks callbacks = {.on_head = on_head, .on_data = on_data};
     static const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
     char port[TEXT_U64_SIZE + 1];
-    int r = address_parse(t->name, ADDRESS_PORT_MASTER, &t->address, &t->trouble);
+    int r = address_parse(t->name.text, ADDRESS_PORT_MASTER, &t->address, &t->trouble);
     if (r < 0)
         return r;
     text_format(port, sizeof(port), "%u", (unsigned)t->address.port);
@@ -86,7 +87,7 @@ static int begin(struct talk *t, struct tls_trust *trust, const char *target, co
     t->next = t->found;
     t->session = tls_session_new(t->address.host, &(struct tls_goal){.trust = trust});
     buf_printf(&t->request, "%s %s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n",
-               body != NULL ? "POST" : "GET", target, t->name);
+               body != NULL ? "POST" : "GET", target, t->name.text);
     if (body != NULL)
         buf_printf(&t->request, "Content-Type: application/json\r\nContent-Length: %zu\r\n",
                    strlen(body));
@@ -209,7 +210,7 @@ static bool run(struct talk *talks, size_t count, masters_answer_fn *on_answer, 
 static void end(struct talk *t, struct buf *why)
 {
     if (t->fd >= 0 || t->trouble.code != 0)
-        buf_printf(why, "%s%s: %s", why->size > 0 ? "; " : "", t->name,
+        buf_printf(why, "%s%s: %s", why->size > 0 ? "; " : "", t->name.text,
                    t->fd >= 0 ? "no answer in time" : t->trouble.text);
     fd_close_at(&t->fd);
     if (t->found != NULL)
@@ -231,7 +232,7 @@ int masters_ask(const struct roster *roster, const char *target, const char *bod
         return r;
     AUTO_FREE struct talk *talks = mem_zalloc(message->n_masters * sizeof(*talks));
     for (size_t i = 0; i < message->n_masters; i++) {
-        talks[i].name = message->masters[i]->address;
+        talks[i].name = roster_master_address(message->masters[i]);
         talks[i].fd = -1;
         if (begin(&talks[i], trust, target, body) < 0)
             fd_close_at(&talks[i].fd);

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "auth/roster_address.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/jitter.h"
@@ -250,8 +251,9 @@ bool member_relay_find_service(struct relay_map *map, struct address *ret_addres
 {
     const Meseta__Roster__Roster *roster = roster_message(map->roster);
     for (size_t i = 0; i < roster->n_masters; i++, map->service_turn++) {
-        const char *text = roster->masters[map->service_turn % roster->n_masters]->service;
-        if (text != NULL && address_parse(text, 0, ret_address, NULL) == 0)
+        const struct roster_address service =
+            roster_service_address(roster->masters[map->service_turn % roster->n_masters]);
+        if (address_parse(service.text, 0, ret_address, NULL) == 0)
             return true;
     }
     return false;

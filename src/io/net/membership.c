@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "auth/roster_address.h"
 #include "base/buf.h"
 #include "base/fd.h"
 #include "base/mem.h"
@@ -137,9 +138,10 @@ static char *list_addresses(const struct roster *roster, bool of_services)
     const Meseta__Roster__Roster *message = roster_message(roster);
     AUTO_BUF struct buf list = BUF_INIT;
     for (size_t i = 0; i < message->n_masters; i++) {
-        const char *one = of_services ? message->masters[i]->service : message->masters[i]->address;
-        if (one != NULL)
-            buf_printf(&list, "%s%s", list.size > 0 ? "," : "", one);
+        const struct roster_address one = of_services ? roster_service_address(message->masters[i])
+                                                      : roster_master_address(message->masters[i]);
+        if (one.text[0] != '\0')
+            buf_printf(&list, "%s%s", list.size > 0 ? "," : "", one.text);
     }
     return mem_strdup(list.size > 0 ? list.data : "");
 }

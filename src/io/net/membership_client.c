@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "auth/roster_address.h"
 #include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -73,13 +74,12 @@ char *const *membership_make_defaults(struct arena *arena, char *const environme
     return defaults;
 }
 
-// `listed` is the master's address or its service's, and may be NULL.
+// `listed` is the master's address or its service's, and may be "".
 static bool means(const struct address *given, const Meseta__Roster__Roster__Master *master,
                   const char *listed, bool is_on_master)
 {
     struct address own;
-    if (listed == NULL || address_parse(listed, ADDRESS_PORT_MASTER, &own, NULL) < 0 ||
-        own.port != given->port)
+    if (address_parse(listed, ADDRESS_PORT_MASTER, &own, NULL) < 0 || own.port != given->port)
         return false;
     if (text_is_equal_nocase(given->host, own.host))
         return true;
@@ -100,8 +100,8 @@ static bool has_address(const char *folder, const struct roster *roster,
     for (size_t i = 0; i < message->n_masters; i++) {
         const Meseta__Roster__Roster__Master *master = message->masters[i];
         for (size_t k = 0; k < count; k++)
-            if (means(&addresses[k], master, master->address, is_on_master) ||
-                means(&addresses[k], master, master->service, is_on_master))
+            if (means(&addresses[k], master, roster_master_address(master).text, is_on_master) ||
+                means(&addresses[k], master, roster_service_address(master).text, is_on_master))
                 return true;
     }
     return false;

@@ -30,6 +30,9 @@
 // The link also carries the cluster's settings (settings/follow.h), if the leader's response has
 // this header. The agent sends reports on SETTINGS_CHANNEL, and the leader sends values.
 #define SETTINGS_HEADER "Meseta-Settings"
+// With this value of it, the leader lets the agent keep its id at a new address. An earlier release
+// would have the agent kill its tasks.
+#define SETTINGS_AND_MOVES "2"
 
 #define ROSTER_CHANNEL UINT32_MAX
 #define SETTINGS_CHANNEL (UINT32_MAX - 1)

@@ -30,6 +30,7 @@ replica_lib = static_library('meseta-replica',
   'registry_id.c',
   'replica.c', 'transfer.c', 'transfer_backup.c', 'transfer_files.c',
   'member/member.c', 'member/member_links.c', 'member/member_names.c', 'member/roster_group.c', 'member/member_store.c',
+  'member/member_seat.c',
   'places/alone.c', 'places/group.c', 'places/memory.c', 'places/zookeeper.c',
   'zookeeper/announce.c', 'zookeeper/zookeeper.c'),
   include_directories: inc, dependencies: replica_deps)

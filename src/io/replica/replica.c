@@ -166,7 +166,7 @@ const char *replica_loss(const struct replica *replica)
 
 const char *replica_own_host(const struct replica *replica)
 {
-    return replica->member != NULL ? member_own_name(replica->member)->host : NULL;
+    return replica->member != NULL ? member_own_address(replica->member)->host : NULL;
 }
 
 struct own_address replica_find_address(const struct replica *replica, const char *name)

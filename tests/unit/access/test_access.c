@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "access/internal.h"
+#include "auth/roster_address.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "wire/wire.h"
@@ -257,8 +258,38 @@ static void test_only_a_masters_key_changes_its_hosts(void **state)
     assert_false(has_new_roster);
     uint64_t version = roster_message(roster)->version;
     OK(renew("master-1", "other"));
-    assert_string_equal(granted, "master m1 m1 other");
+    assert_string_equal(granted, "master m1 other");
     assert_true(roster_message(roster)->version > version);
+}
+
+static void expect_master(const char *key, const char *seat, const char *address)
+{
+    const Meseta__Roster__Roster__Master *master = roster_find_master(roster, key);
+    const struct roster_address present = roster_master_address(master);
+    assert_string_equal(master->address, seat);
+    assert_string_equal(present.text, address);
+}
+
+static void test_a_master_keeps_its_seat_when_it_moves(void **state)
+{
+    (void)state;
+    OK(join("masters", "m2", "m2", "m2", 5050));
+    REFUSED(renew("master-1", "fd00::1"), "IPv4");
+    REFUSED(access_move_master(a, "agent-1", "m2", &err), "No master");
+    OK(renew("master-1", "m2"));
+    assert_int_equal(access_move_master(a, "master-m2", "M1", &err), 1);
+    OK(0);
+    OK(access_move_master(a, "master-m2", "m1", &err));
+    expect_master("master-1", "m1:5050", "m2:5050");
+    expect_master("master-m2", "m2:5050", "m1:5050");
+    REFUSED(join("agents", "a2", "2", "m2", 0), "mesos machine remove m1");
+
+    OK(renew("master-1", "a1.example"));
+    OK(renew("agent-a1", NULL));
+    REFUSED(join("agents", "a2", "2", "a1.example", 0), "mesos machine remove m1");
+    OK(join("masters", "m3", "m3", "m2", 5050));
+    OK(join("masters", "m3", "m3", "m2", 5050));
+    expect_master("master-m3", "seat-master-m3:5050", "m2:5050");
 }
 
 static void test_a_removed_key_stays_revoked_while_its_certificates_last(void **state)
@@ -579,6 +610,7 @@ int main(void)
         TEST(test_a_token_admits_its_kind_while_it_lasts),
         TEST(test_names_hosts_and_keys_belong_to_one_machine),
         TEST(test_only_a_masters_key_changes_its_hosts),
+        TEST(test_a_master_keeps_its_seat_when_it_moves),
         TEST(test_a_removed_key_stays_revoked_while_its_certificates_last),
         TEST(test_an_old_authority_stays_while_it_is_needed),
         TEST(test_later_renewals_keep_no_old_authority),

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "auth/roster.h"
+#include "auth/roster_address.h"
 #include "base/mem.h"
 
 #define HEAD                                                                                       \
@@ -96,10 +97,42 @@ static void test_refusing(void **state)
     }
 }
 
+static void expect_address(struct roster_address address, const char *text)
+{
+    assert_string_equal(address.text, text);
+}
+
+static void test_seats_and_addresses(void **state)
+{
+    (void)state;
+    struct roster *roster =
+        parse("{\"version\":1,\"authorities\":[\"PEM\"],\"masters\":["
+              "{\"name\":\"m1\",\"key\":\"aa\",\"address\":\"a:1\",\"service\":\"a:2\","
+              "\"hosts\":[\"a\",\"m1\",\"c\"]},"
+              "{\"name\":\"m2\",\"key\":\"bb\",\"address\":\"b:1\"}]}");
+    expect_address(roster_locate(roster, "b:1"), "b:1");
+    assert_int_equal(roster_move_master(roster, "cc", "c", NULL), -ENOENT);
+    assert_int_equal(roster_move_master(roster, "aa", "C", NULL), 0);
+    assert_int_equal(roster_move_master(roster, "bb", "a", NULL), 0);
+    assert_int_equal(roster_message(roster)->version, 1);
+    assert_int_equal(roster_find_master(roster, "aa")->n_hosts, 2);
+    expect_address(roster_locate(roster, "a:1"), "c:1");
+    expect_address(roster_locate(roster, "a:2"), "c:2");
+    expect_address(roster_locate(roster, "b:1"), "a:1");
+    expect_address(roster_locate(roster, "x:1"), "x:1");
+    expect_address(roster_locate(NULL, "a:1"), "a:1");
+    expect_address(roster_service_address(roster_find_master(roster, "bb")), "");
+    assert_string_equal(roster_seat_of(roster, "c:2"), "a:2");
+    assert_string_equal(roster_seat_of(roster, "a:1"), "a:1");
+    AUTO_FREE char *seats = roster_list_seats(roster, false);
+    assert_string_equal(seats, "a:1,b:1");
+    roster_free(roster);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_standings),
-                                       cmocka_unit_test(test_replacing),
-                                       cmocka_unit_test(test_refusing)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_standings), cmocka_unit_test(test_replacing),
+        cmocka_unit_test(test_refusing), cmocka_unit_test(test_seats_and_addresses)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 //
 // The list of nodes: what it shows, and when the master is asked for it.
 
+#include "auth/roster.h"
 #include "marathon/apps/apps.h"
 #include "marathon/instances/nodes.h"
 #include "run_stories.h"
@@ -419,6 +420,42 @@ static void test_apps_stay_off_a_new_agent_whose_gpus_are_not_on_offer(void **st
     world_close(&w);
 }
 
+static void test_instances_follow_a_node_that_moves(void **state)
+{
+    static const char masters[] = "{\"version\":1,\"authorities\":[\"PEM\"],\"masters\":["
+                                  "{\"name\":\"m1\",\"key\":\"aa\",\"address\":\"m1:5050\"}]}";
+    static const char moved[] = "{\"slaves\":[{\"id\":\"a0\",\"hostname\":\"new\",\"active\":true,"
+                                "\"pid\":\"slave(1)@10.1.0.9:5051\",\"resources\":{\"cpus\":4}}]}";
+    struct world w;
+    struct roster *roster;
+    open_world(&w, 1, state);
+    assert_int_equal(
+        post(&w, "/v2/apps", "{'id':'/web','cmd':'x','constraints':[['hostname','UNIQUE']]}"), 201);
+    turn(&w, 5);
+    assert_int_equal(roster_parse(masters, strlen(masters), &roster, NULL), 0);
+    w.options.roster = roster;
+    world_crash(&w);
+    turn(&w, 5);
+    size_t lists = w.node_lists;
+    world_pass(&w, 30);
+    assert_true(w.node_lists > lists);
+
+    struct node_list *list = node_list_new();
+    assert_int_equal(node_list_read(list, moved, strlen(moved), NULL), 0);
+    marathon_take_nodes(w.core, list, w.now);
+    world_store(&w);
+    world_crash(&w);
+    assert_int_equal(instances_all(w.core)->count, 1);
+    MAP_FOREACH (instances_all(w.core), entry) {
+        const struct instance *i = entry->value;
+        assert_string_equal(i->host, "new");
+        assert_string_equal(i->agent_ip, "10.1.0.9");
+        assert_string_equal(i->values[0], "new");
+    }
+    world_close(&w);
+    roster_free(roster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -434,6 +471,7 @@ int main(void)
         cmocka_unit_test(test_an_offer_adds_its_agent_at_once),
         cmocka_unit_test(test_offers_stand_in_for_a_list_that_is_refused),
         cmocka_unit_test(test_an_old_list_is_not_complete),
+        cmocka_unit_test(test_instances_follow_a_node_that_moves),
         cmocka_unit_test(test_runs_get_agents_with_gpus_without_a_flag),
         cmocka_unit_test(test_a_submitters_own_gpus_do_not_count),
         cmocka_unit_test(test_a_cluster_without_gpus_sees_no_new_capability),

@@ -209,10 +209,49 @@ static void test_a_former_agent_with_another_host_name_is_unreachable(void **sta
     world_end(&w);
 }
 
+static struct end *return_at(struct world *w, const char *id, int boot, const char *ip)
+{
+    struct end *e = connect_as(w, "a1");
+    end_send(w, e,
+             "{\"type\":\"REREGISTER\",\"reregister\":{\"agent\":{\"info\":{\"id\":{\"value\":"
+             "\"%s\"},\"hostname\":\"%s\",\"resources\":%s},\"version\":\"1.11.0\",\"boot\":%d,"
+             "\"pid\":\"slave(1)@%s:5051\"}}}",
+             id, ip, amount(w, "cpus:1;mem:64"), boot, ip);
+    return e;
+}
+
+static void test_a_node_moves_with_its_id_but_its_clone_does_not(void **state)
+{
+    (void)state;
+    struct world w;
+    world_begin(&w, NULL);
+    struct end *first = register_as(&w, "a1");
+    const char *id = first->agent_id;
+    end_break(&w, first);
+    struct end *node = return_at(&w, id, 1, "10.0.0.2");
+    assert_non_null(end_next(node, TO_AGENT(REREGISTERED)));
+
+    // The clone of a running machine has its boot id too.
+    struct end *clone = return_at(&w, id, 1, "10.0.0.3");
+    end_send(&w, node, "{\"type\":\"PONG\",\"challenge\":%d}", (int)w.master->contest_count);
+    assert_non_null(end_next(clone, TO_AGENT(REFUSED)));
+
+    // The link from a lost address stays open, and silent.
+    struct end *moved = return_at(&w, id, 1, "10.0.0.4");
+    world_pass(&w, 6);
+    assert_true(node->closed && moved->closed);
+    assert_non_null(end_next(return_at(&w, id, 1, "10.0.0.4"), TO_AGENT(REREGISTERED)));
+    const struct agent *a = map_get(&w.master->agents, id);
+    assert_string_equal(a->pid, "slave(1)@10.0.0.4:5051");
+    assert_string_equal(a->info->hostname, "10.0.0.4");
+    world_end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_an_id_stays_with_its_machine),
+        cmocka_unit_test(test_a_node_moves_with_its_id_but_its_clone_does_not),
         cmocka_unit_test(test_an_id_from_before_the_lock_gets_an_owner),
         cmocka_unit_test(test_a_host_name_gets_no_labels_of_another_node),
         cmocka_unit_test(test_labels_from_before_the_lock_move_to_the_name),

@@ -6,6 +6,7 @@
 
 #include "marathon/instances/closing.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/moved.h"
 #include "marathon/instances/offers.h"
 #include "marathon/instances/placing.h"
 #include "marathon/instances/queue.h"
@@ -376,7 +377,6 @@ static uint64_t mix(uint64_t digest, const void *data, size_t size)
     return digest * UINT64_C(0x100000001b3) + map_hash(data, size);
 }
 
-// An agent that changes its host gets a new id.
 static uint64_t find_digest(const struct nodes *all)
 {
     uint64_t sum = all->is_known;
@@ -389,6 +389,7 @@ static uint64_t find_digest(const struct nodes *all)
                                    (int64_t)node->attribute_count,
                                    node->broken_parts};
         uint64_t digest = mix(mix(0, node->id, strlen(node->id)), numbers, sizeof(numbers));
+        digest = mix(digest, node->host, strlen(node->host));
         for (size_t i = 0; i < node->pool_count; i++) {
             digest = mix(digest, &node->pools[i].total, sizeof(struct amounts));
             digest = mix(digest, &node->pools[i].foreign, sizeof(struct amounts));
@@ -575,8 +576,10 @@ void marathon_take_nodes(struct marathon *m, struct node_list *list, struct inst
     all->has_failed = list == NULL;
     all->is_known = list != NULL;
     note_gpus(all, list);
-    if (list != NULL)
+    if (list != NULL) {
         adopt(m, list);
+        moved_follow_nodes(m);
+    }
     MAP_FOREACH (&all->by_id, entry) // after a refusal, offers have to do
         ((struct node *)entry->value)->is_unchecked = false;
     if (all->apps_wait)
@@ -618,10 +621,12 @@ void nodes_follow(struct marathon *m, bool is_needed)
     struct nodes *all = m->nodes;
     if (is_needed)
         take_gpus(m);
-    if ((!is_needed && !all->apps_wait) || all->is_asked || !can_ask(m))
+    bool is_wanted = is_needed || all->apps_wait;
+    bool may_move = m->options.roster != NULL && all->tenancies.count > 0; // see moved.h
+    if ((!is_wanted && !may_move) || all->is_asked || !can_ask(m))
         return;
-    int64_t lasts_ns = find_period(all);
-    if (all->is_outdated || all->apps_wait)
+    int64_t lasts_ns = is_wanted ? find_period(all) : 2 * find_period(all);
+    if (is_wanted && (all->is_outdated || all->apps_wait))
         lasts_ns = (int64_t)all->by_id.count * REQUEST_NS_PER_NODE + SUBMISSION_NS;
     int64_t end = find_end(all, lasts_ns);
     if (m->now.mono >= end)

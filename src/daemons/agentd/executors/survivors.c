@@ -20,6 +20,7 @@
 #include "container/process.h"
 #include "model/contact.h"
 #include "net/http_origin.h"
+#include "net/membership.h"
 #include "net/tls_identity.h"
 
 enum { PROGRAM_SIZE_MAX = 256 << 20 };
@@ -128,7 +129,7 @@ char *agent_survivors_read_ip(const struct agent_daemon *d)
     return is_read ? TAKE_PTR(ip) : NULL;
 }
 
-// The master takes an agent with another address for a copy, and has it end all its tasks.
+// An open cluster takes an agent with another address for a copy, and has it end all its tasks.
 static bool has_moved(const struct agent_daemon *d)
 {
     AUTO_FREE char *former = agent_survivors_read_ip(d);
@@ -360,7 +361,7 @@ int agent_survivors_admit(struct agent_daemon *d, struct error *err)
                              .pid = h->pid};
     }
     d->has_survivors = running > 0;
-    if (running > 0 && has_moved(d))
+    if (running > 0 && membership_roster() == NULL && has_moved(d))
         locked_out = running;
     if (locked_out > 0 && d->flags->strict && !d->agent->is_cleanup)
         return refuse(locked_out, err);

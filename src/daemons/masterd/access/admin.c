@@ -4,6 +4,7 @@
 // DELETE removes.
 
 #include "api/understood.h"
+#include "auth/roster_address.h"
 #include "base/shell_word.h"
 #include "masterd/access/shell.h"
 #include "net/http_origin.h"
@@ -200,7 +201,9 @@ static void put_machine(struct master_access *s, struct json_writer *w, const vo
     for (size_t i = 0; i < machine->n_hosts; i++)
         json_string(w, machine->hosts[i]);
     json_array_close(w);
-    put_if_set(w, "address", machine->address);
+    if (machine->address != NULL)
+        json_key_string(w, "address",
+                        roster_address_at(machine->address, machine->hosts, machine->n_hosts).text);
     json_key_bool(w, "may_vouch", machine->master != NULL || machine->may_vouch);
     json_key_i64(w, "joined", machine->joined);
     json_key_i64(w, "renewed", older->renewed);

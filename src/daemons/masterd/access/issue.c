@@ -255,6 +255,8 @@ static int decide_renewal(struct access_job *job, struct access_grant *ret_grant
         return error_set(&job->err, -EACCES,
                          ACCESS_REVOKED_TEXT ", since its machine or laptop was removed: join "
                                              "again, with a new token from an admin");
+    if (access_check_move(s, issue->keys[0], issue->hosts, &job->err) < 0)
+        return job->err.code;
     // A laptop has no door that follows the roster.
     issue->shows_roster = map_has(access_table(s->core, ACCESS_LAPTOPS), issue->keys[0]);
     return access_renew(s->core, issue->keys[0], hosts, issue->hosts->count, access_now(s),

@@ -3,6 +3,7 @@
 // The routes that every master answers from its roster: the roster itself, the authorities, and who
 // the client is. Doors wait here, and agent links subscribe. They get a new roster in slices.
 
+#include "auth/roster_address.h"
 #include "masterd/access/shell.h"
 #include "net/roster_feed.h"
 
@@ -174,7 +175,7 @@ static void put_masters(struct json_writer *w, const Meseta__Roster__Roster *ros
         json_object_open(w);
         json_key_string(w, "name", roster->masters[i]->name);
         json_key_string(w, "key", roster->masters[i]->key);
-        json_key_string(w, "address", roster->masters[i]->address);
+        json_key_string(w, "address", roster_master_address(roster->masters[i]).text);
         json_object_close(w);
     }
     json_array_close(w);
@@ -201,6 +202,8 @@ static void serve_authorities(void *ctx, struct http_request *r)
     if (roster->is_closing)
         json_key_bool(&w, "is_closing", true);
     json_key_bool(&w, "leads", s->server->recovered);
+    if (membership_own_master() != NULL)
+        json_key_string(&w, "self", membership_own_master()->name);
     const char *key = http_query(r, "key");
     if (key != NULL)
         json_key_bool(&w, "is_revoked", roster_is_revoked(membership_roster(), key));

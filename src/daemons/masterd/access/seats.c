@@ -5,7 +5,11 @@
 // A standby knows only the keys in its folder, and so does the leader after a restart. If it
 // refused a voter's key, the group might never have a leader again, and only a leader brings a
 // newer roster. So the newcomer waits until each member that runs has it in its folder.
+//
+// A master keeps its seat when it moves. The others send to it only at the roster's address, so of
+// two machines with its key only one can take part.
 
+#include "env/own_address.h"
 #include "masterd/access/shell.h"
 #include "net/http_ask.h"
 #include "replica/member/member.h"
@@ -118,7 +122,8 @@ static const char *find_laggard(struct master_access *s, const char *key)
             continue;
         if (seat.is_self && !membership_folder_lists_master(key))
             found = roster->masters[i]->name;
-        if (!seat.is_self && seat.is_reachable && !standby_knows(s, seat.address, key))
+        if (!seat.is_self && seat.is_reachable &&
+            !standby_knows(s, member_locate(seat.address).text, key))
             found = roster->masters[i]->name;
     }
     return found;
@@ -167,5 +172,50 @@ void access_tend_seats(struct master_access *s)
     if (!is_awaited) {
         s->lag_s = 0;
         access_seats_free(s);
+    }
+}
+
+// ---- masters that move ----
+
+// Whether the master answers at the address that this process' roster has.
+static bool is_at_listed_address(const struct master_access *s,
+                                 const Meseta__Roster__Roster__Master *master)
+{
+    struct member *member = replica_member(s->server->replica);
+    if (master == membership_own_master())
+        return own_address_is_here(roster_master_host(master).text);
+    return member != NULL &&
+           member_links_reaches(member_links_of(member), master->address, master->key);
+}
+
+int access_check_move(const struct master_access *s, const char *key, const struct pki_hosts *hosts,
+                      struct error *err)
+{
+    const Meseta__Roster__Roster__Master *master = roster_find_master(membership_roster(), key);
+    if (master == NULL || hosts->count == 0)
+        return 0;
+    const struct roster_address listed = roster_master_host(master);
+    for (size_t i = 0; i < hosts->count; i++)
+        if (text_is_equal_nocase(hosts->names[i], listed.text))
+            return 0;
+    if (!is_at_listed_address(s, master))
+        return 0;
+    return error_set(
+        err, -EEXIST,
+        "The master %s still answers at %s. If this machine is its clone, switch it off",
+        master->name, listed.text);
+}
+
+void access_note_addresses(struct master_access *s)
+{
+    const Meseta__Roster__Roster *folder = roster_message(membership_roster());
+    if (replica_member(s->server->replica) == NULL)
+        return;
+    for (size_t i = 0; i < folder->n_masters; i++) {
+        const Meseta__Roster__Roster__Master *master = folder->masters[i];
+        const struct roster_address host = roster_master_host(master);
+        if ((master == membership_own_master() || is_at_listed_address(s, master)) &&
+            access_move_master(s->core, master->key, host.text, NULL) > 0)
+            log_info("The master %s has moved to %s", master->name, host.text);
     }
 }

@@ -348,6 +348,7 @@ static void do_chores(struct timer *timer, struct instant now)
 static int take_stored_roster(struct master_access *s, struct error *err)
 {
     AUTO_BUF struct buf roster = BUF_INIT;
+    access_note_addresses(s);
     access_put_roster(s->core, &roster);
     int r = membership_take_roster(roster.data, roster.size, err);
     if (r == 0 && membership_own_master() == NULL)

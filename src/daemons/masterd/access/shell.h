@@ -168,6 +168,13 @@ bool access_takes_masters(const struct master_access *s);
 bool access_has_seat(const struct master_access *s, const char *address); // in the masters' group
 void access_tend_seats(struct master_access *s); // adds a new master to the group; once a second
 void access_seats_free(struct master_access *s);
+// Refuses a renewal that would take a master away from an address at which it answers.
+int access_check_move(const struct master_access *s, const char *key, const struct pki_hosts *hosts,
+                      struct error *err);
+// For a new leader, before it takes the stored roster: records where it has reached the masters.
+// After `mesos cluster readdress` or a restore, the registry has addresses that would end its
+// quorum.
+void access_note_addresses(struct master_access *s);
 
 // ---- settings.c ----
 

@@ -43,7 +43,8 @@ static bool judge_member(struct master_troubles *t, struct member *member,
                          const struct group_member *one, struct instant now)
 {
     const char *problem = member_problem(member, one);
-    struct trouble trouble = {.subject = one->address, .wait_ns = RESTART_NS};
+    const struct roster_address address = member_locate(one->address);
+    struct trouble trouble = {.subject = address.text, .wait_ns = RESTART_NS};
     if (member_is_down(member, one)) {
         trouble.kind = TROUBLE_MASTER_DOWN;
     } else if (problem != NULL && one->trouble != GROUP_BEHIND) {

@@ -238,7 +238,7 @@ static void list_peers(struct master_troubles *t)
     for (size_t i = 0; i < status.member_count; i++) {
         const struct group_member *one = &status.members[i];
         if (!one->is_self && one->is_reachable && member_problem(member, one) == NULL)
-            list_peer(t, one->address);
+            list_peer(t, member_locate(one->address).text);
     }
     if (election != NULL)
         election_walk_candidates(election, list_candidate, &(struct candidates){.troubles = t});

@@ -184,7 +184,7 @@ void master_troubles_new(struct master_server *server, const struct master_serve
     const Mesos__V1__MasterInfo *info = master_info(server->core);
     t->server = server;
     t->set = server->core->troubles;
-    t->name = member != NULL ? mem_strdup(member_own_name(member)->text)
+    t->name = member != NULL ? mem_strdup(member_own_address(member)->text)
                              : mem_printf("%s:%u", info->hostname, info->port);
     t->checkup = checkup_new(&(struct checkup_options){.env = server->env,
                                                        .program = "mesos-master",

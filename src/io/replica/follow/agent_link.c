@@ -61,7 +61,7 @@ struct agent_link {
     const struct roster *own_roster;
     struct list_watch *list; // It supplies the connections. NULL: the link makes them.
     bool has_retried_login;  // A refusal of the certificate was passed over since the last opening.
-    bool leader_sends_roster, leader_has_settings;
+    bool leader_sends_roster, leader_has_settings, leader_takes_moves;
     char *roster_text;      // The link has announced this roster, or has got it from the leader.
     bool is_leaders_roster; // The connected leader has that roster.
     uint64_t roster_version, roster_serial;
@@ -154,6 +154,7 @@ static void on_open(void *ctx, struct link *link)
     if (l->own_roster != NULL)
         compare_rosters(l, link_header(link, ROSTER_DIGEST_HEADER));
     l->leader_has_settings = link_header(link, SETTINGS_HEADER) != NULL;
+    l->leader_takes_moves = text_is_equal(link_header(link, SETTINGS_HEADER), SETTINGS_AND_MOVES);
     struct address peer = l->address;
     address_parse(link_peer(link), peer.port, &peer, NULL);
     l->callbacks.on_open(l->ctx, link_local_ip(link), peer.host, peer.port);
@@ -518,6 +519,18 @@ void agent_link_put_status(const struct agent_link *l, struct buf *out)
         json_key_string(&w, "obstacle", obstacle.data);
     }
     json_object_close(&w);
+}
+
+bool agent_link_takes_moves(const struct agent_link *l)
+{
+    return l->is_open && l->leader_takes_moves;
+}
+
+void agent_link_connect_anew(struct agent_link *l)
+{
+    if (l->list != NULL)
+        list_watch_connect_anew(l->list);
+    agent_link_reconnect(l);
 }
 
 void agent_link_send_settings(struct agent_link *l, const char *report)

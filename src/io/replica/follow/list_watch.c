@@ -425,6 +425,16 @@ void list_watch_ask_leader(struct list_watch *w)
     list_watch_review(w);
 }
 
+void list_watch_connect_anew(struct list_watch *w)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        hang_up(w->entries[i]);
+        w->entries[i]->view.tag[0] = '\0'; // so the next request is answered at once
+        if (!w->entries[i]->is_parked)
+            env_timer_set(w->env, &w->entries[i]->timer, 0);
+    }
+}
+
 bool list_watch_doubts_roster(const struct list_watch *w, uint64_t version)
 {
     for (size_t i = 0; i < w->count; i++) {
@@ -460,6 +470,8 @@ static void complain(struct timer *timer, struct instant now)
     struct list_watch *w = CONTAINER_OF(timer, struct list_watch, complaint);
     AUTO_BUF struct buf why = BUF_INIT;
     list_watch_put_obstacle(w, &why);
+    if (membership_roster() != NULL)
+        buf_puts(&why, ". If most masters have new addresses, run `mesos cluster readdress` here");
     log_warning("There is no leading master yet; waiting for one: %s", why.data);
     w->complaint_ns *= 2;
     env_timer_set(w->env, timer, w->complaint_ns);

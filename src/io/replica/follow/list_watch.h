@@ -43,6 +43,8 @@ struct transport *list_watch_take_connection(struct list_watch *watch);
 void list_watch_ask_leader(struct list_watch *watch);
 // Call it when the roster of the process has changed, so that new masters are asked.
 void list_watch_review(struct list_watch *watch);
+// Asks all masters on new connections.
+void list_watch_connect_anew(struct list_watch *watch);
 // Whether a master that is being asked has a newer roster, tells no version, or leads another
 // cluster.
 bool list_watch_doubts_roster(const struct list_watch *watch, uint64_t version);

@@ -21,6 +21,7 @@
 #include "net/membership.h"
 #include "replica/backup.h"
 #include "replica/member/member_internal.h"
+#include "replica/member/member_seat.h"
 #include "replica/member/roster_group.h"
 #include "replica/transfer.h"
 #include "store/store_threaded.h"
@@ -31,6 +32,8 @@
 // The first warning about a missing leader comes after this time; then the interval doubles.
 #define COMPLAINT_MIN_NS (5 * NS_PER_S)
 #define COMPLAINT_MAX_NS (300 * NS_PER_S)
+#define MOVE_ADVICE                                                                                \
+    "If most masters have new addresses, run `mesos cluster readdress` on each machine"
 
 enum { UNWRITTEN_SIZE_MAX = 64 << 20 }; // above it, a standby takes no more messages
 
@@ -42,6 +45,7 @@ struct member {
     struct env *env;
     struct member_names list;
     const struct member_name *self;
+    struct member_seat seat;
     struct buf list_text;
     enum group_kind kind;
     char *log_path;
@@ -410,10 +414,18 @@ static void note_cluster(struct member *m)
     transfer_note_cluster_later(m->env, &m->options, cluster_claim_text(&claim, text));
 }
 
+static store_loaded_fn on_log_read;
+
 static void end_turn(struct env_hook *hook, struct instant instant)
 {
     (void)instant;
     struct member *m = CONTAINER_OF(hook, struct member, turn);
+    if (m->seat.is_displaced && own_address_is_here(m->seat.address.host)) {
+        m->seat.is_displaced = false;
+        store_load(m->log, on_log_read, m);
+    } else if (m->seat.is_displaced) {
+        env_timer_set(m->env, &m->timer, NS_PER_S);
+    }
     if (m->group != NULL && !m->failed) {
         group_set_misplaced(m->group, store_is_misplaced(m->log));
         int64_t now = clock_now(), began = (int64_t)uv_hrtime();
@@ -440,6 +452,11 @@ static void on_timer(struct timer *timer, struct instant now)
 const struct member_name *member_own_name(const struct member *m)
 {
     return m->self;
+}
+
+const struct member_name *member_own_address(const struct member *m)
+{
+    return &m->seat.address;
 }
 
 const char *member_first_list(const struct member *m)
@@ -535,7 +552,9 @@ void member_put_obstacle(const struct member *m, struct buf *out)
 {
     struct group_status status;
     member_status(m, &status);
-    if (m->group == NULL)
+    if (m->seat.is_displaced)
+        buf_printf(out, "this machine lacks its address %s. " MOVE_ADVICE, m->seat.address.host);
+    else if (m->group == NULL)
         buf_puts(out, "this member is reading its log");
     else if (roster_group_put_loss(m, out))
         return;
@@ -548,8 +567,10 @@ void member_put_obstacle(const struct member *m, struct buf *out)
     for (size_t i = 0; i < status.member_count; i++) {
         const char *problem = member_links_problem(m->links, status.members[i].address);
         if (problem != NULL)
-            buf_printf(out, " (%s: %s)", status.members[i].address, problem);
+            buf_printf(out, " (%s: %s)", member_locate(status.members[i].address).text, problem);
     }
+    if (membership_roster() != NULL && status.heard_count * 2 < status.voter_count)
+        buf_puts(out, ". " MOVE_ADVICE);
 }
 
 void member_walk_metrics(const struct member *m, replica_metric_fn *visit, void *ctx)
@@ -694,20 +715,19 @@ void member_start(struct member *m, const Mesos__V1__MasterInfo *candidate,
     m->callbacks = *callbacks;
     m->ctx = ctx;
     wire_encode(&candidate->base, &m->info);
-    store_load(m->log, on_log_read, m);
+    if (!m->seat.is_displaced)
+        store_load(m->log, on_log_read, m);
     complain_later(m);
     touch(m);
 }
 
 static int find_self(struct member *m, const struct replica_options *options, struct error *err)
 {
-    size_t index = 0;
-    int r = member_names_parse(options->members, options->self.port, &m->list, err);
-    if (r == 0)
-        r = member_names_find_self(m->env, &m->list, &options->self, &index, err);
+    int r = member_seat_find(m->env, options->members, m->kind, &options->self, &m->list, &m->seat,
+                             err);
     if (r < 0)
         return error_wrap(err, r, "Flag '%s'", options->members_flag);
-    m->self = &m->list.names[index];
+    m->self = &m->list.names[m->seat.index];
     for (size_t i = 0; i < m->list.count; i++)
         buf_printf(&m->list_text, "%s%s", i > 0 ? "," : "", m->list.names[i].text);
     return 0;

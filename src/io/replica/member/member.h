@@ -6,6 +6,7 @@
 
 #pragma once
 
+#include "auth/roster_address.h"
 #include "group/group.h"
 #include "replica/member/member_links.h"
 #include "replica/member/member_names.h"
@@ -37,7 +38,11 @@ void member_walk_metrics(const struct member *member, replica_metric_fn *visit, 
 
 // ---- for the HTTP calls ----
 
+// The names of members, here and in the status, are seats (auth/roster_address.h). This returns the
+// address to connect to, and to show.
+struct roster_address member_locate(const char *name);
 const struct member_name *member_own_name(const struct member *member);
+const struct member_name *member_own_address(const struct member *member); // at its start
 // The list that the flag has, sorted and with ports: "m1:5050,m2:5050,m3:5050".
 const char *member_first_list(const struct member *member);
 // The name of the leader, or NULL. It is valid during this turn.

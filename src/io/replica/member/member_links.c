@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "auth/credentials.h"
+#include "auth/roster_address.h"
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mem.h"
@@ -26,6 +27,8 @@
 #define PAUSE_MAX_NS (500 * NS_PER_MS)
 #define VERDICT_NS (2 * NS_PER_S) // a member that runs has refused a link by then
 #define UNUSED_NS (30 * NS_PER_S) // a member that got no message for so long is forgotten
+// The key of the master that a link is meant for. Another master may have got its address.
+#define RECEIVER_HEADER "Meseta-Receiver"
 
 enum {
     CHANNEL = 1,
@@ -50,8 +53,9 @@ struct member_links {
 struct peer {
     struct member_links *links;
     struct member_name name;
-    struct link *link;  // NULL during a pause
-    struct timer timer; // ends the pause, or looks after the link
+    struct member_name address; // of the last try
+    struct link *link;          // NULL during a pause
+    struct timer timer;         // ends the pause, or looks after the link
     int64_t pause_ns;
     int64_t used_at;
     int64_t asked_at; // the first message since the last receipt, on the listening clock; 0: none
@@ -87,7 +91,7 @@ static void peer_fail(struct peer *peer, const char *why, bool is_silent)
 {
     struct member_links *links = peer->links;
     if (!text_is_equal(peer->problem, why)) {
-        log_warning("No connection to the member %s: %s", peer->name.text, why);
+        log_warning("No connection to the member %s: %s", peer->address.text, why);
         mem_free(peer->problem);
         peer->problem = mem_strdup(why);
     }
@@ -117,7 +121,7 @@ static void on_receipt(void *ctx, struct link *link, uint32_t channel, const voi
     (void)size;
     struct peer *peer = ctx;
     if (peer->problem != NULL)
-        log_info("Connected to the member %s", peer->name.text);
+        log_info("Connected to the member %s", peer->address.text);
     mem_free(TAKE_PTR(peer->problem));
     peer->pause_ns = PAUSE_MIN_NS;
     peer->asked_at = 0;
@@ -133,16 +137,32 @@ static void on_peer_closed(void *ctx, struct link *link, const struct error *err
                   ? "its roster does not list this machine, or it needs --group_credential"
               : status == 401 ? "it needs another --group_credential than this member has"
               : status == 404 ? "it does not run as a member of a group"
+              : status == 421 ? "another master answers at its address"
               : status == 426 ? "it speaks TLS only (--ssl_enabled)"
                               : err->text,
               err->code == -ETIMEDOUT);
+}
+
+// A member that the roster lists no longer stays where it was last.
+static struct member_name find_address(const struct peer *peer)
+{
+    struct member_name address = peer->address;
+    const struct roster *roster = membership_roster();
+    if (roster_find_seat(roster, peer->name.text) != NULL)
+        (void)member_name_parse(roster_locate(roster, peer->name.text).text, 0, &address, NULL);
+    return address;
 }
 
 static void peer_connect(struct peer *peer)
 {
     static const struct link_callbacks callbacks = {on_open, on_receipt, on_peer_closed};
     struct member_links *links = peer->links;
-    peer->link = link_connect(links->env, peer->name.host, peer->name.port, &callbacks, peer);
+    const Meseta__Roster__Roster__Master *master =
+        roster_find_seat(membership_roster(), peer->name.text);
+    peer->address = find_address(peer);
+    peer->link = link_connect(links->env, peer->address.host, peer->address.port, &callbacks, peer);
+    if (master != NULL)
+        link_add_header(peer->link, RECEIVER_HEADER, master->key);
     peer->connected_at = env_now(links->env).mono;
     link_make_vital(peer->link, MEMBER_LINK_PATH, 0);
     if (links->is_plain)
@@ -159,6 +179,8 @@ static void on_peer_timer(struct timer *timer, struct instant now)
         peer_free(map_remove(&peer->links->peers, peer->name.text));
     else if (peer->link == NULL)
         peer_connect(peer);
+    else if (strcmp(find_address(peer).text, peer->address.text) != 0)
+        peer_fail(peer, "it has moved", true);
     else if (peer->is_open && peer->asked_at != 0 &&
              time_listened(now) - peer->asked_at > SILENCE_NS)
         peer_fail(peer, "it does not answer", true);
@@ -174,8 +196,11 @@ static struct peer *find_peer(struct member_links *links, const char *name)
         member_name_parse(name, 0, &parsed, NULL) < 0 || strcmp(parsed.text, name) != 0)
         return peer;
     peer = mem_alloc(sizeof(*peer));
-    *peer = (struct peer){
-        .links = links, .name = parsed, .timer.run = on_peer_timer, .pause_ns = PAUSE_MIN_NS};
+    *peer = (struct peer){.links = links,
+                          .name = parsed,
+                          .address = parsed,
+                          .timer.run = on_peer_timer,
+                          .pause_ns = PAUSE_MIN_NS};
     map_put(&links->peers, name, peer);
     peer_connect(peer);
     return peer;
@@ -221,6 +246,14 @@ enum member_presence member_links_presence(const struct member_links *links, con
     }
     bool is_first_try = peer->problem == NULL && now.mono - peer->connected_at < VERDICT_NS;
     return is_first_try ? MEMBER_AWAITED : MEMBER_ABSENT;
+}
+
+bool member_links_reaches(const struct member_links *links, const char *name, const char *key)
+{
+    const struct peer *peer = map_get(&links->peers, name);
+    return peer != NULL && peer->is_open && strcmp(peer->key, key) == 0 &&
+           strcmp(find_address(peer).text, peer->address.text) == 0 &&
+           member_links_presence(links, name) == MEMBER_PRESENT;
 }
 
 uint64_t member_links_dropped(const struct member_links *links)
@@ -306,6 +339,13 @@ void member_links_accept(struct member_links *links, struct http_request *r)
 {
     static const struct link_callbacks callbacks = {.on_frame = on_message,
                                                     .on_close = on_caller_closed};
+    const char *receiver = http_get_header(r, RECEIVER_HEADER);
+    const Meseta__Roster__Roster__Master *own = membership_own_master();
+    if (receiver != NULL && own != NULL && strcmp(receiver, own->key) != 0) {
+        http_respond_text(r, 421, "This is %s, and the link is meant for another master",
+                          own->name);
+        return;
+    }
     struct caller *caller = mem_alloc(sizeof(*caller));
     *caller = (struct caller){.links = links, .receipt.run = send_receipt};
     const struct tls_peer *client = tls_session_peer(http_origin_tls(r));

@@ -6,7 +6,8 @@
 // In a secure cluster both ends must have a master's key, and need no password.
 //
 // Messages may be lost. A link is opened for the first message, and again when it has broken or
-// gone silent. Its host is resolved each time.
+// gone silent. Its host is resolved each time. In a secure cluster the roster says where a
+// member is.
 
 #pragma once
 
@@ -58,5 +59,7 @@ enum member_presence {
     MEMBER_PRESENT, // it takes our messages, or refuses our password or our TLS
 };
 enum member_presence member_links_presence(const struct member_links *links, const char *name);
+// Whether the holder of this key takes that member's messages, at the address in the roster.
+bool member_links_reaches(const struct member_links *links, const char *name, const char *key);
 // How many messages were dropped because their link was down or full.
 uint64_t member_links_dropped(const struct member_links *links);

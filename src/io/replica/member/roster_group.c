@@ -25,6 +25,7 @@ struct roster_group {
     bool has_services;
     struct membership_follower follower;
     struct timer timer;
+    struct timer move;
     int64_t changed_at; // of a roster whose links are not cut yet; 0: there is none
     bool is_changing;
     bool has_told_loss;
@@ -137,7 +138,7 @@ bool roster_group_put_loss(const struct member *member, struct buf *out)
                "the roster lists only %zu of the services' %zu voters. Leave removed machines off, "
                "and start the services of all masters. If that does not help, go on from this one "
                "with `" ROSTER_GROUP_RECOVERY " %s`: see docs/admin/high-availability.md",
-               staying, status.voter_count, member_own_name(member)->text);
+               staying, status.voter_count, member_own_address(member)->text);
     return true;
 }
 
@@ -180,12 +181,28 @@ static void review(struct timer *timer, struct instant now)
     }
 }
 
+// The daemon has told its address to frameworks and the other members.
+static void follow_own_address(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct roster_group *g = CONTAINER_OF(timer, struct roster_group, move);
+    const char *seat = member_own_name(g->member)->text;
+    const Meseta__Roster__Roster__Master *own = membership_own_master();
+    const struct roster_address address = member_locate(seat);
+    if (own == NULL || roster_find_seat(membership_roster(), seat) != own ||
+        text_is_equal_nocase(address.text, member_own_address(g->member)->text))
+        return;
+    log_info("This member has moved to %s, and starts again there", address.text);
+    member_leave(g->member, true);
+}
+
 static void on_roster(struct membership_follower *follower)
 {
     struct roster_group *g = CONTAINER_OF(follower, struct roster_group, follower);
     if (g->changed_at == 0)
         g->changed_at = env_now(g->env).mono;
     env_timer_set(g->env, &g->timer, 0);
+    env_timer_set(g->env, &g->move, REVIEW_NS); // a leader first sends the roster to the doors
 }
 
 struct roster_group *roster_group_new(struct env *env, struct member *member, bool has_services)
@@ -197,6 +214,7 @@ struct roster_group *roster_group_new(struct env *env, struct member *member, bo
     g->member = member;
     g->has_services = has_services;
     g->timer.run = review;
+    g->move.run = follow_own_address;
     g->follower.run = on_roster;
     membership_follow(&g->follower);
     env_timer_set(env, &g->timer, REVIEW_NS);
@@ -208,6 +226,7 @@ struct roster_group *roster_group_free(struct roster_group *g)
     if (g != NULL) {
         membership_unfollow(&g->follower);
         env_timer_cancel(g->env, &g->timer);
+        env_timer_cancel(g->env, &g->move);
         mem_free(g);
     }
     return NULL;

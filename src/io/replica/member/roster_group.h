@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Makes a group of a secure cluster follow the roster. It cuts the links of removed machines. For
-// services, it also adds and removes members.
+// Makes a group of a secure cluster follow the roster. It cuts the links of removed machines, and
+// restarts a member that has moved. For services, it also adds and removes members.
 
 #pragma once
 

@@ -73,7 +73,7 @@ static void walk_peers(const struct replica *replica, void (*visit)(void *ctx, c
     member_status(replica->member, &status);
     for (size_t i = 0; i < status.member_count; i++)
         if (!member_is_stranger(replica->member, &status.members[i]))
-            visit(ctx, status.members[i].address);
+            visit(ctx, member_locate(status.members[i].address).text);
 }
 
 static bool must_wait(struct replica *replica)

@@ -106,7 +106,16 @@ int cli_cluster_authority(struct cli *cli, struct error *err)
     return r;
 }
 
-const struct cli_command cli_cluster_commands[] = {
-    CLI_CLUSTER_INIT,  CLI_CLUSTER_JOIN,     CLI_CLUSTER_START,          CLI_CLUSTER_LOCK,
-    CLI_CLUSTER_LEAVE, CLI_CLUSTER_TOKEN,    CLI_CLUSTER_AUTHORITY,      CLI_CLUSTER_SET,
-    CLI_CLUSTER_UNSET, CLI_CLUSTER_SETTINGS, CLI_CLUSTER_ADOPT_DEFAULTS, {0}};
+const struct cli_command cli_cluster_commands[] = {CLI_CLUSTER_INIT,
+                                                   CLI_CLUSTER_JOIN,
+                                                   CLI_CLUSTER_START,
+                                                   CLI_CLUSTER_LOCK,
+                                                   CLI_CLUSTER_LEAVE,
+                                                   CLI_CLUSTER_TOKEN,
+                                                   CLI_CLUSTER_AUTHORITY,
+                                                   CLI_CLUSTER_SET,
+                                                   CLI_CLUSTER_UNSET,
+                                                   CLI_CLUSTER_SETTINGS,
+                                                   CLI_CLUSTER_ADOPT_DEFAULTS,
+                                                   CLI_CLUSTER_READDRESS,
+                                                   {0}};

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "auth/roster_address.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/access/cli_access.h"
@@ -37,9 +38,7 @@ const struct json_tree *cli_machines_of_roster(struct arena *arena)
         const Meseta__Roster__Roster__Master *master = roster_message(roster)->masters[i];
         struct json_tree *one = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
         struct json_tree *hosts = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
-        struct address address;
-        if (address_parse(master->address, 1, &address, NULL) == 0)
-            json_tree_add(hosts, new_text(arena, address.host));
+        json_tree_add(hosts, new_text(arena, roster_master_host(master).text));
         for (size_t k = 0; k < master->n_hosts; k++)
             json_tree_add(hosts, new_text(arena, master->hosts[k]));
         json_tree_set(one, "name", new_text(arena, master->name));

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "auth/roster_address.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/browser/browser.h"
@@ -124,7 +125,9 @@ static void turn_to_leader(struct browser_watch *w, const struct buf *answer)
     if (answer->size == 0 || json_tree_read(arena, answer->data, answer->size, &json, NULL) < 0)
         return;
     for (unsigned i = 0; i < message->n_masters; i++)
-        if (text_is_equal(message->masters[i]->service, json_tree_text(json, "leader")))
+        if (message->masters[i]->service != NULL &&
+            text_is_equal(roster_service_address(message->masters[i]).text,
+                          json_tree_text(json, "leader")))
             w->map->service_turn = i;
 }
 
@@ -183,7 +186,8 @@ static struct list_watch *watch_masters(struct browser_watch *w)
     struct master_list masters = {0};
     for (size_t i = 0; i < message->n_masters; i++) {
         struct address address;
-        if (address_parse(message->masters[i]->address, ADDRESS_PORT_MASTER, &address, NULL) == 0)
+        if (address_parse(roster_master_address(message->masters[i]).text, ADDRESS_PORT_MASTER,
+                          &address, NULL) == 0)
             master_list_add(&masters, &address);
     }
     return list_watch_new(w->map->env, &masters, on_leader, w);

@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <ifaddrs.h>
 #include <limits.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +27,7 @@
 #include "cli/join/cli_join_rows.h"
 #include "cli/join/defaults.h"
 #include "cli/join/founding.h"
+#include "cli/join/own_host.h"
 #include "env/own_address.h"
 #include "net/membership.h"
 #include "proto/access.pb-c.h"
@@ -60,33 +60,23 @@ static int read_port(const struct cli *cli, const char *flag, uint16_t *port, st
     return 0;
 }
 
-static bool is_host(const char *text)
-{
-    struct in6_addr ip;
-    size_t size = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_");
-    if (inet_pton(AF_INET6, text, &ip) == 1)
-        return !IN6_IS_ADDR_UNSPECIFIED(&ip);
-    return size > 0 && size < PKI_HOST_SIZE && text[size] == '\0' && strcmp(text, "0.0.0.0") != 0;
-}
-
 static void add_host(struct cli *cli, struct plan *plan, const char *host)
 {
     for (size_t i = 0; i < plan->request.host_count; i++)
         if (text_is_equal_nocase(plan->request.hosts[i], host))
             return;
-    if (is_host(host) && plan->request.host_count < PKI_HOSTS_MAX)
+    if (own_host_is_valid(host) && plan->request.host_count < PKI_HOSTS_MAX)
         plan->request.hosts[plan->request.host_count++] = arena_strdup(cli->arena, host);
 }
 
 // The others get an IP address, since they may be unable to resolve this machine's name.
 static int find_addresses(struct cli *cli, const char *peers, struct plan *plan, struct error *err)
 {
-    struct env *env;
-    int r = env_new(&env, err);
+    char own[INET_ADDRSTRLEN];
+    int r = own_host_find(peers, own, err);
     if (r < 0)
         return r;
-    add_host(cli, plan, own_address_wait(env, NULL, peers).ip);
-    env_free(env);
+    add_host(cli, plan, own);
     struct sockaddr_in further[FURTHER_ADDRESSES_MAX];
     size_t count = own_address_list(further, ARRAY_COUNT(further));
     for (size_t i = 0; i < count; i++) {
@@ -100,16 +90,11 @@ static int find_names(struct cli *cli, const char *peers, struct plan *plan, str
 {
     struct member_machine *m = &plan->request.machine;
     const char *address = cli_flag_value(cli, "address"), *name = cli_flag_value(cli, "name");
-    if (address != NULL && !is_host(address))
-        return error_set(err, CLI_ERROR_USAGE,
-                         "--address must be one IP address or host name without a port, not '%s'",
-                         address);
+    if (address != NULL && own_host_check_given(address, m->kind, err) < 0)
+        return CLI_ERROR_USAGE;
     if (name != NULL && (name[0] == '\0' || strlen(name) >= sizeof(m->name)))
         return error_set(err, CLI_ERROR_USAGE, "--name must have from 1 to %zu letters",
                          sizeof(m->name) - 1);
-    if (address != NULL && strchr(address, ':') != NULL && m->kind == MEMBER_KIND_MASTER)
-        return error_set(err, CLI_ERROR_USAGE,
-                         "A master's --address must be an IPv4 address or a host name");
     m->address_is_given = address != NULL;
     if (address != NULL)
         add_host(cli, plan, address);
@@ -157,20 +142,6 @@ static int make_plan(struct cli *cli, const struct join_token *token, struct pla
     return r < 0 ? r : in_place_adapt(cli, m, plan->request.hosts, &plan->request.host_count, err);
 }
 
-static bool is_own_address(const char *host)
-{
-    struct addrinfo *all;
-    if (getaddrinfo(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all) != 0)
-        return false;
-    bool is_own = false;
-    for (const struct addrinfo *one = all; one != NULL && !is_own; one = one->ai_next) {
-        AUTO_CLOSE int fd = socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        is_own = fd >= 0 && bind(fd, one->ai_addr, one->ai_addrlen) == 0;
-    }
-    freeaddrinfo(all);
-    return is_own;
-}
-
 // Addresses of loopback and of the link do not count.
 static bool has_only_ipv6(void)
 {
@@ -198,17 +169,6 @@ static int check_ipv4(struct cli *cli, const struct member_machine *m, struct er
     return error_set(err, CLI_ERROR_FAILED,
                      "This machine has only IPv6 addresses, and a master needs IPv4. Give it an "
                      "IPv4 address. For a cluster of this machine alone, add --address=127.0.0.1");
-}
-
-// Behind NAT, another address is right. Only the operator knows that.
-static int confirm_address(struct cli *cli, const struct member_machine *m, struct error *err)
-{
-    if (!m->address_is_given || is_own_address(m->address))
-        return 0;
-    return cli_confirm(cli, err,
-                       "%s is no address of this machine. Do the others reach it there all the "
-                       "same, as through NAT?",
-                       m->address);
 }
 
 // ---- the daemons ----
@@ -478,7 +438,7 @@ int cli_cluster_init(struct cli *cli, struct error *err)
     if (r == 0)
         r = check_services(cli, &plan, err);
     if (r == 0)
-        r = confirm_address(cli, &plan.request.machine, err);
+        r = own_host_confirm(cli, &plan.request.machine, err);
     if (r == 0)
         r = check_ipv4(cli, &plan.request.machine, err);
     if (r == 0)
@@ -606,7 +566,7 @@ int cli_cluster_join(struct cli *cli, struct error *err)
     if (r == 0)
         r = list_settings(cli, &plan, err);
     if (r == 0)
-        r = confirm_address(cli, &plan.request.machine, err);
+        r = own_host_confirm(cli, &plan.request.machine, err);
     if (r == 0)
         r = make_further_folder(cli, &plan, &token, err);
     if (r != 0)

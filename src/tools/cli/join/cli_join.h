@@ -27,6 +27,8 @@ const char *join_folder_find(const struct cli *cli); // by --membership, or else
 int join_folder_check(const char *path, const char *authority, struct error *err);
 // Refuses a folder that exists, and whose mode does not suit a machine.
 int join_folder_check_mode(const char *path, struct error *err);
+// Makes and locks the folder, and acts as its owner. Close it also after an error.
+int join_folder_lock(struct join_folder *folder, const char *path, struct error *err);
 // Makes and locks the folder, and makes the keys that it lacks. Close it also after an error.
 int join_folder_open(struct join_folder *folder, const char *path, enum member_kind kind,
                      struct error *err);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "access/access.h"
+#include "auth/roster_address.h"
 #include "base/fd.h"
 #include "base/text.h"
 #include "cli/access/cli_access.h"
@@ -61,7 +62,7 @@ static int check_is_off(struct cli *cli, struct others *others, const char *name
                          "The master %s still answers at %s. --alone would remove all other "
                          "masters: leave it out, or stop that master. Nothing was changed",
                          name, address);
-    if (service != NULL && takes_connections(cli, service))
+    if (takes_connections(cli, service))
         return error_set(
             err, CLI_ERROR_FAILED,
             "The service of %s still answers at %s, and may have newer jobs than this machine. "
@@ -79,7 +80,8 @@ static int check_folder(struct cli *cli, struct others *others, struct error *er
         return r;
     for (size_t i = 0; r == 0 && i < roster_message(roster)->n_masters; i++) {
         const Meseta__Roster__Roster__Master *other = roster_message(roster)->masters[i];
-        r = check_is_off(cli, others, other->name, other->address, other->service, err);
+        r = check_is_off(cli, others, other->name, roster_master_address(other).text,
+                         roster_service_address(other).text, err);
     }
     roster_free(roster);
     return r;
@@ -97,7 +99,10 @@ static int check_backup(struct cli *cli, struct others *others, const char *path
     MAP_FOREACH (access_table(access, ACCESS_MACHINES), entry) {
         const Meseta__Access__Machine *other = entry->value;
         if (r == 0 && other->address != NULL)
-            r = check_is_off(cli, others, other->name, other->address, other->service, err);
+            r = check_is_off(cli, others, other->name,
+                             roster_address_at(other->address, other->hosts, other->n_hosts).text,
+                             roster_address_at(other->service, other->hosts, other->n_hosts).text,
+                             err);
     }
     access_free(access);
     return r;

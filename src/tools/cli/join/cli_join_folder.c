@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "auth/roster_address.h"
 #include "base/check.h"
 #include "base/fd.h"
 #include "base/mem.h"
@@ -70,7 +71,7 @@ int join_folder_check(const char *path, const char *authority, struct error *err
                   "This machine is already a member of %s cluster, which has a master at %s. "
                   "Nothing was changed. `mesos cluster start` starts its daemons. To begin anew, "
                   "run %s",
-                  which, roster_message(roster)->masters[0]->address, way);
+                  which, roster_master_address(roster_message(roster)->masters[0]).text, way);
     roster_free(roster);
     return r;
 }
@@ -126,11 +127,16 @@ static int find_key(struct join_folder *folder, enum member_kind kind, struct er
     return r < 0 ? r : membership_write_pem(folder->path, kind, "key.pem", folder->keys[kind], err);
 }
 
+int join_folder_lock(struct join_folder *folder, const char *path, struct error *err)
+{
+    *folder = (struct join_folder){.path = path, .fd = -1, .lock_fd = -1};
+    return lock(folder, err);
+}
+
 int join_folder_open(struct join_folder *folder, const char *path, enum member_kind kind,
                      struct error *err)
 {
-    *folder = (struct join_folder){.path = path, .fd = -1, .lock_fd = -1};
-    int r = lock(folder, err);
+    int r = join_folder_lock(folder, path, err);
     if (r == 0)
         r = join_folder_check(path, NULL, err); // another command may just have ended
     if (r == 0)

@@ -11,6 +11,7 @@ int cli_cluster_join(struct cli *cli, struct error *err);
 int cli_cluster_start(struct cli *cli, struct error *err);
 int cli_cluster_lock(struct cli *cli, struct error *err);
 int cli_cluster_adopt_defaults(struct cli *cli, struct error *err);
+int cli_cluster_readdress(struct cli *cli, struct error *err);
 int cli_cluster_leave(struct cli *cli, struct error *err);
 
 // clang-format off
@@ -80,6 +81,26 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
      .has_output = true, \
      .done = "started", \
      .run = cli_cluster_start}
+
+#define CLI_CLUSTER_READDRESS \
+    {.name = "cluster readdress", \
+     .summary = "Tell this machine the masters' new addresses, or its own.", \
+     .help = "Agents, a minority of the masters and a one-machine cluster follow a new address by " \
+             "themselves. If most masters have moved, run this on each machine, with the masters' " \
+             "new addresses. Their daemons must run: the command recognizes each master by its " \
+             "key. Tasks and volumes stay. A refusal changes nothing.", \
+     .words = {MANY("MASTER", CLI_TEXT, true)}, \
+     .flags = {{0, "address", "HOST", "This machine's new IP address or name. It then no longer " \
+                                      "moves by itself.", NULL, 0}, \
+               {0, "membership", "DIR", "The directory that was made with --no-start. Stop its door " \
+                                        "first.", NULL, CLI_FILE}, \
+               {'y', "yes", NULL, "Take an --address that this machine does not have, without asking.", NULL, 0}}, \
+     .examples = {{"cluster readdress 10.1.0.1 10.1.0.2 10.1.0.3", "after a move to a new subnet"}, \
+                  {"cluster readdress --address=10.1.0.7", "move this machine to another network"}}, \
+     .needs_no_master = true, \
+     .has_output = true, \
+     .done = "readdressed", \
+     .run = cli_cluster_readdress}
 
 #define CLI_CLUSTER_LOCK \
     {.name = "cluster lock", \

@@ -196,7 +196,7 @@ int join_await_vote(struct cli *cli, const char *program, const char *host, uint
             return error_set(err, CLI_ERROR_UNREACHABLE,
                              "%s has no vote in its group: %s. The other masters must reach %s:%u, "
                              "and their mesos-door must run. If that address is wrong, run `mesos "
-                             "cluster leave`, which ends this machine's tasks, and join again",
+                             "cluster readdress --address=HOST`",
                              program, why.text, host, port);
         cli_progress(cli, "Waiting for %s to get its vote", program);
         usleep(PAUSE_US);

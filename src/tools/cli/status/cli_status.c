@@ -12,6 +12,7 @@
 #include "cli/cli_parts.h"
 #include "cli/status/roll_call.h"
 #include "model/trouble.h"
+#include "net/membership_client.h"
 #include "net/tls.h"
 
 #define STANDBY_KIND "master_stands_by" // it sends the reader to this command
@@ -199,6 +200,16 @@ static void raise_own(struct troubles *own, struct trouble trouble)
     troubles_raise(own, &trouble, (struct instant){.wall = (int64_t)(cli_now() * NS_PER_S)});
 }
 
+static const char *describe_source(const struct cli *cli)
+{
+    if (!membership_is_used())
+        return cli->master_source;
+    return arena_printf(cli->arena,
+                        "%s. If most masters have new addresses, run `mesos cluster readdress` on "
+                        "each machine",
+                        cli->master_source);
+}
+
 static void find_gaps(const struct report *report, const struct roll_call *roll,
                       struct troubles *own)
 {
@@ -221,7 +232,7 @@ static void find_gaps(const struct report *report, const struct roll_call *roll,
     else if (roll->leader == NULL && !has_critical(report, "master"))
         raise_own(own, (struct trouble){.kind = TROUBLE_NO_MASTER_FOUND,
                                         .subject = masters,
-                                        .values = {report->cli->master_source}});
+                                        .values = {describe_source(report->cli)}});
     if (!roll->knows_services)
         raise_own(own, (struct trouble){.kind = TROUBLE_SERVICE_NOT_FOUND, .subject = "marathon"});
     else if (services.answering > 0 && !services.has_leader && !services.is_locked &&

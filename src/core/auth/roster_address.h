@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Where the masters of a roster are now. A master's `address` and `service` are its *seats*: the
+// names under which its two groups count it. They are its addresses at the time it joined, and
+// never change. Its present host is the first of its `hosts`. So a move changes no group's members.
+
+#pragma once
+
+#include "auth/roster.h"
+
+// The door makes this file beside the roster when another machine has answered with this master's
+// key. While it exists, the master does not move by itself. `mesos cluster readdress` removes it.
+#define ROSTER_DUPLICATE_FILE "duplicate"
+
+enum { ROSTER_ADDRESS_SIZE = 304 };
+
+// It is returned by value, so `.text` of a call lasts until the end of the full expression.
+struct roster_address {
+    char text[ROSTER_ADDRESS_SIZE];
+};
+
+// "HOST:PORT" with the first of the hosts, and the seat's port. It is "" if `seat` is NULL.
+struct roster_address roster_address_at(const char *seat, char *const *hosts, size_t host_count);
+struct roster_address roster_master_host(const Meseta__Roster__Roster__Master *master);
+struct roster_address roster_master_address(const Meseta__Roster__Roster__Master *master);
+struct roster_address roster_service_address(const Meseta__Roster__Roster__Master *master);
+
+// In these three, `roster` may be NULL.
+// The master that has this seat in either group, or NULL.
+const Meseta__Roster__Roster__Master *roster_find_seat(const struct roster *roster,
+                                                       const char *seat);
+// The present address of a seat. A seat that the roster lacks is its own address.
+struct roster_address roster_locate(const struct roster *roster, const char *seat);
+// The seat that a person means by a seat or a present address. Any other name is returned as it is.
+const char *roster_seat_of(const struct roster *roster, const char *name);
+
+// Returns the seats of one group, separated by commas. The caller frees the text.
+char *roster_list_seats(const struct roster *roster, bool of_services);
+// Gives the master with this key another present host. The version stays, since only the leader
+// makes versions. -ENOENT: no master has the key.
+int roster_move_master(struct roster *roster, const char *key, const char *host, struct error *err);
