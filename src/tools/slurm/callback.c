@@ -182,8 +182,11 @@ static void explain_failure(const struct waiting *w)
 {
     const struct json_tree *element =
         find_element(w->s, arena_printf(w->s->arena, "%" PRId64, w->number));
-    if (element != NULL && json_tree_text(element, "message")[0] != '\0')
-        slurm_say(w->s, "error: %s", json_tree_text(element, "message"));
+    const char *message = element != NULL ? json_tree_text(element, "message") : "";
+    // The executor first says how mesos-slurm-node has ended, which is no program of the user's.
+    const char *reason = text_starts_with(message, "Command ") ? strstr(message, ": ") : NULL;
+    if (message[0] != '\0')
+        slurm_say(w->s, "error: %s", reason != NULL ? reason + 2 : message);
 }
 
 // Returns 1 if the job runs. A service that is away changes nothing.

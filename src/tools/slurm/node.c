@@ -380,10 +380,12 @@ static int call_srun(struct node *node, struct error *err)
     const char *address = words_get(&node->spec, "srun");
     int fd = slurm_connect(address, NULL);
     if (fd < 0) {
+        struct words names = words_split(node->arena, variable("MESOS_JOB_NODE_NAMES"), ',');
         error_set(err, fd,
                   "%s cannot connect to %s: %s. A firewall blocks that port, or the job's srun or "
                   "salloc is gone",
-                  node->name, slurm_text_address(node->arena, address), strerror(-fd));
+                  node->rank < names.count ? names.items[node->rank] : node->name,
+                  slurm_text_address(node->arena, address), strerror(-fd));
         write_failure(node, "", err); // without the mark, since the node is not to blame
         return fd;
     }
