@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The catalogue's Spark: a job goes through the dispatcher, and its executors use the shuffle service."""
+"""The catalogue's Spark: on a new secure cluster, a job goes through the dispatcher, and its executors use the shuffle service."""
 
 import json
 import os
 import re
+import shutil
 import socket
 import subprocess
 import sys
@@ -14,6 +15,7 @@ import cli
 import harness
 import java
 from harness import BUILD, PATIENCE, find_task_ports, wait_for
+from lib import new_cluster
 from marathon_service import Marathon
 from test_spark import HOME, JOB, JOINED, QUICK, listens, warm_up
 
@@ -22,22 +24,31 @@ pytestmark = [
     pytest.mark.skipif(not os.path.isdir(HOME), reason="pyspark is missing"),
 ]
 
+hub = pytest.fixture(new_cluster.run_hub)
+SHUFFLE_PORT = 31337
 
-def test_a_job_through_the_dispatcher(cluster, master):
-    port = harness.find_port()
+
+@new_cluster.NEEDS_NAMESPACES
+@pytest.mark.usefixtures("hub")
+def test_a_job_through_the_dispatcher(cluster, secure):
+    mesos = new_cluster.found(secure)
+    master, marathon = secure.leader, secure.service
     # The shuffle service is on each agent that has its port; here they are one machine.
-    for n, ports in ((1, "%s,%d-%d" % (find_task_ports(), port, port)), (2, find_task_ports())):
-        cluster.start_agent(master, ip="127.0.0.%d" % n, hostname="127.0.0.%d" % n, resources="cpus:4;mem:3000;disk:1024;ports:[%s]" % ports)
-    marathon = Marathon(cluster, master).start()
-    mesos = cli.Cli(cluster, master, SPARK_LOCAL_DIRS=cluster.directory)
+    for n, ports in (1, "31000-31499"), (2, "31500-32000"):
+        new_cluster.add_agent(secure, "127.0.0.%d" % n, "cpus:4;mem:3000;disk:1024;ports:[%s]" % ports)
+    scratch = cluster.path("scratch")
+    os.mkdir(scratch)
+    os.chmod(scratch, 0o1777)
     defaults = "spark.mesos.dispatcher.driverDefault.spark."
     settings = ["%s%s" % (defaults, one) for one in (
-        "mesos.driverEnv.SPARK_LOCAL_IP=127.0.0.1", "mesos.driverEnv.PYSPARK_PYTHON=" + sys.executable, "local.dir=" + cluster.directory)]
-    result = mesos.run(["package", "install", "spark", "--set=folder=" + HOME, "--set=library=" + java.LIBRARY, "--set=mem=512", "--set=cpus=0.1",
-                        "--set=shuffle_mem=256", "--set=shuffle_port=%d" % port, "--set=settings=" + ",".join(settings)], timeout=180)
+        "mesos.driverEnv.SPARK_LOCAL_IP=127.0.0.1", "mesos.driverEnv.PYSPARK_PYTHON=" + sys.executable, "local.dir=" + scratch)]
+    library = shutil.copy(java.LIBRARY, cluster.path("libmesos.so.1"))
+    result = mesos.run(["package", "install", "spark", "--set=folder=" + HOME, "--set=library=" + library, "--set=mem=512", "--set=cpus=0.1",
+                        "--set=shuffle_mem=256", "--set=settings=" + ",".join(settings)], timeout=180)
     assert result.returncode == 0, (result.stderr, marathon.read_log())
     dispatcher = re.search(r"--master mesos://(\S+) ", result.stdout.decode()).group(1)
-    assert listens(port) and len(marathon.tasks("spark/shuffle")) == 1
+    harness.plain_addresses.add(dispatcher)
+    assert listens(SHUFFLE_PORT) and len(marathon.tasks("spark/shuffle")) == 1
     warm_up(dispatcher)
 
     options = {"spark.driver.memory": "512m", "spark.executor.memory": "512m", "spark.mesos.executor.memoryOverhead": "200", "spark.cores.max": "2",
@@ -59,9 +70,11 @@ def test_a_job_through_the_dispatcher(cluster, master):
     results = [line for line in output.splitlines() if line.startswith('{"')]
     assert state == "FINISHED" and results, output + mesos(["task", "logs", "--stderr", submission])
     assert json.loads(results[0])["joined"] == JOINED
+    frameworks = master.state()["frameworks"] + master.state()["completed_frameworks"]
+    assert [(one["principal"], one["user"]) for one in frameworks if one["name"] != "marathon"] == [("package-spark", "mesos-spark")] * 2
     assert "is torn down" in mesos(["package", "uninstall", "spark", "--yes"])
-    assert [one["name"] for one in master.state()["frameworks"]] == ["marathon"]
-    wait_for(lambda: not listens(port), 30, "the shuffle service to end")
+    assert [one["name"] for one in master.state()["frameworks"]] == ["marathon"] and mesos("logins list -q") == ""
+    wait_for(lambda: not listens(SHUFFLE_PORT), 30, "the shuffle service to end")
 
 
 def test_a_dispatcher_whose_ports_are_taken(cluster, master):
