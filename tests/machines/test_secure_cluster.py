@@ -91,11 +91,11 @@ def test_the_five_commands_and_the_death_of_a_machine(lab, record_property, tmp_
     assert "has 3 masters, and survives the loss of 1" in said
     operator_story.check_findings(said)
     machines[0].wait("squeue", "ann")  # a loaded machine may take longer to hear of her than `user add` waits
-    reader.run(submission, machines[0])
-
-    machines[0].wait("squeue -h -t R | grep .", "ann")
-    node = machines[0].check("squeue -h -o %N", "ann").strip()
-    (host,) = [machine for machine in machines if machine.name == node]
+    host = machines[0]
+    with operator_story.sparing(*machines):
+        reader.run(submission, host)
+        host.wait("squeue -h -t R | grep .", "ann")
+    assert host.check("squeue -h -o %N", "ann") == "m1\n"
     pid = host.wait(JOB)
     seconds = round(time.monotonic() - began, 1)
     record_property("seconds_to_the_first_job", seconds)
@@ -106,14 +106,17 @@ def test_the_five_commands_and_the_death_of_a_machine(lab, record_property, tmp_
     for place in "5050/state", "5051/state", "8080/v2/apps":
         assert " 401 " in host.check(f"curl -sSi --cacert /var/lib/mesos-member/ca.pem https://{host.address}:{place}").splitlines()[0]
     host.check("for name in door master marathon; do pgrep -u mesos -x mesos-$name; done")
+    for machine in machines:  # for the catalogue
+        machine.check("id mesos-hadoop; id mesos-spark")
 
-    story = operator_story.Story(lab, tmp_path)
-    story.follow_until_the_failover(host)
+    story = operator_story.Story(lab, tmp_path, SLURM)
+    story.follow_until_the_failover()
+    wait_whole(host)
 
     host.check("mesos group backup registry.db; mesos group backup --marathon marathon.db; cp -a /var/lib/mesos-member .")
     assert "still answers" in refusal(host, "start --alone --yes")
 
-    victim, other = [machine for machine in machines if machine is not host]
+    victim, other = story.machines[1:]
     let_the_others_die(host, [victim, other])
     story.finish()
 
@@ -152,13 +155,13 @@ def test_the_five_commands_and_the_death_of_a_machine(lab, record_property, tmp_
 
     # All masters are lost. The copy of the folder may also be newer, and list one that the backup lacks.
     other.cut_power()
-    late = {"name": "m4", "key": "4" * 64, "address": victim.address + ":5055"}
+    late = {"name": "m9", "key": "4" * 64, "address": victim.address + ":5055"}
     roster["masters"].append(late)
     host.write(path, json.dumps(roster))
     question = refusal(host, "start --alone")
-    assert "--yes" in question and other.name in question and victim.name in question and "m4" in question
+    assert "--yes" in question and other.name in question and victim.name in question and "m9" in question
     said = host.check("mesos cluster start --alone --yes; systemctl reload mesos-master")
-    assert sorted(re.findall(r"Removed the machine (\w+)", said)) == sorted([victim.name, other.name, "m4"]), said
+    assert sorted(re.findall(r"Removed the machine (\w+)", said)) == sorted([victim.name, other.name, "m9"]), said
     assert late["key"] in [one["key"] for one in json.loads(host.check("cat " + path))["revoked"]]
     assert host.check("mesos machine list -q").split() == [host.name]
     host.wait("squeue -h -j 1 -t R | grep .", "ann")
