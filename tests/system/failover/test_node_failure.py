@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node falls silent or dies with the leader, and replicas are spread. bench/bench_outage.py has the times."""
 
+import re
 import signal
 
 from cli import Cli
@@ -50,7 +51,9 @@ def test_a_node_dies_with_both_leaders(cluster):
     master.restart()
     service.start()
     wait_for(lambda: list_running(service, "web") - web, 30, "the stand-in")
-    assert "agent silent" in mesos("app info db")
+    shown = mesos("app info db")
+    assert "agent silent" in shown and "runs, but" not in shown
+    assert re.search(r"^/db +unreachable ", mesos("app list"), re.M)
 
     def names_cause_first():
         before, effect, _ = " ".join(mesos.run("status").stdout.decode().split()).partition("/db is down")
@@ -58,6 +61,21 @@ def test_a_node_dies_with_both_leaders(cluster):
 
     wait_for(names_cause_first, 30, "the agent, and then the app")
     assert len(service.tasks("db")) == 1
+
+
+def test_a_job_names_its_silent_node(cluster):
+    master = cluster.start_master(agent_silence_timeout="4secs")
+    victim = cluster.start_agent(master)
+    Marathon(cluster, master).start()
+    mesos = Cli(cluster, master)
+    number = mesos("job submit -q --cpus=0.1 --mem=32 -- sleep 600").strip()
+    wait_for(lambda: " running " in mesos("job list"), what="the job")
+    victim.send_signal(signal.SIGSTOP)
+    try:
+        wait_for(lambda: "does not answer" in mesos(f"job info {number}"), 30, "the node's silence")
+    finally:
+        victim.send_signal(signal.SIGCONT)
+    wait_for(lambda: "does not answer" not in mesos(f"job info {number}"), 30, "the node's return")
 
 
 def test_replicas_are_spread_while_the_service_has_two_roles(cluster, master):

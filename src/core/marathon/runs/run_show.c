@@ -4,6 +4,7 @@
 
 #include <math.h>
 
+#include "marathon/instances/silent.h"
 #include "marathon/runs/run_views.h"
 #include "marathon/state/former.h"
 
@@ -139,9 +140,12 @@ static void show_absence(const struct run *run, uint32_t position, struct json_w
 {
     struct instance *first = run_instance(run, position);
     RANKS_FOREACH (first, i) {
-        if (i->state < INSTANCE_UNREACHABLE)
+        bool is_unreachable = i->state >= INSTANCE_UNREACHABLE;
+        bool is_silent = i->agent_id != NULL && silent_has_agent(run->marathon, i->agent_id);
+        if (!is_unreachable && !is_silent)
             continue;
-        AUTO_FREE char *why = mem_printf("Its node %s is unreachable", instance_node_name(i));
+        AUTO_FREE char *why = mem_printf("Its node %s %s", instance_node_name(i),
+                                         is_unreachable ? "is unreachable" : "does not answer");
         JSON_KEY_STRING(w, "message", why);
         return;
     }

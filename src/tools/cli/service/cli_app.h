@@ -61,6 +61,7 @@ struct app_task {
     const char *health;    // for people; NULL: it has no known checks, or is a failure
     bool is_current;       // it has the newest definition
     bool is_ready;         // it runs, and passes its health checks
+    bool is_away;          // its node is silent or unreachable
     const char *message, *ended, *version; // of a failure; each may be ""
 };
 

@@ -78,7 +78,8 @@ static bool has_output(const struct app_task *failure)
 static const struct app_task *find_unhealthy(const struct app_view *view)
 {
     for (const struct app_task *task = view->tasks; task < view->tasks + view->task_count; task++)
-        if (task->is_current && !task->is_ready && strcmp(task->state, "TASK_RUNNING") == 0)
+        if (task->is_current && !task->is_ready && !task->is_away &&
+            strcmp(task->state, "TASK_RUNNING") == 0)
             return task;
     return NULL;
 }

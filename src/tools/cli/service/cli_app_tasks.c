@@ -99,6 +99,8 @@ static struct app_task read_app_task(struct arena *arena, const struct json_tree
     task.version = json_tree_text(json, "version");
     task.is_current = strcmp(task.version, configured) >= 0;
     task.is_ready = strcmp(task.state, "TASK_RUNNING") == 0 && is_healthy(app, json);
+    task.is_away =
+        json_tree_is_true(json, "agentSilent") || strcmp(task.state, "TASK_UNREACHABLE") == 0;
     return task;
 }
 

@@ -32,6 +32,34 @@ const char *cli_app_state(const struct json_tree *app)
                                                                : "running";
 }
 
+// Whether the app lacks an instance that is not being started.
+static bool lacks_instance(const struct json_tree *app)
+{
+    return strcmp(cli_app_state(app), "starting") == 0 && json_tree_number(app, "tasksStaged") == 0;
+}
+
+// An app that waits for a dead node is not starting.
+static const char *state_in_view(const struct app_view *view)
+{
+    for (size_t i = 0; lacks_instance(view->shown) && i < view->task_count; i++)
+        if (view->tasks[i].is_away)
+            return "unreachable";
+    return cli_app_state(view->shown);
+}
+
+// The list has no tasks, so this asks for the app, as long as `questions_left` allows.
+static const char *state_in_list(struct cli *cli, const struct json_tree *app,
+                                 unsigned *questions_left)
+{
+    struct app_view view;
+    struct error ignored; // the state is then less exact
+    if (!lacks_instance(app) || *questions_left == 0)
+        return cli_app_state(app);
+    (*questions_left)--;
+    bool is_read = cli_app_view(cli, json_tree_text(app, "id"), &view, &ignored) == 0;
+    return is_read && !view.is_pod ? state_in_view(&view) : cli_app_state(app);
+}
+
 // Returns the ids of the apps and pods whose next start is delayed. The caller frees the map.
 static struct map read_delayed(struct cli *cli)
 {
@@ -133,7 +161,8 @@ static void print_apps(struct cli *cli, const struct json_tree *apps, const stru
     JSON_TREE_FOREACH (apps, app) {
         const char *id = json_tree_text(app, "id");
         cli_table_add(table, cli_clean(cli->arena, id));
-        cli_table_add(table, cli_app_failing_or(&delayed, id, cli_app_state(app)));
+        const char *state = state_in_list(cli, app, &questions_left);
+        cli_table_add(table, cli_app_failing_or(&delayed, id, state));
         cli_table_addf(table, "%.0f", json_tree_number(app, "tasksRunning"));
         cli_table_addf(table, "%.0f", json_tree_number(app, "instances"));
         cli_table_add(table, cli_text_amount(cli->arena, json_tree_number(app, "cpus")));
@@ -224,7 +253,7 @@ static int run_app_info(struct cli *cli, struct error *err)
     const struct json_tree *failure = json_tree_get(app, "lastTaskFailure");
     const struct app_view view = cli_app_view_of(cli, json);
     cli_field(cli, "App", id);
-    cli_app_put_state(cli, id, cli_app_state(app));
+    cli_app_put_state(cli, id, state_in_view(&view));
     cli_fieldf(cli, "Instances", "%.0f of %.0f", json_tree_number(app, "tasksRunning"),
                json_tree_number(app, "instances"));
     if (view.outdated > 0)
