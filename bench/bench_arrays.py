@@ -103,11 +103,19 @@ def make_sbatch(count):
 
 
 def time_meseta(world, options, system):
-    master = programs.Master(world).start()
-    address = f"127.0.0.1:{master.port}"
     isolation = ["--launcher=posix", "--isolation=posix/cpu,posix/mem"]
     if system == "cgroups":
         isolation = ["--launcher=linux", "--isolation=cgroups/cpu,cgroups/mem", "--cgroups_root=" + os.path.basename(options.runtime)]
+    environment = start_meseta(world, options, isolation)
+    submit = [world.bin / "mesos", "job", "submit", "--wait", "-n", options.count, "--cpus=1", "--mem=32", "--stdout=/dev/null",
+              "--", "true"]
+    return measure(make_sbatch(options.count) if system == "sbatch" else submit, environment, world, options.count)
+
+
+def start_meseta(world: programs.World, options: argparse.Namespace, isolation: list[str]) -> dict[str, str]:
+    """Returns the environment of the cluster's commands."""
+    master = programs.Master(world).start()
+    address = f"127.0.0.1:{master.port}"
     with open(world.path / "others.log", "ab") as log:
         for i in range(options.nodes):
             world.start(world.bin / "mesos-agent", "--master=" + address, "--ip=127.0.0.1", f"--hostname=n{i + 1}",
@@ -119,9 +127,7 @@ def time_meseta(world, options, system):
     programs.wait_until(lambda: programs.metrics(master.port)["master/slaves_active"] == options.nodes, 30, "the agents")
     environment = {"PATH": f"{world.bin}/slurm:/usr/bin:/bin", "MESOS_MASTER": address}
     run(["scontrol", "ping"], environment, world)
-    submit = [world.bin / "mesos", "job", "submit", "--wait", "-n", options.count, "--cpus=1", "--mem=32", "--stdout=/dev/null",
-              "--", "true"]
-    return measure(make_sbatch(options.count) if system == "sbatch" else submit, environment, world, options.count)
+    return environment
 
 
 def time_slurm(world, options, _):
