@@ -71,6 +71,7 @@ void certificate_make(struct certificate *c, const char *common_name, const char
                       const struct certificate *issuer)
 {
     if (directory[0] == '\0') {
+        tls_skip_clean_up();
         strcpy(directory, "/tmp/tls-XXXXXX");
         CHECK(mkdtemp(directory) != NULL);
     }
