@@ -67,6 +67,19 @@ sync -f .
 fstrim .
 """
 
+ADD_LIBRARIES = r"""
+mount -o loop,discard,nobarrier "$DISK" /mnt
+mount --bind -o ro "$SHELF" /mnt/srv/debian
+mount -t proc proc /mnt/proc
+mount --rbind /dev /mnt/dev
+env -u TMPDIR PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot /mnt sh -ec '
+    apt-get -q update
+    apt-get -q satisfy -y --no-install-recommends "$NEEDS"
+    rm -rf /var/cache/apt/*.bin /var/lib/apt/lists/*'
+sync -f /mnt
+fstrim /mnt
+"""
+
 # Runs $INSIDE in a writable copy of a disk, with Debian's mirror as its source. $OUT is at /out.
 # If $CLONE is set, that folder gets the checkout's sources. Only changed files get a new time, so a build there goes on from the last.
 # If $CACHE is set, that folder is the compiler's cache there.
@@ -229,14 +242,28 @@ def make_released_package(release):
     return find_package(released.make_package(release))
 
 
+def read_depends(release):
+    return run("dpkg-deb", "--field", find_package(make_packages(release)), "Depends").strip()
+
+
+@functools.cache
+def make_disk_with_libraries(release):
+    """A disk that has what Meseta's package depends on, from the shelf. Unpacking that on each machine would be most of its cost."""
+    disk, shelf = make_disk(release), make_shelf(release)
+
+    def make(entry):
+        copy_disk(disk, entry + "/disk")
+        run_apart(ADD_LIBRARIES, DISK=entry + "/disk", SHELF=shelf, NEEDS=read_depends(release))
+    return cache.keep("libraries-" + release, [disk, shelf, ADD_LIBRARIES], make) + "/disk"
+
+
 @functools.cache
 def make_shelf(release, listing="shelf.txt"):
     """A repository with what that file lists, and with what Meseta's package needs."""
     with open(os.path.join(HERE, listing), encoding="utf-8") as file:
         names = [line.strip() for line in file if line.strip() and not line.startswith("#")]
     wheels = [name.removeprefix("pip:") for name in names if name.startswith("pip:")]
-    needs = run("dpkg-deb", "--field", find_package(make_packages(release)), "Depends").strip()
-    needs = ", ".join([needs] + [name for name in names if not name.startswith("pip:")])
+    needs = ", ".join([read_depends(release)] + [name for name in names if not name.startswith("pip:")])
 
     def make(part):
         disk = os.path.join(part, "disk")
@@ -248,7 +275,8 @@ def make_shelf(release, listing="shelf.txt"):
         os.unlink(disk)
         # apt would read the "%3a" of an epoch as a colon.
         run("sh", "-ec", """cd "$PART"; for file in *%*; do [ ! -e "$file" ] || mv "$file" "$(echo "$file" | tr % _)"; done
-            apt-ftparchive packages . >Packages; apt-ftparchive release . >../"${PART##*/}.Release"; mv ../"${PART##*/}.Release" Release""",
+            apt-ftparchive --no-md5 --no-sha1 --no-sha512 packages . >Packages
+            apt-ftparchive release . >../"${PART##*/}.Release"; mv ../"${PART##*/}.Release" Release""",
             PART=part)
         if wheels:
             run(os.path.join(ROOT, ".venv/bin/pip"), "wheel", "--quiet", "--disable-pip-version-check", "--no-deps", "--wheel-dir",

@@ -246,9 +246,10 @@ class Lab:
         with self.network.inside(netns.Machine(0, self.network.home)):
             yield
 
-    def boot(self, name, release=None, cgroups=2, has_clone=False, for_kubelet=False, has_cpuset=False):
+    def boot(self, name, release=None, cgroups=2, has_clone=False, for_kubelet=False, has_cpuset=False, is_bare=False):
         """A new machine, by default of this host's Debian. With `has_clone`, ann has built this checkout there, in disks.CLONE.
-        With `for_kubelet`, it can run a node of Kubernetes. `has_cpuset` adds only that tree to version 1 of cgroups."""
+        With `for_kubelet`, it can run a node of Kubernetes. `has_cpuset` adds only that tree to version 1 of cgroups.
+        With `is_bare`, it lacks the libraries that Meseta's package depends on."""
         assert cgroups == 1 or not for_kubelet, "for_kubelet needs cgroups=1"
         release = release or disks.read_own_release()
         trees = KUBELET_TREES if for_kubelet or has_cpuset else VERSION_1_TREES if cgroups == 1 else []
@@ -256,7 +257,8 @@ class Lab:
             pytest.skip("this kernel's controllers are not in version 1 of cgroups")
         with self.outside():
             shelf = disks.make_shelf(release, "shelf-kubelet.txt") if for_kubelet else disks.make_shelf(release)
-            disk = disks.make_builder(release) if has_clone else disks.make_disk(release)
+            make = disks.make_builder if has_clone else disks.make_disk if is_bare or for_kubelet else disks.make_disk_with_libraries
+            disk = make(release)
         self.network = self.network or self.stack.enter_context(netns.Network())
         machine = Machine(self, name, release, trees, disk, shelf, for_kubelet)
         self.machines.append(machine)

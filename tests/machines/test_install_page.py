@@ -94,14 +94,14 @@ def follow_the_first_steps(reader, machine, prefix):
 
 @on_each_debian
 def test_the_archive(static, lab, release):
-    machine = lab.boot("m1", release)
+    machine = lab.boot("m1", release, is_bare=True)
     machine.check("apt-get -q update; apt-get -q install -y xz-utils")  # Debian's installer brings it
     hand_to_ann(machine, static, "meseta-*-linux-*.tar.xz")
     follow_the_first_steps(follow_the_variant(lab, "archive"), machine, "/home/ann/meseta")
 
 
 def test_a_secure_cluster_from_the_archive(static, lab):
-    machine, second = lab.boot("m1"), lab.boot("m2", disks.RELEASES[-1])
+    machine, second = lab.boot("m1", is_bare=True), lab.boot("m2", disks.RELEASES[-1], is_bare=True)
     for each in machine, second:
         each.check("apt-get -q update; apt-get -q install -y xz-utils")
         hand_to_ann(each, static, "meseta-*-linux-*.tar.xz")
@@ -130,7 +130,7 @@ def test_a_secure_cluster_from_the_archive(static, lab):
 
 def test_users_from_ldap_with_static_and_with_native_packages(static, lab):
     """The static programs are made of the first Debian's libraries, and run on the last."""
-    m1, m2 = lab.boot("m1", disks.RELEASES[-1]), lab.boot("m2")
+    m1, m2 = lab.boot("m1", disks.RELEASES[-1], is_bare=True), lab.boot("m2")
     (repository,) = glob.glob(static + "/deb-*")
     m1.put(repository, "/srv/static")
     m1.check("apt-get -q update; apt-get -q install -y --no-install-recommends /srv/static/meseta*.deb; dpkg --verify meseta")
@@ -153,7 +153,7 @@ def test_users_from_ldap_with_static_and_with_native_packages(static, lab):
 
 @on_each_debian
 def test_the_rpm(static, lab, release):
-    machine = lab.boot("m1", release)
+    machine = lab.boot("m1", release, is_bare=True)
     machine.check("apt-get -q update; apt-get -q install -y --no-install-recommends rpm" + DECLARE_SHELLS)
     hand_to_ann(machine, static, "meseta-*.rpm")
     follow_the_variant(lab, "rpm")

@@ -26,7 +26,7 @@ def test_the_secure_cluster(lab):
 @pytest.mark.parametrize("variant", ["group", "zookeeper"])
 @pytest.mark.parametrize("release", disks.RELEASES)
 def test_the_tutorial(lab, release, variant):
-    machine = lab.boot("debian", release)
+    machine = lab.boot("debian", release, is_bare=True)
     reader = pages.Reader(lab, PAGE, variants=[variant])
     reader.follow(PROGRAM, *{section for section in list_sections(reader, True) if not section.startswith(("9.", "10."))})
     if variant == "zookeeper":
@@ -38,7 +38,7 @@ def test_the_tutorial(lab, release, variant):
 @pytest.mark.parametrize("release", disks.RELEASES)
 def test_the_steps_of_a_guide_for_apache_mesos(lab, release):
     """Its reader has sudo, gives the machine's real address, and starts services that run already."""
-    machine = lab.boot("debian", release)
+    machine = lab.boot("debian", release, is_bare=True)
     machine.put(os.path.join(disks.ROOT, "tests/system/tutorial_framework.py"), "/home/ann/")
     output = machine.check("""
         echo 'deb [trusted=yes] file:/srv/meseta ./' | sudo tee /etc/apt/sources.list.d/mesos.list
