@@ -31,6 +31,8 @@ NPM_CI := ci --prefer-offline --no-audit --no-fund --ignore-scripts
 
 # Without this, ccache shares no object with debug information between checkouts.
 export CCACHE_NOHASHDIR := 1
+# Without this, it runs the preprocessor before each compilation, which adds a third to an unoptimized build.
+export CCACHE_DEPEND := 1
 
 # $(call fetch,WHAT,COMMAND) says what it waits for, and what is missing when that does not come.
 define fetch

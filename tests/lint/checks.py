@@ -186,7 +186,7 @@ def check_plants():
 
 def check_tidy():
     """clang-tidy finds nothing (.clang-tidy says what it looks for)."""
-    return tidy.find_faults(pathlib.Path(ROOT), pathlib.Path(ROOT, "build-asan"), find_sources(ends=(".c",)))
+    return tidy.find_faults(pathlib.Path(ROOT), pathlib.Path(ROOT, "build-asan"), find_sources(ends=(".c",)), tidy.list_changes())
 
 
 def check_scripts():

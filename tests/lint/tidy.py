@@ -2,6 +2,7 @@
 """Runs clang-tidy on each file that has not passed before with the same text, headers, options and version.
 
 The key has the whole text of the file and its headers, because preprocessed text lacks the comments and macros that clang-tidy reads.
+With MESETA_STORIES=changed, it reads only the files that have changed (lib/selection.py).
 """
 
 import concurrent.futures
@@ -15,7 +16,7 @@ import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
-from lib import cache
+from lib import cache, selection
 
 # The analyzer follows a function for a tenth of its default, which takes a sixth of the time.
 COMMAND = ["clang-tidy", "--quiet", *("--extra-arg=" + word for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=20000"))]
@@ -61,13 +62,37 @@ def remember(keys: Iterable[str]) -> set[str]:
     return set(known)
 
 
-def find_faults(root: Path, build: Path, sources: Iterable[str]) -> list[str]:
+def list_changes() -> set[str] | None:
+    """Returns None if all files are to be checked."""
+    base = selection.find_base_of_run()
+    return selection.list_changes(selection.ROOT, base) if base else None
+
+
+def choose_changed(root: Path, build: Path, sources: list[str], changes: set[str]) -> list[str]:
+    """Returns the changed sources, and for each changed header a source that includes it. New rules apply to all sources."""
+    dependencies = read_dependencies(build)
+    if not dependencies or any(path.endswith(".clang-tidy") for path in changes):
+        return sources
+    relative = functools.cache(lambda file: os.path.relpath(build / file, root))
+    reads = {relative(files[0]): changes.intersection(map(relative, files)) for files in dependencies.values() if files}
+    chosen, seen = [], set()
+    for path in sorted(sources, key=lambda path: path not in changes):
+        if path not in reads or not reads[path] <= seen:
+            chosen.append(path)
+            seen |= reads.get(path, set())
+    print(f"{len(sources) - len(chosen)} files are left out, because they have not changed", flush=True)
+    return sorted(chosen)
+
+
+def find_faults(root: Path, build: Path, sources: Iterable[str], changes: set[str] | None = None) -> list[str]:
     def check(paths: list[str]) -> subprocess.CompletedProcess[str]:
         return subprocess.run([*COMMAND, "-p", build, *paths], cwd=root, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, errors="replace", check=False)
 
     keys, known = make_keys(root, build), remember([])
     compiled = sorted(path for path in sources if path in keys)
+    if changes is not None:
+        compiled = choose_changed(root, build, compiled, changes)
     passed = [path for path in compiled if keys[path] in known]
     print(f"{len(passed)} of {len(compiled)} files have passed before", flush=True)
     # Each directory may have its own .clang-tidy.

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """A plug-in of pytest that shortens a run with MESETA_STORIES=changed, the default of .ci/run. Without that, all tests run.
 
-The further stories of a third-party program run only if their subject has changed, and a test with the parameter `release` runs
-on one Debian. The choice follows from git's history, never from an earlier result. Where the history is missing, all tests run.
+The further stories of a third-party program, and the static programs' tests, run only if their subject has changed. A test with
+the parameter `release` runs on one Debian.
+The choice follows from git's history, never from an earlier result. Where the history is missing, all tests run.
 """
 
 import os
@@ -36,6 +37,10 @@ STORIES = {
     "test_jvm_state.py": ("(?!test_every_)" + OLDER_JAR, [*LIBMESOS, "tests/system/jvm", "tests/system/java.py"]),
     # test_a_task with Podman, and all tests with Docker
     "test_docker_engines.py": (r"(test_a_shell_in_it|test_agents_come_and_go)\[podman\]", ["src/*docker*", "tests/system/*docker*"]),
+    # test_make_install. The others need the static programs, for which the tree is compiled once more.
+    "../machines/test_install_page.py": ("(?!test_make_install).*", [
+        "packaging/static", "packaging/build-dist", "packaging/meseta.spec", "packaging/install-*", "src/programs/static_*",
+        "src/programs/meson.build", "meson.build", "docs/start/install.md"]),
 }
 DEBIANS = ["bookworm", "trixie"]
 
@@ -56,6 +61,15 @@ def find_base(root: str, release: str) -> str:
     return release if base and release in git(root, "rev-list", base + "..HEAD").split() else base
 
 
+def find_base_of_run() -> str:
+    """Returns an empty text if nothing is to be left out."""
+    return find_base(ROOT, list(RELEASES.values())[-1]) if os.environ.get("MESETA_STORIES") == "changed" else ""
+
+
+def list_changes(root: str, base: str) -> set[str]:
+    return {*git(root, "diff", "--name-only", base).splitlines(), *git(root, "ls-files", "--others", "--exclude-standard").splitlines()}
+
+
 def has_changed(root: str, base: str, subject: list[str]) -> bool:
     differs = subprocess.run(["git", "-c", "safe.directory=*", "diff", "--quiet", base, "--", *subject], cwd=root, check=False).returncode
     return bool(differs or git(root, "ls-files", "--others", "--exclude-standard", "--", *subject))
@@ -70,10 +84,10 @@ def choose_debians(name: str, parameters: dict[str, object], commits: int) -> li
 
 
 def pytest_collection_modifyitems(items: list[pytest.Function]) -> None:
-    if os.environ.get("MESETA_STORIES") != "changed" or not (base := find_base(ROOT, list(RELEASES.values())[-1])):
+    if not (base := find_base_of_run()):
         return
     commits = int(git(ROOT, "rev-list", "--count", "HEAD"))
-    unchanged = {file: pattern for file, (pattern, subject) in STORIES.items()
+    unchanged = {os.path.basename(file): pattern for file, (pattern, subject) in STORIES.items()
                  if not has_changed(ROOT, base, ["tests/system/" + file, *subject])}
     for item in items:
         parameters = item.callspec.params if hasattr(item, "callspec") else {}
