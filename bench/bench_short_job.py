@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a plain short job costs with the defaults of `mesos cluster init`, relative to the last release.
 
-Both run the same job array by sbatch, whose tasks write a line to their output files. They run in turns, each time on
-new agents with the package's limits. Today's agents also have the features that `init` switches on, except DNS, which only apps and images use. The release is built with the same options
-as today's programs. The cost is the processor time of all daemons, commands and jobs. It needs root.
+Both run the same job array by sbatch, whose tasks write a line to their output files. They run in turns, each time on a new agent
+with the package's limits. Today's agent also has the features that `init` switches on, except DNS, which only apps and images use.
+The release is built with the same options as today's programs. The cost is the CPU time of all daemons, commands and jobs.
+It needs root.
 """
 
 import argparse
@@ -45,7 +46,8 @@ def measure_ms(build: pathlib.Path, flags: list[str], options: argparse.Namespac
     directories.callback(bench_arrays.remove_cgroups, cgroup)
     world = directories.enter_context(programs.World(build))
     with netns.Network():
-        environment = bench_arrays.start_meseta(world, options, [*flags, "--cgroups_root=" + cgroup, f"--docker_store_dir={world.path}/images"])
+        places = ["--cgroups_root=" + cgroup, f"--docker_store_dir={world.path}/images"]
+        environment = bench_arrays.start_meseta(world, options, flags + places)
         sbatch = ["sbatch", "--wait", f"--array=1-{options.count}", "--mem=32M", "--wrap=echo done"]
         _, _, seconds = bench_arrays.measure(sbatch, environment, world, options.count)
         world.stop()

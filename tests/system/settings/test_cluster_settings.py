@@ -178,7 +178,8 @@ def test_a_value_that_blocks_a_node_is_taken_back(secure, cluster):
     script.chmod(0o755)
 
     def list_blocked():
-        return sorted(node["name"] for node in json.loads(secure.mesos("admin", "node", "list", "-o", "json")) if node["state"] == "blocked")
+        nodes = json.loads(secure.mesos("admin", "node", "list", "-o", "json"))
+        return sorted(node["name"] for node in nodes if node["state"] == "blocked")
 
     status, text = cluster_command(secure, "set", "required_mounts=/hoem")
     assert status == 1 and "was taken back" in text and "--force allows: /hoem is not mounted" in text, text
