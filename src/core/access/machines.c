@@ -91,13 +91,17 @@ static void note_certificate(Meseta__Access__Key *key, const Meseta__Access__Clu
         key->expires = key->newest_expires;
 }
 
+// A master may have taken a host that the machine's record still lists.
 static struct access_grant make_grant(const struct access *a,
                                       const Meseta__Access__Machine *machine, enum member_kind kind)
 {
+    Meseta__Access__Machine own = *machine;
+    own.hosts = arena_dup(a->scratch, machine->hosts, machine->n_hosts * sizeof(*own.hosts));
+    drop_hosts_of_others(a, &own);
     return (struct access_grant){.kind = kind,
                                  .name = machine->name,
-                                 .hosts = machine->hosts,
-                                 .host_count = machine->n_hosts,
+                                 .hosts = own.hosts,
+                                 .host_count = own.n_hosts,
                                  .lifetime_s = access_cluster(a)->lifetime_seconds};
 }
 

@@ -111,12 +111,10 @@ static void index_machine(struct access *a, const Meseta__Access__Machine *machi
     if (machine->master != NULL)
         set_or_remove(&a->by_key, machine->master->fingerprint, value);
     for (size_t i = 0; i < machine->n_hosts; i++) {
-        // A master may have moved to a host that this machine still lists.
+        // Only a master's address is taken from another machine, which may still list it.
         const Meseta__Access__Machine *holder = map_get(&a->by_host, machine->hosts[i]);
-        bool is_masters = holder != NULL && holder != machine && holder->master != NULL &&
-                          strcmp(holder->hosts[0], machine->hosts[i]) == 0;
-        if (!host_is_loopback(machine->hosts[i]) && !is_masters &&
-            (value != NULL || holder == machine))
+        bool takes = value != NULL && (holder == NULL || (i == 0 && machine->master != NULL));
+        if (!host_is_loopback(machine->hosts[i]) && (takes || holder == machine))
             set_or_remove(&a->by_host, machine->hosts[i], value);
     }
 }

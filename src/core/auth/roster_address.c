@@ -57,18 +57,16 @@ struct roster_address roster_locate(const struct roster *roster, const char *sea
                           : roster_address_at(seat, NULL, 0);
 }
 
-const char *roster_seat_of(const struct roster *roster, const char *name)
+const char *roster_seat_at(const struct roster *roster, const char *name)
 {
-    if (roster == NULL || roster_find_seat(roster, name) != NULL)
-        return name;
-    for (size_t i = 0; i < roster_message(roster)->n_masters; i++) {
+    for (size_t i = 0; roster != NULL && i < roster_message(roster)->n_masters; i++) {
         const Meseta__Roster__Roster__Master *master = roster_message(roster)->masters[i];
         if (strcmp(roster_master_address(master).text, name) == 0)
             return master->address;
         if (master->service != NULL && strcmp(roster_service_address(master).text, name) == 0)
             return master->service;
     }
-    return name;
+    return roster_find_seat(roster, name) == NULL ? name : NULL;
 }
 
 char *roster_list_seats(const struct roster *roster, bool of_services)

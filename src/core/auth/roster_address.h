@@ -11,6 +11,9 @@
 // The door makes this file beside the roster when another machine has answered with this master's
 // key. While it exists, the master does not move by itself. `mesos cluster readdress` removes it.
 #define ROSTER_DUPLICATE_FILE "duplicate"
+// The door notes there the network card that has a master's address, and in a second line the
+// address from which the machine has moved by itself. `mesos cluster readdress` removes it too.
+#define ROSTER_MOVES_FILE "moves"
 
 enum { ROSTER_ADDRESS_SIZE = 304 };
 
@@ -31,8 +34,9 @@ const Meseta__Roster__Roster__Master *roster_find_seat(const struct roster *rost
                                                        const char *seat);
 // The present address of a seat. A seat that the roster lacks is its own address.
 struct roster_address roster_locate(const struct roster *roster, const char *seat);
-// The seat that a person means by a seat or a present address. Any other name is returned as it is.
-const char *roster_seat_of(const struct roster *roster, const char *name);
+// The seat of the master or service that is at this address now. NULL: it is only the seat of a
+// master that has moved away. Any other name is returned as it is.
+const char *roster_seat_at(const struct roster *roster, const char *name);
 
 // Returns the seats of one group, separated by commas. The caller frees the text.
 char *roster_list_seats(const struct roster *roster, bool of_services);

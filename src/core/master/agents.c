@@ -432,7 +432,7 @@ static void lose_volatile_tasks(struct agent *a)
     }
 }
 
-static void disconnect(struct agent *a)
+void master_agent_detach(struct agent *a)
 {
     log_info("Agent %s at %s (%s) disconnected", a->id, a->pid, a->info->hostname);
     if (a->channel != NULL)
@@ -446,6 +446,11 @@ static void disconnect(struct agent *a)
     master_agent_deactivate(a);
     master_orders_lose_agent(a);
     master_troubles_lose_link(a);
+}
+
+static void disconnect(struct agent *a)
+{
+    master_agent_detach(a);
     lose_volatile_tasks(a);
 }
 

@@ -35,6 +35,7 @@ struct contest {
     uint64_t challenge;             // as text, it is the key in master->contests
     char *name;                     // the new agent's host name and address
     char *holder_id;                // NULL: the agent was refused without a challenge
+    bool is_holder_itself;          // the new agent has the holder's id and boot id
     uint64_t holder_link;           // the number of the link that carries the challenge
     char *original;                 // the holder's host name and address, once it has answered
     int64_t deadline;               // on the listening clock
@@ -176,7 +177,10 @@ static void on_poll(struct timer *timer, struct instant now)
     }
     if (is_held) {
         log_warning("Agent %s does not answer, so %s takes its place", holder->id, contest->name);
-        close_channel(m, holder->channel);
+        struct master_channel *silent = holder->channel;
+        if (contest->is_holder_itself)
+            master_agent_detach(holder);
+        close_channel(m, silent);
     }
     close_channel(m, contest->channel);
 }
@@ -201,12 +205,17 @@ static void wait_at_most(struct contest *contest, int64_t patience_ns)
     timer_set(&m->timers, &contest->poll, m->now.mono + POLL_NS);
 }
 
-static void challenge(struct contest *contest, struct agent *holder, bool is_alike)
+static void challenge(struct contest *contest, struct agent *holder,
+                      const Meseta__Link__AgentDescription *description)
 {
+    const Mesos__V1__AgentID *id = description->info->id;
+    bool has_same_boot = holder->boot == description->boot;
+    bool is_alike = has_same_boot || strcmp(holder->pid, description->pid) == 0;
     Meseta__Link__ToAgent *ping = master_make_to_agent(contest->master->scratch, TO_AGENT(PING));
     ping->has_challenge = true;
     ping->challenge = contest->challenge;
     contest->holder_id = mem_strdup(holder->id);
+    contest->is_holder_itself = has_same_boot && id != NULL && strcmp(id->value, holder->id) == 0;
     contest->holder_link = holder->channel_number;
     wait_at_most(contest, is_alike ? ALIKE_PATIENCE_NS : OTHER_PATIENCE_NS);
     master_agent_send(holder, ping);
@@ -260,8 +269,7 @@ bool master_contest_begin(struct master *m, struct master_channel *channel,
     if (original != NULL)
         refuse_duplicate(contest_new(m, channel, description), original);
     else if (rival != NULL)
-        challenge(contest_new(m, channel, description), rival,
-                  strcmp(rival->pid, description->pid) == 0 || rival->boot == description->boot);
+        challenge(contest_new(m, channel, description), rival, description);
     return channel->contest != NULL;
 }
 

@@ -300,6 +300,8 @@ void master_agent_set_total(struct agent *a, struct resources *total);
 // Takes the agent's list of broken parts, which may be NULL.
 void master_agent_withhold(struct agent *a, const char *parts);
 void master_agent_connect(struct agent *a, struct master_channel *channel, const char *obstacle);
+// Disconnects an agent that is about to return on another link. It keeps all its tasks.
+void master_agent_detach(struct agent *a);
 enum agent_removal {
     AGENT_UNREACHABLE, // it is in m->unreachable; its tasks become unreachable
     AGENT_GONE,        // marked gone: its tasks are GONE_BY_OPERATOR; it must exit

@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "agentd/daemon.h"
+#include "agentd/master_probe.h"
 #include "base/host.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -136,20 +137,43 @@ static bool is_lost_ip_back(const struct agent_daemon *d)
            own_address_is_here(d->lost_ip);
 }
 
-// Nothing ends a connection whose own address is gone, until the master's pings are missed.
-static void look_for_loss(struct timer *timer, struct instant now)
+// The master ends such tasks when it sees the agent's link close.
+static bool has_tasks_without_checkpoint(const struct agent_daemon *d)
 {
-    (void)now;
-    struct agent_daemon *d = CONTAINER_OF(timer, struct agent_daemon, address_timer);
-    env_timer_set(d->env, timer, NS_PER_S);
-    if (d->link_ip[0] == '\0')
-        return;
-    if (!own_address_is_here(d->link_ip))
-        log_warning("This machine has lost the address %s. The agent connects anew", d->link_ip);
-    else if (!is_lost_ip_back(d) || !may_move(d) || d->name_lookup != NULL)
-        return;
+    MAP_FOREACH (&d->agent->frameworks, entry)
+        if (!((const struct agent_framework *)entry->value)->info->checkpoint)
+            return true;
+    return false;
+}
+
+static void connect_anew(struct agent_daemon *d)
+{
     d->link_ip[0] = '\0';
     agent_link_connect_anew(d->link);
+}
+
+static void on_master_reached(void *ctx)
+{
+    struct agent_daemon *d = ctx;
+    if (!own_address_is_gone(d->link_ip))
+        return;
+    log_warning("This machine has lost the address %s. The agent connects anew", d->link_ip);
+    connect_anew(d);
+}
+
+// Nothing ends a connection whose own address is gone, until the master's pings are missed. It
+// outlasts a short loss, so it is given up only when a master answers at another address of ours.
+static void look_for_loss(struct timer *timer, struct instant now)
+{
+    struct agent_daemon *d = CONTAINER_OF(timer, struct agent_daemon, address_timer);
+    env_timer_set(d->env, timer, NS_PER_S);
+    if (!own_address_is_gone(d->link_ip))
+        d->link_ip_seen_at = now.mono;
+    if (now.mono - d->link_ip_seen_at >= OWN_ADDRESS_PATIENCE_NS)
+        master_probe_ask(d->master_probe);
+    else if (d->link_ip[0] != '\0' && is_lost_ip_back(d) && may_move(d) && d->name_lookup == NULL &&
+             !has_tasks_without_checkpoint(d))
+        connect_anew(d);
 }
 
 // The address at which a member's agent should be, or NULL if it is not time to change anything.
@@ -162,7 +186,7 @@ static const char *find_move(struct agent_daemon *d, const char *link_ip)
     if (wanted == NULL && is_lost_ip_back(d))
         wanted = d->lost_ip;
     if (wanted == NULL && *link_ip != '\0' && !host_is_loopback(link_ip) &&
-        !own_address_is_here(present)) {
+        own_address_is_gone(present)) {
         wanted = link_ip;
         d->lost_ip = arena_strdup(d->arena, present);
     }
@@ -175,6 +199,7 @@ static const char *find_move(struct agent_daemon *d, const char *link_ip)
 void agent_address_start(struct agent_daemon *d)
 {
     if (membership_roster() != NULL) {
+        d->master_probe = master_probe_new(d->env, on_master_reached, d);
         d->address_timer.run = look_for_loss;
         env_timer_set(d->env, &d->address_timer, NS_PER_S);
         if (d->is_address_known && d->agent->kept_ip != NULL)
@@ -193,7 +218,7 @@ void agent_address_link_opened(struct agent_daemon *d, const char *link_ip, uint
     const char *wanted = membership_roster() != NULL ? find_move(d, link_ip) : NULL;
     if (membership_roster() != NULL)
         text_format(d->link_ip, sizeof(d->link_ip), "%s",
-                    own_address_is_here(link_ip) ? link_ip : "");
+                    own_address_is_gone(link_ip) ? "" : link_ip);
     if (wanted != NULL && may_move(d)) {
         take_ip(d, wanted);
         return;

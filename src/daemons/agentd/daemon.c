@@ -4,6 +4,7 @@
 // core.
 
 #include "agentd/daemon.h"
+#include "agentd/master_probe.h"
 
 #include <errno.h>
 #include <pwd.h>
@@ -731,6 +732,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     map_free(&d->disk_checks);
     env_timer_cancel(d->env, &d->leave_timer);
     env_timer_cancel(d->env, &d->address_timer);
+    master_probe_free(d->master_probe);
     agent_held_drop(d);
     agent_volumes_drop(d);
     agent_duplicate_stop(d);

@@ -73,6 +73,8 @@ struct agent_daemon {
     char link_ip[TRANSPORT_NAME_SIZE]; // our end of the last link; "": the machine has lost it
     const char *lost_ip;               // the last address that the agent has had to leave, or NULL
     struct timer address_timer;        // looks at both, in a secure cluster
+    int64_t link_ip_seen_at;           // monotonic
+    struct master_probe *master_probe; // in a secure cluster
 
     struct env_hook hook;    // at the turn's end: timers, a new agent id
     struct timer core_timer; // the core's next deadline

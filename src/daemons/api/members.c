@@ -231,6 +231,20 @@ static void on_changed(void *ctx, int result, const struct error *err)
     }
 }
 
+// A person names a member as the status shows it, which is by its present address. A member that
+// the roster lacks has no other address than its seat.
+static int find_seat(const struct api_members *m, const char *address, struct member_name *ret_seat,
+                     struct error *err)
+{
+    const struct roster *roster = membership_roster();
+    bool is_stranger = is_listed(m, address) && roster_find_seat(roster, address) == NULL;
+    const char *seat = is_stranger ? address : roster_seat_at(roster, address);
+    if (seat == NULL)
+        return error_set(err, -EINVAL, "the member at %s has moved to %s. Give its present address",
+                         address, member_locate(address).text);
+    return member_name_parse(seat, 0, ret_seat, err);
+}
+
 // Without a `field`, the name stays empty.
 static bool read_name(const struct api_members *m, struct http_request *r, const char *field,
                       struct member_name *ret_name)
@@ -243,8 +257,7 @@ static bool read_name(const struct api_members *m, struct http_request *r, const
     if (text == NULL)
         error_set(&err, -EINVAL, "it is missing from the request's body");
     else if (member_name_parse(text, member_own_name(m->member)->port, &typed, &err) == 0 &&
-             member_name_parse(roster_seat_of(membership_roster(), typed.text), 0, ret_name,
-                               &err) == 0)
+             find_seat(m, typed.text, ret_name, &err) == 0)
         return true;
     http_respond_text(r, 400, "Parameter '%s': %s", field, err.text);
     return false;

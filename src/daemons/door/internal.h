@@ -16,6 +16,14 @@
 // The folder is the working directory. So a door never writes into another one of the same name.
 #define DOOR_FOLDER "."
 
+enum { DOOR_CARD_SIZE = 48 };
+
+// See ROSTER_MOVES_FILE. "": none is known.
+struct door_moves {
+    char card[DOOR_CARD_SIZE];
+    char former[PKI_HOST_SIZE];
+};
+
 struct door {
     struct env *env;
     const struct door_options *options;
@@ -29,7 +37,8 @@ struct door {
     struct tls_trust *bare_trust;          // shows none
     char master_key[PKI_FINGERPRINT_SIZE]; // "" on an agent machine
     bool is_removed;
-    bool is_duplicate;    // see ROSTER_DUPLICATE_FILE
+    bool is_duplicate; // see ROSTER_DUPLICATE_FILE
+    struct door_moves moves;
     bool relies_on_agent; // The watch and the follower ask no master meanwhile.
     bool has_leader;
     struct address leader; // the last one that was known
@@ -97,7 +106,13 @@ void errand_cancel(struct errand *errand); // NULL is fine
 struct saver *saver_new(struct door *door);
 void saver_free(struct saver *saver);
 // machine.json goes with the certificates.
-enum saver_part { SAVE_ROSTER = 1, SAVE_CERTIFICATES = 2, SAVE_REMOVAL = 4, SAVE_DUPLICATE = 8 };
+enum saver_part {
+    SAVE_ROSTER = 1,
+    SAVE_CERTIFICATES = 2,
+    SAVE_REMOVAL = 4,
+    SAVE_DUPLICATE = 8,
+    SAVE_MOVES = 16,
+};
 void saver_save(struct saver *saver, enum saver_part part);
 const char *saver_trouble(const struct saver *saver); // NULL: none; likewise below
 

@@ -310,7 +310,7 @@ static void ask(struct renewer *n, const char *body, struct tls_trust *trust,
                 const struct address *only,
                 void (*on_result)(void *ctx, const struct errand_result *result))
 {
-    const struct errand_order order = {.target = "/meseta/renew",
+    const struct errand_order order = {.target = "/meseta/renew?may_move=true",
                                        .body = body,
                                        .trust = trust,
                                        .only = only,
@@ -437,7 +437,7 @@ static void list_hosts(const struct renewer *n, struct pki_hosts *hosts)
     for (size_t i = 0; i < former->count; i++) {
         const char *host = former->names[i];
         bool is_ip = host[strspn(host, "0123456789.")] == '\0';
-        if (!is_ip || own_address_is_here(host))
+        if (!is_ip || !own_address_is_gone(host))
             add_host(hosts, host);
     }
     for (size_t i = 0; i < n->seen.count; i++) {

@@ -19,6 +19,7 @@ struct saving {
     unsigned parts;
     char *roster_text, *certificates[MEMBER_KIND_COUNT];
     struct member_machine machine;
+    struct door_moves moves;
     struct error err;
 };
 
@@ -50,6 +51,12 @@ static int save_certificates(const struct saving *s, struct error *err)
     return r < 0 ? r : membership_write_machine(DOOR_FOLDER, &s->machine, err);
 }
 
+static int save_moves(const struct door_moves *moves, struct error *err)
+{
+    AUTO_FREE char *text = mem_printf("%s\n%s\n", moves->card, moves->former);
+    return file_replace(DOOR_FOLDER "/" ROSTER_MOVES_FILE, text, strlen(text), 0644, err);
+}
+
 static void save(struct env_work *work)
 {
     struct saving *s = CONTAINER_OF(work, struct saving, work);
@@ -58,6 +65,8 @@ static void save(struct env_work *work)
     if ((s->parts & SAVE_DUPLICATE) &&
         file_replace(DOOR_FOLDER "/" ROSTER_DUPLICATE_FILE, "", 0, 0644, &s->err) == 0)
         s->parts &= ~(unsigned)SAVE_DUPLICATE;
+    if ((s->parts & SAVE_MOVES) && save_moves(&s->moves, &s->err) == 0)
+        s->parts &= ~(unsigned)SAVE_MOVES;
     if ((s->parts & SAVE_ROSTER) && save_roster(s->roster_text, &s->err) == 0)
         s->parts &= ~(unsigned)SAVE_ROSTER;
     if ((s->parts & SAVE_CERTIFICATES) && save_certificates(s, &s->err) == 0)
@@ -105,6 +114,7 @@ static void on_timer(struct timer *timer, struct instant now)
     s->saver = saver;
     s->parts = saver->parts;
     s->machine = door->machine;
+    s->moves = door->moves;
     s->roster_text = mem_strdup(door->roster_text);
     for (enum member_kind kind = 0; kind < MEMBER_KIND_PERSON; kind++)
         s->certificates[kind] = mem_strdup(door->certificates[kind]);

@@ -21,19 +21,39 @@
 
 // ---- the kernel ----
 
+enum presence { PRESENCE_UNKNOWN, PRESENCE_HERE, PRESENCE_GONE };
+
+// No packet is sent. With ip_nonlocal_bind any bind succeeds, but no route starts at a foreign
+// address.
+static enum presence find_presence(const char *ip)
+{
+    union {
+        struct sockaddr any;
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+    } address;
+    if (host_is_loopback(ip))
+        return PRESENCE_HERE;
+    bool is_v4 = uv_ip4_addr(ip, 0, &address.v4) == 0;
+    if (is_v4 ? address.v4.sin_addr.s_addr == htonl(INADDR_ANY)
+              : uv_ip6_addr(ip, 0, &address.v6) != 0 ||
+                    IN6_IS_ADDR_UNSPECIFIED(&address.v6.sin6_addr))
+        return PRESENCE_UNKNOWN;
+    socklen_t size = is_v4 ? sizeof(address.v4) : sizeof(address.v6);
+    AUTO_CLOSE int fd = socket(address.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd >= 0 && bind(fd, &address.any, size) == 0 && connect(fd, &address.any, size) == 0)
+        return PRESENCE_HERE;
+    return errno == EADDRNOTAVAIL || errno == ENETUNREACH ? PRESENCE_GONE : PRESENCE_UNKNOWN;
+}
+
 bool own_address_is_here(const char *ip)
 {
-    struct ifaddrs *all;
-    bool is_found = host_is_loopback(ip);
-    if (is_found || getifaddrs(&all) != 0)
-        return is_found;
-    for (const struct ifaddrs *a = all; a != NULL && !is_found; a = a->ifa_next) {
-        char text[INET6_ADDRSTRLEN];
-        is_found = a->ifa_addr != NULL && uv_ip_name(a->ifa_addr, text, sizeof(text)) == 0 &&
-                   strcmp(text, ip) == 0;
-    }
-    freeifaddrs(all);
-    return is_found;
+    return find_presence(ip) == PRESENCE_HERE;
+}
+
+bool own_address_is_gone(const char *ip)
+{
+    return find_presence(ip) == PRESENCE_GONE;
 }
 
 size_t own_address_list(struct sockaddr_in ret_addresses[], size_t count_max)

@@ -15,7 +15,14 @@
 
 #include "env/env.h"
 
-bool own_address_is_here(const char *ip); // whether an interface has it; true for loopback
+// These two are cheap, and do not block. Both are false for a name, and if the kernel cannot say,
+// as when the process has no descriptor left.
+bool own_address_is_here(const char *ip); // the machine has it; true for loopback
+bool own_address_is_gone(const char *ip); // the machine lacks it
+
+// An agent or a door waits for a lost address so long. A DHCP client may drop it for a moment.
+#define OWN_ADDRESS_PATIENCE_NS (4 * NS_PER_S)
+
 // Finds up to `count_max` IPv4 addresses of the machine, without loopback. Returns their number.
 size_t own_address_list(struct sockaddr_in ret_addresses[], size_t count_max);
 // Whether a program listens on this TCP port at this IPv4 address of the machine.

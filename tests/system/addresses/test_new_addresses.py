@@ -5,6 +5,8 @@ import contextlib
 import http.client
 import json
 import shutil
+import subprocess
+import time
 from pathlib import Path
 
 import pytest
@@ -80,6 +82,16 @@ class Node(Machine):
         self.place.run("address flush dev eth0", "address add %s/24 dev eth0" % address)
         self.address = address
 
+    def add_card(self):
+        """An interface that leads to no other machine."""
+        self.place.run("link add own0 type veth peer name own1", "link set own0 up", "link set own1 up",
+                       "address add 172.30.0.9/24 dev own0")
+
+    def restart_door(self):
+        self.door.stop()
+        with self.here():
+            self.start_door()
+
     def reboot_at(self, address):
         self.agent.kill_machine()
         self.door.stop()
@@ -116,6 +128,25 @@ class Node(Machine):
 
     def count_starts(self):
         return sum(len(log.read_text().split()) for log in Path(self.agent.flags["work_dir"]).glob("volumes/roles/*/*/log"))
+
+
+def copy_master(secure, network, original):
+    """A clone has the key and the log of a voter."""
+    clone = Node(secure, network, "clone")
+    shutil.copytree(original.folder, clone.folder, ignore=shutil.ignore_patterns("door.sock"))
+    shutil.copytree(original.master.flags["work_dir"], secure.cluster.path("clone-master"))
+    return clone
+
+
+def forward(former, present):
+    """The test's own namespace takes a machine's former address, and forwards all its ports."""
+    netns._ip("address add %s/32 dev bridge0" % former)
+    Path("/proc/sys/net/ipv4/ip_forward").write_text("1", encoding="ascii")
+    for setting in Path("/proc/sys/net/bridge").glob("bridge-nf-call-iptables"):
+        setting.write_text("0")  # With it, a packet cannot return to the machine that has sent it.
+    for rule in (["PREROUTING", "-d", former, "-j", "DNAT", "--to-destination", present],
+                 ["POSTROUTING", "-m", "conntrack", "--ctstate", "DNAT", "-j", "MASQUERADE"]):
+        subprocess.run(["iptables", "-t", "nat", "-A", *rule], check=True)
 
 
 def found(secure, node, *daemons):
@@ -177,13 +208,19 @@ def test_an_agent_a_master_and_then_all_machines_move(secure, network):
 
     # The agent's name stands for an interface that the masters cannot reach.
     a1 = Node(secure, network, "a1")
-    a1.place.run("link add own0 type veth peer name own1", "link set own0 up", "link set own1 up", "address add 172.30.0.9/24 dev own0")
+    a1.add_card()
     hosts = Path(secure.cluster.path("hosts"))
     hosts.write_text("127.0.0.1 localhost\n172.30.0.9 a1\n")
     a1.prefix += ["unshare", "--uts", "sh", "-c", 'hostname a1 && mount --bind "$0" /etc/hosts && exec "$@"', str(hosts)]
     assert "a1, at %s," % a1.address in a1.enter("join", make_token(m1, "agent"))
     a1.start("agent")
     task = deploy(m1, a1)
+
+    # TCP outlasts a short loss of the address.
+    a1.place.run("address flush dev eth0")
+    time.sleep(2)
+    a1.move(a1.address)
+    assert "connects anew" not in a1.agent.read_log()
 
     a1.move(netns.SUBNET + "50")
     assert wait_task(m1, a1)["id"] == task["id"]
@@ -192,11 +229,9 @@ def test_an_agent_a_master_and_then_all_machines_move(secure, network):
     leader.move(netns.SUBNET + "60")
     wait_whole(masters)
     assert leader.address in m1.mesos("machine", "list")
+    assert "has moved to " + leader.address in m1.run("group", "remove", leader.place.ip).stderr
 
-    # A clone has the key and the log of a voter.
-    clone = Node(secure, network, "clone")
-    shutil.copytree(m2.folder, clone.folder, ignore=shutil.ignore_patterns("door.sock"))
-    shutil.copytree(m2.master.flags["work_dir"], secure.cluster.path("clone-master"))
+    clone = copy_master(secure, network, m2)
     clone.start("master")
     wait_for(lambda: "is a clone" in clone.door.read_log(), 30, clone.door.read_log)
     assert "lacks its address " + m2.address in wait_for(lambda: clone.ask(MASTER, "/members"), 30, "the clone's master")["obstacle"]
@@ -234,6 +269,7 @@ def test_a_cluster_of_one_machine_moves(secure, network):
     wait_whole([m1])
     assert wait_task(m1, m1)["id"] == task["id"]
 
+    m1.restart_door()
     m1.address = m1.place.ip  # It was gone only for a while.
     m1.place.run("address add %s/24 dev eth0" % m1.address)
     wait_whole([m1])
@@ -259,3 +295,45 @@ def test_a_cluster_of_one_machine_boots_in_another_subnet(secure, network):
     m1.reboot_at(NEW_SUBNET + "2")
     wait_whole([m1])
     assert wait_task(m1, m1)["slaveId"] == task["slaveId"] and m1.count_starts() == 2
+
+
+def test_the_only_master_moves_only_on_its_own_card(secure, network):
+    m1 = Node(secure, network, "m1")
+    m1.add_card()
+    m1.enter("init", "--no-defaults")
+    harness.tls_context = secure.context("admin")
+    m1.start("master")
+    wait_for(lambda: m1.ask(MASTER, "/meseta/authority").get("leads"), 30, "the leader")
+
+    # The door of an earlier release puts first whatever address it has taken last.
+    request = subprocess.run(["openssl", "req", "-new", "-key", m1.path("master", "key.pem"), "-subj", "/CN=m1", "-addext",
+                              "subjectAltName=IP:172.30.0.9,IP:" + m1.address], capture_output=True, text=True, check=True).stdout
+    assert harness.request("POST", "%s:%d" % (m1.address, MASTER), "/meseta/renew", {"request": request}).status == 200
+    assert m1.ask(MASTER, "/meseta/roster")["masters"][0]["hosts"][:2] == [m1.address, "172.30.0.9"]
+
+    # The original is silent while its clone starts, and has only its other card.
+    clone = copy_master(secure, network, m1)
+    m1.place.run("address flush dev eth0")
+    clone.start()
+    for node in m1, clone:
+        wait_for(lambda node=node: "mesos cluster readdress --address" in node.door.read_log(), 30, node.door.read_log)
+        assert node.roster()["masters"][0]["hosts"][0] == m1.address
+    clone.door.stop()
+
+
+@pytest.mark.skipif(not shutil.which("iptables"), reason="needs Debian's package iptables")
+def test_a_port_forward_is_no_clone(secure, network):
+    m1, m2 = Node(secure, network, "m1"), Node(secure, network, "m2")
+    found(secure, m1)
+    m2.enter("join", make_token(m1, "master"), "--ignore-settings")
+    m2.start("master", "service")
+    wait_whole([m1, m2])
+    forward(m2.address, netns.SUBNET + "50")
+    m2.move(netns.SUBNET + "50")
+    m1.place.run("neighbour flush all")
+    wait_whole([m1, m2])
+
+    m2.door.stop()
+    forward(m2.address, netns.SUBNET + "51")
+    m2.move(netns.SUBNET + "51")
+    m2.mesos("cluster", "readdress", "--address=" + m2.address)

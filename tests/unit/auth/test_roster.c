@@ -122,8 +122,10 @@ static void test_seats_and_addresses(void **state)
     expect_address(roster_locate(roster, "x:1"), "x:1");
     expect_address(roster_locate(NULL, "a:1"), "a:1");
     expect_address(roster_service_address(roster_find_master(roster, "bb")), "");
-    assert_string_equal(roster_seat_of(roster, "c:2"), "a:2");
-    assert_string_equal(roster_seat_of(roster, "a:1"), "a:1");
+    assert_string_equal(roster_seat_at(roster, "c:2"), "a:2");
+    assert_string_equal(roster_seat_at(roster, "a:1"), "b:1");
+    assert_null(roster_seat_at(roster, "b:1"));
+    assert_string_equal(roster_seat_at(roster, "x:1"), "x:1");
     AUTO_FREE char *seats = roster_list_seats(roster, false);
     assert_string_equal(seats, "a:1,b:1");
     roster_free(roster);

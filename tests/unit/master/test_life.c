@@ -37,6 +37,37 @@ static void acknowledge(struct world *w, struct stream *s, struct end *e, const 
                      202);
 }
 
+static void return_at(struct world *w, struct end *e, const char *ip)
+{
+    end_send(w, e,
+             "{\"type\":\"REREGISTER\",\"reregister\":{\"agent\":{\"info\":{\"id\":{\"value\":"
+             "\"M-S0\"},\"hostname\":\"host\",\"resources\":%s},\"version\":\"1.11.0\",\"boot\":1,"
+             "\"pid\":\"slave(1)@%s:5051\"}}}",
+             amount(w, "cpus:4;mem:1024"), ip);
+}
+
+static void test_a_move_loses_no_task_without_checkpoint(void **state)
+{
+    (void)state;
+    struct world w;
+    world_begin(&w, NULL);
+    struct stream *s = mem_zalloc(sizeof(*s));
+    struct end *e = mem_zalloc(2 * sizeof(*e));
+    e[0].base.machine = e[1].base.machine = "a1";
+    return_at(&w, &e[0], "10.0.0.1");
+    stream_subscribe(&w, s, SUBSCRIBE_PLAIN);
+    launch(&w, s, stream_offer(s), "t", "cpus:1;mem:10");
+    end_update(&w, &e[0], s->framework_id, "t", "TASK_RUNNING", 'a');
+    expect_update(s, "t", "TASK_RUNNING", NULL, NULL);
+    return_at(&w, &e[1], "10.0.0.2");
+    world_pass(&w, 6);
+    assert_true(e[0].closed && e[1].closed);
+    assert_null(stream_next(s, EVENT(UPDATE)));
+    world_end(&w);
+    mem_free(s);
+    mem_free(e);
+}
+
 static void test_task_from_offer_to_end(void **state)
 {
     (void)state;
@@ -723,6 +754,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_descriptions_are_shared),
         cmocka_unit_test(test_task_from_offer_to_end),
+        cmocka_unit_test(test_a_move_loses_no_task_without_checkpoint),
         cmocka_unit_test(test_framework_failover),
         cmocka_unit_test(test_heartbeats),
         cmocka_unit_test(test_unreachable_aware),

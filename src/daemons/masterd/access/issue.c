@@ -4,6 +4,7 @@
 //
 //   thread: verify the requests -> loop: the core decides -> thread: sign -> loop: respond
 
+#include "auth/roster_address.h"
 #include "masterd/access/shell.h"
 
 #define ROSTER_SPREAD_NS (2 * NS_PER_S) // until the daemons of all nodes know a new account
@@ -21,6 +22,7 @@ struct issue {
     const char *certificates[MEMBER_KIND_COUNT];
     int64_t began;
     bool is_join, shows_roster;
+    bool may_move; // a master takes the first of `hosts` as its address
 };
 
 // ---- the steps ----
@@ -246,9 +248,15 @@ static int decide_renewal(struct access_job *job, struct access_grant *ret_grant
 {
     struct master_access *s = job->shell;
     struct issue *issue = job->state;
-    const char *hosts[PKI_HOSTS_MAX] = {0};
+    const char *hosts[1 + PKI_HOSTS_MAX] = {0};
+    size_t count = 0;
+    // The door of an earlier release may put first an address to which its master never moves.
+    const Meseta__Roster__Roster__Master *master =
+        roster_find_master(membership_roster(), issue->keys[0]);
+    if (master != NULL && !issue->may_move && issue->hosts->count > 0)
+        hosts[count++] = arena_strdup(job->arena, roster_master_host(master).text);
     for (size_t i = 0; i < issue->hosts->count; i++)
-        hosts[i] = issue->hosts->names[i];
+        hosts[count++] = issue->hosts->names[i];
     issue->object = issue->keys[0];
     // The core may hold a removal that is not durable. The published roster never does.
     if (roster_is_revoked(membership_roster(), issue->keys[0]))
@@ -259,8 +267,8 @@ static int decide_renewal(struct access_job *job, struct access_grant *ret_grant
         return job->err.code;
     // A laptop has no door that follows the roster.
     issue->shows_roster = map_has(access_table(s->core, ACCESS_LAPTOPS), issue->keys[0]);
-    return access_renew(s->core, issue->keys[0], hosts, issue->hosts->count, access_now(s),
-                        ret_grants, &job->err);
+    return access_renew(s->core, issue->keys[0], hosts, count, access_now(s), ret_grants,
+                        &job->err);
 }
 
 static void serve_renewal(void *ctx, struct http_request *r)
@@ -274,6 +282,7 @@ static void serve_renewal(void *ctx, struct http_request *r)
         return;
     renew = issue->body;
     issue->decide = decide_renewal;
+    issue->may_move = text_is_equal(http_query(r, "may_move"), "true");
     issue->requests[0] = renew->request;
     issue->hosts = arena_alloc(issue->job->arena, sizeof(*issue->hosts));
     access_job_run(issue->job, verify_requests, decide);

@@ -204,6 +204,11 @@ static void serve_authorities(void *ctx, struct http_request *r)
     json_key_bool(&w, "leads", s->server->recovered);
     if (membership_own_master() != NULL)
         json_key_string(&w, "self", membership_own_master()->name);
+    // By these two, a master's machine tells a port forward to itself from its clone.
+    char ip[TRANSPORT_NAME_SIZE];
+    http_local_ip(r, ip);
+    json_key_string(&w, "reached_at", ip);
+    json_key_string(&w, "process", master_info(s->server->core)->id);
     const char *key = http_query(r, "key");
     if (key != NULL)
         json_key_bool(&w, "is_revoked", roster_is_revoked(membership_roster(), key));

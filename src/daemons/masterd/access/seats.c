@@ -188,6 +188,14 @@ static bool is_at_listed_address(const struct master_access *s,
            member_links_reaches(member_links_of(member), master->address, master->key);
 }
 
+// Whether a port forward leads from the listed address to that host.
+static bool is_forwarded_to(const struct master_access *s,
+                            const Meseta__Roster__Roster__Master *master, const char *host)
+{
+    struct member *member = replica_member(s->server->replica);
+    return member != NULL && member_links_ends_at(member_links_of(member), master->address, host);
+}
+
 int access_check_move(const struct master_access *s, const char *key, const struct pki_hosts *hosts,
                       struct error *err)
 {
@@ -198,7 +206,7 @@ int access_check_move(const struct master_access *s, const char *key, const stru
     for (size_t i = 0; i < hosts->count; i++)
         if (text_is_equal_nocase(hosts->names[i], listed.text))
             return 0;
-    if (!is_at_listed_address(s, master))
+    if (!is_at_listed_address(s, master) || is_forwarded_to(s, master, hosts->names[0]))
         return 0;
     return error_set(
         err, -EEXIST,
@@ -214,6 +222,10 @@ void access_note_addresses(struct master_access *s)
     for (size_t i = 0; i < folder->n_masters; i++) {
         const Meseta__Roster__Roster__Master *master = folder->masters[i];
         const struct roster_address host = roster_master_host(master);
+        const Meseta__Access__Machine *stored =
+            map_get(access_table(s->core, ACCESS_MACHINES), master->name);
+        if (stored == NULL || is_forwarded_to(s, master, stored->hosts[0]))
+            continue;
         if ((master == membership_own_master() || is_at_listed_address(s, master)) &&
             access_move_master(s->core, master->key, host.text, NULL) > 0)
             log_info("The master %s has moved to %s", master->name, host.text);

@@ -11,6 +11,7 @@
 
 #include "auth/credentials.h"
 #include "auth/roster_address.h"
+#include "base/arena.h"
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mem.h"
@@ -29,6 +30,8 @@
 #define UNUSED_NS (30 * NS_PER_S) // a member that got no message for so long is forgotten
 // The key of the master that a link is meant for. Another master may have got its address.
 #define RECEIVER_HEADER "Meseta-Receiver"
+// The receiver's end of the link. Behind a port forward, it is not the address that was dialed.
+#define REACHED_HEADER "Meseta-Reached-At"
 
 enum {
     CHANNEL = 1,
@@ -61,8 +64,9 @@ struct peer {
     int64_t asked_at; // the first message since the last receipt, on the listening clock; 0: none
     int64_t connected_at; // when the last try began
     bool is_open;
-    char key[TLS_FINGERPRINT_SIZE]; // in a secure cluster, while it is open
-    bool refuses;                   // the last try has failed at the password or at TLS
+    char key[TLS_FINGERPRINT_SIZE];       // in a secure cluster, while it is open
+    char reached_ip[TRANSPORT_NAME_SIZE]; // likewise
+    bool refuses;                         // the last try has failed at the password or at TLS
     char *problem;
 };
 
@@ -106,6 +110,8 @@ static void peer_fail(struct peer *peer, const char *why, bool is_silent)
 static void on_open(void *ctx, struct link *link)
 {
     struct peer *peer = ctx;
+    const char *reached = link_header(link, REACHED_HEADER);
+    text_format(peer->reached_ip, sizeof(peer->reached_ip), "%s", reached != NULL ? reached : "");
     link_server_key(link, peer->key);
     peer->is_open = true;
     peer->refuses = false;
@@ -256,6 +262,12 @@ bool member_links_reaches(const struct member_links *links, const char *name, co
            member_links_presence(links, name) == MEMBER_PRESENT;
 }
 
+bool member_links_ends_at(const struct member_links *links, const char *name, const char *ip)
+{
+    const struct peer *peer = map_get(&links->peers, name);
+    return peer != NULL && peer->is_open && strcmp(peer->reached_ip, ip) == 0;
+}
+
 uint64_t member_links_dropped(const struct member_links *links)
 {
     return links->dropped;
@@ -346,6 +358,10 @@ void member_links_accept(struct member_links *links, struct http_request *r)
                           own->name);
         return;
     }
+    char ip[TRANSPORT_NAME_SIZE];
+    http_local_ip(r, ip);
+    if (own != NULL)
+        http_add_answer_header(r, REACHED_HEADER, arena_strdup(http_arena(r), ip));
     struct caller *caller = mem_alloc(sizeof(*caller));
     *caller = (struct caller){.links = links, .receipt.run = send_receipt};
     const struct tls_peer *client = tls_session_peer(http_origin_tls(r));

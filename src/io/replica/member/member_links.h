@@ -61,5 +61,7 @@ enum member_presence {
 enum member_presence member_links_presence(const struct member_links *links, const char *name);
 // Whether the holder of this key takes that member's messages, at the address in the roster.
 bool member_links_reaches(const struct member_links *links, const char *name, const char *key);
+// Whether that member has accepted our link at this IP address of its machine.
+bool member_links_ends_at(const struct member_links *links, const char *name, const char *ip);
 // How many messages were dropped because their link was down or full.
 uint64_t member_links_dropped(const struct member_links *links);

@@ -43,7 +43,8 @@ static int name_seats(struct member_names *list, const char *own_seat, struct er
     for (size_t i = 0; i < list->count; i++) {
         const char *name = list->names[i].text;
         bool is_own = lacks_own && strcmp(name, roster_locate(roster, own_seat).text) == 0;
-        buf_printf(&seats, "%s,", is_own ? own_seat : roster_seat_of(roster, name));
+        const char *seat = roster_find_seat(roster, name) ? name : roster_seat_at(roster, name);
+        buf_printf(&seats, "%s,", is_own ? own_seat : seat);
     }
     return member_names_parse(seats.data, 0, list, err);
 }

@@ -21,6 +21,7 @@
 #include "cli/join/cli_join.h"
 #include "cli/join/cli_join_rows.h"
 #include "cli/join/own_host.h"
+#include "env/own_address.h"
 #include "net/locking.h"
 
 // A master restarts a moment after this command has run on its machine.
@@ -31,6 +32,7 @@ struct found_master {
     const char *former;
     const char *host; // NULL: no word has named it
     uint16_t port;
+    const struct json_tree *answer; // its last one
 };
 
 struct readdress {
@@ -110,8 +112,10 @@ static struct found_master *identify(struct readdress *a, const char *host, uint
     for (struct found_master *one = a->masters; one < a->masters + a->count; one++) {
         // A master of an earlier release does not name itself, and cannot have moved.
         if (json_tree_has(json, "self") ? strcmp(json_tree_text(json, "self"), one->name) == 0
-                                        : strcmp(host, one->former) == 0 && port == one->port)
+                                        : strcmp(host, one->former) == 0 && port == one->port) {
+            one->answer = json;
             return one;
+        }
     }
     error_set(why, CLI_ERROR_FAILED, "it runs an earlier release, so upgrade it first");
     return NULL;
@@ -231,14 +235,27 @@ static int choose_address(struct readdress *a, struct error *err)
     return 0;
 }
 
-static int move_own_master(struct readdress *a, struct error *err)
+// A port forward may lead from the former address to this machine. Behind NAT, a clone may have
+// the original's private address, so the process there must be the same too.
+static bool is_original_running(struct readdress *a)
 {
     struct found_master *own = a->own;
     struct error ignored;
+    if (own_host_is_here(own->former) || identify(a, own->former, own->port, &ignored) != own)
+        return false;
+    const char *ip = json_tree_text(own->answer, "reached_at");
+    const char *process = json_tree_text(own->answer, "process");
+    return !own_address_is_here(ip) || identify(a, ip, own->port, &ignored) != own ||
+           strcmp(json_tree_text(own->answer, "process"), process) != 0;
+}
+
+static int move_own_master(struct readdress *a, struct error *err)
+{
+    struct found_master *own = a->own;
     int r = place(own, text_lower(arena_strdup(a->cli->arena, a->machine.address)), err);
     if (r != 0 || strcmp(own->host, own->former) == 0)
         return r;
-    if (!own_host_is_here(own->former) && identify(a, own->former, own->port, &ignored) == own)
+    if (is_original_running(a))
         return error_set(err, CLI_ERROR_FAILED,
                          "The master %s still answers at %s, so this machine is its clone. Switch "
                          "one of the two off. Nothing was changed",
@@ -277,6 +294,7 @@ static int write_files(const struct readdress *a, struct error *err)
         r = membership_write_roster(a->folder, roster, err);
     roster_free(roster);
     (void)unlink(arena_printf(a->cli->arena, "%s/" ROSTER_DUPLICATE_FILE, a->folder));
+    (void)unlink(arena_printf(a->cli->arena, "%s/" ROSTER_MOVES_FILE, a->folder));
     return r < 0 ? cli_wrap(err, CLI_ERROR_FAILED, "Mend this, and type the command again") : 0;
 }
 
