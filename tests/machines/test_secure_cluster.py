@@ -133,7 +133,7 @@ def test_the_five_commands_and_the_death_of_a_machine(lab, record_property, tmp_
     host.wait("sinfo && squeue", "ann")
     host.check(f"sbatch --wait --nodelist={victim.address} --wrap='touch third'", "ann")
     victim.check("test -O third", "ann")
-    assert "mesos machine remove " + victim.name in victim.check("mesos cluster leave --yes")
+    assert "mesos node remove " + victim.name in victim.check("mesos cluster leave --yes")
     assert host.check(JOB) == pid
 
     # The backups are from the time when there were three masters.

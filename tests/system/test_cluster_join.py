@@ -162,10 +162,12 @@ def test_an_agent_leaves_and_keeps_its_keys(secure):
     machine.door.stop()
     before = read_all(machine.folder)
     assert "--yes" in leave(secure, machine).stderr
-    assert "mesos machine remove " + machine.name in leave(secure, machine, "--yes").stdout
+    assert "mesos node remove " + machine.name in leave(secure, machine, "--yes").stdout
     (aside,) = glob.glob(machine.folder + "*")
     assert aside != machine.folder and read_all(aside) == before
     assert "no member's folder" in leave(secure, machine, "--yes").stderr
+    secure.mesos("admin", "node", "remove", machine.name, "--yes")
+    assert machine.name not in secure.mesos("admin", "node", "list", "-q").split()
 
 
 @contextlib.contextmanager
@@ -228,13 +230,13 @@ def test_a_master_removes_itself_or_stays(secure):
         for flags, status in ((), 3), (("--force",), 0):
             done = leave(secure, forced, "--yes", *flags)
             assert done.returncode == status and os.path.exists(forced.folder) == bool(status), done.stderr
-        assert "mesos machine remove " + forced.name in done.stdout
+        assert "mesos node remove " + forced.name in done.stdout
     finally:
         secure["m1"].master.restart()
         secure.masters.wait_leader()
     assert "Removed the machine" in leave(secure, orderly, "--yes").stdout
     for machine in removed, forced:
-        secure.mesos("admin", "machine", "remove", machine.name, "--yes")
+        secure.mesos("admin", "node", "remove", machine.name, "--yes")
     done = leave(secure, removed, "--yes")
     assert done.returncode == 0 and "accepts its keys" not in done.stdout, done.stderr
     assert "If `mesos machine list` still shows m2" in done.stdout  # it cannot tell a removal from a restore

@@ -109,7 +109,7 @@ def test_removed_masters_that_come_back_stay_removed(secure):
     assert REMOVED in refusal(secure, "machine", "list")
     assert REMOVED in refusal(secure, "cluster", "init", *m1.flags())
     m1.door.stop()
-    assert "machine remove" not in secure.mesos("admin", "cluster", "leave", "--yes", "--membership=" + m1.folder)
+    assert "node remove" not in secure.mesos("admin", "cluster", "leave", "--yes", "--membership=" + m1.folder)
 
 
 def test_a_master_that_does_not_lead_tells_of_a_removal(secure):

@@ -177,7 +177,7 @@ static int refuse_taken(const char *what, const char *value, const char *holder,
 {
     return error_set(err, -EEXIST,
                      "The %s '%s' belongs to the machine '%s': choose another, or if that machine "
-                     "was reinstalled or is gone, run 'mesos machine remove %s' on a master first",
+                     "was reinstalled or is gone, run 'mesos node remove %s' on a master first",
                      what, value, holder, holder);
 }
 
@@ -216,7 +216,7 @@ static int check_new_machine(const struct access *a, const Meseta__Access__Machi
     if (a->tables[ACCESS_MACHINES].count >= MACHINES_MAX)
         return error_set(err, -EPERM,
                          "The cluster has %d machines: remove those that are gone with 'mesos "
-                         "machine remove'",
+                         "node remove'",
                          MACHINES_MAX);
     int r = access_check_new_key(a, machine->agent->fingerprint, err);
     return r == 0 && machine->master != NULL ? check_new_master(a, machine, err) : r;

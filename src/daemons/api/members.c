@@ -275,7 +275,7 @@ static void change(struct api_members *m, struct http_request *r, const char *ad
     if (m->options.has_services) {
         http_respond_text(r, 409,
                           "This group follows the cluster's masters: use `mesos cluster join` or "
-                          "`mesos machine remove`");
+                          "`mesos node remove`");
         return;
     }
     // A client may ask again when it has lost the answer.

@@ -229,8 +229,8 @@ static void test_names_hosts_and_keys_belong_to_one_machine(void **state)
 {
     (void)state;
     assert_string_equal(granted, "agent a1 a1.example 172.17.0.1 ::1");
-    REFUSED(join("agents", "a1", "new", "elsewhere", 0), "mesos machine remove a1");
-    REFUSED(join("agents", "a2", "2", "M1", 0), "mesos machine remove m1");
+    REFUSED(join("agents", "a1", "new", "elsewhere", 0), "mesos node remove a1");
+    REFUSED(join("agents", "a2", "2", "M1", 0), "mesos node remove m1");
     REFUSED(join("agents", "a2", "a1", "a2", 0), "a new key");
     REFUSED(join("agents", "a:2", "2", "a2", 0), "cannot be the name");
     REFUSED(join("agents", "a2", "2", "*.example", 0), "neither a host name");
@@ -242,7 +242,7 @@ static void test_names_hosts_and_keys_belong_to_one_machine(void **state)
     assert_string_equal(granted, "agent a2 moved");
     OK(join("agents", "a3", "3", "a2", 0));
     OK(join("masters", "m2", "m2", "127.0.0.1", 1));
-    REFUSED(join("masters", "m3", "m3", "127.0.0.1", 1), "mesos machine remove m2");
+    REFUSED(join("masters", "m3", "m3", "127.0.0.1", 1), "mesos node remove m2");
     OK(join("masters", "m3", "m3", "127.0.0.1", 2));
     OK(join("masters", "m3", "m3", "127.0.0.1", 2));
     REFUSED(join("masters", "m3", "m3", "127.0.0.1", 3), "with its master at 127.0.0.1:2");

@@ -88,7 +88,7 @@ static int check_majority(struct cli *cli, const struct member_machine *m, struc
         return 0;
     return error_set(err, CLI_ERROR_FAILED,
                      "without it, %zu of %zu voters would answer, which is no majority. Start the "
-                     "other masters, or remove the lost ones with `mesos machine remove`",
+                     "other masters, or remove the lost ones with `mesos node remove`",
                      answering, voters);
 }
 
@@ -170,7 +170,7 @@ static void tell(const struct cli *cli, const struct leaving *l)
     if (!l->has_services)
         cli_say(cli, "Stop its daemons, and give them new work directories before it joins again.");
     if (l->duty == DUTY_OF_ADMIN)
-        cli_say(cli, "The cluster accepts its keys until an admin runs: mesos machine remove %s",
+        cli_say(cli, "The cluster accepts its keys until an admin runs: mesos node remove %s",
                 l->machine.name);
     if (l->duty == DUTY_UNKNOWN)
         cli_say(cli, "If `mesos machine list` still shows %s, an admin must remove it.",
