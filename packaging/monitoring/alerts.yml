@@ -105,7 +105,7 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: 'The agent {{ $labels.instance }} of cluster {{ $labels.cluster }} does not answer Prometheus.'
+          summary: 'The agent {{ or $labels.node $labels.instance }} of cluster {{ $labels.cluster }} does not answer Prometheus.'
           description: Start it, unless that is planned. If it runs, Prometheus' page of targets has the cause.
 
       # systemd starts a daemon again so quickly that it is seldom seen down. For agents, there is the trouble agent_flaps.

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Prometheus for a secure cluster; see docs/admin/monitoring.md. Put in your machines by the addresses with which they
-# have joined, and list all masters and services. The secret is that of `mesos logins add prometheus --role=viewer`.
+# Prometheus for a secure cluster; see docs/admin/monitoring.md. List all your masters and services, by the addresses
+# with which they have joined. The secret is that of `mesos logins add prometheus --role=viewer`.
 # The rules and the dashboard need the labels. The names of the jobs are free.
 global:
   scrape_interval: 15s
@@ -21,11 +21,15 @@ scrape_configs:
 
   - job_name: mesos-agent
     scheme: https
-    tls_config: {ca_file: /var/lib/mesos-member/ca.pem}
-    basic_auth: {username: prometheus, password_file: /etc/prometheus/meseta-secret}
-    static_configs:
-      - targets: ['192.0.2.11:5051', '192.0.2.12:5051']
-        labels: {cluster: main, mesos_daemon: agent}
+    tls_config: &ca {ca_file: /var/lib/mesos-member/ca.pem}
+    basic_auth: &login {username: prometheus, password_file: /etc/prometheus/meseta-secret}
+    # The masters list the agents.
+    http_sd_configs:
+      - {url: 'https://192.0.2.1:5050/metrics/targets', tls_config: *ca, basic_auth: *login}
+      - {url: 'https://192.0.2.2:5050/metrics/targets', tls_config: *ca, basic_auth: *login}
+      - {url: 'https://192.0.2.3:5050/metrics/targets', tls_config: *ca, basic_auth: *login}
+    relabel_configs:
+      - {target_label: cluster, replacement: main}
 
   # Leave this job out if the cluster has no mesos-marathon.
   - job_name: mesos-marathon

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Prometheus for an open cluster; see docs/admin/monitoring.md. Put in your machines, and list all masters and services.
+# Prometheus for an open cluster; see docs/admin/monitoring.md. List all your masters and services.
 # The rules and the dashboard need the labels. The names of the jobs are free.
 global:
   scrape_interval: 15s
@@ -16,9 +16,13 @@ scrape_configs:
         labels: {cluster: main, mesos_daemon: master}
 
   - job_name: mesos-agent
-    static_configs:
-      - targets: ['a1:5051', 'a2:5051']
-        labels: {cluster: main, mesos_daemon: agent}
+    # The masters list the agents.
+    http_sd_configs:
+      - {url: 'http://m1:5050/metrics/targets'}
+      - {url: 'http://m2:5050/metrics/targets'}
+      - {url: 'http://m3:5050/metrics/targets'}
+    relabel_configs:
+      - {target_label: cluster, replacement: main}
 
   # Leave this job out if the cluster has no mesos-marathon.
   - job_name: mesos-marathon

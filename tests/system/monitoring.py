@@ -29,7 +29,7 @@ def read_dashboard():
 
 
 class Prometheus:
-    """`paths`: what replaces the example's paths."""
+    """`agents`: those that it must discover. `paths`: what replaces the example's paths."""
 
     def __init__(self, cluster, masters, agents, services, example="prometheus.yml", paths=None):
         self.address = "127.0.0.1:%d" % find_port()
@@ -39,8 +39,10 @@ class Prometheus:
         for old, new in {"/usr/share/meseta/monitoring": str(FILES), "interval: 15s": "interval: 2s", **(paths or {})}.items():
             assert old in text
             text = text.replace(old, new)
-        lists = [json.dumps([daemon.address for daemon in daemons]) for daemons in (masters, agents, services)]
+        lists = [json.dumps([daemon.address for daemon in daemons]) for daemons in (masters, services)]
         text = re.sub(r"targets: .*", lambda _: "targets: " + lists.pop(0), text)
+        text = re.sub(r"( +- \{url: '\w+://)[^/]+(.*)\}\n(?: +- \{url: .*\n)*",
+                      lambda line: "".join(f"{line[1]}{one.address}{line[2]}, refresh_interval: 2s}}\n" for one in masters), text)
         pathlib.Path(cluster.path("prometheus.yml")).write_text(text)
         self.log = pathlib.Path(cluster.path("prometheus.log"))
         with self.log.open("wb") as log:

@@ -67,6 +67,7 @@ MASTER = {
                     "MESETA_EXPLAIN_OFFERS"),
     **rows(ADMIN, "/weights /quota /maintenance/schedule"),
     "/labels": PEOPLE,
+    "/metrics/targets": PEOPLE,
     ("/labels", "drain_agents"): ADMIN,
     ("/weights", "view_roles"): PEOPLE,
     ("/quota", "get_quotas"): PEOPLE,

@@ -249,6 +249,7 @@ def make_master_guards():
     yield Report(m, "/troubles/report", report)
     yield Guard(m, "/troubles/backup", ["view_roles", "view_flags"],
                 lambda w, login, _: w.master.post("/troubles/backup", "kind=registry", login=login), **all_or_nothing)
+    yield Free(m, "/metrics/targets", get(m, "/metrics/targets"))
     yield Free(m, "/members", get(m, "/members"), refuses=True)
     yield MemberLink(m, "/members/link", get(m, "/members/link"))
     yield Guard(m, "/registrar(1)/registry", ["view_roles"], get(m, "/registrar(1)/registry"), **all_or_nothing)

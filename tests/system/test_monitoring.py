@@ -94,6 +94,23 @@ def test_promtool_complains_only_of_old_names(cluster):
     service.change("DELETE", "/v2/apps/web")
 
 
+def test_an_agent_that_is_away_stays_a_target(cluster):
+    master = cluster.start_master(registry="replicated_log", agent_ping_timeout="1secs", max_agent_ping_timeouts=2)
+    assert master.get("/metrics/targets").json() == []
+    agent = cluster.start_agent(master, hostname="127.0.0.1")
+    wanted = [{"targets": [agent.address], "labels": {"mesos_daemon": "agent", "node": "127.0.0.1"}}]
+    assert master.get("/metrics/targets").json() == wanted
+    master.kill()
+    agent.kill()
+    master.restart()
+    assert master.get("/slaves").json()["recovered_slaves"] and master.get("/metrics/targets").json() == wanted
+    agent.restart()
+    wait_for(lambda: master.get("/slaves").json()["slaves"], 20, "the agent")
+    agent.kill()
+    wait_for(lambda: master.get("/slaves?brief=true").json()["unreachable_slaves"], 20, "an unreachable agent")
+    assert master.get("/metrics/targets").json() == wanted
+
+
 @pytest.mark.root
 def test_a_secure_cluster(secure, cluster):
     secure.start(services=True, people=[])
@@ -105,8 +122,16 @@ def test_a_secure_cluster(secure, cluster):
     assert len(prometheus.query("last_over_time(mesos_certificate_end_timestamp_seconds[1h]) > time()")) == 3
     assert set(prometheus.ask("label/__name__/values")) & {"marathon_apps", "marathon_apps_active_gauge"} == {"marathon_apps"}
 
-    command = re.search(r"\$ (mesos agent list .*) >", MANUAL.read_text())[1]
-    assert secure.run("admin", "sh", "-c", command).stdout.count('"%s"' % secure.agent.address) == 1
+    # Prometheus finds a new node by itself, and forgets a removed node.
+    def list_nodes():
+        return {one["labels"]["node"]: one["health"] for one in prometheus.ask("targets")["activeTargets"] if "node" in one["labels"]}
+    first = list_nodes()
+    late = secure.join("agent")
+    late.start_door()
+    late.start_agent()
+    wait_for(lambda: list_nodes() == {**first, late.name: "up"}, 30, list_nodes)
+    secure.mesos("admin", "machine", "remove", late.name, "--yes")
+    wait_for(lambda: list_nodes() == first, 30, list_nodes)
 
     # The daemons wait up to 10 s before they name a door or a service that is missing. The rules must have seen a later scrape.
     wait_for(lambda: prometheus.query("min(mesos_master_uptime_seconds or marathon_uptime_seconds) > 12") or time.sleep(0.5), 60, "12 s")

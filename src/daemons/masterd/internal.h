@@ -159,7 +159,8 @@ extern const struct api_route master_allocator_routes[], master_driver_login_rou
     master_labels_routes[], master_operations_routes[], master_proxy_routes[],
     master_quota_routes[], master_registry_routes[], master_roles_routes[],
     master_scheduler_routes[], master_state_routes[], master_move_routes[],
-    master_old_agent_routes[], master_summary_routes[], master_tasks_routes[];
+    master_old_agent_routes[], master_summary_routes[], master_targets_routes[],
+    master_tasks_routes[];
 
 // roles.c, metrics.c, v1.c
 // Adds the metrics of a role's quota: guarantees, limits and use.

@@ -9,7 +9,7 @@ masterd_sources = files(
   'troubles/masters.c', 'troubles/peers.c', 'troubles/survey.c',
   'usage/ended.c', 'usage/journal.c', 'usage/usage.c',
   'views/allocator.c', 'views/answers.c', 'views/metrics.c', 'views/page.c', 'views/role_tree.c', 'views/roles.c',
-  'views/sight.c', 'views/scheduled_nodes.c', 'views/state.c', 'views/summary.c', 'views/tasks.c', 'views/v0.c', 'views/v1_events.c', 'views/v1_state.c',
+  'views/sight.c', 'views/scheduled_nodes.c', 'views/state.c', 'views/summary.c', 'views/targets.c', 'views/tasks.c', 'views/v0.c', 'views/v1_events.c', 'views/v1_state.c',
   'views/walk.c')
 crypto_dep = dependency('libcrypto')
 masterd_lib = static_library('meseta-masterd', masterd_sources, include_directories: inc, dependencies: [access_dep, api_dep, libprocess_dep, crypto_dep, master_dep, members_dep])

@@ -528,6 +528,7 @@ static void make_router(struct master_server *server, const struct master_server
         master_move_routes,
         master_state_routes,
         master_summary_routes,
+        master_targets_routes,
         master_tasks_routes,
         master_roles_routes,
         master_allocator_routes,
