@@ -14,11 +14,13 @@
 #include "master/services.h"
 #include "master/silence.h"
 #include "model/trouble_machine.h"
+#include "proto/access.pb-c.h"
 
 // A restart or a failover is over within these times.
 #define AGENT_WAIT_NS (10 * NS_PER_S)
 #define SERVICE_WAIT_NS (10 * NS_PER_S)
 #define FRAMEWORK_WAIT_NS (30 * NS_PER_S)
+#define JOIN_WAIT_NS (60 * NS_PER_S)   // a new node's agent has started by then
 #define SILENCE_MAX_NS (35 * NS_PER_S) // a service repeats its report every ten seconds
 
 // An agent flaps from the fifth loss of its link on, until it has stayed for three times as long as
@@ -196,6 +198,34 @@ static void judge_unreachable(struct master *m, struct master_survey *survey, vo
                                     .values = {u->id, id_for_remedy(u->id)},
                                     .since_ns = u->since_ns};
     raise_absence(m, trouble, u->hostname, u->pid, !list_is_empty(&u->tasks));
+}
+
+// A master or a login node may run without an agent. A node in maintenance has no agent either.
+static bool needs_agent(struct master *m, const Meseta__Access__Machine *machine)
+{
+    if (machine->master != NULL || machine->may_vouch)
+        return false;
+    for (size_t i = 0; i < machine->n_hosts; i++) {
+        const char *pid = arena_printf(m->scratch, "@%s:0", machine->hosts[i]);
+        if (is_absence_planned(m, "", machine->hosts[i], pid, false))
+            return false;
+    }
+    return true;
+}
+
+void master_judge_joined(struct master *m, const struct map *machines, struct instant now)
+{
+    master_enter(m, now);
+    struct map owners = MAP_INIT; // the nodes with a registered, recovered or unreachable agent
+    MAP_FOREACH (&m->agent_owners, entry)
+        if (!map_has(&owners, entry->value))
+            map_add_borrowed(&owners, entry->value, m);
+    MAP_FOREACH (machines, entry) {
+        const struct trouble trouble = {TROUBLE_AGENT_MISSING, entry->key, .wait_ns = JOIN_WAIT_NS};
+        if (!map_has(&owners, entry->key) && needs_agent(m, entry->value))
+            troubles_raise(m->troubles, &trouble, now);
+    }
+    map_free(&owners);
 }
 
 static void judge_contest(struct master *m, struct master_survey *survey, void *record)

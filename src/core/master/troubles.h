@@ -6,6 +6,7 @@
 
 #pragma once
 
+#include "base/map.h"
 #include "master/master.h"
 #include "model/trouble.h"
 
@@ -26,6 +27,10 @@ struct master_survey {
 // Judges up to MASTER_SURVEY_STEP records of a leader. Returns true when it has seen them all.
 enum { MASTER_SURVEY_STEP = 256 };
 bool master_survey_step(struct master *m, struct master_survey *survey, struct instant now);
+
+// Ends a survey in a secure cluster: names the nodes that have joined, and have no agent.
+// `machines` maps their names to Meseta__Access__Machine.
+void master_judge_joined(struct master *m, const struct map *machines, struct instant now);
 
 // Takes a report of the service that holds this subscription. Returns the HTTP status, with a text
 // in `err` unless it is 202.

@@ -248,6 +248,11 @@
       "Do not start it again. Once its data is no longer needed, give its id ({2}) to `mesos "     \
       "agent gone`, which cannot be undone.",                                                      \
       "mesos node list")                                                                           \
+    K(AGENT_MISSING, "agent_missing", WARNING, "agent",                                            \
+      "Node {0} has joined the cluster, but no agent of it is registered.",                        \
+      "Start that node and its agent; `systemctl status mesos-slave` there says why the agent "    \
+      "stays away. If the node is retired, use `mesos node remove`.",                              \
+      "sudo systemctl start mesos-slave")                                                          \
     K(AGENT_NOT_REGISTERED, "agent_not_registered", CRITICAL, "agent",                             \
       "Agent {0} finds no leading master.",                                                        \
       "Start the masters, or mend the network or the agent's flag --master.",                      \

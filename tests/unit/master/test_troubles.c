@@ -9,6 +9,7 @@
 #include "master/internal.h"
 #include "master/troubles.h"
 #include "model/trouble_machine.h"
+#include "proto/access.pb-c.h"
 #include "wire/json_tree.h"
 #include "world.h"
 
@@ -348,6 +349,35 @@ static void maintenance_is_a_trouble_only_after_its_window(void **state)
     assert_string_equal(after(c, 1), "");
 }
 
+static void a_node_that_has_joined_needs_an_agent(void **state)
+{
+    struct scene *c = *state;
+    struct master *m = c->w.master;
+    Meseta__Access__Key key = MESETA__ACCESS__KEY__INIT;
+    Meseta__Access__Machine plain = {0}, master = {.master = &key}, login = {.may_vouch = true};
+    Meseta__Access__Machine down = {.hosts = (char *[]){(char[]){"10.0.0.9"}}, .n_hosts = 1};
+    struct map machines = MAP_INIT;
+    map_put(&machines, "runs", &plain);
+    map_put(&machines, "lacks", &plain);
+    map_put(&machines, "master", &master);
+    map_put(&machines, "login", &login);
+    map_put(&machines, "down", &down);
+    master_owner_set(m, map_next(&m->agents, &(size_t){0})->key, "runs");
+    const char *schedule = "{\"windows\":[{\"machine_ids\":[{\"ip\":\"10.0.0.9\"}],"
+                           "\"unavailability\":{\"start\":{\"nanoseconds\":1}}}]}";
+    master_update_schedule(m, decode(c, &mesos__v1__maintenance__schedule__descriptor, schedule),
+                           &c->w, c->w.now, &c->w.err);
+    for (int second = 0; second <= 60; second++) {
+        assert_string_equal(listed(c), "");
+        world_pass(&c->w, 1);
+        troubles_begin_survey(m->troubles);
+        master_judge_joined(m, &machines, c->w.now);
+        troubles_end_survey(m->troubles);
+    }
+    assert_string_equal(listed(c), "agent_missing:lacks ");
+    map_free(&machines);
+}
+
 static void next_months_window_hides_no_dead_agent(void **state)
 {
     struct scene *c = *state;
@@ -573,6 +603,7 @@ int main(void)
         CASE(an_agent_cannot_write_into_a_remedy),
         CASE(an_earlier_agent_is_judged_by_its_obstacle),
         CASE(maintenance_is_a_trouble_only_after_its_window),
+        CASE(a_node_that_has_joined_needs_an_agent),
         CASE(next_months_window_hides_no_dead_agent),
         CASE(a_framework_is_named_after_a_while),
         CASE(a_name_of_a_framework_is_no_sentence),

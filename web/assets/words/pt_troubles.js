@@ -101,6 +101,8 @@ export default {
     'Desligue a cópia. Só se o nó recusado deve valer, como depois de mover ou restaurar o disco dele: copie para ele os dados mais novos dos volumes e mantenha o outro nó desligado. Depois apague meta/duplicate no diretório de trabalho dele e reinicie o agente.'],
   agent_superseded: ['O agente {0} está ausente, e {3} agora tem os volumes dele, ou uma cópia deles.',
     'Não o inicie de novo. Quando os dados dele não forem mais necessários, passe o id dele ({2}) a `mesos agent gone`, o que não pode ser desfeito.'],
+  agent_missing: ['O nó {0} entrou no cluster, mas nenhum agente dele está registrado.',
+    'Inicie esse nó e o agente dele; `systemctl status mesos-slave` ali diz por que o agente não aparece. Se o nó foi desativado de vez, use `mesos node remove`.'],
   agent_not_registered: ['O agente {0} não encontra um master líder.',
     'Inicie os masters, ou corrija a rede ou a flag --master do agente.'],
   agent_refused: ['O master recusa o agente {0}: {1}',

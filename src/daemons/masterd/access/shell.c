@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/text_file.h"
+#include "master/troubles.h"
 #include "model/trouble_machine.h"
 #include "net/http_origin.h"
 #include "wire/json_tree.h"
@@ -70,6 +71,8 @@ void master_access_judge(const struct master_server *server, struct instant now)
     if (signer->is_exposed || signer->expires - now.wall / NS_PER_S <= WARNING_S)
         troubles_raise(server->core->troubles, &trouble, now);
     access_settings_judge(s, now);
+    if (membership_roster() != NULL) // before the lock, agents register without their keys
+        master_judge_joined(server->core, access_table(s->core, ACCESS_MACHINES), now);
 }
 
 bool master_require_admin(struct http_request *r)
