@@ -23,6 +23,7 @@
 #include "container/docker/call.h"
 #include "container/docker/inspect.h"
 #include "container/docker/run.h"
+#include "container/output_pipe.h"
 #include "container/process.h"
 #include "env/program.h"
 #include "model/framework.h"
@@ -116,6 +117,7 @@ static void on_up(void *ctx, const Meseta__DockerContainer *container, const cha
 
 static void on_end(void *ctx, const struct docker_end *end)
 {
+    enum { FLUSH_TIMEOUT_MS = 2000 };
     struct docker_executor *e = CHECK_CAST(docker_executor, EXECUTOR_MAGIC, ctx);
     env_timer_cancel(e->one.env, &e->one.completion_timer);
     AUTO_BUF struct buf text = BUF_INIT;
@@ -136,7 +138,10 @@ static void on_end(void *ctx, const struct docker_end *end)
         reason = MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED;
     } else if (end->status == 0) {
         state = MESOS__V1__TASK_STATE__TASK_FINISHED;
+    } else {
+        one_task_put_cause(&text);
     }
+    (void)output_pipes_flush(FLUSH_TIMEOUT_MS); // whoever hears of the end finds the whole output
     log_info("%s", text.data);
     one_task_report_end(&e->one, state, text.data, reason);
 }

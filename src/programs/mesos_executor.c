@@ -41,7 +41,7 @@
 // This program runs with that first argument to open a task's files, and then executes the task.
 #define OPEN_OUTPUT_ARGUMENT "--open-output"
 
-enum { CAUSE_SIZE_MAX = 500, FLUSH_TIMEOUT_MS = 2000 };
+enum { FLUSH_TIMEOUT_MS = 2000 };
 
 struct command_executor {
     struct one_task one;
@@ -77,23 +77,6 @@ static void log_to_sandbox(void)
 
 // ---- the last update ----
 
-// Appends the first line of the file in which a task may say why it failed.
-static void put_cause(struct buf *message)
-{
-    char text[CAUSE_SIZE_MAX];
-    struct stat file;
-    const char *sandbox = getenv("MESOS_SANDBOX");
-    AUTO_FREE char *path = mem_printf("%s/" TASK_FAILURE_FILE, sandbox != NULL ? sandbox : ".");
-    AUTO_CLOSE int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
-    // The executor may have more rights than the task, so the file must be no link to another.
-    if (fd < 0 || fstat(fd, &file) < 0 || !S_ISREG(file.st_mode) || file.st_nlink != 1)
-        return;
-    ssize_t size = read(fd, text, sizeof(text));
-    for (ssize_t i = 0; i < size && text[i] != '\n'; i++)
-        buf_printf(message, "%s%c", i == 0 ? ": " : "",
-                   text[i] >= ' ' && text[i] <= '~' ? text[i] : '?');
-}
-
 // The processor time of all processes that were reaped, and the memory of the largest.
 static struct task_use measure(void)
 {
@@ -118,7 +101,7 @@ static void report_end(struct command_executor *e)
                    WCOREDUMP(e->status) ? " (core dumped)" : "");
     bool is_done = WIFEXITED(e->status) && WEXITSTATUS(e->status) == 0;
     if (!is_done && !e->one.is_killed)
-        put_cause(&message);
+        one_task_put_cause(&message);
     // Whoever hears of the end finds the whole output. The task could not see that a write failed.
     if (!task_process_has_children())
         (void)output_pipes_flush(FLUSH_TIMEOUT_MS);

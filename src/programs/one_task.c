@@ -7,15 +7,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/fd.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "model/framework.h"
 #include "model/task_message.h"
+#include "model/task_start.h"
 #include "model/task_state.h"
 #include "model/validate.h"
 #include "wire/wire.h"
@@ -359,4 +362,21 @@ void one_task_end(struct one_task *t)
 {
     t->checks = task_checks_free(t->checks);
     t->client = executor_free(t->client);
+}
+
+void one_task_put_cause(struct buf *message)
+{
+    enum { CAUSE_SIZE_MAX = 500 };
+    char text[CAUSE_SIZE_MAX];
+    struct stat file;
+    const char *sandbox = getenv("MESOS_SANDBOX");
+    AUTO_FREE char *path = mem_printf("%s/" TASK_FAILURE_FILE, sandbox != NULL ? sandbox : ".");
+    AUTO_CLOSE int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    // The executor may have more rights than the task, so the file must be no link to another.
+    if (fd < 0 || fstat(fd, &file) < 0 || !S_ISREG(file.st_mode) || file.st_nlink != 1)
+        return;
+    ssize_t size = read(fd, text, sizeof(text));
+    for (ssize_t i = 0; i < size && text[i] != '\n'; i++)
+        buf_printf(message, "%s%c", i == 0 ? ": " : "",
+                   text[i] >= ' ' && text[i] <= '~' ? text[i] : '?');
 }

@@ -73,6 +73,8 @@ void one_task_report_state(struct one_task *t, Mesos__V1__TaskState state);
 void one_task_note_start(struct one_task *t);
 // Takes a task that runs since `began` (monotonic), in place of a LAUNCH. It is in `arena`.
 void one_task_adopt(struct one_task *t, Mesos__V1__TaskInfo *task, int64_t began);
+// Appends the first line of the file in which a task may say why it failed (model/task_start.h).
+void one_task_put_cause(struct buf *message);
 // Sends the terminal update; the program exits when it is acknowledged. `reason` may be 0.
 void one_task_report_end(struct one_task *t, Mesos__V1__TaskState state, const char *message,
                          Mesos__V1__TaskStatus__Reason reason);

@@ -67,6 +67,20 @@ def start(scheduler, command, container=None, resources=(), refuse_seconds=0, **
     return task["task_id"]["value"]
 
 
+def test_the_logs_are_rotated(cluster, agent, scheduler):
+    command = {"value": "seq 100000", "environment": {"variables": [{"name": "MESOS_TASK_LOG_SIZE", "value": "64KB"}]}}
+    task_id = start(scheduler, command)
+    assert scheduler.wait_end(task_id)["state"] == "TASK_FINISHED"
+    sandbox = cluster.sandbox(agent, scheduler.framework_id, task_id)
+    sizes = [os.path.getsize(os.path.join(sandbox, name)) for name in os.listdir(sandbox) if name.startswith("stdout")]
+    assert len(sizes) == 5 and max(sizes) <= 64 * 1024
+
+
+def test_a_task_says_why_it_failed(agent, scheduler):
+    end = scheduler.wait_end(start(scheduler, "echo no input >mesos-failure.txt; exit 126"))
+    assert (end["state"], end["message"]) == ("TASK_FAILED", "Container exited with status 126: no input")
+
+
 def test_a_task_and_all_that_it_may_say(cluster, agent, scheduler, engine):
     ports = {"name": "ports", "type": "RANGES", "ranges": {"range": [{"begin": 31000, "end": 31001}]}}
     command = {"value": "echo out; echo err >&2; echo $A; echo $MESOS_SANDBOX; sleep 0.2",

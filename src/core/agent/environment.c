@@ -8,6 +8,7 @@
 #include "agent/internal.h"
 #include "base/buf.h"
 #include "base/text.h"
+#include "model/task_wishes.h"
 
 struct environment {
     struct arena *arena;
@@ -50,13 +51,17 @@ static void environment_set_duration(struct environment *e, const char *name, in
 }
 
 // The master has already refused names with a NUL or '='.
-static void put_command_variables(struct environment *e, const Mesos__V1__CommandInfo *command)
+static void put_command_variables(struct environment *e, const Mesos__V1__CommandInfo *command,
+                                  bool only_for_logs)
 {
     if (command == NULL || command->environment == NULL)
         return;
     for (size_t i = 0; i < command->environment->n_variables; i++) {
         const Mesos__V1__Environment__Variable *v = command->environment->variables[i];
-        if (v->type == MESOS__V1__ENVIRONMENT__VARIABLE__TYPE__VALUE)
+        bool is_for_logs = strcmp(v->name, TASK_LOG_SIZE_VARIABLE) == 0 ||
+                           strcmp(v->name, TASK_LOG_FILES_VARIABLE) == 0;
+        if (v->type == MESOS__V1__ENVIRONMENT__VARIABLE__TYPE__VALUE &&
+            (is_for_logs || !only_for_logs))
             environment_set(e, v->name, v->value != NULL ? v->value : "");
     }
 }
@@ -109,7 +114,7 @@ char **agent_environment_make(const struct agent_executor *executor, struct aren
     if (role != NULL)
         environment_set(&e, "MESOS_ALLOCATION_ROLE", role);
     // For Docker, the command's variables go into the container, not to the program that starts it.
-    if (!is_docker)
-        put_command_variables(&e, executor->info->command);
+    // That program only needs to know how to rotate the logs.
+    put_command_variables(&e, executor->info->command, is_docker);
     return e.variables;
 }

@@ -198,10 +198,11 @@ static bool could_mislead(const struct container *container)
            (info->linux_info != NULL && info->linux_info->bounding_capabilities != NULL);
 }
 
-// The Docker engine gives its containers pipes of its own.
+// The Docker engine gives its containers pipes of its own, so those need ours only for rotation.
 static bool needs_output_pipes(const struct container *container)
 {
-    return !container->spec->is_docker;
+    return !container->spec->is_docker ||
+           variables_get(container->spec->environment, TASK_LOG_SIZE_VARIABLE) != NULL;
 }
 
 static int put_output_pipes(const struct container *container, struct buf *order, struct error *err)
