@@ -17,7 +17,7 @@ marathon_sources += files('instances/app.c', 'instances/environment.c', 'instanc
   'instances/reservation_make.c', 'instances/reservation_offered.c', 'instances/room.c', 'instances/status.c', 'instances/task.c',
   'instances/task_checks.c', 'instances/unused.c', 'instances/versions.c', 'instances/yield.c')
 marathon_sources += files('instances/delay_store.c', 'instances/health_store.c')
-marathon_sources += files('instances/blame.c', 'instances/blame_place.c', 'instances/blame_show.c', 'instances/blame_store.c')
+marathon_sources += files('instances/blame.c', 'instances/blame_pace.c', 'instances/blame_place.c', 'instances/blame_show.c', 'instances/blame_store.c')
 marathon_sources += files('instances/loss.c')
 marathon_sources += files('instances/silent.c', 'instances/spread.c', 'instances/sticky.c', 'instances/vacancy.c')
 marathon_sources += files('instances/closing.c', 'instances/doubt.c', 'instances/presence.c')

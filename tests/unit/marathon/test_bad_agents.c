@@ -179,6 +179,81 @@ static void a_rest_from_one_run_holds_no_other_back(void **state)
     world_close(&w);
 }
 
+// ---- while the other agents are full ----
+
+// Returns the run that fills a1.
+static unsigned open_with_a_full_agent(struct world *w, void **state)
+{
+    open_world(w, 2, state);
+    unsigned filler = submit(w, ",'cpus':4,'user':'eve'" ON("a1"), "");
+    turn(w, 3);
+    return filler;
+}
+
+static void a_bad_agent_fails_few_elements_without_a_witness(void **state)
+{
+    struct world w;
+    unsigned filler = open_with_a_full_agent(&w, state);
+    submit(&w, ",'cpus':4", ",'array':'1-40'");
+    play(&w, 600, FAULTS(EXITS), 0);
+    assert_int_equal(launches_on(&w, 0), 13);
+    expect_at(&w, "/v1/runs/2_40?embed=elements", "{'elements':[{'reason':'NodeResting'}]}");
+    end(&w, filler, 0);
+    play(&w, 40, FAULTS(EXITS), 10);
+    expect_at(&w, "/v1/runs/2", "{'counts':{'COMPLETED':27,'FAILED':13}}");
+    world_close(&w);
+}
+
+static void a_bad_agent_fails_single_jobs_slowly(void **state)
+{
+    struct world w;
+    open_with_a_full_agent(&w, state);
+    for (unsigned i = 0; i < 30; i++)
+        submit(&w, ",'cpus':4", "");
+    play(&w, 100, FAULTS(EXITS), 0);
+    assert_in_range(launches_on(&w, 0), 12, 13);
+    play(&w, 60, FAULTS(HEALTHY), 10); // the first success ends the pauses
+    EXPECT(&w, 31, "C");
+    world_close(&w);
+}
+
+static void a_broken_array_holds_no_other_job_back(void **state)
+{
+    for (unsigned is_own = 0; is_own < 2; is_own++) {
+        struct world w;
+        open_with_a_full_agent(&w, state);
+        submit(&w, ",'cpus':4,'user':'ann'", ",'array':'1-40'");
+        play(&w, 70, FAULTS(EXITS), 0);
+        unsigned other =
+            submit(&w, is_own ? ",'cpus':4,'user':'ann'" : ",'cpus':4,'user':'bob'", "");
+        play(&w, is_own ? 36 : 6, FAULTS(HEALTHY), 0);
+        EXPECT(&w, other, "R");
+        world_close(&w);
+    }
+}
+
+static void a_broken_array_fails_once_a_second_agent_has_tried_it(void **state)
+{
+    struct world w;
+    unsigned filler = open_with_a_full_agent(&w, state);
+    submit(&w, ",'cpus':4", ",'array':'1-100'");
+    play(&w, 20, FAULTS(EXITS), 0);
+    end(&w, filler, 0);
+    play(&w, 30, FAULTS(EXITS, EXITS), 0);
+    expect_at(&w, "/v1/runs/2", "{'counts':{'FAILED':100}}");
+    world_close(&w);
+}
+
+static void a_broken_array_does_not_wait_for_an_agent_that_it_cannot_use(void **state)
+{
+    struct world w;
+    open_with_a_full_agent(&w, state);
+    submit(&w, ",'cpus':4" ON("a0"), ",'array':'1-40'");
+    play(&w, 20, FAULTS(EXITS), 0);
+    expect_at(&w, "/v1/runs/2", "{'counts':{'FAILED':40}}");
+    world_close(&w);
+}
+
 // ---- programs that fail everywhere ----
 
 static void a_program_that_fails_everywhere_rests_nobody(void **state)
@@ -613,6 +688,11 @@ int main(void)
         cmocka_unit_test(a_resting_agent_is_tried_ever_more_rarely_and_returns),
         cmocka_unit_test(a_user_ends_a_rest),
         cmocka_unit_test(a_rest_from_one_run_holds_no_other_back),
+        cmocka_unit_test(a_bad_agent_fails_few_elements_without_a_witness),
+        cmocka_unit_test(a_bad_agent_fails_single_jobs_slowly),
+        cmocka_unit_test(a_broken_array_holds_no_other_job_back),
+        cmocka_unit_test(a_broken_array_fails_once_a_second_agent_has_tried_it),
+        cmocka_unit_test(a_broken_array_does_not_wait_for_an_agent_that_it_cannot_use),
         cmocka_unit_test(a_program_that_fails_everywhere_rests_nobody),
         cmocka_unit_test(a_program_that_fails_late_rests_nobody),
         cmocka_unit_test(a_retry_waits_a_while_for_a_busy_agent),

@@ -116,12 +116,14 @@ static void clear_agent(struct blame *all, struct known_agent *agent, const char
     streak_clear(&agent->streak);
     map_clear(&agent->programs);
     map_clear(&agent->users);
+    pace_forget_agent(all, agent);
 }
 
 static void free_agent(struct blame *all, struct known_agent *agent)
 {
     all->resting_count -= agent->streak.rests_since_ms != 0;
     map_remove(&all->agents, agent->id);
+    pace_forget_agent(all, agent);
     streak_clear(&agent->streak);
     map_free(&agent->programs);
     map_free(&agent->users);
@@ -143,8 +145,7 @@ struct known_agent *blame_see_agent(struct blame *all, const char *id, const cha
     return agent;
 }
 
-// Returns the account that the app's tasks have.
-static const char *user_of(const struct app *app)
+const char *blame_user_of(const struct app *app)
 {
     const char *user = doc_filled(app->current.definition->user);
     if (user == NULL)
@@ -159,7 +160,7 @@ bool blame_holds_for_all(const struct known_agent *agent)
 
 bool blame_holds_for(const struct known_agent *agent, const struct app *app)
 {
-    return blame_holds_for_all(agent) || map_has(&agent->users, user_of(app));
+    return blame_holds_for_all(agent) || map_has(&agent->users, blame_user_of(app));
 }
 
 static void raise_to(int64_t *most, int64_t value)
@@ -526,12 +527,14 @@ static void add_failure(struct blame *all, struct known_agent *agent, const stru
     score->has_failed_start = score->has_failed_start || f->is_start;
     streak_add(&score->streak, now, f->life_ns, f->task_id, f->message);
     streak_add(&agent->streak, now, f->life_ns, f->task_id, f->message);
-    streak_set_user(&score->streak, user_of(f->app));
-    streak_set_user(&agent->streak, user_of(f->app));
+    streak_set_user(&score->streak, blame_user_of(f->app));
+    streak_set_user(&agent->streak, blame_user_of(f->app));
     if (score_is_bad(score))
         streak_pause(&score->streak, now);
+    if (work->has_attempts && !f->is_start) // what never started has lost nothing
+        pace_note_failure(all, agent, f->app);
     if (!blame_holds_for_all(agent))
-        map_put(&agent->users, user_of(f->app), agent);
+        map_put(&agent->users, blame_user_of(f->app), agent);
     if (score->streak.rests_since_ms != 0 || agent->streak.rests_since_ms != 0)
         blame_keep(all);
 }
@@ -720,6 +723,7 @@ void blame_free(struct marathon *m)
         free_agent(all, entry->value);
     map_free(&all->works);
     map_free(&all->agents);
+    map_free(&all->paces);
     timer_cancel(&m->timers, &all->review_timer);
     timer_cancel(&m->timers, &all->offer_timer);
 }

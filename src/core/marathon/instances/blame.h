@@ -6,7 +6,7 @@
 // A failure alone proves nothing about its agent. So an agent rests only while there is a witness:
 // another agent on which the work goes well. A program that fails everywhere has no witness, and
 // neither has a cluster of one agent. Work that an agent cannot start needs no witness: it loses
-// nothing by waiting for a full agent.
+// nothing by waiting for a full agent. Other jobs are only slowed without one (blame_pace.c).
 //
 // The rests are stored. A new leader learns all else again from the next failures.
 

@@ -55,10 +55,19 @@ struct work {
     int64_t proven_at;  // in a review: the latest launch of a witness that has lived long enough
 };
 
+// The last failures of one user's jobs, which were all on one agent.
+struct pace {
+    const struct known_agent *agent;
+    uint32_t count;
+    int64_t first_at;
+    int64_t last_at; // of a failure, or of a launch there
+};
+
 struct blame {
     struct marathon *marathon;
     struct map agents;    // id -> struct known_agent
     struct map works;     // app id -> struct work; the one that failed last is the last
+    struct map paces;     // user -> struct pace
     size_t resting_count; // agents that rest from all work
     int64_t failed_at;    // the last failure
     int64_t proven_at;    // the latest launch that went well on an agent without a streak
@@ -91,6 +100,14 @@ bool score_is_bad(const struct score *score);        // bad enough for a rest; N
 bool work_has_witness(const struct work *work, const struct app *app);
 // Forgets the agent's failures. Returns whether it was resting.
 bool blame_pardon(struct marathon *m, const char *agent_id);
+
+const char *blame_user_of(const struct app *app); // the account that its tasks have
+
+// ---- blame_pace.c ----
+void pace_note_failure(struct blame *all, const struct known_agent *agent, const struct app *app);
+void pace_forget_agent(struct blame *all, const struct known_agent *agent);
+// Returns the pace of the app's user if it slows her jobs on some agent, and NULL otherwise.
+struct pace *pace_find(const struct app *app);
 
 // ---- blame_place.c ----
 // Like placing_choose, for work that has doubts.

@@ -11,6 +11,7 @@
 
 #define PAUSE_MAX_NS (600 * NS_PER_S) // between two tries of a resting agent
 #define ASK_AGAIN_NS (5 * NS_PER_S)   // for the offers that were refused
+#define PACE_NS (30 * NS_PER_S)       // between two of a user's jobs on a paced agent
 
 enum { REFUSERS_MIN = 3 }; // agents that did not start a work, before they can outvote the others
 
@@ -42,10 +43,19 @@ static struct streak *find_full_rest(const struct placing *p, const char *agent_
     return blame_holds_for(agent, p->app) ? &agent->streak : NULL;
 }
 
+// Returns the user's pace if it holds for that agent, and NULL otherwise.
+static struct pace *find_pace(const struct placing *p, const char *agent_id)
+{
+    struct pace *pace = pace_find(p->app);
+    return pace != NULL && text_is_equal(pace->agent->id, agent_id) ? pace : NULL;
+}
+
 static enum suspicion find_doubt(const struct placing *p, const char *agent_id)
 {
     const struct score *score = score_of(p, agent_id);
     if (score_is_bad(score) || find_full_rest(p, agent_id) != NULL)
+        return DOUBT_BAD;
+    if (find_pace(p, agent_id) != NULL)
         return DOUBT_BAD;
     if (text_is_equal(p->failed_on, agent_id))
         return DOUBT_FAILED;
@@ -58,7 +68,8 @@ static enum suspicion find_doubt(const struct placing *p, const char *agent_id)
 
 bool blame_has_doubts(const struct placing *p)
 {
-    return p->failed_on != NULL || p->marathon->blame->resting_count > 0 || work_of(p) != NULL;
+    return p->failed_on != NULL || p->marathon->blame->resting_count > 0 || work_of(p) != NULL ||
+           pace_find(p->app) != NULL;
 }
 
 bool blame_doubts(const struct placing *p, const struct offer *o)
@@ -125,7 +136,8 @@ static bool has_others(struct placing *p, size_t needed)
         look_at_offers(p);
     // Without another agent, what could not start is given up. So even a slight chance counts then.
     const struct work *work = work_of(p);
-    bool asks_owner = p->may_use != NULL && work != NULL && work_count_refusers(work) > 0;
+    bool has_refusers = work != NULL && work_count_refusers(work) > 0;
+    bool asks_owner = p->may_use != NULL && (has_refusers || pace_find(p->app) != NULL);
     MAP_FOREACH (&p->marathon->blame->agents, entry) {
         bool may = asks_owner ? may_take_by_owner(p, entry->value) : may_take(p, entry->value);
         if (may && find_doubt(p, entry->key) == DOUBT_NONE && --needed == 0)
@@ -175,6 +187,18 @@ static bool is_patient(const struct placing *p)
     return p->failed_on != NULL && age_ms >= 0 && age_ms < BLAME_PATIENCE_MS;
 }
 
+// Work that keeps failing there has the longer pauses of a rest, so the user's other jobs get
+// turns.
+static bool is_paced(const struct placing *p, const char *agent_id)
+{
+    int64_t now = p->marathon->now.mono;
+    const struct pace *pace = find_pace(p, agent_id);
+    const struct score *score = score_of(p, agent_id);
+    if (pace == NULL)
+        return false;
+    return now - pace->last_at < PACE_NS || (score_is_bad(score) && now < score->streak.try_at);
+}
+
 static bool should_wait(struct placing *p, const char *agent_id, size_t needed)
 {
     int64_t now = p->marathon->now.mono;
@@ -189,7 +213,7 @@ static bool should_wait(struct placing *p, const char *agent_id, size_t needed)
         (p->failed_on != NULL || now < score->streak.try_at) &&
         work_has_witness(work_of(p), p->app))
         return true;
-    if (full != NULL && now < full->try_at)
+    if ((full != NULL && now < full->try_at) || is_paced(p, agent_id))
         return has_others(p, needed);
     return is_patient(p) && has_others(p, needed);
 }
@@ -266,6 +290,9 @@ void blame_note_launch(struct placing *p, const struct offer *o)
     struct score *score = score_of(p, agent_id);
     use_try(p->marathon->blame, find_full_rest(p, agent_id));
     use_try(p->marathon->blame, score != NULL ? &score->streak : NULL);
+    struct pace *pace = find_pace(p, agent_id);
+    if (pace != NULL)
+        pace->last_at = p->marathon->now.mono;
     if (work == NULL || !work->has_attempts)
         return;
     work->has_ended = false;
