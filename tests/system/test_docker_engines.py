@@ -263,6 +263,19 @@ def test_an_app_of_marathon(cluster, master, agent, engine):
 
 
 @docker_alone
+def test_a_job_with_a_work_directory(cluster, master, agent, engine):
+    marathon = Marathon(cluster, master).start()
+    for path in "/tmp", "/missing":
+        work = {"cmd": "test $PWD = /tmp", "cpus": 0.1, "mem": 32, "docker": {"image": "busybox"}}
+        marathon.change("POST", "/v1/runs", {"run": work, "workDir": path}, 201)
+
+    def list_elements():
+        return [marathon.get("/v1/runs/%d?embed=elements" % number)["elements"][0] for number in (1, 2)]
+    wait_for(lambda: [one["state"] for one in list_elements()] == ["COMPLETED", "FAILED"], 60, list_elements)
+    assert list_elements()[1]["message"] == "Not started: cannot enter /missing"
+
+
+@docker_alone
 def test_an_apps_persistent_volume_at_a_second_path(cluster, master, agent, engine):
     marathon = Marathon(cluster, master, mesos_role="eng").start()
     keeps_data(cluster, marathon, agent, {"type": "DOCKER", "docker": {"image": "busybox"}}, "/var/lib/mysql")

@@ -486,7 +486,8 @@ static void start_through_shell(struct making *t)
     describe_preparation(t);
     WIRE_CLEAR(command, arguments);
     WIRE_RESERVE(t->arena, command, arguments, count + 7);
-    WIRE_PUSH(command, arguments, TEXT("/bin/sh"));
+    if (t->run->given->run->docker == NULL) // Docker's arguments begin after the program's name
+        WIRE_PUSH(command, arguments, TEXT("/bin/sh"));
     WIRE_PUSH(command, arguments, TEXT("-c"));
     // On several nodes, the program of another rank may have begun.
     AUTO_FREE char *mark =
