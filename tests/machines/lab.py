@@ -64,7 +64,7 @@ class Machine:
         self.lab, self.name, self.release, self.trees, self.for_kubelet = lab, name, release, trees, for_kubelet
         self.shelf, self.packages = shelf, disks.make_packages(release)
         self.link = lab.network.add()
-        self.address = self.link.ip
+        self.address, self.gateway = self.link.ip, netns.SUBNET + "1"
         self.place = os.path.join(lab.place, name)
         self.groups = [os.path.join(parent, "%s-%s" % (os.path.basename(lab.place), name)) for parent in find_cgroup_parents(trees)]
         self.process = self.pid = None
@@ -86,7 +86,7 @@ class Machine:
 
     def start(self):
         """Switches it on. The first command waits until it has booted."""
-        self.link.run("link set eth0 up", "route replace default via %s1" % netns.SUBNET)
+        self.link.run("link set eth0 up", "route replace default via " + self.gateway)
         for group in self.groups:
             make_cgroup(group)
         variables = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DISK": self.disk_path, "PLACE": self.place, "MACHINE": self.name,
@@ -117,9 +117,7 @@ class Machine:
         self.process.stdout.close()
         self.process = self.pid = None
         self.is_up = False
-        for name in os.listdir(self.place):
-            if name.startswith("ssh-"):  # its connection would wait for an answer
-                subprocess.run([*self.ssh(name.removeprefix("ssh-")), "-O", "exit"], capture_output=True, check=False)
+        self.close_connections()
         for group in self.groups:
             wait_for(lambda group=group: leftovers.remove_cgroup(group) or not os.path.exists(group), "the end of " + group)
 
@@ -167,6 +165,11 @@ class Machine:
 
     def log_out(self, user):
         subprocess.run([*self.ssh(user), "-O", "exit"], capture_output=True, check=True)
+
+    def close_connections(self):
+        for name in os.listdir(self.place):
+            if name.startswith("ssh-"):  # its connection would wait for an answer
+                subprocess.run([*self.ssh(name.removeprefix("ssh-")), "-O", "exit"], capture_output=True, check=False)
 
     def run(self, script, user="root", timeout=PATIENCE):
         """(exit status, output) of a script for `bash -e`, by ssh and without a terminal."""
@@ -263,12 +266,26 @@ class Lab:
         machine = Machine(self, name, release, trees, disk, shelf, for_kubelet)
         self.machines.append(machine)
         self.stack.callback(self.remove, machine)
-        for each in self.machines:
-            others = "".join("%s\t%s\n" % (other.address, other.name) for other in self.machines if other is not each)
-            each.write("/etc/hosts", HOSTS % each.name + others)
+        self.write_hosts()
         machine.start()
         self.hand_out_key(machine)
         return machine
+
+    def write_hosts(self):
+        for each in self.machines:
+            others = "".join("%s\t%s\n" % (other.address, other.name) for other in self.machines if other is not each)
+            each.write("/etc/hosts", HOSTS % each.name + others)
+
+    def move(self, gateway, addresses):
+        """Moves running machines into another subnet of 256 addresses, on the same bridge. `addresses` has the new one of each."""
+        disks.run("ip", "address", "add", gateway + "/24", "dev", "bridge0")
+        for machine in addresses:
+            machine.close_connections()
+        for machine, address in addresses.items():
+            machine.link.run(f"address del {machine.address}/24 dev eth0", f"address add {address}/24 dev eth0",
+                             "route replace default via " + gateway)
+            machine.address, machine.gateway = address, gateway
+        self.write_hosts()
 
     def hand_out_key(self, machine):
         """Every user can log in on every machine, also from another one."""

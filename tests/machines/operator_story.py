@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """docs/admin/operator.md, on the README's cluster. The test supplies what the outside world has: a registry, a GPU's driver, a group
-of users, and a further machine."""
+of users, a further machine, and new addresses."""
 
 import contextlib
 import json
@@ -56,6 +56,7 @@ class Story:
         self.lab, self.machines, self.folder, self.others = lab, list(lab.machines), str(folder), others
         self.reader = pages.Reader(lab, "docs/admin/operator.md", user="ann")
         self.firewall = self.reader.steps[0]
+        self.visit = [step for step in self.reader.steps if step.section == "Find it by name"][-1]
         self.tasks, self.settings = {}, {machine: machine.check(SETTINGS) for machine in self.machines}
         images = registry.Registry(os.path.join(self.folder, "registry"), ip=netns.SUBNET + "1", port=5000)
         lab.stack.callback(images.close)
@@ -107,6 +108,17 @@ class Story:
         self.settings[m4] = m4.check(SETTINGS)
         m2.cut_power()
 
+    def move_to_a_new_subnet(self):
+        m1 = self.machines[0]
+        self.reader.log_out()
+        self.lab.move("10.1.0.254", {machine: "10.1.0." + machine.name[1:] for machine in self.machines})
+        self.supply_names()
+        self.reader.follow("Move to a new subnet")
+        m1.wait(r"test $(mesos node list | grep -cE ' active .* 10\.1\.0\.') = 3")
+        m1.wait("mesos app exec web busybox nslookup -type=a web.marathon.mesos | grep -w 10.1.0.1")
+        self.reader.run(self.visit, m1)  # the volume has its two lines, so the app has not restarted
+        self.check_tasks()
+
     def follow_until_the_failover(self):
         m1, m2, m3 = self.machines
         resolver = m1.check(RESOLVER)
@@ -122,6 +134,7 @@ class Story:
         self.install_driver(m3)
         self.follow("Add GPUs", "Label a node", "Add a group of users")
         self.replace_a_node()
+        self.move_to_a_new_subnet()
         self.follow("Change a rule")
         for app in "web", "everywhere":  # web was never tried on m3, which lacks the bridge
             assert "Last failure" not in m1.check("mesos app info " + app)
