@@ -10,6 +10,7 @@ import subprocess
 import pytest
 
 import cli
+import harness
 from harness import PATIENCE, ROOT, get, wait_for
 
 FILES = os.path.join(ROOT, "tests/system/hadoop")
@@ -44,14 +45,17 @@ MARKS = [  # of tests that use this
 
 
 class Hadoop:
-    """Installs it, with a few machines' worth of small servers; `options` are more of the package's, or others."""
+    """Installs it, with a few machines' worth of small servers; `options` are more of the package's, or others.
+    A secure cluster gives `mesos`, its admin's command."""
 
-    def __init__(self, cluster, master, **options):
+    def __init__(self, cluster, master, mesos=None, **options):
         self.cluster = cluster
-        self.mesos = cli.Cli(cluster, master)
+        self.mesos = mesos or cli.Cli(cluster, master)
         self.directory = cluster.path("client")
         notes = self._run("package", "install", "hadoop", *("--set=%s=%s" % item for item in {**OPTIONS, **options}.items()))
         self.yarn = re.search(r"http://(\S+)/conf", notes).group(1)
+        if mesos:
+            harness.plain_addresses.add(self.yarn)
         os.makedirs(self.directory + "/conf")
         settings = get(self.yarn, "/conf").text
         for name in ("core", "hdfs", "mapred", "yarn"):

@@ -1,23 +1,30 @@
 # SPDX-License-Identifier: Apache-2.0
 """The catalogue's Hadoop on three agents: words are counted while nodes come, are drained, make room, and die with their agent."""
 
+import pytest
+
 from hadoop_service import MARKS, OPTIONS, TEXT, Hadoop, end_job, read_lost
 from harness import find_task_ports, wait_for
+from lib import new_cluster
 from marathon_service import Marathon
 from test_operator_quota import config, update_quota
 
 MAPS = 6
 
 pytestmark = MARKS
+hub = pytest.fixture(new_cluster.run_hub)
 
 
-def test_words_while_nodes_come_and_go(cluster, master):
-    agents = {}
+@new_cluster.NEEDS_NAMESPACES
+@pytest.mark.usefixtures("hub")
+def test_words_while_nodes_come_and_go(cluster, secure):
+    """On a new secure cluster."""
+    mesos, agents = new_cluster.found(secure), {}
     for n in range(1, 4):  # each a machine of its own, by its name
-        agents["127.0.0.%d" % n] = cluster.start_agent(master, ip="127.0.0.%d" % n, hostname="127.0.0.%d" % n,
-                                                       resources="cpus:8;mem:8000;disk:2000;ports:[%s]" % find_task_ports())
-    marathon = Marathon(cluster, master, mesos_role="eng", mesos_authentication_principal="marathon").start()
-    hadoop = Hadoop(cluster, master)
+        agents["127.0.0.%d" % n] = new_cluster.add_agent(secure, "127.0.0.%d" % n, "cpus:8;mem:8000;disk:2000;ports:[%s]" % find_task_ports())
+    marathon = secure.service
+    hadoop = Hadoop(cluster, secure.leader, mesos)
+    assert {task["user"] for task in secure.leader.get("/tasks").json()["tasks"]} == {"mesos-hadoop"}
 
     def nodes():
         return marathon.get("/v2/apps/hadoop/nodes")["app"]
