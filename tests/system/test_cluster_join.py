@@ -56,7 +56,7 @@ def test_root_gives_the_files_to_the_folders_owner(secure):
     assert {status.st_uid for status in found.values()} == {UIDS["eve"]}
     assert {name: stat.S_IMODE(status.st_mode) for name, status in found.items()} == {
         "roster.json": 0o644, "ca.pem": 0o644, "machine.json": 0o644, "master": 0o700, "agent": 0o700, "master/founding.json": 0o600,
-        "lock": 0o600,
+        "lock": 0o600, "settings/agent.next": 0o600,
         **{"%s/%s.pem" % (kind, name): 0o600 for kind in ("master", "agent") for name in ("key", "cert")}}
 
     # Any user can lock the folder itself. Root's door becomes the owner.

@@ -98,7 +98,8 @@ def test_mpi(set_site, kind):
 
 def test_blocked_ports_are_named(site):
     site.allow(TASK_PORTS, action="REJECT")
-    assert re.search(rf"error: n2 cannot connect to {LOGIN} port (5[6-9]|60)\d\d\d: Connection refused. A firewall", site.shell("srun -w n2 true"))
+    output = site.shell("srun -w n2 true")
+    assert re.search(rf"error: n2 cannot connect to {LOGIN} port (5[6-9]|60)\d\d\d: Connection refused. A firewall", output)
     if shutil.which("mpiexec.mpich"):
         output = site.shell("mesos-mpirun --master=$MESOS_MASTER --mpi=mpich -n 1 true")
         assert re.search(rf"n\d could not connect to {LOGIN} port \d+; a firewall", output)
