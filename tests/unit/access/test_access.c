@@ -282,7 +282,7 @@ static void test_a_master_keeps_its_seat_when_it_moves(void **state)
     OK(access_move_master(a, "master-m2", "m1", &err));
     expect_master("master-1", "m1:5050", "m2:5050");
     expect_master("master-m2", "m2:5050", "m1:5050");
-    REFUSED(join("agents", "a2", "2", "m2", 0), "mesos machine remove m1");
+    REFUSED(join("agents", "a2", "2", "m2", 0), "mesos node remove m1");
 
     OK(renew("master-1", "a1.example"));
     OK(renew("agent-a1", NULL));
@@ -291,7 +291,7 @@ static void test_a_master_keeps_its_seat_when_it_moves(void **state)
     OK(renew("master-1", "a1.new"));
     OK(renew("agent-a1", "a1.new"));
     assert_string_equal(granted, "agent a1");
-    REFUSED(join("agents", "a2", "2", "a1.new", 0), "mesos machine remove m1");
+    REFUSED(join("agents", "a2", "2", "a1.new", 0), "mesos node remove m1");
     OK(join("masters", "m3", "m3", "m2", 5050));
     OK(join("masters", "m3", "m3", "m2", 5050));
     expect_master("master-m3", "seat-master-m3:5050", "m2:5050");
