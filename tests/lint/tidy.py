@@ -74,7 +74,8 @@ def choose_changed(root: Path, build: Path, sources: list[str], changes: set[str
     if not dependencies or any(path.endswith(".clang-tidy") for path in changes):
         return sources
     relative = functools.cache(lambda file: os.path.relpath(build / file, root))
-    reads = {relative(files[0]): changes.intersection(map(relative, files)) for files in dependencies.values() if files}
+    reads = {relative(file): changes.intersection(map(relative, files))
+             for files in dependencies.values() for file in files if file.endswith(".c")}
     chosen, seen = [], set()
     for path in sorted(sources, key=lambda path: path not in changes):
         if path not in reads or not reads[path] <= seen:
