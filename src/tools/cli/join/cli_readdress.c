@@ -83,7 +83,7 @@ static int read_masters(struct readdress *a, struct error *err)
                                      .key = arena_strdup(arena, master->key),
                                      .former = arena_strdup(arena, roster_master_host(master).text),
                                      .port = address.port};
-        if (a->machine.kind == MEMBER_KIND_MASTER && strcmp(one->name, a->machine.name) == 0)
+        if (a->machine.kind == MEMBER_KIND_MASTER && strcmp(master->name, a->machine.name) == 0)
             a->own = one;
     }
     int r = tls_trust_new(&(struct tls_trust_options){.roster = roster}, &a->trust, err);
