@@ -69,7 +69,7 @@ def test_sinfo_shows_maintenance_and_reservations(cluster):
     course = {"start": now_ms - 1000, "end": now_ms + 3599000, "hosts": ["n2"], "users": ["ann"]}
     assert slurm.service.ask("PUT", "/v1/queue/reservations/course", course).status < 300
     assert slurm.shell("""await 'sinfo | grep maint'; sinfo -h -p batch -o '%N %t'; sinfo -h -T | awk '{print $1, $2, $6}'""") == (
-        "n1 maint\nn2 resv\nn3 idle\ncourse ACTIVE n2\n")
+        "n1 maint\nn2 resv\nn3 idle\ncourse ACTIVE n2\nmaintenance ACTIVE n1\n")
 
 
 def test_the_list_has_what_others_hold_and_agents_that_are_lost(cluster):

@@ -26,9 +26,9 @@ def test_an_address_of_a_plain_user_needs_a_click(cluster, pages):
     page = pages(master, "/#/?meseta.service=" + framework)
     page.expected = AWAY
     page.wait("!!document.querySelector('[data-kind=service_unreported]')")
-    for view in "#/jobs", "#/apps?service=" + framework:
+    for view, title in ("#/jobs", "Cron jobs"), ("#/apps?service=" + framework, "Apps"):
         page.run("location.hash = '%s'" % view)
-        arrive(page, master, view[2:6].title())
+        arrive(page, master, title)
         assert "The principal ann has" in page.text("#services") and hers.address in page.text("#services")
         assert page.run("document.querySelectorAll('#services li').length") == 1
     page.masters.append(hers.address)
