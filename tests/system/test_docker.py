@@ -76,6 +76,12 @@ def test_the_logs_are_rotated(cluster, agent, scheduler):
     assert len(sizes) == 5 and max(sizes) <= 64 * 1024
 
 
+def test_rotation_keeps_the_reason_of_a_refusal(agent, scheduler):
+    command = {"value": "true", "environment": {"variables": [{"name": "MESOS_TASK_LOG_SIZE", "value": "64KB"}]}}
+    end = scheduler.wait_end(start(scheduler, command, docker("refused")))
+    assert end["message"] == "Failed to run docker container: docker: Error response from daemon: invalid image."
+
+
 def test_a_task_says_why_it_failed(agent, scheduler):
     end = scheduler.wait_end(start(scheduler, "echo no input >mesos-failure.txt; exit 126"))
     assert (end["state"], end["message"]) == ("TASK_FAILED", "Container exited with status 126: no input")

@@ -23,6 +23,7 @@
 #include "container/docker/call.h"
 #include "container/docker/inspect.h"
 #include "container/docker/options.h"
+#include "container/output_pipe.h"
 #include "env/program.h"
 
 #define ANSWER_PATIENCE_NS (60 * NS_PER_S) // timeout of quick calls
@@ -36,6 +37,7 @@ enum {
     RUN_MAGIC = 0x4472556e,
     STATUS_ENGINE_FAILED = 125, // of `docker run`: it could not make the container
     COMPLAINT_SIZE_MAX = 600,
+    COMPLAINT_FLUSH_MS = 1000,
 };
 
 enum run_state { RUN_LOOKING, RUN_PULLING, RUN_STARTING, RUN_UP, RUN_ASKING, RUN_OVER };
@@ -169,10 +171,22 @@ static void note_up(struct docker_run *run, const Meseta__DockerContainer *conta
     }
 }
 
+// Opens the file that has our standard error. With log rotation, a pipe leads there.
+static int open_error_log(const struct docker_run *run)
+{
+    const int flags = O_RDONLY | O_NONBLOCK | O_CLOEXEC;
+    struct stat there;
+    if (fstat(STDERR_FILENO, &there) < 0 || !S_ISFIFO(there.st_mode))
+        return open("/proc/self/fd/2", flags);
+    (void)output_pipes_flush(COMPLAINT_FLUSH_MS);
+    AUTO_FREE char *path = mem_printf("%s/stderr", run->wish.order->sandbox);
+    return open(path, flags | O_NOFOLLOW);
+}
+
 // Returns the last errors of `docker run`. If no container was made, they are the only explanation.
 static const char *read_complaint(const struct docker_run *run)
 {
-    AUTO_CLOSE int fd = open("/proc/self/fd/2", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    AUTO_CLOSE int fd = open_error_log(run);
     struct stat there;
     if (fd < 0 || fstat(fd, &there) < 0 || !S_ISREG(there.st_mode))
         return "the engine refused it";
@@ -359,7 +373,8 @@ static int start(struct docker_run *run, struct error *err)
     if (r == 0)
         r = file_write(wish->order->run_file, "0\n", 2, err);
     struct stat there;
-    run->complaint_start = fstat(STDERR_FILENO, &there) == 0 ? there.st_size : 0;
+    AUTO_CLOSE int error_log = open_error_log(run);
+    run->complaint_start = error_log >= 0 && fstat(error_log, &there) == 0 ? there.st_size : 0;
     return r != 0 ? r : start_client(run, (const char *const *)words, err);
 }
 
