@@ -264,9 +264,11 @@ def test_an_app_of_marathon(cluster, master, agent, engine):
 
 @docker_alone
 def test_a_job_with_a_work_directory(cluster, master, agent, engine):
+    """The entry point would succeed without running the command."""
+    engine("import", '--change=ENTRYPOINT ["/bin/echo"]', engine.folder + "/root.tar", "echo")
     marathon = Marathon(cluster, master).start()
     for path in "/tmp", "/missing":
-        work = {"cmd": "test $PWD = /tmp", "cpus": 0.1, "mem": 32, "docker": {"image": "busybox"}}
+        work = {"cmd": "test $PWD = /tmp", "cpus": 0.1, "mem": 32, "docker": {"image": "echo"}}
         marathon.change("POST", "/v1/runs", {"run": work, "workDir": path}, 201)
 
     def list_elements():

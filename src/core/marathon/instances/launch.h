@@ -21,5 +21,7 @@ void variables_set_amount(struct variables *v, const char *name,
 // Lets the core's shell add to the environment (`add_variables` of struct marathon_effects).
 void task_add_shell_variables(const struct launch *launch, Mesos__V1__TaskInfo *task,
                               struct arena *arena);
+// For a task of the Docker engine. `program` is not copied.
+void task_set_entrypoint(Mesos__V1__TaskInfo *task, const char *program, struct arena *arena);
 void task_limit_time(Mesos__V1__TaskInfo *task, int64_t seconds,
                      struct arena *arena); // 0: no limit

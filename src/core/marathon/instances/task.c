@@ -320,6 +320,13 @@ void task_add_shell_variables(const struct launch *launch, Mesos__V1__TaskInfo *
         m->effects.add_variables(m->ctx, task->command->environment, arena);
 }
 
+void task_set_entrypoint(Mesos__V1__TaskInfo *task, const char *program, struct arena *arena)
+{
+    WIRE_RESERVE(arena, task->container->docker, parameters, 1);
+    add_parameter(task->container->docker, "entrypoint", program, arena);
+    task->command->value = NULL;
+}
+
 void task_limit_time(Mesos__V1__TaskInfo *task, int64_t seconds, struct arena *arena)
 {
     if (seconds <= 0)

@@ -471,7 +471,7 @@ static void find_copied_program(struct making *t)
     }
 }
 
-static void start_through_shell(struct making *t)
+static void start_through_shell(struct making *t, Mesos__V1__TaskInfo *task)
 {
     Mesos__V1__CommandInfo *command = t->command;
     bool has_script = t->run->given->script != NULL;
@@ -504,6 +504,8 @@ static void start_through_shell(struct making *t)
         WIRE_PUSH(command, arguments, given[i]);
     command->shell = false;
     command->value = TEXT("/bin/sh");
+    if (t->run->given->run->docker != NULL)
+        task_set_entrypoint(task, "/bin/sh", t->arena);
 }
 
 void run_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task, struct arena *arena)
@@ -536,7 +538,7 @@ void run_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task, s
     if (i->rank == 0 && is_of_slurm(run))
         give_slurm_mark(&t);
     if (t.shell.size > 0)
-        start_through_shell(&t);
+        start_through_shell(&t, task);
     if (run->given->run->ucr != NULL && t.command->value == NULL) {
         WIRE_RESERVE(arena, t.command->environment, variables, 1);
         set(&t, IMAGE_CMD_VARIABLE, IMAGE_CMD_REPLACE);
