@@ -95,8 +95,13 @@ static int64_t window_end_ns(const struct machine *machine)
     return time_add(window->start->nanoseconds, window->duration->nanoseconds);
 }
 
-// A window that has ended has a trouble of its own. A deactivated agent that still has tasks was
-// meant to finish them.
+// A window that has ended has a trouble of its own.
+static bool is_in_maintenance(const struct master *m, const struct machine *machine)
+{
+    return machine->is_down || machine->unavailability->start->nanoseconds <= m->now.wall;
+}
+
+// A deactivated agent that still has tasks was meant to finish them.
 static bool is_absence_planned(struct master *m, const char *id, const char *hostname,
                                const char *pid, bool has_tasks)
 {
@@ -104,9 +109,7 @@ static bool is_absence_planned(struct master *m, const char *id, const char *hos
     if (d != NULL && d->now.is_deactivated && !has_tasks)
         return true;
     const struct machine *machine = master_find_machine(m, hostname, pid);
-    if (machine == NULL)
-        return false;
-    return machine->is_down || machine->unavailability->start->nanoseconds <= m->now.wall;
+    return machine != NULL && is_in_maintenance(m, machine);
 }
 
 void master_troubles_lose_link(struct agent *a)
@@ -200,17 +203,27 @@ static void judge_unreachable(struct master *m, struct master_survey *survey, vo
     raise_absence(m, trouble, u->hostname, u->pid, !list_is_empty(&u->tasks));
 }
 
-// A master or a login node may run without an agent. A node in maintenance has no agent either.
-static bool needs_agent(struct master *m, const Meseta__Access__Machine *machine)
+// Returns the set of host names and IP addresses that are in maintenance. The caller frees it.
+static struct map find_hosts_in_maintenance(struct master *m)
 {
-    if (machine->master != NULL || machine->may_vouch)
-        return false;
-    for (size_t i = 0; i < machine->n_hosts; i++) {
-        const char *pid = arena_printf(m->scratch, "@%s:0", machine->hosts[i]);
-        if (is_absence_planned(m, "", machine->hosts[i], pid, false))
-            return false;
+    struct map hosts = MAP_INIT;
+    MAP_FOREACH (&m->maintenance->machines, entry) {
+        const struct machine *machine = entry->value;
+        const char *const names[] = {machine->id->hostname, machine->id->ip};
+        for (size_t i = 0; i < ARRAY_COUNT(names) && is_in_maintenance(m, machine); i++)
+            if (names[i] != NULL)
+                map_put(&hosts, names[i], m);
     }
-    return true;
+    return hosts;
+}
+
+// A master or a login node may run without an agent. A node in maintenance has no agent either.
+static bool needs_agent(const Meseta__Access__Machine *machine, const struct map *in_maintenance)
+{
+    for (size_t i = 0; i < machine->n_hosts; i++)
+        if (map_has(in_maintenance, machine->hosts[i]))
+            return false;
+    return machine->master == NULL && !machine->may_vouch;
 }
 
 void master_judge_joined(struct master *m, const struct map *machines, struct instant now)
@@ -220,11 +233,13 @@ void master_judge_joined(struct master *m, const struct map *machines, struct in
     MAP_FOREACH (&m->agent_owners, entry)
         if (!map_has(&owners, entry->value))
             map_add_borrowed(&owners, entry->value, m);
+    struct map in_maintenance = find_hosts_in_maintenance(m);
     MAP_FOREACH (machines, entry) {
         const struct trouble trouble = {TROUBLE_AGENT_MISSING, entry->key, .wait_ns = JOIN_WAIT_NS};
-        if (!map_has(&owners, entry->key) && needs_agent(m, entry->value))
+        if (!map_has(&owners, entry->key) && needs_agent(entry->value, &in_maintenance))
             troubles_raise(m->troubles, &trouble, now);
     }
+    map_free(&in_maintenance);
     map_free(&owners);
 }
 

@@ -363,8 +363,9 @@ static void a_node_that_has_joined_needs_an_agent(void **state)
     map_put(&machines, "login", &login);
     map_put(&machines, "down", &down);
     master_owner_set(m, map_next(&m->agents, &(size_t){0})->key, "runs");
-    const char *schedule = "{\"windows\":[{\"machine_ids\":[{\"ip\":\"10.0.0.9\"}],"
-                           "\"unavailability\":{\"start\":{\"nanoseconds\":1}}}]}";
+    const char *schedule =
+        "{\"windows\":[{\"machine_ids\":[{\"hostname\":\"gpu1\",\"ip\":\"10.0.0.9\"}],"
+        "\"unavailability\":{\"start\":{\"nanoseconds\":1}}}]}";
     master_update_schedule(m, decode(c, &mesos__v1__maintenance__schedule__descriptor, schedule),
                            &c->w, c->w.now, &c->w.err);
     for (int second = 0; second <= 60; second++) {
