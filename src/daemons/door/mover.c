@@ -247,11 +247,13 @@ bool mover_look(struct mover *m)
     }
     m->is_lost = false;
     note_card(m);
-    if (is_former_back(door) && strcmp(door->moves.former, door->machine.address) != 0) {
+    bool returns = is_former_back(door) && strcmp(door->moves.former, door->machine.address) != 0;
+    // The address may have gone again between the roster's change and the new certificate.
+    bool is_stranded =
+        is_only_master(door) && own_address_is_gone(roster_master_host(door_own_master(door)).text);
+    if (returns || is_stranded)
         env_timer_set(door->env, &m->step, 0);
-        return true;
-    }
-    return false;
+    return returns || is_stranded;
 }
 
 // The door of an earlier release may have noted an address to which its master has never moved.

@@ -4,7 +4,9 @@
 import contextlib
 import http.client
 import json
+import os
 import shutil
+import signal
 import subprocess
 import time
 from pathlib import Path
@@ -268,6 +270,15 @@ def test_a_cluster_of_one_machine_moves(secure, network):
     m1.move(netns.SUBNET + "50")
     wait_whole([m1])
     assert wait_task(m1, m1)["id"] == task["id"]
+
+    # The former address flaps, and is gone before the master has signed for it.
+    os.kill(m1.master.pid, signal.SIGSTOP)
+    m1.place.run("address add %s/24 dev eth0" % m1.place.ip)
+    wait_for(lambda: m1.roster()["masters"][0]["hosts"][0] == m1.place.ip, 30, m1.door.read_log)
+    m1.place.run("address delete %s/24 dev eth0" % m1.place.ip)
+    os.kill(m1.master.pid, signal.SIGCONT)
+    wait_for(lambda: m1.roster()["masters"][0]["hosts"][0] == m1.address, 60, m1.door.read_log)
+    wait_whole([m1])
 
     m1.restart_door()
     m1.address = m1.place.ip  # It was gone only for a while.
