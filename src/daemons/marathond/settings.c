@@ -28,8 +28,10 @@ static void put_obstacle(void *ctx, bool is_forced, struct buf *out)
 static void put_faults(void *ctx, bool is_forced, struct buf *out)
 {
     (void)is_forced;
-    if (name_server_failure(ctx) != NULL)
-        buf_printf(out, "--dns_address and --dns_port: %s\n", name_server_failure(ctx));
+    const struct marathon_server *server = ctx;
+    if (name_server_failure(server) != NULL) // Another port is another fault.
+        buf_printf(out, "--dns_port=%u: %s\n", (unsigned)server->flags->dns_port,
+                   name_server_failure(server));
 }
 
 void marathon_server_follow_settings(struct marathon_server *server)

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from harness import ROOT, make_task, wait_for
+from harness import ROOT, find_port, make_task, wait_for
 from secure import run_secure
 
 secure = pytest.fixture(run_secure)
@@ -168,6 +168,21 @@ def test_a_value_that_does_not_start_is_taken_back(secure):
     assert status == 1 and "mesos-marathon on m1 did not start" in text, text
     assert read_settings(secure)["settings"] == before
     wait_applied(secure, marathon=1, agent=2)
+
+
+def test_a_second_port_that_is_taken_is_no_fix(secure):
+    secure.start(agents=0, services=True, people=())
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as first, socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as second:
+        port = find_port()
+        assert cluster_command(secure, "set", "dns_port=%d" % port)[0] == 0
+        secure.service.kill()
+        first.bind(("127.0.0.1", port))
+        second.bind(("127.0.0.1", 0))
+        secure.service.launch()
+        wait_problem(secure, "dns_port_closed")
+        wait_applied(secure, marathon=1)
+        status, text = cluster_command(secure, "set", "dns_port=%d" % second.getsockname()[1])
+    assert status == 1 and "was taken back" in text, text
 
 
 def test_a_value_that_blocks_a_node_is_taken_back(secure, cluster):
