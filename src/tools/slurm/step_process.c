@@ -11,6 +11,7 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
+#include "env/env.h"
 #include "net/launch_ports.h"
 #include "slurm/step.h"
 
@@ -109,8 +110,8 @@ void slurm_put_script_ports(const char *range, struct words *environment)
     if (range == NULL || launch_ports_parse(range, &ports, NULL) < 0)
         return;
     slurm_put_mpi_ports(range, environment);
-    const char **pairs = launch_ports_script_variables(environment->arena, ports,
-                                                       (unsigned)getpid(), environment->items);
+    const char **pairs = launch_ports_script_variables(
+        environment->arena, ports, (unsigned)env_random_u64(), environment->items);
     for (; *pairs != NULL; pairs++)
         words_put(environment, *pairs);
 }
