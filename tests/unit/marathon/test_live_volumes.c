@@ -274,6 +274,9 @@ static void test_a_definition_with_another_role(void **state)
     assert_non_null(strstr(w->answer.body.data, "'role' ops, but it is defined with eng"));
     change(&s, "PUT", "/v2/apps/ops/db", right, 200);
     change(&s, "PUT", "/v2/apps/ops/db", wrong, 422);
+    // Without a role, the app keeps the role of its volume, and does not get the service's.
+    change(&s, "PUT", "/v2/apps/ops/db?partialUpdate=false",
+           "{'cmd':'x','container':{'type':'MESOS','volumes':[" VOLUME("data", "") "]}}", 200);
     assert_int_equal(world_count(w, "/ops/db"), 1);
     note_volumes(w, &ids);
     assert_int_equal(ids.count, 1);

@@ -7,6 +7,7 @@
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
 #include "marathon/definition/volume.h"
+#include "marathon/instances/reservation.h"
 #include "marathon/state/asker.h"
 
 // ---- lookup ----
@@ -175,6 +176,7 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
         json_tree_get(json_tree_get(container, "docker"), "portMappings")->count > 0;
     struct definition_rules rules = m->rules;
     rules.kept_role = app != NULL ? app->current.spec.role : NULL;
+    rules.has_volumes = app != NULL && reservation_is_of_role(app);
     if (order.former != NULL && !json_tree_has(update->given, "role"))
         rules.enforcing = NULL; // an existing app keeps its role
     ret_change->definition =

@@ -14,14 +14,13 @@
 
 // ---- requests ----
 
-// Returns the role that the pod has now, or NULL if it is new. pod_read reports a bad id.
-static const char *find_role(struct rest_call *c, const struct json_tree *given,
-                             const struct definition_order *order)
+// Returns NULL if the pod is new. pod_read reports a bad id.
+static const struct app *find_former(struct rest_call *c, const struct json_tree *given,
+                                     const struct definition_order *order)
 {
     struct problems ignored = {.arena = c->arena};
     const char *id = definition_id(&ignored, given, order, NULL);
-    const struct app *pod = id != NULL ? app_find(c->marathon, id) : NULL;
-    return pod != NULL ? pod->current.spec.role : NULL;
+    return id != NULL ? app_find(c->marathon, id) : NULL;
 }
 
 bool rest_read_pod(struct rest_call *c, struct rest_update *update, struct change *ret_change)
@@ -33,7 +32,9 @@ bool rest_read_pod(struct rest_call *c, struct rest_update *update, struct chang
     const struct json_tree *spec = json_tree_get(update->given, "spec");
     const struct json_tree *given = spec->type == JSON_TREE_OBJECT ? spec : update->given;
     struct definition_rules rules = m->rules;
-    rules.kept_role = find_role(c, given, &order);
+    const struct app *former = find_former(c, given, &order);
+    rules.kept_role = former != NULL ? former->current.spec.role : NULL;
+    rules.has_volumes = former != NULL && reservation_is_of_role(former);
     *ret_change =
         (struct change){.definition = pod_read(&problems, &rules, given, &order, update->place),
                         .is_written = !json_tree_has(given, "version")};

@@ -17,6 +17,7 @@ struct definition_rules {
     bool has_gpus;               // the framework is offered GPUs
     const struct map *enforcing; // top-level groups with `enforceRole`, such as "/dev"
     const char *kept_role;       // that the app or pod has now; NULL: it is new
+    bool has_volumes;            // they are reserved for `kept_role`, which is then the default
 };
 
 struct definition_order {

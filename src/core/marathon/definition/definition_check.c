@@ -190,7 +190,9 @@ void definition_check_role(struct problems *p, const struct definition_rules *ru
     bool is_enforced = group != rules->role && rules->enforcing != NULL &&
                        map_has(rules->enforcing, arena_printf(p->arena, "/%s", group));
     if (role[0] == '\0') {
-        app->role = TEXT(is_enforced ? group : rules->role);
+        app->role = TEXT(rules->has_volumes ? arena_strdup(p->arena, rules->kept_role)
+                         : is_enforced      ? group
+                                            : rules->role);
         return;
     }
     if (text_is_equal(role, rules->kept_role) || strcmp(role, group) == 0)

@@ -300,6 +300,14 @@ static bool has_same_volumes(const struct spec *a, const struct spec *b)
     return is_same;
 }
 
+bool reservation_is_of_role(const struct app *app)
+{
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r)
+        if (strcmp(r->role, app->current.spec.role) == 0)
+            return true;
+    return false;
+}
+
 static const char *find_difference(const struct app *app, const struct spec *b)
 {
     const struct spec *a = &app->current.spec;

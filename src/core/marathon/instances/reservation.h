@@ -24,6 +24,7 @@ void reservation_wipe(struct instance *i); // frees its reservation once its tas
 void reservation_wipe_all(struct app *app);
 // Lets the instance go elsewhere, and destroys nothing: the machine may return with its volumes.
 void reservation_abandon(struct instance *i);
+bool reservation_is_of_role(const struct app *app); // it has volumes, and of its present role
 // Names what `definition` would change of the app's reserved resources. Returns NULL if nothing.
 const char *reservation_find_difference(const struct app *app, const Marathon__App *definition);
 // In a secure cluster, an app with reservations keeps its user.
