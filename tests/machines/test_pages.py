@@ -86,9 +86,9 @@ def follow_the_page_on_groups(lab, machines):
         machine.check("echo m1,m2,m3 >/etc/mesos-marathon/peers; systemctl restart mesos-marathon")
     wait_for_both_groups()
     reader.follow("Starting a member afresh")
-    m3.check("systemctl start mesos-master mesos-marathon")
+    m3.check("systemctl stop mesos-marathon; mesos group reset --marathon --yes; systemctl start mesos-marathon")
     wait_for_both_groups()
-    m3.check("ls /var/lib/mesos/aside-*/group.db /var/lib/mesos-marathon/aside-*/marathon-group.db /var/lib/mesos/meta/agent.db")
+    m3.check("cd /var/lib; ls mesos/before-reset-*/group.db mesos-marathon/before-reset-*/marathon-group.db mesos/meta/agent.db")
     for machine in m1, m2, m3:
         machine.check("systemctl stop mesos-marathon")
 

@@ -156,6 +156,7 @@ COMMANDS = {
     "cluster start": (ROOT, "", "no membership|root"), "cluster leave": (ROOT, "--yes --membership FOLDER", "denied|root"),
     "cluster readdress": (ROOT, "127.0.0.1:1 --membership FOLDER", "without a port|root"),
     "group restore": (ROOT, "BACKUP --yes --work-dir WORK_DIR", "denied|still serve"),
+    "group reset": (ROOT, "--yes --work-dir WORK_DIR", "denied|still runs"),
     "login": (set(), "TOKEN", "not a person"), "logout": (set(), "", "belongs to a machine"),
     # These end work.
     "task kill": (OWNER, "TASK --yes"), "framework teardown": (ADMIN, "FRAMEWORK --yes"),

@@ -408,6 +408,8 @@ def test_a_restore_of_one_member_is_not_called_done(cluster, is_service):
     member = group.others(group.wait_whole())[0]
     work_dir = pathlib.Path(member.flags["work_dir"])
     pathlib.Path(cluster.path("saved.db")).write_bytes(group.ask("GET", "/members/backup").body)
+    reset = ["group", "reset", "--yes", *flags, "--work-dir=%s" % work_dir]
+    assert b"still runs" in cli.run(reset).stderr
     member.kill()
     restore, here = ["group", "restore", "--yes", *flags, cluster.path("saved.db")], "--work-dir=%s" % work_dir
     wait_for(lambda: b"The other members still serve" in cli.run([*restore, here, "--check"]).stderr, 30, "the refusal")
@@ -421,15 +423,13 @@ def test_a_restore_of_one_member_is_not_called_done(cluster, is_service):
         return done.returncode == command_line.FAILED and b"still serve" in done.stderr and not list(copy.glob("before-restore-*"))
     wait_for(is_refused, 30, "the refusal without --check")
 
-    # Without the member's own file the command cannot tell. The page's command spares what an agent keeps in the same folder.
+    # Without the member's own file the command cannot tell. A reset spares what an agent keeps in the same folder.
     agents = {"id", "meta", "slaves", "volumes"}
     for name in agents:
         (work_dir / name).mkdir()
-    folder = "/var/lib/mesos-marathon/" if is_service else "/var/lib/mesos/"
-    page = pathlib.Path(ROOT, "docs/admin/high-availability.md").read_text("utf-8")
-    afresh = re.search("^ +(find %s .*)'$" % folder, page, re.M).group(1)
-    subprocess.run(afresh.replace(folder, "%s/" % work_dir), shell=True, check=True)
-    assert {path.name for path in work_dir.iterdir() if not path.name.startswith(("aside-", "usage"))} == agents
+    assert "before-reset-" in cli(reset)
+    assert {path.name for path in work_dir.iterdir() if not path.name.startswith(("before-reset-", "usage"))} == agents
+    assert b"has no state" in cli.run(reset).stderr
     assert "stop ALL members" in cli([*restore, here]).splitlines()[-1]
     (member.launch if is_service else member.restart)()
     warning = "%s has set its %s aside unused" % (member.address, "marathon.db" if is_service else "registry.db")

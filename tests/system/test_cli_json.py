@@ -74,6 +74,7 @@ ROWS = [
     ("auth can-i", "ann run_tasks ann --acls={folder}/acls.json", {}),
     ("group backup", "{folder}/backup.db", {"done": "saved"}),
     ("group restore", "{folder}/backup.db --check", {}),
+    ("group reset", "--work-dir={folder} --yes", "has no state"),
     ("group add", "{master}", {}),
     ("group remove", "127.0.0.9:1", "is not a member"),
     ("group replace", "127.0.0.9:1 {master}", {}),

@@ -11,8 +11,7 @@
 #include "group/group.h"
 
 // For advice to operators. A member may share its work_dir with an agent, which has volumes there.
-#define AFRESH                                                                                     \
-    "afresh (move only the member's own files aside, as docs/admin/high-availability.md shows)"
+#define AFRESH "afresh (stop the member, and run `mesos group reset` there)"
 
 #define PART_SIZE_MAX (512 << 10)
 #define ROSTER_MAX (GROUP_MEMBERS_MAX + 1)

@@ -19,3 +19,4 @@ int64_t cli_backup_find_loss(const struct backup *backup);
 
 int cli_group_backup(struct cli *cli, struct error *err);
 int cli_group_restore(struct cli *cli, struct error *err);
+int cli_group_reset(struct cli *cli, struct error *err);

@@ -289,7 +289,7 @@ static int run_recover(struct cli *cli, struct error *err)
         return cli_wrap(err, CLI_ERROR_USAGE, "MEMBER");
     r = cli_confirm(cli, err,
                     "Found a new group from %s alone? Changes that it lacks are lost, and the "
-                    "other members must start afresh, as docs/admin/high-availability.md shows.",
+                    "other members need `mesos group reset`.",
                     cli->words[0]);
     if (r == 0)
         r = ask_view(cli, &member, "/members/recover", "", &view, err);
@@ -347,10 +347,8 @@ const struct cli_command cli_group_commands[] = {
     {.name = "group add",
      .summary = "Add a member.",
      .help = "MEMBER is HOST[:PORT]. Start it before or after this command, with a list "
-             "that has itself and the other members. One that has run before must start afresh: "
-             "move only its own files aside, as docs/admin/high-availability.md shows. It gets its "
-             "vote once "
-             "it has caught up.",
+             "that has itself and the other members. A member that has run before needs `mesos "
+             "group reset`. It gets its vote once it has caught up.",
      .words = {ONE("MEMBER", CLI_TEXT)},
      .flags = {MARATHON, SERVICE},
      .examples = {{"group add m4", "a fourth master"}},
@@ -377,9 +375,8 @@ const struct cli_command cli_group_commands[] = {
     {.name = "group recover",
      .summary = "Recover from one member, when the quorum is lost for good.",
      .help = "MEMBER founds a new group from its own disk, and leads it alone. Changes that had "
-             "not reached it are lost. The other members join when they start afresh: move only "
-             "their own files aside, as docs/admin/high-availability.md shows. The command is "
-             "refused while a quorum answers.",
+             "not reached it are lost. The other members join after `mesos group reset`. The "
+             "command is refused while a quorum answers.",
      .words = {ONE("MEMBER", CLI_TEXT)},
      .flags = {MARATHON, YES},
      .examples = {{"group recover m1", "m2 and m3 are lost, with their disks"}},
@@ -432,6 +429,19 @@ const struct cli_command cli_group_commands[] = {
      .has_output = true,
      .needs_no_master = true,
      .run = cli_group_restore},
+    {.name = "group reset",
+     .summary = "Set a stopped member's state aside, so that it gets a new copy.",
+     .help = "Run it on the member's machine, if its state is corrupted or conflicts with the "
+             "group's. The files are kept in a directory in --work-dir. The agent's files and "
+             "volumes stay.",
+     .flags = {MARATHON,
+               {0, "work-dir", "DIR", "The daemon's --work_dir, if it is not that of the packages.",
+                NULL, CLI_FILE},
+               YES},
+     .examples = {{"group reset", "this machine's mesos-master"}},
+     .has_output = true,
+     .needs_no_master = true,
+     .run = cli_group_reset},
     {.name = "group accept-loss",
      .summary = "Acknowledge a loss of state, once your work is restored (mesos-marathon).",
      .help = "mesos-marathon cannot know what is missing after it has lost its state. This command "

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos group restore`: checks a backup, and puts it into the work_dir of a stopped daemon. The
-// files that it replaces go into a folder there.
+// Replaces the state in the work_dir of a stopped daemon: `mesos group restore` by a backup, and
+// `mesos group reset` by nothing. The former files go into a folder there.
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -28,7 +29,7 @@ enum { LOOK_SECONDS = 4 }; // for a group that still serves
 
 struct target {
     enum backup_kind kind;
-    const char *work_dir, *file_name, *log_name;
+    const char *work_dir, *file_name, *log_name, *daemon;
 };
 
 static struct target target_of(bool is_service, const char *work_dir)
@@ -36,7 +37,8 @@ static struct target target_of(bool is_service, const char *work_dir)
     return (struct target){.kind = is_service ? BACKUP_OF_SERVICE : BACKUP_OF_REGISTRY,
                            .work_dir = work_dir,
                            .file_name = is_service ? "marathon.db" : "registry.db",
-                           .log_name = is_service ? "marathon-group.db" : "group.db"};
+                           .log_name = is_service ? "marathon-group.db" : "group.db",
+                           .daemon = is_service ? "mesos-marathon" : "mesos-master"};
 }
 
 static const char *path_in(struct cli *cli, const struct target *t, const char *name,
@@ -169,6 +171,12 @@ static bool is_locked(const char *path)
     return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
+static bool is_running(struct cli *cli, const struct target *t)
+{
+    return is_locked(path_in(cli, t, t->file_name, "")) ||
+           is_locked(path_in(cli, t, t->log_name, ""));
+}
+
 // A registry without agents is what a start on an empty disk makes, so its id does not count.
 static struct cluster_claim find_own_cluster(struct cli *cli, const struct target *t)
 {
@@ -205,13 +213,11 @@ static int check_target(struct cli *cli, const struct target *t, const struct ba
         return error_set(err, CLI_ERROR_FAILED,
                          "%s is the folder of %s. Give the --work_dir of %s. If both use this one, "
                          "first: touch %s. Remove that file again if you do not restore",
-                         t->work_dir, is_service ? "mesos-master" : "mesos-marathon",
-                         is_service ? "mesos-marathon" : "mesos-master",
-                         path_in(cli, t, t->file_name, ""));
-    if (is_locked(path_in(cli, t, t->file_name, "")) || is_locked(path_in(cli, t, t->log_name, "")))
+                         t->work_dir, other.daemon, t->daemon, path_in(cli, t, t->file_name, ""));
+    if (is_running(cli, t))
         return error_set(err, CLI_ERROR_FAILED,
                          "%s still runs in %s. Stop it, and all other members of its group",
-                         is_service ? "mesos-marathon" : "mesos-master", t->work_dir);
+                         t->daemon, t->work_dir);
     if (access(note, F_OK) == 0)
         return error_set(
             err, CLI_ERROR_FAILED,
@@ -261,24 +267,23 @@ static int check_group_stopped(struct cli *cli, const struct target *t, const st
     }
     if (child < 0 || waitpid(child, &status, 0) < 0 || status != 0)
         return 0;
-    return error_set(
-        err, CLI_ERROR_FAILED,
-        "The other members still serve, and the group would not use this backup. "
-        "Stop %s on all of them, restore on each, and only then start them. If only "
-        "this member is damaged, start it afresh instead (docs/admin/high-availability.md)",
-        t->kind == BACKUP_OF_SERVICE ? "mesos-marathon" : "mesos-master");
+    return error_set(err, CLI_ERROR_FAILED,
+                     "The other members still serve, and the group would not use this backup. "
+                     "Stop %s on all of them, restore on each, and only then start them. If only "
+                     "this member is damaged, use `mesos group reset` instead",
+                     t->daemon);
 }
 
 // ---- replacing ----
 
-static int make_folder(struct cli *cli, const struct target *t, const char **ret_folder,
-                       struct error *err)
+static int make_folder(struct cli *cli, const struct target *t, const char *event,
+                       const char **ret_folder, struct error *err)
 {
     time_t now = time(NULL);
     struct tm tm = {0};
     char text[32];
     strftime(text, sizeof(text), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
-    char *folder = arena_printf(cli->arena, "%s/before-restore-%s-XXXXXX", t->work_dir, text);
+    char *folder = arena_printf(cli->arena, "%s/before-%s-%s-XXXXXX", t->work_dir, event, text);
     if (mkdtemp(folder) == NULL)
         return error_errno(err, -errno, "Cannot make a folder in %s", t->work_dir);
     *ret_folder = folder;
@@ -297,7 +302,7 @@ static int keep_former(struct cli *cli, const struct target *t, const char **fol
     for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
         if (access(paths[i], F_OK) != 0)
             continue;
-        int r = *folder == NULL ? make_folder(cli, t, folder, err) : 0;
+        int r = *folder == NULL ? make_folder(cli, t, "restore", folder, err) : 0;
         if (r != 0)
             return r;
         if (rename(paths[i], arena_printf(cli->arena, "%s%s", *folder, strrchr(paths[i], '/'))) !=
@@ -376,4 +381,74 @@ int cli_group_restore(struct cli *cli, struct error *err)
                       "3. only then start them.\n");
     }
     return 0;
+}
+
+// ---- resetting ----
+
+// Those are "registry.*" and "group.db*", or the service's. An agent may have its files there too.
+static bool is_state(const struct target *t, const char *name)
+{
+    return text_starts_with(name, t->log_name) ||
+           strncmp(name, t->file_name, strlen(t->file_name) - strlen("db")) == 0;
+}
+
+static int move_state(struct cli *cli, const struct target *t, DIR *files, const char **ret_folder,
+                      struct error *err)
+{
+    int r = make_folder(cli, t, "reset", ret_folder, err);
+    for (const struct dirent *file; r == 0 && (file = readdir(files)) != NULL;) {
+        const char *path = path_in(cli, t, file->d_name, "");
+        if (is_state(t, file->d_name) &&
+            rename(path, arena_printf(cli->arena, "%s/%s", *ret_folder, file->d_name)) != 0)
+            r = error_errno(err, -errno, "Cannot move %s to %s", path, *ret_folder);
+    }
+    if (r == 0 && fsync(dirfd(files)) != 0)
+        r = error_errno(err, -errno, "Cannot write %s", t->work_dir);
+    return r;
+}
+
+static int check_reset(struct cli *cli, const struct target *t, struct error *err)
+{
+    if (access(t->work_dir, R_OK | W_OK | X_OK) != 0)
+        return error_errno(err, -errno,
+                           "Run this as root, and give the daemon's --work_dir as "
+                           "--work-dir. Cannot change %s",
+                           t->work_dir);
+    if (!has_files_of(cli, t))
+        return error_set(err, CLI_ERROR_NOT_FOUND,
+                         "%s has no state of %s. If the daemon has another --work_dir, give it as "
+                         "--work-dir",
+                         t->work_dir, t->daemon);
+    if (is_running(cli, t))
+        return error_set(err, CLI_ERROR_FAILED, "%s still runs in %s. Stop it first", t->daemon,
+                         t->work_dir);
+    return 0;
+}
+
+int cli_group_reset(struct cli *cli, struct error *err)
+{
+    bool is_service = cli_has_flag(cli, "marathon");
+    const char *work_dir = cli_flag_value(cli, "work-dir"), *kept = NULL;
+    if (work_dir == NULL) // that of the packages
+        work_dir = is_service ? "/var/lib/mesos-marathon" : "/var/lib/mesos";
+    const struct target t = target_of(is_service, work_dir);
+    int r = check_reset(cli, &t, err);
+    if (r == 0)
+        r = cli_confirm(cli, err,
+                        "Set the state of %s in %s aside? It then needs a copy from its group's "
+                        "leader. Without other members, it starts empty.",
+                        t.daemon, work_dir);
+    if (r == 0)
+        r = check_reset(cli, &t, err); // the question may have been open for long
+    if (r != 0)
+        return r;
+    DIR *files = opendir(work_dir);
+    if (files == NULL)
+        return error_errno(err, -errno, "Cannot read %s", work_dir);
+    r = move_state(cli, &t, files, &kept, err);
+    closedir(files);
+    if (r == 0)
+        cli_done(cli, "kept", kept, "reset", "The former state is in %s. Start %s again", kept,
+                 t.daemon);
+    return r;
 }

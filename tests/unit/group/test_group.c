@@ -225,7 +225,8 @@ static void the_last_member_recovers(void **state)
     machine_start(second);
     machine_start(third);
     run_s(20);
-    assert_obstacle(second, "start this member afresh (move only the member's own files aside");
+    assert_obstacle(second,
+                    "start this member afresh (stop the member, and run `mesos group reset`");
     machine_kill(third, true, 0);
     run_s(10);
     assert_int_equal(group_recover(second->group, machine_now(second), &err), -EBUSY);

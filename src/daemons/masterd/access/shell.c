@@ -358,7 +358,7 @@ static int take_stored_roster(struct master_access *s, struct error *err)
         return error_set(err, -EPERM,
                          "It is of a secure cluster that does not list this master's key. Put back "
                          "the folder %s of one of that cluster's masters, or let this master start "
-                         "afresh, as docs/admin/high-availability.md shows",
+                         "afresh with `mesos group reset`",
                          membership_folder());
     return r;
 }
