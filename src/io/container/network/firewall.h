@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Lets a container of mesos-bridge through a node whose iptables drop by policy, as Docker and ufw
-// arrange. The rules go at the ends of their chains, so each rule of the operator's still wins.
+// arrange. The rules go at the ends of their chains, so the operator's existing rules still win.
 //
 // CNI's plugin `firewall` does not do this job: it admits no connection to a mapped port and none
 // to the node, overrides the operator's rules, and leaves its chains behind.
