@@ -17,7 +17,8 @@
 const struct cli_flag cli_global_flags[] = {
     {'m', "master", "MASTER",
      "The master's address: HOST[:PORT], a comma-separated list of these, or "
-     "zk://HOST:PORT,.../PATH. Default: $MESOS_MASTER, then the configuration file, then "
+     "zk://HOST:PORT,.../PATH. Default: $MESOS_MASTER, then the configuration file, then the "
+     "masters of a secure cluster that this machine or login belongs to, then "
      "localhost:5050 if a master listens there, then the daemons' files such as "
      "/etc/mesos/masters.",
      NULL, CLI_TEXT},
