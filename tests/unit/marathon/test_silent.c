@@ -96,6 +96,20 @@ static void a_scale_down_keeps_the_instance_that_answers(void **state)
     finish(&w);
 }
 
+static void a_scale_down_prefers_a_silent_instance_to_none(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    deploy(&w, APP ",'constraints':[['hostname','UNIQUE']]");
+    tell(&w, AWAITED);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/web?force=true", "{\"instances\":1}"), 200);
+    play(&w, 5);
+    tell(&w, ANSWERS);
+    assert_int_equal(count_on(&w, 0), 1);
+    assert_int_equal(w.task_count, 1);
+    finish(&w);
+}
+
 static void some_apps_wait_for_their_agent(void **state)
 {
     static const char *const definitions[] = {
@@ -193,6 +207,7 @@ int main(void)
         cmocka_unit_test(an_unreachable_instance_is_forgotten_as_usual),
         cmocka_unit_test(a_deletion_reaches_the_silent_task),
         cmocka_unit_test(a_scale_down_keeps_the_instance_that_answers),
+        cmocka_unit_test(a_scale_down_prefers_a_silent_instance_to_none),
         cmocka_unit_test(some_apps_wait_for_their_agent),
         cmocka_unit_test(a_silent_instance_is_neither_healthy_nor_blamed),
         cmocka_unit_test(the_last_instance_keeps_its_traffic_until_a_stand_in_is_ready),

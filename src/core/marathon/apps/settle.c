@@ -36,11 +36,11 @@ bool instance_is_abandoned(const struct instance *i)
            i->configured_at > former->version.configured_at;
 }
 
-// Lower ranks are killed first: unreachable, or silent without volumes; then without a task or
-// already being killed, then starting, then unhealthy, then not yet ready, then ready.
+// Lower ranks are killed first: unreachable, then without a task or already being killed, then
+// starting, then unhealthy, then not yet ready, then silent without volumes, then ready.
 static int rank(const struct instance *i)
 {
-    if (i->state >= INSTANCE_UNREACHABLE || (i->is_silent && i->reservation == NULL))
+    if (i->state >= INSTANCE_UNREACHABLE)
         return 0;
     if (i->state == INSTANCE_SCHEDULED || i->is_killing)
         return 1;
@@ -48,7 +48,9 @@ static int rank(const struct instance *i)
         return 2;
     if (i->health == HEALTH_BAD)
         return 3;
-    return instance_is_ready(i) || i->is_unheard ? 5 : 4;
+    if (!instance_is_ready(i) && !i->is_unheard)
+        return 4;
+    return i->is_silent && i->reservation == NULL ? 5 : 6;
 }
 
 // An instance of a release that was given up may be about to crash, although it runs.
