@@ -79,7 +79,9 @@ def check_aggregation(kubernetes, keys):
 
 def check_only_the_proxy_names_users(address, keys):
     def ask(certificate, *headers):
-        words = ["curl", "-s", "--noproxy", "*", "--cacert", "cluster.crt", "-H", "Content-Type: application/json", "-d", "{}", *headers,
+        # With HTTP/2, a refusal that comes before the request's body resets the stream, and curl may fail then.
+        words = ["curl", "-s", "--http1.1", "--noproxy", "*", "--cacert", "cluster.crt", "-H", "Content-Type: application/json", "-d", "{}",
+                 *headers,
                  *(["--cert", certificate + ".crt", "--key", certificate + ".key"] if certificate else []),
                  f"https://{address}/apis/authentication.k8s.io/v1/selfsubjectreviews"]
         response = json.loads(subprocess.run(words, cwd=keys, capture_output=True, check=True).stdout)

@@ -15,6 +15,12 @@ pytestmark = [pytest.mark.cgroups, new_cluster.NEEDS_NAMESPACES]
 hub = pytest.fixture(autouse=True)(new_cluster.run_hub)
 
 
+@pytest.fixture(scope="module", autouse=True)
+def build_release():
+    """The build downloads files, which it cannot do in the test's network."""
+    released.build(released.LAST)
+
+
 class Site:
     """Three nodes have a master and a service, and two nodes have an agent. Each agent runs an instance and a rank of a job."""
 
