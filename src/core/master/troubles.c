@@ -125,6 +125,11 @@ void master_troubles_lose_link(struct agent *a)
     flaps->count++;
 }
 
+void master_troubles_expect_restart(struct agent *a)
+{
+    a->flaps = (struct flaps){0};
+}
+
 // An agent may bring any id, and `mesos agent gone` takes a short one for another agent's name.
 static const char *id_for_remedy(const char *id)
 {

@@ -32,6 +32,9 @@ bool master_survey_step(struct master *m, struct master_survey *survey, struct i
 // `machines` maps their names to Meseta__Access__Machine.
 void master_judge_joined(struct master *m, const struct map *machines, struct instant now);
 
+// The agent has been sent new settings. Its restart for them is no sign of a bad network.
+void master_troubles_expect_restart(struct agent *a);
+
 // Takes a report of the service that holds this subscription. Returns the HTTP status, with a text
 // in `err` unless it is 202.
 int master_take_report(struct master *m, const char *framework_id, const char *stream_id,

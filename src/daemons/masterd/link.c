@@ -19,6 +19,7 @@
 #include "base/shared_bytes.h"
 #include "base/text.h"
 #include "master/labels.h"
+#include "master/troubles.h"
 #include "masterd/access/secure.h"
 #include "masterd/move/old_agents.h"
 #include "masterd/usage/ended.h"
@@ -456,11 +457,18 @@ static void send_roster(struct roster_subscriber *subscriber, const char *text, 
         link_send(l->net, ROSTER_CHANNEL, text, size);
 }
 
+static void expect_restart(struct agent_channel *c)
+{
+    if (c->base.agent != NULL)
+        master_troubles_expect_restart(c->base.agent);
+}
+
 static void send_settings(struct rollout_peer *peer, const Meseta__Settings__Values *values)
 {
     struct agent_link *l = CONTAINER_OF(peer, struct agent_link, settings);
     AUTO_BUF struct buf text = BUF_INIT;
     wire_json_encode(&values->base, &text);
+    visit_channels(l, expect_restart);
     if (!l->who->is_gone)
         link_send(l->net, SETTINGS_CHANNEL, text.data, text.size);
 }
