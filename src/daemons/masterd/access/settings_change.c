@@ -11,6 +11,7 @@
 #include "masterd/access/settings_service.h"
 #include "masterd/access/shell.h"
 #include "settings/check.h"
+#include "wire/json_tree.h"
 
 #define CHECK_NS (20 * NS_PER_S)
 
@@ -83,6 +84,25 @@ static int check_rules(const struct master_access *s, const struct acls *acls, b
     return 0;
 }
 
+// `mesos user add` takes @GROUP, so people expect the same of ACLs.
+static int refuse_groups(const char *acls, struct error *err)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct json_tree *json;
+    int r = json_tree_read(arena, acls, strlen(acls), &json, err);
+    if (r < 0)
+        return error_wrap(err, r, "The ACLs");
+    JSON_TREE_FOREACH (json, rules)
+        JSON_TREE_FOREACH (rules, rule)
+            JSON_TREE_FOREACH (json_tree_get(json_tree_get(rule, "principals"), "values"), name)
+                if (name->text != NULL && name->text[0] == '@')
+                    return error_set(err, -EINVAL,
+                                     "ACLs know no Unix groups, so '%.80s' would match nobody. "
+                                     "Name each user",
+                                     name->text);
+    return 0;
+}
+
 static int check_setting(const struct master_access *s, const Meseta__Settings__Setting *one,
                          struct error *err)
 {
@@ -99,6 +119,10 @@ static int check_setting(const struct master_access *s, const Meseta__Settings__
         return error_set(err, -EINVAL,
                          "'firewall_rules' must leave the paths below /meseta open: nodes connect "
                          "there, and settings are changed there");
+    if (strcmp(one->name, "docker_registry") == 0 && strstr(one->value, "://") != NULL &&
+        !text_starts_with(one->value, "http://") && !text_starts_with(one->value, "https://"))
+        return error_set(err, -EINVAL,
+                         "The URL in 'docker_registry' must begin with http:// or https://");
     if (strcmp(one->name, "acls") != 0)
         return 0;
     struct acls *acls;
@@ -107,7 +131,7 @@ static int check_setting(const struct master_access *s, const Meseta__Settings__
     acls_set_roster(acls, membership_roster());
     int r = check_rules(s, acls, daemon == SETTINGS_MASTER, err);
     acls_free(acls);
-    return r;
+    return r < 0 ? r : refuse_groups(one->value, err);
 }
 
 // ---- the verdicts ----
