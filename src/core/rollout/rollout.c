@@ -237,6 +237,7 @@ static void begin_turn(struct kind *kind, struct rollout_peer *peer, struct inst
                               target->has_trial};
     map_put(&kind->turns, peer->node, mem_dup(&turn, sizeof(turn)));
     Meseta__Settings__Values values = *target->values;
+    values.has_is_confirmed = values.is_confirmed = !target->has_trial;
     if (text_is_equal(kind->forced_node, peer->node) && kind->forced_revision == values.revision)
         values.has_is_forced = values.is_forced = true;
     peer->send(peer, &values);

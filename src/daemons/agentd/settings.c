@@ -64,10 +64,10 @@ static bool is_checking(void *ctx)
 
 // An agent that has run before starts although an isolator does not, but then refuses tasks. It
 // also refuses them while a health check fails, and only that may be what the operator wants.
-static void put_faults(void *ctx, bool is_forced, struct buf *out)
+static void put_faults(void *ctx, bool is_meant, struct buf *out)
 {
     const struct agent_daemon *d = ctx;
-    if (!is_forced && agent_health_obstacle(d->health) != NULL) {
+    if (!is_meant && agent_health_obstacle(d->health) != NULL) {
         buf_puts(out, "Its health check would block it, which only --force allows: ");
         text_put_visible(out, is_checking(ctx) ? "The check has not finished in two minutes"
                                                : agent_health_failure(d->health));

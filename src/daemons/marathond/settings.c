@@ -25,9 +25,9 @@ static void put_obstacle(void *ctx, bool is_forced, struct buf *out)
                       "Repeat the command with --force to take that risk");
 }
 
-static void put_faults(void *ctx, bool is_forced, struct buf *out)
+static void put_faults(void *ctx, bool is_meant, struct buf *out)
 {
-    (void)is_forced;
+    (void)is_meant;
     const struct marathon_server *server = ctx;
     if (name_server_failure(server) != NULL) // Another port is another fault.
         buf_printf(out, "--dns_port=%u: %s\n", (unsigned)server->flags->dns_port,

@@ -195,7 +195,7 @@ static char *list_faults(struct arena *arena, const Meseta__Settings__Values *va
     AUTO_BUF struct buf faults = BUF_INIT;
     buf_putc(&faults, '\n');
     if (follow.part.put_faults != NULL)
-        follow.part.put_faults(follow.part.ctx, values->is_forced, &faults);
+        follow.part.put_faults(follow.part.ctx, values->is_forced || values->is_confirmed, &faults);
     utf8_repair(faults.data, faults.size);
     return arena_strdup(arena, faults.data);
 }

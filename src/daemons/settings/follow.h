@@ -14,8 +14,9 @@ struct settings_part {
     // Appends a sentence if a restart would do harm now. `is_forced`: it may kill tasks.
     void (*put_obstacle)(void *ctx, bool is_forced, struct buf *out);
     // Appends a line "PART: why" for each part that does not work, or is still being checked.
-    // `is_forced`: the operator accepts some faults, which it leaves out. May be NULL.
-    void (*put_faults)(void *ctx, bool is_forced, struct buf *out);
+    // `is_meant`: the values are no typo, so a fault that they may ask for is left out. May be
+    // NULL.
+    void (*put_faults)(void *ctx, bool is_meant, struct buf *out);
     bool (*is_checking)(void *ctx); // a part has no first result yet; may be NULL
     bool (*leads)(void *ctx);       // may be NULL
     // Sends a report, or drops it while there is no connection. NULL: ask.c sends it.

@@ -79,7 +79,9 @@ def test_bad_changes_are_refused(secure, cluster):
     path = pathlib.Path(cluster.path("acls.json"))
     before = read_settings(secure)["settings"]
     no_agents = {"register_agents": [{"principals": {"type": "ANY"}, "agents": {"type": "NONE"}}]}
-    for acls, reason in (({"permissive": False}, "lock out every admin"), (no_agents, "lock out the node"), ({"run_task": []}, "run_task")):
+    for_group = {"register_frameworks": [{"principals": {"values": ["ann", "@students"]}, "roles": {"type": "NONE"}}]}
+    for acls, reason in (({"permissive": False}, "lock out every admin"), (no_agents, "lock out the node"), ({"run_task": []}, "run_task"),
+                         (for_group, "'@students' would match nobody")):
         path.write_text(json.dumps(acls))
         status, text = cluster_command(secure, "set", "master.acls=@%s" % path)
         assert status != 0 and reason in text, text
@@ -91,6 +93,7 @@ def test_bad_changes_are_refused(secure, cluster):
             (["executor_reregistration_timeout=1secs"], "at least 5secs"),
             (["recovery_timeout=1secs"], "at least 1mins"),
             (["isolation=cgroups/none"], "cgroups/none"),
+            (["docker_registry=htp://127.0.0.1:5000"], "http:// or https://"),
             (["mesos_role=a b"], "mesos_role"),
             (["logging_level=LOUD"], "not a log level"),
             (["members_queue_only="], "needs a value"),
@@ -209,6 +212,31 @@ def test_a_value_that_blocks_a_node_is_taken_back(secure, cluster):
     secure.mesos("admin", "cluster", "set", "required_mounts=/hoem", "--force")
     wait_for(lambda: list_blocked() == ["a2"], what="the node without the mount")
     secure.mesos("admin", "cluster", "set", "gc_delay=3days", "--node=a2")
+
+
+def test_a_node_that_returns_and_fails_a_new_check_is_blocked(secure, cluster):
+    """The other node has shown that the setting is no typo."""
+    secure.start(agents=2, people=())
+    wait_applied(secure, agent=2)
+    secure["a2"].agent.stop()
+    script = pathlib.Path(cluster.path("check"))
+    script.write_text("#!/bin/sh\ntest ! -e %s.fails\n" % script)
+    script.chmod(0o755)
+    secure.mesos("admin", "cluster", "set", "health_script=%s" % script)
+    script.with_suffix(".fails").touch()
+    secure["a2"].agent.start()
+    wait_applied(secure, agent=2)
+    wait_for(lambda: json.loads(secure.mesos("admin", "node", "info", "a2", "-o", "json"))["state"] == "blocked", what="the block")
+
+
+def test_restarts_for_settings_are_no_network_problem(secure):
+    secure.start(people=())
+    wait_applied(secure, agent=1)
+    for days in range(1, 7):
+        secure.mesos("admin", "cluster", "set", "gc_delay=%ddays" % days)
+    secure.agent.stop()
+    wait_problem(secure, "agent_disconnected")
+    assert "agent_flaps" not in secure.masters.ask("GET", "/troubles").text
 
 
 def test_an_agent_waits_for_tasks_that_a_restart_would_kill(secure, cluster):
