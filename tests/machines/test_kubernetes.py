@@ -35,10 +35,11 @@ STIR_CONTROLLERS = "systemd-run -q --wait -p CPUQuota=50% true; systemctl daemon
 class Kubernetes(kubernetes_service.Kubernetes):
     """Its admin types `mesos` on m1. kubectl, helm and the registry run on the lab's bridge."""
 
-    def __init__(self, lab, folder):
+    def __init__(self, lab, folder, names=("m1", "m2")):
         self.cluster, self.folder, self.others = self, folder, []
         lab.stack.callback(self.end_others)
-        self.m1, self.m2 = self.machines = [lab.boot(name, cgroups=1, for_kubelet=True) for name in ("m1", "m2")]
+        self.machines = [lab.boot(name, cgroups=1, for_kubelet=True) for name in names]
+        self.m1, self.m2 = self.machines[:2]
         self.images = kubernetes_service.start_registry(self)
         self.config, self.replicas = self.path("kubeconfig"), 0
         self.diaries = {self.m2: "diary-0", self.m1: "diary-1"}
@@ -78,20 +79,25 @@ def prepare(machine, programs, registry):
     for name in programs:
         machine.put(os.path.realpath(os.path.join(PROGRAMS, name)), f"{BINARIES}/{name}")
     machine.write(f"/etc/containerd/certs.d/{registry}/hosts.toml", f'[host."http://{registry}"]\n')
-    machine.write("/etc/mesos-slave/resources", "cpus:6;mem:10000\n")
+
+
+def install_package(kubernetes, *options):
+    registry = kubernetes.images.address
+    offline = ["binaries=" + BINARIES, f"pause_image={registry}/pause:1", f"dns_image={registry}/coredns:1"]
+    notes = kubernetes.package("install", "kubernetes", *["--set=" + option for option in (*offline, *options)])
+    command = re.search(r"\(umask 077; mesos .* >kubeconfig\)", notes).group()
+    pathlib.Path(kubernetes.config).write_text(kubernetes.m1.check(command + "; cat kubeconfig"))
 
 
 def install(kubernetes):
-    """m2 joins late, so that all servers are on m1."""
+    """m2 joins late, so that all servers are on m1. For that, the machines claim more CPUs than the host may have."""
     m1, m2, registry = *kubernetes.machines, kubernetes.images.address
     prepare(m1, OF_NODES + OF_SERVERS, registry)
     prepare(m2, OF_NODES, registry)
+    for machine in m1, m2:
+        machine.write("/etc/mesos-slave/resources", "cpus:6;mem:10000\n")
     m1.check("mesos cluster init")
-    options = ["binaries=" + BINARIES, f"pause_image={registry}/pause:1", f"dns_image={registry}/coredns:1", "disk=256", "node_disk=500",
-               "server_cpus=1"]
-    notes = kubernetes.package("install", "kubernetes", *["--set=" + option for option in options])
-    command = re.search(r"\(umask 077; mesos .* >kubeconfig\)", notes).group()
-    pathlib.Path(kubernetes.config).write_text(m1.check(command + "; cat kubeconfig"))
+    install_package(kubernetes, "disk=256", "node_disk=500", "server_cpus=1")
     m2.check("mesos cluster join " + m1.check("mesos cluster token agent -q"))
     kubernetes.package("scale", "kubernetes", "2")
 
@@ -179,3 +185,21 @@ def test_nodes_under_systemd(lab, tmp_path):
     reboot_against_a_budget(kubernetes, kubernetes.m2)
     uninstall(kubernetes)
     assert read_host_settings() == settings
+
+
+def test_the_readmes_cluster_needs_no_setting(lab, tmp_path):
+    """The options only fit the package to machines that are small, and offline."""
+    kubernetes = Kubernetes(lab, tmp_path, names=("m1", "m2", "m3"))
+    m1, *others = kubernetes.machines
+    for machine in kubernetes.machines:
+        prepare(machine, OF_NODES + OF_SERVERS, kubernetes.images.address)
+    token = re.search(r"meseta1-\S+", m1.check("mesos cluster init")).group()
+    for machine in others:
+        machine.check("mesos cluster join " + token)
+    install_package(kubernetes, "nodes=1", "node_cpus=1", "disk=256")
+    wait_slowly(kubernetes.nodes, 240, "the node")
+    kubernetes.start_web(1)
+    [(pod, address)] = kubernetes.await_pods().items()
+    wait_slowly(lambda: ask_web(address) == pod, 60, "the pod's answer")
+    wait_slowly(kubernetes.dns_nodes, 120, "DNS")
+    uninstall(kubernetes)
