@@ -62,13 +62,29 @@ static bool is_checking(void *ctx)
     return agent_health_obstacle(health) != NULL && agent_health_failure(health) == NULL;
 }
 
+// The checks are a part of the fault's name, so a node that is blocked confirms no other checks.
+static void put_checks(const struct agent_flags *flags, struct buf *out)
+{
+    const char *const checks[] = {flags->required_mounts, flags->health_script};
+    const char *joint = "";
+    for (size_t i = 0; i < ARRAY_COUNT(checks); i++) {
+        if (checks[i] == NULL || checks[i][0] == '\0')
+            continue;
+        buf_puts(out, joint);
+        text_put_visible(out, checks[i]);
+        joint = " and ";
+    }
+}
+
 // An agent that has run before starts although an isolator does not, but then refuses tasks. It
 // also refuses them while a health check fails, and only that may be what the operator wants.
 static void put_faults(void *ctx, bool is_meant, struct buf *out)
 {
     const struct agent_daemon *d = ctx;
     if (!is_meant && agent_health_obstacle(d->health) != NULL) {
-        buf_puts(out, "Its health check would block it, which only --force allows: ");
+        buf_puts(out, "The check of ");
+        put_checks(d->flags, out);
+        buf_puts(out, " would block it, which only --force allows: ");
         text_put_visible(out, is_checking(ctx) ? "The check has not finished in two minutes"
                                                : agent_health_failure(d->health));
         buf_putc(out, '\n');

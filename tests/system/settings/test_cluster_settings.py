@@ -212,6 +212,8 @@ def test_a_value_that_blocks_a_node_is_taken_back(secure, cluster):
     secure.mesos("admin", "cluster", "set", "required_mounts=/hoem", "--force")
     wait_for(lambda: list_blocked() == ["a2"], what="the node without the mount")
     secure.mesos("admin", "cluster", "set", "gc_delay=3days", "--node=a2")
+    status, text = cluster_command(secure, "set", "required_mounts=/hoem,/dta", "--node=a2")
+    assert status == 1 and "was taken back" in text, "a node that is blocked anyway must not confirm a typo"
 
 
 def test_a_node_that_returns_and_fails_a_new_check_is_blocked(secure, cluster):
