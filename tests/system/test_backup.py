@@ -13,7 +13,7 @@ import pytest
 
 import cli as command_line
 from group import CALM, Masters, Services
-from harness import PATIENCE, ROOT, wait_for
+from harness import PATIENCE, ROOT, find_port, wait_for
 from marathon_service import Marathon
 from slurm_cluster import SlurmCluster
 
@@ -427,7 +427,12 @@ def test_a_restore_of_one_member_is_not_called_done(cluster, is_service):
     agents = {"id", "meta", "slaves", "volumes"}
     for name in agents:
         (work_dir / name).mkdir()
-    assert "before-reset-" in cli(reset)
+    assert b"No quorum" in command_line.Cli(cluster, "127.0.0.1:%d" % find_port()).run(reset).stderr
+    note = work_dir / ("marathon.db.in-zookeeper" if is_service else "registry.db.in-zookeeper")
+    note.touch()
+    assert b"is in ZooKeeper" in cli.run(reset).stderr
+    note.unlink()
+    wait_for(lambda: b"before-reset-" in cli.run(reset).stdout, 30, "the reset")
     assert {path.name for path in work_dir.iterdir() if not path.name.startswith(("before-reset-", "usage"))} == agents
     assert b"has no state" in cli.run(reset).stderr
     assert "stop ALL members" in cli([*restore, here]).splitlines()[-1]

@@ -11,7 +11,9 @@
 #include "group/group.h"
 
 // For advice to operators. A member may share its work_dir with an agent, which has volumes there.
-#define AFRESH "afresh (stop the member, and run `mesos group reset` there)"
+#define AFRESH                                                                                     \
+    "afresh (stop the member, and run `mesos group reset` there; for mesos-marathon, with "        \
+    "--marathon)"
 
 #define PART_SIZE_MAX (512 << 10)
 #define ROSTER_MAX (GROUP_MEMBERS_MAX + 1)

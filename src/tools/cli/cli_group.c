@@ -289,8 +289,8 @@ static int run_recover(struct cli *cli, struct error *err)
         return cli_wrap(err, CLI_ERROR_USAGE, "MEMBER");
     r = cli_confirm(cli, err,
                     "Found a new group from %s alone? Changes that it lacks are lost, and the "
-                    "other members need `mesos group reset`.",
-                    cli->words[0]);
+                    "other members need `mesos group reset%s`.",
+                    cli->words[0], is_service(cli) ? " --marathon" : "");
     if (r == 0)
         r = ask_view(cli, &member, "/members/recover", "", &view, err);
     if (r == 0)
@@ -433,8 +433,11 @@ const struct cli_command cli_group_commands[] = {
      .summary = "Set a stopped member's state aside, so that it gets a new copy.",
      .help = "Run it on the member's machine, if its state is corrupted or conflicts with the "
              "group's. The files are kept in a directory in --work-dir. The agent's files and "
-             "volumes stay.",
+             "volumes stay. The command refuses unless the other members have a quorum.",
      .flags = {MARATHON,
+               SERVICE,
+               {0, "force", NULL, "Go on without that quorum. The daemon may then start empty.",
+                NULL, 0},
                {0, "work-dir", "DIR", "The daemon's --work_dir, if it is not that of the packages.",
                 NULL, CLI_FILE},
                YES},

@@ -252,26 +252,31 @@ static bool is_own_group(struct cli *cli, const struct target *t, const struct b
     return id[0] != '\0' && memmem(framework->value, framework->size, id, strlen(id)) != NULL;
 }
 
-// A group that serves would set the backup aside. A restore must also work while masters hang, so
+// With a `backup`, only its own group counts. These commands must also work while masters hang, so
 // a process with a time limit looks.
-static int check_group_stopped(struct cli *cli, const struct target *t, const struct backup *backup,
-                               struct error *err)
+static bool group_serves(struct cli *cli, const struct target *t, const struct backup *backup)
 {
     int status = 0;
-    if (access(path_in(cli, t, t->log_name, ""), F_OK) != 0)
-        return 0;
     pid_t child = fork();
     if (child == 0) {
         alarm(LOOK_SECONDS);
-        _exit(cli_group_serves(cli) && is_own_group(cli, t, backup) ? EXIT_SUCCESS : EXIT_FAILURE);
+        bool serves = cli_group_serves(cli) && (backup == NULL || is_own_group(cli, t, backup));
+        _exit(serves ? EXIT_SUCCESS : EXIT_FAILURE);
     }
-    if (child < 0 || waitpid(child, &status, 0) < 0 || status != 0)
+    return child > 0 && waitpid(child, &status, 0) == child && status == 0;
+}
+
+// A group that serves would set the backup aside.
+static int check_group_stopped(struct cli *cli, const struct target *t, const struct backup *backup,
+                               struct error *err)
+{
+    if (access(path_in(cli, t, t->log_name, ""), F_OK) != 0 || !group_serves(cli, t, backup))
         return 0;
     return error_set(err, CLI_ERROR_FAILED,
                      "The other members still serve, and the group would not use this backup. "
                      "Stop %s on all of them, restore on each, and only then start them. If only "
-                     "this member is damaged, use `mesos group reset` instead",
-                     t->daemon);
+                     "this member is damaged, use `mesos group reset%s` instead",
+                     t->daemon, t->kind == BACKUP_OF_SERVICE ? " --marathon" : "");
 }
 
 // ---- replacing ----
@@ -422,22 +427,29 @@ static int check_reset(struct cli *cli, const struct target *t, struct error *er
     if (is_running(cli, t))
         return error_set(err, CLI_ERROR_FAILED, "%s still runs in %s. Stop it first", t->daemon,
                          t->work_dir);
+    if (access(path_in(cli, t, t->file_name, ".in-zookeeper"), F_OK) == 0)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "The state of %s is in ZooKeeper, and not in %s. To start empty, give the "
+                         "daemon another path in --zk",
+                         t->daemon, t->work_dir);
     return 0;
 }
 
 int cli_group_reset(struct cli *cli, struct error *err)
 {
-    bool is_service = cli_has_flag(cli, "marathon");
+    bool is_service = cli_group_is_service(cli);
     const char *work_dir = cli_flag_value(cli, "work-dir"), *kept = NULL;
     if (work_dir == NULL) // that of the packages
         work_dir = is_service ? "/var/lib/mesos-marathon" : "/var/lib/mesos";
     const struct target t = target_of(is_service, work_dir);
     int r = check_reset(cli, &t, err);
+    if (r == 0 && !cli_has_flag(cli, "force") && !group_serves(cli, &t, NULL))
+        r = error_set(err, CLI_ERROR_FAILED,
+                      "No quorum of other members answers, so %s may get no copy, and start "
+                      "empty. Start the others first. If this state must go anyway, add --force",
+                      t.daemon);
     if (r == 0)
-        r = cli_confirm(cli, err,
-                        "Set the state of %s in %s aside? It then needs a copy from its group's "
-                        "leader. Without other members, it starts empty.",
-                        t.daemon, work_dir);
+        r = cli_confirm(cli, err, "Set the state of %s in %s aside?", t.daemon, work_dir);
     if (r == 0)
         r = check_reset(cli, &t, err); // the question may have been open for long
     if (r != 0)
