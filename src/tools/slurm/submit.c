@@ -20,6 +20,7 @@
 #include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
 #include "model/gpu_variables.h"
+#include "model/task_wishes.h"
 #include "net/launch_ports.h"
 #include "slurm/pmi.h"
 #include "slurm/submit.h"
@@ -631,6 +632,9 @@ static int put_spec(struct job *job, struct words *spec, struct error *err)
             arena_strndup(arena, text.data + at, strnlen(text.data + at, SLURM_SPEC_PART_SIZE)));
     set_text(job, env, "MESOS_SIGTERM_TO", "first");
     set_text(job, env, "MESOS_GRACE_AT_LIMIT", "1");
+    const char *dns = words_get(&job->variables, TASK_DNS_VARIABLE); // salloc exports none
+    set_text(job, env, TASK_DNS_VARIABLE,
+             dns != NULL ? dns : words_get(&job->s->environment, TASK_DNS_VARIABLE));
     set_text(job, env, "TZ", words_get(&job->s->environment, "TZ"));
     return 0;
 }
