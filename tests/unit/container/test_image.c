@@ -50,6 +50,24 @@ static void test_names(void **state)
     }
 }
 
+static bool is_plain(const char *name, const char *registry)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct image_reference image;
+    assert_int_equal(image_reference_parse(name, registry, arena, &image, NULL), 0);
+    return image.is_plain;
+}
+
+static void test_a_name_may_repeat_a_registry_without_tls(void **state)
+{
+    (void)state;
+    assert_true(is_plain("lab:5000/app", "http://lab:5000"));
+    assert_true(is_plain("lab:5000/app", "http://lab:5000/"));
+    assert_false(is_plain("lab:5000/app", "https://lab:5000"));
+    assert_false(is_plain("lab:500/app", "http://lab:5000"));
+    assert_false(is_plain("lab.test/app", "http://lab.test")); // That name means port 443.
+}
+
 static void test_logins(void **state)
 {
     (void)state;
@@ -157,8 +175,11 @@ static void test_variants(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_names),    cmocka_unit_test(test_logins),
-        cmocka_unit_test(test_helpers),  cmocka_unit_test(test_challenges),
+        cmocka_unit_test(test_names),
+        cmocka_unit_test(test_a_name_may_repeat_a_registry_without_tls),
+        cmocka_unit_test(test_logins),
+        cmocka_unit_test(test_helpers),
+        cmocka_unit_test(test_challenges),
         cmocka_unit_test(test_variants),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -81,6 +81,16 @@ static int take_version(char *name, struct image_reference *reference, struct er
     return 0;
 }
 
+// One port speaks one protocol, so the default registry's URL also holds for a name with that port.
+static bool is_default_port(const char *host, const char *default_url)
+{
+    const char *own = strstr(default_url, "://");
+    if (own == NULL || strchr(host, ':') == NULL)
+        return false;
+    own += strlen("://");
+    return strcspn(own, "/") == strlen(host) && text_starts_with(own, host);
+}
+
 int image_reference_parse(const char *name, const char *registry, struct arena *arena,
                           struct image_reference *ret_reference, struct error *err)
 {
@@ -93,7 +103,7 @@ int image_reference_parse(const char *name, const char *registry, struct arena *
     if (r == 0 && slash != NULL) {
         *slash = '\0';
         if (is_host(repository)) {
-            registry = repository;
+            registry = is_default_port(repository, registry) ? registry : repository;
             repository = slash + 1;
         } else {
             *slash = '/';
