@@ -124,8 +124,7 @@ static void on_result(void *ctx, const struct errand_result *result)
     struct error err;
     user->errand = NULL;
     if (result->status == 0) {
-        error_set(&err, -1, "The door gets no pass, because no leading master answers: %s",
-                  result->text);
+        error_set(&err, -1, "The door gets no pass from a leading master: %s", result->text);
         end_attempt(user, 503, err.text);
     } else if (result->status == 401) {
         renewer_on_refusal(door->renewer);

@@ -30,7 +30,7 @@ export default {
   'follow the job \'{0}\', which is another user\'s': 'vir depois do job \'{0}\', que é de outro usuário',
   'ask for {0}': 'pedir {0}',
   'another user\'s account': 'a conta de outro usuário',
-  'another role than the service\'s (a definition without `role` gets that one)': 'um papel diferente do papel do serviço (uma definição sem `role` recebe esse papel)',
+  'another role than the service\'s (deploy its file again without `role`; that does not change an app with volumes)': 'um papel diferente do papel do serviço (implante o arquivo de novo sem `role`; isso não muda um app com volumes)',
   'a pod, whose executor runs as the service\'s user': 'um pod, cujo executor roda como o usuário do serviço',
   'a persistent volume, which the service reserves in its own name': 'um volume persistente, que o serviço reserva em seu próprio nome',
   'release what an admin has held': 'liberar o que um administrador reteve',

@@ -159,7 +159,8 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
     if (!text_is_equal(definition_user(app), c->request->user))
         return "another user's account";
     if (strcmp(version->spec.role, c->marathon->options.role) != 0)
-        return "another role than the service's (a definition without `role` gets that one)";
+        return "another role than the service's (deploy its file again without `role`; that does "
+               "not change an app with volumes)";
     if (version->spec.volume_count > 0 && !allows_volumes)
         return MEMBER_VOLUME;
     if (has_new_memory_limit(c, app, stored))
