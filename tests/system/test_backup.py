@@ -7,7 +7,6 @@ import pathlib
 import re
 import shutil
 import sqlite3
-import subprocess
 
 import pytest
 
