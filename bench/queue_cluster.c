@@ -11,7 +11,7 @@
 #include "base/list.h"
 #include "base/prng.h"
 #include "base/uuid.h"
-#include "marathon/instances/node_list.h"
+#include "marathon/agents/node_list.h"
 #include "master/master.h"
 #include "model/validate.h"
 #include "wire/wire.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "marathon/instances/node_list.h"
+#include "marathon/agents/node_list.h"
 #include "texts.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -4,7 +4,7 @@
 // master's real code writes each agent, and the service's real code reads the list. The answer
 // takes its time, so it may be outdated when it comes. Under faults some get lost.
 
-#include "marathon/instances/node_list.h"
+#include "marathon/agents/node_list.h"
 #include "sim/process.h"
 #include "sim/services.h"
 

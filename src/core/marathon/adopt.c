@@ -11,13 +11,13 @@
 #include "base/shell_word.h"
 #include "base/uuid.h"
 #include "marathon/apps/apps.h"
-#include "marathon/instances/age.h"
 #include "marathon/instances/instances.h"
-#include "marathon/instances/loss.h"
-#include "marathon/instances/reservation.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/recovery/age.h"
+#include "marathon/recovery/loss.h"
 #include "marathon/runs/runs.h"
 #include "marathon/store.h"
+#include "marathon/volumes/reservation.h"
 #include "model/value.h"
 
 struct adopting {

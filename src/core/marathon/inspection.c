@@ -4,12 +4,12 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "marathon/agents/blame.h"
 #include "marathon/apps/apps.h"
-#include "marathon/instances/blame.h"
-#include "marathon/instances/inherit.h"
-#include "marathon/instances/loss.h"
 #include "marathon/instances/status.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/recovery/inherit.h"
+#include "marathon/recovery/loss.h"
 #include "marathon/runs/runs.h"
 #include "model/trouble_machine.h"
 

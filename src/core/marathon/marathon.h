@@ -64,7 +64,7 @@ struct marathon_effects {
     // Asks the master which agents take tasks. The shell must call marathon_take_agents. May be
     // NULL.
     void (*list_agents)(void *ctx);
-    // Asks the master for all agents (instances/node_list.h). The shell must call
+    // Asks the master for all agents (agents/node_list.h). The shell must call
     // marathon_take_nodes. If this is NULL, the core knows only the agents that were offered.
     void (*list_nodes)(void *ctx);
     // Adds to the environment of a task that is being launched. May be NULL.

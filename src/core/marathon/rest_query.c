@@ -12,7 +12,7 @@
 
 #include "base/words.h"
 #include "marathon/apps/apps.h"
-#include "marathon/instances/reservation.h"
+#include "marathon/volumes/reservation.h"
 #include "wire/parameters.h"
 
 // Marathon's clients send these with all kinds of requests. None of them narrows one.

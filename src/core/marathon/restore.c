@@ -4,17 +4,17 @@
 
 #include "base/log.h"
 #include "marathon/adopt.h"
+#include "marathon/agents/closing.h"
 #include "marathon/apps/apps.h"
 #include "marathon/definition/id.h"
-#include "marathon/instances/age.h"
-#include "marathon/instances/closing.h"
 #include "marathon/instances/instances.h"
-#include "marathon/instances/loss.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/reservation.h"
 #include "marathon/instances/status.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/recovery/age.h"
+#include "marathon/recovery/loss.h"
 #include "marathon/runs/runs.h"
+#include "marathon/volumes/reservation.h"
 
 struct listing {
     struct marathon *m;

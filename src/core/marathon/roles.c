@@ -8,8 +8,8 @@
 #include "base/check.h"
 #include "marathon/apps/apps.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/reservation.h"
 #include "marathon/runs/runs.h"
+#include "marathon/volumes/reservation.h"
 
 struct roles {
     char *told;      // as last sent to the master, one per line; NULL: not yet

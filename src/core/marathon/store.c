@@ -8,11 +8,11 @@
 #include <stdlib.h>
 
 #include "base/log.h"
+#include "marathon/agents/closing.h"
 #include "marathon/apps/apps.h"
-#include "marathon/instances/age.h"
-#include "marathon/instances/closing.h"
 #include "marathon/instances/instances.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/recovery/age.h"
 #include "marathon/runs/runs.h"
 #include "marathon/state/former.h"
 #include "model/cluster_id.h"

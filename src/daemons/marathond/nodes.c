@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Asks the master for its agents (src/core/marathon/instances/nodes.h), and holds the requests that
+// Asks the master for its agents (src/core/marathon/agents/nodes.h), and holds the requests that
 // wait for that list. A worker thread parses the response.
 
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "marathon/instances/node_list.h"
+#include "marathon/agents/node_list.h"
 #include "marathond/query.h"
 
 #define HOLD_NS (2 * NS_PER_S) // then a request does without the new list

@@ -59,7 +59,7 @@ static size_t disarm_registry(struct store_item *items, size_t count)
     return kept;
 }
 
-// The services core reads this key (src/core/marathon/instances/age.c).
+// The services core reads this key (src/core/marathon/recovery/age.c).
 static void mark_service(struct transfer_items *state, int64_t taken_at)
 {
     struct store_item *items = arena_calloc(state->arena, state->count + 1, sizeof(*items));

@@ -3,8 +3,8 @@
 // After a lost state: the troubles that tell of it, and who may use the ids of the lost apps.
 
 #include "marathon/adopt.h"
-#include "marathon/instances/age.h"
-#include "marathon/instances/inherit_parts.h"
+#include "marathon/recovery/age.h"
+#include "marathon/recovery/inherit_parts.h"
 #include "marathon/runs/run.h"
 #include "trouble_stories.h"
 

@@ -3,8 +3,8 @@
 // The list of nodes: what it shows, and when the master is asked for it.
 
 #include "auth/roster.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/apps/apps.h"
-#include "marathon/instances/nodes.h"
 #include "run_stories.h"
 
 #define NODES "/v1/queue/nodes"

@@ -4,8 +4,8 @@
 
 #pragma once
 
+#include "marathon/agents/node_list.h"
 #include "marathon/inspection.h"
-#include "marathon/instances/node_list.h"
 #include "member_stories.h"
 
 #define HEALTH(failures)                                                                           \

@@ -6,8 +6,8 @@
 
 #include <string.h>
 
+#include "marathon/agents/node_list.h"
 #include "marathon/definition/doc.h"
-#include "marathon/instances/node_list.h"
 #include "model/attributes.h"
 #include "model/value.h"
 #include "wire/wire.h"

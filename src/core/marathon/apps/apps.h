@@ -4,8 +4,8 @@
 
 #pragma once
 
-#include "marathon/instances/inherit.h"
 #include "marathon/instances/owner.h"
+#include "marathon/recovery/inherit.h"
 
 struct findings;
 struct rest_call;

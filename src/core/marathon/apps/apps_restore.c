@@ -7,8 +7,8 @@
 
 #include "marathon/apps/deployment.h"
 #include "marathon/apps/settle.h"
-#include "marathon/instances/age.h"
-#include "marathon/instances/reservation.h"
+#include "marathon/recovery/age.h"
+#include "marathon/volumes/reservation.h"
 
 #define STOPPED "was stopped, because the state is from a backup"
 

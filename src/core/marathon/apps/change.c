@@ -13,10 +13,10 @@
 #include "marathon/apps/steps.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/health.h"
-#include "marathon/instances/inherit.h"
 #include "marathon/instances/member.h"
-#include "marathon/instances/reservation.h"
+#include "marathon/recovery/inherit.h"
 #include "marathon/state/rest.h"
+#include "marathon/volumes/reservation.h"
 
 // ---- the steps ----
 

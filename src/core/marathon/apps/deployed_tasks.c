@@ -4,17 +4,17 @@
 
 #include <string.h>
 
+#include "marathon/agents/blame.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
 #include "marathon/apps/settle.h"
 #include "marathon/apps/steps.h"
-#include "marathon/instances/age.h"
-#include "marathon/instances/blame.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/pod_tasks.h"
-#include "marathon/instances/reservation.h"
 #include "marathon/instances/status.h"
 #include "marathon/instances/sticky.h"
+#include "marathon/recovery/age.h"
+#include "marathon/volumes/reservation.h"
 #include "model/task_state.h"
 
 // ---- placing ----

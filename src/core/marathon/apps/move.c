@@ -5,9 +5,9 @@
 #include <math.h>
 
 #include "base/log.h"
+#include "marathon/agents/closing.h"
+#include "marathon/agents/presence.h"
 #include "marathon/apps/settle.h"
-#include "marathon/instances/closing.h"
-#include "marathon/instances/presence.h"
 #include "marathon/instances/queue.h"
 
 #define OFFER_NS (5 * NS_PER_S) // how long an offer may take to come, and how long it counts

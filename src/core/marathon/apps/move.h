@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Moves an app's instances off closed agents (instances/closing.h). Such an instance is *leaving*.
+// Moves an app's instances off closed agents (agents/closing.h). Such an instance is *leaving*.
 // It ends when a replacement is ready on another agent. An instance that finds no replacement
 // stays: only the master ends it, when an operator drains its agent or takes its machine down.
 

@@ -11,7 +11,7 @@
 #include "marathon/apps/group.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/rollout.h"
-#include "marathon/instances/reservation.h"
+#include "marathon/volumes/reservation.h"
 
 // ---- the order ----
 

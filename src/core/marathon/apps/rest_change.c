@@ -7,8 +7,8 @@
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
 #include "marathon/definition/volume.h"
-#include "marathon/instances/reservation.h"
 #include "marathon/state/asker.h"
+#include "marathon/volumes/reservation.h"
 
 // ---- lookup ----
 

@@ -5,11 +5,11 @@
 
 #include <string.h>
 
+#include "marathon/agents/closing.h"
+#include "marathon/agents/presence.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/settle.h"
-#include "marathon/instances/closing.h"
-#include "marathon/instances/inherit.h"
-#include "marathon/instances/presence.h"
+#include "marathon/recovery/inherit.h"
 #include "marathon/state/rest.h"
 
 enum { AGENT_ID_SIZE_MAX = 255 };

@@ -6,7 +6,7 @@
 
 #include "marathon/apps/group.h"
 #include "marathon/definition/id.h"
-#include "marathon/instances/reservation.h"
+#include "marathon/volumes/reservation.h"
 #include "proto/marathon_requests.shape.h"
 
 // ---- what a request would take away ----

@@ -9,8 +9,8 @@
 #include "marathon/apps/rest_rollout.h"
 #include "marathon/apps/show.h"
 #include "marathon/definition/pod.h"
-#include "marathon/instances/reservation.h"
 #include "marathon/state/event.h"
+#include "marathon/volumes/reservation.h"
 
 // ---- requests ----
 

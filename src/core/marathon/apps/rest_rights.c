@@ -7,9 +7,9 @@
 
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
-#include "marathon/instances/loss.h"
-#include "marathon/instances/reservation.h"
 #include "marathon/names/names.h"
+#include "marathon/recovery/loss.h"
+#include "marathon/volumes/reservation.h"
 
 bool rights_check_app(struct rest_call *c, const struct app *app)
 {

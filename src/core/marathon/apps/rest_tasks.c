@@ -8,9 +8,9 @@
 #include "marathon/apps/rest_rights.h"
 #include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
-#include "marathon/instances/inherit.h"
-#include "marathon/instances/reservation.h"
+#include "marathon/recovery/inherit.h"
 #include "marathon/state/asker.h"
+#include "marathon/volumes/reservation.h"
 
 // ---- ending tasks ----
 

@@ -9,19 +9,19 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "marathon/agents/nodes.h"
+#include "marathon/agents/presence.h"
 #include "marathon/apps/autoscale.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
 #include "marathon/apps/steps.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/health.h"
-#include "marathon/instances/inherit.h"
 #include "marathon/instances/member.h"
-#include "marathon/instances/nodes.h"
-#include "marathon/instances/presence.h"
-#include "marathon/instances/reservation.h"
 #include "marathon/instances/sticky.h"
 #include "marathon/instances/vacancy.h"
+#include "marathon/recovery/inherit.h"
+#include "marathon/volumes/reservation.h"
 
 enum { LOOK_AGAIN_MS = 250 }; // at a trial that waits for the master's word
 enum { VACANCY_LOOK_S = 5 };  // at agents that could not take the successors of their instances

@@ -11,8 +11,8 @@
 #include "marathon/apps/steps.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/reservation.h"
 #include "marathon/state/rest.h"
+#include "marathon/volumes/reservation.h"
 #include "model/task_state.h"
 
 // ---- tasks ----

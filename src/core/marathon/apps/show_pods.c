@@ -7,7 +7,7 @@
 #include "marathon/apps/show.h"
 #include "marathon/definition/check.h"
 #include "marathon/instances/pod_tasks.h"
-#include "marathon/instances/reservation.h"
+#include "marathon/volumes/reservation.h"
 #include "model/task_state.h"
 
 // Writes the three timestamps of a status. All are the time of its last change.

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "auth/roster.h"
+#include "marathon/agents/presence.h"
 #include "marathon/apps/group.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/rest_change.h"
@@ -13,9 +14,8 @@
 #include "marathon/apps/volume_warnings.h"
 #include "marathon/definition/maker.h"
 #include "marathon/instances/health.h"
-#include "marathon/instances/presence.h"
-#include "marathon/instances/reservation.h"
 #include "marathon/instances/sticky.h"
+#include "marathon/volumes/reservation.h"
 
 // ---- unknown fields ----
 

@@ -7,16 +7,16 @@
 #include "marathon/apps/watch.h"
 
 #include "base/text.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/apps/change.h"
 #include "marathon/apps/settle.h"
 #include "marathon/instances/member.h"
-#include "marathon/instances/nodes.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/reservation.h"
 #include "marathon/instances/spread.h"
 #include "marathon/instances/status.h"
 #include "marathon/instances/sticky.h"
 #include "marathon/state/findings.h"
+#include "marathon/volumes/reservation.h"
 
 #define PATIENCE_NS (30 * NS_PER_S)       // without headway, if a cause is known
 #define LONG_PATIENCE_NS (600 * NS_PER_S) // for instances that are only slow

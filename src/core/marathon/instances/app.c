@@ -6,7 +6,7 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/reservation.h"
+#include "marathon/volumes/reservation.h"
 
 static void on_delay_over(struct timer *timer, struct instant now)
 {

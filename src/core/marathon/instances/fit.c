@@ -3,13 +3,13 @@
 // Decides which offers fit an instance: by role, constraints, resources and ports. It takes
 // nothing.
 
-#include "marathon/instances/blame_parts.h"
-#include "marathon/instances/closing.h"
-#include "marathon/instances/nodes.h"
+#include "marathon/agents/blame_parts.h"
+#include "marathon/agents/closing.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/instances/offer_parts.h"
 #include "marathon/instances/owner.h"
 #include "marathon/instances/placing.h"
-#include "marathon/instances/reservation_parts.h"
+#include "marathon/volumes/reservation_parts.h"
 #include "model/attributes.h"
 #include "model/broken_parts.h"
 #include "model/value.h"

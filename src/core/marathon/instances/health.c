@@ -13,10 +13,10 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/definition/check.h"
 #include "marathon/instances/doubt.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/nodes.h"
 #include "marathon/state/event.h"
 
 // A probe's id is "<instance>#<incarnation>/<index of the check>".

@@ -7,14 +7,14 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/uuid.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/freed.h"
-#include "marathon/instances/nodes.h"
 #include "marathon/instances/pod_tasks.h"
-#include "marathon/instances/reservation_parts.h"
 #include "marathon/instances/sticky.h"
 #include "marathon/instances/task.h"
+#include "marathon/recovery/freed.h"
+#include "marathon/volumes/reservation_parts.h"
 
 #define KILL_AGAIN_NS (30 * NS_PER_S)
 #define APP_TASK "_app" // in a task id; a pod has the container's name there

@@ -2,13 +2,13 @@
 
 #include "marathon/instances/instances.h"
 
-#include "marathon/instances/blame_parts.h"
-#include "marathon/instances/closing.h"
+#include "marathon/agents/blame_parts.h"
+#include "marathon/agents/closing.h"
+#include "marathon/agents/presence.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/offer_parts.h"
-#include "marathon/instances/presence.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/reservation_parts.h"
+#include "marathon/volumes/reservation_parts.h"
 
 enum { ADDS_MAX = 2000 }; // the most new instances in one step
 

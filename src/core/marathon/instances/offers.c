@@ -4,13 +4,13 @@
 
 #include <string.h>
 
-#include "marathon/instances/blame_parts.h"
+#include "marathon/agents/blame_parts.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/inherit.h"
 #include "marathon/instances/member.h"
 #include "marathon/instances/offer_parts.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/reservation_parts.h"
+#include "marathon/recovery/inherit.h"
+#include "marathon/volumes/reservation_parts.h"
 
 enum {
     LAUNCHES_MAX = 2000, // per round, because the end of a round blocks the loop

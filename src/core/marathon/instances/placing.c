@@ -4,14 +4,14 @@
 
 #include "marathon/instances/placing.h"
 
-#include "marathon/instances/blame_parts.h"
+#include "marathon/agents/blame_parts.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/inherit.h"
 #include "marathon/instances/offer_parts.h"
-#include "marathon/instances/reservation_parts.h"
 #include "marathon/instances/spread.h"
 #include "marathon/instances/sticky.h"
 #include "marathon/instances/task.h"
+#include "marathon/recovery/inherit.h"
+#include "marathon/volumes/reservation_parts.h"
 #include "model/node_name.h"
 #include "model/value.h"
 

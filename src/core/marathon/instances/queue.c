@@ -5,7 +5,7 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/member.h"
 #include "marathon/instances/offer_parts.h"
-#include "marathon/instances/reservation_parts.h"
+#include "marathon/volumes/reservation_parts.h"
 
 #define REVIVE_MIN_NS (20 * NS_PER_MS) // the least time between two REVIVEs
 

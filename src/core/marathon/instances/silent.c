@@ -3,9 +3,9 @@
 #include "marathon/instances/silent.h"
 
 #include "base/log.h"
-#include "marathon/instances/age.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/status.h"
+#include "marathon/recovery/age.h"
 
 // ---- which instances get stand-ins ----
 

@@ -2,9 +2,9 @@
 
 #include "marathon/instances/spread.h"
 
-#include "marathon/instances/blame.h"
-#include "marathon/instances/closing.h"
-#include "marathon/instances/nodes.h"
+#include "marathon/agents/blame.h"
+#include "marathon/agents/closing.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/instances/owner.h"
 #include "marathon/instances/silent.h"
 #include "marathon/instances/vacancy.h"

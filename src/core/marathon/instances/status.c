@@ -6,14 +6,14 @@
 #include "marathon/instances/status.h"
 
 #include "base/log.h"
-#include "marathon/instances/age.h"
-#include "marathon/instances/blame_parts.h"
+#include "marathon/agents/blame_parts.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/freed.h"
 #include "marathon/instances/pod_tasks.h"
-#include "marathon/instances/reservation.h"
 #include "marathon/instances/silent.h"
+#include "marathon/recovery/age.h"
+#include "marathon/recovery/freed.h"
 #include "marathon/state/findings.h"
+#include "marathon/volumes/reservation.h"
 #include "model/task_state.h"
 
 #define ASK_AGAIN_NS (10 * NS_PER_S) // reconcile again this soon after TASK_UNKNOWN

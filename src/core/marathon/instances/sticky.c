@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "marathon/instances/blame.h"
-#include "marathon/instances/closing.h"
+#include "marathon/agents/blame.h"
+#include "marathon/agents/closing.h"
+#include "marathon/agents/nodes.h"
+#include "marathon/agents/presence.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/nodes.h"
-#include "marathon/instances/presence.h"
 #include "marathon/instances/queue.h"
 
 struct wish *wish_free(struct wish *wish)

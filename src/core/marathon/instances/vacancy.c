@@ -2,9 +2,9 @@
 
 #include "marathon/instances/vacancy.h"
 
-#include "marathon/instances/closing.h"
-#include "marathon/instances/nodes.h"
-#include "marathon/instances/presence.h"
+#include "marathon/agents/closing.h"
+#include "marathon/agents/nodes.h"
+#include "marathon/agents/presence.h"
 
 #define LOOK_AGAIN_NS (250 * NS_PER_MS) // the list of nodes touches no app when it comes
 

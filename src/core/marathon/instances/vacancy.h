@@ -5,8 +5,8 @@
 
 #pragma once
 
+#include "marathon/agents/node_list.h"
 #include "marathon/instances/instance.h"
-#include "marathon/instances/node_list.h"
 
 // Returns whether the master's word is recent enough for vacancy_follows. If not, asks the master,
 // and touches the app afterwards.

@@ -6,8 +6,8 @@
 
 #include "base/check.h"
 #include "marathon/definition/maker.h"
-#include "marathon/instances/age.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/recovery/age.h"
 #include "marathon/state/asker.h"
 
 enum {

@@ -9,9 +9,9 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "marathon/definition/id.h"
-#include "marathon/instances/age.h"
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/recovery/age.h"
 
 static void skip_missed(struct job *job)
 {

@@ -7,8 +7,7 @@
 #include <time.h>
 
 #include "base/check.h"
-#include "marathon/instances/age.h"
-#include "marathon/instances/blame.h"
+#include "marathon/agents/blame.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/launch.h"
 #include "marathon/instances/placing.h"
@@ -16,6 +15,7 @@
 #include "marathon/instances/status.h"
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/recovery/age.h"
 #include "model/task_state.h"
 
 enum {

@@ -4,7 +4,7 @@
 // those. Any job also has a trouble if its run fits no agent. A job has at most one trouble.
 
 #include "base/text.h"
-#include "marathon/instances/nodes.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/state/findings.h"

@@ -3,7 +3,7 @@
 // Why a job's run waits, and the warnings about runs that fit no agent.
 
 #include "base/text.h"
-#include "marathon/instances/nodes.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/jobs/job.h"
 #include "marathon/state/rest.h"
 

@@ -12,7 +12,7 @@
 #pragma once
 
 #include "base/slab.h"
-#include "marathon/instances/node_list.h"
+#include "marathon/agents/node_list.h"
 #include "marathon/instances/room.h"
 #include "marathon/runs/run.h"
 

@@ -15,7 +15,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "marathon/instances/blame.h"
+#include "marathon/agents/blame.h"
 #include "marathon/runs/round.h"
 
 #define BRIEF_MS (10 * MINUTE_MS) // runs with such a limit pass a plan that has no start

@@ -10,7 +10,7 @@
 // A round looks at a bounded number of sites. If that is not enough, it asks for the offers again,
 // and the next round leaves out the kinds that have failed. Such rounds form one *sweep*.
 
-#include "marathon/instances/blame.h"
+#include "marathon/agents/blame.h"
 #include "marathon/instances/queue.h"
 #include "marathon/runs/round.h"
 

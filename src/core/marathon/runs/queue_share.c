@@ -15,7 +15,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "marathon/instances/nodes.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/instances/queue.h"
 #include "marathon/runs/queue_parts.h"
 #include "model/value.h"

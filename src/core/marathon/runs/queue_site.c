@@ -6,8 +6,8 @@
 
 #include <stdlib.h>
 
-#include "marathon/instances/age.h"
-#include "marathon/instances/closing.h"
+#include "marathon/agents/closing.h"
+#include "marathon/recovery/age.h"
 #include "marathon/runs/round.h"
 
 #define VERDICT_NS                                                                                 \

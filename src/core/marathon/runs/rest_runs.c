@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "marathon/definition/maker.h"
-#include "marathon/instances/loss.h"
 #include "marathon/instances/member.h"
+#include "marathon/recovery/loss.h"
 #include "marathon/runs/run_views.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/rest.h"

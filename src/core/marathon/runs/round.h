@@ -8,7 +8,7 @@
 
 #pragma once
 
-#include "marathon/instances/nodes.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/instances/offers.h"
 #include "marathon/runs/queue_parts.h"
 

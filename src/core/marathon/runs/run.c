@@ -4,7 +4,7 @@
 
 #include "marathon/runs/run.h"
 
-#include "marathon/instances/blame.h"
+#include "marathon/agents/blame.h"
 #include "marathon/instances/yield.h"
 
 #define EXPIRY_NS (60 * NS_PER_S) // the interval of the search for expired runs

@@ -4,8 +4,8 @@
 // its definition only as text.
 
 #include "base/base64.h"
+#include "marathon/agents/node_list.h"
 #include "marathon/definition/job_app.h"
-#include "marathon/instances/node_list.h"
 #include "marathon/instances/status.h"
 #include "marathon/runs/run.h"
 #include "model/gpu_variables.h"

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "base/utf8.h"
-#include "marathon/instances/blame.h"
+#include "marathon/agents/blame.h"
 #include "marathon/instances/status.h"
 #include "marathon/runs/run_fate.h"
 #include "model/end_texts.h"

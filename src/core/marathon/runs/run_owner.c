@@ -2,7 +2,7 @@
 //
 // Runs as the owner of their instances, and what the core's top asks about them.
 
-#include "marathon/instances/nodes.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/instances/status.h"
 #include "marathon/instances/yield.h"
 #include "marathon/runs/queue_parts.h"

@@ -6,11 +6,11 @@
 // of what it needs. Offers may arrive one by one, so the service keeps those that fit for a moment.
 // They belong to no run meanwhile, and therefore two such runs cannot block each other.
 
-#include "marathon/instances/blame.h"
-#include "marathon/instances/inherit.h"
+#include "marathon/agents/blame.h"
 #include "marathon/instances/placing.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/status.h"
+#include "marathon/recovery/inherit.h"
 #include "marathon/runs/round.h"
 
 #define KEEP_NS NS_PER_S             // how long offers are kept

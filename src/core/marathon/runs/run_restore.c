@@ -6,8 +6,8 @@
 #include <stdlib.h>
 
 #include "base/log.h"
-#include "marathon/instances/age.h"
-#include "marathon/instances/loss.h"
+#include "marathon/recovery/age.h"
+#include "marathon/recovery/loss.h"
 #include "marathon/runs/run.h"
 
 // Nobody knows how many numbers were given after the backup. The next one lies beyond the largest

@@ -7,7 +7,7 @@
 // agent start the task more cheaply, and without that shell (model/task_start.h).
 
 #include "base/utf8.h"
-#include "marathon/instances/blame.h"
+#include "marathon/agents/blame.h"
 #include "marathon/instances/status.h"
 #include "marathon/runs/run.h"
 #include "marathon/state/state.h"

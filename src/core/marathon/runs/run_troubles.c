@@ -4,7 +4,7 @@
 // restore holds. A run that only waits for its turn has none, however long that takes.
 
 #include "base/text.h"
-#include "marathon/instances/nodes.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/runs/round.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/findings.h"

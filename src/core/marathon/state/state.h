@@ -44,14 +44,14 @@ struct marathon {
     struct refusals *refusals;         // instances/refusal.c
     struct reconciler *reconciler;     // instances/status.c
     struct reservations *reservations; // instances/reservation*.c
-    struct inheritance *inheritance;   // instances/inherit.c; NULL: no framework was taken over
+    struct inheritance *inheritance;   // recovery/inherit.c; NULL: no framework was taken over
     struct blame *blame;               // instances/blame*.c
-    struct unlisted *unlisted;         // instances/inherit.c
-    struct age *age;                   // instances/age.c
+    struct unlisted *unlisted;         // recovery/inherit.c
+    struct age *age;                   // recovery/age.c
     struct yielding *yielding;         // instances/yield.c
-    struct closings *closings;         // instances/closing.c
-    struct presence *presence;         // instances/presence.c
-    struct nodes *nodes;               // instances/nodes.c
+    struct closings *closings;         // agents/closing.c
+    struct presence *presence;         // agents/presence.c
+    struct nodes *nodes;               // agents/nodes.c
     struct names *names;               // names/names.c; NULL: DNS is off
     struct apps *apps;                 // apps/
     struct history *history;           // apps/history.c

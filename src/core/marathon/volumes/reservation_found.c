@@ -5,12 +5,12 @@
 // instance that had the reservation.
 
 #include "marathon/definition/id.h"
-#include "marathon/instances/age.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/freed.h"
-#include "marathon/instances/inherit.h"
 #include "marathon/instances/instances.h"
-#include "marathon/instances/reservation_parts.h"
+#include "marathon/recovery/age.h"
+#include "marathon/recovery/freed.h"
+#include "marathon/recovery/inherit.h"
+#include "marathon/volumes/reservation_parts.h"
 #include "model/value.h"
 
 // ---- the master's list of agents ----

@@ -11,10 +11,10 @@
 #include "base/text.h"
 #include "marathon/definition/maker.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/freed.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/member.h"
-#include "marathon/instances/reservation_parts.h"
+#include "marathon/recovery/freed.h"
+#include "marathon/volumes/reservation_parts.h"
 
 static bool is_secure(const struct marathon *m)
 {

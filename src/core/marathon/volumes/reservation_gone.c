@@ -9,7 +9,7 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/owner.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/reservation_parts.h"
+#include "marathon/volumes/reservation_parts.h"
 
 #define PROBE_PREFIX "reservation:" // no app's id has a colon
 #define PROBE_INTERVAL_NS (5 * NS_PER_S)

@@ -9,11 +9,11 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "marathon/definition/id.h"
-#include "marathon/instances/age.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/freed.h"
 #include "marathon/instances/instances.h"
-#include "marathon/instances/reservation_parts.h"
+#include "marathon/recovery/age.h"
+#include "marathon/recovery/freed.h"
+#include "marathon/volumes/reservation_parts.h"
 
 #define LOOK_AGAIN_NS (60 * NS_PER_S) // the least time between two questions about strays
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/instances/age.h"
+#include "marathon/recovery/age.h"
 
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
-#include "marathon/instances/loss.h"
+#include "marathon/recovery/loss.h"
 
 #define PAUSE_NS (250 * NS_PER_MS) // between an answer and the next question
 

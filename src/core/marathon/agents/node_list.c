@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/instances/node_list.h"
+#include "marathon/agents/node_list.h"
 
 #include <errno.h>
 #include <stdlib.h>

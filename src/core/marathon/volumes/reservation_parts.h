@@ -4,7 +4,7 @@
 
 #pragma once
 
-#include "marathon/instances/reservation.h"
+#include "marathon/volumes/reservation.h"
 #include "model/resources.h"
 
 #define FRAMEWORK_LABEL "marathon_framework_id"

@@ -15,8 +15,8 @@
 
 #pragma once
 
+#include "marathon/agents/node_list.h"
 #include "marathon/instances/app.h"
-#include "marathon/instances/node_list.h"
 #include "marathon/state/rest.h"
 #include "model/node_name.h"
 

@@ -6,7 +6,7 @@
 
 #include "base/log.h"
 #include "base/utf8.h"
-#include "marathon/instances/blame_parts.h"
+#include "marathon/agents/blame_parts.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"

@@ -4,7 +4,7 @@
 // they have any number of attempts, and a service that is down is worse than one more failure. Jobs
 // and runs have few attempts, so they wait for a better agent, where there is one.
 
-#include "marathon/instances/blame_parts.h"
+#include "marathon/agents/blame_parts.h"
 #include "marathon/instances/owner.h"
 #include "marathon/instances/queue.h"
 #include "model/value.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/instances/presence.h"
+#include "marathon/agents/presence.h"
 
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/room.h"

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/instances/moved.h"
+#include "marathon/agents/moved.h"
 
 #include <string.h>
 
 #include "base/log.h"
 #include "base/text.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/nodes.h"
 
 static void replace_all(char **texts, size_t count, const char *former, const char *with)
 {

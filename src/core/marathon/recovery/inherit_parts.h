@@ -4,7 +4,7 @@
 
 #pragma once
 
-#include "marathon/instances/inherit.h"
+#include "marathon/recovery/inherit.h"
 
 struct inheritance {
     bool has_tasks;  // unknown tasks are from before the loss

@@ -3,7 +3,7 @@
 // A rest of an agent is a trouble, unless chance explains it.
 
 #include "base/text.h"
-#include "marathon/instances/blame_parts.h"
+#include "marathon/agents/blame_parts.h"
 #include "marathon/state/findings.h"
 
 // A run of which each fifth element fails begins with three failures on one agent in 125.

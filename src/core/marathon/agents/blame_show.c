@@ -2,8 +2,8 @@
 //
 // /v2/rests: lists the agents that rest, and ends a rest.
 
+#include "marathon/agents/blame_parts.h"
 #include "marathon/definition/doc.h"
-#include "marathon/instances/blame_parts.h"
 #include "marathon/state/asker.h"
 
 #define PATH "/v2/rests"

@@ -5,11 +5,11 @@
 
 #include "base/log.h"
 #include "marathon/definition/id.h"
-#include "marathon/instances/age.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/freed.h"
 #include "marathon/instances/instances.h"
-#include "marathon/instances/reservation_parts.h"
+#include "marathon/recovery/age.h"
+#include "marathon/recovery/freed.h"
+#include "marathon/volumes/reservation_parts.h"
 #include "model/value.h"
 
 #define FREED_NS (10 * NS_PER_S) // a freed one that stays away for this long is gone

@@ -5,7 +5,7 @@
 
 #pragma once
 
-#include "marathon/instances/blame.h"
+#include "marathon/agents/blame.h"
 
 // Tasks that failed in a row on one agent, and the rest that may follow from them.
 struct streak {

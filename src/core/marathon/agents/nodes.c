@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/instances/nodes.h"
+#include "marathon/agents/nodes.h"
 
 #include <string.h>
 
-#include "marathon/instances/closing.h"
+#include "marathon/agents/closing.h"
+#include "marathon/agents/moved.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/moved.h"
 #include "marathon/instances/offers.h"
 #include "marathon/instances/placing.h"
 #include "marathon/instances/queue.h"

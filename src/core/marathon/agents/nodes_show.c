@@ -2,10 +2,10 @@
 //
 // GET /v1/queue/nodes. All ranks see all of it, as at the master, but for the cause of a rest.
 
+#include "marathon/agents/blame.h"
+#include "marathon/agents/closing.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/definition/doc.h"
-#include "marathon/instances/blame.h"
-#include "marathon/instances/closing.h"
-#include "marathon/instances/nodes.h"
 #include "model/value.h"
 
 #define PATH "/v1/queue/nodes"

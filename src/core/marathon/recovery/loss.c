@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/instances/loss.h"
+#include "marathon/recovery/loss.h"
 
 #include "base/log.h"
 #include "marathon/definition/id.h"
-#include "marathon/instances/age.h"
-#include "marathon/instances/inherit_parts.h"
 #include "marathon/instances/instances.h"
+#include "marathon/recovery/age.h"
+#include "marathon/recovery/inherit_parts.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/findings.h"
 #include "model/trouble_machine.h"

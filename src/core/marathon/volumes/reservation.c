@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/instances/reservation.h"
+#include "marathon/volumes/reservation.h"
 
 #include <string.h>
 
 #include "base/check.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/freed.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/reservation_parts.h"
+#include "marathon/recovery/freed.h"
+#include "marathon/volumes/reservation_parts.h"
 
 #define ASKED_MAX_NS (20 * NS_PER_S)          // a new reservation must be offered within this
 #define FREEING_MAX_NS (24 * 3600 * NS_PER_S) // then we stop trying to free it

@@ -5,14 +5,14 @@
 
 #include "base/log.h"
 #include "base/uuid.h"
+#include "marathon/agents/blame_parts.h"
 #include "marathon/definition/id.h"
-#include "marathon/instances/blame_parts.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/freed.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/reservation_parts.h"
 #include "marathon/instances/task.h"
+#include "marathon/recovery/freed.h"
+#include "marathon/volumes/reservation_parts.h"
 
 // ---- PATH and MOUNT disks ----
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/instances/closing.h"
+#include "marathon/agents/closing.h"
 
 #include "base/log.h"
+#include "marathon/agents/presence.h"
 #include "marathon/instances/instance.h"
-#include "marathon/instances/presence.h"
 #include "marathon/instances/queue.h"
 
 // The master repeats an inverse offer after its timeout and after a new subscription. A window

@@ -6,7 +6,7 @@
 // and so does anybody's success on this agent.
 
 #include "base/log.h"
-#include "marathon/instances/blame_parts.h"
+#include "marathon/agents/blame_parts.h"
 #include "marathon/instances/owner.h"
 
 #define PACE_MAX_NS (24 * 3600 * NS_PER_S) // the other agents may be full for ever

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/inherit_parts.h"
 #include "marathon/instances/instances.h"
+#include "marathon/recovery/inherit_parts.h"
 #include "marathon/state/findings.h"
 
 #define ORPHAN_NS (10 * NS_PER_S) // tasks without a definition are a trouble after this long

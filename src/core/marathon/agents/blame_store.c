@@ -3,8 +3,8 @@
 // The stored form of the rests: {"agents": [...], "works": [...]}. It is written when a rest
 // begins, ends or is tried. Failures that have not led to a rest are not stored.
 
+#include "marathon/agents/blame_parts.h"
 #include "marathon/definition/doc.h"
-#include "marathon/instances/blame_parts.h"
 #include "marathon/instances/instances.h"
 
 enum { STORED_MAX = 500 }; // rests of either kind; a new leader finds the others again

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/instances/freed.h"
+#include "marathon/recovery/freed.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
-#include "marathon/instances/reservation_parts.h"
+#include "marathon/volumes/reservation_parts.h"
 
 enum { RESERVATIONS_MAX = 2000, TASKS_MAX = 50000 }; // then the older half goes
 enum { LATER_MAX = 100 }; // tasks of an instance that are looked back over

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/instances/inherit.h"
+#include "marathon/recovery/inherit.h"
 
 #include "base/log.h"
 #include "marathon/definition/id.h"
-#include "marathon/instances/age.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/freed.h"
-#include "marathon/instances/inherit_parts.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/member.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/reservation_parts.h"
+#include "marathon/recovery/age.h"
+#include "marathon/recovery/freed.h"
+#include "marathon/recovery/inherit_parts.h"
+#include "marathon/volumes/reservation_parts.h"
 #include "model/task_state.h"
 
 #define RETURN_NS (900 * NS_PER_S) // agents may return with more tasks for this long
