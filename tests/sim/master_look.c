@@ -176,39 +176,96 @@ size_t master_list_tasks(const struct sim *sim, const char *agent_id, struct are
     return count;
 }
 
-static void put_task(const struct task *t, struct buf *out)
+// As /tasks?volume_ids=true has it.
+static void put_task(struct json_writer *w, struct v0_texts *texts, struct arena *arena,
+                     const struct task *t)
 {
-    buf_printf(out, "%s{\"id\":\"%s\",\"state\":\"%s\",\"slave_id\":\"%s\",\"statuses\":[",
-               out->size > 1 ? "," : "", t->id, task_state_name(t->state), t->agent_id);
-    if (t->started != 0)
-        buf_printf(out, "{\"state\":\"TASK_STARTING\",\"timestamp\":%.3f}", t->started);
-    buf_puts(out, "]}");
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer own;
+    json_begin(&own, &text);
+    master_v0_put_task(&own, texts, arena, t);
+    if (!resources_are_simple(t->resources)) {
+        Mesos__V1__Resource **list;
+        size_t count = resources_to_proto(t->resources, arena, RESOURCES_NEW_FORM, false, &list);
+        text.size--; // the closing brace
+        buf_puts(&text, ",\"volume_ids\":");
+        json_begin(&own, &text);
+        json_array_open(&own);
+        for (size_t i = 0; i < count; i++)
+            if (list[i]->disk != NULL && list[i]->disk->persistence != NULL)
+                json_string(&own, list[i]->disk->persistence->id);
+        json_array_close(&own);
+        buf_putc(&text, '}');
+    }
+    json_raw(w, text.data, text.size);
+}
+
+struct listed_task {
+    const struct task *task;
+    size_t position;
+};
+
+static int compare_newest_first(const void *a, const void *b)
+{
+    const struct listed_task *x = a, *y = b;
+    if (x->task->started != y->task->started)
+        return x->task->started > y->task->started ? -1 : 1;
+    return (x->position > y->position) - (x->position < y->position);
+}
+
+static void add_listed(struct buf *all, const struct task *t)
+{
+    const struct listed_task one = {t, all->size};
+    buf_append(all, &one, sizeof(one));
 }
 
 void master_put_tasks(const struct master_host *host, const char *framework_id, struct buf *out)
 {
     struct framework *f = map_get(&host->core->frameworks, framework_id);
-    buf_putc(out, '[');
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    AUTO_BUF struct buf all = BUF_INIT;
     if (f != NULL) {
         MAP_FOREACH (&f->tasks, entry)
-            put_task(entry->value, out);
+            add_listed(&all, entry->value);
         MAP_FOREACH (&f->unreachable, entry)
-            put_task(entry->value, out);
+            add_listed(&all, entry->value);
         LIST_FOREACH (&f->completed_tasks, struct task, by_place, t)
-            put_task(t, out);
+            add_listed(&all, t);
     }
-    buf_putc(out, ']');
+    struct listed_task *tasks = (void *)all.data;
+    size_t count = all.size / sizeof(*tasks);
+    if (count > 0)
+        qsort(tasks, count, sizeof(*tasks), compare_newest_first);
+    struct v0_texts *texts = v0_texts_new();
+    struct json_writer w;
+    json_begin(&w, out);
+    json_array_open(&w);
+    for (size_t i = 0; i < count; i++)
+        put_task(&w, texts, arena, tasks[i].task);
+    json_array_close(&w);
+    v0_texts_free(texts);
+}
+
+bool master_lists_task(const struct master_host *host, const char *framework_id, const char *id)
+{
+    const struct framework *f =
+        host->core != NULL ? map_get(&host->core->frameworks, framework_id) : NULL;
+    return f != NULL && (map_has(&f->tasks, id) || map_has(&f->completed_by_id, id));
 }
 
 void master_put_agents(const struct master_host *host, struct buf *out)
 {
-    buf_putc(out, '[');
+    struct v0_texts *texts = v0_texts_new();
+    struct json_writer w;
+    json_begin(&w, out);
+    json_array_open(&w);
     MAP_FOREACH (&host->core->agents, entry) {
-        const struct agent *a = entry->value;
-        buf_printf(out, "%s{\"id\":\"%s\",\"hostname\":\"%s\"}", out->size > 1 ? "," : "", a->id,
-                   a->info->hostname);
+        json_object_open(&w);
+        master_v0_put_agent_members(&w, texts, entry->value, true);
+        json_object_close(&w);
     }
-    buf_putc(out, ']');
+    json_array_close(&w);
+    v0_texts_free(texts);
 }
 
 // For v0.c. No simulated framework has a driver.

@@ -369,9 +369,10 @@ void master_teardown_forgotten(struct sim *sim);
 // included; in the arena, sorted.
 size_t master_list_tasks(const struct sim *sim, const char *agent_id, struct arena *arena,
                          const char ***ret);
-// The lists of /tasks and /slaves, as far as mesos-marathon reads them.
+// The lists of /tasks and /slaves. The master's real code writes each entry.
 void master_put_tasks(const struct master_host *host, const char *framework_id, struct buf *out);
 void master_put_agents(const struct master_host *host, struct buf *out);
+bool master_lists_task(const struct master_host *host, const char *framework_id, const char *id);
 // GET /slaves?brief=true. It leaves out what the framework `without` uses, unless that is NULL.
 void master_put_nodes(const struct master_host *host, const char *without, struct buf *out);
 // Those of the leader that have so many thousandths of unreserved CPUs unused.
