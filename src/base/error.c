@@ -50,6 +50,7 @@ int error_set(struct error *err, int code, const char *format, ...)
     if (err == NULL)
         return code;
     err->code = code;
+    err->cause = 0;
     va_start(args, format);
     put_args(err->text, sizeof(err->text), format, args);
     va_end(args);
@@ -65,6 +66,7 @@ int error_errno(struct error *err, int code, const char *format, ...)
     if (err == NULL)
         return code;
     err->code = code;
+    err->cause = 0;
     const char *reason = strerror_r(code < 0 ? -code : code, buffer, sizeof(buffer));
     va_start(args, format);
     size = put_args(err->text, sizeof(err->text) - strlen(reason) - 2, format, args);

@@ -10,11 +10,13 @@
 #pragma once
 
 #include <stdarg.h>
+#include <stddef.h>
 
 #define ERROR_TEXT_SIZE 1024 // enough for two sandbox paths
 
 struct error {
     int code;                   // negative errno, or 0 while nothing failed
+    unsigned cause;             // an enum code of base/codes.h, if a caller decides by it; else 0
     char text[ERROR_TEXT_SIZE]; // one line, without a full stop at its end
 };
 
@@ -29,6 +31,15 @@ int error_errno(struct error *err, int code, const char *format, ...)
 // Puts `<formatted>: ` before the existing text. Returns err's code, or `code` if err is NULL.
 int error_wrap(struct error *err, int code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+
+// Gives the error that was just set a cause, and returns `code`. error_wrap() keeps the cause, and
+// the other functions clear it: `return error_tag(err, CODE_X, error_set(err, -EINVAL, "..."));`
+static inline int error_tag(struct error *err, unsigned cause, int code)
+{
+    if (err != NULL)
+        err->cause = cause;
+    return code;
+}
 
 // The static analyzer sees one file at a time. These macros tell it that the functions above return
 // `code`, and that it is negative.
