@@ -79,8 +79,8 @@ def test_a_file_that_stays(marathon, master, agents):
     assert reserved(master)
     marathon.change("PUT", "/v2/apps/db", {"instances": 1})
     starts_again(5)
-    answer = marathon.ask("PUT", "/v2/apps/db", {"cpus": 0.2})
-    assert answer.status == 422 and "'cpus' cannot change" in answer.text
+    marathon.change("PUT", "/v2/apps/db", {"cpus": 0.05, "mem": 96})
+    starts_again(6)
 
     marathon.change("DELETE", "/v2/apps/db")
     wait_for(lambda: not reserved(master) and not os.path.exists(path), 30, "the volume to go")

@@ -178,6 +178,7 @@ marathon_sources = files(
   'volumes/reservation_kept.c',
   'volumes/reservation_make.c',
   'volumes/reservation_offered.c',
+  'volumes/reservation_resize.c',
   'volumes/reservation_user.c',
 )
 marathon_lib = static_library('meseta-marathon', marathon_sources, marathon_shapes[0], marathon_api_sources, include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])

@@ -182,35 +182,6 @@ static void test_a_destroyed_volume_has_a_way_out(void **state)
     story_end(&s);
 }
 
-static void correct(const char *wrong, const char *warning, bool is_spared)
-{
-    struct story s;
-    struct world *w = story_begin(&s, true, 1);
-    const char *volume = deploy_with_spare(&s);
-    const struct world_task *task = world_task(w, "/db", 0);
-    story_lose_state(&s);
-    change(&s, "POST", "/v2/apps", wrong, 201);
-    story_restart(&s);
-    story_pass(&s, 10);
-    assert_int_equal(task->is_killed, !is_spared);
-    assert_non_null(find_warning(w, warning));
-    change(&s, "PUT", "/v2/apps/db?force=true", DB_WITH(3, 100), 422);
-    change(&s, "PUT", "/v2/apps/db?force=true", DB, 200);
-    assert_true(task->is_killed);
-    assert_null(find_warning(w, warning));
-    expect_volume_to_stay(&s, volume);
-    change(&s, "PUT", "/v2/apps/db?force=true", wrong, 422);
-    story_end(&s);
-}
-
-static void test_a_definition_that_does_not_fit_can_be_corrected(void **state)
-{
-    (void)state;
-    correct(DB_WITH(2, 100), "'cpus' 1, but it is defined with 2", true);
-    correct(DB_WITH(0.5, 100), "'cpus' 1, but it is defined with 0.5", false);
-    correct(DB_WITH(1, 200), "100, but it is defined with 200", false);
-}
-
 // The app runs on its data meanwhile, so the way out is no deletion.
 static void correct_volumes(const char *right, const char *wrong, const char *warning)
 {
@@ -636,7 +607,6 @@ int main(void)
         cmocka_unit_test(test_an_app_that_was_created_again_since_the_backup),
         cmocka_unit_test(test_a_volume_that_was_wiped_since_the_backup),
         cmocka_unit_test(test_a_destroyed_volume_has_a_way_out),
-        cmocka_unit_test(test_a_definition_that_does_not_fit_can_be_corrected),
         cmocka_unit_test(test_a_definition_that_lacks_a_volume),
         cmocka_unit_test(test_a_definition_with_another_role),
         cmocka_unit_test(test_a_definition_with_another_type_of_disk),

@@ -559,21 +559,22 @@ static void test_volumes(void **state)
     world_close(&w);
 }
 
-// One that is deleted and comes again at once, with other containers, does not return to what was
-// reserved for the former ones.
+// One that is deleted and comes again at once, with another size of its volume, does not return to
+// the former volume.
 static void test_another_of_that_name(void **state)
 {
     (void)state;
     struct world w;
-    const char *pod = "{'id':'/p','volumes':[{'name':'data','persistent':{'size':100}}],"
+    const char *pod = "{'id':'/p','volumes':[{'name':'data','persistent':{'size':%s}}],"
                       "'containers':[{'name':'a','exec':{'command':{'shell':'x'}},"
-                      "'resources':{'cpus':%s,'mem':32}}]}";
+                      "'resources':{'cpus':0.5,'mem':32}}]}";
     world_open_as(&w, 1, "eng", "cpus:4;mem:4096;disk:1000;ports:[31000-31099]");
-    assert_int_equal(ask(&w, "POST", "/v2/pods", arena_printf(w.arena, pod, "0.5")), 201);
+    assert_int_equal(ask(&w, "POST", "/v2/pods", arena_printf(w.arena, pod, "100")), 201);
     world_turn(&w, 10);
     const char *volume = volume_of(&w);
     assert_int_equal(ask(&w, "DELETE", "/v2/pods/p", NULL), 202);
-    assert_int_equal(ask(&w, "PUT", "/v2/pods/p?force=true", arena_printf(w.arena, pod, "2")), 200);
+    assert_int_equal(ask(&w, "PUT", "/v2/pods/p?force=true", arena_printf(w.arena, pod, "200")),
+                     200);
     world_pass(&w, 60);
     assert_int_equal(world_count(&w, "/a"), 1);
     assert_string_not_equal(volume_of(&w), volume);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "model/value.h"
 #include "world.h"
 
 #define AGENT "cpus:4;mem:4096;disk:1000;ports:[31000-31099]"
@@ -227,7 +228,93 @@ static void test_wipe(void **state)
     world_close(&w);
 }
 
-// What is reserved cannot change; all else can.
+// Returns how much is reserved on the first agent, with what its live tasks hold.
+static double count_reserved(struct world *w, const char *name)
+{
+    AUTO_RESOURCES struct resources *all = resources_reserved(w->agents[0].left, NULL);
+    for (size_t i = 0; i < w->task_count; i++) {
+        AUTO_RESOURCES struct resources *used = NULL;
+        const Mesos__V1__TaskInfo *info = w->tasks[i].info;
+        assert_int_equal(resources_from_proto(info->resources, info->n_resources, &used, NULL), 0);
+        if (!w->tasks[i].is_over)
+            resources_add(all, used);
+    }
+    return scalar_to_double(resources_scalar(all, name));
+}
+
+static void resize(struct world *w, const char *body)
+{
+    assert_int_equal(world_ask(w, "PUT", "/v2/apps/db?force=true", body), 200);
+    world_pass(w, 10);
+}
+
+static const char *show_volume(struct world *w)
+{
+    const struct json_tree *task = json_tree_get(world_get(w, "/v2/tasks"), "tasks")->first;
+    return json_tree_text(json_tree_get(task, "localVolumes")->first, "persistenceId");
+}
+
+static void begin_resizing(struct world *w)
+{
+    world_open_as(w, 1, "eng", "cpus:4;mem:4096;disk:1000;ports:[31000-31099]");
+    assert_int_equal(world_ask(w, "POST", "/v2/apps",
+                               "{\"id\":\"/db\",\"cmd\":\"x\",\"cpus\":1,\"mem\":64,\"container\":"
+                               "{\"type\":\"MESOS\",\"volumes\":[{\"containerPath\":\"data\","
+                               "\"mode\":\"RW\",\"persistent\":{\"size\":100}}]}}"),
+                     201);
+    world_pass(w, 3);
+}
+
+static void test_the_reservation_follows_the_definition(void **state)
+{
+    (void)state;
+    struct world w;
+    begin_resizing(&w);
+    const char *volume = show_volume(&w);
+    resize(&w, "{\"cpus\":0.5,\"mem\":256,\"disk\":50}");
+    assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
+    assert_true(count_reserved(&w, "cpus") == 0.5 && count_reserved(&w, "mem") == 256);
+    assert_true(count_reserved(&w, "disk") == 150);
+
+    resize(&w, "{\"mem\":5000}");
+    assert_int_equal(world_count(&w, "/db"), 0);
+    world_get(&w, "/v2/apps/db");
+    assert_non_null(strstr(w.answer.body.data, "waits for room on the agent a0"));
+    resize(&w, "{\"mem\":256,\"disk\":0}");
+    assert_int_equal(world_count(&w, "/db"), 1);
+    assert_true(count_reserved(&w, "mem") == 256 && count_reserved(&w, "disk") == 100);
+    assert_string_equal(show_volume(&w), volume);
+    world_close(&w);
+}
+
+static void test_a_reservation_with_only_its_volume_is_completed(void **state)
+{
+    (void)state;
+    struct world w;
+    Mesos__V1__Resource **left;
+    begin_resizing(&w);
+    const char *volume = show_volume(&w);
+    resize(&w, "{\"instances\":0}");
+    size_t count = resources_to_proto(w.agents[0].left, w.arena, RESOURCES_OLD_FORM, false, &left);
+    for (size_t i = 0; i < count; i++) {
+        if (left[i]->disk == NULL) {
+            left[i]->reservation = NULL;
+            left[i]->role = NULL;
+        }
+    }
+    resources_free(w.agents[0].left);
+    assert_int_equal(resources_from_proto(left, count, &w.agents[0].left, NULL), 0);
+    resize(&w, "{\"instances\":1}");
+    assert_string_equal(show_volume(&w), volume);
+    assert_true(count_reserved(&w, "cpus") == 1 && count_reserved(&w, "mem") == 64);
+    assert_string_not_equal(world_variable(world_task(&w, "/db", 0), "PORT0"), "0");
+    assert_int_equal(world_ask(&w, "DELETE", "/v2/apps/db", NULL), 200);
+    world_pass(&w, 30);
+    assert_true(world_is_free(&w));
+    world_close(&w);
+}
+
+// The volumes, the role and the host ports cannot change; all else can.
 static void test_changes(void **state)
 {
     (void)state;
@@ -235,8 +322,6 @@ static void test_changes(void **state)
         const char *change;
         int status;
     } rows[] = {
-        {"{\"cpus\":2}", 422},
-        {"{\"mem\":64}", 422},
         {"{\"container\":{\"type\":\"MESOS\"}}", 422},
         {"{\"portDefinitions\":[{\"port\":0},{\"port\":0}]}", 422},
         {"{\"upgradeStrategy\":{\"maximumOverCapacity\":1}}", 422},
@@ -548,6 +633,8 @@ int main(void)
         cmocka_unit_test(test_another_id),
         cmocka_unit_test(test_wipe),
         cmocka_unit_test(test_changes),
+        cmocka_unit_test(test_the_reservation_follows_the_definition),
+        cmocka_unit_test(test_a_reservation_with_only_its_volume_is_completed),
         cmocka_unit_test(test_crashes),
         cmocka_unit_test(test_lost),
         cmocka_unit_test(test_constraint),

@@ -217,6 +217,12 @@ static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
                       app->id, agent_id, path);
             continue;
         }
+        if (reservation_lacks_room(i))
+            rest_warn(c,
+                      "%s: an instance waits for room on the agent %s, which has its volumes, but "
+                      "too few free CPUs, memory, disk, GPUs or ports for this definition. End "
+                      "other work there, or go back with `mesos app rollback %s`",
+                      app->id, agent_id, app->id);
         (void)presence_is_fresh(i->app); // for the next request
         if (presence_is_connected(c->marathon, agent_id))
             continue;

@@ -15,6 +15,8 @@
 #include "model/node_name.h"
 #include "model/value.h"
 
+#define EXTEND_PAUSE_NS (2 * NS_PER_S) // before a RESERVE without effect is repeated
+
 // ---- taking ----
 
 // Takes one port out of the ranges.
@@ -91,7 +93,9 @@ static struct resources *take_resources(const struct spec *spec, struct offer *o
     for (size_t i = 0; i < spec->port_count; i++) {
         if (ports[i] == 0)
             continue;
-        buf_printf(&text, "%s%d-%d", has_port ? "," : ";ports:[", ports[i], ports[i]);
+        if (!has_port)
+            buf_puts(&text, text.size > 0 ? ";ports:[" : "ports:[");
+        buf_printf(&text, "%s%d-%d", has_port ? "," : "", ports[i], ports[i]);
         has_port = true;
     }
     if (has_port)
@@ -211,20 +215,78 @@ static int32_t *kept_ports(const struct spec *spec, Mesos__V1__Resource *const *
     return ports;
 }
 
-// Launches the instance on its reservation. Returns false if that is not on offer.
+static bool has_kept_port(Mesos__V1__Resource *const *kept, size_t count, int32_t port)
+{
+    for (size_t i = 0; i < count; i++)
+        WIRE_FOREACH (kept[i]->ranges, range, one)
+            if (strcmp(kept[i]->name, "ports") == 0 && one->begin <= (uint64_t)port &&
+                (uint64_t)port <= one->end)
+                return true;
+    return false;
+}
+
+// Leaves in `lack` only the host ports that are not reserved. Returns whether there are any.
+static bool find_lacking_ports(struct spec *lack, Mesos__V1__Resource *const *kept, size_t count,
+                               struct arena *arena)
+{
+    AUTO_FREE int32_t *numbers = kept_ports(lack, kept, count);
+    struct spec_port *ports = arena_calloc(arena, lack->port_count + 1, sizeof(*ports));
+    size_t lacking = 0;
+    for (size_t i = 0; i < lack->port_count; i++)
+        if (lack->ports[i].host_port >= 0 && !has_kept_port(kept, count, numbers[i]))
+            ports[lacking++] = lack->ports[i];
+    lack->ports = ports;
+    lack->port_count = lacking;
+    return lacking > 0;
+}
+
+// Reserves what the reservation lacks. The launch follows when all is offered together.
+static void extend(struct placing *p, struct reservation *r, struct offer *o,
+                   const struct spec *lack, const Mesos__V1__Resource *kept)
+{
+    int64_t now = p->marathon->now.mono;
+    if (r->extended_at != 0 && now < r->extended_at + EXTEND_PAUSE_NS) {
+        app_wake(p->app, r->extended_at + EXTEND_PAUSE_NS);
+        return;
+    }
+    AUTO_FREE int32_t *ports = take_ports(p->marathon, lack, o);
+    bool has_ports = true;
+    for (size_t i = 0; i < lack->port_count; i++)
+        has_ports &= ports[i] != 0;
+    AUTO_RESOURCES struct resources *more = has_ports ? take_resources(lack, o, ports) : NULL;
+    r->lacks_room = more == NULL;
+    if (more == NULL)
+        return;
+    offer_add_operation(o, reservation_extend(r, kept, more, o->arena));
+    o->is_converted = true;
+    r->extended_at = now;
+}
+
+// Launches the instance on its reservation. Returns false if that is not on offer, or too small.
 static bool launch_at_home(struct placing *p, struct instance *i)
 {
+    const struct spec *spec = &p->version->spec;
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o) {
         Mesos__V1__Resource **kept;
+        struct spec lack;
         p->looks++;
         size_t count = reservation_find(i->reservation, o->offer, o->arena, &kept);
-        AUTO_RESOURCES struct resources *found = NULL;
-        if (count == 0 || offer_lacks_part(o, &p->version->spec) ||
-            !reservation_is_whole(&p->version->spec, kept, count) ||
-            resources_from_proto(kept, count, &found, NULL) < 0)
+        if (count == 0 || offer_lacks_part(o, spec))
             continue;
+        bool lacks_amounts = reservation_find_lack(spec, kept, count, &lack);
+        if (find_lacking_ports(&lack, kept, count, o->arena) || lacks_amounts) {
+            extend(p, i->reservation, o, &lack, kept[0]);
+            return false;
+        }
+        Mesos__V1__Offer__Operation *trim = reservation_trim(spec, kept, count, o->arena);
+        AUTO_RESOURCES struct resources *found = NULL;
+        if (resources_from_proto(kept, count, &found, NULL) < 0)
+            continue;
+        if (trim != NULL)
+            offer_add_operation(o, trim);
         instance_clear_task(i);
-        fill(p, i, o, kept_ports(&p->version->spec, kept, count));
+        fill(p, i, o, kept_ports(spec, kept, count));
+        i->reservation->lacks_room = false;
         reservation_use(i->reservation);
         placing_start(p, i, o, found);
         return true;

@@ -166,6 +166,11 @@ const char *reservation_agent_with_data(const struct instance *i)
     return i->reservation != NULL && i->reservation->is_used ? i->reservation->agent_id : NULL;
 }
 
+bool reservation_lacks_room(const struct instance *i)
+{
+    return i->reservation != NULL && i->reservation->lacks_room;
+}
+
 int64_t reservation_made_at(const struct instance *i)
 {
     return i->reservation != NULL ? i->reservation->since : INT64_MAX;
@@ -316,10 +321,6 @@ static const char *find_difference(const struct app *app, const struct spec *b)
     return !has_same_volumes(a, b)         ? "persistent volumes"
            : strcmp(a->role, b->role) != 0 ? "'role'"
            : !has_same_ports(a, b)         ? "ports of the host"
-           : a->cpus != b->cpus            ? "'cpus'"
-           : a->mem != b->mem              ? "'mem'"
-           : a->disk != b->disk            ? "'disk'"
-           : a->gpus != b->gpus            ? "'gpus'"
                                            : NULL;
 }
 

@@ -36,6 +36,8 @@ size_t reservation_count(const struct app *app);    // with those that have no i
 bool reservation_holds_data(const struct app *app); // some task was launched on its volumes
 // Returns the id of the agent on which the instance's volumes may hold data, or NULL.
 const char *reservation_agent_with_data(const struct instance *i);
+// Returns whether the agent of its volumes has too little free for the app's definition.
+bool reservation_lacks_room(const struct instance *i);
 // Returns whether its volumes are older than a restore, and the master does not list them.
 bool reservation_is_missing(const struct instance *i);
 // Returns whether the app got some of its former volumes, and nothing told which were in use.

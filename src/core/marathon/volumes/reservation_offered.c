@@ -16,12 +16,17 @@
 
 // ---- what is offered ----
 
-const char *reservation_find_label(const Mesos__V1__Resource *resource, const char *key)
+Mesos__V1__Labels *reservation_get_labels(const Mesos__V1__Resource *resource)
 {
     const Mesos__V1__Resource__ReservationInfo *info =
         resource->n_reservations > 0 ? resource->reservations[resource->n_reservations - 1]
                                      : resource->reservation;
-    const Mesos__V1__Labels *labels = info != NULL ? info->labels : NULL;
+    return info != NULL ? info->labels : NULL;
+}
+
+const char *reservation_find_label(const Mesos__V1__Resource *resource, const char *key)
+{
+    const Mesos__V1__Labels *labels = reservation_get_labels(resource);
     for (size_t i = 0; labels != NULL && i < labels->n_labels; i++)
         if (strcmp(labels->labels[i]->key, key) == 0)
             return labels->labels[i]->value;
@@ -87,14 +92,6 @@ static int64_t sum_of(Mesos__V1__Resource *const *kept, size_t count, const char
         if (strcmp(kept[i]->name, name) == 0 && kept[i]->scalar != NULL && kept[i]->disk == NULL)
             sum += scalar_from_double(kept[i]->scalar->value);
     return sum;
-}
-
-bool reservation_is_whole(const struct spec *spec, Mesos__V1__Resource *const *kept, size_t count)
-{
-    return sum_of(kept, count, "cpus") >= scalar_from_double(spec->cpus) &&
-           sum_of(kept, count, "mem") >= scalar_from_double(spec->mem) &&
-           sum_of(kept, count, "disk") >= scalar_from_double(spec->disk) &&
-           sum_of(kept, count, "gpus") >= scalar_from_double(spec->gpus);
 }
 
 bool reservation_measure(const struct marathon *m, const Mesos__V1__Offer *offer, const char *label,

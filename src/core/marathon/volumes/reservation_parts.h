@@ -37,6 +37,8 @@ struct reservation {
     size_t value_count; // one per constraint
     char **values;      // the agent's values; NULL where it has none
     struct timer timer;
+    bool lacks_room;               // its agent's last offer had too little for the app's definition
+    int64_t extended_at;           // monotonic: its last RESERVE of more; 0: none
     bool is_found;                 // the state lacked it, so it may not fit its app's definition
     int64_t amounts[AMOUNT_COUNT]; // if so: the most that it was seen to have, as scalars
     bool is_live;      // the master's last list shows it in use, and its app has unlisted tasks
@@ -85,7 +87,21 @@ void reservation_use(struct reservation *r); // call when a task is launched on 
 // Detaches the reservation from an instance that is being removed.
 void reservation_leave(struct instance *i);
 
+// ---- reservation_resize.c; `kept` is from reservation_find ----
+// Makes a copy of `spec` with the amounts that the reservation lacks. Returns false if all are 0.
+bool reservation_find_lack(const struct spec *spec, Mesos__V1__Resource *const *kept, size_t count,
+                           struct spec *ret_lack);
+// Returns the RESERVE that adds unreserved resources, with the labels of `kept`.
+Mesos__V1__Offer__Operation *reservation_extend(const struct reservation *r,
+                                                const Mesos__V1__Resource *kept,
+                                                const struct resources *more, struct arena *arena);
+// Subtracts what exceeds `spec` from `kept`, and returns the UNRESERVE for it, or NULL.
+Mesos__V1__Offer__Operation *reservation_trim(const struct spec *spec,
+                                              Mesos__V1__Resource *const *kept, size_t count,
+                                              struct arena *arena);
+
 // ---- reservation_offered.c ----
+Mesos__V1__Labels *reservation_get_labels(const Mesos__V1__Resource *resource);           // or NULL
 const char *reservation_find_label(const Mesos__V1__Resource *resource, const char *key); // or NULL
 // Returns the reservation's id if this service made it, and NULL otherwise.
 const char *reservation_own_label(const struct marathon *m, const Mesos__V1__Resource *resource);
@@ -95,9 +111,6 @@ bool reservation_has(const Mesos__V1__Resource *resource);
 // Returns 0 if a volume is missing.
 size_t reservation_find(const struct reservation *r, const Mesos__V1__Offer *offer,
                         struct arena *arena, Mesos__V1__Resource ***ret_resources);
-// Returns whether the offer has all reserved amounts besides the volumes. Some are missing while a
-// task or its executor is still ending.
-bool reservation_is_whole(const struct spec *spec, Mesos__V1__Resource *const *kept, size_t count);
 // Sums up what the reservation `label` has among the offer's resources. Returns false if nothing.
 bool reservation_measure(const struct marathon *m, const Mesos__V1__Offer *offer, const char *label,
                          int64_t ret_amounts[AMOUNT_COUNT]);
