@@ -29,6 +29,7 @@ ROOMS = {
     "apps": (["definition", "state", "instances", "names"], "apps.h"),
     "jobs": (["definition", "state", "instances"], "jobs.h"),
     "runs": (["definition", "state", "instances"], "runs.h"),
+    "api": (["definition", "state", "instances", "agents", "volumes", "recovery", "apps", "jobs", "runs"], "openapi.h routes.h schema.h"),
 }
 # The core's interface to its shell. Each room defines its own part of it.
 INTERFACE = "marathon.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The HTTP routes of mesos-marathon. Requests about apps, pods and jobs go to the core
-// (src/core/marathon/routes.c). This file handles the others.
+// (src/core/marathon/api/routes.c). This file handles the others.
 
 #include <stdlib.h>
 #include <string.h>
@@ -12,12 +12,15 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "dashboard/assets.h"
+#include "marathon/api/routes.h"
 #include "marathond/description.h"
 #include "marathond/internal.h"
 #include "marathond/metrics.h"
 #include "marathond/troubles.h"
 #include "net/launch_ports.h"
 #include "net/transport.h"
+#include "proto/marathon_job_answers.shape.h"
+#include "proto/marathon_requests.shape.h"
 
 #define JSON_TYPE "application/json"
 #define TEXT_TYPE "text/plain; charset=utf-8"
@@ -593,94 +596,154 @@ static void config(void *ctx, struct http_request *r)
 
 static void help(void *ctx, struct http_request *r)
 {
+    const struct marathon_server *server = ctx;
     AUTO_BUF struct buf body = BUF_INIT;
-    for (const struct api_route *route = marathon_routes; route->path != NULL; route++)
+    for (const struct api_route *route = server->routes; route->path != NULL; route++)
         buf_printf(&body, "%-24s %s\n", route->path, route->help);
     for (const struct api_route *route = api_members_routes; route->path != NULL; route++)
         buf_printf(&body, "%-24s Not in Marathon. %s\n", route->path, route->help);
     respond(ctx, r, 200, TEXT_TYPE, &body);
 }
 
-const struct api_route marathon_routes[] = {
-    {"/", ACTION_ANY_PRINCIPAL, "GET,HEAD", front, "The page."},
-    {"/assets", ACTION_ANY_PRINCIPAL, "GET,HEAD", asset, "Parts of the page."},
-    {"/agent", ACTION_ANY_PRINCIPAL, "GET,HEAD", sandbox_look,
+// ---- the routes ----
+
+const struct route http_routes[] = {
+    {"/", "The page.", FOR_READERS, .serve = front, .methods = "GET,HEAD"},
+    {"/assets", "Parts of the page.", FOR_READERS, .serve = asset, .methods = "GET,HEAD"},
+    // The service asks in the client's name here and at /shell, so master and agent check whose
+    // task it is.
+    {"/agent",
      "Not in Marathon. Sandboxes of this service's tasks, for the page: /agent/AGENT/files/browse, "
-     "/read and /download, through the master; /agent?task=ID tells a task's agent."},
-    {"/shell", ACTION_ANY_PRINCIPAL, "POST", shell_serve,
+     "/read and /download, through the master; /agent?task=ID tells a task's agent.",
+     FOR_READERS, .serve = sandbox_look, .methods = "GET,HEAD"},
+    {"/shell",
      "Not in Marathon. A shell in a task's container, for the page: /shell?task=ID answers with "
-     "what "
-     "it shows, and what is POSTed to /shell/SHELL_ID is typed into it."},
-    {"/page", ACTION_ANY_PRINCIPAL, "GET", page_serve,
+     "what it shows, and what is POSTed to /shell/SHELL_ID is typed into it.",
+     FOR_OWNERS, .serve = shell_serve, .methods = "POST"},
+    {"/page",
      "Not in Marathon. For the page: /page/status, /page/master, /page/usage, /page/largest, "
-     "/page/cluster, /page/troubles."},
-    {"/page/sign-out", ACTION_ANYBODY, "GET", page_sign_out,
-     "Not in Marathon. Lets a browser forget its login."},
-    {"/dns-query", ACTION_ANYBODY, "POST", name_server_serve,
-     "Not in Marathon. For standby services, with the key from the election: a DNS query."},
-    {"/troubles/own", ACTION_ANYBODY, "GET", service_troubles_serve_own,
-     "Not in Marathon. For the leading service: the troubles of a standby's machine."},
-    {"/package", ACTION_ANYBODY, "GET", packages_serve,
+     "/page/cluster, /page/troubles.",
+     FOR_READERS, .serve = page_serve, .methods = "GET"},
+    {"/page/sign-out", "Not in Marathon. Lets a browser forget its login.", FOR_ANYBODY,
+     .serve = page_sign_out, .methods = "GET"},
+    {"/dns-query",
+     "Not in Marathon. For standby services, with the key from the election: a DNS query.",
+     FOR_ANYBODY, .serve = name_server_serve, .methods = "POST"},
+    {"/troubles/own",
+     "Not in Marathon. For the leading service: the troubles of a standby's machine.", FOR_ANYBODY,
+     .serve = service_troubles_serve_own, .methods = "GET"},
+    {"/package",
      "Not in Marathon. For a package's tasks, with their token: /package/v2/tasks and "
      "/package/v2/apps/ID/tasks, of their own group. A load balancer's also opens "
-     "/package/v2/endpoints and /package/v2/events."},
-    {"/mesos_dns/v1/hosts", ACTION_ANY_PRINCIPAL, "GET", name_server_show_hosts,
+     "/package/v2/endpoints and /package/v2/events.",
+     FOR_ANYBODY, .serve = packages_serve, .methods = "GET"},
+    {"/mesos_dns/v1/hosts",
      "Not in Marathon. With --dns_port: the addresses of /mesos_dns/v1/hosts/NAME, as DC/OS has "
-     "them."},
-    {"/members/backup", ACTION_ANY_PRINCIPAL, "GET", http_send_backup,
-     "Not in Marathon. The state as a file, to be kept as a backup."},
-    {"/ui", ACTION_ANY_PRINCIPAL, "GET,HEAD", old_front, "Leads to the page."},
-    {"/config", ACTION_ANY_PRINCIPAL, "GET,HEAD", config, "The value of each flag."},
-    {"/help", ACTION_ANY_PRINCIPAL, "GET,HEAD", help, "This list."},
-    {"/v1/openapi.json", ACTION_ANY_PRINCIPAL, "GET,HEAD", description_serve_api,
-     "Not in Marathon. The OpenAPI description of this service."},
-    {"/v1/schemas", ACTION_ANY_PRINCIPAL, "GET,HEAD", description_serve_schema,
-     "Not in Marathon. JSON schemas of definitions, for editors: /v1/schemas/app.json."},
-    {"/ping", ACTION_ANY_PRINCIPAL, NULL, ping, "pong."},
-    {"/metrics", ACTION_ANY_PRINCIPAL, "GET,HEAD", metrics, "Metrics as JSON."},
-    {"/metrics/prometheus", ACTION_ANY_PRINCIPAL, "GET,HEAD", prometheus, "The same as text."},
-    {"/logging", ACTION_ANY_PRINCIPAL, NULL, logging, "The least that is logged; POST sets it."},
-    {"/v2/apps", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Apps, their tasks and versions."},
-    {"/v2/pods", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Pods, their states and versions."},
-    {"/v2/pods::status", ACTION_ANY_PRINCIPAL, NULL, http_serve, "How all pods are."},
-    {"/v2/groups", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Groups of apps and pods."},
-    {"/v2/tasks", ACTION_ANY_PRINCIPAL, NULL, http_serve, "All tasks."},
-    {"/v2/queue", ACTION_ANY_PRINCIPAL, NULL, http_serve, "What waits for resources, and why."},
-    {"/v2/rests", ACTION_ANY_PRINCIPAL, NULL, http_serve,
-     "Not in Marathon. Agents that rest, because tasks keep failing there."},
-    {"/v2/loss", ACTION_ANY_PRINCIPAL, NULL, http_serve,
-     "Not in Marathon. DELETE accepts a lost state, and so ends its troubles."},
-    {"/v2/deployments", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Changes that are under way."},
-    {"/v2/drains", ACTION_ANY_PRINCIPAL, NULL, http_serve,
-     "Not in Marathon. PUT /v2/drains/AGENT moves the instances off that agent."},
-    {"/v2/events", ACTION_ANY_PRINCIPAL, NULL, events_subscribe, "Server-sent events."},
-    {"/v2/info", ACTION_ANY_PRINCIPAL, "GET,HEAD", info, "This service and its settings."},
-    {"/v2/leader", ACTION_ANY_PRINCIPAL, NULL, leader, "Who leads; DELETE ends that."},
-    {"/v2/plugins", ACTION_ANY_PRINCIPAL, "GET,HEAD", plugins, "There are none."},
-    {"/v1/jobs", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Jobs, their schedules and runs."},
-    {"/v1/runs", ACTION_ANY_PRINCIPAL, NULL, http_serve,
-     "Not in Metronome. Submitted runs and arrays."},
-    {"/v1/troubles", ACTION_ANY_PRINCIPAL, "GET,HEAD", service_troubles_serve,
-     "Not in Metronome. What is wrong, as this service sees it."},
-    {"/v1/stakes", ACTION_ANY_PRINCIPAL, "GET,HEAD", http_serve,
-     "Not in Metronome. What runs on the agents that ?agent=ID names, and what runs elsewhere."},
-    {"/v0/scheduled-jobs", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Jobs together with schedules."},
-    {"/v1/scheduled-jobs", ACTION_ANY_PRINCIPAL, NULL, http_serve, "The same."},
-    {"/v1/queue", ACTION_ANY_PRINCIPAL, "GET,HEAD", http_serve, "Runs that wait for resources."},
-    {"/v1/queue/nodes", ACTION_ANY_PRINCIPAL, "GET,HEAD", http_serve,
-     "Not in Metronome. All agents, and what is allocated there."},
-    {"/v1/queue/shares", ACTION_ANY_PRINCIPAL, "GET,HEAD", http_serve,
-     "Not in Metronome. What each user and account is due, and has used."},
-    {"/v1/queue/users", ACTION_ANY_PRINCIPAL, NULL, http_serve,
-     "Not in Metronome. The weights and limits of users."},
-    {"/v1/queue/accounts", ACTION_ANY_PRINCIPAL, NULL, http_serve,
-     "Not in Metronome. Groups of users with a weight."},
-    {"/v1/queue/reservations", ACTION_ANY_PRINCIPAL, NULL, http_serve,
-     "Not in Metronome. Hosts that belong to some users' runs for a time."},
-    {"/v1/scheduler", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Jobs, by the API of Chronos."},
-    {"/scheduler", ACTION_ANY_PRINCIPAL, NULL, http_serve, "The same, as it was called before."},
-    {"/leader", ACTION_ANY_PRINCIPAL, "GET,HEAD", leader, "Who leads."},
-    {"/v2/eventSubscriptions", ACTION_ANY_PRINCIPAL, NULL, callbacks_serve,
-     "URLs that events are POSTed to."},
+     "them.",
+     FOR_READERS, .serve = name_server_show_hosts, .methods = "GET", .section = "service",
+     OPERATIONS({"resolveName", "GET", "/mesos_dns/v1/hosts/{name}",
+                 "Lists the addresses of a DNS name. It needs --dns_port.",
+                 ANSWER(host_addresses)})},
+    {"/members/backup", "Not in Marathon. The state as a file, to be kept as a backup.", FOR_ADMINS,
+     .serve = http_send_backup, .methods = "GET"},
+    {"/ui", "Leads to the page.", FOR_READERS, .serve = old_front, .methods = "GET,HEAD"},
+    {"/config", "The value of each flag.", FOR_ADMINS, .serve = config, .methods = "GET,HEAD",
+     .section = "service",
+     OPERATIONS({"getFlags", "GET", "/config", "Shows the value of each flag.", ANSWER(settings)})},
+    {"/help", "This list.", FOR_READERS, .serve = help, .methods = "GET,HEAD", .section = "service",
+     OPERATIONS({"getHelp", "GET", "/help", "Lists the routes.", PLAIN_TEXT})},
+    {"/v1/openapi.json", "Not in Marathon. The OpenAPI description of this service.", FOR_READERS,
+     .serve = description_serve_api, .methods = "GET,HEAD", .section = "service",
+     OPERATIONS({"getDescription", "GET", "/v1/openapi.json", "Sends this description.",
+                 ANSWER(any_object)})},
+    {"/v1/schemas",
+     "Not in Marathon. JSON schemas of definitions, for editors: /v1/schemas/app.json.",
+     FOR_READERS, .serve = description_serve_schema, .methods = "GET,HEAD", .section = "service",
+     OPERATIONS({"listSchemas", "GET", "/v1/schemas", "Lists the paths of the JSON schemas.",
+                 ANSWER(texts)},
+                {"getSchema", "GET", "/v1/schemas/{schema}.json",
+                 "Sends the JSON schema of a definition, for editors.", ANSWER(any_object)})},
+    {"/ping", "pong.", FOR_VIEWERS, .serve = ping, .section = "service",
+     OPERATIONS({"ping", "GET", "/ping", "Answers pong.", PLAIN_TEXT})},
+    {"/metrics", "Metrics as JSON.", FOR_READERS, .serve = metrics, .methods = "GET,HEAD",
+     .section = "service",
+     OPERATIONS({"getMetrics", "GET", "/metrics", "Shows the metrics.", ANSWER(metrics)})},
+    {"/metrics/prometheus", "The same as text.", FOR_READERS, .serve = prometheus,
+     .methods = "GET,HEAD", .section = "service",
+     OPERATIONS({"getPrometheusMetrics", "GET", "/metrics/prometheus",
+                 "Shows the metrics for Prometheus.", PLAIN_TEXT})},
+    {"/logging", "The least that is logged; POST sets it.", FOR_ADMINS, .serve = logging,
+     .section = "service",
+     OPERATIONS({"getLogLevel", "GET", "/logging", "Shows the least level that is logged, as ROOT.",
+                 ANSWER(settings)},
+                {"setLogLevel", "POST", "/logging", "Sets the least level that is logged.",
+                 ANSWER(settings), .errors = "422",
+                 BODY(log_level, "{\"level\":\"debug\",\"durationSeconds\":60}")})},
+    // events.c sends outlines of other users' work.
+    {"/v2/events", "Server-sent events.", FOR_READERS, .serve = events_subscribe,
+     .follows = "/v2/drains", .section = "events",
+     OPERATIONS(
+         {"followEvents", "GET", "/v2/events",
+          "Sends events until the client leaves. It needs the header `Accept: text/event-stream`.",
+          .answers = {{200, .type = "text/event-stream"}, {.status = 307}}, .errors = "405",
+          QUERY(events_query)})},
+    {"/v2/info", "This service and its settings.", FOR_READERS, .serve = info,
+     .methods = "GET,HEAD", .section = "service",
+     OPERATIONS({"getInfo", "GET", "/v2/info", "Shows the leading service and its settings.",
+                 ANSWER(info)})},
+    {"/v2/leader", "Who leads; DELETE ends that.", FOR_READERS, .serve = leader,
+     .section = "service",
+     OPERATIONS({"getLeader", "GET", "/v2/leader", "Names the leading service.", ANSWER(leader)},
+                {"abdicate", "DELETE", "/v2/leader", "Ends the leading service.", ANSWER(notice)})},
+    {"/v2/plugins", "There are none.", FOR_READERS, .serve = plugins, .methods = "GET,HEAD",
+     .section = "service",
+     OPERATIONS({"listPlugins", "GET", "/v2/plugins", "Lists no plugins, for Marathon's clients.",
+                 ANSWER(plugins)})},
+    // A member gets only a part.
+    {"/v1/troubles", "Not in Metronome. What is wrong, as this service sees it.", FOR_READERS,
+     .serve = service_troubles_serve, .methods = "GET,HEAD", .follows = "/v1/runs",
+     .section = "service",
+     OPERATIONS({"listTroubles", "GET", "/v1/troubles",
+                 "Tells what is wrong, as this service sees it.", ANSWER(troubles),
+                 QUERY(troubles_query)})},
+    {"/leader", "Who leads.", FOR_READERS, .serve = leader, .methods = "GET,HEAD",
+     .follows = "/scheduler", .same_as = "/v2/leader"},
+    {"/v2/eventSubscriptions", "URLs that events are POSTed to.", FOR_ADMINS,
+     .serve = callbacks_serve},
+    {"/members", .access = FOR_READERS}, // api/members.c serves it
     {0},
 };
+
+static size_t count_routes(const struct route *routes)
+{
+    size_t count = 0;
+    while (routes[count].path != NULL)
+        count++;
+    return count;
+}
+
+static void add_route(struct api_route **next, const struct route *route)
+{
+    bool is_open = route->serve != NULL && route->access == FOR_ANYBODY;
+    if (route->help != NULL)
+        *(*next)++ = (struct api_route){.path = route->path,
+                                        .action = is_open ? ACTION_ANYBODY : ACTION_ANY_PRINCIPAL,
+                                        .methods = route->methods,
+                                        .handler = route->serve != NULL ? route->serve : http_serve,
+                                        .help = route->help};
+}
+
+void http_add_routes(struct marathon_server *server)
+{
+    size_t count = count_routes(http_routes) + count_routes(marathon_routes);
+    struct api_route *next = server->routes = mem_zalloc((count + 1) * sizeof(*next));
+    const struct route *core = marathon_routes;
+    for (const struct route *own = http_routes; own->path != NULL; own++) {
+        while (own->follows != NULL && core <= routes_find(own->follows))
+            add_route(&next, core++);
+        add_route(&next, own);
+    }
+    while (core->path != NULL)
+        add_route(&next, core++);
+    api_router_add(server->router, server->routes, server);
+}

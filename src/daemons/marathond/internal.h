@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "client/scheduler.h"
+#include "marathon/api/routes.h"
 #include "marathon/definition/doc.h"
 #include "marathon/marathon.h"
 #include "marathond/pieces.h"
@@ -41,6 +42,7 @@ struct marathon_server {
     struct marathon *core;
     struct scheduler *scheduler; // NULL until we lead and the state is loaded
     struct api_router *router;
+    struct api_route *routes;  // the router's table, in the order of /help
     struct http_server *http;  // NULL: HTTPS alone
     struct http_server *https; // the extra port for --ssl_keystore_path; or NULL
     struct api_members *members;
@@ -120,7 +122,8 @@ void framework_set_roles(void *ctx, char **roles, size_t count); // for struct m
 void framework_update(void *ctx);                                // sends the FrameworkInfo again
 
 // ---- http.c ----
-extern const struct api_route marathon_routes[];
+extern const struct route http_routes[];              // those that the shell answers; ends with {0}
+void http_add_routes(struct marathon_server *server); // adds these and the core's to the router
 // A response that is held until the core's writes so far are durable.
 struct held_answer {
     struct http_request *request;

@@ -1,38 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which routes the ranks of a secure cluster may use (docs/admin/users.md). A route without a row
-// is for admins. Logins of files have no rank; users.c limits those.
+// Which routes the ranks of a secure cluster may use (docs/admin/users.md), by the rows in http.c.
+// A route without a row is for admins. Logins of files have no rank; users.c limits those.
 
 #include <string.h>
 
 #include "marathond/internal.h"
-
-static const struct rule {
-    const char *path;
-    enum rank reads, changes; // the least rank for GET and HEAD, and for other methods
-} rules[] = {
-    {"/", RANK_VIEWER, RANK_ADMIN},
-    {"/assets", RANK_VIEWER, RANK_ADMIN},
-    {"/ui", RANK_VIEWER, RANK_ADMIN},
-    {"/page", RANK_VIEWER, RANK_ADMIN},
-    {"/help", RANK_VIEWER, RANK_ADMIN},
-    {"/v1/openapi.json", RANK_VIEWER, RANK_ADMIN},
-    {"/v1/schemas", RANK_VIEWER, RANK_ADMIN},
-    {"/ping", RANK_VIEWER, RANK_VIEWER},
-    {"/metrics", RANK_VIEWER, RANK_ADMIN},
-    {"/metrics/prometheus", RANK_VIEWER, RANK_ADMIN},
-    {"/mesos_dns/v1/hosts", RANK_VIEWER, RANK_ADMIN},
-    {"/v1/troubles", RANK_VIEWER, RANK_ADMIN}, // a member gets only a part
-    {"/members", RANK_VIEWER, RANK_ADMIN},
-    {"/leader", RANK_VIEWER, RANK_ADMIN},
-    {"/v2/leader", RANK_VIEWER, RANK_ADMIN},
-    {"/v2/info", RANK_VIEWER, RANK_ADMIN},
-    {"/v2/plugins", RANK_VIEWER, RANK_ADMIN},
-    {"/v2/events", RANK_VIEWER, RANK_ADMIN}, // events.c sends outlines
-    // The service asks in the client's name there, so master and agent check whose task it is.
-    {"/agent", RANK_VIEWER, RANK_ADMIN},
-    {"/shell", RANK_ADMIN, RANK_MEMBER},
-};
 
 struct standing ranks_find(const struct marathon_server *server, const char *principal)
 {
@@ -66,11 +39,15 @@ static enum rank find_least(const struct http_request *r)
     if (route->action == ACTION_ANYBODY)
         return RANK_NONE; // its handler asks for a key or a token
     if (route->handler == http_serve)
-        return RANK_VIEWER; // the core has its own table
-    for (size_t i = 0; i < ARRAY_COUNT(rules); i++)
-        if (strcmp(rules[i].path, route->path) == 0)
-            return reads ? rules[i].reads : rules[i].changes;
-    return RANK_ADMIN;
+        return RANK_VIEWER; // the core checks the rights of its routes
+    const struct route *row = http_routes;
+    while (row->path != NULL && strcmp(row->path, route->path) != 0)
+        row++;
+    if (row->path == NULL || row->access == FOR_ADMINS)
+        return RANK_ADMIN;
+    if (reads || row->access == FOR_VIEWERS)
+        return RANK_VIEWER;
+    return row->access == FOR_OWNERS ? RANK_MEMBER : RANK_ADMIN;
 }
 
 bool ranks_check(struct marathon_server *server, struct http_request *r)

@@ -521,7 +521,7 @@ static int listen_for_requests(struct marathon_server *server, struct error *err
         flags->https_address != NULL ? flags->https_address : flags->http_address;
     bool has_https = flags->ssl_keystore_path != NULL;
     server->router = api_router_new("marathon");
-    api_router_add(server->router, marathon_routes, server);
+    http_add_routes(server);
     api_router_add_name(server->router, server->hostname);
     if (flags->http_credentials != NULL) {
         server->credentials = make_credentials(flags->http_credentials);
@@ -697,6 +697,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     http_server_free(server->http);
     http_server_free(server->https);
     api_router_free(server->router);
+    mem_free(server->routes);
     marathon_free(server->core);
     map_free(&server->refused_roles);
     mem_free(server->removed_id);

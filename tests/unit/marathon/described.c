@@ -7,8 +7,8 @@
 #include "base/check.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "marathon/api/openapi.h"
 #include "marathon/definition/doc.h"
-#include "marathon/openapi.h"
 #include "proto/marathon_job_answers.shape.h"
 
 static struct arena *kept;
@@ -20,9 +20,10 @@ static void load(void)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     // The shell serves it, but a core writes it.
-    static const struct operation more[] = {
-        {"listTroubles", "GET", "/v1/troubles", "", .answers = {{200, .shape = &shape_troubles}}},
-        {0}};
+    static const struct operation troubles[] = {
+        {"listTroubles", "GET", "/v1/troubles", "", ANSWER(troubles)}, {0}};
+    static const struct route more[] = {
+        {"/v1/troubles", .section = "service", .operations = troubles}, {0}};
     openapi_write(&(struct openapi_parts){.version = "0", .more = more}, &text);
     kept = arena_new(0, 0);
     description = doc_parse(kept, arena_strdup(kept, text.data));
@@ -139,10 +140,10 @@ static size_t count_fixed(const char *pattern)
 // The service ignores extra slashes.
 static void put_plain_path(const char *path, struct buf *out)
 {
-    for (const struct operation_alias *one = marathon_aliases; one->path != NULL; one++) {
-        if (!text_starts_with(path, one->path))
+    for (const struct route *one = marathon_routes; one->path != NULL; one++) {
+        if (one->same_as == NULL || !text_starts_with(path, one->path))
             continue;
-        buf_puts(out, one->main);
+        buf_puts(out, one->same_as);
         path += strlen(one->path);
     }
     for (; *path != '\0'; path++)
@@ -174,16 +175,16 @@ static bool is_described(const struct marathon_request *request,
     char status[8];
     text_format(status, sizeof(status), "%d", answer->status);
     if (operation == NULL)
-        return answer->status >= 400 || refuse("operations.c lacks a row for", request->method);
+        return answer->status >= 400 || refuse("api/routes.c lacks a row for", request->method);
     const struct json_tree *response = json_tree_get(json_tree_get(operation, "responses"), status);
     if (response->type == JSON_TREE_NULL)
-        return refuse("its row in operations.c lacks the status", status);
+        return refuse("its row in api/routes.c lacks the status", status);
     const struct json_tree *content = json_tree_get(resolve(response), "content");
     const char *type = answer->is_text ? "text/plain" : "application/json";
     if (answer->body.size == 0 && !answer->is_text)
         return content->count == 0 || refuse("it lacks the body of the status", status);
     if (!json_tree_has(content, type))
-        return refuse("its row in operations.c lacks a body of the type", type);
+        return refuse("its row in api/routes.c lacks a body of the type", type);
     return answer->is_text || fits(json_tree_get(json_tree_get(content, type), "schema"), body, "");
 }
 

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "described.h"
+#include "marathon/api/openapi.h"
+#include "marathon/api/schema.h"
 #include "marathon/definition/doc.h"
-#include "marathon/openapi.h"
-#include "marathon/schema.h"
 #include "model/trouble.h"
 #include "proto/marathon_requests.shape.h"
 #include "world.h"
@@ -109,15 +109,40 @@ static void add_work(struct world *w)
     world_turn(w, 10);
 }
 
+// Returns the core's operation with that number, or NULL behind the last.
+static const struct operation *find_operation(size_t n)
+{
+    for (const struct route *route = marathon_routes; route->path != NULL; route++)
+        for (size_t i = 0; route->operations != NULL && route->operations[i].name != NULL; i++)
+            if (n-- == 0)
+                return &route->operations[i];
+    return NULL;
+}
+
+// An operation in the wrong row would not have that row's handler, rights and parameters.
+static void test_each_operation_is_in_the_row_of_its_route(void **state)
+{
+    (void)state;
+    for (const struct route *route = marathon_routes; route->path != NULL; route++) {
+        assert_true((route->operations == NULL) == (route->same_as != NULL));
+        assert_true(route->handler != NULL && route->access <= FOR_OWNERS);
+        if (route->same_as != NULL) {
+            const struct route *described = routes_find(route->same_as);
+            assert_true(described->handler == route->handler && described->access == route->access);
+        }
+        for (size_t i = 0; route->operations != NULL && route->operations[i].name != NULL; i++)
+            assert_string_equal(routes_find(route->operations[i].path)->path, route->path);
+    }
+}
+
 // So no operation, parameter or example is made up.
 static void test_each_operation_takes_its_example(void **state)
 {
     (void)state;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const struct json_tree *paths = json_tree_get(read_description(arena), "paths");
-    for (const struct operation *row = marathon_operations; row->name != NULL; row++) {
-        if (row->method == NULL)
-            continue;
+    const struct operation *row;
+    for (size_t n = 0; (row = find_operation(n)) != NULL; n++) {
         struct world w;
         world_open(&w, 1);
         add_work(&w);
@@ -222,7 +247,7 @@ static void test_a_wrong_type_is_told(void **state)
     const struct json_tree *paths = json_tree_get(read_description(arena), "paths");
     struct world w;
     struct trial t = {.w = &w};
-    for (t.row = marathon_operations; t.row->name != NULL; t.row++) {
+    for (size_t n = 0; (t.row = find_operation(n)) != NULL; n++) {
         if (t.row->body == NULL)
             continue;
         world_open(&w, 1);
@@ -393,6 +418,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_what_is_not_described_is_noticed),
         cmocka_unit_test(test_troubles_are_described),
+        cmocka_unit_test(test_each_operation_is_in_the_row_of_its_route),
         cmocka_unit_test(test_each_operation_takes_its_example),
         cmocka_unit_test(test_a_wrong_type_is_told),
         cmocka_unit_test(test_parameters_follow_the_rules),

@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "base/words.h"
 #include "cli/document/document_parts.h"
-#include "marathon/schema.h"
+#include "marathon/api/schema.h"
 #include "proto/marathon_requests.shape.h"
 #include "wire/json_scan.h"
 

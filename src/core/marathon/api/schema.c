@@ -2,7 +2,7 @@
 //
 // The rules here mirror those of wire/shape_read.c.
 
-#include "marathon/schema.h"
+#include "marathon/api/schema.h"
 
 #include "base/check.h"
 #include "base/mem.h"

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/openapi.h"
+#include "marathon/api/openapi.h"
 
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/words.h"
+#include "marathon/api/dispatch.h"
+#include "marathon/api/rest_query.h"
+#include "marathon/api/schema.h"
 #include "marathon/definition/doc.h"
-#include "marathon/routes.h"
-#include "marathon/schema.h"
 #include "proto/marathon_answers.shape.h"
 #include "proto/marathon_requests.shape.h"
 
@@ -116,23 +117,18 @@ static char *find_names(struct arena *arena, const struct operation *operation)
         if (*at == '{')
             at = strchr(at, '}');
     }
-    const char *own = routes_find_parameters(arena, operation->method, path.data);
+    const char *own = dispatch_find_parameters(arena, operation->method, path.data);
     return arena_printf(arena, "%s %s %s", operation->obeys != NULL ? operation->obeys : "", own,
                         words_have(own, "plan") ? "embed" : "");
 }
 
 static void put_parameters_of_change(struct description *d, const struct operation *operation)
 {
-    const struct schema_field *known = schema_list_fields(d->arena, &shape_change_query);
     for (char *rest = find_names(d->arena, operation), *name;
          (name = strsep(&rest, " ")) != NULL;) {
         if (name[0] == '\0' || (operation->ignores != NULL && words_have(operation->ignores, name)))
             continue;
-        const struct schema_field *field = known;
-        while (field->rule != NULL && strcmp(field->rule->key, name) != 0)
-            field++;
-        CHECK(field->rule != NULL); // ChangeQuery lacks it
-        put_parameter(d, field);
+        put_parameter(d, rest_describe_parameter(d->arena, name));
     }
 }
 
@@ -289,14 +285,10 @@ static void add_messages(struct schemas *all, const struct operation *operation)
 }
 
 // `paths` maps a path to its first struct listed.
-static void add_operations(struct description *d, const struct operation *rows, struct map *paths)
+static void add_operations(struct description *d, const struct route *route, struct map *paths)
 {
-    const char *section = NULL;
-    for (const struct operation *row = rows; row != NULL && row->name != NULL; row++) {
-        if (row->method == NULL) {
-            section = row->name;
-            continue;
-        }
+    for (const struct operation *row = route->operations; row != NULL && row->name != NULL; row++) {
+        const char *section = row->section != NULL ? row->section : route->section;
         struct listed *listed = arena_alloc(d->arena, sizeof(*listed));
         struct listed *last = map_get(paths, row->path);
         *listed = (struct listed){.operation = row, .section = section};
@@ -325,14 +317,21 @@ static void put_paths(struct description *d, const struct map *paths)
 
 // ---- the document ----
 
+static void put_aliases(const struct route *routes, struct buf *text)
+{
+    for (const struct route *route = routes; route != NULL && route->path != NULL; route++)
+        if (route->same_as != NULL)
+            buf_printf(text, " %s is the same as %s.", route->path, route->same_as);
+}
+
 static void put_info(const struct openapi_parts *parts, struct json_writer *w)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     buf_puts(&text, "The API of mesos-marathon, which runs apps, pods, jobs and submitted runs. "
                     "Later releases may add members to answers. In a secure cluster, answers have "
                     "only the outlines of other users' work.");
-    for (const struct operation_alias *one = marathon_aliases; one->path != NULL; one++)
-        buf_printf(&text, " %s is the same as %s.", one->path, one->main);
+    put_aliases(marathon_routes, &text);
+    put_aliases(parts->more, &text);
     if (parts->left_out != NULL)
         buf_printf(&text, " %s", parts->left_out);
     DOC_OPEN_OBJECT(w, "info");
@@ -376,8 +375,10 @@ void openapi_write(const struct openapi_parts *parts, struct buf *out)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct description d = {.schemas = {.dialect = SCHEMA_OPENAPI, .arena = arena}, .arena = arena};
     struct map paths = MAP_INIT;
-    add_operations(&d, marathon_operations, &paths);
-    add_operations(&d, parts->more, &paths);
+    for (const struct route *route = marathon_routes; route->path != NULL; route++)
+        add_operations(&d, route, &paths);
+    for (const struct route *route = parts->more; route != NULL && route->path != NULL; route++)
+        add_operations(&d, route, &paths);
     schemas_add(&d.schemas, &shape_error, SCHEMA_IN_ANSWER);
     for (size_t i = 0; i < ARRAY_COUNT(outlined); i++)
         schemas_add(&d.schemas, outlined[i], SCHEMA_IN_OUTLINE);

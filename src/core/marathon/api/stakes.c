@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/stakes.h"
+#include "marathon/api/stakes.h"
 
 #include "marathon/apps/apps.h"
 #include "marathon/definition/doc.h"

@@ -6,45 +6,22 @@
 // parameter gets a warning, unless the request is destructive. Requests that only read may have any
 // parameter, as in Marathon.
 
-#include "marathon/rest_query.h"
+#include "marathon/api/rest_query.h"
 
 #include <string.h>
 
+#include "base/check.h"
 #include "base/words.h"
+#include "marathon/api/routes.h"
 #include "marathon/apps/apps.h"
 #include "marathon/volumes/reservation.h"
+#include "proto/marathon_requests.shape.h"
 #include "wire/parameters.h"
 
 // Marathon's clients send these with all kinds of requests. None of them narrows one.
 #define ANYWHERE "force partialUpdate embed _ _timestamp"
-#define CHANGE "plan dryRun restart"
 
 enum { PARAMETERS_MAX = 100 }; // each is compared with those before it
-
-// The first row that fits counts.
-static const struct rule {
-    const char *path;   // its start
-    const char *verb;   // NULL: any
-    const char *method; // likewise
-    const char *names;  // the parameters that the handler obeys
-} rules[] = {
-    {"/v2/apps", "tasks/", NULL, "scale wipe"},
-    {"/v2/apps", "tasks", NULL, "host scale wipe"},
-    {"/v2/apps", "restart", NULL, "plan dryRun"},
-    {"/v2/apps", NULL, NULL, CHANGE},
-    {"/v2/groups", NULL, "PATCH", ""},
-    {"/v2/groups", NULL, NULL, CHANGE},
-    {"/v2/pods", "instances", NULL, "wipe"},
-    {"/v2/pods", NULL, NULL, CHANGE},
-    {"/v2/tasks", NULL, NULL, "scale wipe"},
-    {"/v2/deployments", "continue", NULL, "app"},
-    {"/v2/eventSubscriptions", NULL, NULL, "callbackUrl"},
-    {"/v1/jobs", NULL, "DELETE", "stopCurrentJobRuns"},
-    {"/v0/scheduled-jobs", NULL, "DELETE", "stopCurrentJobRuns"},
-    {"/v1/scheduled-jobs", NULL, "DELETE", "stopCurrentJobRuns"},
-    {"/v1/scheduler/job/", NULL, "PUT", "arguments"},
-    {"/scheduler/job/", NULL, "PUT", "arguments"},
-};
 
 // Returns the request's verb, with a slash if an item follows it. "" stands for none.
 static const char *find_verb(const struct rest_call *c)
@@ -57,8 +34,11 @@ static const char *find_verb(const struct rest_call *c)
 
 const char *rest_find_parameters(const struct rest_call *c)
 {
-    for (const struct rule *rule = rules; rule < rules + ARRAY_COUNT(rules); rule++) {
-        if (!text_starts_with(c->request->path, rule->path))
+    const struct route *route = routes_find(c->request->path);
+    const char *below = c->request->path + strlen(route->path);
+    for (const struct route_parameters *rule = route->parameters;
+         rule != NULL && rule->names != NULL; rule++) {
+        if (rule->below != NULL && !text_starts_with(below, rule->below))
             continue;
         if (rule->verb != NULL && strcmp(rule->verb, find_verb(c)) != 0)
             continue;
@@ -68,17 +48,22 @@ const char *rest_find_parameters(const struct rest_call *c)
     return "";
 }
 
+const struct schema_field *rest_describe_parameter(struct arena *arena, const char *name)
+{
+    const struct schema_field *field = schema_list_fields(arena, &shape_change_query);
+    while (field->rule != NULL && strcmp(field->rule->key, name) != 0)
+        field++;
+    CHECK(field->rule != NULL); // ChangeQuery lacks it
+    return field;
+}
+
 // ---- the path ----
 
 // Returns whether a longer path names less than this one does.
 static bool has_narrower_paths(const char *path)
 {
-    static const char *const starts[] = {"/v2/apps/", "/v2/pods/",           "/v2/groups/",
-                                         "/v1/jobs/", "/v0/scheduled-jobs/", "/v1/scheduled-jobs/"};
-    for (size_t i = 0; i < ARRAY_COUNT(starts); i++)
-        if (text_starts_with(path, starts[i]))
-            return true;
-    return false;
+    const struct route *route = routes_find(path);
+    return route->has_narrower_paths && path[strlen(route->path)] == '/';
 }
 
 // `dcos marathon group remove --force /` and Marathon's own tests clear a service in these ways.
@@ -146,6 +131,12 @@ static bool is_boolean(const char *value)
     return text_is_equal_nocase(value, "true") || text_is_equal_nocase(value, "false");
 }
 
+static bool takes_any_text(const struct rest_call *c, const char *name)
+{
+    return !words_have(ANYWHERE, name) &&
+           rest_describe_parameter(c->arena, name)->type->type != PROTOBUF_C_TYPE_BOOL;
+}
+
 // Marathon takes any other word than "true" as false. That stays so where false does less.
 static bool is_harmless_as_false(const struct rest_call *c, const char *name)
 {
@@ -157,13 +148,13 @@ static bool is_harmless_as_false(const struct rest_call *c, const char *name)
 // Returns why the value cannot be taken, or NULL.
 static const char *check_value(struct rest_call *c, const char *name, const char *value)
 {
-    if (words_have("host app callbackUrl arguments", name) || is_boolean(value))
+    if (is_boolean(value) || takes_any_text(c, name))
         return NULL;
     if (strpbrk(value, "?;&=") != NULL)
         return "seems to hold another parameter: put '&' between parameters";
     if (words_have("embed _ _timestamp", name))
         return NULL;
-    if (value[0] == '\0' && !words_have(CHANGE, name))
+    if (value[0] == '\0' && !words_have(PARAMETERS_OF_DEFINITIONS, name))
         return NULL; // a client's unset variable; the default holds
     if (!is_harmless_as_false(c, name))
         return "must be true or false";
