@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The codes by which a program tells what a status, a refusal or a warning is about. The message
+// beside a code is for people, and nothing may depend on its words. Protobuf carries a code's
+// number, and HTTP and JSON carry its name. Other releases read both, so neither ever changes.
+
+#pragma once
+
+#define CODE_HEADER "Meseta-Code" // of a refusal
+// Of an answer with warnings: a name for each, in their order, with commas between.
+#define CODE_WARNINGS_HEADER "Meseta-Warning-Codes"
+
+#define CODES(X)                                                                                   \
+    X(1, OTHER, "other") /* the sender knows codes, and none of the reader's fits */               \
+    /* Task statuses and operation statuses. */                                                    \
+    X(10, REBOOTED, "rebooted")                         /* the task died with its machine */       \
+    X(11, VANISHED, "vanished")                         /* it died while its agent was down */     \
+    X(12, UNKNOWN_AFTER_REBOOT, "unknown_after_reboot") /* the agent may have forgotten it */      \
+    X(13, LATEST_STATE, "latest_state")                 /* the master knows the task */            \
+    X(14, UNDELIVERED, "undelivered")                   /* killed before its executor got it */    \
+    X(15, AGENT_REMOVED, "agent_removed")               /* with TASK_UNKNOWN, to a service */      \
+    X(16, DUPLICATE_TASK_ID, "duplicate_task_id")                                                  \
+    X(17, UNREACHABLE_TASK_ID, "unreachable_task_id") /* an unreachable task has that id */        \
+    X(18, INVALID_OFFERS, "invalid_offers")                                                        \
+    X(19, FEEDBACK_REFUSED, "feedback_refused") /* the agent gives none for operations */          \
+    X(20, FETCH_FAILED, "fetch_failed")                                                            \
+    /* The ERROR event of a scheduler. */                                                          \
+    X(30, FRAMEWORK_FAILED_OVER, "framework_failed_over")                                          \
+    X(31, FRAMEWORK_REMOVED, "framework_removed")                                                  \
+    X(32, FRAMEWORK_UNAUTHORIZED, "framework_unauthorized")                                        \
+    X(33, ROLES_REFUSED, "roles_refused") /* the master's --roles lack them */                     \
+    /* Why an agent takes no tasks, or is refused. */                                              \
+    X(40, DISK_FULL, "disk_full")                                                                  \
+    X(41, NO_CONTAINERS, "no_containers")                                                          \
+    X(42, MACHINE_DOWN, "machine_down") /* for maintenance */                                      \
+    /* Refusals of requests. */                                                                    \
+    X(50, NO_SUCH_PATH, "no_such_path")                                                            \
+    X(51, INVALID_ID, "invalid_id")                                                                \
+    X(52, NO_SUCH_FRAMEWORK, "no_such_framework")                                                  \
+    X(53, NO_SUCH_STATE, "no_such_state")                                                          \
+    X(54, NO_SUCH_AGENT, "no_such_agent")                                                          \
+    X(55, AGENT_AWAY, "agent_away") /* the change is stored all the same */                        \
+    X(56, AGENT_ACTIVE, "agent_active")                                                            \
+    X(57, AGENT_DRAINING, "agent_draining")                                                        \
+    X(58, KEY_REVOKED, "key_revoked")                                                              \
+    X(59, UNKNOWN_AUTHORITY, "unknown_authority") /* of a certificate */                           \
+    X(60, NEEDS_RESTART, "needs_restart")                                                          \
+    X(61, UNKNOWN_FIELD, "unknown_field")                                                          \
+    X(62, NOTHING_CHANGED, "nothing_changed") /* in spite of a status of 500 or more */            \
+    X(63, FORBIDDEN, "forbidden")                                                                  \
+    /* Warnings. */                                                                                \
+    X(80, TAKES_APPS, "takes_apps") /* from members */                                             \
+    X(81, HEALTH_CHECKS_FAIL, "health_checks_fail")                                                \
+    /* The message of a job array's element, or of a job's run. */                                 \
+    X(90, NOT_STARTED, "not_started")                                                              \
+    X(91, LAUNCH_FAILED, "launch_failed")                                                          \
+    X(92, FRAMEWORK_LOST, "framework_lost")                                                        \
+    X(93, MAY_HAVE_RUN, "may_have_run") /* after the backup that was restored */                   \
+    X(94, HAS_RUN, "has_run")           /* likewise */                                             \
+    X(95, STOPPED_BY_USER, "stopped_by_user")
+
+enum code {
+    CODE_NONE = 0, // the sender has given no code
+#define CODE_ROW(number, symbol, name) CODE_##symbol = (number),
+    CODES(CODE_ROW)
+#undef CODE_ROW
+};
+
+const char *code_name(enum code code); // NULL for CODE_NONE
+// Both return CODE_OTHER for the code of a later release, and CODE_NONE for NULL, "" or 0.
+enum code code_of_name(const char *name);
+enum code code_of_number(unsigned number);

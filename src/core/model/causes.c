@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "model/causes.h"
+
+#include "model/sentences.h"
+
+// Every agent sets the source. Those of Mesos and of earlier releases may pass on a forged cause.
+enum code status_cause(const Mesos__V1__TaskStatus *status)
+{
+    if (status->has_source && status->source == MESOS__V1__TASK_STATUS__SOURCE__SOURCE_EXECUTOR)
+        return CODE_OTHER;
+    return sentence_code_unless(status->has_meseta_cause ? status->meseta_cause : CODE_NONE,
+                                SENTENCE_OF_TASK, status->message);
+}
+
+enum code operation_cause(const Mesos__V1__OperationStatus *status)
+{
+    return sentence_code_unless(status->has_meseta_cause ? status->meseta_cause : CODE_NONE,
+                                SENTENCE_OF_OPERATION, status->message);
+}
+
+int status_wait_status(const Mesos__V1__TaskStatus *status)
+{
+    return status->has_meseta_wait_status ? (int)(status->meseta_wait_status & 0xffff)
+                                          : sentence_wait_status(status->message);
+}

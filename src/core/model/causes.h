@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The causes of statuses, which tell what Mesos has no reason for. A master or an agent gives each
+// of its statuses a cause, at least CODE_OTHER. Only a status without one is judged by its message.
+
+#pragma once
+
+#include "base/codes.h"
+#include "proto/mesos.pb-c.h"
+
+// An executor's status has CODE_OTHER whatever it says, since its task may have written that.
+enum code status_cause(const Mesos__V1__TaskStatus *status);
+enum code operation_cause(const Mesos__V1__OperationStatus *status);
+// How the task's command has ended, as a status of waitpid. -1: the status does not tell.
+int status_wait_status(const Mesos__V1__TaskStatus *status);
+
+// For both kinds of status. CODE_NONE becomes CODE_OTHER.
+#define STATUS_SET_CAUSE(status, code)                                                             \
+    ((status)->has_meseta_cause = true,                                                            \
+     (status)->meseta_cause = (unsigned)(code) != CODE_NONE ? (unsigned)(code) : CODE_OTHER)
