@@ -445,7 +445,7 @@ static void start(struct timer *timer, struct instant now)
     a->core = agent_new(&options, &ops, a, now, &err);
     CHECK(a->core != NULL);
     if (a->is_hindered)
-        agent_set_obstacle(a->core, "The disk is full");
+        agent_set_obstacle(a->core, 0, "The disk is full");
     recover(a, now);
     if (a->core == NULL)
         return;
@@ -545,7 +545,7 @@ void agent_host_hinder(struct agent_host *a, bool is_hindered)
         mark(a->sim, MARK_AGENT_HINDERED);
     if (a->core == NULL || a->is_doomed)
         return;
-    agent_set_obstacle(a->core, is_hindered ? draw_text(a->sim, "The disk is full") : NULL);
+    agent_set_obstacle(a->core, 0, is_hindered ? draw_text(a->sim, "The disk is full") : NULL);
     agent_host_touch(a);
 }
 

@@ -171,7 +171,7 @@ void agent_set_generation(struct agent *agent, uint64_t generation, bool has_mov
     agent->has_moved = has_moved;
 }
 
-void agent_set_obstacle(struct agent *agent, const char *text)
+void agent_set_obstacle(struct agent *agent, unsigned cause, const char *text)
 {
     if (text_is_equal(agent->obstacle, text))
         return;
@@ -181,6 +181,7 @@ void agent_set_obstacle(struct agent *agent, const char *text)
         log_info("Tasks are taken again");
     mem_free(agent->obstacle);
     agent->obstacle = mem_strdup(text);
+    agent->obstacle_cause = cause;
     agent_send_obstacle(agent);
 }
 

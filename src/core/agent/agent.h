@@ -242,7 +242,8 @@ void agent_leftover_found(struct agent *agent, const char *path, int64_t age_ns,
 
 // Sets the reason why no task can start, or clears it with NULL. While it is set, the master does
 // not offer the agent, and tasks that need a new executor are dropped with this text.
-void agent_set_obstacle(struct agent *agent, const char *text);
+// `cause` is of base/codes.h.
+void agent_set_obstacle(struct agent *agent, unsigned cause, const char *text);
 
 // ---- oversubscription ----
 // Sets the resources to offer a second time, as revocable. The master is told of each change.

@@ -193,6 +193,7 @@ struct own_update {
     const char *executor_id; // or NULL
     Mesos__V1__TaskState state;
     Mesos__V1__TaskStatus__Reason reason;
+    unsigned cause; // of base/codes.h; or 0
     const char *message;
     const struct resources *limited; // or NULL
 };

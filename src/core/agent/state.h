@@ -259,6 +259,8 @@ struct agent {
     enum agent_state state;
     bool is_resetting;             // removed by the master: forgets its id when idle
     char *obstacle;                // why no task can be started; NULL: it can
+    unsigned obstacle_cause;       // of base/codes.h
+    unsigned refusal_cause;        // likewise, while it has a `refusal`
     int64_t rebooted_until;        // monotonic: so long it tells the master of a reboot; or 0
     bool has_ended;                // on_shut_down was called
     bool keeps_id;                 // keep the id on exit: marked gone, or --recover=cleanup

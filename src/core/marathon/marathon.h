@@ -221,6 +221,8 @@ struct marathon_answer {
     char *location;      // the path for the header Location, from mem_alloc; NULL: none
     char *warning;       // the value for the header Warning, from mem_alloc; NULL: none
     const char *allow;   // for the header Allow; NULL: none
+    unsigned code;       // of a refusal, from base/codes.h; 0: none
+    char *warning_codes; // the value for CODE_WARNINGS_HEADER, from mem_alloc; NULL: none
     bool is_provisional; // nothing was changed, and the same request may fare better in a moment
     uint64_t run;        // the number to give to marathon_confirm_run; 0: none
 };

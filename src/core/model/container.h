@@ -101,6 +101,7 @@ struct container_termination {
     bool has_reason;
     Mesos__V1__TaskStatus__Reason reason; // such as CONTAINER_LIMITATION_MEMORY
     const char *message;                  // the usage and the limit; or NULL
+    unsigned cause;                       // of base/codes.h; or 0
     struct resources *limited;            // the resources that exceeded their limit; or NULL
     bool never_began;                     // an earlier agent exited before it started the process
     struct task_use used;                 // of a nested one, with a reason, or EARLY_FINISHED

@@ -14,6 +14,7 @@
 #include "agentd/troubles.h"
 #include "api/checkup.h"
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/prng.h"
@@ -46,11 +47,14 @@ static void tell(struct agent_readiness *r)
 {
     struct agent_daemon *d = r->daemon;
     const char *obstacle = r->lack != NULL ? r->lack : r->failure;
+    enum code cause = r->lack != NULL      ? CODE_DISK_FULL
+                      : r->failure != NULL ? CODE_NO_CONTAINERS
+                                           : CODE_OTHER;
     if (obstacle == NULL)
         obstacle = agent_health_obstacle(d->health);
     if (obstacle == NULL && timer_is_set(&r->hold))
         obstacle = "It is about to restart with new settings";
-    agent_set_obstacle(d->agent, obstacle);
+    agent_set_obstacle(d->agent, cause, obstacle);
     agent_troubles_look_soon(d);
     agent_daemon_touch(d);
 }

@@ -200,6 +200,7 @@ struct cli_answer {
     int status;
     char *location; // the redirect's target, in the arena; may be NULL
     char *warning;  // the header Warning, likewise
+    unsigned code;  // of a refusal, from base/codes.h; 0: the server has given none
     const char *body;
     size_t size;    // `body` is followed by a NUL
     bool has_begun; // on_data was called, so a retry would repeat data

@@ -432,7 +432,7 @@ static void test_run_task_is_checked(void **state)
 static void test_no_task_can_be_started(void **state)
 {
     struct fixture *f = *state;
-    agent_set_obstacle(f->agent, "the disk is full");
+    agent_set_obstacle(f->agent, 0, "the disk is full");
     f_register(f);
     assert_int_equal(f_last_sent(f)->type, TO_MASTER(OBSTACLE));
     assert_string_equal(f_last_sent(f)->obstacle->text, "the disk is full");
@@ -442,9 +442,9 @@ static void test_no_task_can_be_started(void **state)
     assert_int_equal(f_last_status(f)->reason,
                      MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED);
     assert_string_equal(f_last_status(f)->message, "the disk is full");
-    agent_set_obstacle(f->agent, "the disk is full");
+    agent_set_obstacle(f->agent, 0, "the disk is full");
     assert_int_equal(count_sent(f, TO_MASTER(OBSTACLE)), 1);
-    agent_set_obstacle(f->agent, NULL);
+    agent_set_obstacle(f->agent, 0, NULL);
     assert_null(f_last_sent(f)->obstacle->text);
     f_run_task(f, "t2", "");
     assert_int_equal(f->launched_count, 1);
@@ -454,11 +454,11 @@ static void test_no_task_can_be_started(void **state)
 static void test_an_obstacle_goes_during_the_registration(void **state)
 {
     struct fixture *f = *state;
-    agent_set_obstacle(f->agent, "the disk is full");
+    agent_set_obstacle(f->agent, 0, "the disk is full");
     agent_link_opened(f->agent, f->now);
     f_advance(f, 1);
     assert_string_equal(f_last_sent(f)->register_->agent->obstacle, "the disk is full");
-    agent_set_obstacle(f->agent, NULL);
+    agent_set_obstacle(f->agent, 0, NULL);
     f_register(f);
     assert_int_equal(f_last_sent(f)->type, TO_MASTER(OBSTACLE));
     assert_null(f_last_sent(f)->obstacle->text);

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/codes.h"
 #include "marathon/definition/id.h"
 
 // ---- answers ----
@@ -241,18 +242,35 @@ struct json_tree *rest_body(struct rest_call *c)
 enum { WARNINGS_MAX = 100 };     // in one answer
 enum { HEADER_SIZE_MAX = 1000 }; // proxies refuse long headers
 
-void rest_warn(struct rest_call *c, const char *format, ...)
+__attribute__((format(printf, 3, 0))) static void add_warning(struct rest_call *c, enum code code,
+                                                              const char *format, va_list args)
 {
     AUTO_BUF struct buf text = BUF_INIT;
-    va_list args;
     if (c->warnings == NULL)
         c->warnings = doc_list(c->arena);
     if (c->warnings->count == WARNINGS_MAX)
         return;
-    va_start(args, format);
     buf_vprintf(&text, format, args);
-    va_end(args);
+    c->warning_codes = c->warnings->count == 0
+                           ? code_name(code)
+                           : arena_printf(c->arena, "%s,%s", c->warning_codes, code_name(code));
     json_tree_add(c->warnings, doc_text(c->arena, arena_strdup(c->arena, text.data)));
+}
+
+void rest_warn(struct rest_call *c, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    add_warning(c, CODE_OTHER, format, args);
+    va_end(args);
+}
+
+void rest_warn_of(struct rest_call *c, unsigned code, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    add_warning(c, (enum code)code, format, args);
+    va_end(args);
 }
 
 // Returns the warnings as one quoted string of printable ASCII.

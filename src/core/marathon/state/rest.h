@@ -16,6 +16,7 @@ struct rest_call {
     const char *item;           // the part after the verb: a task, a version; or NULL
     bool is_group;              // the path ended with /*: all apps in the group `id`
     struct json_tree *warnings; // texts for the answer; NULL: none
+    const char *warning_codes;  // their codes' names, with commas between
     const char *ignored;        // the name of an unknown query parameter; NULL: none
 };
 
@@ -49,6 +50,9 @@ void rest_refuse_method(struct rest_call *c, const char *allowed);
 // ---- warnings ----
 // An answer gets them in its header Warning, and a successful one as its member "warnings", too.
 void rest_warn(struct rest_call *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+// The same with a code of base/codes.h, for a warning that a client acts on.
+void rest_warn_of(struct rest_call *c, unsigned code, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 // `unknown` is as in struct problems.
 void warn_of_unknown(struct rest_call *c, const char *id, const struct json_tree *unknown);
 void rest_add_warnings(struct rest_call *c); // call after the handler
